@@ -1,4 +1,12 @@
-"""Paxledger for Python."""
+"""Paxledger for Python.
+
+`Client` and `AsyncClient` read and write keys, and `Cluster` starts and breaks local nodes. Import
+`paxledger.lab` for experiments and checks, and `paxledger.sim` for the simulator.
+
+The package is a thin layer over the C++ client in `_core`, which does all I/O, retries and
+renewals. To see how a request passes through it, read `transport/calls.py` and then
+`transport/styles.py`.
+"""
 
 from paxledger import _core, op
 from paxledger.aio import AsyncClient

@@ -11,7 +11,7 @@ from paxledger.programs import find_program
 
 
 def main() -> None:
-    """Replaces this process by the program, with the same arguments. `notebooks` is done here."""
+    """Replace this process with the program. Only the command `notebooks` runs in Python."""
     if sys.argv[1:2] == ["notebooks"]:
         notebooks.main(sys.argv[2:])
         return

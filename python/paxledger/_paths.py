@@ -18,7 +18,7 @@ def typed_path(path: str | os.PathLike[str], what: str) -> Path:
         try:
             return Path(text).expanduser()
         except RuntimeError:
-            pass  # no user has that name
+            pass  # No user has that name, so it is an ordinary path.
     return Path(text)
 
 

@@ -49,9 +49,11 @@ class AsyncClient(BaseClient):
 
     @functools.cached_property
     def _bridges(self) -> dict[asyncio.AbstractEventLoop, LoopBridge]:
-        return vars(self).setdefault("_bridges", {})  # type: ignore[no-any-return]  # threads race
+        # Two threads may get here at once, and both must end up with the same dictionary.
+        return vars(self).setdefault("_bridges", {})  # type: ignore[no-any-return]
 
     def _bridge(self) -> LoopBridge:
+        """Return the bridge of the running event loop, and forget those of closed loops."""
         loop = asyncio.get_running_loop()
         if loop not in self._bridges:
             for other in list(self._bridges):
@@ -65,6 +67,7 @@ class AsyncClient(BaseClient):
         return await self._bridge().run(call)
 
     def _await(self, step: Wait | Call[Any] | Awaitable[Any] | None) -> Awaitable[Any]:
+        """Return an awaitable for a step that an operation has yielded; see `transport.waits`."""
         if isinstance(step, Call):
             return self._run(step)
         if isinstance(step, Wait):
@@ -142,16 +145,16 @@ class AsyncClient(BaseClient):
         try:
             try:
                 waited = asyncio.get_running_loop().run_in_executor(None, self._connection.close)
-            except RuntimeError:  # the loop is about to end, and has shut down its threads
+            except RuntimeError:  # The loop is about to end, and has shut down its threads.
                 self._connection.close()
             else:
                 await waited
         except asyncio.CancelledError:
-            self._connection.abandon()  # else the loop could not end before that thread
+            self._connection.abandon()  # Otherwise the loop would have to wait for that thread.
             raise
         finally:
             for loop, bridge in list(self._bridges.items()):
-                with contextlib.suppress(RuntimeError):  # the loop has ended
+                with contextlib.suppress(RuntimeError):  # That loop has ended.
                     loop.call_soon_threadsafe(bridge.complete)
 
     async def __aenter__(self) -> AsyncClient:

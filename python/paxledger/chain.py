@@ -25,10 +25,10 @@ class Outcome:
 
     Attributes:
         result: "ok", or why it was refused, such as "compare failed".
-        revision: That it took; 0 if it took none.
+        revision: The revision that it created; 0 if it created none.
         changes: The number of keys that it put or deleted.
         repeated: Whether it is a later copy of a request, which did not run.
-        user: Who sent it: a name, or the public key of a node; empty in a cluster without keys.
+        user: Who sent it: a name, or the public key of a node; empty unless the cluster is secured.
         succeeded: False if the conditions of a transaction did not hold.
         text: All but the user, as `paxledger log` shows it.
 
@@ -119,7 +119,8 @@ class Operation:
             voters = audit.MEMBER.iter_unpack(self.value)
             return f"{self.kind}({', '.join(str(node) for node, _ in voters)})"
         if self.kind == "checkpoint":
-            return f"{self.kind}({int.from_bytes(self.value[8:16], 'little')})"  # its height
+            height = int.from_bytes(self.value[8:16], "little")
+            return f"{self.kind}({height})"
         if self.kind.endswith("_leases"):
             ids = [str(each) for (each,) in struct.iter_unpack("<Q", self.value)]
             return f"{self.kind}({', '.join(ids[:8])}{', …' if len(ids) > 8 else ''})"
@@ -145,7 +146,7 @@ class Block(audit.Block):
         nonce: Solves the proof of work.
         work_bits: The difficulty of the proof of work.
         commands: The encoded operations.
-        encoded_outcomes: Those of `operations`; empty if the node does not know them.
+        encoded_outcomes: The outcomes of `operations` as bytes; empty if the node lacks them.
 
     Example:
         >>> block = cluster.chain(1)[0]
@@ -303,7 +304,7 @@ class Chain(Sequence[Block]):
                 raise CorruptionError(f"block {block.height}: {problem}")
 
     def _link_problem(self, index: int) -> str | None:
-        """Why a block does not follow the one before it."""
+        """Return why a block does not follow the one before it, or None."""
         block = self._blocks[index]
         if index > 0:
             before = audit.Head(self._blocks[index - 1].height, self._blocks[index - 1].hash)
@@ -350,7 +351,8 @@ class Chain(Sequence[Block]):
     def __repr__(self) -> str:
         if not self._blocks:
             return "<paxledger.Chain: empty>"
-        first, head = self._blocks[0].height, self._blocks[-1].hash.hex()[:12]
+        first = self._blocks[0].height
+        head = self._blocks[-1].hash.hex()[:12]
         return f"<paxledger.Chain: blocks {first} to {self.height}, head {head}>"
 
 

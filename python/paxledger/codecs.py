@@ -142,7 +142,9 @@ def _check_keys(value: Any, types: tuple[type, ...]) -> None:
     if isinstance(value, dict):
         for key in value:
             if not isinstance(key, types):
-                raise TypeError(f"unsupported type of a key: {type(key).__qualname__}")
+                raise TypeError(
+                    f"unsupported type of a key: {type(key).__qualname__}; use str(key)"
+                )
         value = value.values()
     elif not isinstance(value, (list, tuple)):
         return

@@ -77,7 +77,8 @@ def short_hash(digest: bytes) -> str:
 
 def ring(status: Any, cut: Iterable[tuple[int, int]]) -> str:
     """Return a picture of a cluster: its nodes, the leader, and which links are cut."""
-    radius, centre = 24, 250
+    radius = 24
+    centre = 250
     places = {}
     for place, node in enumerate(status):
         angle = math.tau * place / len(status) - math.pi / 2
@@ -90,16 +91,23 @@ def ring(status: Any, cut: Iterable[tuple[int, int]]) -> str:
     ]
     for node in status:
         x, y = places[node.id]
-        leads, runs = node.role == "leader", node.state == "running"
-        colours = ("#1a5fd0", "#fff") if leads else ("#fff", "#222" if runs else "#999")
+        leads = node.role == "leader"
+        runs = node.state == "running"
+        if leads:
+            fill = outline = "#1a5fd0"
+            ink = "#fff"
+        else:
+            fill = "#fff"
+            ink = outline = "#222" if runs else "#999"
         side, anchor = (-1, "end") if x < centre - 1 else (1, "start")
         label = (node.role if runs else node.state) or "no answer"
-        label = "spare" if node.role and node.votes is False else label
+        if node.role and node.votes is False:
+            label = "spare"
         parts.append(
-            f'<circle cx="{x:.0f}" cy="{y:.0f}" r="{radius}" fill="{colours[0]}" '
-            f'stroke="{"#1a5fd0" if leads else colours[1]}" stroke-width="2"/>'
+            f'<circle cx="{x:.0f}" cy="{y:.0f}" r="{radius}" fill="{fill}" '
+            f'stroke="{outline}" stroke-width="2"/>'
             f'<text x="{x:.0f}" y="{y + 7:.0f}" text-anchor="middle" font-size="20" '
-            f'fill="{colours[1]}">{node.id}</text>'
+            f'fill="{ink}">{node.id}</text>'
             f'<text x="{x + side * (radius + 8):.0f}" y="{y + 5:.0f}" text-anchor="{anchor}" '
             f'font-size="14" fill="#808080">{html.escape(label)}</text>'
         )
@@ -107,5 +115,6 @@ def ring(status: Any, cut: Iterable[tuple[int, int]]) -> str:
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{2 * centre}" height="260" '
         f'font-family="sans-serif">{"".join(parts)}</svg>'
     )
-    # Where the source of an image is removed, nothing is left; of inline SVG, its words would be.
+    # A viewer that strips images leaves nothing of an `img`, but it would leave the words of an
+    # inline SVG.
     return f'<img alt="" src="data:image/svg+xml;base64,{base64.b64encode(svg.encode()).decode()}">'

@@ -87,13 +87,13 @@ class Timeout(Error, TimeoutError):
 
 
 class Overloaded(Error):
-    """A queue is full; the request had no effect. Ask again later, and less."""
+    """A queue is full; the request had no effect. Try again later, at a lower rate."""
 
     code = "overloaded"
 
 
 class TooLarge(Error, ValueError):
-    """A key, a value, a transaction or the data exceeds its limit; no effect."""
+    """A key, a value, a transaction or the data exceeds its limit; the request had no effect."""
 
     code = "too_large"
 
@@ -105,7 +105,7 @@ class SessionExpired(Error):
 
 
 class Unauthorized(Error, PermissionError):
-    """Not allowed here, such as faults where cluster.yaml lacks `fault_injection: true`."""
+    """The user lacks the right, or a fault needs `fault_injection: true` in cluster.yaml."""
 
     code = "unauthorized"
 
@@ -135,7 +135,8 @@ class Pruned(Error):
 
 
 class _ProofError(Error):
-    evidence: tuple[str, ...] = ()  # the remembered and the received checkpoint, if they conflict
+    # If the remembered and the received checkpoint conflict, this has both.
+    evidence: tuple[str, ...] = ()
 
 
 class VerificationError(_ProofError):

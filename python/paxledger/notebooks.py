@@ -20,7 +20,7 @@ from pathlib import Path
 
 PACKAGE = Path(__file__).parent
 DOCS = "paxledger-docs"
-# The extra `lab` of pyproject.toml.
+# These are the packages of the extra `lab` of pyproject.toml.
 NEEDED = ("jupyterlab", "anywidget", "pandas", "pyarrow", "matplotlib", "pydantic", "cloudpickle")
 
 # Code is matched too, so that nothing in it is taken for a link.
@@ -47,7 +47,7 @@ def course(source: Path = PACKAGE / "course") -> dict[str, bytes]:
 
 
 def _moved_link(name: str, places: Mapping[str, str], link: re.Match[str]) -> str:
-    """A link of the file `name` as it must read in the copy; a path if the target is not there."""
+    """Rewrite a link of the file `name` for the copy. A target outside of it becomes plain text."""
     text, path, anchor = link.groups("")
     if not path:
         return link[0]
@@ -81,7 +81,7 @@ def copy_missing(files: Mapping[str, bytes], folder: Path) -> list[str]:
         try:
             file.write_bytes(content)
         except BaseException:
-            file.unlink()  # the next run would take a part for the user's work
+            file.unlink()  # The next run would mistake a partial file for the user's work.
             raise
     return kept
 

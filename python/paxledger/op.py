@@ -57,15 +57,17 @@ class Keys:
 
     @property
     def bounds(self) -> tuple[bytes, bytes]:
-        """Of a range."""
+        """The start and the exclusive end of a range. An empty end means no limit."""
         return self.start, self.stop or b""
 
 
 def _warn(message: str) -> None:
     """Warn at the line of the program that called this package."""
-    level, frame = 1, sys._getframe()
+    level = 1
+    frame = sys._getframe()
     while frame.f_back and frame.f_globals.get("__name__", "").startswith("paxledger."):
-        level, frame = level + 1, frame.f_back
+        level = level + 1
+        frame = frame.f_back
     warnings.warn(message, stacklevel=level)
 
 

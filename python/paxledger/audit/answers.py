@@ -29,9 +29,9 @@ class Row:
 class Answer:
     """The question, its rows, and who signed both."""
 
-    is_history: bool  # else the differences
+    is_history: bool  # Otherwise the rows are differences.
     start: bytes
-    stop: bytes  # empty: no end
+    stop: bytes  # It is empty if the range has no end.
     user: bytes | None
     limit: int | None
     since: int
@@ -74,7 +74,7 @@ def verify_answer(data: bytes, keys: ClusterKeys) -> Answer:
 
     asked = Reader(question)
     flags, first, stop = asked.integer(1), asked.string(), asked.string()
-    asked.take(34)  # the moments
+    asked.take(34)  # Skip the two moments.
     user, limit = asked.string(), asked.integer(8)
     asked.finish()
     since, until = (int.from_bytes(revisions[at : at + 8], "little") for at in (0, 8))

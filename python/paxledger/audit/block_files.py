@@ -23,7 +23,7 @@ BLOCK_BYTES_MAX = 1 << 28
 
 
 def _shifted(crc: int) -> int:
-    """The register after its lowest byte has passed."""
+    """Return the CRC register after its lowest byte was shifted out."""
     for _ in range(8):
         crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
     return crc
@@ -37,7 +37,7 @@ _CRC_OF_TWO = [
 
 
 def crc32c(data: bytes) -> int:
-    """The checksum of every frame on disk (RFC 3720).
+    """Return the checksum that frames have on disk (RFC 3720).
 
     >>> hex(crc32c(b"123456789"))
     '0xe3069283'
@@ -76,7 +76,7 @@ class FileHeader:
 
 
 def read_file_header(file: BinaryIO) -> FileHeader:
-    """Reads the header that a block file starts with. Raises BrokenFrame, or Damage."""
+    """Read the header that a block file starts with. Raises BrokenFrame, or Damage."""
     data = file.read(FILE_HEADER.size)
     if len(data) < FILE_HEADER.size:
         raise BrokenFrame(f"a file of {len(data)} bytes, not even a whole header", 0, 0)
@@ -91,7 +91,7 @@ def read_file_header(file: BinaryIO) -> FileHeader:
 
 
 def read_frames(file: BinaryIO, size: int) -> Iterator[tuple[int, int, bytes]]:
-    """The frames from here to `size`: offset, height and bytes of the block.
+    """Yield the offset, the height and the block of each frame from here to `size`.
 
     Raises BrokenFrame, its offset counted in the file.
     """

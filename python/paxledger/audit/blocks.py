@@ -71,7 +71,7 @@ def tagged_sha256(domain: str, *parts: bytes) -> bytes:
 
 
 def cluster_id(name: str) -> int:
-    """The id of the cluster that is called `name` in cluster.yaml.
+    """Return the id of the cluster that is called `name` in cluster.yaml.
 
     >>> hex(cluster_id("demo"))
     '0x99ebf414fd492603'
@@ -80,7 +80,7 @@ def cluster_id(name: str) -> int:
 
 
 def genesis(cluster: int) -> bytes:
-    """What block 1 of a cluster names as the hash of the block before."""
+    """Return what block 1 of a cluster names as the hash of the block before."""
     return tagged_sha256("paxledger/genesis/1", cluster.to_bytes(8, "little"))
 
 
@@ -103,7 +103,7 @@ class Block:
     timestamp: int  # microseconds since 1970-01-01T00:00Z, by the leader's clock
     round: int  # with `leader`: the ballot of the first proposal
     leader: int
-    leader_time_us: int  # how long it had led
+    leader_time_us: int  # The leader had led for this long.
     previous: bytes
     ops_root: bytes
     hash: bytes
@@ -111,7 +111,7 @@ class Block:
 
 
 def split_ops(ops: bytes, op_count: int) -> tuple[bytes, ...]:
-    """The commands of an ops section. Raises Damage, its offset counted within the section."""
+    """Return the commands of an ops section. Raises Damage with an offset within the section."""
     commands = []
     at = 0
     for op in range(op_count):
@@ -128,7 +128,7 @@ def split_ops(ops: bytes, op_count: int) -> tuple[bytes, ...]:
 
 
 def decode_block(data: bytes) -> Block:
-    """Reads a block and checks all that can be checked from it alone. Raises Damage."""
+    """Read a block and check all that can be checked from it alone. Raises Damage."""
     if len(data) < HEADER.size:
         raise Damage(f"a block of {len(data)} bytes, expected at least {HEADER.size}")
     version, work_bits, reserved, op_count, *fields = HEADER.unpack_from(data)
@@ -161,10 +161,10 @@ class Head:
 
     height: int
     hash: bytes
-    _timestamp: int = field(default=0, repr=False, compare=False)  # of its block
+    _timestamp: int = field(default=0, repr=False, compare=False)  # It is the last block's.
 
     def then(self, block: Block) -> Head:
-        """The head after `block`. Raises Damage if it does not link to this one."""
+        """Return the head after `block`. Raises Damage if it does not link to this one."""
         if block.height != self.height + 1:
             raise Damage(f"height {block.height}, expected {self.height + 1}", 8, self.height + 1)
         if block.previous != self.hash:
@@ -191,11 +191,11 @@ class Command:
     key: bytes
     value: bytes
     receipt: bool = False
-    client: bytes = b""  # for which an etcd front has sent it
+    client: bytes = b""  # An etcd front has sent the command for this client.
 
 
 def parse_command(data: bytes) -> Command:
-    """Reads a command. Raises ValueError: "bad request" or "too large", as the database says."""
+    """Read a command. Raises ValueError: "bad request" or "too large", as the database says."""
     if len(data) < COMMAND.size:
         raise ValueError("bad request")
     version, kind, key_length, value_length, session, sequence, acknowledged, argument = (

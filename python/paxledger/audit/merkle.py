@@ -8,17 +8,17 @@ from dataclasses import dataclass, field
 
 
 def merkle_leaf(entry: bytes) -> bytes:
-    """The hash of an entry."""
+    """Return the hash of an entry."""
     return hashlib.sha256(b"\0" + entry).digest()
 
 
 def merkle_node(left: bytes, right: bytes) -> bytes:
-    """The hash of an inner node."""
+    """Return the hash of an inner node."""
     return hashlib.sha256(b"\1" + left + right).digest()
 
 
 def merkle_root(leaves: Sequence[bytes]) -> bytes:
-    """The root over leaf hashes (RFC 6962 §2.1).
+    """Return the root over leaf hashes (RFC 6962 §2.1).
 
     >>> merkle_root([]).hex()[:16]
     'e3b0c44298fc1c14'
@@ -59,7 +59,10 @@ class Frontier:
 
 
 def _climb(start: bytes, node: int, last: int, proof: Sequence[bytes]) -> list[bytes]:
-    """The roots over all up to `node` and up to `last`; none if `proof` has a wrong length."""
+    """Return the roots over the leaves up to `node` and up to `last`.
+
+    There are none if `proof` has a wrong length.
+    """
     old = new = start
     for sibling in proof:
         if last == 0:

@@ -1,4 +1,10 @@
-"""Verifies the data directories of nodes, and compares them."""
+"""Verifies the data directories of nodes, and compares them.
+
+`audit_node` reads the block files in order, and checks each frame, each block and its link to the
+one before. It records the first problem of a file, and continues with the next file. Then it
+compares the checkpoints of blocks and snapshots with the chain that it has computed.
+`compare_nodes` finds the first height at which two nodes have different blocks.
+"""
 
 from __future__ import annotations
 
@@ -55,7 +61,7 @@ class NodeAudit:
     cluster: int | None = None
     first: int = 1  # the blocks below were pruned
     files: int = 0
-    blocks: int = 0  # intact ones
+    blocks: int = 0  # Only intact blocks count.
     head: Head | None = None  # the end of the last file if that is intact, else None
     problems: list[Problem] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
@@ -92,7 +98,7 @@ def _logged_checkpoints(block: Block) -> Iterator[Checkpoint]:
 def _audit_frames(
     audit: NodeAudit, path: Path, file: BinaryIO, head: Head, is_last: bool
 ) -> Head | None:
-    """Checks the frames of a file on top of `head`. Gives the new head; None after a problem."""
+    """Check the frames of a file on top of `head`. Return the new head; None after a problem."""
     start, size = file.tell(), file.seek(0, os.SEEK_END)
     file.seek(start)
     try:
@@ -127,7 +133,7 @@ def _audit_frames(
 def _audit_file(
     audit: NodeAudit, files: NodeFiles, path: Path, head: Head | None, is_last: bool
 ) -> Head | None:
-    """Checks one block file that should continue `head`, which is None after a problem."""
+    """Check one block file that should continue `head`, which is None after a problem."""
     with as_plain(files.take(path)) as file:
         try:
             header = read_file_header(file)
@@ -163,7 +169,7 @@ def _audit_file(
 
 
 def _audit_identity(audit: NodeAudit) -> None:
-    """Reads the cluster's id from `identity`, where there is that file."""
+    """Read the cluster's id from `identity`, where there is that file."""
     path = audit.path / "identity"
     if not path.exists():
         return
@@ -286,7 +292,7 @@ def audit_node(
 
 
 def find_nodes(directory: Path) -> list[Path]:
-    """The data directories or archives of nodes: `directory` itself, or the `node-N` in it."""
+    """Return the directories of nodes: `directory` itself, or each `node-N` in it."""
 
     def has_blocks(path: Path) -> bool:
         return (path / "blocks").is_dir() or any(path.glob(f"{_HEIGHT}.blocks"))
@@ -296,7 +302,7 @@ def find_nodes(directory: Path) -> list[Path]:
 
 
 def compare_nodes(audits: Sequence[NodeAudit]) -> list[Problem]:
-    """Where the chain of a node first differs from that of the nodes before it."""
+    """Find where the chain of a node first differs from that of the nodes before it."""
     agreed: dict[tuple[int, int], tuple[bytes, Path]] = {}  # each format has its own chain
     problems = []
     for audit in audits:

@@ -15,12 +15,13 @@ DEPTH_MAX = 128
 PUT, DELETE, GET, NESTED = 1, 2, 3, 4
 LEASE, TTL, NUMBERED = 16, 32, 64
 TTL_MS = range(100, 365 * 86_400_000 + 1)
+# Each kind of step may have only these flags.
 FLAGS = {
     PUT: 1 | LEASE | TTL | NUMBERED,
     DELETE: 1,
     GET: 2 | 4 | 8,
     NESTED: 0,
-}  # that each kind may have
+}
 
 
 @dataclass(frozen=True)
@@ -29,7 +30,7 @@ class Step:
 
     Attributes:
         stop: The end of a range that begins at `key`; None for one key.
-        value: Of a put; or a nested transaction.
+        value: The value of a put, or a nested transaction.
         numbered: Whether a put appends its revision to the key.
     """
 

@@ -40,7 +40,7 @@ def main(folder: str, descriptor: int, parent: int) -> NoReturn:
     def end(*_: object) -> NoReturn:
         signal.signal(signal.SIGTERM, signal.SIG_IGN)
         _kill_descendants()
-        for _attempt in range(3):  # nodes that die with the parent may still write
+        for _attempt in range(3):  # Nodes that die with the parent may still be writing.
             shutil.rmtree(folder, ignore_errors=True)
         os._exit(0)
 
@@ -79,7 +79,7 @@ def _serve(control: socket.socket, folder: Path) -> None:
         while (pid := _ended_child()) is not None:
             names = [name for name in pids if pids[name] == pid]
             if names:
-                os.killpg(pid, signal.SIGKILL)  # what it has started
+                os.killpg(pid, signal.SIGKILL)  # Kill the processes that it has started.
             code = os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
             for name in names:
                 del pids[name]

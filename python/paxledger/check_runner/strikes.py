@@ -17,7 +17,7 @@ from typing import Any
 
 from paxledger.coordination.holds import Claim, Held
 
-_LATE_S = 0.25  # after which a fault strikes a worker that makes no calls
+_LATE_S = 0.25  # After this time, a fault also strikes a worker that makes no calls.
 _REPLY_LATE_S = 0.5
 _PLACE_LATE_S = 5.0
 
@@ -33,7 +33,7 @@ class Traced:
     line: int
     waits_for_others: bool
     is_future: bool
-    revision: int = 0  # that it wrote
+    revision: int = 0  # This is the revision that the call wrote.
     is_cut_off: bool = False
 
 
@@ -45,16 +45,23 @@ class Strikes:
     """
 
     def __init__(self, tell: Callable[..., None], *, is_command: bool) -> None:
-        self._tell, self._is_command = tell, is_command
+        self._tell = tell
+        self._is_command = is_command
         self._armed: deque[dict[str, Any]] = deque(maxlen=1)
         self._go = threading.Event()
         self._holds: dict[int, Held] = {}
-        self.granted: deque[int] = deque(maxlen=64)  # leases that the program renews itself
+        self.granted: deque[int] = deque(maxlen=64)  # The program renews these leases itself.
 
     def arm(self, fault: dict[str, Any]) -> None:
         """Let a fault strike soon."""
-        late = _REPLY_LATE_S if fault["kind"] == "lose_reply" else _LATE_S
-        late = 0.0 if self._is_command else _PLACE_LATE_S if fault["line"] else late
+        if self._is_command:
+            late = 0.0  # The calls of a command are invisible, so there is none to wait for.
+        elif fault["line"]:
+            late = _PLACE_LATE_S
+        elif fault["kind"] == "lose_reply":
+            late = _REPLY_LATE_S
+        else:
+            late = _LATE_S
         self._armed.append({**fault, "late": time.monotonic() + late})
 
     def go(self) -> None:
@@ -63,7 +70,9 @@ class Strikes:
 
     def at_call(self, call: Traced, *, inside: bool) -> None:
         """Strike before a call, or when it has sent a request, if the fault is due there."""
-        if fault := self._take(call, lambda f: f["kind"] != "lose_reply" and f["inside"] == inside):
+        if fault := self._take_due_fault(
+            call, lambda f: f["kind"] != "lose_reply" and f["inside"] == inside
+        ):
             self._go.clear()
             self._strike(fault, call, "inside" if inside else "before")
             self._go.wait()
@@ -71,28 +80,29 @@ class Strikes:
 
     def loses_reply(self, call: Traced) -> bool:
         """Return whether the reply to this write is lost."""
-        if fault := self._take(call, lambda fault: fault["kind"] == "lose_reply"):
+        if fault := self._take_due_fault(call, lambda fault: fault["kind"] == "lose_reply"):
             self._strike(fault, call, "inside")
         return fault is not None
 
     def strike_if_late(self, call: Traced | None) -> None:
         """Strike a program that waits, computes or sleeps."""
-        if fault := self._take(None, lambda fault: time.monotonic() >= fault["late"]):
+        if fault := self._take_due_fault(None, lambda fault: time.monotonic() >= fault["late"]):
             if fault["kind"] == "lose_reply":
                 self._tell("missed")
             else:
                 self._strike(fault, call, "during")
 
-    def _take(
+    def _take_due_fault(
         self, call: Traced | None, is_due: Callable[[dict[str, Any]], bool]
     ) -> dict[str, Any] | None:
+        """Count a call towards the armed fault. Disarm and return the fault if it strikes now."""
         try:
             fault = self._armed[0]
             if not is_due(fault) or (call and fault["line"] not in (0, call.line)):
                 return None
             fault["call"] -= 1
             return self._armed.pop() if call is None or fault["call"] <= 0 else None
-        except IndexError:  # none is armed, or another thread has taken it
+        except IndexError:  # No fault is armed, or another thread has taken it.
             return None
 
     def _strike(self, fault: dict[str, Any], call: Traced | None, place: str) -> None:
@@ -105,7 +115,8 @@ class Strikes:
 
     def note(self, held: Held) -> None:
         """Remember a lease, a lock or a message that the program asks for."""
-        for key, each in list(self._holds.items())[:-2]:  # a release may still be on its way
+        # Keep the last two in any case, because their release may still be on its way.
+        for key, each in list(self._holds.items())[:-2]:
             if each._hold is not None and each._hold.ending() is not None:
                 self._holds.pop(key, None)
         self._holds.pop(id(held), None)

@@ -1,6 +1,12 @@
 """Reports each call of the program to Paxledger, and lets faults strike there.
 
 It wraps the classes of the client in this process, so the client itself knows nothing of checks.
+
+There are two layers of wrappers. The outer one is around the public methods. It reports each call
+with its source line, and lets a fault strike before it. The inner one is around `Call.start` and
+`Call.result`, through which each request passes. There a fault can strike while the request is in
+flight, or replace the reply to a write with a timeout. A context variable tells the inner layer to
+which call a request belongs.
 """
 
 from __future__ import annotations
@@ -80,12 +86,13 @@ class Tracer:
     """The calls of this process.
 
     Attributes:
-        count: Of the calls that have begun.
+        count: The number of calls that have begun.
         last_start: When the last one began.
     """
 
     def __init__(self, tell: Callable[..., None], strikes: Strikes) -> None:
-        self._tell, self._strikes = tell, strikes
+        self._tell = tell
+        self._strikes = strikes
         self._open: dict[int, Traced] = {}
         self._numbers = iter(range(1, sys.maxsize))
         self.process = os.getpid()
@@ -104,10 +111,11 @@ class Tracer:
                     shown = prefix + _PRIVATE.get(name, name)
                     if (name in _PRIVATE or name[0] != "_") and shown not in _NO_REQUEST:
                         setattr(owner, name, self._traced(method, shown, _awaits(owner, method)))
-        holds = (Held, "_take"), (messages.BaseMessage, "_adopt")
-        for owner, name in (Call, "start"), (Call, "result"), (Pages, "entries"), *holds:
-            around = getattr(self, f"_around_{name.lstrip('_')}")
-            setattr(owner, name, _wrapped(getattr(owner, name), around))
+        _wrap(Call, "start", self._around_start)
+        _wrap(Call, "result", self._around_result)
+        _wrap(Pages, "entries", self._around_entries)
+        _wrap(Held, "_take", self._around_take)
+        _wrap(messages.BaseMessage, "_adopt", self._around_take)
 
     # --- calls of the program
 
@@ -210,7 +218,8 @@ class Tracer:
     def _around_start(self, start: Callable[..., Any], request: Call[Any], *queue: Any) -> Any:
         if (call := _current.get()) is None or os.getpid() != self.process:
             return start(request, *queue)
-        if call.is_cut_off and not call.is_future:  # to wait for the timeout would take too long
+        # Raise the timeout at once, because waiting for it would take too long.
+        if call.is_cut_off and not call.is_future:
             call.is_cut_off = False
             text = f"{request.what}: the check has cut this client off"
             raise Timeout(text, outcome_unknown=request.is_write)
@@ -232,8 +241,6 @@ class Tracer:
     def _around_take(self, take: Callable[..., Any], held: Held, *args: Any, **kwargs: Any) -> Any:
         self._strikes.note(held)
         return take(held, *args, **kwargs)
-
-    _around_adopt = _around_take
 
     def _around_entries(self, entries: Callable[..., Any], *args: Any) -> Iterator[Entry]:
         for number, entry in enumerate(entries(*args)):
@@ -259,8 +266,10 @@ def _awaits(owner: type, method: Callable[..., Any]) -> bool:
     return is_operation or inspect.iscoroutinefunction(method)
 
 
-def _wrapped(method: Callable[..., Any], around: Callable[..., Any]) -> Callable[..., Any]:
-    return lambda *args, **kwargs: around(method, *args, **kwargs)
+def _wrap(owner: type, name: str, around: Callable[..., Any]) -> None:
+    """Replace a method by `around`, which gets the original as its first argument."""
+    method = getattr(owner, name)
+    setattr(owner, name, lambda *args, **kwargs: around(method, *args, **kwargs))
 
 
 def _caller(frame: FrameType | None) -> FrameType | None:

@@ -36,11 +36,11 @@ from paxledger.transport import connection
 Program = Callable[[Any], Any] | list[str]
 
 _POLL_S = 0.02
-_IDLE_S = 0.002  # after a round without a call, which would otherwise flood the check
-_LAST_ROUND_S = 1.0  # for a round that may never end
+_IDLE_S = 0.002  # Without this pause, rounds that make no call would flood the check.
+_LAST_ROUND_S = 1.0  # After "stop", a round that may never end gets this much time.
 _TEXT_MAX = 2000
 _FRAMES_MAX = 20
-# What a fault can cause in a correct program.
+# A fault can cause these errors in a correct program.
 _EXCUSABLE = (
     TimeoutError,
     asyncio.TimeoutError,
@@ -64,7 +64,8 @@ def main(
     """Run until the check says "stop"."""
     os.environ.update(settings["environment"])
     # Every client of this process passes the gate, also one that the program opens itself.
-    routes, parse = settings["routes"], connection._endpoints
+    routes = settings["routes"]
+    parse = connection._endpoints
     connection._endpoints = lambda addresses: [routes.get(e, e) for e in parse(addresses)]
     _Worker(channel, program, codec, settings).run()
 
@@ -78,7 +79,9 @@ class _Worker:
     def __init__(
         self, channel: socket.socket, program: Program, codec: str | Codec, settings: dict[str, Any]
     ) -> None:
-        self._channel, self._program, self._settings = channel, program, settings
+        self._channel = channel
+        self._program = program
+        self._settings = settings
         self._options = {"codec": codec, "timeout": settings["timeout"]}
         self._sending = threading.RLock()
         self._strikes = Strikes(self._tell, is_command=isinstance(program, list))
@@ -90,7 +93,7 @@ class _Worker:
 
     def run(self) -> NoReturn:
         self._tracer.install()
-        threading.Thread(target=self._obey, name="paxledger worker", daemon=True).start()
+        threading.Thread(target=self._read_orders, name="paxledger worker", daemon=True).start()
         self._tell("ready")
         if isinstance(self._program, list):
             self._repeat(_run_command, self._program)
@@ -143,7 +146,7 @@ class _Worker:
         return _IDLE_S
 
     def _tell(self, event: str, *fields: Any) -> None:
-        if os.getpid() == self._tracer.process:  # not in a fork of the program
+        if os.getpid() == self._tracer.process:  # A fork of the program must stay silent.
             with self._sending:
                 line = json.dumps([event, time.monotonic(), *fields]) + "\n"
                 self._channel.sendall(line.encode())
@@ -156,7 +159,7 @@ class _Worker:
 
     # --- in a thread
 
-    def _obey(self) -> None:
+    def _read_orders(self) -> None:
         unread = b""
         while True:
             if select.select([self._channel], [], [], _POLL_S)[0]:
@@ -174,7 +177,8 @@ class _Worker:
 
     def _end_if_endless(self, stopped_at: float) -> None:
         """End a round that waits for work or loops for ever, and report one that hangs."""
-        now, call = time.monotonic(), self._tracer.open_call()
+        now = time.monotonic()
+        call = self._tracer.open_call()
         if now < (late := stopped_at + _LAST_ROUND_S):
             return
         waits = call is not None and call.waits_for_others and now > call.start + _LAST_ROUND_S
@@ -187,9 +191,8 @@ class _Worker:
 
     def _stack(self) -> list[Any]:
         top = sys._current_frames().get(threading.main_thread().ident or 0)
-        frames = _frames(
-            list(traceback.walk_stack(top))[-2::-1]
-        )  # the lowest starts the fork server
+        # Skip the outermost frame, which only starts the fork server.
+        frames = _frames(list(traceback.walk_stack(top))[-2::-1])
         if self._task is None or frames:
             return frames
         awaited: Any = self._task.get_coro()
@@ -208,12 +211,13 @@ def _run_command(command: list[str]) -> None:
 def _is_excusable(failure: BaseException, depth: int = 0) -> bool:
     if isinstance(failure, (*_EXCUSABLE, CommandFailed)) or vars(failure).get("_lacks_lease"):
         return True
-    causes = getattr(failure, "exceptions", None) or [failure.__cause__]  # of a group
+    # An exception group is excusable if all of its members are.
+    causes = getattr(failure, "exceptions", None) or [failure.__cause__]
     return depth < 5 and all(each and _is_excusable(each, depth + 1) for each in causes)
 
 
 def chain_of(failure: BaseException) -> list[Any]:
-    """Return an exception and those before it, the first first: [(frames, message)].
+    """Return an exception and those before it, the oldest first: [(frames, message)].
 
     Frames lack their source, because only the process of the check has that of a notebook.
     """

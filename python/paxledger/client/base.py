@@ -94,7 +94,8 @@ class BaseClient(HistoryCalls, BackupCalls):
         pages in the background, and keeps what exceeds 16 MiB in a temporary file.
 
         Args:
-            prefix: Of the keys, which are returned as `bytes` if it is `bytes`, else as `str`.
+            prefix: What the keys begin with. They are returned as `bytes` if it is `bytes`, and
+                otherwise as `str`.
             start: Only keys from this one on.
             stop: Only keys below this one.
             reverse: The last key first.

@@ -74,7 +74,7 @@ class Client(BaseClient):
             function: Gets a `Transaction`.
             retry_for: Seconds after which it starts no further attempt.
             guard: Commit only while this lock is held; else raise LockLost.
-            codec: Instead of the client's.
+            codec: Overrides the client's codec.
             timeout: Seconds for each request.
 
         Raises:
@@ -108,7 +108,7 @@ class Client(BaseClient):
             [b'safe']
         """
         past = Past(self, when, timeout)
-        past._fix()
+        past._resolve_revision()
         return past
 
     def watch(
@@ -130,12 +130,12 @@ class Client(BaseClient):
         No change after it returns is missed, whichever nodes fail, and however slowly it is read.
 
         Args:
-            prefix: Of the keys, as for `scan`.
-            key: Instead: only this key.
+            prefix: What the keys begin with, as for `scan`.
+            key: Watch only this key, instead of a prefix.
             start: Only keys from this one on.
             stop: Only keys below this one.
             after: Begin after this revision, as far back as the ledger is kept.
-            initial: Instead: begin with the present keys, as puts.
+            initial: Begin with the present keys, as puts. It excludes `after`.
             previous: Give each change the entry that it replaces.
             node: See `get`.
             codec: See `get`.

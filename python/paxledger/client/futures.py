@@ -1,4 +1,9 @@
-"""The operations of a client as futures, and the thread that completes them."""
+"""The operations of a client as futures, and the thread that completes them.
+
+The caller's thread starts each request, and stores its future under a token. A background thread
+takes the outcomes from the C++ client's queue, and completes the futures. That thread starts on
+demand, and ends after a second without work. A forked process gets a queue and a thread of its own.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +28,7 @@ from paxledger.transport.styles import Pending
 from paxledger.transport.turns import NO_TURN, Progress
 
 _log = logging.getLogger("paxledger")
-_FULL_S = 0.0005  # between two looks whether another request may be sent
+_POLL_WHEN_FULL_S = 0.0005  # A caller looks this often whether it may send another request.
 _IDLE_S = 1.0  # The thread that completes futures ends after so long without work.
 
 
@@ -40,15 +45,16 @@ class _LazyFuture(Future[T]):
     watched = False
 
     def __init__(self, lock: threading.RLock, call: Call[T]) -> None:
-        self._lock = lock  # guards `watched`, and the state until then
-        self.call: Call[T] | None = call  # until it has ended
+        self._lock = lock  # It guards `watched`, and the state while that is false.
+        self.call: Call[T] | None = call  # It is None once the call has ended.
 
     def __getattr__(self, name: str) -> Any:
         if name not in ("_condition", "_waiters", "_done_callbacks"):
             raise AttributeError(name)
         with self._lock:
             if not self.watched:
-                self._waiters, self._condition = [], threading.Condition()
+                self._waiters = []
+                self._condition = threading.Condition()
                 self._done_callbacks: list[Callable[[Future[T]], object]] = []
                 self.watched = True
         return object.__getattribute__(self, name)
@@ -88,7 +94,7 @@ class PendingFutures(Operations):
 
     def __init__(self, connection: Connection, codec: str | Codec) -> None:
         super().__init__(connection, codec)
-        self._completers: dict[int, _Completer] = {}  # a fork needs its own
+        self._completers: dict[int, _Completer] = {}  # Each fork needs its own.
 
     def _run(self, call: Call[T]) -> Future[T]:
         process = self._core.check()
@@ -136,14 +142,15 @@ class _Completer:
         self._connection = connection
         self._queue = _core.CompletionQueue()
         self._progress = Progress()
-        self._lock = threading.RLock()  # guards what follows
+        self._lock = threading.RLock()  # It guards the following attributes.
         self._pending: dict[int, _LazyFuture[Any]] = {}
         self._thread: threading.Thread | None = None
 
     def run(self, call: Call[T]) -> Future[T]:
         future = _LazyFuture(self._lock, call)
         since = 0.0
-        # Ctrl-C could leave a condition variable locked. A callback must not wait for its thread.
+        # This loop polls, because Ctrl-C could leave a condition variable locked. A callback skips
+        # it, because it runs on the thread that makes room.
         while (
             len(self._pending) >= self._connection.pending_max
             and threading.current_thread() is not self._thread
@@ -152,7 +159,7 @@ class _Completer:
             if self._progress.left(call, since) == 0:
                 call.complete(future, NO_TURN)
                 return future
-            time.sleep(_FULL_S)
+            time.sleep(_POLL_WHEN_FULL_S)
         with self._lock:
             if self._thread is None:
                 thread = threading.Thread(
@@ -178,8 +185,9 @@ class _Completer:
         self._progress.note(drained)
         for token, outcome in drained:
             if (future := self._pending.pop(token, None)) is None or future.call is None:
-                continue  # Ctrl-C kept the call from being remembered
-            call, future.call = future.call, None
+                continue  # Ctrl-C came before the future was stored.
+            call = future.call
+            future.call = None
             if isinstance(outcome, int) and not future.watched:
                 future._result = outcome
                 future._state = FINISHED
@@ -202,5 +210,5 @@ class _Completer:
                 try:
                     if following := call.complete(future, outcome):
                         self._continue(future, following)
-                except BaseException:  # such as sys.exit() in a callback
+                except BaseException:  # A callback may even call sys.exit().
                     _log.exception("a callback of a future raised")

@@ -1,4 +1,8 @@
-"""The calls for what changed: the history, differences, and undos."""
+"""The calls for what changed: the history, differences, and undos.
+
+The C++ client keeps the position of a listing in a cursor, and each call fetches one page. The
+pages of an undo's plan, and its transactions, stay in C++ too (cpp/client/keys/undo.hpp).
+"""
 
 from __future__ import annotations
 
@@ -42,7 +46,7 @@ def _user_of(user: str | None) -> Any:
 
 
 class HistoryCalls(Operations):
-    """Those of `Client` and `AsyncClient`."""
+    """The methods of `Client` and `AsyncClient` that list changes and take them back."""
 
     @streams
     def history(
@@ -63,7 +67,7 @@ class HistoryCalls(Operations):
 
         Args:
             key: It need not exist any more.
-            prefix: Instead: of all keys that begin with this.
+            prefix: List the changes of all keys that begin with this, instead of one key.
             revision: Only changes up to this revision.
             after: Only changes above this revision.
             limit: At most so many.
@@ -117,7 +121,7 @@ class HistoryCalls(Operations):
         """Yield the keys that differ between two moments, in the order of their bytes.
 
         Args:
-            prefix: Of the keys, as for `scan`.
+            prefix: What the keys begin with, as for `scan`.
             since: A revision, a `datetime`, or a text such as `"10m ago"`.
             until: The second moment; by default now.
             key: Instead of a prefix: only this key.
@@ -230,7 +234,7 @@ class HistoryCalls(Operations):
             for sentence in plan._core.warnings():
                 warnings.warn(sentence, stacklevel=4)
         elif any(each is not None for each in terms.values()):
-            raise BadRequest("a plan takes no further arguments")
+            raise BadRequest("a plan takes no further arguments; pass them to plan_undo()")
         else:
             plan = revision
         send = partial(self._core.undo, plan._core)

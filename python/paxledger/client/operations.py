@@ -82,10 +82,10 @@ class Operations(Caller):
             value: What the codec takes; at most 2 MiB when encoded.
             if_revision: Only if the key has this revision; 0: only if it does not exist.
             ttl: Delete the key after so many seconds, unless it is written again before.
-            lease: Instead: delete it when this lease ends.
+            lease: Delete the key when this lease ends. It excludes `ttl`.
             guard: Only while this lock is held.
             receipt: Save a proof of the write in this file, which can be checked without a node.
-            codec: Instead of the client's.
+            codec: Overrides the client's codec.
             timeout: Seconds; by default the client's.
 
         Returns:
@@ -97,7 +97,7 @@ class Operations(Caller):
             NotFound: The lease has ended.
             Timeout: The outcome is unknown.
             ReceiptError: The value was written, but there is no receipt.
-            Error: Any other one: nothing was changed.
+            Error: After any other error, nothing was changed.
 
         Example:
             >>> revision = db.put("counter", "1", if_revision=0)
@@ -140,7 +140,7 @@ class Operations(Caller):
         Raises:
             CompareFailed: The key has another revision, which is in `.revision`.
             Timeout: The outcome is unknown.
-            Error: Any other one: nothing was changed.
+            Error: After any other error, nothing was changed.
 
         Example:
             >>> _ = db.put("k", "v")
@@ -160,14 +160,14 @@ class Operations(Caller):
         missing key counts as 0. The key keeps its lease or its time to live.
 
         Raises:
-            BadRequest: The value is no whole number, or the sum needs more than 64 bits.
+            BadRequest: The value is not a whole number, or the sum needs more than 64 bits.
             Error: As `put`.
 
         Example:
             >>> db.increment("hits"), db.increment("hits", -3)
             (1, -2)
         """
-        if self._codec is find_codec("msgpack"):  # it would read the digit 1 as 49
+        if self._codec is find_codec("msgpack"):  # That codec would read the digit 1 as 49.
             raise BadRequest("increment stores decimal digits; use a client with codec='json'")
         amount = whole(amount, "amount", -(1 << 63), (1 << 63) - 1)
         send = partial(self._core.increment, key_bytes(key), amount)
@@ -191,15 +191,15 @@ class Operations(Caller):
 
         Args:
             key: See `put`.
-            default: For a key that does not exist.
+            default: What to return if the key does not exist.
             revision: What the key had at this revision, as far back as the ledger is kept.
-            at: The same at this time, by the clocks of the leaders; also as in `"10m ago"`.
+            at: What the key had at this time, by the leaders' clocks; also a text like `"10m ago"`.
             verify: Demand a proof of the value, or that the key does not exist.
             consistency: `"linearizable"` sees every write that was acknowledged before;
                 `"local"` sees what the asked node has applied, maybe long ago; `"ledger"` is
                 linearizable and records the read as a block of the chain.
             node: Ask only this node: its id, or for a list of addresses the index.
-            codec: Instead of the client's.
+            codec: Overrides the client's codec.
             timeout: Seconds; by default the client's.
 
         Raises:
@@ -283,11 +283,11 @@ class Operations(Caller):
 
         Args:
             when: Conditions of `paxledger.op`.
-            then: Its operations, for when all conditions hold. No key is written twice.
-            otherwise: The same, for when one does not.
+            then: The operations to run if all conditions hold. No key is written twice.
+            otherwise: The operations to run if a condition does not hold.
             guard: Run it only while this lock is held, or all of these.
             receipt: Save a proof of its writes in this file, if it changes a key.
-            codec: Instead of the client's.
+            codec: Overrides the client's codec.
             timeout: Seconds; by default the client's.
 
         Raises:
@@ -297,7 +297,7 @@ class Operations(Caller):
             Timeout: The outcome is unknown.
             ReceiptError: It ran, but there is no receipt.
             CodecError: If its `commit` is not None, it ran, and that has the results.
-            Error: Any other one: nothing was changed.
+            Error: After any other error, nothing was changed.
 
         Example:
             >>> from paxledger import op
@@ -352,7 +352,7 @@ class Operations(Caller):
 
         Args:
             items: A mapping, or any iterable of (key, value). It is read as the writes proceed.
-            codec: Instead of the client's.
+            codec: Overrides the client's codec.
             timeout: Seconds for each transaction.
 
         Raises:
@@ -387,7 +387,8 @@ class Operations(Caller):
         """
         if isinstance(keys, (str, bytes)):
             raise TypeError("keys must be a list of keys; get() reads one")
-        names, read = list(keys), (mode_of(consistency), revision_of(revision))
+        names = list(keys)
+        read = (mode_of(consistency), revision_of(revision))
         send = partial(self._core.get_many, list(map(key_bytes, names)), *read)
         finish = partial(values_of, names, default, self._choose(codec))
         return self._read_call("get_many", None, send, finish, timeout, node)

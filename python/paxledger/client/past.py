@@ -1,4 +1,9 @@
-"""The data as it was at one moment."""
+"""The data as it was at one moment.
+
+A `Past` holds no data. It asks the cluster once for the revision of its moment, and then passes
+that as `revision=` to the client's ordinary reads. The node rebuilds each page of the old state
+from the present keys and its history (cpp/history/past_keys.hpp).
+"""
 
 from __future__ import annotations
 
@@ -19,7 +24,7 @@ class BasePast:
     """The reads of a client, at a fixed revision. Keywords are those of the client's methods.
 
     Attributes:
-        revision: The last one that it has; None until the moment was looked up.
+        revision: The revision at which it reads; None until the moment was looked up.
     """
 
     def __init__(self, client: BaseClient, when: Moment, timeout: float | None) -> None:
@@ -29,7 +34,7 @@ class BasePast:
         self._find = client._read_call("as_of", None, find, its_revision, timeout)
 
     @waits
-    def _fix(self) -> Steps[int]:
+    def _resolve_revision(self) -> Steps[int]:
         if self.revision is None:
             found = yield self._find
             if self.revision is None:  # Another task may have been faster.
@@ -37,8 +42,9 @@ class BasePast:
         return self.revision
 
     def _read(self, name: str, *arguments: Any, **options: Any) -> Steps[Any]:
-        revision = yield from BasePast._fix(self)
-        build = getattr(Operations, name).__wrapped__
+        """Run the client's operation of this name at the revision."""
+        revision = yield from BasePast._resolve_revision(self)
+        build = getattr(Operations, name).__wrapped__  # It returns the call without running it.
         call: Call[Any] = build(self._client, *arguments, revision=revision, **options)
         return (yield call)
 
@@ -70,7 +76,7 @@ class BasePast:
     @streams
     def scan(self, /, prefix: Key = "", **options: Any) -> Stream[Entry]:
         """Yield the entries whose keys began with `prefix`."""
-        revision = yield from BasePast._fix(self)
+        revision = yield from BasePast._resolve_revision(self)
         yield from BaseClient.scan(self._client, prefix, revision=revision, **options)
 
     def __repr__(self) -> str:
@@ -106,5 +112,5 @@ class AsyncPast(BasePast):
     _style = Async()
 
     def __await__(self) -> Generator[Any, None, AsyncPast]:
-        yield from self._fix().__await__()
+        yield from self._resolve_revision().__await__()
         return self

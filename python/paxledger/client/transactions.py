@@ -1,4 +1,11 @@
-"""Transactions that are functions: `Client.transact`. cpp/client/keys/attempt.hpp has the logic."""
+"""`Client.transact`: optimistic transactions that are written as functions.
+
+Each attempt calls the user's function once. Its reads all see one revision, and its writes are only
+collected. The commit then sends the writes, on the condition that nothing that was read has
+changed. If something has, the function runs again.
+
+The C++ client keeps the reads and writes, and decides on retries (cpp/client/keys/attempt.hpp).
+"""
 
 from __future__ import annotations
 
@@ -33,7 +40,10 @@ class Workspace:
     def __init__(
         self, client: Caller, codec: Codec, timeout: float | None, core: _core.Attempt
     ) -> None:
-        self._client, self._codec, self._timeout, self._core = client, codec, timeout, core
+        self._client = client
+        self._codec = codec
+        self._timeout = timeout
+        self._core = core
         self._has_ended = self._is_outdated = False
         self._writes = 0
 
@@ -48,7 +58,9 @@ class Workspace:
     ) -> Steps[list[Any]]:
         """Return the values of several keys, with one request."""
         names = list(keys)
-        found = yield from self._read(partial(self._open.get_many, list(map(key_bytes, names))))
+        found = yield from self._read(
+            partial(self._open_attempt.get_many, list(map(key_bytes, names)))
+        )
         return values_of(names, default, self._choose(codec), found)
 
     @waits
@@ -59,7 +71,7 @@ class Workspace:
         """
         scan = op.scan(prefix, **options)
         query = scan.keys.bounds, limit_of(scan.limit), scan.keys_only, scan.reverse
-        found = yield from self._read(partial(self._open.scan, *query))
+        found = yield from self._read(partial(self._open_attempt.scan, *query))
         codec = None if scan.keys_only else self._choose(scan.codec)
         return list(entries_of(found.value, found.height, scan.keys.named, codec))
 
@@ -85,7 +97,7 @@ class Workspace:
             raise TypeError(f"ack takes a message, not {type(message).__qualname__}")
         if message._hold is None:
             raise BadRequest("ack takes a message of a group; subscribe with group=")
-        self._open.ack(message._hold)
+        self._open_attempt.ack(message._hold)
 
     def publish(
         self,
@@ -98,8 +110,9 @@ class Workspace:
         codec: str | Codec | None = None,
     ) -> None:
         """Add a message to the topic of this name with the writes; see `Topic.publish`."""
-        name, terms = name_bytes("topic", topic), publish_terms(delay, id, id_ttl)
-        self._open.publish(name, encode_value(self._choose(codec), topic, value), *terms)
+        name = name_bytes("topic", topic)
+        terms = publish_terms(delay, id, id_ttl)
+        self._open_attempt.publish(name, encode_value(self._choose(codec), topic, value), *terms)
 
     def delete(self, key: Key) -> None:
         """Delete a key when the transaction commits."""
@@ -114,14 +127,14 @@ class Workspace:
         self._for_write().remove_range((b"", b""))
 
     @property
-    def _open(self) -> _core.Attempt:
+    def _open_attempt(self) -> _core.Attempt:
         if self._has_ended:
             raise BadRequest("the transaction has ended; use it only inside its function")
         return self._core
 
     def _for_write(self) -> _core.Attempt:
         self._writes += 1
-        return self._open
+        return self._open_attempt
 
     def _choose(self, codec: str | Codec | None) -> Codec:
         return self._codec if codec is None else find_codec(codec)
@@ -132,7 +145,7 @@ class Workspace:
             while True:
                 writes = self._writes
                 found: Outcome = yield call
-                if writes == self._writes:  # else another task has written meanwhile
+                if writes == self._writes:  # If another task wrote meanwhile, read again.
                     return found
         except Pruned as error:
             self._is_outdated = True
@@ -140,15 +153,16 @@ class Workspace:
 
     @contextlib.contextmanager
     def _until_outdated(self) -> Iterator[None]:
+        """Leave the user's function if its revision is gone. The commit then starts a retry."""
         try:
             yield
         except Outdated:
-            if not self._is_outdated:  # it is that of a transaction around this one
+            if not self._is_outdated:  # The error belongs to an enclosing transaction.
                 raise
 
     @waits
     def _commit(self) -> Steps[_core.Attempt | None]:
-        """Return the next attempt, if one is needed."""
+        """Commit the writes. Return None on success, and otherwise the next attempt."""
         self._has_ended = True
         try:
             yield self._client._write_call(
@@ -238,7 +252,7 @@ async def run_async(
     retry_for: float,
     guard: Held | None,
 ) -> Any:
-    """The same with an `AsyncClient`."""
+    """Do what `AsyncClient.transact` says."""
     attempt = _first_attempt(client, timeout, retry_for, guard)
     while attempt:
         transaction = AsyncTransaction(client, codec, timeout, attempt)

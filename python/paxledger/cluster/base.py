@@ -1,4 +1,12 @@
-"""The interface that live and simulated clusters share."""
+"""The interface that live and simulated clusters share.
+
+`BaseCluster` keeps the list of the faults in effect. The cluster itself knows only one effect for
+each link. So every change of the list sets the links to the sum of their faults, which lets faults
+overlap and be undone in any order.
+
+The console and the command line can inject and heal faults too. `faults()` therefore compares the
+list with the real state of nodes and links, and corrects it.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +25,7 @@ from paxledger.cluster.status import ClusterStatus, NodeStatus
 from paxledger.codecs import Codec
 from paxledger.errors import BadRequest, Error, NoQuorum
 
-NodeName = int | str  # an id, or "leader"
+NodeName = int | str  # It is an id, or "leader".
 
 _POLL_S = 0.01
 _STATE_AFTER = {"kill": "stopped", "stop": "stopped", "crash": "stopped", "pause": "paused"}
@@ -36,10 +44,10 @@ class BaseCluster(ABC):
     ids: tuple[int, ...]
 
     def __init__(self) -> None:
-        self._changing = threading.RLock()  # one change of the faults at a time
-        self._faults: list[Fault] = []  # those in effect
+        self._changing = threading.RLock()  # It allows one change of the faults at a time.
+        self._faults: list[Fault] = []  # These are in effect.
         self._fault_history: list[Fault] = []
-        self._console: Any = None  # the widget, once it was shown
+        self._console: Any = None  # This is the widget, once it was shown.
 
     # ---- state
 
@@ -244,7 +252,7 @@ class BaseCluster(ABC):
             if not any({a, b} <= set(group) for group in listed)
         ]
         if not links:
-            raise BadRequest(f"no links between these groups: {listed}")
+            raise BadRequest(f"no links between these groups: {listed}; name disjoint groups")
         text = " | ".join(" ".join(map(str, group)) for group in listed)
         return self._inject(f"partition {text}", links, LinkEffect(block=True), one_way)
 
@@ -332,19 +340,21 @@ class BaseCluster(ABC):
             b: Another node.
             one_way: Only what `a` sends to `b`.
         """
-        a, b = self._id(a), self._id(b)
+        a = self._id(a)
+        b = self._id(b)
         links = [(a, b)] if one_way else [(a, b), (b, a)]
         with self._changing:
             for fault in self._faults:
                 for link in links:
                     fault._links.pop(link, None)
-            self._update(links, f"reconnect {a} {b}")
+            self._apply_link_faults(links, f"reconnect {a} {b}")
             self.faults()
 
     def _disturb(
         self, kind: str, a: NodeName, b: NodeName, detail: str, effect: LinkEffect, one_way: bool
     ) -> Fault:
-        a, b = self._id(a), self._id(b)
+        a = self._id(a)
+        b = self._id(b)
         if a == b:
             raise BadRequest(f"a link needs two different nodes, not {a} and {b}")
         text = f"{kind} {a} {b}{detail}" + (" --one-way" if one_way else "")
@@ -358,17 +368,17 @@ class BaseCluster(ABC):
             fault = Fault(self, text, nodes, dict.fromkeys(links, effect), self._now())
             self._faults.append(fault)
             try:
-                self._update(links, text)
+                self._apply_link_faults(links, text)
             except BaseException:
                 self._faults.remove(fault)
                 with contextlib.suppress(Error):
-                    self._update(links, f"undo {text}")
+                    self._apply_link_faults(links, f"undo {text}")
                 raise
             self._faults.remove(fault)
             fault.start = self._now()
             return self._begin(fault)
 
-    def _update(self, links: Iterable[Link], reason: str) -> None:
+    def _apply_link_faults(self, links: Iterable[Link], reason: str) -> None:
         """Give links the sum of all faults in effect."""
         effects = {}
         for link in links:
@@ -391,7 +401,8 @@ class BaseCluster(ABC):
             []
         """
         with self._changing:
-            states, links = self._states(), self.link_faults()
+            states = self._states()
+            links = self.link_faults()
             for fault in list(self._faults):
                 # Anybody may have healed the cluster, also from the command line.
                 is_halted = any(states[n] == _STATE_AFTER.get(fault.kind) for n in fault.nodes)
@@ -416,7 +427,7 @@ class BaseCluster(ABC):
     def _begin(self, fault: Fault) -> Fault:
         self._faults.append(fault)
         self._fault_history.append(fault)
-        self.faults()  # notes which earlier ones this one has ended
+        self.faults()  # This drops the earlier faults that the new one has ended.
         return fault
 
     def _undo(self, fault: Fault) -> None:
@@ -426,7 +437,7 @@ class BaseCluster(ABC):
             self._faults.remove(fault)
             try:
                 if fault._links:
-                    self._update(fault._links, f"undo {fault.text}")
+                    self._apply_link_faults(fault._links, f"undo {fault.text}")
                 elif fault.kind != "pause":
                     self.start(fault.nodes[0])
                 elif not any(
@@ -434,7 +445,7 @@ class BaseCluster(ABC):
                 ):
                     self._order("resume", fault.nodes[0])
             except BaseException:
-                self._faults.append(fault)  # it can be tried again
+                self._faults.append(fault)  # The caller can try again.
                 raise
             fault.end = self._now()
 
@@ -453,7 +464,8 @@ class BaseCluster(ABC):
         """Return the widget that shows this cluster, or None."""
 
     def _to_html(self, title: str) -> str:
-        faults, links = self.faults(), self.link_faults()
+        faults = self.faults()
+        links = self.link_faults()
         for link in {link for fault in faults for link in fault._links}:
             links.pop(link, None)
         warnings = [fault.text for fault in faults]

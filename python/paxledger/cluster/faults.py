@@ -60,7 +60,9 @@ class LinkEffect:
 
 def _either(p: float, q: float) -> float:
     """Return the probability of at least one of two independent events."""
-    return 1 - (1 - p) * (1 - q) if p and q else p or q
+    if p == 0 or q == 0:
+        return p + q  # The formula below would add a rounding error.
+    return 1 - (1 - p) * (1 - q)
 
 
 class Fault:
@@ -97,7 +99,7 @@ class Fault:
         self.start = start
         self.end: float | None = None
         self._links = dict(links)
-        self._cluster = cluster  # a BaseCluster
+        self._cluster = cluster  # It is a BaseCluster, whose module imports this one.
 
     @property
     def active(self) -> bool:

@@ -1,4 +1,9 @@
-"""Clusters whose nodes are processes of this machine."""
+"""Clusters whose nodes are processes of this machine.
+
+`_core.LocalCluster` starts and signals the processes, with the same code as `paxledger up` and
+`paxledger fault`. This module adds temporary clusters, and ties the nodes to the lifetime of the
+Python object: `close`, garbage collection and the end of the interpreter all lead to `_close`.
+"""
 
 from __future__ import annotations
 
@@ -68,7 +73,7 @@ class Cluster(BaseCluster):
         1
     """
 
-    _ended = True  # nothing is left to clean up
+    _ended = True  # Until `__init__` has succeeded, there is nothing to clean up.
 
     def __init__(
         self,
@@ -136,7 +141,7 @@ class Cluster(BaseCluster):
             weakref.WeakValueDictionary()
         )
         self._ended = False
-        _open[id(self)] = self
+        _open_clusters[id(self)] = self
 
     # ---- starting and stopping
 
@@ -239,7 +244,7 @@ class Cluster(BaseCluster):
                 if not kill:
                     self._core.end(False)
             finally:
-                self._core.end(True)  # kills what is left, also after Ctrl-C
+                self._core.end(True)  # This kills the remaining nodes, also after Ctrl-C.
                 self._ended = True
                 for fault in self._faults:
                     fault.end = self._now()
@@ -298,14 +303,14 @@ class Cluster(BaseCluster):
 
     def _adopt(self, client: AnyClient) -> AnyClient:
         connection = client._connection
-        connection.cluster = self  # so that the nodes run as long as the client is used
+        connection.cluster = self  # The nodes must run for as long as the client is used.
         self._connections[id(connection)] = connection
         return client
 
     @property
     def _address(self) -> Path:
         self._check_usable()
-        return Path(self.file)  # also has the keys
+        return Path(self.file)  # Unlike the endpoints, it also works for a secured cluster.
 
     # ---- state
 
@@ -327,7 +332,8 @@ class Cluster(BaseCluster):
             reports[node]["etcd_front"] = state
         # An older connection may not know yet that a node restarted.
         with Client(self._address) as db:
-            core, endpoint_of = db._connection.core, db._connection.endpoint_of
+            core = db._connection.core
+            endpoint_of = db._connection.endpoint_of
             calls: dict[int, Any] = {
                 node: core.admin("status", b"", (None, _STATUS_TIMEOUT_S, endpoint_of(node)))
                 for node, report in reports.items()
@@ -408,7 +414,7 @@ class Cluster(BaseCluster):
         return "\n".join(text.splitlines()[-lines:])
 
     def _note_others(self, states: Mapping[int, str], links: dict[Link, LinkEffect]) -> None:
-        killed = self._usable.faults()["killed"]  # also while a node is being started again
+        killed = self._usable.faults()["killed"]  # A node stays in this list while it starts again.
         stopped = {(fault.kind, fault.nodes[0]) for fault in self._faults if not fault._links}
         for node, state in states.items():
             kind = "pause" if state == "paused" else "kill"
@@ -533,13 +539,14 @@ def _write_configuration(directory: Path, settings: dict[str, Any]) -> Path:
     return file
 
 
-# All clusters by their addresses: unlike a WeakSet, it can be read while another thread adds one.
-_open: weakref.WeakValueDictionary[int, Cluster] = weakref.WeakValueDictionary()
+# The keys are the `id()` of each cluster. Unlike a WeakSet, this dictionary can be read while
+# another thread adds one.
+_open_clusters: weakref.WeakValueDictionary[int, Cluster] = weakref.WeakValueDictionary()
 
 
 @atexit.register
 def _close_all() -> None:
-    for reference in _open.valuerefs():
+    for reference in _open_clusters.valuerefs():
         cluster = reference()
         if cluster is not None:
             with contextlib.suppress(Exception):

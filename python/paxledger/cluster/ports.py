@@ -14,12 +14,12 @@ from typing import IO
 
 from paxledger.errors import ProcessError
 
-_BLOCK = 32  # 9 nodes have 27 ports
+_BLOCK = 32  # The largest cluster has 9 nodes, with 3 ports each.
 _BLOCKS_MAX = 110
 
 
 def _outgoing_range() -> tuple[int, int]:
-    """The ports that the system gives to outgoing connections, which may be taken at any time."""
+    """Return the range of ephemeral ports, which outgoing connections may take at any time."""
     try:
         text = Path("/proc/sys/net/ipv4/ip_local_port_range").read_text(encoding="ascii")
         first, last = (int(word) for word in text.split())
@@ -29,7 +29,7 @@ def _outgoing_range() -> tuple[int, int]:
 
 
 def _first_ports() -> list[int]:
-    """Where blocks may begin: below the outgoing range if there is room, else above it."""
+    """Return where blocks may begin: below the ephemeral ports if there is room, else above."""
     first, last = _outgoing_range()
     below = range(first - _BLOCK, 10_000, -_BLOCK)[:_BLOCKS_MAX]
     above = range(last + 1, 65_536 - _BLOCK, _BLOCK)[:_BLOCKS_MAX]
@@ -75,7 +75,8 @@ class PortBlock:
     def _reserve(self, folder: Path) -> None:
         candidates = _first_ports()
         random.shuffle(candidates)
-        candidates.sort(key=lambda first: not (folder / str(first)).exists())  # clean up first
+        # Prefer blocks with leftover directories, so that those get removed.
+        candidates.sort(key=lambda first: not (folder / str(first)).exists())
         for first in candidates:
             lock = (folder / f"{first}.lock").open("w")
             try:
@@ -97,17 +98,17 @@ class PortBlock:
         )
 
     def take(self) -> int:
-        """Returns the next port."""
+        """Return the next port."""
         return next(self._ports)
 
     def close(self) -> None:
-        """Removes the directory and lets others have the ports."""
+        """Remove the directory, and let others have the ports."""
         if not self._lock.closed:
             shutil.rmtree(self.directory, ignore_errors=True)
         self._lock.close()
 
     def __del__(self) -> None:
-        if hasattr(self, "_lock"):  # the cluster could not be created
+        if hasattr(self, "_lock"):  # It is missing if `__init__` has failed.
             self.close()
 
     @classmethod

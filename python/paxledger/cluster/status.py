@@ -93,7 +93,7 @@ class ClusterStatus(tuple[NodeStatus, ...]):
         """Create it from the fields of `NodeStatus` and of `/status` (docs/reference/http.md)."""
         reports = list(reports)
         newest = max(reports, key=lambda report: report.get("epoch", 0), default={})
-        voters = newest.get("voters")  # a node that is behind knows only earlier ones
+        voters = newest.get("voters")  # A node that lags may know only earlier voters.
         rows = [*reports, *_unlisted_voters(reports, newest)]
         top = max((report.get("height") or 0 for report in rows), default=0)
         names = NodeStatus.__dataclass_fields__.keys() - {"lag", "leader", "problem", "votes"}
@@ -230,7 +230,7 @@ def _time_of(text: str | None) -> datetime | None:
 def _unlisted_voters(
     reports: Sequence[Mapping[str, Any]], witness: Mapping[str, Any]
 ) -> Iterator[dict[str, Any]]:
-    """Reports of the voters that were not asked, from what `witness` hears of them."""
+    """Yield a report for each voter that was not asked, from what `witness` hears of it."""
     listed = {report["id"] for report in reports}
     heard = {peer["node"]: peer for peer in witness.get("peers", ()) if peer.get("heard")}
     for voter in witness.get("voters", ()):
@@ -241,7 +241,7 @@ def _unlisted_voters(
 
 
 def _problem_of(report: Mapping[str, Any], voters: Sequence[int] | None) -> str:
-    """Why a voter that runs does not serve."""
+    """Return why a running voter does not serve requests, or an empty text."""
     if report["state"] in ("stopped", "paused"):
         return ""
     conflicting = [str(peer["node"]) for peer in report.get("peers", ()) if peer["conflicting"]]

@@ -1,4 +1,11 @@
-"""The console of a cluster as a widget of a notebook."""
+"""The console of a cluster as a widget of a notebook.
+
+The widget runs the same script as the web page. The browser may not reach the console's port, so
+events and commands travel as Jupyter messages:
+
+    from the page:  {"start": true}; {"id": …, "command": …}; {"end": true}
+    to the page:    {"event": …}; {"id": …, "answer": …}
+"""
 
 from __future__ import annotations
 
@@ -53,10 +60,10 @@ class _PageWidget(anywidget.AnyWidget):
             self._end_page()
             return
         # A command may take seconds, in which the notebook is free for others.
-        target, arguments = (
-            (self._answer, (message,)) if "command" in message else (self._begin, ())
-        )
-        threading.Thread(target=target, args=arguments, daemon=True).start()
+        if "command" in message:
+            threading.Thread(target=self._answer, args=(message,), daemon=True).start()
+        else:
+            threading.Thread(target=self._begin, daemon=True).start()
 
     def _answer(self, message: dict[str, Any]) -> None:
         command = message["command"]
@@ -68,7 +75,8 @@ class _PageWidget(anywidget.AnyWidget):
 
     def _change(self, command: dict[str, Any]) -> dict[str, Any] | None:
         """Inject or undo a fault, if that is what the command asks for."""
-        action, cluster = command["action"], self._cluster
+        action = command["action"]
+        cluster = self._cluster
         if action in ("kill", "pause", "resume", "start", "restart"):
             getattr(cluster, action)(command["node"])
         elif action == "heal":
@@ -101,7 +109,7 @@ class ConsoleWidget(_PageWidget):
         self._url: str = json.loads(self._process.stdout.readline())["url"]
         # The console is on this machine, whatever `http_proxy` says.
         self._http = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        self._events = 0  # how often the page began to read them
+        self._events = 0  # It counts the event streams; only the newest one is relayed.
         super().__init__(cluster)
 
     def _begin(self) -> None:
@@ -132,7 +140,7 @@ class WorldWidget(_PageWidget):
 
     def __init__(self, world: Any) -> None:
         super().__init__(world)
-        self._events = threading.Lock()  # keeps their order
+        self._events = threading.Lock()  # It keeps the events in order.
         # A thread that is in C++ when Python ends would abort the process.
         atexit.register(self._events.acquire)
         self._pages = 0

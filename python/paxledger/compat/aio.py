@@ -60,7 +60,8 @@ class Batch(Pipelined):
         self._origin = origin
         self._numbers = itertools.count()
         self._pending: set[asyncio.Task[Any]] = set()
-        self._failure: tuple[int, BaseException] | None = None  # of the earliest call
+        # This is the failure of the earliest call.
+        self._failure: tuple[int, BaseException] | None = None
         self._has_ended = False
 
     def _run(self, call: Call[T]) -> asyncio.Task[T]:

@@ -16,7 +16,7 @@ from paxledger.compat.hooks.wrappers import adapter
 from paxledger.compat.renamed import OldNames
 from paxledger.errors import ClosedError
 
-# Of `/status`; they are None for a node that does not answer.
+# These are fields of `/status`. They are None for a node that does not answer.
 _REPORTED = (
     "role ballot height head ready not_ready_reason hears_quorum repairing repair_reason damage "
     "revision keys sessions queue uptime_s version"
@@ -31,7 +31,7 @@ def status_of(node: NodeStatus) -> dict[str, Any]:
     status |= {name: report.get(name) for name in _REPORTED}
     peers, counters = report.get("peers"), report.get("counters")
     return status | {
-        "ballot": node.ballot and node.ballot.partition(".")[2],  # had no epoch
+        "ballot": node.ballot and node.ballot.partition(".")[2],  # Ballots had no epoch then.
         "decided": report.get("chosen"),
         "abstaining": report.get("non_voting"),
         "peers": peers and [{**peer, "abstaining": peer.get("non_voting")} for peer in peers],

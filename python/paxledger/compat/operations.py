@@ -75,7 +75,7 @@ def items(self: Any, /, prefix: Key = "", **options: Any) -> Call[list[Any]]:
 
 
 def old_operations(owner: str) -> OldNames:
-    """Return a table with those that have lost their name."""
+    """Return a table of the operations that today's clients no longer have."""
     table = OldNames(owner)
     table.add("put(if_revision=)")(compare_and_put)
     table.add("get()")(contains)

@@ -1,4 +1,7 @@
-"""Caches: keys in memory that follow their changes."""
+"""Caches: keys in memory that follow their changes.
+
+The C++ client keeps the bytes and updates them from a watch. Each access here decodes them anew.
+"""
 
 from __future__ import annotations
 
@@ -32,20 +35,24 @@ class BaseCache(Mapping[Any, Any]):
     def __init__(
         self, client: Caller, prefix: Key, codec: str | Codec | None, timeout: float | None
     ) -> None:
-        self._client, self._prefix, self._codec = client, prefix, client._choose(codec)
-        self._bounds, self._timeout = key_range(key_bytes(prefix), None, None), timeout_of(timeout)
+        self._client = client
+        self._prefix = prefix
+        self._codec = client._choose(codec)
+        self._bounds = key_range(key_bytes(prefix), None, None)
+        self._timeout = timeout_of(timeout)
         self._core: _core.Cache | None = None
         self._is_closed = False
 
     @property
     def revision(self) -> int:
-        """Its keys are those of this revision."""
+        """The revision up to which the cache has applied all changes."""
         return self._loaded.revision()
 
     @waits
     def wait(self, revision: int, timeout: float | None = None) -> Steps[bool]:
-        """Wait until it has a revision, such as that of a put to it. False after `timeout`."""
-        deadline, wanted = Deadline(timeout), whole(revision, "revision", 0, U64_MAX)
+        """Wait until the cache has reached a revision. Return False after `timeout` seconds."""
+        deadline = Deadline(timeout)
+        wanted = whole(revision, "revision", 0, U64_MAX)
         while self.revision < wanted and deadline.left != 0:
             yield Wait(partial(self._loaded.when_reached, wanted), deadline.left)
         return self.revision >= wanted
@@ -56,11 +63,11 @@ class BaseCache(Mapping[Any, Any]):
         return {key: decode_value(self._codec, key, data) for key, data in pairs}
 
     def items(self) -> ItemsView[Any, Any]:
-        """Those of `copy()`."""
+        """Return the keys and values of one revision. Later changes do not affect the view."""
         return self.copy().items()
 
     def values(self) -> ValuesView[Any]:
-        """Those of `copy()`."""
+        """Return the values of one revision. Later changes do not affect the view."""
         return self.copy().values()
 
     def close(self) -> None:
@@ -97,10 +104,10 @@ class BaseCache(Mapping[Any, Any]):
     @property
     def _loaded(self) -> _core.Cache:
         if self._is_closed:
-            raise ClosedError("the cache is closed")
+            raise ClosedError("the cache is closed; open another one with cache()")
         if self._core is None:
             raise BadRequest("the cache is not loaded yet; use `await` or `async with`")
-        if self._core.forked:
+        if self._core.forked:  # The parent's watch does not run in this process.
             run_blocking(self._client, BaseCache._load(self))
         return self._core
 

@@ -1,4 +1,13 @@
-"""What leases, locks and messages share: a client has them for as long as it renews them."""
+"""What leases, locks and messages share: a client has them for as long as it renews them.
+
+Each of them rests on a lease in the cluster, which the C++ client renews in the background. If the
+renewals stop arriving, the cluster ends the lease after its time to live and deletes its keys. That
+frees the lock, or returns the message to its group.
+
+A client that gets no answers reports `held` as false shortly before that. But a paused process
+notices too late. So a write can name a lock or a message as its *guard*: the cluster then runs it
+only if the key of the `Claim` is still the one that this client created.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +32,17 @@ _TTL_MAX_S = 365 * 86400
 
 
 class Claim(NamedTuple):
-    """The fields of recipes::Claim in cpp/recipes/recipe.hpp."""
+    """What a client has acquired; it mirrors recipes::Claim in cpp/recipes/recipe.hpp.
+
+    Attributes:
+        key: The key that says who holds the lock or the message; empty for a plain lease.
+        token: The revision that created that key. It is the fencing token of a lock.
+        lease: The id of the lease; 0 before it is granted.
+        open_key: A key that exists until the message is acknowledged.
+        message: The revision at which the message was published.
+        value: The encoded content of the message.
+        attempt: How often the group has delivered the message.
+    """
 
     key: bytes = b""
     token: int = 0
@@ -42,7 +61,8 @@ class Claim(NamedTuple):
 def ttl_ms(ttl: Ttl, what: str = "ttl", least: float = _TTL_MIN_S) -> int:
     """Return a time to live in milliseconds. Raises TypeError, BadRequest."""
     number = ttl.total_seconds() if isinstance(ttl, timedelta) else ttl
-    if isinstance(number, bool) or not isinstance(number, (float, int, Real)):  # Real is slow
+    # The test for Real is slow, so it comes last.
+    if isinstance(number, bool) or not isinstance(number, (float, int, Real)):
         raise TypeError(f"{what} must be a number of seconds, not {type(ttl).__qualname__}")
     if not least <= number <= _TTL_MAX_S:
         raise BadRequest(f"{what} must be {least} seconds to 365 days, not {number!s:.30} seconds")
@@ -50,7 +70,7 @@ def ttl_ms(ttl: Ttl, what: str = "ttl", least: float = _TTL_MIN_S) -> int:
 
 
 def delay_ms(delay: Ttl, what: str = "delay") -> int:
-    """The same for a time that may be 0."""
+    """Return a delay, which may be 0, in milliseconds. Raises TypeError, BadRequest."""
     return ttl_ms(delay, what, 0)
 
 
@@ -62,7 +82,7 @@ def name_bytes(what: str, name: Key) -> bytes:
 
 
 class Held:
-    """It lasts until it is given back or lost, or its client closes."""
+    """A lease, a lock or a message. It lasts until it is released or lost, or its client closes."""
 
     def __init__(self, client: Caller) -> None:
         self._client = client
@@ -71,7 +91,10 @@ class Held:
 
     @property
     def held(self) -> bool:
-        """Whether it lasts. False a tenth of the time to live before the cluster may end it."""
+        """Whether this client still holds it.
+
+        It turns false a tenth of the time to live before the cluster may end the lease.
+        """
         return self._claim.lease != 0 and self._is_active
 
     @property
@@ -94,7 +117,7 @@ class Held:
     def _take(
         self, send: Callable[..., Any], *arguments: Any, timeout: float = -1
     ) -> Steps[Outcome]:
-        """Run `send(hold, *arguments)`."""
+        """Acquire it with `send(hold, *arguments)`. An interrupted wait releases it again."""
         hold = self._hold = _core.Hold(self._client._core)
         self._claim = Claim()
         wait = Wait(partial(send, hold, *arguments), None, timeout)
@@ -114,7 +137,10 @@ class Held:
 
     @waits
     def _leave(self) -> Steps[None]:
-        """End a `with`. It stays the parent's in a fork, and an outage raises nothing."""
+        """Release it at the end of a `with` block, without raising an error during an outage.
+
+        In a forked process this does nothing, because the parent still holds it.
+        """
         if self._hold is not None and not self._hold.forked:
             yield Wait(self._hold.release)
 
@@ -148,7 +174,7 @@ def guard_of(guard: Held) -> tuple[bytes, int, int, bytes]:
 
 
 def guards_of(guard: Held | Iterable[Held] | None) -> list[tuple[bytes, int, int, bytes]]:
-    """The same for any number of them."""
+    """Return the argument `guard`, which may name several or none, for the C++ client."""
     if guard is None:
         return []
     if isinstance(guard, Iterable) and not isinstance(guard, (str, bytes)):

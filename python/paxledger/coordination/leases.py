@@ -19,12 +19,12 @@ class LeaseStatus:
     """A lease as the cluster has it.
 
     Attributes:
-        id: For `put(lease=)`, `renew` and `revoke`.
+        id: The number to pass to `put(lease=)`, `renew` and `revoke`.
         ttl: Seconds that it lasts after each renewal.
-        remaining: About how many of them are left.
-        owner: The user that it belongs to; empty in a cluster without keys.
+        remaining: The approximate seconds until it expires.
+        owner: The user that it belongs to; empty unless the cluster is secured.
         key_count: How many keys it has.
-        keys: The first 16.
+        keys: The first 16 of its keys.
 
     Example:
         >>> _ = db.put("code", "4711", ttl=60)
@@ -52,12 +52,13 @@ class BaseLease(Held):
     """What `Lease` and `AsyncLease` share.
 
     Attributes:
-        ttl: In seconds.
+        ttl: The time to live in seconds.
     """
 
     def __init__(self, client: Caller, ttl: Ttl, timeout: float | None) -> None:
         super().__init__(client)
-        self._ttl_ms, self._timeout = ttl_ms(ttl), timeout_of(timeout)
+        self._ttl_ms = ttl_ms(ttl)
+        self._timeout = timeout_of(timeout)
         self.ttl = self._ttl_ms / 1000
 
     @property
@@ -67,7 +68,10 @@ class BaseLease(Held):
 
     @waits
     def revoke(self) -> Steps[None]:
-        """End it, and delete its keys. If no node answers, this raises; the client tries on."""
+        """End the lease, and delete its keys.
+
+        If no node answers, this raises an error, and the client keeps trying in the background.
+        """
         return self._release("revoke")
 
     @waits

@@ -1,4 +1,8 @@
-"""Locks, and elections: locks whose holder tells who it is."""
+"""Locks, and elections: locks whose holder tells who it is.
+
+Each contender creates a numbered key under a lease, and the oldest key holds the lock. The C++
+client runs that recipe (docs/reference/recipes.md), and `holds` explains how a lock is lost.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +26,7 @@ class BaseLock(Held):
     """What `Lock` and `AsyncLock` share.
 
     Attributes:
-        name: Of the lock.
+        name: The name of the lock.
     """
 
     def __init__(
@@ -30,13 +34,17 @@ class BaseLock(Held):
     ) -> None:
         super().__init__(client)
         self.name = name
-        self._name, self._ttl_ms = name_bytes("lock", name), ttl_ms(ttl)
+        self._name = name_bytes("lock", name)
+        self._ttl_ms = ttl_ms(ttl)
         self._timeout = None if timeout is None else seconds(timeout, "timeout")
         self._value = value
 
     @property
     def token(self) -> int:
-        """A number above that of every earlier holder. Other systems can refuse lower ones."""
+        """The fencing token, which exceeds that of every earlier holder.
+
+        Other systems can remember the highest token, and refuse requests with a lower one.
+        """
         return self._acquired().token
 
     @property
@@ -57,16 +65,19 @@ class BaseLock(Held):
                 f"this object holds or awaits the lock {named(self.name)} already; "
                 "call lock() once for each thread or task"
             )
-        patience = None if timeout is None else seconds(timeout, "timeout")
+        max_wait = None if timeout is None else seconds(timeout, "timeout")
         lock = self._name, self._value, self._ttl_ms
-        outcome = yield from self._take(_core.Hold.lock, *lock, patience)
+        outcome = yield from self._take(_core.Hold.lock, *lock, max_wait)
         if outcome.code not in (0, NOT_FOUND):
             raise error_from(outcome, "lock", self.name)
         return outcome.code == 0
 
     @waits
     def release(self) -> Steps[None]:
-        """Let the next one have it. If no node answers, this raises, and the client tries on."""
+        """Release the lock, so that the next contender gets it.
+
+        If no node answers, this raises an error, and the client keeps trying in the background.
+        """
         return self._release("release")
 
     def check(self) -> None:
@@ -142,15 +153,17 @@ class BaseElection(Generic[L]):
     """What `Election` and `AsyncElection` share.
 
     Attributes:
-        name: Of the election.
+        name: The name of the election.
     """
 
     _lock_type: type[L]
 
     def __init__(self, client: Caller, name: Key, ttl: Ttl, codec: str | Codec | None) -> None:
         self.name = name
-        self._client, self._codec = client, client._choose(codec)
-        self._name, self._ttl = name_bytes("lock", name), ttl_ms(ttl) / 1000
+        self._client = client
+        self._codec = client._choose(codec)
+        self._name = name_bytes("lock", name)
+        self._ttl = ttl_ms(ttl) / 1000
 
     def lead(self, value: Any, *, timeout: float | None = None) -> L:
         """Return the lock that makes this client the leader. Others see `value`."""

@@ -1,4 +1,12 @@
-"""The messages of topics."""
+"""The messages of topics.
+
+A message of a consumer group belongs to one member until that member settles it: `ack` completes
+it, `release` lets the group deliver it again, and `reject` makes it a dead letter. If the member
+loses its connection for longer than the subscription's `ttl`, its lease expires, and the group
+delivers the message again. The first member's `ack` then raises LockLost.
+
+A message of a subscription without a group has no `_hold`, and settling it does nothing.
+"""
 
 from __future__ import annotations
 
@@ -19,12 +27,12 @@ from paxledger.transport.waits import Steps, Wait
 
 
 class Verdict(IntEnum):
-    """As kv::Settlement::Verdict."""
+    """How a member settles a message. The numbers are those of kv::Settlement::Verdict."""
 
     DONE = 1
     FAILED = 2
     DEAD = 3
-    UNSEEN = 4
+    UNSEEN = 4  # The message goes back without using up an attempt.
 
 
 def publish_terms(delay: Ttl | None, message_id: Key | None, id_ttl: Ttl) -> tuple[int, bytes, int]:
@@ -44,13 +52,14 @@ class BaseMessage(Held):
 
     def __init__(self, client: Any, topic: Key, codec: Codec) -> None:
         super().__init__(client)
-        self._topic, self._codec = topic, codec
+        self._topic = topic
+        self._codec = codec
 
     @functools.cached_property
     def value(self) -> Any:
         """What was published. Raises CodecError, after which it can still be acknowledged."""
         if self._hold is not None:
-            self._hold.see()
+            self._hold.see()  # From now on, giving the message back uses up an attempt.
         return decode_value(self._codec, self._topic, self._claim.value)
 
     @property
@@ -84,14 +93,14 @@ class BaseMessage(Held):
             error: A text or an exception, which is kept if it is dead now.
         """
         pause = None if delay is None else delay_ms(delay)
-        outcome = yield self._verdict(Verdict.FAILED, error, pause)
+        outcome = yield self._settle_step(Verdict.FAILED, error, pause)
         if outcome is not None and outcome.code:
             raise error_from(outcome, "release")
 
     @waits
     def reject(self, error: object = None) -> Steps[None]:
-        """Set it aside as dead, with a text or an exception. Raises LockLost."""
-        outcome = yield self._verdict(Verdict.DEAD, error)
+        """Make it a dead letter, with a text or an exception as the reason. Raises LockLost."""
+        outcome = yield self._settle_step(Verdict.DEAD, error)
         if outcome is not None and outcome.code:
             raise error_from(outcome, "reject")
 
@@ -101,7 +110,10 @@ class BaseMessage(Held):
         if self._hold is not None:
             self._hold.extend(milliseconds)
 
-    def _verdict(self, verdict: Verdict, error: object, pause: int | None = None) -> Wait | None:
+    def _settle_step(
+        self, verdict: Verdict, error: object, pause: int | None = None
+    ) -> Wait | None:
+        """Return the step that settles it for good; the C++ client retries until a node answers."""
         if self._hold is None:
             return None
         text = "" if error is None else str(error)
@@ -110,7 +122,8 @@ class BaseMessage(Held):
         return Wait(partial(self._hold.settle, verdict, pause, text.encode(errors="replace"), True))
 
     def _adopt(self, hold: _core.Hold) -> None:
-        self._hold, self._claim = hold, Claim.of(hold)
+        self._hold = hold
+        self._claim = Claim.of(hold)
 
     def __repr__(self) -> str:
         return f"<paxledger.{type(self).__name__} {self.revision} of {named(self._topic)}>"
@@ -144,7 +157,7 @@ class AsyncMessage(BaseMessage):
 
 @dataclass(frozen=True)
 class DeadMessage:
-    """A message that its group has set aside.
+    """A dead letter: a message that its group no longer delivers.
 
     Attributes:
         revision: Its number.

@@ -14,11 +14,11 @@ class GroupStatus:
     """The messages that a group has not acknowledged.
 
     Attributes:
-        backlog: Those that were not given out yet.
-        waiting: Those, and the ones that came back.
-        held: By its members.
-        delayed: They wait for their next attempt.
-        dead: They were set aside.
+        backlog: The number of messages that were never delivered.
+        waiting: The backlog, plus the messages that came back and can be delivered again.
+        held: The number of messages that members hold.
+        delayed: The number of messages that wait for the end of a backoff.
+        dead: The number of dead letters.
         oldest_age: Seconds since the oldest one that is not dead was published, or None.
 
     Example:
@@ -43,7 +43,7 @@ class TopicStatus:
         messages: How many it keeps.
         delayed: How many further ones are not due yet.
         retention: The arguments of `Topic.retain`.
-        groups: By their names.
+        groups: Its consumer groups by their names.
 
     Example:
         >>> db.topic("logs").retain(count=100)

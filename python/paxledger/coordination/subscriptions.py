@@ -1,4 +1,9 @@
-"""Reading a topic, alone or in a group."""
+"""Reading a topic, alone or in a group.
+
+Without a group, a subscription is a watch on the topic's keys, and the cluster keeps no state for
+it. With a consumer group it is a `_core.Member`, which takes messages under a lease, so that only
+one member at a time has each message (cpp/client/coordination/member.hpp).
+"""
 
 from __future__ import annotations
 
@@ -23,7 +28,7 @@ M = TypeVar("M", bound=BaseMessage)
 
 
 class Retries(NamedTuple):
-    """How a member treats failures: the last fields of client::MemberSettings. 0 is none."""
+    """How a member treats failures: the last fields of client::MemberSettings. 0 turns one off."""
 
     max_attempts: int = 0
     backoff_ms: int = 0
@@ -69,14 +74,19 @@ class BaseSubscription(Generic[M]):
         ttl: Ttl,
         retries: Retries | None = None,
     ) -> None:
-        self._client, self._topic, self._codec = client, topic, codec
-        stored, milliseconds = name_bytes("topic", topic), ttl_ms(ttl)
+        self._client = client
+        self._topic = topic
+        self._codec = codec
+        stored = name_bytes("topic", topic)
+        milliseconds = ttl_ms(ttl)
         self._is_closed = False
         self._source: BaseWatch | _core.Member
         retries = retries or Retries()
         if group is None:
             if any(retries):
-                raise BadRequest("max_attempts, backoff, ack_within and work need a group")
+                raise BadRequest(
+                    "max_attempts, backoff, ack_within and work need a group; pass group="
+                )
             messages = _core.Topic(stored).messages(bool(new))
             self._source = BaseWatch(client, WatchArguments(topic, codec="bytes"), messages)
         else:
@@ -109,7 +119,7 @@ class BaseSubscription(Generic[M]):
 
     @waits
     def give_back(self, messages: Iterable[M]) -> Steps[None]:
-        """Give back those that are still held, without counting the attempt."""
+        """Give back the messages that are still held, without using up an attempt."""
         return self._settle("give_back", messages, Verdict.UNSEEN)
 
     @waits
@@ -123,6 +133,7 @@ class BaseSubscription(Generic[M]):
 
     @waits
     def _begin(self) -> Steps[None]:
+        """Start the watch, or create the group. A fetch of 0 messages does only that."""
         if isinstance(self._source, BaseWatch):
             yield from BaseWatch._begin(self._source)
         else:
@@ -141,8 +152,8 @@ class BaseSubscription(Generic[M]):
             return []
         # Nothing below waits, so a cancellation cannot lose the messages that are taken.
         changes = [first]
-        while len(changes) < count and watch._take(False):
-            changes += watch._give(1)
+        while len(changes) < count and watch._fill_buffer(False):
+            changes += watch._pop_changes(1)
         messages = []
         for change in changes:
             message = self._message_type(self._client, self._topic, self._codec)
@@ -157,7 +168,7 @@ class BaseSubscription(Generic[M]):
         wait = Wait(partial(member.fetch, fetch, Deadline(timeout).left))
         outcome = yield from outcome_of(wait, undo=partial(member.cancel, fetch))
         if self._is_closed:
-            raise ClosedError("the subscription is closed")
+            raise ClosedError("the subscription is closed; call subscribe() for another one")
         if outcome.code:
             self._client._core.check()
             raise error_from(outcome, "subscribe", self._topic)
@@ -174,7 +185,7 @@ class BaseSubscription(Generic[M]):
             raise TypeError(f"{what} takes messages, not {given!r:.60}")
         holds = [each._hold for each in dict.fromkeys(given) if each._hold is not None]
         if holds and isinstance(self._source, BaseWatch):
-            raise BadRequest(f"{what}: a message is of another subscription")
+            raise BadRequest(f"{what}: a message is of another subscription; pass it to that one")
         if not isinstance(self._source, BaseWatch):
             send = partial(self._source.settle, holds, verdict)
             yield self._client._write_call(what, self._topic, send, succeeded)

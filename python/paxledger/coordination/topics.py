@@ -1,4 +1,9 @@
-"""Topics: durable, ordered messages."""
+"""Topics: durable, ordered messages.
+
+A topic is a range of keys that begin with its name and "#topic/" (docs/reference/topics.md). This
+module publishes messages and manages consumer groups. `subscriptions` reads the messages, and
+`working` runs handlers for them.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +33,7 @@ from paxledger.transport.styles import Async, Blocking, streams, waits
 from paxledger.transport.waits import Items, Steps, Stream
 
 S = TypeVar("S", bound=BaseSubscription[Any])
-# In the order of kv::EditTopic::Action, from 1.
+# The order is that of kv::EditTopic::Action, whose numbers begin at 1.
 _ACTIONS = ("add_group", "delete_group", "rewind", "retry_dead", "drop_dead")
 _CONCURRENCY_MAX = 1000
 
@@ -37,12 +42,13 @@ class BaseTopic:
     """What `Topic` and `AsyncTopic` share.
 
     Attributes:
-        name: Of the topic.
+        name: The name of the topic.
     """
 
     def __init__(self, client: Caller, name: Key, codec: str | Codec | None) -> None:
         self.name = name
-        self._client, self._codec = client, client._choose(codec)
+        self._client = client
+        self._codec = client._choose(codec)
         self._core = _core.Topic(name_bytes("topic", name))
 
     @waits
@@ -60,11 +66,13 @@ class BaseTopic:
         Args:
             value: What the codec can encode.
             delay: Seconds until it is delivered. It gets another number then.
-            id: Drops it if this id was published lately; the result is then that of the first one.
+            id: A key for deduplication. If a message with this id was published within `id_ttl`,
+                this one is dropped, and the result is the revision of the first.
             id_ttl: Seconds for which the id is remembered.
             timeout: Seconds.
         """
-        data, terms = encode_value(self._codec, self.name, value), publish_terms(delay, id, id_ttl)
+        data = encode_value(self._codec, self.name, value)
+        terms = publish_terms(delay, id, id_ttl)
         send = partial(self._core.publish, self._client._core, data, *terms)
         return int(
             (yield self._client._write_call("publish", self.name, send, its_revision, timeout))
@@ -81,7 +89,9 @@ class BaseTopic:
         """
         if isinstance(values, (str, bytes, Mapping)):
             raise TypeError("values must be a list of messages; publish() adds one")
-        pause, batch, written = delay_ms(delay or 0), _core.MessageBatch(), 0
+        pause = delay_ms(delay or 0)
+        batch = _core.MessageBatch()
+        written = 0
         encoded = (encode_value(self._codec, self.name, value) for value in values)
         send = partial(batch.send, self._client._core)
         try:
@@ -125,8 +135,10 @@ class BaseTopic:
 
     @streams
     def dead(self, group: Key) -> Stream[DeadMessage]:
-        """Yield the messages that a group has set aside, oldest first. Raises NotFound."""
-        first, name, decode = 1, name_bytes("group", group), Lenient(self._codec).decode
+        """Yield the dead letters of a group, the oldest first. Raises NotFound."""
+        first = 1
+        name = name_bytes("group", group)
+        decode = Lenient(self._codec).decode
         while first:
             send = partial(self._core.dead, self._client._core, name, first)
             page = yield self._client._read_call("dead", self.name, send, lambda end: end)
@@ -154,9 +166,9 @@ class BaseTopic:
         """Set which messages the topic keeps; without arguments, all. Each rule deletes by itself.
 
         Args:
-            count: The newest so many, and at times a sixteenth more.
-            age: Each later one for so many seconds.
-            until_acked: Each until every group has acknowledged it.
+            count: Keep this many of the newest messages, and at times a sixteenth more.
+            age: Keep each message that is published from now on for this many seconds.
+            until_acked: Keep each message until every group has acknowledged it.
         """
         newest = 0 if count is None else whole(count, "count", 1, U64_MAX)
         age_ms = 0 if age is None else ttl_ms(age, "age")
@@ -192,7 +204,7 @@ def _one_or_all(revision: int | None) -> tuple[int, int]:
     return number, number
 
 
-def _of_worker(retries: Retries, concurrency: int) -> Retries:
+def _with_concurrency(retries: Retries, concurrency: int) -> Retries:
     return retries._replace(concurrency=whole(concurrency, "concurrency", 1, _CONCURRENCY_MAX))
 
 
@@ -263,7 +275,7 @@ class Topic(BaseTopic):
             stop: An event that ends it as SIGTERM does.
             idle: End after so many seconds without a message.
         """
-        retries = _of_worker(retries_of(max_attempts, backoff, ack_within), concurrency)
+        retries = _with_concurrency(retries_of(max_attempts, backoff, ack_within), concurrency)
         subscription = self._open(Subscription, group, new, ttl, retries)
         Worker(subscription, handler, concurrency, stop, idle).run()
 
@@ -310,6 +322,6 @@ class AsyncTopic(BaseTopic):
         idle: Ttl | None = None,
     ) -> None:
         """Await `handler(message)` in tasks; see `Topic.work`. It cancels overdue ones."""
-        retries = _of_worker(retries_of(max_attempts, backoff, ack_within), concurrency)
+        retries = _with_concurrency(retries_of(max_attempts, backoff, ack_within), concurrency)
         subscription = self._open(AsyncSubscription, group, new, ttl, retries)
         await Worker(subscription, handler, concurrency, stop, idle).run_async()

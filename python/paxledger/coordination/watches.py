@@ -1,4 +1,9 @@
-"""Watches: every change of some keys, once and in order."""
+"""Watches: every change of some keys, once and in order.
+
+The C++ client polls the nodes, switches to another one after a failure, and buffers the changes.
+This module moves them into a buffer of its own, and removes them from there only once they are
+decoded. So a cancellation or an undecodable value loses no other change.
+"""
 
 from __future__ import annotations
 
@@ -27,12 +32,12 @@ from paxledger.transport.connection import whole
 from paxledger.transport.styles import Async, Blocking, streams, waits
 from paxledger.transport.waits import Deadline, Items, Steps, Stream, Wait
 
-_CHANGES_PER_TURN = 256  # of the event loop
-_START_WAIT_MIN_S = 0.5  # so that a first `next(timeout=0)` sees what is there
+_CHANGES_PER_TURN = 256  # After so many changes, other tasks of the event loop may run.
+_START_WAIT_MIN_S = 0.5  # This lets a first `next(timeout=0)` see the existing changes.
 
 
 class WatchArguments(NamedTuple):
-    """Those of `Client.watch`."""
+    """The arguments of `Client.watch`."""
 
     prefix: Key = ""
     key: Key | None = None
@@ -61,25 +66,32 @@ class BaseWatch:
         self, client: Caller, arguments: WatchArguments, query: _core.WatchQuery | None = None
     ) -> None:
         prefix, key, start, stop, after, initial, previous, node, codec, timeout = arguments
-        self._client, self._codec = client, client._choose(codec)
+        self._client = client
+        self._codec = client._choose(codec)
         self._named = next((each for each in (key, prefix, start, stop) if each), prefix)
         after = None if after is None else whole(after, "after", 0, U64_MAX)
         query = query or _core.WatchQuery(arguments.bounds(), after, bool(initial), bool(previous))
         endpoint = client._connection.endpoint_of(node)
         self._core = _core.Watch(client._core, query, timeout_of(timeout), endpoint)
         self._has_begun = self._is_closed = False
-        self._start_wait, self._reads = _START_WAIT_MIN_S, itertools.count(1)
-        self._taken: deque[Any] = deque()  # and not returned yet; raw, or decoded
-        self._before = after  # the revision before those
+        self._start_wait = _START_WAIT_MIN_S
+        self._reads = itertools.count(1)
+        # These changes were not returned yet. They are raw tuples, or decoded after a CodecError.
+        self._buffer: deque[Any] = deque()
+        self._revision_before_buffer = after
 
     @property
     def revision(self) -> int | None:
-        """For `after=` of a later watch, which then misses nothing.
+        """The revision to pass as `after=` to a later watch, so that it misses nothing.
 
-        Within a revision it is the one before, so that the later watch repeats that revision. None
-        while present keys are left.
+        If only a part of a revision was read, this is the one before, and the later watch repeats
+        that part. It is None until all initial keys were read.
         """
-        return self._core.through() if self._has_begun and not self._taken else self._before
+        return (
+            self._core.through()
+            if self._has_begun and not self._buffer
+            else self._revision_before_buffer
+        )
 
     @waits
     def next(self, timeout: float | None = None) -> Steps[Change | None]:
@@ -94,8 +106,8 @@ class BaseWatch:
         """
         if next(self._reads) % _CHANGES_PER_TURN == 0:
             yield None
-        has_changes = yield from self._fetch(False, timeout)
-        return self._give(1)[0] if has_changes else None
+        has_changes = yield from self._wait_for_changes(False, timeout)
+        return self._pop_changes(1)[0] if has_changes else None
 
     @waits
     def next_batch(self, timeout: float | None = None) -> Steps[list[Change]]:
@@ -106,8 +118,8 @@ class BaseWatch:
             Error: As `next`.
         """
         yield None
-        has_changes = yield from self._fetch(True, timeout)
-        return self._give(len(self._taken)) if has_changes else []
+        has_changes = yield from self._wait_for_changes(True, timeout)
+        return self._pop_changes(len(self._buffer)) if has_changes else []
 
     @streams
     def batches(self) -> Stream[list[Change]]:
@@ -124,47 +136,51 @@ class BaseWatch:
 
     @waits
     def _begin(self, timeout: float | None = None) -> Steps[None]:
-        """The start continues after the timeout."""
-        patience = None if timeout is None else max(timeout, self._start_wait)
+        """Wait until the watch has started. After a timeout, it keeps trying in the background."""
+        max_wait = None if timeout is None else max(timeout, self._start_wait)
         self._start_wait = 0
-        outcome = yield Wait(self._core.start, patience)
+        outcome = yield Wait(self._core.start, max_wait)
         if outcome is None:
             return
         if outcome.code:
             raise error_from(outcome, "watch", self._named)
         self._has_begun = True
 
-    def _take(self, batch: bool) -> bool:
-        if self._is_closed or not self._taken:
-            changes, self._before = self._core.take(batch)
-            self._taken += changes
-        return bool(self._taken)
+    def _fill_buffer(self, batch: bool) -> bool:
+        """Refill an empty buffer without waiting, and return whether it has changes."""
+        if self._is_closed or not self._buffer:
+            changes, self._revision_before_buffer = self._core.take(batch)
+            self._buffer += changes
+        return bool(self._buffer)
 
-    def _fetch(self, batch: bool, timeout: float | None) -> Steps[bool]:
+    def _wait_for_changes(self, batch: bool, timeout: float | None) -> Steps[bool]:
+        """Wait until the buffer has changes. Return False after `timeout` seconds."""
         deadline = Deadline(timeout)
         if not self._has_begun:
             yield from BaseWatch._begin(self, timeout)
             if not self._has_begun:
                 return False
-        while not self._take(batch):
+        while not self._fill_buffer(batch):
             if deadline.left == 0:
                 return False
             yield Wait(self._core.when_ready, deadline.left)
         return True
 
-    def _give(self, count: int) -> list[Change]:
+    def _pop_changes(self, count: int) -> list[Change]:
         """Decode the first changes, and only then remove them."""
         try:
             given = [
-                self._decode(each, self._codec) for each in itertools.islice(self._taken, count)
+                self._decode(each, self._codec) for each in itertools.islice(self._buffer, count)
             ]
         except CodecError as error:
-            changes = [self._decode(each, Lenient(self._codec)) for each in self._taken]
+            changes = [self._decode(each, Lenient(self._codec)) for each in self._buffer]
             error.changes = [each for each in changes if isinstance(each.value, Undecodable)]
-            self._taken = deque(each for each in changes if not isinstance(each.value, Undecodable))
+            self._buffer = deque(
+                each for each in changes if not isinstance(each.value, Undecodable)
+            )
             raise
         for _ in given:
-            self._taken.popleft()
+            self._buffer.popleft()
         return given
 
     def _decode(self, change: Any, codec: Codec) -> Change:
@@ -228,8 +244,10 @@ class Watch(BaseWatch):
 
     def __next__(self) -> Change:
         try:
-            return self._give(1)[0] if self._take(False) else cast(Change, self.next())
-        except ClosedError:  # faster than until_closed()
+            return (
+                self._pop_changes(1)[0] if self._fill_buffer(False) else cast(Change, self.next())
+            )
+        except ClosedError:  # This is faster than until_closed().
             if self._is_closed:
                 raise StopIteration from None
             raise

@@ -1,4 +1,19 @@
-"""`Topic.work`: handlers in threads, or in tasks, that share one subscription."""
+"""`Topic.work`: handlers in threads, or in tasks, that share one subscription.
+
+Each *runner* is a thread or a task that fetches a message, calls the handler, and settles the
+message, in a loop. The caller of `work` supervises: it keeps `concurrency` runners going, and looks
+whether it is time to stop.
+
+A runner is *overdue* when its handler exceeds `ack_within`. The message then counts as failed.
+Python cannot interrupt a thread, so a new runner starts beside the overdue one, which ends when its
+handler returns. An overdue task is cancelled.
+
+A lost connection does not interrupt a handler. If the lease expires meanwhile, the group delivers
+the message again, so a handler can run more than once for it.
+
+To stop, the worker fetches nothing more, waits for the runners that are not overdue, and gives back
+all messages that it still holds.
+"""
 
 from __future__ import annotations
 
@@ -20,24 +35,24 @@ from paxledger.coordination.subscriptions import BaseSubscription
 from paxledger.errors import ClosedError, Pruned
 from paxledger.transport.waits import Steps, run_async, run_blocking
 
-_LOOK_EVERY_S = 0.05
-_OVERDUE_MAX = 64
+_POLL_S = 0.05
+_OVERDUE_MAX = 64  # Further overdue runners are not replaced.
 _log = logging.getLogger("paxledger")
 
 
 class Flag(Protocol):
-    """Such as a `threading.Event` or an `asyncio.Event`."""
+    """A request to stop, such as a `threading.Event` or an `asyncio.Event`."""
 
     def is_set(self) -> bool:
         """Return whether to stop."""
 
 
 @dataclass
-class _Hand:
-    """Takes one message after another. It leaves after one whose time was up."""
+class _Runner:
+    """A thread or task that handles one message after another, until it is overdue."""
 
     message: BaseMessage | None = None
-    has_left: bool = False
+    has_ended: bool = False
     task: asyncio.Task[None] | None = None
 
     @property
@@ -91,11 +106,14 @@ class Worker:
         if not callable(handler):
             raise TypeError(f"the handler must be a function of a message, not {handler!r:.60}")
         assert isinstance(subscription._source, _core.Member)
-        self._subscription, self._member = subscription, subscription._source
-        self._client, self._handler = subscription._client, handler
-        self._concurrency, self._stop = concurrency, stop
+        self._subscription = subscription
+        self._member = subscription._source
+        self._client = subscription._client
+        self._handler = handler
+        self._concurrency = concurrency
+        self._stop = stop
         self._idle = None if idle is None else delay_ms(idle, "idle") / 1000
-        self._hands: list[_Hand] = []
+        self._runners: list[_Runner] = []
         self._failure: BaseException | None = None
         self._is_stopping = False
         self._signals = _Sigterm.count
@@ -110,109 +128,119 @@ class Worker:
         with _Sigterm.caught(), contextlib.closing(self):
             run_blocking(self._client, BaseSubscription._begin(self._subscription))
             try:
-                while self._goes_on():
-                    for hand in self._new_hands():
-                        threading.Thread(target=self._serve, args=(hand,), daemon=True).start()
-                    time.sleep(_LOOK_EVERY_S)
+                while self._should_continue():
+                    for runner in self._missing_runners():
+                        threading.Thread(target=self._serve, args=(runner,), daemon=True).start()
+                    time.sleep(_POLL_S)
             finally:
-                while self._finishes():
-                    time.sleep(_LOOK_EVERY_S)
+                while self._drain():
+                    time.sleep(_POLL_S)
         if self._failure:
             raise self._failure
 
     def close(self) -> None:
-        """Give back what is left."""
+        """Close the subscription, which gives back the messages that are still held."""
         run_blocking(self._client, BaseSubscription.close(self._subscription))
 
-    def _serve(self, hand: _Hand) -> None:
-        with self._leaving(hand):
-            while message := run_blocking(self._client, self._next(hand)):
+    def _serve(self, runner: _Runner) -> None:
+        with self._runner_scope(runner):
+            while message := run_blocking(self._client, self._next_message(runner)):
                 with self._settling(message):
                     result = self._handler(message)
                     if inspect.isawaitable(result) or inspect.isgenerator(result):
                         self._failure = TypeError(
-                            f"the handler returned {result!r}, and did not run"
+                            f"the handler returned {result!r}, and did not run; "
+                            "pass a plain function, or use the work() of an AsyncClient"
                         )
                         raise self._failure
 
     # --- in tasks
 
     async def run_async(self) -> None:
-        """As `run`. A cancellation cancels the handlers."""
+        """Work in tasks until it must stop. A cancellation cancels the handlers."""
         try:
             with _Sigterm.caught():
                 await run_async(self._client, BaseSubscription._begin(self._subscription))
-                while self._goes_on() or self._finishes():
-                    for hand in self._new_hands():
-                        hand.task = asyncio.create_task(self._serve_async(hand))
-                    await asyncio.sleep(_LOOK_EVERY_S)
-                    self._cancel([hand for hand in self._hands if hand.is_overdue])
+                while self._should_continue() or self._drain():
+                    for runner in self._missing_runners():
+                        runner.task = asyncio.create_task(self._serve_async(runner))
+                    await asyncio.sleep(_POLL_S)
+                    self._cancel([runner for runner in self._runners if runner.is_overdue])
         finally:
             self._is_stopping = True
-            self._cancel(self._hands)
+            self._cancel(self._runners)
             await run_async(self._client, BaseSubscription.close(self._subscription))
         if self._failure:
             raise self._failure
 
-    async def _serve_async(self, hand: _Hand) -> None:
-        with self._leaving(hand):
-            while message := await run_async(self._client, self._next(hand)):
+    async def _serve_async(self, runner: _Runner) -> None:
+        with self._runner_scope(runner):
+            while message := await run_async(self._client, self._next_message(runner)):
                 with self._settling(message):
                     try:
                         if inspect.isawaitable(result := self._handler(message)):
                             await result
                     except asyncio.CancelledError as cancelled:
-                        if hand.task is None or self._is_stopping:
+                        if runner.task is None or self._is_stopping:
                             raise
-                        hand.has_left = True
+                        runner.has_ended = True
                         raise RuntimeError("the handler was cancelled") from cancelled
 
     @staticmethod
-    def _cancel(hands: list[_Hand]) -> None:
-        for hand in hands:
-            if hand.task is not None:
-                hand.task.cancel()
-                hand.task = None
+    def _cancel(runners: list[_Runner]) -> None:
+        for runner in runners:
+            if runner.task is not None:
+                runner.task.cancel()
+                runner.task = None
 
     # --- both
 
-    def _fit(self) -> list[_Hand]:
-        self._hands = [hand for hand in self._hands if not hand.has_left]
-        return [hand for hand in self._hands if not hand.is_overdue]
+    def _active_runners(self) -> list[_Runner]:
+        """Forget the runners that have ended, and return those that are not overdue."""
+        self._runners = [runner for runner in self._runners if not runner.has_ended]
+        return [runner for runner in self._runners if not runner.is_overdue]
 
-    def _new_hands(self) -> Iterator[_Hand]:
-        missing = 0 if self._is_stopping else self._concurrency - len(self._fit())
-        for _ in range(min(missing, self._concurrency + _OVERDUE_MAX - len(self._hands))):
-            yield (hand := _Hand())
-            self._hands.append(hand)
+    def _missing_runners(self) -> Iterator[_Runner]:
+        """Yield the runners that the caller must start to reach the concurrency."""
+        missing = 0 if self._is_stopping else self._concurrency - len(self._active_runners())
+        for _ in range(min(missing, self._concurrency + _OVERDUE_MAX - len(self._runners))):
+            runner = _Runner()
+            yield runner
+            self._runners.append(runner)
 
     def _must_stop(self) -> bool:
         asked = self._signals != _Sigterm.count or (self._stop is not None and self._stop.is_set())
         return asked or self._is_stopping or self._failure is not None
 
-    def _goes_on(self) -> bool:
-        if not (fit := self._fit()) or any(hand.message for hand in fit):
+    def _should_continue(self) -> bool:
+        active = self._active_runners()
+        if not active or any(runner.message for runner in active):
             self._busy_at = time.monotonic()
         is_idle = self._idle is not None and time.monotonic() - self._busy_at > self._idle
-        return not (is_idle and fit) and not self._must_stop()
+        if is_idle and active:
+            return False
+        return not self._must_stop()
 
-    def _finishes(self) -> bool:
-        """Take no more, and return whether handlers still run."""
+    def _drain(self) -> bool:
+        """Stop fetching messages, and return whether handlers still run."""
         self._is_stopping = True
         self._member.stop()
-        return bool(self._fit())
+        return bool(self._active_runners())
 
-    def _next(self, hand: _Hand) -> Steps[Any]:
-        if hand.is_overdue or hand.has_left:
+    def _next_message(self, runner: _Runner) -> Steps[Any]:
+        """Wait for the next message of a runner. Return None if the runner should end."""
+        if runner.is_overdue or runner.has_ended:
             return None
-        hand.message, self._busy_at = None, time.monotonic()
-        while hand.message is None and not self._must_stop():
-            with contextlib.suppress(Pruned):  # the cluster was restored
-                hand.message = yield from BaseSubscription.next(self._subscription)
-        return hand.message
+        runner.message = None
+        self._busy_at = time.monotonic()
+        while runner.message is None and not self._must_stop():
+            with contextlib.suppress(Pruned):  # The cluster was restored from a backup.
+                runner.message = yield from BaseSubscription.next(self._subscription)
+        return runner.message
 
     @contextlib.contextmanager
-    def _leaving(self, hand: _Hand) -> Iterator[None]:
+    def _runner_scope(self, runner: _Runner) -> Iterator[None]:
+        """Mark a runner as ended afterwards, and keep its exception for the caller of `work`."""
         try:
             yield
         except asyncio.CancelledError:
@@ -221,16 +249,18 @@ class Worker:
             if not (self._is_stopping and isinstance(failure, ClosedError)):
                 self._failure = self._failure or failure
         finally:
-            hand.has_left = True
+            runner.has_ended = True
 
     @contextlib.contextmanager
     def _settling(self, message: BaseMessage) -> Iterator[None]:
+        """Acknowledge the message after the handler, or release it if the handler raises."""
         try:
             yield
         except Exception as error:
             _log.warning("%r failed in attempt %d", message, message.attempt, exc_info=True)
-            verdict = message._verdict(Verdict.FAILED, error)
+            verdict = message._settle_step(Verdict.FAILED, error)
         else:
-            verdict = message._verdict(Verdict.DONE, None)
+            verdict = message._settle_step(Verdict.DONE, None)
         assert verdict is not None
-        verdict.start()  # without a wait, so that it travels with the next take
+        # Nothing waits for the answer, so the verdict can share a request with the next fetch.
+        verdict.start()

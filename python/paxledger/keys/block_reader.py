@@ -30,7 +30,7 @@ class BlockReader:
     Attributes:
         next: The height to ask for; 0 for the oldest block of the node.
         fresh: Whether the node of the next page must have all acknowledged writes.
-        done: Whether that was all.
+        done: Whether all requested blocks were read.
     """
 
     def __init__(self, first: int | None, last: int | None, genesis: bytes | None) -> None:
@@ -68,6 +68,6 @@ class BlockReader:
             outcomes = page.outcomes[index] if page.outcomes else b""
             blocks.append(Block(**vars(block), encoded_outcomes=outcomes))
             self.next += 1
-        self.fresh = not blocks  # this page was of another node, which lags
+        self.fresh = not blocks  # An empty page came from a node that lags.
         self.done = (was_fresh and not blocks) or self.next > self._last
         return blocks

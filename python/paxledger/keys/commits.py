@@ -13,7 +13,7 @@ from paxledger.keys.pages import entries_of
 from paxledger.transport.arguments import encode_value
 from paxledger.transport.calls import Outcome
 
-# The numbers and the limit of cpp/kv/transactions/transaction.hpp.
+# These numbers and limits must match cpp/kv/transactions/transaction.hpp.
 _TARGETS = {"value": 1, "revision": 2, "created": 3, "version": 4, "count": 5, "lease": 6}
 _RELATIONS = {"==": 1, "!=": 2, "<": 3, "<=": 4, ">": 5, ">=": 6}
 _KINDS = {"put": 1, "delete": 2, "get": 3, "count": 3, "commit": 4}
@@ -27,7 +27,7 @@ class Commit:
 
     Attributes:
         succeeded: Whether all conditions held, so that `then` ran and not `otherwise`.
-        revision: That of its changes; without any, the newest at that moment.
+        revision: The revision of its changes; if it changed nothing, the newest one at that moment.
         results: One for each operation that ran; `paxledger.op` says what they are.
 
     Example:
@@ -50,8 +50,10 @@ def encode(transaction: op.Operation, codec: Codec, depth: int = 1) -> bytes:
     if depth > _DEPTH_MAX:
         raise TooLarge(f"the transaction has more than {_DEPTH_MAX} levels; nothing was written")
 
+    # These two return `PythonCondition` and `PythonStep` of bindings/transaction_binding.cpp.
     def condition(each: op.Condition) -> Any:
-        keys, is_value = each.keys, each.target == "value"
+        keys = each.keys
+        is_value = each.target == "value"
         value = encode_value(codec, keys.named, each.operand) if is_value else b""
         number = 0 if is_value else each.operand
         return (

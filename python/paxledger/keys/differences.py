@@ -25,11 +25,11 @@ class Difference:
     Attributes:
         key: `str` or `bytes`, as it was asked for.
         before: The decoded value at the first moment; None if it was absent.
-        after: The same at the second moment.
+        after: The decoded value at the second moment; None if it was absent.
         change: `"created"`, `"changed"` or `"deleted"`. It tells an absent key from a JSON null.
-        revision: Of its last change.
-        time: Of that change.
-        user: Who made it; empty in a cluster without keys.
+        revision: The revision of the key's last change.
+        time: The time of that change.
+        user: The user who made that change; empty unless the cluster is secured.
 
     Example:
         >>> since = db.put("mode", "safe")
@@ -111,5 +111,6 @@ class UndoPlan:
         return self._core.steps()
 
     def __repr__(self) -> str:
-        keys, alone = len(self._core.changes()), len(self.left_alone)
+        keys = len(self._core.changes())
+        alone = len(self.left_alone)
         return f"<paxledger.UndoPlan: keys {keys}, left alone {alone}, steps {self.steps}>"

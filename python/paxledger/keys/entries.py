@@ -69,11 +69,12 @@ class Change:
         revision: Changes of one transaction share it.
         deleted: Whether it is a delete.
         time: When the leader proposed it, by its clock.
-        user: Who sent it; empty in a cluster without keys.
+        user: The user who sent it; empty unless the cluster is secured.
         created: See `Entry`; 0 for a delete.
-        version: The same.
-        height: Of its block; None in a verified history. From a watch, so are `time` and `user`.
-        lease: Of a put, the id of its lease, or None.
+        version: See `Entry`; 0 for a delete.
+        height: The height of its block; None in a verified history. In a change from a watch,
+            `height`, `time` and `user` are None.
+        lease: The id of the lease of a put, or None.
         expired: Whether it is a delete because the time of a lease was up.
         previous: From a watch with `previous`, the entry that it replaces, if any.
 
@@ -104,7 +105,7 @@ class Checkpoint(NamedTuple):
         height: The number of blocks.
         chain: The digest of these blocks.
         state: The digest of all keys and values after them.
-        note: The same as a text with the signatures, in the C2SP signed-note format.
+        note: The checkpoint as a text with its signatures, in the C2SP signed-note format.
     """
 
     height: int

@@ -74,8 +74,8 @@ class Pages(NamedTuple):
     spool: _core.Spool
     revision: int
     height: int
-    named: Key  # its type is that of the keys
-    codec: Codec | None  # None: keys only
+    named: Key  # The keys are returned with the type of this one.
+    codec: Codec | None  # It is None if the scan fetches only keys.
 
     def entries(self, page: list[RawEntry]) -> Iterator[Entry]:
         """Decode a page."""

@@ -16,7 +16,11 @@ _ALL_CODES = range(256)
 
 
 def first_batch(client: Caller, items: Any, chosen: Codec, timeout: float | None) -> Call[int]:
-    """Return the call of `Client.put_many`."""
+    """Return the call that writes the first batch of `Client.put_many`.
+
+    The result of each call is the call for the next batch, and finally the number of items. So all
+    kinds of clients can run the chain, and only one batch is in memory at a time.
+    """
 
     def convert(item: Any) -> tuple[bytes, bytes]:
         is_sequence = isinstance(item, Iterable) and not isinstance(item, (str, bytes))

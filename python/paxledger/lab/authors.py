@@ -15,7 +15,7 @@ from paxledger.client.blocking import Client
 from paxledger.errors import Error, NotFound
 from paxledger.lab.gate import Gate
 
-_COMMAND_BYTES = 96  # of its beginning, which has its session and its sequence number
+_COMMAND_BYTES = 96  # This much of a command identifies it by session and sequence number.
 
 
 class Command(NamedTuple):
@@ -50,18 +50,19 @@ def end_leases(db: Client, gate: Gate, known: Iterable[int] | None, *, searches:
 
     Args:
         db: Another client.
-        gate: That of the client.
+        gate: The gate of the client whose leases are to end.
         known: Its leases; None for those that it has named in any request.
         searches: Also end those of the locks and messages that it has asked for.
     """
     ended = 0
-    with contextlib.suppress(Error):  # then they expire by themselves
+    with contextlib.suppress(Error):  # After an error, the leases expire by themselves.
         ended += sum(each.result() for each in [db.futures.revoke(n) for n in known or ()])
         for lease in db.leases() if searches else ():
-            is_its = known is None and lease.id.to_bytes(8, "little") in gate.sent
-            if not is_its and lease.keys and is_internal(lease.keys[0]):
+            is_owned = known is None and lease.id.to_bytes(8, "little") in gate.sent
+            if not is_owned and lease.keys and is_internal(lease.keys[0]):
                 with contextlib.suppress(NotFound):
                     created = db.entry(lease.keys[0], codec="bytes").created
-                    is_its = command_of(db, created or 0).has_passed(gate)
-            ended += is_its and db.revoke(lease.id)
+                    is_owned = command_of(db, created or 0).has_passed(gate)
+            if is_owned and db.revoke(lease.id):
+                ended += 1
     return ended

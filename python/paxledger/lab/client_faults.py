@@ -15,7 +15,7 @@ NODE_FAULTS = {"kill_node": "kill", "pause_node": "pause", "partition": "isolate
 KINDS = (*CLIENT_FAULTS, *NODE_FAULTS)
 
 _DURATION_S = 0.3
-_WORKER_FAULTS_PER_S = 2.5  # for each worker
+_WORKER_FAULTS_PER_S = 2.5  # This rate applies to each worker.
 _NODE_FAULT_EVERY_S = 2.5
 _CALLS_MAX = 12
 
@@ -56,9 +56,16 @@ class ClientFault(NamedTuple):
 
     def at(self, time: float) -> Action:
         """Return it as an action."""
-        words = [self.kind, self.who and shlex.quote(self.who)]
-        words += [f"--call={self.call}" * (self.call != 1), f"--line={self.line}" * bool(self.line)]
-        text = " ".join(filter(None, [*words, "--inside" * self.inside]))
+        words = [self.kind]
+        if self.who:
+            words.append(shlex.quote(self.who))
+        if self.call != 1:
+            words.append(f"--call={self.call}")
+        if self.line:
+            words.append(f"--line={self.line}")
+        if self.inside:
+            words.append("--inside")
+        text = " ".join(words)
         duration = None if self.kind == "lose_reply" else self.duration
         return at(round(time, 3), text, duration=duration)
 
@@ -93,8 +100,8 @@ def plan(
 ) -> list[Planned]:
     """Return the single faults of a run, in the order of their times."""
     planned = [
-        *_of_clients([n for n in names if n in CLIENT_FAULTS], workers, duration, seed),
-        *_of_nodes([n for n in names if n in NODE_FAULTS], duration, seed),
+        *_draw_client_faults([n for n in names if n in CLIENT_FAULTS], workers, duration, seed),
+        *_draw_node_faults([n for n in names if n in NODE_FAULTS], duration, seed),
     ]
     for action in actions:
         times = itertools.count(action.time, action.interval) if action.interval else [action.time]
@@ -105,17 +112,18 @@ def plan(
     return sorted(planned, key=lambda each: each.action.time)
 
 
-def _in_turns(kinds: list[str], random: Random) -> Iterator[str]:
+def _shuffled_rounds(kinds: list[str], random: Random) -> Iterator[str]:
+    """Yield all kinds in a random order, again and again."""
     while kinds:
         yield from random.sample(kinds, len(kinds))
 
 
-def _of_clients(
+def _draw_client_faults(
     kinds: list[str], workers: list[str], duration: float, seed: int
 ) -> Iterator[Planned]:
     random = Random(f"{seed}/clients")
     step = 1 / (_WORKER_FAULTS_PER_S * min(len(workers), 6))
-    for number, kind in enumerate(_in_turns(kinds, random)):
+    for number, kind in enumerate(_shuffled_rounds(kinds, random)):
         if (time := 0.1 + (number + random.random()) * step) >= duration:
             return
         seconds = round(random.uniform(0.03, 0.2), 3)
@@ -125,11 +133,11 @@ def _of_clients(
         yield Planned(fault.at(time), kind)
 
 
-def _of_nodes(kinds: list[str], duration: float, seed: int) -> Iterator[Planned]:
-    """One at a time, so that a majority is left; each kind at least once."""
+def _draw_node_faults(kinds: list[str], duration: float, seed: int) -> Iterator[Planned]:
+    """Yield each kind at least once. The faults never overlap, so that a majority keeps running."""
     random = Random(f"{seed}/nodes")
     count = max(len(kinds), int(duration / _NODE_FAULT_EVERY_S))
-    for number, kind in zip(range(count), _in_turns(kinds, random), strict=False):
+    for number, kind in zip(range(count), _shuffled_rounds(kinds, random), strict=False):
         share = duration / count
         time = round((number + random.uniform(0.3, 0.6)) * share, 3)
         text = f"{NODE_FAULTS[kind]} {random.choice(['leader', 'leader', 'follower'])}"

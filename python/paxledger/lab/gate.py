@@ -1,4 +1,9 @@
-"""A TCP relay in front of one client, which can cut it off and lose its replies."""
+"""A TCP relay in front of one client, which can cut it off and lose its replies.
+
+Each route is a listening socket with a thread, and each connection has a thread for each direction.
+The relay knows no protocol. To lose a reply, it closes the connection instead of passing on the
+server's next bytes.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +34,7 @@ class Gate:
         self.replies_to_pass: int | None = None
         self._open = threading.Event()
         self._open.set()
-        self._lock = threading.Lock()  # guards what follows, and `replies_to_pass`
+        self._lock = threading.Lock()  # It guards the next two, and `replies_to_pass`.
         self._sockets: set[socket.socket] = set()
         self._is_closed = False
 
@@ -44,7 +49,7 @@ class Gate:
         self._keep(listener)
 
         def accept() -> None:
-            with contextlib.suppress(OSError):  # it is closed
+            with contextlib.suppress(OSError):  # The gate was closed.
                 while True:
                     self._relay(listener.accept()[0], (host.strip("[]"), int(port)), faulty)
 
@@ -57,7 +62,7 @@ class Gate:
         self._open.clear()
 
     def mend(self) -> None:
-        """Deliver them."""
+        """End a cut, and deliver the bytes that were held back."""
         self._open.set()
 
     def close(self) -> None:
@@ -76,7 +81,7 @@ class Gate:
             for each in (client, server):
                 each.settimeout(None)
                 each.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        except OSError:  # the node is down
+        except OSError:  # The node is down.
             self._drop(client)
             return
         in_thread(lambda: self._pump(client, server, faulty, is_reply=False))
@@ -115,7 +120,7 @@ class Gate:
     def _drop(self, *connections: socket.socket) -> None:
         for each in connections:
             with contextlib.suppress(OSError):
-                each.shutdown(socket.SHUT_RDWR)  # unlike close(), it wakes the threads
+                each.shutdown(socket.SHUT_RDWR)  # Unlike close(), this wakes the threads.
             each.close()
         with self._lock:
             self._sockets.difference_update(connections)

@@ -1,4 +1,9 @@
-"""Schedules: what to do to a cluster, and when."""
+"""Schedules: what to do to a cluster, and when.
+
+An `Action` is data: a time, and a text such as "kill leader" or a function. The `Player` turns the
+text into a call of the cluster's method of that name. It resolves roles such as "leader" only when
+the action is due. It never sleeps, so it serves both real and simulated time.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +24,7 @@ from paxledger import _core
 # Methods of a cluster that a schedule may call. Those of the first line can be undone.
 FAULTS = "kill pause cut partition isolate drop delay duplicate reorder crash".split()
 ACTIONS = [*FAULTS, *"stop start restart resume wipe reconnect heal".split()]
-ACTIONS += ["disk_fault", "clock_fault"]  # of simulated clusters
+ACTIONS += ["disk_fault", "clock_fault"]  # Only simulated clusters have these.
 CLIENT_FAULTS = ("kill_client", "pause_client", "cut_client", "lose_reply")
 ACTIONS += CLIENT_FAULTS
 _NODE_PARAMETERS = ("node", "a", "b", "groups")
@@ -178,9 +183,8 @@ class Player:
         for action in actions:
             if not isinstance(action, Action):
                 raise TypeError(f"expected lab.at(…) or lab.every(…), not {action!r}")
-            if isinstance(action.action, str) and not (
-                self._clients and self._clients.takes(action)
-            ):
+            is_client_fault = self._clients is not None and self._clients.takes(action)
+            if isinstance(action.action, str) and not is_client_fault:
                 self._check(action.action)
         for action in actions:
             self._plan(action.time, action)
@@ -192,7 +196,8 @@ class Player:
 
     def perform_next(self) -> None:
         """Perform the next action."""
-        heapq.heappop(self._agenda)[2]()
+        _time, _number, perform = heapq.heappop(self._agenda)
+        perform()
 
     def _at(self, time: float, perform: Callable[[], None]) -> None:
         heapq.heappush(self._agenda, (time, next(self._numbers), perform))

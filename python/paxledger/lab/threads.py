@@ -20,6 +20,6 @@ def in_thread(work: Callable[[], T]) -> Future[T]:
         except BaseException as failure:
             future.set_exception(failure)
 
-    # A daemon, so that a program can end without stopping its experiment.
+    # The thread is a daemon, so that a program can end without stopping its experiment.
     threading.Thread(target=target, name=f"paxledger.lab {work.__name__}", daemon=True).start()
     return future

@@ -20,7 +20,7 @@ U64_MAX = (1 << 64) - 1
 # datetime.UTC does not exist in Python 3.10.
 EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)  # noqa: UP017
 _MODES = {mode.name: int(mode) for mode in _core.ReadMode}
-_SHOWN_MAX = 64  # characters of a key in a message
+_SHOWN_MAX = 64  # A message shows this many characters of a key.
 
 
 def key_bytes(key: Key) -> bytes:
@@ -41,14 +41,18 @@ def key_like(named: Key, data: bytes) -> Key:
 
 
 def key_range(prefix: Key | None, start: Key | None, stop: Key | None) -> tuple[bytes, bytes]:
-    """Return the bounds of the keys with a prefix, from `start` and below `stop`; b"": no end."""
+    """Return the bounds of the keys that have `prefix`, and lie from `start` up to `stop`.
+
+    The second bound is exclusive. If it is empty, the range has no upper limit.
+    """
     first = b"" if prefix is None else key_bytes(prefix)
     stem = first.rstrip(b"\xff")
     end = stem[:-1] + bytes([stem[-1] + 1]) if stem else b""
     if start is not None:
         first = max(first, key_bytes(start))
     if stop is not None:
-        last = key_bytes(stop) or b"\0"  # no key is below either
+        # An empty `stop` must select no key, but b"" would mean no limit.
+        last = key_bytes(stop) or b"\0"
         end = min(end, last) if end else last
     return first, end
 
@@ -142,7 +146,7 @@ def one_key(key: Key) -> tuple[bytes, bytes]:
 
 
 def moment_of(when: Moment, name: str) -> tuple[int | None, int | None]:
-    """Return a revision and None, or None and a time. A bare number is a revision."""
+    """Return a moment as (revision, None) or as (None, time). A bare number is a revision."""
     if isinstance(when, str) and when.isascii() and when.strip().isdecimal():
         when = int(when)
     if isinstance(when, (str, datetime)):

@@ -1,4 +1,8 @@
-"""The connection of a client, and its end."""
+"""The connection of a client: its addresses, and how it is closed.
+
+The C++ client has threads of its own, and a session in the cluster. This module keeps a list of all
+open connections, and closes them before the interpreter exits.
+"""
 
 from __future__ import annotations
 
@@ -25,8 +29,8 @@ class Connection:
         endpoints: The addresses of the nodes.
         genesis: What the first block links to; None if the cluster's name is unknown.
         pending_max: Requests that may be pending at once.
-        spools: Of the scans that are still in use.
-        cluster: What must not be dropped while the connection is in use.
+        spools: The page buffers of the scans that are still in use.
+        cluster: The `Cluster` that made the client, if any. This reference keeps its nodes running.
     """
 
     def __init__(
@@ -75,10 +79,10 @@ class Connection:
             trust_file=trust_file,
             **(timing or {}),
         )
-        _open[id(self)] = self
+        _open_connections[id(self)] = self
 
     def endpoint_of(self, node: int | None) -> int:
-        """Returns the index of a node's endpoint; -1, any node, for None."""
+        """Return the index of a node's endpoint. None gives -1, which stands for any node."""
         if node is None:
             return -1
         if isinstance(node, bool) or not isinstance(node, SupportsIndex):
@@ -95,9 +99,10 @@ class Connection:
         return self.core.closed
 
     def close(self) -> None:
-        """Ends pending calls, and waits at most 250 ms for the cluster to close the session.
+        """End pending calls, and wait at most 250 ms for the cluster to close the session.
 
-        Scans that are still in use fetch their remaining pages first, for they outlive the client.
+        Scans that are still in use fetch their remaining pages first, so that they can be read
+        afterwards.
         """
         try:
             for spool in list(self.spools):
@@ -113,12 +118,12 @@ class Connection:
         )
 
     def abandon(self) -> None:
-        """Ends it at once, also a close() that waits; the session expires by itself."""
+        """End the connection at once, even during `close`. The session expires by itself."""
         self.core.begin_close(abandon_session=True)
 
 
 def seconds(value: float, what: str) -> float:
-    """Returns a number of seconds from 0 to a day. Raises TypeError, BadRequest."""
+    """Return a number of seconds from 0 to a day. Raises TypeError, BadRequest."""
     if isinstance(value, bool) or not isinstance(value, Real):
         raise TypeError(f"{what} must be a number of seconds, not {type(value).__qualname__}")
     if not 0 <= value <= 86400:
@@ -127,7 +132,7 @@ def seconds(value: float, what: str) -> float:
 
 
 def whole(value: SupportsIndex, what: str, least: int, most: int) -> int:
-    """Returns a whole number, of NumPy too, within its bounds. Raises TypeError, BadRequest."""
+    """Return a whole number, of NumPy too, within its bounds. Raises TypeError, BadRequest."""
     if type(value) is int and least <= value <= most:
         return value
     if isinstance(value, bool) or not isinstance(value, SupportsIndex):
@@ -141,7 +146,7 @@ def whole(value: SupportsIndex, what: str, least: int, most: int) -> int:
 
 
 def _shown(number: object) -> str:
-    """A number in a message; Python refuses to write out those of many thousand digits."""
+    """Format a number for a message. Python refuses to print thousands of digits."""
     if isinstance(number, int) and number.bit_length() > 256:
         return f"a number of {number.bit_length()} bits"
     return str(number)
@@ -164,8 +169,9 @@ def _endpoints(addresses: str | Iterable[str]) -> list[str]:
     return endpoints
 
 
-# By their addresses; unlike of a WeakSet, a list can be made of it while other threads add to it.
-_open: weakref.WeakValueDictionary[int, Connection] = weakref.WeakValueDictionary()
+# The keys are the `id()` of each connection. Unlike a WeakSet, this dictionary can be listed while
+# other threads add to it.
+_open_connections: weakref.WeakValueDictionary[int, Connection] = weakref.WeakValueDictionary()
 
 
 def close_all(connections: weakref.WeakValueDictionary[int, Connection]) -> None:
@@ -185,6 +191,7 @@ def close_all(connections: weakref.WeakValueDictionary[int, Connection]) -> None
 @atexit.register
 def _close_at_exit() -> None:
     try:
-        close_all(_open)
+        close_all(_open_connections)
     finally:
-        _core.await_waiters(2.0)  # a thread that waits in C++ cannot return to a dead interpreter
+        # A thread that waits in C++ must not return to a dead interpreter.
+        _core.await_waiters(2.0)

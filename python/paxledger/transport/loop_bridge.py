@@ -1,4 +1,12 @@
-"""Connects the C++ client to an event loop of asyncio."""
+"""Connects the C++ client to an event loop of asyncio.
+
+The C++ I/O thread never touches Python. It adds each outcome to a `CompletionQueue`, under the
+token of its call, which makes a file descriptor readable. The event loop watches that descriptor,
+and then completes the future that belongs to each token.
+
+At most `pending_max` calls are in flight, and each of them occupies a slot. Further calls wait for
+a slot in the order of their arrival. A `Wait` needs no slot.
+"""
 
 from __future__ import annotations
 
@@ -14,21 +22,25 @@ from paxledger.transport.waits import Wait
 
 
 class LoopBridge:
-    """Completes the calls of one event loop, which watches the descriptor of a queue.
+    """Completes the calls of one event loop. Only the thread of that loop may use it.
 
-    Used on the loop's thread only.
+    Invariants:
+
+    1. A call keeps its slot until its outcome arrives, even if its task was cancelled.
+    2. No call waits for a slot while one is free.
     """
 
     def __init__(self, loop: asyncio.AbstractEventLoop, connection: Connection) -> None:
         self._loop = loop
         self._connection = connection
         self._queue = _core.CompletionQueue()
-        # Like an asyncio.Semaphore, which would take a tenth of the time of a put.
-        self._free = connection.pending_max
-        self._waiting: deque[asyncio.Future[None]] = deque()  # empty while any is free
+        # These two replace an asyncio.Semaphore, which would take a tenth of the time of a put.
+        self._free_slots = connection.pending_max
+        self._slot_waiters: deque[asyncio.Future[None]] = deque()
         self._pending: dict[int, asyncio.Future[RawOutcome]] = {}
-        self._ended: deque[tuple[int, RawOutcome]] = deque()  # taken from the queue
-        self._waits: set[int] = set()  # pending, but not counted
+        # These outcomes have left the queue, but their futures are not completed yet.
+        self._ended: deque[tuple[int, RawOutcome]] = deque()
+        self._wait_tokens: set[int] = set()  # These pending calls occupy no slot.
         self._is_reading = True
         self._progress = Progress()
         loop.add_reader(self._queue.fileno(), self.complete)
@@ -36,14 +48,14 @@ class LoopBridge:
     async def run(self, call: Call[T]) -> T:
         """Start a call when it is its turn, and wait for the result."""
         while True:
-            if self._free:
-                self._free -= 1
-            elif not await self._turn(call):
+            if self._free_slots:
+                self._free_slots -= 1
+            elif not await self._acquire_slot(call):
                 return call.result(NO_TURN)
             try:
                 token = call.start(self._queue)
             except BaseException:
-                self._release(1)
+                self._release_slots(1)
                 raise
             future = self._pending[token] = self._loop.create_future()
             result = call.result(await future)
@@ -52,11 +64,11 @@ class LoopBridge:
             call = result
 
     async def wait(self, wait: Wait) -> Outcome | None:
-        """Run what may last for long. It takes no turn, so that it keeps no request waiting."""
+        """Run a `Wait`. It occupies no slot, so that long waits cannot starve requests."""
         token = wait.start(self._queue)
-        self._waits.add(token)
+        self._wait_tokens.add(token)
         future = self._pending[token] = self._loop.create_future()
-        if not self._is_reading:  # the client has closed
+        if not self._is_reading:  # `complete` stopped reading when the client closed.
             self._is_reading = True
             self._loop.add_reader(self._queue.fileno(), self.complete)
         try:
@@ -65,11 +77,11 @@ class LoopBridge:
         finally:
             self._pending.pop(token, None)
 
-    async def _turn(self, call: Call[T]) -> bool:
-        """Wait until another call may be pending. Return False if its time is up first."""
+    async def _acquire_slot(self, call: Call[T]) -> bool:
+        """Wait for a slot. Return False if the call times out first."""
         since = time.monotonic()
         turn = self._loop.create_future()
-        self._waiting.append(turn)
+        self._slot_waiters.append(turn)
         try:
             while not turn.done() and (left := self._progress.left(call, since)) != 0:
                 if left is None:
@@ -79,15 +91,15 @@ class LoopBridge:
         except asyncio.CancelledError:
             turn.cancel()
             if not turn.cancelled():
-                self._release(1)
+                self._release_slots(1)
             raise
         return not turn.cancel()
 
-    def _release(self, count: int) -> None:
-        self._free += count
-        while self._free and self._waiting:
-            if not (turn := self._waiting.popleft()).done():
-                self._free -= 1
+    def _release_slots(self, count: int) -> None:
+        self._free_slots += count
+        while self._free_slots and self._slot_waiters:
+            if not (turn := self._slot_waiters.popleft()).done():
+                self._free_slots -= 1
                 turn.set_result(None)
 
     def complete(self) -> None:
@@ -95,22 +107,23 @@ class LoopBridge:
         ended = self._queue.drain()
         self._ended.extend(ended)
         try:
-            if self._waiting:
+            if self._slot_waiters:
                 self._progress.note(ended)
             freed_slots = len(ended)
-            if self._waits:
-                ended_waits = self._waits.intersection(token for token, _ in ended)
-                self._waits -= ended_waits
+            if self._wait_tokens:
+                ended_waits = self._wait_tokens.intersection(token for token, _ in ended)
+                self._wait_tokens -= ended_waits
                 freed_slots -= len(ended_waits)
-            self._release(freed_slots)
+            self._release_slots(freed_slots)
             while self._ended:
                 token, outcome = self._ended.popleft()
                 future = self._pending.pop(token, None)
-                # Neither cancelled, nor kept from being remembered by Ctrl-C.
+                # The future is done if its task was cancelled. It is missing if a wait timed out,
+                # or if Ctrl-C came before it was stored.
                 if future is not None and not future.done():
                     future.set_result(outcome)
         finally:
-            if self._ended:  # Ctrl-C interrupted it
+            if self._ended:  # Ctrl-C has interrupted the loop above.
                 self._loop.call_soon(self.complete)
         if not self._pending and self._connection.closed:
             self._is_reading = False

@@ -1,9 +1,19 @@
-"""Makes blocking methods and coroutines of operations that are written once.
+"""Makes blocking methods and coroutines from operations that are written once.
 
-A base class has the operations, each with a decorator from below. A subclass says how it waits:
+A base class defines each operation, with one of three decorators:
+
+- `@operation` is for a single request. The method returns a `Call`.
+- `@waits` is for several steps. The method is a generator, as `transport.waits` describes.
+- `@streams` is for such a generator that also yields items to its caller.
+
+A subclass then chooses how to wait:
 
     class Lock(BaseLock):
         _style = Blocking()
+
+When Python creates the subclass, the style gives it a method for each inherited generator, which
+runs that generator. In the base class the generators stay as they are. So one operation calls
+another through the base class: `yield from BaseLock.acquire(self)`.
 """
 
 from __future__ import annotations
@@ -22,7 +32,7 @@ from paxledger.transport.waits import Steps, Stream, run_async, run_blocking
 R = TypeVar("R", covariant=True)
 
 
-def _like(method: Any, written: Any, result: str = "{}") -> Any:
+def _copy_signature(method: Any, written: Any, result: str = "{}") -> Any:
     """Give a method the name, docstring and signature of an operation, with its plain result."""
     result = result.format(written.__annotations__["return"].partition("[")[2][:-1])
     functools.update_wrapper(method, written, updated=())
@@ -35,8 +45,10 @@ class Style:
     """Gives its class a method for each operation that it inherits."""
 
     def __set_name__(self, owner: type, _: str) -> None:
-        for name, written in inspect.getmembers(owner, lambda each: hasattr(each, "_made_by")):
-            setattr(owner, name, getattr(self, written._made_by)(written))
+        for name, written in inspect.getmembers(
+            owner, lambda each: hasattr(each, "_style_factory")
+        ):
+            setattr(owner, name, getattr(self, written._style_factory)(written))
 
 
 class Blocking(Style):
@@ -47,7 +59,7 @@ class Blocking(Style):
             with contextlib.closing(written(self, *args, **kwargs)) as steps:
                 return run_blocking(self._client, steps)
 
-        return _like(method, written)
+        return _copy_signature(method, written)
 
     def _iterator(self, written: Any) -> Any:
         def method(self: Any, /, *args: Any, **kwargs: Any) -> Any:
@@ -58,7 +70,7 @@ class Blocking(Style):
                 while page := run_blocking(client, steps):
                     yield from page.items
 
-        return _like(method, written, "Iterator[{}]")
+        return _copy_signature(method, written, "Iterator[{}]")
 
 
 class Async(Style):
@@ -69,7 +81,7 @@ class Async(Style):
             with contextlib.closing(written(self, *args, **kwargs)) as steps:
                 return await run_async(self._client, steps)
 
-        return _like(method, written)
+        return _copy_signature(method, written)
 
     def _iterator(self, written: Any) -> Any:
         async def method(self: Any, /, *args: Any, **kwargs: Any) -> Any:
@@ -77,33 +89,33 @@ class Async(Style):
                 while page := await run_async(self._client, steps):
                     for item in page.items:
                         yield item
-                    await asyncio.sleep(0)  # let other tasks run during a long scan
+                    await asyncio.sleep(0)  # Let other tasks run during a long scan.
 
-        return _like(method, written, "AsyncIterator[{}]")
+        return _copy_signature(method, written, "AsyncIterator[{}]")
 
 
 class Pending(Style):
-    """Methods return a `concurrent.futures.Future`. Only for `operation`."""
+    """Methods return a `concurrent.futures.Future`. This style supports only `operation`."""
 
 
 def operation(build: Callable[Concatenate[Any, P], Call[T]]) -> _Operation[P, T]:
-    """For a method that returns one `Call`, which the `_run` of its client takes."""
+    """Decorate a method that builds one `Call`. The client's `_run` then runs the call."""
 
     def method(self: Caller, /, *args: P.args, **kwargs: P.kwargs) -> Any:
         return self._run(build(self, *args, **kwargs))
 
-    return cast("_Operation[P, T]", _like(method, build))
+    return cast("_Operation[P, T]", _copy_signature(method, build))
 
 
 def waits(steps: Callable[Concatenate[Any, P], Steps[T]]) -> _Waits[P, T]:
-    """For a generator that returns its result. In the base class it stays a generator."""
-    vars(steps)["_made_by"] = "_method"
+    """Mark a generator that yields steps and returns a result."""
+    vars(steps)["_style_factory"] = "_method"
     return cast("_Waits[P, T]", steps)
 
 
 def streams(steps: Callable[Concatenate[Any, P], Stream[T]]) -> _Streams[P, T]:
-    """For a generator that yields `Items`."""
-    vars(steps)["_made_by"] = "_iterator"
+    """Mark a generator that yields steps and `Items`. Its users see an iterator over the items."""
+    vars(steps)["_style_factory"] = "_iterator"
     return cast("_Streams[P, T]", steps)
 
 

@@ -1,7 +1,14 @@
-"""Operations that wait, each written once for blocking clients and for asyncio.
+"""Runs operations of several steps, for blocking clients and for asyncio.
 
-Such an operation is a generator. It yields a `Wait` or a `Call`, and is sent the result. It yields
-None to let other tasks run.
+Such an operation is a generator, which never waits itself. It yields one of these:
+
+- a `Call`, and receives its result;
+- a `Wait`, and receives its `Outcome`, or None if the time ran out;
+- `Items`, which the user's loop receives;
+- None, to let other tasks run.
+
+`run_blocking` and `run_async` do the waiting. They throw every exception into the generator, Ctrl-C
+and cancellations too, so that it can clean up with further steps.
 """
 
 from __future__ import annotations
@@ -15,19 +22,25 @@ from paxledger import _core
 from paxledger.transport.calls import Call, Caller, Outcome, T, as_outcome
 from paxledger.transport.connection import seconds
 
-# How long an interrupted operation waits for the cluster to take back what it had got.
+# An interrupted operation waits this long for the release of what it has acquired.
 CLEAN_UP_S = 0.5
 
 
 class Wait(NamedTuple):
-    """Unlike a `Call`, it may last long. Its result is an `Outcome`, or None after `seconds`."""
+    """A step that may last indefinitely, such as waiting for a lock or for a change.
+
+    Attributes:
+        send: A method of `_core`, as in `Call`.
+        seconds: How long Python waits; None for no limit. The C++ client continues after that.
+        timeout: The C++ client's time limit for each request; -1 for its default.
+    """
 
     send: Callable[..., Any]
     seconds: float | None = None
     timeout: float = -1
 
     def start(self, queue: _core.CompletionQueue | None = None) -> Any:
-        """As `Call.start`."""
+        """Start the step. Return its token in `queue`, or else an operation to wait for."""
         return self.send((queue, self.timeout, -1))
 
 
@@ -43,14 +56,14 @@ Stream = Generator[Wait | Call[Any] | None | Items[T], Any, None]
 
 
 class Deadline:
-    """The end of an argument `timeout`; None is never."""
+    """The time at which a `timeout` runs out. A timeout of None never does."""
 
     def __init__(self, timeout: float | None) -> None:
         self._at = None if timeout is None else time.monotonic() + seconds(timeout, "timeout")
 
     @property
     def left(self) -> float | None:
-        """Seconds."""
+        """The remaining seconds, at least 0; None without a timeout."""
         return None if self._at is None else max(0.0, self._at - time.monotonic())
 
 
@@ -58,7 +71,7 @@ def outcome_of(wait: Wait, undo: Callable[..., Any]) -> Steps[Outcome]:
     """Wait for a request. If Ctrl-C or a cancellation ends the wait, start `undo`."""
     try:
         outcome: Outcome = yield wait
-    except GeneratorExit:
+    except GeneratorExit:  # A generator that is being closed must not yield again.
         Wait(undo).start()
         raise
     except BaseException:
@@ -93,7 +106,7 @@ def run_blocking(client: Caller, steps: Generator[Any, Any, Any]) -> Any:
 
 
 async def run_async(client: Any, steps: Generator[Any, Any, Any]) -> Any:
-    """The same for an `AsyncClient`."""
+    """Run an operation in the present task, until it returns or yields `Items`."""
     try:
         step = next(steps)
         while not isinstance(step, Items):

@@ -325,5 +325,5 @@ def test_a_cluster_with_keys_gets_every_fault_of_a_client_but_a_cut(make_cluster
         }
         last = cluster.client(codec="json").get("n")
         assert check(count, cluster=cluster, always=lambda s: s["n"] == last).writer == "count-1"
-        with pytest.raises(ValueError, match="need a cluster without keys"):
+        with pytest.raises(ValueError, match="do not work on a secured cluster"):
             check("true", cluster=cluster)

@@ -62,7 +62,7 @@ def _block_of(cls: type[Block], block: Any) -> Any:
 
 
 def install() -> None:
-    """Wrap them."""
+    """Wrap the clients, `Block` and `Chain`."""
     old_names(sys.modules["paxledger"], "package.NAMES")
     old_names(sys.modules["paxledger.aio"], "aio.NAMES")
     old_names(sys.modules["paxledger.errors"], "package.ERRORS")

@@ -13,7 +13,7 @@ from paxledger.cluster.local import Cluster
 from paxledger.cluster.status import ClusterStatus, NodeStatus
 from paxledger.compat.hooks.wrappers import old_calls, old_members, old_result, wrap
 
-_origins: dict[int, dict[str, Any]] = {}  # by the address of a `NodeStatus`
+_origins: dict[int, dict[str, Any]] = {}  # The keys are the `id()` of each `NodeStatus`.
 
 OLD_OPTIONS = ("deadline", "outstanding_max", "session_ttl", "attempt_timeout", "connections")
 
@@ -57,7 +57,7 @@ def _is_object(_: object, node: object) -> bool:
 
 
 def install() -> None:
-    """Wrap them."""
+    """Wrap the clusters, their statuses and `Fault`."""
     old_members("cluster.FAULT")(Fault)
     old_members("node.STATUS", "__getitem__")(NodeStatus)
     NodeStatus.__iter__ = None  # type: ignore[attr-defined]  # despite `__getitem__`

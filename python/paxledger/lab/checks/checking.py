@@ -51,7 +51,7 @@ def check(
             returns something false other than None. With a second parameter, it also gets the
             list of `Change` of that revision.
         at_end: Asked once after healing, with the mapping and the `Calls`.
-        codec: Of `data`, the mapping and the clients.
+        codec: The codec of `data`, of the mapping and of the clients.
         workers: Processes for each role.
         duration: Seconds of faults.
         seed: Determines the faults, but not the timing; None for a random one.
@@ -59,8 +59,8 @@ def check(
             "kill_client", "pause_client", "cut_client", "lose_reply", "kill_node", "pause_node"
             and "partition".
         cluster: Use this one, and heal it at the end. By default a temporary one.
-        nodes: Of the temporary cluster.
-        timeout: Of the clients, in seconds.
+        nodes: The number of nodes of the temporary cluster.
+        timeout: The timeout of the clients, in seconds.
         patience: Seconds that it waits beyond `duration` for a first write and for each fault to
             strike, and then for the last calls to return.
 
@@ -89,11 +89,26 @@ def check(
     for name, value in ("duration", duration), ("timeout", timeout), ("patience", patience):
         if seconds(value, name) == 0:
             raise ValueError(f"{name} must be more than 0 seconds")
-    roles, writer = roles_of(program, workers), find_codec(codec)
+    roles = roles_of(program, workers)
+    writer = find_codec(codec)
     stored = {key: encode_value(writer, key, value) for key, value in (data or {}).items()}
     seed = secrets.randbits(32) if seed is None else seed
-    given = always, at_end, codec, duration, seed, faults, cluster, nodes, timeout, patience
-    return _run(Setup(roles, pickled(roles, codec), stored, *given))
+    setup = Setup(
+        roles=roles,
+        programs=pickled(roles, codec),
+        data=stored,
+        always=always,
+        at_end=at_end,
+        codec=codec,
+        duration=duration,
+        seed=seed,
+        faults=faults,
+        cluster=cluster,
+        nodes=nodes,
+        timeout=timeout,
+        patience=patience,
+    )
+    return _run(setup)
 
 
 def _run(setup: Setup) -> Report:

@@ -14,8 +14,9 @@ class Calls:
     """How the calls of your function ended. `calls["producer"]` counts those of one role.
 
     Attributes:
-        done: Those that returned.
-        unknown: Those that were cut short: each may have made all, some or none of its writes.
+        done: The number of calls that returned.
+        unknown: The number of calls that were cut short. Each may have made all, some or none of
+            its writes.
 
     Example:
         >>> calls = Calls.sum({"producer": Calls(5, 1), "consumer": Calls(4, 0)}.items())
@@ -34,7 +35,8 @@ class Calls:
         for role, each in counts:
             before = roles.get(role, cls())
             roles[role] = cls(before.done + each.done, before.unknown + each.unknown)
-        done, unknown = (sum(getattr(e, n) for e in roles.values()) for n in ("done", "unknown"))
+        done = sum(each.done for each in roles.values())
+        unknown = sum(each.unknown for each in roles.values())
         return cls(done, unknown, roles)
 
     def __getitem__(self, role: str) -> Calls:
@@ -48,7 +50,7 @@ class Call:
     Attributes:
         outcome: "ok", "error", "unknown" if it may have written, or "open".
         result: What it returned or raised, as a short text.
-        revision: Of its write, even if the worker never learned it; else 0.
+        revision: The revision of its write, even if the worker never learned it; otherwise 0.
     """
 
     start: float
@@ -62,7 +64,7 @@ class Call:
 
     @property
     def place(self) -> str:
-        """Such as `bank.py:12`."""
+        """The place in the source, such as `bank.py:12`."""
         return sources.place(self.file, self.line)
 
     def __str__(self) -> str:
@@ -92,7 +94,7 @@ class Strike(Span):
     Attributes:
         target: A worker, or nodes.
         detail: Where in the program it struck, or the fault as in `paxledger fault`.
-        action: Repeats it.
+        action: The action of a schedule that repeats this fault.
         request: The name or the action by which it was asked for.
         leases: How many leases of the worker it ended.
     """

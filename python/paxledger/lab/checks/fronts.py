@@ -48,7 +48,10 @@ def start_fronts(
     for front, port, _ in started:
         while not _listens(port):
             if front.poll() is not None or time.monotonic() > end:
-                raise ProcessError(f"the etcd front does not start: exit code {front.returncode}")
+                raise ProcessError(
+                    f"the etcd front does not start: exit code {front.returncode}; "
+                    "run `paxledger etcd` to see its error"
+                )
             time.sleep(0.01)
     return [url for _, _, url in started]
 

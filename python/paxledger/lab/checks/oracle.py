@@ -34,7 +34,10 @@ def complaint_of(invariant: Callable[..., Any], *arguments: Any) -> str | None:
 
 
 def check_invariant(invariant: Any, name: str, counts: tuple[int, ...], arguments: str) -> None:
-    """Raise TypeError for what would pass without being asked."""
+    """Raise TypeError unless an invariant is a plain function with the right parameters.
+
+    A coroutine function or a generator would always pass, because calling it runs nothing.
+    """
     if invariant is None:
         return
     lazy = inspect.iscoroutinefunction, inspect.isgeneratorfunction, inspect.isasyncgenfunction
@@ -47,18 +50,20 @@ class Oracle:
     """Follows all keys, from the present revision up to the first that breaks the invariant.
 
     Attributes:
-        state: Those keys, without the ones of locks and topics.
+        state: The keys and their decoded values, without the keys of locks and topics.
         initial: The stored values at the start, of all keys without a lease.
         held: The keys of messages that a consumer has.
-        revision: Of `state`.
-        count: Of the revisions that were judged.
-        changes: Those of `revision`.
+        revision: The revision of `state`.
+        count: The number of revisions that were judged.
+        changes: The changes that `revision` made.
         complaint: Why the invariant does not hold at `revision`, or None.
-        seconds: Spent on judging.
+        seconds: The time that was spent on judging.
     """
 
     def __init__(self, db: Client, codec: str | Codec, always: Callable[..., Any] | None) -> None:
-        self._db, self._always, reader = db, always, Lenient(codec)
+        self._db = db
+        self._always = always
+        reader = Lenient(codec)
         self._wants_changes = always is not None and not takes(always, 1)
         self.revision = db.commit().revision
         entries = list(db.scan(revision=self.revision, codec="bytes")) if self.revision else []
@@ -66,14 +71,16 @@ class Oracle:
         self._state = {e.key: reader.decode(e.value) for e in entries if not is_internal(e.key)}
         self.state = MappingProxyType(self._state)
         self.held: set[str] = set()
-        self.count, self.seconds = 0, 0.0
+        self.count = 0
+        self.seconds = 0.0
         self.changes: list[Change] = []
         self.complaint = self._ask()
         self._watch = db.watch(after=self.revision, previous=True, codec=reader)
 
     def judge(self, seconds: float) -> bool:
         """Judge the revisions that have arrived, for so long. Return whether there were any."""
-        before, end = self.count, time.monotonic() + seconds
+        before = self.count
+        end = time.monotonic() + seconds
         while self._judge_next(0) and time.monotonic() < end:
             pass
         return self.count > before
@@ -81,7 +88,8 @@ class Oracle:
     def catch_up(self) -> None:
         """Judge all revisions that there are. Raises Timeout."""
         changes = self._db.history(prefix="", after=self.revision, limit=1)
-        newest = max((each.revision for each in changes), default=0)  # a revision may change no key
+        # The cluster's newest revision may have changed no key, and a watch would never see it.
+        newest = max((each.revision for each in changes), default=0)
         while self.complaint is None and self.revision < newest:
             if not self._judge_next(_SILENCE_MAX_S):
                 raise Timeout(f"the cluster does not send the changes up to revision {newest}")
@@ -90,7 +98,8 @@ class Oracle:
         start = time.monotonic()
         if self.complaint is not None or not (batch := self._watch.next_batch(timeout)):
             return False
-        self.revision, self.count = batch[0].revision, self.count + 1
+        self.revision = batch[0].revision
+        self.count = self.count + 1
         self.changes = []
         for change in batch:
             if not is_internal(change.key):
@@ -100,7 +109,10 @@ class Oracle:
                 else:
                     self._state[change.key] = change.value
             elif "#held/" in change.key:
-                (self.held.discard if change.deleted else self.held.add)(change.key)
+                if change.deleted:
+                    self.held.discard(change.key)
+                else:
+                    self.held.add(change.key)
         self.complaint = self._ask()
         self.seconds += time.monotonic() - start
         return True
@@ -108,4 +120,6 @@ class Oracle:
     def _ask(self) -> str | None:
         if self._always is None:
             return None
-        return complaint_of(self._always, self.state, *[self.changes] * self._wants_changes)
+        if self._wants_changes:
+            return complaint_of(self._always, self.state, self.changes)
+        return complaint_of(self._always, self.state)

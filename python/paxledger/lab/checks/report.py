@@ -39,25 +39,25 @@ class Report:
     Attributes:
         verdict: "ok", "failed" or "inconclusive".
         reason: Why, in one line.
-        cause: Of a failure: "always", "at_end", "exit", or the name of an exception.
-        revision: The first that broke `always`.
-        changes: Those of that revision.
+        cause: What failed: "always", "at_end", "exit", or the name of an exception.
+        revision: The first revision that broke `always`.
+        changes: The changes of that revision.
         writer: The worker that wrote it, or that raised the exception.
         source: The place of the call that wrote it, such as "bank.py:12".
         code: The line at that place.
         time: When it happened.
-        traceback: Of the exception or the invariant, or the stack of a worker that hung.
+        traceback: The traceback of the exception or the invariant, or the stack of a hung worker.
         details: Lines about the revision, or about the last state.
         recent: For each worker, its last calls to Paxledger up to then.
-        faults: Those that struck up to then.
+        faults: The faults that struck up to then.
         lanes: For each worker and node, the bars of the timeline.
         output: The end of what each worker printed.
         seed: Repeats the faults, but not the timing.
-        workers: Their number in each role.
+        workers: The number of workers in each role.
         calls: How the calls of the program ended.
         revisions: How many were judged.
         excused: How many exceptions of each name the faults explain.
-        duration: Until the workers stopped, or something failed.
+        duration: The seconds until the workers stopped, or until something failed.
         started_in: Seconds from the call of `check` until the workers began.
         judged_in: Seconds spent on replaying revisions and asking the invariants.
     """
@@ -159,7 +159,9 @@ class Report:
         if self.revision is not None:
             place = f", {self.source}: {self.code}".removesuffix(": ") if self.source else ""
             what.append(f"written at {self.time:.3f} s by {self.writer or 'another client'}{place}")
-        what += [""] * bool(what and self.traceback) + self.traceback.splitlines()
+        if what and self.traceback:
+            what.append("")
+        what += self.traceback.splitlines()
         printed = [
             [name, line[:200]]
             for name, text in self.output.items()
@@ -174,7 +176,12 @@ class Report:
     def _last_steps(self) -> list[list[str]]:
         """Return the last calls of all workers and the last faults, in the order of time."""
         steps = [
-            (call.start, name, call.place, str(call) + "  ◀" * self._is_culprit(name, call))
+            (
+                call.start,
+                name,
+                call.place,
+                f"{call}  ◀" if self._is_culprit(name, call) else str(call),
+            )
             for name, calls in self.recent.items()
             for call in calls
         ]

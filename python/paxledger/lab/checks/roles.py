@@ -67,9 +67,9 @@ def roles_of(program: Any, workers: int) -> dict[str, Role]:
             raise ValueError(f"two roles are called {name!r}; name them: {{'one': …, 'two': …}}")
         roles[name] = role
     if not roles:
-        raise ValueError("there is no program to check")
+        raise ValueError("there is no program to check; pass a function or a command")
     if sum(role.workers or 0 for role in roles.values()) > WORKERS_MAX:
-        raise ValueError(f"a check has at most {WORKERS_MAX} workers in all")
+        raise ValueError(f"a check has at most {WORKERS_MAX} workers in all; lower workers=")
     return roles
 
 
@@ -100,7 +100,7 @@ def takes(function: Callable[..., Any], count: int) -> bool:
         inspect.signature(function).bind(*[None] * count)
     except TypeError:
         return False
-    except ValueError:  # it has no signature
+    except ValueError:  # Some built-in functions have no signature.
         pass
     return True
 

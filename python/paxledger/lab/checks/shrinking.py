@@ -11,8 +11,8 @@ from paxledger.lab.checks.report import Report
 from paxledger.lab.checks.trial import Setup
 from paxledger.lab.schedule import at
 
-_LEAD_S = 0.2  # before the first fault
-_TAIL_S = 1.0  # after the last one
+_LEAD_S = 0.2  # A run lasts this long before its first fault.
+_TAIL_S = 1.0  # It continues this long after its last fault.
 
 Candidate = tuple[list[Strike], dict[str, int]]
 
@@ -30,13 +30,15 @@ def shrink(best: Report, setup: Setup, run: Callable[[Setup], Report], timeout: 
         tried.add(key)
         report = run(_setup_of(candidate, setup, best))
         if report.verdict == "failed" and report.cause == best.cause:
-            best, candidates = report, _smaller(report)
+            best = report
+            candidates = _smaller(report)
     return best
 
 
 def _smaller(report: Report) -> Iterator[Candidate]:
     """Yield what has fewer faults or fewer workers, the largest steps first."""
-    faults, workers = report.faults, report.workers
+    faults = report.faults
+    workers = report.workers
     own = [each for each in faults if each.target == report.writer]
     kinds = [[f for f in faults if f.kind == kind] for kind in sorted({f.kind for f in faults})]
     halves = [faults[len(faults) // 2 :], faults[: len(faults) // 2]]

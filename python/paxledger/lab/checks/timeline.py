@@ -15,7 +15,7 @@ Lanes = Mapping[str, Sequence[Span]]
 
 class _Look(NamedTuple):
     letter: str
-    colour: str  # of Okabe and Ito
+    colour: str  # It is from the palette of Okabe and Ito.
     label: str
 
 
@@ -64,7 +64,9 @@ def as_text(lanes: Lanes, duration: float, failed_at: float | None) -> str:
     if failed_at is not None:
         lines.append(f"  {'':{width}}  {'^':>{column(failed_at) + 1}}")
     keys = [f"{look.letter} {look.label}" for look in _visible(lanes, duration)]
-    return "\n".join([*lines, "  " + "  ".join(keys + ["^ failure"] * (failed_at is not None))])
+    if failed_at is not None:
+        keys.append("^ failure")
+    return "\n".join([*lines, "  " + "  ".join(keys)])
 
 
 def as_image(lanes: Lanes, duration: float, failed_at: float | None) -> str:

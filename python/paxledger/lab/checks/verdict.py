@@ -20,7 +20,7 @@ from paxledger.lab.checks.workers import Worker
 from paxledger.lab.client_faults import NODE_FAULTS
 from paxledger.lab.schedule import at
 
-_RECENT = 6  # calls of each worker
+_RECENT_CALLS_PER_WORKER = 6
 _CHANGES_SHOWN = 10
 
 S = TypeVar("S", Span, Strike, Call)
@@ -28,7 +28,8 @@ S = TypeVar("S", Span, Strike, Call)
 
 def report_of(trial: Trial, begun: float) -> Report:
     """Judge a trial that has run. `begun` is the `time.monotonic()` at which the check began."""
-    workers, zero = trial.workers, trial.zero
+    workers = trial.workers
+    zero = trial.zero
     calls = Calls.sum((each.role_name, each.counts) for each in workers)
     report = Report(
         seed=trial.setup.seed,
@@ -44,7 +45,7 @@ def report_of(trial: Trial, begun: float) -> Report:
     report.judged_in = trial.oracle.seconds
     moment = zero + (report.duration if report.time is None else report.time)
     for worker in workers:
-        before = [call for call in worker.calls if call.start <= moment][-_RECENT:]
+        before = [call for call in worker.calls if call.start <= moment][-_RECENT_CALLS_PER_WORKER:]
         report.recent[worker.name] = [_shifted(call, zero) for call in before]
         report.lanes[worker.name] = [_shifted(s, zero) for s in (*worker.activity, *worker.strikes)]
         for strike in (_shifted(each, zero) for each in worker.strikes if each.start <= moment):
@@ -58,29 +59,41 @@ def report_of(trial: Trial, begun: float) -> Report:
 
 
 def _judge(trial: Trial, report: Report) -> None:
-    oracle, at_end = trial.oracle, trial.setup.at_end
+    oracle = trial.oracle
+    at_end = trial.setup.at_end
     if oracle.complaint is not None:
-        report.verdict, report.cause, report.traceback = "failed", "always", oracle.complaint
-        report.revision, report.changes = oracle.revision, oracle.changes
+        report.verdict = "failed"
+        report.cause = "always"
+        report.traceback = oracle.complaint
+        report.revision = oracle.revision
+        report.changes = oracle.changes
         report.reason = f"revision {oracle.revision} breaks `always`"
         report.details = [_described(each) for each in oracle.changes[:_CHANGES_SHOWN]]
-        report.details += ["…"] * (len(oracle.changes) > _CHANGES_SHOWN)
+        if len(oracle.changes) > _CHANGES_SHOWN:
+            report.details.append("…")
         _find_writer(trial, report)
     elif trial.trouble is not None:
         worker, trouble = trial.trouble
-        report.verdict, report.cause, report.traceback = "failed", trouble.name, trouble.text
-        report.writer, report.time = worker.name, trouble.time - trial.zero
+        report.verdict = "failed"
+        report.cause = trouble.name
+        report.traceback = trouble.text
+        report.writer = worker.name
+        report.time = trouble.time - trial.zero
         ended = trouble.name in ("exit", "SystemExit", "CommandFailed")
         what = "exited" if ended else f"raised {trouble.name}"
         report.reason = f"{worker.name} {what}, and no fault explains that"
     elif unfinished := _unfinished(trial, report):
-        report.verdict, report.reason = "inconclusive", "; ".join(unfinished)
+        report.verdict = "inconclusive"
+        report.reason = "; ".join(unfinished)
     elif at_end is not None and (complaint := _timed(trial, at_end, report.calls)):
-        report.verdict, report.cause, report.traceback = "failed", "at_end", complaint
+        report.verdict = "failed"
+        report.cause = "at_end"
+        report.traceback = complaint
         report.reason = f"`at_end` is false after healing, at revision {oracle.revision}"
         report.details = [f"state: {short(dict(oracle.state))}", f"calls: {report.calls}"]
-    elif untried := _untried(trial):
-        report.verdict, report.reason = "inconclusive", "; ".join(untried)
+    elif untried := _faults_that_never_struck(trial):
+        report.verdict = "inconclusive"
+        report.reason = "; ".join(untried)
     else:
         asked = {"`always` held": trial.setup.always, "`at_end` held": at_end}
         held = [text for text, invariant in asked.items() if invariant is not None]
@@ -98,7 +111,8 @@ def _unfinished(trial: Trial, report: Report) -> list[str]:
     """Return why the last state is not one that `at_end` may be asked about."""
     reasons = list(trial.doubts)
     if stuck := [each for each in trial.workers if each.stack is not None]:
-        names, report.traceback = ", ".join(each.name for each in stuck), stuck[0].stack or ""
+        names = ", ".join(each.name for each in stuck)
+        report.traceback = stuck[0].stack or ""
         reasons.append(f"{names} hung: no return within {trial.setup.patience:g} s after healing")
     if trial.oracle.count == 0:
         reasons.append("no progress: nothing was written")
@@ -113,9 +127,11 @@ def _has_worked(worker: Worker) -> bool:
     return worker.counts.done > 0 or (worker.was_cut_short and has_asked and worker.stack is None)
 
 
-def _untried(trial: Trial) -> list[str]:
+def _faults_that_never_struck(trial: Trial) -> list[str]:
     missing = [f"{each} never struck" for each in trial.missing()]
-    return missing and missing + trial.player.failures[:1]
+    if not missing:
+        return []
+    return missing + trial.player.failures[:1]
 
 
 def _described(change: Change) -> str:
@@ -124,6 +140,11 @@ def _described(change: Change) -> str:
 
 
 def _find_writer(trial: Trial, report: Report) -> None:
+    """Name the worker and the source line that wrote the revision which broke the invariant.
+
+    The gates tell which worker sent the command. The call is the one that returned the revision, or
+    else the one that was open when the command was logged.
+    """
     senders: list[Worker] = []
     moment = trial.zero + trial.ended_at
     with contextlib.suppress(Error):
@@ -133,7 +154,8 @@ def _find_writer(trial: Trial, report: Report) -> None:
         if not senders and command.kind in ("revoke_lease", "expire_leases"):
             report.writer = "the end of a lease"
     report.time = max(0.0, moment - trial.zero)
-    report.writer = senders[0].name if senders else report.writer
+    if senders:
+        report.writer = senders[0].name
     # A transaction that writes nothing also reports a revision, so the first answer counts.
     told = [
         (w, c) for w in senders or trial.workers for c in w.calls if c.revision == report.revision
@@ -146,7 +168,8 @@ def _find_writer(trial: Trial, report: Report) -> None:
     ]
     if found := sorted(told, key=lambda each: each[1].end or moment)[:1] or unanswered[-1:]:
         worker, call = found[0]
-        report.writer, report.source = worker.name, call.place
+        report.writer = worker.name
+        report.source = call.place
         report.code = sources.code(call.file, call.line)
         report.time = max(report.time, call.start - trial.zero)
 
@@ -166,7 +189,8 @@ def _add_nodes(trial: Trial, report: Report, moment: float) -> None:
                 report.lanes[f"node {node}"].append(span)
     for action, request in trial.performed():
         if (start := trial.player.performed[id(action)]) <= moment - trial.zero:
-            text, end = action.model_dump()["action"], start + (action.duration or 0)
+            text = action.model_dump()["action"]
+            end = start + (action.duration or 0)
             kind = request if request in NODE_FAULTS else text.split()[0]
             report.faults.append(Strike(start, end, kind, "nodes", text, action, request))
 

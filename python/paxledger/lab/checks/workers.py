@@ -1,4 +1,15 @@
-"""The workers of a check, as the process of the check sees them."""
+"""The workers of a check, as the process of the check sees them.
+
+A `Worker` exchanges lines of JSON with its process (check_runner/worker.py), and each event calls
+the method `_on_EVENT`. A fault passes through three states:
+
+1. *Armed:* `arm` has sent it to the process, which waits for the right call.
+2. *In effect:* the process has reported "struck", and is killed, paused or cut off. Its leases are
+   revoked, as if they had expired.
+3. *Undone:* after the fault's duration, `poll` restarts, resumes or reconnects the process.
+
+A lost reply has no duration, so it ends as soon as it strikes.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +28,7 @@ from collections.abc import Callable
 from concurrent.futures import Future
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from paxledger.check_runner import fork_server
 from paxledger.client.blocking import Client
@@ -34,10 +45,10 @@ _START = (
     "import json, sys; path, *arguments = json.loads(sys.argv.pop()); sys.path[:] = path; "
     "from paxledger.check_runner.fork_server import main; main(*arguments)"
 )
-_CALLS_MAX = 50_000  # of each worker
+_CALLS_MAX = 50_000  # So many calls of each worker are kept.
 _OUTPUT_MAX = 2000
-_READ_MAX = 1 << 18  # at a time; a worker that says more has to wait
-_IDLE_S = 0.05  # between two calls, which the timeline shows as a gap
+_READ_MAX = 1 << 18  # One poll reads this much; a worker that sends more has to wait.
+_IDLE_S = 0.05  # The timeline shows a longer pause between two calls as a gap.
 _REPLY_LATE_S = 0.5
 
 
@@ -56,7 +67,7 @@ class ForkServer:
                 stdout=subprocess.DEVNULL,
                 stderr=subprocess.DEVNULL,
                 pass_fds=[theirs.fileno()],
-                start_new_session=True,  # Ctrl-C is for the check
+                start_new_session=True,  # Ctrl-C must reach only the process of the check.
             )
         except BaseException:
             self._control.close()
@@ -103,21 +114,30 @@ class Trouble:
     is_excusable: bool = False
 
 
+class _ArmedFault(NamedTuple):
+    fault: ClientFault
+    request: str
+    armed_at: float
+
+
 class Worker:
     """One worker, through all of its restarts. Times are those of `time.monotonic()`.
 
     Invariant: at most one fault is armed or in effect.
 
     Attributes:
-        troubles: For the check to take and judge.
+        troubles: The exceptions and exits that the trial has not judged yet.
         stack: Where it hung at the end, if it did.
     """
 
     def __init__(
         self, name: str, role_name: str, role: Role, parent: ForkServer, db: Client
     ) -> None:
-        self.name, self.role_name, self.role = name, role_name, role
-        self._fork_server, self._db = parent, db
+        self.name = name
+        self.role_name = role_name
+        self.role = role
+        self._fork_server = parent
+        self._db = db
         self.gate = Gate()
         self.settings: dict[str, Any] = {"role": role_name}
         self.calls: deque[Call] = deque(maxlen=_CALLS_MAX)
@@ -127,17 +147,17 @@ class Worker:
         self.output = b""
         self.stack: str | None = None
         self.is_ready = self.is_stopping = self.has_finished = False
-        self.was_cut_short = False  # by the end of the run
+        self.was_cut_short = False  # It is true if the end of the run interrupted a round.
         self._done = self._unknown = 0
-        self._round: float | None = None  # when the present one began
+        self._round: float | None = None  # This is when the present round began.
         self._open: dict[int, Call] = {}
         self._channel: socket.socket | None = None
-        self._printed: int | None = None
+        self._output_pipe: int | None = None
         self._unread = b""
-        self._armed: tuple[ClientFault, str, float] | None = None
+        self._armed: _ArmedFault | None = None
         self._undo: tuple[Strike, Future[int], Callable[[], None]] | None = None
         self._expects_end = self._loses_first_reply = False
-        self._leases: Future[int] | None = None  # being ended
+        self._leases: Future[int] | None = None  # It revokes the leases of a finished worker.
 
     @property
     def counts(self) -> Calls:
@@ -159,9 +179,10 @@ class Worker:
     def start(self) -> None:
         """Start its process."""
         self._channel, theirs = socket.socketpair()
-        self._printed, output = os.pipe()
-        os.set_blocking(self._printed, False)
-        self._unread, self._expects_end = b"", False
+        self._output_pipe, output = os.pipe()
+        os.set_blocking(self._output_pipe, False)
+        self._unread = b""
+        self._expects_end = False
         settings = {**self.settings, "has_returned": self._done > 0}
         try:
             self._fork_server.order(
@@ -181,16 +202,16 @@ class Worker:
 
     def arm(self, fault: ClientFault, request: str) -> None:
         """Let a fault strike. Precondition: `is_healthy`."""
-        self._armed = fault, request, time.monotonic()
+        self._armed = _ArmedFault(fault, request, time.monotonic())
         if self._loses_at_gate:
             self.gate.replies_to_pass = fault.call - 1
         else:
-            self._say("arm", fault._asdict())
+            self._send_order("arm", fault._asdict())
 
     def stop(self) -> None:
         """Let it end its round, and then its process. Precondition: `is_healthy`."""
         self.is_stopping = True
-        self._say("stop")
+        self._send_order("stop")
 
     def abort(self) -> None:
         """Kill a worker that does not obey."""
@@ -205,14 +226,14 @@ class Worker:
         self.gate.close()
         self._close_channel()
 
-    def _say(self, *order: Any) -> None:
+    def _send_order(self, *order: Any) -> None:
         if self._channel is not None:
             with contextlib.suppress(OSError):  # the fork server will report its end
                 self._channel.sendall(json.dumps(order).encode() + b"\n")
 
     @property
     def _loses_at_gate(self) -> bool:
-        return self.role.is_command and bool(self._armed and self._armed[0].kind == "lose_reply")
+        return self.role.is_command and bool(self._armed and self._armed.fault.kind == "lose_reply")
 
     # --- what happens
 
@@ -223,7 +244,7 @@ class Worker:
         if self._armed and self._loses_at_gate:
             if self.gate.replies_to_pass is None:
                 self._on_struck(now, None, [])
-            elif now > self._armed[2] + _REPLY_LATE_S:
+            elif now > self._armed.armed_at + _REPLY_LATE_S:
                 self.gate.replies_to_pass = self._armed = None
         if self._undo is not None:
             strike, leases, undo = self._undo
@@ -231,7 +252,9 @@ class Worker:
             if not leases.done():
                 strike.end = max(strike.end, now + (strike.action.duration or 0))
             elif now >= strike.end and not is_dying:
-                strike.end, strike.leases, self._undo = now, leases.result(), None
+                strike.end = now
+                strike.leases = leases.result()
+                self._undo = None
                 undo()
 
     def on_ended(self, code: int) -> None:
@@ -243,7 +266,8 @@ class Worker:
         for call in self._open.values():
             call.outcome = "unknown"
         self._open.clear()
-        self._unknown, self._round = self.counts.unknown, None
+        self._unknown = self.counts.unknown
+        self._round = None
         self.has_finished = self.is_stopping or not self._expects_end
         if not self._expects_end:
             how = f"exit code {code}" if code >= 0 else f"signal {-code}: {signal.strsignal(-code)}"
@@ -251,10 +275,10 @@ class Worker:
             self.troubles.append(Trouble("exit", f"its process ended with {how}", now, now))
 
     def _read(self) -> bool:
-        if self._channel is None or self._printed is None:
+        if self._channel is None or self._output_pipe is None:
             return False
         with contextlib.suppress(BlockingIOError):
-            self.output = (self.output + os.read(self._printed, _READ_MAX))[-_OUTPUT_MAX:]
+            self.output = (self.output + os.read(self._output_pipe, _READ_MAX))[-_OUTPUT_MAX:]
         try:
             received = self._channel.recv(_READ_MAX, socket.MSG_DONTWAIT)
         except (BlockingIOError, ConnectionError):
@@ -265,10 +289,10 @@ class Worker:
         return bool(received)
 
     def _close_channel(self) -> None:
-        if self._channel is not None and self._printed is not None:
+        if self._channel is not None and self._output_pipe is not None:
             self._channel.close()
-            os.close(self._printed)
-        self._channel = self._printed = None
+            os.close(self._output_pipe)
+        self._channel = self._output_pipe = None
 
     def _on_ready(self, _: float) -> None:
         self.is_ready = True
@@ -279,12 +303,14 @@ class Worker:
     def _on_returned(self, now: float) -> None:
         if self.role.is_command:
             self._note_activity(self._round or now, now)
-        self._done, self._round = self._done + 1, None
+        self._done = self._done + 1
+        self._round = None
 
     def _on_raised(self, now: float, name: str, is_excusable: bool, chain: list[Any]) -> None:
         since = max(self._round or now, self.calls[-1].start if self.calls else 0)
         self.troubles.append(Trouble(name, sources.traceback_of(chain), now, since, is_excusable))
-        self._unknown, self._round = self._unknown + 1, None
+        self._unknown = self._unknown + 1
+        self._round = None
 
     def _on_begin(self, now: float, number: int, text: str, file: str, line: int) -> None:
         self._open[number] = Call(now, text, file, line)
@@ -292,7 +318,10 @@ class Worker:
 
     def _on_end(self, now: float, number: int, outcome: str, result: str, revision: int) -> None:
         call = self._open.pop(number)
-        call.end, call.outcome, call.result, call.revision = now, outcome, result, revision
+        call.end = now
+        call.outcome = outcome
+        call.result = result
+        call.revision = revision
         if outcome == "ok":
             self._note_activity(now, now)
 
@@ -308,12 +337,13 @@ class Worker:
         self._armed = None
 
     def _on_struck(self, now: float, where: list[Any] | None, leases: list[int]) -> None:
-        if self._armed is None:  # it was aborted
+        if self._armed is None:  # The worker was aborted meanwhile.
             return
-        (fault, request, _), self._armed = self._armed, None
+        fault, request, _ = self._armed
+        self._armed = None
         place, text, file, line = where or ("", "", "", 0)
         again = fault._replace(who=self.role_name, call=1, line=line, inside=place == "inside")
-        if place == "during":  # it struck by time, and so must its repetition
+        if place == "during":  # It struck by time, and so must its repetition.
             again = again._replace(line=0)
         elif fault.kind == "lose_reply":
             again = again._replace(inside=False)
@@ -323,29 +353,34 @@ class Worker:
         if fault.kind == "lose_reply":
             return
         strike.end = now + fault.duration
-        undo = {"kill_client": self.start, "pause_client": self._resume}.get(fault.kind)
         self._expects_end = fault.kind == "kill_client"
-        if fault.kind == "pause_client":
+        if fault.kind == "kill_client":
+            undo = self.start  # The process kills itself.
+        elif fault.kind == "pause_client":
             self._fork_server.order("signal", self.name, signal.SIGSTOP)
-        elif fault.kind == "cut_client":
+            undo = self._resume
+        else:
             self.gate.cut()
-            self._say("go")
-        self._undo = strike, self._end_leases(leases), undo or self.gate.mend
+            self._send_order("go")
+            undo = self.gate.mend
+        self._undo = strike, self._end_leases(leases), undo
 
     def _on_stuck(self, _: float, frames: list[Any]) -> None:
         self.stack = sources.stack_of(frames)
 
     def _on_finished(self, _: float, leases: list[int]) -> None:
-        self._expects_end, self.was_cut_short = True, self._round is not None
+        self._expects_end = True
+        self.was_cut_short = self._round is not None
         self._leases = self._end_leases(leases)
 
     def _resume(self) -> None:
         self._fork_server.order("signal", self.name, signal.SIGCONT)
-        self._say("go")
+        self._send_order("go")
 
     def _end_leases(self, leases: list[int]) -> Future[int]:
         known = None if self.role.is_command else leases
-        searches = self.role.is_command or self._expects_end  # a request may have been on its way
+        # A killed worker may have asked for a lease that it never learned of.
+        searches = self.role.is_command or self._expects_end
         return in_thread(lambda: authors.end_leases(self._db, self.gate, known, searches=searches))
 
     def _note_activity(self, start: float, end: float) -> None:

@@ -1,4 +1,9 @@
-"""Runs a workload and a schedule against a cluster, and records what happens."""
+"""Runs a workload and a schedule against a cluster, and records what happens.
+
+A `Run` has three threads: one sends the requests, one samples the status of the nodes, and one
+performs the schedule. Each only appends to its own records, so `result()` can copy them at any
+time. One event stops all three.
+"""
 
 from __future__ import annotations
 
@@ -123,7 +128,7 @@ class Run:
             records_values=check,
             faults=self._clients if self._clients.is_used else None,
         )
-        self._since: int | None = None  # the revision before the run, if it is to be judged
+        self._since: int | None = None  # With `check`, this is the revision before the run.
         self._verdict: dict[str, Any] = {}
         if check:
             with cluster.client() as db:
@@ -147,11 +152,11 @@ class Run:
         """
         self._stopped.set()
         self._duration = self._duration or self._now()
-        wait(self._threads[-1:])  # the schedule
+        wait(self._threads[-1:])  # The schedule must end first, or it could cut a client off again.
         self._clients.mend()
         wait(self._threads)
         for thread in self._threads:
-            thread.result()  # raises what went wrong there
+            thread.result()  # This raises the thread's exception, if it had one.
         if self._since is not None and not self._verdict:
             self._verdict = judge(self._cluster, self._load.values or [], self._since)
         result = self.result()
@@ -219,7 +224,8 @@ class Run:
             time = self._now()
             try:
                 statuses = self._cluster.status()
-                self._cluster.faults()  # notes those of the console and the command line
+                # This records the faults of the console and the command line.
+                self._cluster.faults()
             except ClosedError:
                 break
             self._states += [self._sample(time, each) for each in statuses]
@@ -228,7 +234,8 @@ class Run:
         self._duration = self._duration or self._now()
 
     def _sample(self, time: float, node: NodeStatus) -> tuple[Any, ...]:
-        role, leader = node.role or "unreachable", node.leader or 0
+        role = node.role or "unreachable"
+        leader = node.leader or 0
         return time, node.id, role, node.height, leader, node.ballot or ""
 
     def _play(self) -> None:

@@ -33,7 +33,7 @@ class Seen(NamedTuple):
     kind: str
     key: str
     value: str | None
-    revision: int | None  # None: a write without an answer; 0: it found no key
+    revision: int | None  # It is None for a write without an answer, and 0 for a missing key.
 
     def __str__(self) -> str:
         if self.revision is None:
@@ -58,7 +58,7 @@ async def observe(db: AsyncClient, operation: Operation, consistency: str) -> tu
     kind, key, value = operation
     if kind == "put":
         return text_of(value), await db.put(key, value)
-    if kind == "delete":  # unlike delete(), a transaction tells its revision
+    if kind == "delete":  # Unlike delete(), a transaction returns its revision.
         commit = await db.commit(then=[op.delete(key)])
         return None, commit.revision if commit.results[0] else 0
     try:
@@ -100,14 +100,15 @@ def violation(requests: list[Seen], changes: dict[int, str | None], since: int) 
     """Return one or two requests that the changes of their key cannot explain; none if all is well.
 
     Args:
-        requests: Of one key, in the order of their starts.
+        requests: The requests for one key, in the order of their starts.
         changes: The value that each revision above `since` gave it; None for a delete.
-        since: Of older versions, the first read tells the value.
+        since: The revision before the run. The value of a version up to it is taken from the first
+            request that read it.
     """
     older = [each for each in requests if each.revision and each.revision <= since]
     known = {**{each.revision or 0: each.value for each in reversed(older)}, **changes}
     if known and known[min(known)] is None:
-        known[0] = ""  # what the first delete deleted
+        known[0] = ""  # The first change is a delete, so the key had some value before.
     revisions = sorted(known)
     values = [known[revision] for revision in revisions]
     placed = _placed(requests, revisions, values, since)
@@ -132,18 +133,19 @@ def _placed(
         if revision > since and revision not in claimed:
             unclaimed[value].append(numbers[revision])
     puts = Counter(each.value for each in requests if each.kind == "put")
-    placed, floor = [], 0  # the newest version that an earlier request has seen
+    placed = []
+    floor = 0  # This is the newest version that a completed request has seen.
     running: list[tuple[float, int]] = []
     for each in requests:
         while running and running[0][0] < each.start:
             floor = max(floor, heapq.heappop(running)[1])
-        if each.revision is None:  # whether a put took effect, only a value of its own tells
+        if each.revision is None:
+            # Only a unique value shows whether a put without an answer took effect.
             if each.kind == "put" and puts[each.value] == len(unclaimed[each.value]) == 1:
                 placed.append((each, True, unclaimed[each.value][0]))
             continue
-        if (
-            each.revision == 0
-        ):  # it names no version, so it gets the first one that it may have seen
+        if each.revision == 0:
+            # The request found no key. Place it at the first absence that it may have seen.
             number = absent[min(bisect.bisect_left(absent, floor), len(absent) - 1)]
         else:
             number = numbers.get(each.revision, 0)

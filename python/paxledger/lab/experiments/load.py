@@ -1,4 +1,8 @@
-"""Sends the requests of workloads, and records how each one ended."""
+"""Sends the requests of workloads, and records how each one ended.
+
+A workload with a `rate` runs as an open loop: requests start on time, whether or not earlier ones
+were answered. Otherwise it runs as `concurrency` closed loops, each of which awaits its answer.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +22,7 @@ from paxledger.lab.experiments.linearizability import KINDS, Seen, observe, text
 from paxledger.lab.experiments.load_faults import LoadFaults
 from paxledger.lab.experiments.workload import Operation, Workload
 
-# About 300 MB of records.
+# The records of so many requests take about 300 MB.
 OPERATIONS_MAX = 1_000_000
 PENDING_MAX = 4096
 
@@ -98,7 +102,7 @@ class Load:
 
     def _done(self, task: asyncio.Task[None]) -> None:
         self._tasks.discard(task)
-        if (failure := task.exception()) is not None:  # such as a mistake in a workload
+        if (failure := task.exception()) is not None:  # A user's workload may have a mistake.
             self._failure = failure
             self._stopped.set()
 
@@ -142,9 +146,9 @@ class Load:
             else:
                 await coordinate(db, operation, workload.timeout)
         except ClosedError:
-            if self._faults is None:  # the cluster was closed
+            if self._faults is None:  # The cluster was closed.
                 self._stopped.set()
-            else:  # the client was killed
+            else:  # A fault has killed the client.
                 self._record(workload, operation, due, "closed" if kind == "get" else "unknown")
         except Error as error:
             unknown = error.outcome_unknown and kind != "get"
@@ -155,7 +159,8 @@ class Load:
     async def _observe(
         self, values: list[Seen], db: AsyncClient, workload: Workload, operation: Operation
     ) -> None:
-        (kind, key, value), start = operation, self._now()
+        kind, key, value = operation
+        start = self._now()
         try:
             found = await observe(db, operation, workload.consistency)
         except Error as error:
@@ -168,7 +173,7 @@ class Load:
     def _record(self, workload: Workload, operation: Operation, due: float, outcome: str) -> None:
         kind, key, _ = operation
         nodes = workload.nodes or ()
-        node = nodes[0] if len(nodes) == 1 else 0  # among several, the client chooses
+        node = nodes[0] if len(nodes) == 1 else 0  # Among several nodes, the client chooses.
         self.rows.append((due, self._now(), workload.name, node, kind, key, outcome))
         if self.full:
             self._stopped.set()

@@ -1,4 +1,9 @@
-"""Breaks the clients of the workloads of an experiment."""
+"""Breaks the clients of the workloads of an experiment.
+
+These clients run in the experiment's process, so a kill or a pause is imitated: the gate holds back
+the client's bytes, its leases are revoked, and the workload sends nothing. After a kill, the
+workload gets a new client.
+"""
 
 from __future__ import annotations
 
@@ -36,13 +41,15 @@ class LoadFaults:
     """The `Clients` of a schedule. With such actions, each workload connects through a `Gate`.
 
     Attributes:
-        rows: Of the faults, as in `Result.faults`.
+        rows: A row for each fault, as in `Result.faults`.
     """
 
     def __init__(
         self, cluster: Cluster, workloads: Sequence[Workload], seed: int, now: Callable[[], float]
     ) -> None:
-        self._cluster, self._now, self._random = cluster, now, Random(f"{seed}/clients")
+        self._cluster = cluster
+        self._now = now
+        self._random = Random(f"{seed}/clients")
         self._targets = {id(each): _Target(each) for each in workloads}
         self.is_used = False
         self.rows: list[list[Any]] = []
@@ -52,7 +59,10 @@ class LoadFaults:
         fault = ClientFault.of(action, {each.workload.name for each in self._targets.values()})
         if fault is not None and not self.is_used:
             if _core.has_keys(self._cluster.file):
-                raise ValueError(f"{action}: faults of workloads need a cluster without keys")
+                raise ValueError(
+                    f"{action}: faults of workloads do not work on a secured cluster; "
+                    "use a temporary paxledger.Cluster()"
+                )
             self.is_used = True
         return fault is not None
 
@@ -61,11 +71,13 @@ class LoadFaults:
         fault = ClientFault.of(action)
         assert fault is not None
         named = [each for each in self._targets.values() if fault.who in ("", each.workload.name)]
-        target, now = self._random.choice(named), self._now()
+        target = self._random.choice(named)
+        now = self._now()
         row = [now, None, fault.kind, "", f"{fault.kind} {target.workload.name}"]
         self.rows.append(row)
         if fault.kind == "lose_reply":
-            target.gate.replies_to_pass, row[1] = fault.call - 1, now
+            target.gate.replies_to_pass = fault.call - 1
+            row[1] = now
             return math.inf, lambda: None
         target.faults.append(fault.kind)
         target.gate.cut()

@@ -28,9 +28,9 @@ _ROLES = {"leader": ("black", 0.75), "candidate": ("#CC79A7", 0.75), "follower":
 _FONT = 12
 _WIDTH_INCHES = 10.0
 _LETTER_INCHES = 0.09
-_LANE_INCHES = 0.25  # the height of a line of faults
-_NAME_MAX, _FAULT_MAX = 24, 80  # letters; longer ones leave no room for the panels
-_BINS = 60  # of throughput and latency
+_LANE_INCHES = 0.25  # This is the height of a line of faults.
+_NAME_MAX, _FAULT_MAX = 24, 80  # Longer labels would leave no room for the panels.
+_BINS = 60  # Throughput and latency are drawn for so many intervals.
 
 
 class Recording(Protocol):
@@ -112,14 +112,16 @@ def _draw_legend(ax: Axes) -> None:
 
 def _shade_gaps(ax: Axes, result: Recording, *, named: bool) -> None:
     """Shade the gap after each fault, if it is wide enough to see."""
-    operations, gaps = result.operations, result.gaps()
+    operations = result.operations
+    gaps = result.gaps()
     last = operations.loc[operations["kind"] != "get", "end"].clip(upper=result.duration).max()
-    gaps["gap"] = gaps["gap"].fillna(last - gaps["time"])  # no write succeeded any more
+    # NaN means that no later write succeeded.
+    gaps["gap"] = gaps["gap"].fillna(last - gaps["time"])
     gaps = gaps[gaps["gap"] > result.duration / 100]
     label = f"no writes,\nup to {gaps['gap'].max():.2f} s" if named else ""
     for time, gap in zip(gaps["time"], gaps["gap"], strict=True):
         ax.axvspan(time, time + gap, color=_NO_WRITES, lw=0, zorder=0, label=label)
-        label = ""  # once is enough
+        label = ""  # The legend needs only one entry.
 
 
 def _draw_faults(figure: Figure, ax: Axes, result: Recording) -> None:
@@ -205,7 +207,7 @@ def _draw_roles(ax: Axes, result: Recording) -> None:
     nodes = _node_rows(ax, result)
     for role, (colour, height) in _ROLES.items():
         if (roles["role"] == role).any():
-            ax.barh(0, 0, color=colour, label=role)  # for the legend
+            ax.barh(0, 0, color=colour, label=role)  # This empty bar makes the legend's entry.
         for place, node in enumerate(nodes):
             rows = roles[roles["node"] == node].drop_duplicates("time", keep="last")
             rows = rows[rows["role"] != rows["role"].shift()]  # one bar until the role changes
@@ -218,13 +220,15 @@ def _draw_roles(ax: Axes, result: Recording) -> None:
 def _draw_lag(ax: Axes, result: Recording) -> None:
     """Draw how many blocks each node is behind, all with the same scale."""
     heights = result.heights[["time", "node", "height"]].copy()
-    heights["height"] = heights.groupby("node")["height"].ffill()  # of nodes that are down
+    # A node that is down keeps its last height.
+    heights["height"] = heights.groupby("node")["height"].ffill()
     heights["lag"] = heights["height"].cummax() - heights["height"]
     most = heights["lag"].max()
     label = f"lag, up to\n{most:,.0f} blocks"
     for place, node in enumerate(_node_rows(ax, result)):
         rows = heights[heights["node"] == node]
-        top = place + 0.4 - 0.8 * rows["lag"] / max(most, 10)  # so that a block or two look small
+        # The scale is at least 10, so that a lag of a block or two looks small.
+        top = place + 0.4 - 0.8 * rows["lag"] / max(most, 10)
         ax.fill_between(rows["time"], place + 0.4, top, color="#555555", lw=1, label=label)
         label = ""
 

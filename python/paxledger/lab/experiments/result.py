@@ -73,8 +73,8 @@ _VALUES = pa.schema(
     }
 )
 _METADATA_KEY = b"paxledger"
-_VERSION_KEY, _VERSION = b"paxledger.version", b"2"  # also that of files without the key
-_STOPPING = ("kill", "stop", "crash", "lose_disk", "pause")  # kinds of faults
+_VERSION_KEY, _VERSION = b"paxledger.version", b"2"  # Files without the key have this version too.
+_STOPPING_FAULTS = ("kill", "stop", "crash", "lose_disk", "pause")
 
 
 class Result:
@@ -134,14 +134,14 @@ class Result:
     # --- numbers
 
     def _writes(self) -> pd.DataFrame:
-        """The acknowledged writes."""
+        """Return the acknowledged writes."""
         table = self.operations
         return table[(table["kind"] != "get") & (table["outcome"] == "ok")]
 
     def _states(self) -> pd.DataFrame:
-        """The samples of the nodes, and a row for each node that a fault stopped in between."""
+        """Return the samples of the nodes, plus a row for each fault that stopped a node."""
         samples = self.heights[["time", "node", "role", "ballot"]].astype({"role": str})
-        stopped = self.faults[self.faults["kind"].isin(_STOPPING)]
+        stopped = self.faults[self.faults["kind"].isin(_STOPPING_FAULTS)]
         if stopped.empty:
             return samples
         rows = pd.DataFrame({"time": stopped["start"], "node": stopped["nodes"].str.split()})
@@ -150,7 +150,7 @@ class Result:
         return pd.concat([samples, rows]).sort_values("time", kind="stable", ignore_index=True)
 
     def _seen_leaders(self) -> pd.DataFrame:
-        """Who led from when to when, as far as the samples show it."""
+        """Return who led from when to when, as far as the samples show it."""
         states = self._states()
         states["end"] = states.groupby("node")["time"].shift(-1).fillna(self.duration)
         # A node leads only once with each ballot.
@@ -174,7 +174,8 @@ class Result:
             ['time', 'text', 'gap', 'leader', 'elected']
         """
         faults = self.faults if kind is None else self.faults[self.faults["kind"] == kind]
-        writes, starts = self._writes(), self.leaders["start"]
+        writes = self._writes()
+        starts = self.leaders["start"]
         gaps = gaps_after(faults["start"], writes["start"], writes["end"])
         rows = []
         for time, text, gap in zip(faults["start"], faults["text"], gaps, strict=True):
@@ -205,7 +206,8 @@ class Result:
         return frame.round(2)
 
     def _headline(self) -> str:
-        faults, leaders = _count(self.faults, "fault"), _count(self.leaders, "leader")
+        faults = _count(self.faults, "fault")
+        leaders = _count(self.leaders, "leader")
         return f"{self.duration:.1f} s, {faults}, {leaders}"
 
     def _gap_lines(self) -> list[str]:
@@ -265,9 +267,10 @@ class Result:
         metadata = {_METADATA_KEY: text.encode(), _VERSION_KEY: _VERSION}
         path.mkdir(exist_ok=True)
         (path / "values.parquet").unlink(missing_ok=True)
-        for name, schema in (
-            SCHEMAS | ({} if self.values is None else {"values": _VALUES})
-        ).items():
+        schemas = dict(SCHEMAS)
+        if self.values is not None:
+            schemas["values"] = _VALUES
+        for name, schema in schemas.items():
             table = pa.Table.from_pandas(getattr(self, name), schema, preserve_index=False)
             parquet.write_table(table.replace_schema_metadata(metadata), path / f"{name}.parquet")
 
@@ -292,7 +295,9 @@ class Result:
         for action in metadata.get("schedule", ()):
             if isinstance(action, dict) and action.get("until", 0) is None:
                 action["until"] = math.inf
-        names = [*SCHEMAS, *(["values"] if (path / "values.parquet").exists() else [])]
+        names = list(SCHEMAS)
+        if (path / "values.parquet").exists():
+            names.append("values")
         frames = {name: parquet.read_table(path / f"{name}.parquet").to_pandas() for name in names}
         return cls(metadata=metadata, **frames)
 

@@ -17,16 +17,17 @@ from paxledger.lab.experiments.plots import SvgFigure
 _WRONG, _RIGHT, _OTHER = "#B00040", "#0072B2", "#999999"
 _FONT = 12
 _BAR: dict[str, Any] = {"marker": "|", "ms": 14, "mew": 1.5, "lw": 5, "solid_capstyle": "butt"}
-_BEFORE = 5  # other requests
+_EARLIER_REQUESTS_SHOWN = 5
 _NAME_MAX, _TITLE_MAX = 24, 70
 
 
 def plot_violation(violation: Sequence[Seen], values: pd.DataFrame, faults: pd.DataFrame) -> Figure:
     """See `Result.plot_violation`."""
-    first, last = violation[0], violation[-1]
+    first = violation[0]
+    last = violation[-1]
     others = values[(values["key"] == last.key) & values["revision"].notna()]
     others = others[(others["start"] < last.start) & (others["start"] != first.start)]
-    fields = others.tail(_BEFORE).astype({"revision": int})[list(Seen._fields)]
+    fields = others.tail(_EARLIER_REQUESTS_SHOWN).astype({"revision": int})[list(Seen._fields)]
     shown = [*(Seen(*row) for row in fields.itertuples(index=False)), *violation]
     shown.sort(key=lambda each: each.start)
     figure = pyplot.figure(
@@ -34,7 +35,12 @@ def plot_violation(violation: Sequence[Seen], values: pd.DataFrame, faults: pd.D
     )
     ax = figure.add_subplot()
     for row, each in enumerate(shown):
-        colour = _WRONG if each is last else _RIGHT if each is first else _OTHER
+        if each is last:
+            colour = _WRONG
+        elif each is first:
+            colour = _RIGHT
+        else:
+            colour = _OTHER
         ax.plot([each.start, each.end], [row, row], color=colour, **_BAR)
         style = {"color": "#555555" if colour == _OTHER else colour, "fontsize": _FONT}
         place = ax.get_yaxis_transform()

@@ -20,8 +20,8 @@ class Operation(NamedTuple):
             lease, and revokes that. "lock" takes the lock of this name, makes a guarded put, and
             releases it. "message" publishes to the topic of this name, and takes and acknowledges
             one message as a member of a group.
-        key: Or the name of a lock or a topic.
-        value: Of a put or a message.
+        key: The key, or the name of a lock or a topic.
+        value: The value of a put or a message.
     """
 
     kind: Literal["get", "put", "delete", "watch", "lease", "lock", "message"]
@@ -48,7 +48,7 @@ class Workload(BaseModel):
         distribution: "zipf" asks for a few keys most of the time.
         value_bytes: The size of each value.
         prefix: What each key starts with.
-        consistency: Of the reads: "linearizable", "local" or "ledger".
+        consistency: The consistency of the reads: "linearizable", "local" or "ledger".
         nodes: The nodes that the clients know; None for all.
         timeout: Seconds after which a request fails.
 
@@ -111,7 +111,9 @@ class _Phonebook(Workload):
         return f"{1_000_000 + number * 5_714_581 % 9_000_000}_netid"
 
     def value(self, random: Random) -> bytes:
-        area, office, line = random.randrange(200, 1000), random.randrange(1000), random.random()
+        area = random.randrange(200, 1000)
+        office = random.randrange(1000)
+        line = random.random()
         number = f"({area}) {office:03}-{int(line * 10_000):04}"
         return json.dumps({"phone_number": number}).encode()
 
