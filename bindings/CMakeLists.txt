@@ -14,7 +14,7 @@ target_link_libraries(paxledger_core PRIVATE paxledger_options paxledger::client
                                              paxledger::sim paxledger::compat paxledger::backup)
 install(TARGETS paxledger_core LIBRARY DESTINATION paxledger COMPONENT python)
 # What a notebook shows of a cluster.
-install(FILES ${PROJECT_SOURCE_DIR}/cpp/console/page/console.js
+install(FILES ${PROJECT_BINARY_DIR}/cpp/console/console.js
               ${PROJECT_SOURCE_DIR}/cpp/console/page/console.css
         DESTINATION paxledger COMPONENT python)
 # What `paxledger notebooks` copies: the notebooks, and the pages that they link to.
