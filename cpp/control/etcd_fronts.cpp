@@ -13,8 +13,10 @@
 
 #include "base/text.hpp"
 #include "base/try.hpp"
+#include "client/keys/scan.hpp"
 #include "config/credentials.hpp"
 #include "control/process.hpp"
+#include "kv/user.hpp"
 #include "members/client_options.hpp"
 
 namespace paxledger::control {
@@ -81,6 +83,36 @@ ErrorCode look_up_user(const config::Configuration& configuration, const std::st
   return client ? (*client)->get(key).get().code : client.error().code;
 }
 
+Result<bool> has_user_named(const config::Configuration& configuration, std::string_view name) {
+  ASSIGN_OR_RETURN(options, members::client_options(configuration));
+  ASSIGN_OR_RETURN(connected, client::Client::connect(options));
+  ASSIGN_OR_RETURN(scanned, client::scan(*connected, {std::string(kv::kUserPrefix)}));
+  bool is_found = false;
+  RETURN_IF_ERROR(scanned.pages->drain([&](const kv::ScanItem& item) {
+    const auto user = kv::parse_user(item.value.view());
+    if (user && user->name == name) is_found = true;
+  }));
+  return is_found;
+}
+
+Error front_lacks_user(const config::Configuration& configuration) {
+  const std::string file = shell_word(configuration.file.string());
+  std::string text = "the etcd front needs a user. ";
+  // A restore brings back the user of credentials that were replaced since, perhaps after a leak.
+  const auto is_taken = has_user_named(configuration, "etcd");
+  if (is_taken && *is_taken) {
+    text += fmt::format(
+        "The cluster has a user etcd with other credentials. If other fronts use those, copy them. "
+        "Otherwise, first run `paxledger user remove etcd -f {}`. ",
+        file);
+  }
+  text += fmt::format(
+      "Run `paxledger user add etcd --role write -f {0} > {1}`. Check with `paxledger user "
+      "accounts -f {0}` whether its authentication is on, and then run `paxledger up`",
+      file, shell_word(configuration.etcd.credentials.string()));
+  return {ErrorCode::configuration, text};
+}
+
 bool is_in_folder(const std::filesystem::path& file, const std::filesystem::path& folder) {
   std::error_code unknown;
   return std::filesystem::equivalent(std::filesystem::canonical(file, unknown).parent_path(),
@@ -91,17 +123,14 @@ bool is_in_folder(const std::filesystem::path& file, const std::filesystem::path
 Result<void> prepare_credentials(const EtcdFronts& fronts) {
   const config::Configuration& configuration = fronts.configuration;
   const std::filesystem::path& file = configuration.etcd.credentials;
-  const Error no_user{
-      ErrorCode::configuration,
-      fmt::format("the etcd front needs a user. Run `paxledger user add etcd --role write "
-                  "-f {} > {}`, and then `paxledger up`",
-                  shell_word(configuration.file.string()), shell_word(file.string()))};
   std::error_code missing;
-  if (!std::filesystem::exists(file, missing)) return no_user;
+  if (!std::filesystem::exists(file, missing)) return front_lacks_user(configuration);
+  // A `user add` that fails leaves an empty file.
+  if (std::filesystem::is_empty(file, missing)) return front_lacks_user(configuration);
   const auto credentials = config::read_configuration(file);
   if (!credentials || credentials->secret_key.empty()) return {};  // the front judges the file
   const ErrorCode found = look_up_user(configuration, config::user_key_of(*credentials));
-  if (found == ErrorCode::not_found) return no_user;
+  if (found == ErrorCode::not_found) return front_lacks_user(configuration);
   if (credentials->cluster == configuration.cluster) return {};
   // A file elsewhere may still serve the old cluster, if this restore is a rehearsal.
   const bool is_ours = is_in_folder(file, configuration.data_dir) ||

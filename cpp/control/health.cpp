@@ -50,6 +50,7 @@ class Assessment {
       all_are_stopped_ = all_are_stopped_ && listed_[node] == "stopped";
       const std::string& front = report.etcd_front;
       if (!front.empty() && front != "running") add("front_down", node, "etcd front " + front);
+      if (report.is_front_locked) add("front_down", node, "etcd front locked");
       if (!report.is_reachable) continue;
       answers_[node] = report;
       for (const PeerView& peer : report.peers) views_[{node, peer.node}] = peer;

@@ -256,10 +256,11 @@ Result<StartPlan> LocalCluster::plan(const std::set<NodeId>& wanted, bool is_new
                       "machine, and join again from an empty folder"
                     : "If no node of this cluster has ever run, use `paxledger up --new` "
                       "on each machine";
-        return Error{ErrorCode::configuration,
-                     fmt::format("{} has no data in {}, and no majority of the cluster answers. {}",
-                                 names(here), configuration_.data_dir.string(),
-                                 not_new.empty() ? advice : not_new)};
+        return Error{
+            ErrorCode::configuration,
+            fmt::format("there is no data of {} in {}, and no majority of the cluster answers. {}",
+                        names(here), configuration_.data_dir.string(),
+                        not_new.empty() ? advice : not_new)};
       }
     } else {
       for (NodeData& each : nodes) {  // those elsewhere have the history

@@ -18,6 +18,7 @@ struct NodeReport : client::NodeStatus {
   // These name a ProcessState. They are empty unless the process belongs on this machine.
   std::string process;
   std::string etcd_front;
+  bool is_front_locked = false;  // The front runs, but serves nobody.
 
   // Tells whether nothing runs there, not even as a service.
   [[nodiscard]] bool is_stopped() const { return !is_reachable && process == "stopped"; }

@@ -233,8 +233,9 @@ Result<std::string> create_cluster(const config::Configuration& old, const Earli
   control::LocalCluster cluster(std::move(configuration), {}, observer.note);
   const auto served = cluster.up(kClusterStartTimeout);
   if (!served) {
-    return Error{served.error().code,
-                 "the new cluster has all data, but does not start: " + served.error().message};
+    return Error{
+        served.error().code,
+        "the new cluster has all data, but not all of it has started: " + served.error().message};
   }
   return name;
 }

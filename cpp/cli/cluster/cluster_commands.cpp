@@ -9,6 +9,7 @@
 #include "base/text.hpp"
 #include "base/try.hpp"
 #include "cli/cluster/first_configuration.hpp"
+#include "cli/cluster/front_access.hpp"
 #include "cli/cluster/status_command.hpp"
 #include "cli/cluster/upgrade_command.hpp"
 #include "cli/commands.hpp"
@@ -71,8 +72,9 @@ Result<ExitCode> up(const CommonOptions& options, const UpArguments& arguments) 
     if (!url.empty()) nodes.back()["etcd"] = url;
   }
   const auto urls = control::etcd_urls(configuration);
-  const std::string fronts =
+  std::string fronts =
       urls.empty() ? "" : fmt::format("\netcd endpoints: {}", fmt::join(urls, ","));
+  fronts += report_front_access(configuration);
   return print(options, {{"nodes", nodes}},
                fmt::format("cluster {} is running: {} of {} nodes{}; data and logs are in {}{}{}",
                            escape(configuration.cluster), running, nodes.size(),
@@ -95,7 +97,8 @@ Result<ExitCode> restart(const CommonOptions& options, Duration wait) {
   RETURN_IF_ERROR(check_upgraded(cluster->configuration()));
   RETURN_IF_ERROR(cluster->restart_all(wait));
   const std::size_t nodes = cluster->processes().size();
-  return print(options, {{"restarted", nodes}}, fmt::format("restarted {} nodes", nodes));
+  const std::string fronts = report_front_access(cluster->configuration());
+  return print(options, {{"restarted", nodes}}, fmt::format("restarted {} nodes{}", nodes, fronts));
 }
 
 Result<ExitCode> queue(const CommonOptions& options, Connection& connection,

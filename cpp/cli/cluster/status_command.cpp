@@ -6,6 +6,7 @@
 #include <chrono>
 #include <iostream>
 
+#include "cli/cluster/front_access.hpp"
 #include "cli/terminal.hpp"
 #include "control/health.hpp"
 #include "control/start_plan.hpp"
@@ -132,8 +133,20 @@ Json nodes_json(const Connection& connection, const std::vector<NodeReport>& nod
   return list;
 }
 
+// A front that runs may still refuse every client. Only a majority can tell that.
+void mark_locked_fronts(const Connection& connection, std::vector<NodeReport>& nodes) {
+  const auto has_front = [](const NodeReport& node) { return node.etcd_front == "running"; };
+  if (std::ranges::none_of(nodes, has_front)) return;
+  if (!control::assess(nodes).takes_writes.value_or(false)) return;
+  const auto access = read_front_access(connection);
+  if (!access || !access->serves_nobody) return;
+  say(access->text);
+  for (NodeReport& node : nodes) node.is_front_locked = has_front(node);
+}
+
 Result<ExitCode> show_status(const CommonOptions& options, Connection& connection) {
-  const auto nodes = node_status(connection);
+  auto nodes = node_status(connection);
+  mark_locked_fronts(connection, nodes);
   for (const NodeReport& node : nodes) {
     if (!node.is_reachable) continue;
     const auto fits = control::check_peer_protocol(NodeId(node.node), node);

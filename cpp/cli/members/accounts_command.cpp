@@ -149,6 +149,13 @@ Result<ExitCode> adopt_accounts(const CommonOptions& options, const Connection& 
   ASSIGN_OR_RETURN(has_records, members::keeps_owners(client));
   const bool replaces = can_replace(heir, old);
   const bool moves = replaces && has_records && !heir.key.empty() && !old.key.empty();
+  if (moves && !old.is_removed) {
+    say(
+        fmt::format("warning: once the leases have moved, a front that still acts as {0} tells its "
+                    "clients that "
+                    "they have ended. Stop such fronts, or remove {0}, before you adopt",
+                    old.name()));
+  }
   if (!arguments.confirmed) {
     return ask_to_confirm(
         old,

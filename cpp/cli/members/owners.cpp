@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <fmt/ranges.h>
 #include <algorithm>
 #include <array>
 #include <set>
@@ -183,17 +184,30 @@ void mention_accounts(const config::Configuration& configuration, Json& json, st
   // The caller has no prefix, so it stands for all users with the shared accounts.
   const std::string caller = owners->caller().key;
   json["etcd"] = Json::array();
-  bool has_users = false;
+  std::vector<std::string> users;
+  bool has_passwords = false;
   for (const Owner& owner : owners->all()) {
-    has_users = has_users || (!owner.is_removed && owner.key != caller);
+    const bool is_node = owner.key == caller || configuration.find_key(owner.key) != nullptr;
+    if (!owner.is_removed && !is_node) users.push_back(owner.name());
+    if (owner.authentication == Authentication::on) has_passwords = true;
     const bool matters = owner.is_removed ? owner.has_own_settings && owner.has_accounts()
                                           : owner.has_front || owner.key == caller ||
                                                 owner.authentication == Authentication::locked;
     if (!matters) continue;
     json["etcd"].push_back(owner.json());
-    text += "\n" + owner.text();
+    if (owner.key == caller && owner.authentication == Authentication::off) {
+      text += "\nIf you serve etcd's clients: a front without a prefix has authentication off";
+    } else {
+      text += "\n" + owner.text();
+    }
   }
-  if (has_users && !configuration.has_keys()) {
+  if (!users.empty() && configuration.has_keys()) {
+    text += fmt::format(
+        "\nThese users can connect, even if you had removed them later: {}. In their credentials, "
+        "keep the line `secret:`, and replace the rest by {}",
+        fmt::join(users, ", "), escape_message(configuration.nodes_file().string()));
+  }
+  if ((has_passwords || !users.empty()) && !configuration.has_keys()) {
     say("warning: the backup has users, but this cluster is not secured. EVERY program of this "
         "machine may read and write its data; docs/guide/machines.md says how to make a secured "
         "cluster");

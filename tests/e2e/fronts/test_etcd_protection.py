@@ -315,7 +315,12 @@ def test_require_auth_serves_only_while_authentication_is_on(make_cluster, make_
     plain.call("auth/enable")
     plain.stop()
     strict.stop()
+    protected = cluster.root / "protected.backup"
+    cluster.json("backup", protected)
     cluster.stop()
+    shutil.rmtree(cluster.data_dir)
+    assert "EVERY program" in cluster.command("restore", protected).stderr
+    cluster.json("down")
     shutil.rmtree(cluster.data_dir)
     assert "has authentication off" in cluster.command("restore", unprotected).stdout
     strict.start(wait=False)

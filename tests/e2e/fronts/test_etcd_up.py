@@ -106,6 +106,38 @@ def test_status_shows_a_front_that_does_not_run(make_cluster, add_fronts, open_c
     assert problems() == []
 
 
+def test_up_and_status_say_whom_the_fronts_let_in(make_cluster, add_fronts):
+    cluster = make_cluster(1)
+    add_fronts(cluster, 1)
+    started = shell(cluster.root, "ETCD_ROOT_PASSWORD=hunter2 paxledger up")
+    assert "authentication OFF" in started.stdout
+    assert "IGNORE ETCD_ROOT_PASSWORD" in started.stderr and "hunter2" not in started.stderr
+
+    cluster.json("down")
+    cluster.config.write_text(cluster.config.read_text() + "etcd: {options: [--require-auth]}\n")
+    assert "serve NOBODY" in cluster.command("up").stdout
+    assert "node 1: etcd front locked" in cluster.command("status").stdout
+
+
+def test_the_advice_after_a_restore_replaces_a_leaked_user(make_cluster, add_fronts):
+    cluster = make_cluster(1, with_keys=True)
+    (port,) = add_fronts(cluster, 1)
+    advice = shell(cluster.root, "paxledger up --new", USAGE).stderr
+    add_user = re.search(r"`(paxledger user add .*?)`", advice)[1]
+    shell(cluster.root, f"{add_user} && paxledger up && paxledger backup b")
+    (leaked,) = cluster.json("user", "list")["users"]
+    cluster.json("user", "remove", "etcd")
+    assert "etcd front locked" in cluster.command("status").stdout
+    shell(cluster.root, f"{add_user} && paxledger down")
+    shutil.rmtree(cluster.data_dir / "node-1")
+
+    advice = shell(cluster.root, "paxledger restore b", USAGE).stderr
+    outputs = [shell(cluster.root, each).stdout for each in re.findall("`(paxledger .*?)`", advice)]
+    assert "authentication OFF" in outputs[-1]
+    assert leaked not in cluster.json("user", "list")["users"]
+    Gateway(port).call("kv/put", key=b"a", value=b"1")
+
+
 def test_status_knows_a_front_that_a_service_runs_by_its_port(make_cluster, add_fronts):
     cluster = make_cluster(1).start()
     (port,) = add_fronts(cluster, 1)
