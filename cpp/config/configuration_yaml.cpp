@@ -13,6 +13,7 @@
 #include "config/quantities.hpp"
 #include "config/secrets.hpp"
 #include "config/typed_path.hpp"
+#include "config/yaml_documents.hpp"
 #include "config/yaml_section.hpp"
 #include "ledger/block.hpp"
 
@@ -415,7 +416,7 @@ Result<Configuration> parse_configuration(std::string_view bytes,
   }
   // Converts yaml-cpp's exceptions to an Error.
   try {
-    const std::vector<YAML::Node> documents = YAML::LoadAll(text);
+    const std::vector<YAML::Node> documents = load_yaml_documents(text);
     for (std::size_t i = 1; i < documents.size(); ++i) {
       if (!documents[i].IsNull()) refuse_second_document(document, text, documents[i]);
     }

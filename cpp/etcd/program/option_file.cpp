@@ -5,6 +5,7 @@
 
 #include "base/bytes.hpp"
 #include "base/text.hpp"
+#include "config/yaml_documents.hpp"
 #include "config/yaml_section.hpp"
 #include "net/input_file.hpp"
 
@@ -40,7 +41,7 @@ class OptionFileReader {
 
   Result<std::vector<GivenOption>> read() {
     try {
-      read_documents(YAML::LoadAll(std::string(text_)));
+      read_documents(config::load_yaml_documents(std::string(text_)));
     } catch (const YAML::Exception& failure) {
       document_.fail(failure.mark,
                      "found no valid YAML (" + failure.msg + "), expected key: value");

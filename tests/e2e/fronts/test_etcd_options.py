@@ -175,6 +175,7 @@ def test_the_file_is_read_as_people_save_it(file, content):
         ("client-transport-security: {allowed-cn: ['']}", "at least one item"),
         ("wal-dir:\n  client-transport-security: {}", "check the indentation"),
         ("wal-dir: 'a\nclient-transport-security: {}", "no valid YAML"),
+        ("{name: a},", "such as a comma"),
         ("name: a\nname: b", ":2:1: .* second time"),
         ("name: a\n---\ntls-min-version: TLS1.3", "second document"),
         ("config-file: etcd.yaml", "cannot name another"),
