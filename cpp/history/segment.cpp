@@ -325,7 +325,13 @@ Result<void> Segment::read_directory() {
       block_pages_.emplace_back(read_span(in), place);
     }
   }
-  if (in.failed() || block_pages_.empty()) return damage_in(path_, header_.directory_at);
+  if (in.failed() || block_pages_.empty()) {
+    // The next call must not take what was read so far for a valid directory.
+    key_pages_.clear();
+    block_pages_.clear();
+    directory_.reset();
+    return damage_in(path_, header_.directory_at);
+  }
   return {};
 }
 
