@@ -53,7 +53,7 @@ def database(entries: list[Entry], files: list[Path], root: Path, output: Path) 
     ]
     grouped: dict[tuple[int, str], list[Path]] = {}
     for file in sorted(files):
-        program = file.name if file.parent.name == "fuzz" else ""  # each has the same entry point
+        program = "fuzz" if file.parent.name == "fuzz" else ""  # It is a project of its own.
         grouped.setdefault((nearest(file, units), program), []).append(file)
     for (number, _), group in grouped.items():
         entry, unit = entries[number], output / f"{group[0].stem}_{number}.cpp"

@@ -1,19 +1,20 @@
-// A libFuzzer target for the parser of commands, and for all that trusts a parsed one.
-// scripts/fuzz builds and runs it.
+// The parser of commands, and all code that trusts a parsed one. The effect of a command is
+// compared with the simulator's model.
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
 
 #include "base/invariant.hpp"
+#include "fuzz/samples.hpp"
 #include "kv/state_machine.hpp"
 #include "kv/transactions/transaction_results.hpp"
 #include "sim/checks/model_topics.hpp"
 
-namespace paxledger {
+namespace paxledger::fuzz {
 namespace {
 
-void check(std::string bytes) {
+void check_command(std::string bytes) {
   if (!kv::parse_command(bytes)) return;
   invariant(kv::encode_command(*kv::parse_command(bytes)) == bytes, "a command has one encoding");
   (void)kv::text_of(
@@ -53,7 +54,7 @@ void check_as_transaction(std::string_view bytes) {
   append_sized(body, bytes.substr(std::min(middle + 1, bytes.size())));
   append_sized(body, bytes.substr(0, middle));
   append_sized(body, "");
-  check(kv::encode_command({kv::Transaction{body, true}, SessionId(1), Sequence(1)}));
+  check_command(kv::encode_command({kv::Transaction{body, true}, SessionId(1), Sequence(1)}));
 }
 
 // And as the bodies of the commands for topics and of adoption.
@@ -66,20 +67,59 @@ void check_as_topic_command(std::string_view bytes) {
            kv::AdoptKeys{Revision(2), bytes}, kv::AdoptLeases{bytes}, kv::Publish{list, 0},
            kv::Take{{kGroup, bytes}}, kv::Settle{{kGroup, bytes}}, kv::EditTopic{{kGroup, bytes}},
            kv::EditTopic{{"t#topic/", bytes}}}) {
-    check(kv::encode_command({operation, SessionId(1), Sequence(1)}));
+    check_command(kv::encode_command({operation, SessionId(1), Sequence(1)}));
   }
   kv::visit_puts(bytes, [](const kv::KeyAccess&) {});
   (void)kv::decode_topic_page(bytes);
 }
 
-}  // namespace
-}  // namespace paxledger
-
-// NOLINTNEXTLINE(readability-identifier-naming): the name is libFuzzer's
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  const std::string bytes(reinterpret_cast<const char*>(data), size);
-  paxledger::check(bytes);
-  paxledger::check_as_transaction(bytes);
-  paxledger::check_as_topic_command(bytes);
-  return 0;
+bool fuzz_command(std::string_view input) {
+  check_command(std::string(input));
+  check_as_transaction(input);
+  check_as_topic_command(input);
+  return kv::parse_command(input).ok();
 }
+
+Seeds command_seeds() {
+  Seeds seeds;
+  for (const char* const cluster : {"85e0529/killed", "85e0529/etcd", "85e0529/timers"}) {
+    const Seeds commands = sample_commands(cluster);
+    seeds.insert(seeds.end(), commands.begin(), commands.end());
+  }
+  return seeds;
+}
+
+// The input is a client's transaction with its length, and then the results that a node answers.
+bool fuzz_transaction_results(std::string_view input) {
+  ByteReader in(input);
+  const std::string_view transaction = in.sized();
+  if (!kv::check_transaction(transaction)) return false;
+  const auto decoded = kv::decode_results(transaction, in.rest());
+  if (!decoded) return false;
+  for (const kv::StepResult& result : decoded->results) (void)result.decode_entries();
+  return true;
+}
+
+Seeds transaction_result_seeds() {
+  kv::StateMachine machine;
+  Seeds seeds;
+  for (const std::string& bytes : sample_commands("85e0529/killed")) {
+    const kv::Command command = *kv::parse_command(bytes);
+    const kv::CommandResult result = machine.apply(command).result;
+    const auto* const transaction = command.as<kv::Transaction>();
+    if (transaction == nullptr || result.code != ErrorCode::ok) continue;
+    std::string& seed = seeds.emplace_back();
+    append_sized(seed, transaction->body);
+    seed += result.value.view();
+  }
+  return seeds;
+}
+
+}  // namespace
+
+Targets command_targets() {
+  return {{"command", fuzz_command, command_seeds},
+          {"transaction_results", fuzz_transaction_results, transaction_result_seeds}};
+}
+
+}  // namespace paxledger::fuzz

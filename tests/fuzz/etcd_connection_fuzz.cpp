@@ -7,7 +7,9 @@
 
 #include <array>
 
+#include "base/prng.hpp"
 #include "etcd/server/connection_pool.hpp"
+#include "fuzz/target.hpp"
 
 namespace paxledger::etcd {
 namespace {
@@ -144,7 +146,7 @@ std::string next_bytes(FuzzedDataProvider& script) {
   }
 }
 
-void run(FuzzedDataProvider& script) {
+void run_script(FuzzedDataProvider& script) {
   Loop loop;
   FuzzedService service(script);
   const ServerLimits limits{.streams_per_connection = 8,
@@ -207,11 +209,31 @@ void run(FuzzedDataProvider& script) {
             "nothing is left in the accounts");
 }
 
+// All bytes are a valid script.
+bool fuzz_connection(std::string_view input) {
+  constexpr std::size_t kScriptBytesMax = 1000;
+  FuzzedDataProvider script(reinterpret_cast<const std::uint8_t*>(input.data()),
+                            std::min(input.size(), kScriptBytesMax));
+  run_script(script);
+  return true;
+}
+
+fuzz::Seeds connection_seeds() {
+  Prng prng(Seed(1));
+  fuzz::Seeds scripts(16, std::string(500, '\0'));
+  for (std::string& script : scripts) {
+    for (char& byte : script) byte = static_cast<char>(prng.below(256));
+  }
+  return scripts;
+}
+
 }  // namespace
 }  // namespace paxledger::etcd
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  FuzzedDataProvider script(data, size);
-  paxledger::etcd::run(script);
-  return 0;
+namespace paxledger::fuzz {
+
+Targets etcd_connection_targets() {
+  return {{"etcd_connection", etcd::fuzz_connection, etcd::connection_seeds}};
 }
+
+}  // namespace paxledger::fuzz

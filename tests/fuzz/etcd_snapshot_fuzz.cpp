@@ -3,6 +3,7 @@
 #include <fuzzer/FuzzedDataProvider.h>
 
 #include "etcd/store/snapshot.hpp"
+#include "fuzz/target.hpp"
 #include "kv/commands/adopt.hpp"
 
 namespace paxledger::etcd {
@@ -25,13 +26,13 @@ std::string valid_snapshot() {
   return bytes;
 }
 
-void read_snapshot(const std::string& bytes) {
+bool read_snapshot(const std::string& bytes) {
   const auto read = [&bytes](std::uint64_t at, std::size_t size) -> Result<std::string> {
     invariant(at <= bytes.size() && size <= bytes.size() - at, "it reads within the file");
     return bytes.substr(at, size);
   };
   const auto snapshot = SnapshotReader::open({bytes.size(), read});
-  if (!snapshot) return;
+  if (!snapshot) return false;
   invariant(Settings::parse(snapshot->head().settings.encode()).has_value(), "fronts can read it");
   const auto visited = snapshot->visit({}, [&snapshot](const kv::Entry& entry) {
     std::string body(sizeof(Revision), '\0');
@@ -39,15 +40,14 @@ void read_snapshot(const std::string& bytes) {
     return snapshot->head().origin ? Result<void>() : kv::AdoptKeys{entry.revision, body}.check();
   });
   invariant(visited.ok(), "nodes accept its keys");
+  return true;
 }
 
-}  // namespace
-}  // namespace paxledger::etcd
-
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  using namespace paxledger::etcd;
+bool fuzz_snapshot(std::string_view changes) {
+  constexpr std::size_t kChangeBytesMax = 200;
   static const std::string valid = valid_snapshot();
-  FuzzedDataProvider input(data, size);
+  FuzzedDataProvider input(reinterpret_cast<const std::uint8_t*>(changes.data()),
+                           std::min(changes.size(), kChangeBytesMax));
   std::string bytes = valid;
   while (input.remaining_bytes() > 4) {
     // Mostly near the head of a page.
@@ -57,11 +57,42 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   for (const std::size_t meta : {bolt::kHeadBytes, 4096 + bolt::kHeadBytes}) {
     std::string sum;
-    paxledger::append_le(sum, bolt::checksum_of(std::string_view(bytes).substr(meta)));
+    append_le(sum, bolt::checksum_of(std::string_view(bytes).substr(meta)));
     bytes.replace(meta + bolt::kSummedBytes, sum.size(), sum);
   }
   if (input.remaining_bytes() == 4)
     bytes.resize(input.ConsumeIntegralInRange<std::size_t>(0, bytes.size()));
-  read_snapshot(bytes);
-  return 0;
+  return read_snapshot(bytes);
 }
+
+// An input of fewer than four bytes changes nothing.
+fuzz::Seeds snapshot_seeds() {
+  return {"abc"};
+}
+
+// The users and roles of the fronts are the value of a key.
+bool fuzz_settings(std::string_view input) {
+  const auto settings = Settings::parse(input);
+  if (!settings) return false;
+  invariant(Settings::parse(settings->encode()).has_value(), "encoded settings can be read");
+  return true;
+}
+
+fuzz::Seeds settings_seeds() {
+  Settings settings;
+  settings.users["u"] = {"hash", {"r"}, true};
+  settings.roles["r"] = {{Permission::Type::write, "a", "b"}};
+  return {settings.encode()};
+}
+
+}  // namespace
+}  // namespace paxledger::etcd
+
+namespace paxledger::fuzz {
+
+Targets etcd_snapshot_targets() {
+  return {{"etcd_snapshot", etcd::fuzz_snapshot, etcd::snapshot_seeds},
+          {"etcd_settings", etcd::fuzz_settings, etcd::settings_seeds}};
+}
+
+}  // namespace paxledger::fuzz

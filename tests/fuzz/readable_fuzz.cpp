@@ -3,24 +3,31 @@
 
 #include "base/byte_reader.hpp"
 #include "base/invariant.hpp"
+#include "fuzz/target.hpp"
 #include "readable/value_diff.hpp"
 #include "terminal/escape.hpp"
+#include "terminal/format.hpp"
+#include "unit/readable/stored_objects.hpp"
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  using namespace paxledger;
-  using namespace paxledger::readable;
-  if (size < 2) return 0;
-  const std::string_view input(reinterpret_cast<const char*>(data) + 2, size - 2);
-  const auto value_of = [data](std::string_view bytes) {
-    if ((data[0] & 1U) == 0) return std::string(bytes);
+namespace paxledger::readable {
+namespace {
+
+// The first byte has flags, and the second says where the rest divides into two values.
+bool fuzz_values(std::string_view input) {
+  if (input.size() < 2) return false;
+  const auto flags = static_cast<std::uint8_t>(input[0]);
+  const auto share = static_cast<std::uint8_t>(input[1]);
+  input.remove_prefix(2);
+  const auto value_of = [flags](std::string_view bytes) {
+    if ((flags & 1U) == 0) return std::string(bytes);
     std::string pod("k8s\0\n\t\n\2v1\x12\3Pod\x12", 16);
     append_varint_sized(pod, bytes);
     return pod;
   };
-  const std::size_t middle = input.size() * data[1] / 255;
+  const std::size_t middle = input.size() * share / 255;
   const std::string before = value_of(input.substr(0, middle));
   const std::string after = value_of(input.substr(middle));
-  const Options options{.show_secrets = (data[0] & 2U) != 0};
+  const Options options{.show_secrets = (flags & 2U) != 0};
 
   const auto check = [](const std::string& text) {
     invariant(terminal::escape_message(text) == text, "text is safe to print");
@@ -34,5 +41,24 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   invariant((lines == diff_lines("k", before, before, options)) == (before == after),
             "a diff says whether the values differ");
-  return 0;
+  return true;
 }
+
+fuzz::Seeds value_seeds() {
+  return {
+      "\2\x80"
+      R"({"a":[1,{"b":"x"}]}{"a":[2,{"c":"y"}]})",
+      "\2\x80one\ntwo\none\nsix\n", "\1\x80\n\5\n\3web\n\5\n\3app",
+      "\2\xff" + *terminal::from_hex(kServiceHex)};
+}
+
+}  // namespace
+}  // namespace paxledger::readable
+
+namespace paxledger::fuzz {
+
+Targets readable_targets() {
+  return {{"readable", readable::fuzz_values, readable::value_seeds}};
+}
+
+}  // namespace paxledger::fuzz

@@ -1,0 +1,57 @@
+# The program `fuzz`: the parsers alone, under AddressSanitizer and UndefinedBehaviorSanitizer.
+# It is a project of its own, because it needs Clang and only a part of each module. scripts/fuzz builds it.
+cmake_minimum_required(VERSION 3.25)
+project(paxledger_fuzz CXX)
+
+set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
+set(CMAKE_UNITY_BUILD ON)
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
+get_filename_component(root ../.. ABSOLUTE)
+include(${root}/cmake/Dependencies.cmake)
+
+include_directories(${root}/cpp ${root}/tests)
+add_compile_definitions(_GLIBCXX_ASSERTIONS)
+# The checks that are left out add code to nearly every use of a pointer, which AddressSanitizer checks anyway.
+add_compile_options(-w -ffunction-sections -fdata-sections -fsanitize=fuzzer-no-link,address,undefined
+                    -fno-sanitize=null,alignment,vptr,function,pointer-overflow -fno-sanitize-recover=all
+                    -fsanitize-ignorelist=${PROJECT_SOURCE_DIR}/ignorelist.txt
+                    -fsanitize-coverage-ignorelist=${PROJECT_SOURCE_DIR}/ignorelist.txt)
+# The linker drops all functions that no target reaches, so what only those call need not be compiled.
+add_link_options(-fsanitize=fuzzer,address,undefined LINKER:--gc-sections,-z,start-stop-gc)
+link_libraries(paxledger::http1 paxledger::http2 paxledger::log paxledger::msgpack paxledger::protobuf paxledger::sodium
+               paxledger::yaml paxledger::zmq paxledger::zstd nlohmann_json::nlohmann_json OpenSSL::SSL)
+
+add_library(headers OBJECT zero_checksum.cpp)
+target_precompile_headers(headers PRIVATE <bits/stdc++.h> <fmt/format.h> <nlohmann/json.hpp>)
+
+add_executable(fuzz $<TARGET_OBJECTS:headers>)
+
+# fuzz_unit(NAME PATTERN…) compiles the files cpp/PATTERN.cpp as one unit.
+function(fuzz_unit name)
+  list(TRANSFORM ARGN REPLACE ".+" "${root}/cpp/\\0.cpp")
+  file(GLOB sources CONFIGURE_DEPENDS ${ARGN})
+  list(FILTER sources EXCLUDE REGEX "/(crc32c|zero_checksum)\\.cpp$")
+  add_library(${name} OBJECT ${sources})
+  target_precompile_headers(${name} REUSE_FROM headers)
+  target_link_libraries(fuzz PRIVATE ${name})
+endfunction()
+
+fuzz_unit(targets ../tests/fuzz/*)
+fuzz_unit(state base/* ledger/* kv/* kv/*/* paxos/ballot paxos/records
+          engine/state/applied* engine/checkpoints/snapshot engine/members/membership_change engine/writes/batch)
+fuzz_unit(client_wire wire/* wire/client/*)
+fuzz_unit(peer_wire wire/peer/* upkeep/peers/messages)
+fuzz_unit(files wire/log/* storage/* storage/disk/* storage/log/log_format* storage/log/log_scan*
+          storage/blocks/block_file* storage/blocks/compressed_file* storage/snapshots/snapshot_file* storage/recovery/verify*
+          history/base history/base_doubts history/segment* history/table*)
+fuzz_unit(proofs backup/files/* client/proofs/answer client/proofs/receipt client/proofs/trust client/transport/files)
+fuzz_unit(configuration config/* config/compat/* net/* net/addresses/address net/polling/descriptors net/peers/link_filter
+          net/sockets/curve net/sockets/frame_meter etcd/program/option_file etcd/program/option_table etcd/program/option_values)
+fuzz_unit(text json/* terminal/* importer/* readable/*)
+fuzz_unit(commands cli/history/export_file cli/history/block_view cli/keys/transaction_json cli/members/nodes
+          node/*/admin node/*/prove_argument
+          compat/old_block compat/old_directory compat/old_export compat/old_log compat/old_packets compat/sim_case)
+fuzz_unit(etcd etcd/api/* etcd/server/*)
+fuzz_unit(etcd_store etcd/store/*)
+fuzz_unit(simulator sim/checks/model* sim/disk/simulated_disk* sim/plan/plan_json sim/faults/fault sim/plan/profile)

@@ -1,0 +1,125 @@
+// Configuration files, and the values that people type. No parser here looks up a name or opens a
+// socket.
+
+#include "base/invariant.hpp"
+#include "cli/members/nodes.hpp"
+#include "config/address_book.hpp"
+#include "config/configuration.hpp"
+#include "config/moments.hpp"
+#include "config/quantities.hpp"
+#include "etcd/program/option_file.hpp"
+#include "etcd/program/option_values.hpp"
+#include "fuzz/memory_files.hpp"
+#include "fuzz/samples.hpp"
+#include "fuzz/target.hpp"
+
+namespace paxledger::fuzz {
+namespace {
+
+bool fuzz_cluster_yaml(std::string_view input) {
+  return config::parse_configuration(input, "/nonexistent/cluster.yaml").ok();
+}
+
+Seeds cluster_yaml_seeds() {
+  const std::string settings =
+      "timing: {heartbeat: 50ms, election_timeout: 1s}\n"
+      "limits: {batch_bytes: 1MiB, window_slots: 8}\n"
+      "ledger: {work_bits: 1}\nhistory: 7d\n";
+  const std::string one_node =
+      "cluster: c\nnodes:\n"
+      "  - {id: 1, peer: 127.0.0.1:1, client: 127.0.0.1:2, http: 127.0.0.1:3}\n";
+  return {one_node + settings, sample("85e0529/etcd/cluster.yaml"),
+          sample("85e0529/users/cluster.yaml"), sample("85e0529/users/reader.credentials"),
+          sample("6ae62e5/export/cluster.yaml")};
+}
+
+bool fuzz_address_book(std::string_view input) {
+  return config::AddressBook::read(MemoryFile(input).path()).ok();
+}
+
+bool fuzz_etcd_options(std::string_view input) {
+  const auto options = etcd::read_option_file(MemoryFile(input).path());
+  if (!options) return false;
+  for (const etcd::GivenOption& option : *options) {
+    (void)etcd::parse_boolean(option.value);
+    (void)etcd::parse_bounded(option.value, 1);
+    (void)etcd::parse_list(option.value);
+    (void)etcd::parse_url(option.value);
+    (void)etcd::parse_tls_version(option.value);
+    (void)etcd::parse_cipher_suites(option.value);
+    (void)etcd::parse_token_ttl(option.value);
+    (void)etcd::parse_progress_interval(option, Duration(1));
+  }
+  return true;
+}
+
+Seeds etcd_option_seeds() {
+  return {
+      "listen-client-urls: https://127.0.0.1:2379\nauth-token-ttl: 300\ntls-min-version: TLS1.2\n",
+      "client-transport-security:\n  client-cert-auth: true\n"
+      "cipher-suites: [TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256]\n"};
+}
+
+bool fuzz_moment(std::string_view input) {
+  (void)config::is_bare_duration(input);
+  return config::parse_moment(input).ok();
+}
+
+Seeds moment_seeds() {
+  return {"42",
+          "now",
+          "1h30m ago",
+          "-5min",
+          "@1769947200",
+          "2026-02-01T12:00:00.123456+01:00",
+          "2026/02/01 1:05 PM CET",
+          "Sun Feb  1 12:00:00 UTC 2026",
+          "1 February 2026",
+          "yesterday 12:00"};
+}
+
+bool fuzz_quantity(std::string_view input) {
+  const auto duration = config::parse_duration_or_seconds(input);
+  invariant(!duration || *duration >= Duration::zero(), "a duration does not wrap around");
+  const auto size = config::parse_size(input);
+  if (size) {
+    const auto again = config::parse_size(config::format_size(*size));
+    invariant(again && *again == *size, "a size survives printing");
+  }
+  return duration || size;
+}
+
+Seeds quantity_seeds() {
+  return {"0", "1.5s", "1h30min", "2 days", "250us", "64MiB", "1.5 GB", "4294967296"};
+}
+
+bool fuzz_address(std::string_view input) {
+  (void)net::parse_host(input);
+  return net::parse_address(input, 7101).ok();
+}
+
+Seeds address_seeds() {
+  return {"127.0.0.1:7101", "[::1]:7101", "localhost"};
+}
+
+bool fuzz_join_token(std::string_view input) {
+  return cli::Token::parse(input).ok();
+}
+
+Seeds join_token_seeds() {
+  return {"pax.2.demo." + std::string(128, 'a'), "'demo/2/" + std::string(80, 'a') + "'"};
+}
+
+}  // namespace
+
+Targets configuration_targets() {
+  return {{"cluster_yaml", fuzz_cluster_yaml, cluster_yaml_seeds},
+          {"address_book", fuzz_address_book, sample_files({"85e0529/users/data/addresses.yaml"})},
+          {"etcd_options", fuzz_etcd_options, etcd_option_seeds, /*quick_inputs=*/200},
+          {"moment", fuzz_moment, moment_seeds},
+          {"quantity", fuzz_quantity, quantity_seeds},
+          {"address", fuzz_address, address_seeds},
+          {"join_token", fuzz_join_token, join_token_seeds}};
+}
+
+}  // namespace paxledger::fuzz

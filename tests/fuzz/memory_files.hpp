@@ -1,0 +1,37 @@
+// Presents an input as a file, without touching a real disk.
+#pragma once
+
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "base/invariant.hpp"
+#include "net/input_file.hpp"
+#include "sim/disk/simulated_disk.hpp"
+
+namespace paxledger::fuzz {
+
+// It serves the parsers that take a path or a net::InputFile.
+class MemoryFile {
+ public:
+  explicit MemoryFile(std::string_view bytes) : descriptor_(memfd_create("input", MFD_CLOEXEC)) {
+    invariant(descriptor_ >= 0 && net::write_fully(descriptor_, bytes), "the input fits in memory");
+  }
+  MemoryFile(const MemoryFile&) = delete;
+  MemoryFile& operator=(const MemoryFile&) = delete;
+  ~MemoryFile() { close(descriptor_); }
+
+  [[nodiscard]] std::string path() const { return "/proc/self/fd/" + std::to_string(descriptor_); }
+  [[nodiscard]] net::InputFile open() const { return std::move(*net::InputFile::open(path())); }
+
+ private:
+  int descriptor_;
+};
+
+// It serves the parsers that take a storage::Disk.
+inline void put_file(sim::SimulatedDisk& disk, const std::string& path, std::string_view bytes) {
+  invariant(disk.make_directories(storage::parent_of(path)).ok(), "the folder can be created");
+  const auto file = disk.open(path, storage::Disk::Access::create);
+  invariant(file.ok() && (*file)->write_at(0, bytes).ok(), "the file can be written");
+}
+
+}  // namespace paxledger::fuzz
