@@ -5,6 +5,7 @@ namespace paxledger::client {
 namespace {
 
 TEST_F(DispatcherTest, ALedgerReadMovesToANewSessionAlthoughTwoNodesReportTheExpiry) {
+  dispatcher_->connected(0, now_);
   const auto call = submit(Write(kv::Read{"a"}), milliseconds(5000), std::nullopt);
   open_session();
   const std::uint64_t id = sent(0).at(0).id;
@@ -15,7 +16,7 @@ TEST_F(DispatcherTest, ALedgerReadMovesToANewSessionAlthoughTwoNodesReportTheExp
   reply(0, id, ErrorCode::session_expired);
   ASSERT_FALSE(call->end);
   open_session();
-  EXPECT_EQ(sent(0).at(0).id, id);
+  EXPECT_EQ(sent(1).at(0).id, id);
 }
 
 }  // namespace
