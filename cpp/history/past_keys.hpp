@@ -12,8 +12,9 @@
 // A page needs only the first keys of a range, so the search goes window by window. A window is the
 // range that the next few present keys cover. The search takes the unchanged keys among them, and
 // then reads the index for that window, from `at` to the present. If that gives too few keys, the
-// next window has twice as many. So the work depends on the changes to these keys, and not on all
-// changes since. No value is read yet; past_entry() does that.
+// next window has twice as many. Each window walks the changes after `at` that are still in
+// memory, but of each later segment it reads only the part with these keys. No value is read yet;
+// past_entry() does that.
 #pragma once
 
 #include <cstddef>

@@ -312,7 +312,7 @@ Result<kv::PastChange> Reader::describe_previous(const KeyChange& change) {
     auto described = describe({.key = change.key,
                                .revision = change.previous,
                                .created = change.created,
-                               .version = change.version - 1});
+                               .version = change.version - 1});  // describe() adds one.
     if (described || described.error().code != ErrorCode::damaged) return described;
     // The base may have it. A hole below the base is due for pruning, and so is never filled.
     hole = described.error();

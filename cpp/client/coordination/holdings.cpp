@@ -168,7 +168,10 @@ void Holdings::settle(const Messages& messages, const Verdict& verdict, Client::
     } else {
       if (verdict.is_final && message->state() == Message::State::held) {
         message->pending_verdict_ = encode_verdict(*message, verdict);
-        message->end(message->is_overdue_ ? verdict.error : "it was settled", {});
+        std::string reason = "it was settled";
+        if (verdict.kind == Verdict::Kind::dropped) reason = "its member lost or gave up its lease";
+        if (message->is_overdue_) reason = verdict.error;
+        message->end(reason, {});
       }
       batch.push_back(message);
     }

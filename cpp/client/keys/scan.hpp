@@ -1,6 +1,7 @@
 // Reads any number of keys from one state.
 //
-// A node keeps a state for only 10 s between two pages. So a scan fetches all pages at once,
+// A node keeps a state in memory for only 10 s between two pages. After that it has to rebuild each
+// page from the history, which is slower and gives no proof. So a scan fetches all pages at once,
 // into a spool. If the node goes away, another one continues at the same revision. If that fails
 // before the caller has seen a page, the scan starts over. The deadline is for each page.
 #pragma once

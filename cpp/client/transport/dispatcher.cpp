@@ -68,7 +68,8 @@ void Dispatcher::dispatch(std::uint64_t id, Clock::time_point now) {
   request.since = now;
   if (request.stop.stop_requested() && !request.is_write())
     return fail(id, {ErrorCode::timeout, "the call was cancelled"}, now);
-  for (std::size_t endpoint = 0; request.needs_new_node() && endpoint < links_.size(); ++endpoint) {
+  for (std::size_t endpoint = 0; request.needs_release_0_2() && endpoint < links_.size();
+       ++endpoint) {
     if (!links_[endpoint].is_old || request.only_endpoint.value_or(endpoint) != endpoint) continue;
     request.unable.set(endpoint);
     if (!request.inability) request.inability = too_old(endpoint, Version(2));

@@ -35,7 +35,7 @@ Version version_for(const Request& request) {
 
 // Returns whether another node may have the answer if one says `pruned`.
 bool reads_the_past(const Request& request) {
-  return request.needs_new_node() ||
+  return request.needs_release_0_2() ||
          (std::holds_alternative<wire::ChainRequest>(request.body) && !request.only_endpoint);
 }
 

@@ -134,7 +134,7 @@ struct Request {
   bool is_cluster_replaced = false;  // `inability` says so.
 
   // Whether nodes of version 0.1 lack its kind, and another node may have what one has pruned.
-  [[nodiscard]] bool needs_new_node() const {
+  [[nodiscard]] bool needs_release_0_2() const {
     return std::holds_alternative<wire::ViewRequest>(body) ||
            std::holds_alternative<wire::HistoryRequest>(body) ||
            std::holds_alternative<wire::WatchRequest>(body) ||

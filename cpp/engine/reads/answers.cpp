@@ -214,6 +214,7 @@ void Answers::answer(const ClientRead& read, const View& view, const Step& step)
   }
   const kv::RecentChanges& recent = step.applied.recent_changes();
   if (revision < recent.oldest()) {
+    // The node's ClientService takes this refusal as the sign to read the page from disk.
     return step.refuse(read, ErrorCode::pruned,
                        "revision " + std::to_string(revision.value()) +
                            " is too old to scan; this node can go back to " +

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "client/transport/file_thread.hpp"
 #include "etcd/auth/passwords.hpp"
 #include "etcd/auth/tokens.hpp"
 #include "etcd/auth/turns.hpp"

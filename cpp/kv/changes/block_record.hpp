@@ -19,7 +19,8 @@ struct KeyChange {
   std::string_view key;
   Revision revision;
   bool deleted = false;
-  // Of the key before; all 0 if it was absent. If it is adopted, only `previous` is 0.
+  // These three describe the entry that this change replaced, and are 0 if the key was absent. For
+  // an adopted key, only `previous` is 0.
   Revision previous;
   Revision created;
   std::uint64_t version = 0;

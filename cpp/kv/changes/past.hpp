@@ -49,6 +49,7 @@ struct PastQuery {
   bool is_lookup = false;
 };
 
+// A page of changes. A page of an old state comes from history::PastView instead.
 struct PastPage {
   std::vector<PastChange> changes;
   std::optional<PastPlace> next;  // nothing: the answer is complete

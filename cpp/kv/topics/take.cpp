@@ -4,9 +4,9 @@
 // the cursor. run() then writes the cursor, and `open/N` and `held/N` for each.
 //
 // A message that came back because its member crashed is a *suspect*: it may have caused the crash.
-// A suspect is handed out alone. It becomes a dead letter only after it has used up its attempts
-// and was handed out alone the last time. So a poison message does not take its whole batch with
-// it.
+// A suspect is handed out alone: it is the only message of its take, although its worker may have
+// others from earlier takes. It becomes a dead letter only after it has used up its attempts and
+// was handed out alone the last time. So a poison message does not take its whole batch with it.
 #include <algorithm>
 
 #include "kv/topics/commands.hpp"

@@ -31,7 +31,7 @@ using HistoryPage =
 // A read that may take several turns. It keeps its own state, and gets a new reader for each.
 using LongRead = std::function<Result<HistoryPage>(history::Reader&)>;
 
-// A client's request for the history, with the state that a linearizable read found.
+// A client's request for the history, with the state that the replica answered with.
 struct HistoryRead {
   std::variant<kv::PastQuery, kv::ChangeQuery, LongRead> query;
   Height height;

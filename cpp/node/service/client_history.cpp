@@ -4,8 +4,9 @@
 // How one page is read:
 //
 //  1. ask_past() sends the replica an ordinary read. Its reply names the newest revision, so the
-//     page is as fresh as any other read. A view at a recent revision ends here, because the
-//     replica still has that state in memory. For an older one it says `pruned`.
+//     page is as fresh as any other read. Only a view at a revision that this node has applied
+//     needs no majority. A view at a recent revision ends here, because the replica still has that
+//     state in memory. For an older one it says `pruned`.
 //  2. history_read() refuses moments from before a restore, which belong to another cluster. It
 //     packs the question with what it needs of the present: the revision, and for a view a copy of
 //     the tree.

@@ -167,6 +167,7 @@ void ClientService::prove_unlogged(const Call& call, std::string_view argument) 
 void ClientService::take(const Call& call, wire::ViewRequest& request) {
   engine::View view{std::move(request.transaction), request.revision,
                     request.is_page ? kScanBytesMax : 0};
+  // One copy of the view goes to the replica. The other is kept in case the disk must answer.
   if (view.revision) return ask_past(call, view, request.consistency, view);
   count_read(request.consistency);
   add_read(call, kReplyBytes, request.consistency, std::move(view));

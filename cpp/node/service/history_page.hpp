@@ -10,7 +10,7 @@ class Upkeep;
 namespace paxledger::node {
 
 // Does a bounded amount of work. If the page is Unfinished, call it again with the same read.
-// Errors: pruned, repairing, bad_request.
+// Errors: pruned, repairing, bad_request, too_large (a view that must be whole).
 [[nodiscard]] Result<HistoryPage> read_history_page(upkeep::Upkeep& upkeep,
                                                     const HistoryRead& asked);
 

@@ -32,7 +32,8 @@ struct GetRequest {
   kv::Consistency consistency = kv::Consistency::linearizable;
   SharedBytes key;
 };
-// Keys that start with `prefix` and are greater than `after`.
+// Keys that start with `prefix` and are greater than `after`. This is the scan of release 0.1.0;
+// newer clients send a ViewRequest.
 struct ScanRequest {
   std::uint64_t id = 0;
   std::uint32_t budget_ms = 0;

@@ -2,8 +2,8 @@
 
 A message of a consumer group belongs to one member until that member settles it: `ack` completes
 it, `release` lets the group deliver it again, and `reject` makes it a dead letter. If the member
-loses its connection for longer than the subscription's `ttl`, its lease expires, and the group
-delivers the message again. The first member's `ack` then raises LockLost.
+cannot renew its lease for nine tenths of the subscription's `ttl`, it gives the message up, and
+`ack` raises LockLost. When the lease has expired, the group delivers the message again.
 
 A message of a subscription without a group has no `_hold`, and settling it does nothing.
 """
