@@ -52,7 +52,7 @@ ROWS = {
     "config members usage compat/old_node.hpp",
     "node/service": "base json kv engine wire/client history upkeep config/configuration.hpp "
     "net/clients/connection_id.hpp node/counters.hpp",
-    "control": "base json client net/addresses config members storage/directory.hpp "
+    "control": "base json client kv/user.hpp net/addresses config members storage/directory.hpp "
     "storage/disk/posix_disk.hpp wire/peer/peer_messages.hpp net/replace_file.hpp",
     "paxledger": "base kv client ledger config members",
     "console": "base json client control ledger kv recipes net/addresses config members readable",

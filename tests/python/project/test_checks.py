@@ -212,7 +212,7 @@ def test_clang_tidy_gets_the_new_files_of_a_target_as_one_unit(tmp_path: Path) -
     ]
     new = [tmp_path / "tests/kv/new.cpp", tmp_path / "tests/kv/new.hpp"]
     module, tests = lint_units.database(entries, new, tmp_path, tmp_path)
-    assert module == entries[0]
+    assert module == {**entries[0], "command": f"c++ -Dkv -c {entries[0]['file']}"}
     assert tests["command"] == f"c++ -Dkv_test -c {tests['file']}"
     assert Path(tests["file"]).read_text() == "".join(f'#include "{file}"\n' for file in new)
 
