@@ -107,9 +107,9 @@ class [[nodiscard]] Result<void> {
   Result() = default;
   // Precondition: the error has a message.
   Result(const Error& error) : error_(copy_to_heap(error)) {}  // NOLINT: implicit
+  Result(const Result& other) noexcept : error_(other.copy_of_error()) {}
   // Moving copies too, so that a failure never turns into a success.
-  Result(const Result& other) noexcept
-      : error_(other.ok() ? nullptr : copy_to_heap(*other.error_)) {}
+  Result(Result&& other) noexcept : error_(other.copy_of_error()) {}
   Result& operator=(Result other) noexcept {
     std::swap(error_, other.error_);
     return *this;
@@ -124,6 +124,9 @@ class [[nodiscard]] Result<void> {
   [[nodiscard]] const Error& error() const;
 
  private:
+  [[nodiscard]] const Error* copy_of_error() const {
+    return ok() ? nullptr : copy_to_heap(*error_);
+  }
   [[gnu::returns_nonnull]] static const Error* copy_to_heap(const Error& error);
   static void free_from_heap(const Error* error) noexcept;
 
@@ -143,9 +146,11 @@ class [[nodiscard]] Result {
   Result(const Result& other) requires std::is_copy_constructible_v<T> : status_(other.status_) {
     if (other.ok()) ::new (&value_) T(other.value_);
   }
+  // NOLINTNEXTLINE(performance-move-constructor-init): `other` keeps its status.
   Result(Result&& other) noexcept : status_(other.status_) {
     if (other.ok()) ::new (&value_) T(std::move(other.value_));
   }
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): it moves the value out.
   Result& operator=(Result other) noexcept {
     if (ok()) value_.~T();
     if (other.ok()) ::new (&value_) T(std::move(other.value_));

@@ -275,7 +275,7 @@ Result<ExitCode> verify_history(const CommonOptions& options, net::InputFile& fi
   TextBuffer text(file);
   std::istream in(&text);
   const auto summary = verify_export(in);
-  RETURN_IF_ERROR(text.status());
+  if (!text.status()) return text.status().error();
   if (!summary) return Error{summary.error().code, file.name() + ": " + summary.error().message};
   VerifiedChain chain{.name = file.name()};
   chain.first = summary->first.value();

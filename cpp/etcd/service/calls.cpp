@@ -33,7 +33,7 @@ Async<Result<Response>> serve_any(Context& context, Request& request) {
 }
 
 Async<Result<Response>> fail_with(Error error) {
-  co_return std::move(error);
+  co_return error;
 }
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): the coroutine owns it

@@ -26,7 +26,7 @@ BlockStore::BlockStore(Disk& disk, BlockPlace place, BlockStoreOptions options)
   invariant(options_.file_bytes + kBlockBytesMax < UINT32_MAX, "offsets fit into 32 bits");
 }
 
-Result<void> BlockStore::fail(Error error) {
+Result<void> BlockStore::fail(const Error& error) {
   if (error.code == ErrorCode::disk_full) return error;
   failed_ = true;
   failure_ = error;

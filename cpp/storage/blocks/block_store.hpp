@@ -191,7 +191,7 @@ class BlockStore {
   [[nodiscard]] HeightRange heights_of(std::size_t file) const;
 
   [[nodiscard]] std::string path_of(Height first) const;
-  Result<void> fail(Error error);
+  Result<void> fail(const Error& error);
 
   Disk& disk_;
   BlockPlace place_;

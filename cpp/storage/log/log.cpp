@@ -127,7 +127,7 @@ Result<std::unique_ptr<Log>> Log::start_over(Disk& disk, const LogPlace& place,
   return log;
 }
 
-Result<void> Log::fail(Error error) {
+Result<void> Log::fail(const Error& error) {
   if (error.code == ErrorCode::disk_full) return error;
   failed_ = true;
   failure_ = error;

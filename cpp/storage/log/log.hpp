@@ -93,7 +93,7 @@ class Log {
   Result<void> remove_segments_before(std::uint64_t begin);
   Result<void> quarantine_before(std::uint64_t begin);
   Result<std::vector<std::string>> segments_on_disk_before(std::uint64_t begin);
-  Result<void> fail(Error error);
+  Result<void> fail(const Error& error);
   void remember(const paxos::DurableRecord& record);
 
   Disk& disk_;
