@@ -167,7 +167,7 @@ def test_a_front_serves_released_nodes_and_gets_users_with_their_upgrade(make_cl
 
 def downgrade(front, release):
     front.stop()
-    front.arguments[:2] = [programs_of(release) / "paxledger-etcd"]
+    front.arguments[:2] = [programs_of(release, "front") / "paxledger-etcd"]
     front.arguments.remove("--bcrypt-cost=4")
     front.start(wait=False)
     return listening(front)
