@@ -50,7 +50,7 @@ def test_a_short_seed_passes(tmp_path: Path) -> None:
 def test_a_fault_of_0_3_0_is_found_and_its_script_repeats_it(
     steps: str, symptom: str, tmp_path: Path
 ) -> None:
-    options = ("--programs", last_release(), "--patience", 15, "--keep", tmp_path)
+    options = ("--programs", last_release("front"), "--patience", 15, "--keep", tmp_path)
     run = run_seed_that_begins(steps, *options)
     assert run.returncode == 1, run.stdout + run.stderr
     assert symptom in run.stdout.split("# FAILED")[1]
