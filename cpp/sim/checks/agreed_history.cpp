@@ -25,6 +25,7 @@ std::string AgreedHistory::append(const ledger::Block& block) {
       epochs_.push_back({std::move(*next), block.header.height});
       clock_.begin_epoch();
     }
+    if (command->as<kv::Prune>() != nullptr) last_prune_ = block.header.height;
     const Revision before = store_.revision();
     const kv::Effect applied = store_.apply(*command);
     const kv::CommandResult& result = applied.result;
@@ -61,9 +62,10 @@ std::string AgreedHistory::compare(std::string_view bytes, const kv::Command& co
                                    const kv::Effect& effect) {
   const auto& [code, revision, value, reason] = effect.result;
   const kv::Sender sender = kv::sender_of(command.operation);
-  // A prune drops the values of the kept results, which the model keeps.
-  if (command.as<kv::Prune>() != nullptr) has_pruned_ = true;
-  const bool is_forgotten = has_pruned_ && effect.repeated && code == ErrorCode::pruned;
+  // A prune drops the values of the results that were kept before it. The model keeps them.
+  const Outcome* first = outcome(command.session, command.sequence);
+  const bool is_forgotten = effect.repeated && code == ErrorCode::pruned && first != nullptr &&
+                            first->height <= last_prune_;
   const bool is_refused = code == ErrorCode::session_expired || code == ErrorCode::overloaded ||
                           (effect.repeated && code == ErrorCode::bad_request) ||
                           kv::need_of(command.operation).version > store_.version();
@@ -100,10 +102,11 @@ const AgreedHistory::Outcome* AgreedHistory::outcome(SessionId session, Sequence
   const auto found = outcomes_.find({session, sequence});
   if (found == outcomes_.end()) return nullptr;
   // After a prune, a kept refusal has its code, but no longer the value with its reason.
-  const bool is_bare = has_pruned_ && result.code != ErrorCode::ok && result.value.empty();
+  const bool is_bare = result.code != ErrorCode::ok && result.value.empty();
   const auto copy = std::ranges::find_if(found->second, [&](const Outcome& outcome) {
-    if (is_bare)
+    if (is_bare && outcome.height <= last_prune_) {
       return outcome.result.code == result.code && outcome.result.revision == result.revision;
+    }
     return outcome.result == result;
   });
   return copy == found->second.end() ? nullptr : &*copy;

@@ -83,7 +83,7 @@ class AgreedHistory {
   ledger::ClusterClock clock_;
   kv::StateMachine store_;  // decides only which sessions are open
   Model model_;
-  bool has_pruned_ = false;
+  Height last_prune_;  // of the last block that has a Prune
   std::map<std::pair<SessionId, Sequence>, std::vector<Outcome>> outcomes_;
   std::map<std::string, KeyVersions> versions_;
 };
