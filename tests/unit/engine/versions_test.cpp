@@ -90,6 +90,20 @@ TEST_F(Versioned, IsOutdatedIfAnotherIncarnationVotedInALaterEpoch) {
   EXPECT_TRUE(hear(3, {.seen = {Incarnation(7), Epoch(2), 1}}).outdated);
 }
 
+TEST_F(Versioned, RefusesANewCommandForGoodOnlyIfItHearsAMajority) {
+  const auto refusal = [this] {
+    const SharedBytes grant(kv::encode_command(
+        {.operation = kv::GrantLease(5000), .session = SessionId(1), .sequence = Sequence(1)}));
+    const Output out = step(CommandsReceived{{{RequestKey(1), grant, Instant::never()}}});
+    return std::get<kv::CommandResult>(out.replies.at(0).what).code;
+  };
+  pass(std::chrono::seconds(60));
+  EXPECT_EQ(refusal(), ErrorCode::no_quorum) << "the others may have raised the version";
+  hear(2, {});
+  hear(3, {});
+  EXPECT_EQ(refusal(), kv::need_of(kv::Operation(kv::GrantLease(5000))).code);
+}
+
 TEST(VersionGate, TakesNoVoterAndNoSnapshotThatAnOlderProgramCouldOpen) {
   VersionGate gate({.self = NodeId(1), .program_version = kSecond}, kFirstVersion, Instant());
   const paxos::Member fresh{NodeId(2), Incarnation(7)};
