@@ -263,6 +263,38 @@ def test_since_leaves_out_only_what_is_known_to_be_unchanged(tmp_path: Path) -> 
     assert faulty(before) == ["edited", "new", "old"]
 
 
+def test_only_a_commit_that_passed_the_slow_linters_is_recorded(tmp_path: Path) -> None:
+    def git(*arguments: str) -> str:
+        command = ["git", "-c", "user.name=test", "-c", "user.email=test@example.org", *arguments]
+        return subprocess.check_output(command, cwd=tmp_path, text=True).strip()
+
+    def commit(source: str) -> str:
+        write(tmp_path / "code.cpp", source)
+        git("add", ".")
+        git("commit", "--message", source)
+        return git("rev-parse", "HEAD")
+
+    def recorded_after(*arguments: str) -> str:
+        subprocess.run([check, *arguments], env={**os.environ, "CI": ""})
+        return (tmp_path / ".ci/linted").read_text().strip()
+
+    check, linters = copy_checks(tmp_path), ("lint", "go", "workflows")
+    quick_lint = 'check_lint() { grep -q good code.cpp; }\nmain "$@"'
+    write(check, check.read_text().replace('main "$@"', quick_lint))
+    first = commit("good")
+    write(tmp_path / ".ci/linted", first)
+    bad = commit("bad")
+    assert recorded_after(*linters) == first
+    write(tmp_path / "code.cpp", "good, but not committed")
+    assert recorded_after(*linters) == first
+    mended = commit("good again")
+    assert recorded_after("go", "workflows") == first
+    assert recorded_after("--since", bad, *linters) == first
+    assert recorded_after("--since", first, *linters) == mended
+    commit("good again")
+    assert recorded_after(*linters) == mended, "the record alone needs no new record"
+
+
 @pytest.mark.parametrize(
     ("check", "name", "text", "finding"),
     [
