@@ -48,6 +48,7 @@ ROWS = {
     "terminal": f"base json {NET} client config members usage",
     "importer": "base net/input_file.hpp kv recipes client config terminal",
     "readable": "base terminal/escape.hpp terminal/format.hpp",
+    "kube": "base kv client readable terminal usage/words.hpp",
     "node": "base json logging ledger paxos kv engine wire storage history upkeep net "
     "config members usage compat/old_node.hpp",
     "node/service": "base json kv engine wire/client history upkeep config/configuration.hpp "
@@ -66,7 +67,7 @@ ROWS = {
     "engine/state/applied_state.hpp engine/checkpoints/snapshot.hpp storage/recovery storage/disk "
     "history/reader.hpp terminal/format.hpp terminal/streams.hpp net/replace_file.hpp",
     "cli": f"base json {NET} ledger kv recipes client config members terminal control console sim "
-    "compat engine/state/applied_state.hpp engine/checkpoints/snapshot.hpp storage/recovery "
+    "kube compat engine/state/applied_state.hpp engine/checkpoints/snapshot.hpp storage/recovery "
     "storage/disk readable history/audit.hpp history/reader.hpp etcd/store usage importer backup",
 }
 MAY_INCLUDE = {folder: frozenset(row.split()) for folder, row in ROWS.items()}

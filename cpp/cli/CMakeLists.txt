@@ -1,5 +1,5 @@
-paxledger_module(cli QUICK FOLDERS keys coordination history cluster members recovery compat
-                 DEPS base kv recipes engine ledger client compat control console config storage history terminal readable usage importer backup
+paxledger_module(cli QUICK FOLDERS keys coordination history kube cluster members recovery compat
+                 DEPS base kv recipes engine ledger client compat control console config storage history terminal readable kube usage importer backup
                  PRIVATE_LIBS paxledger::etcd_store paxledger::json paxledger::log OpenSSL::Crypto Threads::Threads)
 target_compile_definitions(paxledger_cli PRIVATE PAXLEDGER_VERSION="${PROJECT_VERSION}")
 
