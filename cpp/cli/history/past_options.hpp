@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "cli/commands.hpp"
 #include "client/keys/verified_diff.hpp"
@@ -10,8 +11,18 @@
 namespace paxledger::cli {
 
 // Parses the value of an option. Without one, the moment is the present. Errors: configuration.
+[[nodiscard]] Result<kv::Moment> parse_moment_option(const char* option,
+                                                     const std::optional<std::string>& text);
+// Does the same, and warns of a time in the future.
 [[nodiscard]] Result<kv::Moment> moment_of(const char* option,
                                            const std::optional<std::string>& text);
+
+// Returns "14:07:10Z (12 minutes ago)" for a time, and otherwise "revision 9119".
+[[nodiscard]] std::string moment_text(const kv::Moment& asked, Revision revision);
+
+// Adds --only and --exclude.
+void add_filter_options(Command& command, std::vector<std::string>& only,
+                        std::vector<std::string>& exclude);
 
 // Asks the cluster unless the moment is a revision. Errors: pruned, those of a read.
 [[nodiscard]] Result<Revision> revision_at(client::Client& client, const client::CallOptions& call,

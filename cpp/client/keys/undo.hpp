@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "client/transport/client.hpp"
 #include "recipes/undo.hpp"
@@ -25,7 +26,11 @@ struct UndoQuery {
   std::optional<kv::Moment> since;
   kv::Moment until;
   std::optional<std::string> user;
-  bool takes_all_keys = false;  // Without this, an empty prefix is refused.
+  bool takes_all_keys = false;       // Without this, an empty prefix is refused.
+  std::vector<std::string> only;     // as in DiffFilter::parse()
+  std::vector<std::string> exclude;  // the same
+  // Leaves the keys alone that have changed after `until`, instead of failing.
+  bool skips_conflicts = false;
 };
 
 // A plan never changes once it is made. It holds the values of all its keys.
@@ -33,7 +38,12 @@ struct Undo {
   recipes::UndoPlan plan;
   Revision since;  // the keys go back to this state
   Revision until;
-  std::shared_ptr<ClusterTie> tie;  // a plan holds in one cluster only
+  std::shared_ptr<ClusterTie> tie;    // a plan holds in one cluster only
+  std::vector<std::string> warnings;  // The user should read them before the undo runs.
+
+  // Returns the plan for those of its changes that `keeps` accepts, in the same order.
+  [[nodiscard]] std::shared_ptr<const Undo> subset(
+      const std::function<bool(const kv::Difference&)>& keeps) const;
 };
 
 // Writes nothing. A plan of several steps leaves out the keys that have their old value again, so
@@ -43,9 +53,19 @@ struct Undo {
 void plan_undo(Client& client, const UndoQuery& query, const CallOptions& call,
                const Done<std::shared_ptr<const Undo>>& done);
 
-// Returns warnings for a caller that does not show the plan: which keys the undo leaves alone, and
-// whether it needs several transactions.
-[[nodiscard]] std::vector<std::string> warnings_of(const recipes::UndoPlan& plan);
+// Checks what a query selects, and returns its keys. It ignores the moments. Errors: bad_request.
+[[nodiscard]] Result<kv::KeyRange> selected_range(const UndoQuery& query);
+
+// Plans to give the selected keys the state `wanted`, which has the revision `since` in a backup.
+// The changes have no time and no user. It blocks. Precondition: the keys of `wanted` rise, and
+// are in the selected range. Errors: bad_request, those of a scan.
+[[nodiscard]] Result<std::shared_ptr<const Undo>> plan_undo_to(
+    Client& client, const UndoQuery& query, const std::vector<kv::ScanItem>& wanted,
+    Revision since);
+
+// Returns all warnings for a caller that does not show the plan. They also say which keys the undo
+// leaves alone, and whether it needs several transactions.
+[[nodiscard]] std::vector<std::string> warnings_of(const Undo& undo);
 
 // Outcome::revision is that of the last step, or 0 for an empty plan. Outcome::count is the number
 // of keys that were written, also after an error.

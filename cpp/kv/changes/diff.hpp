@@ -1,14 +1,17 @@
 // What changed between two moments.
 //
 //   query  := flags:u8 from:str to:str since:moment until:moment user:str limit:u64 [ place ]
-//   flags  := the sum of 1 (every change), 2 (with a user), 4 (to be signed) and 8 (with a place)
+//             [ depth:u8 ]
+//   flags  := the sum of 1 (every change), 2 (with a user), 4 (to be signed), 8 (with a place)
+//             and 16 (with a depth)
 //   moment := has:u8 revision:u64 time:u64            has: 1 for the revision, plus 2 for the time
 //   place  := revision:u64 key:str
 //   page   := since:u64 until:u64 has_next:u8 [ place ] body
 //   row    := key:str revision:u64 time:u64 user:str expired:u8 before:side after:side
 //   side   := 0:u8 | 1:u8 created:u64 revision:u64 version:u64 lease:u64 value:str
 //
-// The body of a page is its rows, or a signed note (docs/reference/proof-format.md#answers).
+// The body of a page is its rows, its tallies (tally.hpp), or a signed note
+// (docs/reference/proof-format.md#answers).
 #pragma once
 
 #include <cstdint>
@@ -39,8 +42,14 @@ struct DiffQuery {
   bool signs = false;             // asks for a signature of the whole answer, instead of a page
   std::optional<PastPlace> from;  // DiffPage::next of the page before
 
+  // Asks for tallies instead of rows, the newest first; see Grouping::depth. `range.from` is the
+  // prefix. It needs cluster version 4, and excludes `user`, `every_change` and `signs`.
+  std::optional<std::uint8_t> tally_depth;
+
   bool operator==(const DiffQuery&) const = default;
 };
+
+enum class ChangeKind : std::uint8_t { created, changed, deleted };
 
 // A key whose value or lease differs. Differences come by rising keys.
 struct Difference {
@@ -57,6 +66,10 @@ struct Difference {
   std::optional<Before> before;  // nothing: it was absent
   PastChange last;               // without its height
 
+  [[nodiscard]] ChangeKind kind() const {
+    if (!last.value) return ChangeKind::deleted;
+    return before ? ChangeKind::changed : ChangeKind::created;
+  }
   bool operator==(const Difference&) const = default;
 };
 

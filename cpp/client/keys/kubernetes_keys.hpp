@@ -1,0 +1,31 @@
+// The little that the plain undo knows of Kubernetes, whose garbage collector deletes an object
+// that returns before its owner. The module `kube` knows the rest.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kv/changes/diff.hpp"
+
+namespace paxledger::client {
+
+struct KubernetesMeta {
+  std::string kind;
+  std::string uid;
+  std::vector<std::string> owners;  // their UIDs
+  bool is_terminating = false;      // It has a deletionTimestamp.
+  bool is_unreadable = false;       // It is encrypted or damaged, so the other fields are empty.
+};
+
+// Reads protobuf or JSON. Returns nothing unless the entry looks as kube-apiserver stores one.
+[[nodiscard]] std::optional<KubernetesMeta> read_kubernetes_meta(std::string_view key,
+                                                                 std::string_view value);
+
+// Sorts the changes of an undo: deletions, then namespaces and definitions, then owners before
+// their dependents, and last the values that it cannot read. Otherwise the order stays.
+// Returns warnings, which are none if no key belongs to Kubernetes.
+[[nodiscard]] std::vector<std::string> order_owners_first(std::vector<kv::Difference>& changes);
+
+}  // namespace paxledger::client
