@@ -19,6 +19,9 @@ struct Environment {
   Prng prng;
   bool is_calm = false;   // The faults have ended, and the programs finish their work.
   std::string violation;  // The first broken rule, as "rule: what is wrong".
+  // Nodes have refused so many commands that need a newer cluster version than they had. Each
+  // explains one bad_request, and is then no longer counted.
+  std::uint64_t version_refusals = 0;
 
   // An event cannot be cancelled, so what it points to must last until the end of the run.
   void after(Duration delay, std::function<void()> event) {

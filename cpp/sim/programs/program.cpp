@@ -108,12 +108,12 @@ bool Program::record(const std::string& operation, const Error& end) {
     ++observations_.successes[operation];
     return true;
   }
-  if (!is_explained(end))
+  if (!explain(end))
     report("error: " + operation + " ends with \"" + printable(end.message, 300) + "\"");
   return false;
 }
 
-bool Program::is_explained(const Error& error) const {
+bool Program::explain(const Error& error) {
   switch (error.code) {
     case ErrorCode::not_found:
     case ErrorCode::compare_failed:
@@ -121,9 +121,10 @@ bool Program::is_explained(const Error& error) const {
     case ErrorCode::too_large:
       return profile().options.limits.data_bytes_max > 0;
     case ErrorCode::bad_request:
-      // A program knows of a new version as soon as it is decided, and so before most nodes. This
-      // refusal has no Reason of its own.
-      return error.message.find("needs cluster version") != std::string::npos;
+      // A program knows of a new version as soon as it is decided, and so before most nodes.
+      if (environment_.version_refusals == 0) return false;
+      --environment_.version_refusals;
+      return true;
     case ErrorCode::pruned:
       return may_lack_history(world(), profile());
     default:

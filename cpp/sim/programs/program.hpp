@@ -94,7 +94,8 @@ class Program {
   }
   client::Async<void> run(client::Async<void> activity, std::string name);
   void end_activities();
-  [[nodiscard]] bool is_explained(const Error& error) const;
+  // Returns whether a fault explains the error.
+  [[nodiscard]] bool explain(const Error& error);
 
   Environment& environment_;
   Observations& observations_;
