@@ -34,7 +34,10 @@ std::pair<py::list, std::optional<Revision>> take_changes(Watch& self, bool whol
 
 void define_watch(py::module_& module) {
   py::class_<client::WatchQuery>(module, "WatchQuery")
-      .def(py::init<kv::KeyRange, std::optional<Revision>, bool, bool>());
+      .def(py::init<kv::KeyRange, std::optional<Revision>, bool, bool>())
+      .def("select", [](client::WatchQuery& self, const std::vector<py::bytes>& sorted_keys) {
+        for (const py::bytes& key : sorted_keys) self.keys.emplace_back(std::string_view(key));
+      });
   py::class_<Watch> watch(module, "Watch", "cpp/client/coordination/watch.hpp.");
   watch.def(py::init(&make_watch))
       .def("take", &take_changes, "[(entry, deleted, expired, previous)], and through() before.")
@@ -114,6 +117,7 @@ py::class_<Hold> define_hold(py::module_& module) {
       [](ClientBinding& owner) { return Hold(std::make_shared<client::Hold>(owner.client())); }));
   hold.def("claim", &claim_of)
       .def("left", [](Hold& self) { return seconds_of(self->left()); })
+      .def("is_in_doubt", [](Hold& self) { return self->is_in_doubt(); })
       .def("ending", [](Hold& self) { return self->ending(); })
       .def_property_readonly("forked", &Hold::is_forked);
   define_call(hold, "grant", hold_lease, "ttl_ms");

@@ -46,6 +46,7 @@ PYBIND11_MODULE(_core, module) {
       .finalize();
 
   py::native_enum<Reason>(module, "Reason", "enum.IntEnum", "Those that Python tells apart.")
+      .value("data_limit", Reason::data_limit)
       .value("lock_lost", Reason::lock_lost)
       .value("conflict", Reason::conflict)
       .value("history_changed", Reason::history_changed)

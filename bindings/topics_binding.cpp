@@ -1,4 +1,5 @@
 // The calls of the client for topics and their groups.
+#include "client/coordination/inbox.hpp"
 #include "client/coordination/member.hpp"
 #include "client_binding.hpp"
 #include "errors.hpp"
@@ -93,22 +94,25 @@ void close_member(Member& self, const Call& call) {
 }
 
 void settle_all(Member& self, const Call& call, const std::vector<HeldMessage*>& held,
-                std::uint8_t verdict) {
+                std::uint8_t verdict, bool is_final) {
   client::Messages messages(held.size());
   std::ranges::transform(held, messages.begin(),
                          [](const HeldMessage* each) { return message_of(*each); });
-  self->settle(messages, {client::Verdict::Kind{verdict}}, call.done);
+  self->settle(messages, {.kind = client::Verdict::Kind{verdict}, .is_final = is_final}, call.done);
 }
 
 void settle_message(HeldMessage& self, const Call& call, std::uint8_t verdict,
-                    std::optional<std::uint64_t> delay_ms, const py::bytes& error, bool is_final) {
-  message_of(self)->settle({client::Verdict::Kind{verdict}, delay_ms, error, is_final}, call.done);
+                    std::optional<std::uint64_t> delay_ms, const py::bytes& error, bool is_final,
+                    bool is_batched) {
+  message_of(self)->settle({client::Verdict::Kind{verdict}, delay_ms, error, is_final, is_batched},
+                           call.done);
 }
 
 void define_member(py::module_& module, py::class_<HeldMessage>& hold) {
   using Number = std::uint64_t;
   py::class_<client::MemberSettings>(module, "MemberSettings")
-      .def(py::init<Number, bool, std::uint32_t, Number, Number, Number, std::uint32_t>());
+      .def(py::init<Number, bool, std::uint32_t, Number, Number, Number, std::uint32_t, bool,
+                    std::optional<Number>>());
   py::class_<Fetch>(module, "Fetch")
       .def(py::init([](std::size_t count) {
         return Fetch(std::make_shared<client::Fetch>(client::Fetch{count}));
@@ -118,10 +122,14 @@ void define_member(py::module_& module, py::class_<HeldMessage>& hold) {
       });
 
   py::class_<Member> member(module, "Member", "cpp/client/coordination/member.hpp.");
-  member.def(py::init(&make_member)).def("stop", [](Member& self) { self->stop(); });
+  member.def(py::init(&make_member))
+      .def("stop", [](Member& self) { self->stop(); })
+      .def("is_idle", [](Member& self) { return self->is_idle(); })
+      .def("note_busy", [](Member& self) { self->note_busy(); })
+      .def("obstacle", [](Member& self) { return text_for_people(self->obstacle().value_or("")); });
   define_call(member, "fetch", fetch_messages, "fetch", "patience");
   define_call(member, "cancel", cancel_fetch, "fetch");
-  define_call(member, "settle", settle_all, "messages", "verdict");
+  define_call(member, "settle", settle_all, "messages", "verdict", "is_final");
   define_call(member, "close", close_member);
 
   hold.def("see",
@@ -129,10 +137,52 @@ void define_member(py::module_& module, py::class_<HeldMessage>& hold) {
              if (!self.is_forked()) message_of(self)->see();
            })
       .def("is_overdue", [](HeldMessage& self) { return message_of(self)->is_overdue(); })
+      .def("is_past_deadline",
+           [](HeldMessage& self) { return message_of(self)->is_past_deadline(); })
       .def("extend", [](HeldMessage& self, Number milliseconds) {
         value_or_raise(message_of(self)->extend(milliseconds));
       });
-  define_call(hold, "settle", settle_message, "verdict", "delay_ms", "error", "is_final");
+  define_call(hold, "settle", settle_message, "verdict", "delay_ms", "error", "is_final",
+              "is_batched");
+}
+
+// --- inboxes ------------------------------------------------------------------------------------
+
+using Inbox = Handle<client::Inbox>;
+using SourceId = client::Inbox::SourceId;
+
+std::tuple<py::list, py::list, std::vector<SourceId>> take_arrivals(Inbox& self,
+                                                                    std::size_t count) {
+  enter();
+  const client::Inbox::Arrivals arrivals = self->take(count);
+  py::list messages;
+  for (const auto& [source, message] : arrivals.messages)
+    messages.append(py::make_tuple(source, HeldMessage(message)));
+  py::list failures;
+  for (const auto& [source, error] : arrivals.failures)
+    failures.append(py::make_tuple(source, to_python(client::Outcome::of(error))));
+  return {messages, failures, arrivals.signalled};
+}
+
+void define_inbox(py::module_& module) {
+  py::class_<Inbox> inbox(module, "Inbox", "cpp/client/coordination/inbox.hpp.");
+  inbox.def(
+      py::init([](ClientBinding& owner) { return Inbox(client::Inbox::open(owner.client())); }));
+  inbox.def("add", [](Inbox& self, SourceId id, Member& member, int priority) {
+    self->add(id, *member, priority);
+  });
+  inbox.def("signal_when_ready", [](Inbox& self, SourceId id, Handle<client::Watch>& watch) {
+    self->signal_when_ready(id, *watch);
+  });
+  inbox.def("remove", [](Inbox& self, SourceId id) { self->remove(id); })
+      .def("set_prefetch", [](Inbox& self, std::size_t count) { self->set_prefetch(count); })
+      .def("signal", [](Inbox& self, SourceId id) { self->signal(id); })
+      .def("take", &take_arrivals, "[(source, hold)], [(source, outcome)], and the signalled.")
+      .def("close", [](Inbox& self) {
+        if (!self.is_forked()) self->close();
+      });
+  const auto when_ready = [](Inbox& self, const Call& call) { self->when_ready(call.done); };
+  define_call(inbox, "when_ready", +when_ready);
 }
 
 }  // namespace
@@ -147,6 +197,7 @@ void define_topics(py::module_& module, ClientClass& client,
                    py::class_<Handle<client::Hold>>& hold) {
   define_topic(module);
   define_member(module, hold);
+  define_inbox(module);
   define_call(client, "topics", list_topics, "prefix");
 }
 

@@ -72,6 +72,8 @@ struct NoQuorum : Exception { using Exception::Exception; };
 struct Overloaded : Exception { using Exception::Exception; };
 // A key has over 4 KiB, a value over 2 MiB, or the data is at its limit.
 struct TooLarge : Exception { using Exception::Exception; };
+// The data is at its limit. The same write may succeed once there is room.
+struct DataLimit : TooLarge { using TooLarge::TooLarge; };
 // The cluster no longer knows the client's session.
 struct SessionExpired : Exception { using Exception::Exception; };
 // The user may not do this.

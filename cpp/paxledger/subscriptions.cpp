@@ -1,4 +1,6 @@
 // Reading topics: messages, subscriptions and workers.
+#include <cstdio>
+
 #include "client/coordination/worker.hpp"
 #include "paxledger/client_state.hpp"
 
@@ -16,7 +18,8 @@ client::MemberSettings settings_of(const SubscribeOptions& options, std::uint32_
           delay_ms_of(options.backoff.first),
           delay_ms_of(options.backoff.longest),
           options.ack_within ? milliseconds_of(*options.ack_within) : 0,
-          concurrency};
+          concurrency,
+          options.keep_in_outage};
 }
 
 Message public_message(ClientState& owner, const std::shared_ptr<client::Message>& held,
@@ -40,6 +43,10 @@ std::shared_ptr<client::Message> core_of(const Message& message) {
                             : nullptr;
   if (!core) throw BadRequest("ack takes a message of a group");
   return core;
+}
+
+bool Message::in_doubt() const {
+  return claim && core_of(*this)->is_in_doubt();
 }
 
 void Message::ack() {
@@ -121,6 +128,8 @@ Subscription Topic::subscribe(const SubscribeOptions& options) const {
     value_or_throw((*state->member)->fetch(0, std::nullopt), "subscribe: ");
   } else if (options.max_attempts || options.ack_within || options.backoff.longest != Seconds(0)) {
     throw BadRequest("max_attempts, backoff and ack_within need a group");
+  } else if (options.keep_in_outage) {
+    throw BadRequest("keep_in_outage needs a group");
   } else {
     state->watch = state->owner->watch(state_->core.messages(options.only_new), {});
   }
@@ -130,25 +139,35 @@ Subscription Topic::subscribe(const SubscribeOptions& options) const {
 void Topic::work(const std::function<void(Message&)>& handler, const WorkOptions& options) const {
   if (options.concurrency < 1 || options.concurrency > client::kConcurrencyMax)
     throw BadRequest("concurrency must be 1 to 1000");
-  const SubscribeOptions subscribed{options.group,        options.only_new, options.ttl,
-                                    options.max_attempts, options.backoff,  options.ack_within};
-  const auto member = client::Member::open(state_->owner->core(), state_->name, options.group,
-                                           settings_of(subscribed, options.concurrency));
+  const SubscribeOptions subscribed{options.group,         options.only_new, options.ttl,
+                                    options.max_attempts,  options.backoff,  options.ack_within,
+                                    options.keep_in_outage};
+  client::MemberSettings settings = settings_of(subscribed, options.concurrency);
+  if (const auto idle = duration_of(options.idle))
+    settings.idle_ms = std::chrono::ceil<std::chrono::milliseconds>(*idle).count();
+  const auto member =
+      client::Member::open(state_->owner->core(), state_->name, options.group, settings);
   const auto handle =
-      [&](const std::shared_ptr<client::Message>& held) -> std::optional<std::string> {
+      [&](const std::shared_ptr<client::Message>& held) -> std::optional<client::JobFailure> {
     try {
       Message message = public_message(*state_->owner, held, false);
       handler(message);
       return std::nullopt;
+    } catch (const DataLimit& error) {
+      return client::JobFailure{.error = error.what(), .is_data_limit = true};
     } catch (const std::exception& error) {
-      return error.what();
+      return client::JobFailure{error.what()};
     } catch (...) {
-      return "an exception that is no std::exception";
+      return client::JobFailure{"an exception that is no std::exception"};
     }
   };
-  const auto worked = client::work(
-      *member, {options.concurrency, handle, [&] { return options.stop && options.stop(); },
-                duration_of(options.idle)});
+  const auto must_stop = [&] { return options.stop && options.stop(); };
+  const auto warn = [&](const std::string& text) {
+    const std::string line = context_of("work", state_->name) + text;
+    if (options.warn) return options.warn(line);
+    std::fprintf(stderr, "paxledger: %s\n", line.c_str());
+  };
+  const auto worked = client::work(*member, {options.concurrency, handle, must_stop, warn});
   if (!worked) check(client::Outcome::of(worked.error()), context_of("work", state_->name));
 }
 

@@ -16,6 +16,9 @@ struct Message {
   std::uint64_t attempt = 1;    // how often its group has given it out
   std::optional<Lock> claim{};  // in a group; it serves as a guard
 
+  // With `keep_in_outage`: whether the claim is not held now, but may be again after the outage.
+  [[nodiscard]] bool in_doubt() const;
+
   // These three throw LockLost.
   void ack();
   // Sets it aside as dead.
@@ -65,6 +68,8 @@ struct SubscribeOptions {
   std::optional<std::uint32_t> max_attempts{};  // then a message is dead
   Backoff backoff{};
   std::optional<std::chrono::duration<double>> ack_within{};  // else the attempt has failed
+  // Keep messages while no node answers. They are held again if their lease has not expired.
+  bool keep_in_outage = false;
 };
 
 // These options mean the same as SubscribeOptions, but have safe defaults.
@@ -79,6 +84,10 @@ struct WorkOptions {
   // Asked often. Let it read a flag that your handler of SIGTERM sets.
   std::function<bool()> stop{};
   std::optional<std::chrono::duration<double>> idle{};  // stop after so long without a message
+  bool keep_in_outage = false;
+  // Gets a sentence when a handler hangs, or the worker cannot work. By default it is printed to
+  // standard error.
+  std::function<void(const std::string&)> warn{};
 };
 
 struct PublishOptions {
@@ -128,8 +137,8 @@ class Topic {
   void publish_many(const std::vector<std::string>& values,
                     const PublishOptions& options = {}) const;
   [[nodiscard]] Subscription subscribe(const SubscribeOptions& options = {}) const;
-  // A return acknowledges the message, and an exception retries it. Once it must stop, it waits for
-  // the handlers that run.
+  // A return acknowledges the message, and an exception retries it; DataLimit uses up no attempt.
+  // Once it must stop, it waits for the handlers that run.
   void work(const std::function<void(Message&)>& handler, const WorkOptions& options) const;
 
   // Both return whether they have changed anything.

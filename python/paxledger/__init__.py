@@ -23,6 +23,7 @@ from paxledger.cluster.status import ClusterStatus, NodeStatus
 from paxledger.codecs import Codec, Lenient, Undecodable
 from paxledger.compat import hooks as _hooks
 from paxledger.coordination.caches import AsyncCache, Cache
+from paxledger.coordination.inboxes import AsyncInbox, Inbox
 from paxledger.coordination.leases import AsyncLease, Lease, LeaseStatus
 from paxledger.coordination.locks import AsyncElection, AsyncLock, Election, Lock
 from paxledger.coordination.messages import AsyncMessage, DeadMessage, Message
@@ -38,6 +39,7 @@ from paxledger.errors import (
     ConfigurationError,
     Conflict,
     CorruptionError,
+    DataLimit,
     Error,
     ForkedError,
     IncompleteBackup,
@@ -68,6 +70,7 @@ __all__ = [
     "AsyncCache",
     "AsyncClient",
     "AsyncElection",
+    "AsyncInbox",
     "AsyncLease",
     "AsyncLock",
     "AsyncMessage",
@@ -95,6 +98,7 @@ __all__ = [
     "ConfigurationError",
     "Conflict",
     "CorruptionError",
+    "DataLimit",
     "DeadMessage",
     "Difference",
     "Election",
@@ -103,6 +107,7 @@ __all__ = [
     "Fault",
     "ForkedError",
     "GroupStatus",
+    "Inbox",
     "IncompleteBackup",
     "Key",
     "Lease",

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import functools
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 from typing import Any
 
 from paxledger.client import transactions
@@ -15,6 +15,7 @@ from paxledger.client.transactions import AsyncTransaction
 from paxledger.codecs import Codec
 from paxledger.coordination.caches import AsyncCache
 from paxledger.coordination.holds import Held, Ttl
+from paxledger.coordination.inboxes import AsyncInbox
 from paxledger.coordination.leases import AsyncLease
 from paxledger.coordination.locks import AsyncElection, AsyncLock
 from paxledger.coordination.topics import AsyncTopic
@@ -100,6 +101,7 @@ class AsyncClient(BaseClient):
         prefix: Key = "",
         *,
         key: Key | None = None,
+        keys: Iterable[Key] | None = None,
         start: Key | None = None,
         stop: Key | None = None,
         after: int | None = None,
@@ -110,9 +112,13 @@ class AsyncClient(BaseClient):
         timeout: float | None = None,
     ) -> AsyncWatch:
         """Follow keys, with `async with` or `async for`; see `Client.watch`."""
-        keys = prefix, key, start, stop
-        arguments = WatchArguments(*keys, after, initial, previous, node, codec, timeout)
+        named = prefix, key, start, stop
+        arguments = WatchArguments(*named, after, initial, previous, node, codec, timeout, keys)
         return AsyncWatch(self, arguments)
+
+    def inbox(self, *, prefetch: int | None = None) -> AsyncInbox:
+        """Return an inbox; see `Client.inbox`."""
+        return AsyncInbox(self, prefetch)
 
     def cache(
         self, prefix: Key = "", *, codec: str | Codec | None = None, timeout: float | None = None

@@ -31,10 +31,12 @@ class Error(Exception):
         outcome_unknown: Whether a write may have happened nevertheless.
         written: After `put_many` or `undo`, how many of its keys were written.
         leader: The node that the answering node takes for the leader, where it said so.
+        source: After `Inbox.fetch`, the subscription or watch that has failed.
     """
 
     code: ClassVar[str] = "error"
     written: int = 0
+    source: Any = None
 
     def __init__(
         self, message: str, *, outcome_unknown: bool = False, leader: int | None = None
@@ -96,6 +98,10 @@ class TooLarge(Error, ValueError):
     """A key, a value, a transaction or the data exceeds its limit; the request had no effect."""
 
     code = "too_large"
+
+
+class DataLimit(TooLarge):
+    """The data is at its limit. The same write may succeed once there is room."""
 
 
 class SessionExpired(Error):
@@ -238,6 +244,7 @@ _BY_CODE: dict[int, type[Error]] = {
 }
 _BY_CODE[ErrorCode.disk_full.value] = ProcessError
 _BY_REASON: dict[int, type[Error]] = {
+    Reason.data_limit: DataLimit,
     Reason.lock_lost: LockLost,
     Reason.conflict: Conflict,
     Reason.closed: ClosedError,

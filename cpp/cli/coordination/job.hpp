@@ -13,7 +13,7 @@ namespace paxledger::cli {
 [[nodiscard]] Result<std::string> find_command(const std::string& name);
 
 // The command gets the message on its standard input, and a process group of its own, which is
-// killed once the message is no longer held. Returns nothing after a success, and otherwise the
+// killed once the message is settled or lost. Returns nothing after a success, and otherwise the
 // reason, with the last line of the command's standard error. Any number of threads may call it.
 [[nodiscard]] std::optional<std::string> run_job(std::vector<std::string> command,
                                                  client::Message& message);

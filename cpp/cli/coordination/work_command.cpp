@@ -15,6 +15,11 @@ struct WorkArguments : TopicArguments {
   Duration idle{0};
 };
 
+// One write for each line keeps the lines of several threads apart.
+void print_worker_warning(const std::string& text) {
+  std::ignore = net::write_fully(STDERR_FILENO, "paxledger: " + text + "\n");
+}
+
 Result<ExitCode> work_on_topic(const CommonOptions& options, const WorkArguments& arguments) {
   // Check the command first, or a typing error would make every message a dead letter.
   RETURN_IF_ERROR(find_command(arguments.command.front()));
@@ -23,17 +28,20 @@ Result<ExitCode> work_on_topic(const CommonOptions& options, const WorkArguments
   ASSIGN_OR_RETURN(connection, connect_to_topic(options, arguments));
   client::MemberSettings settings = arguments.member;
   settings.backoff_ms_max = std::max(settings.backoff_ms, settings.backoff_ms_max);
+  if (arguments.idle > Duration::zero()) {
+    settings.idle_ms = std::chrono::ceil<std::chrono::milliseconds>(arguments.idle).count();
+  }
   const auto member =
       client::Member::open(*connection.client, arguments.name, *arguments.group, settings);
   client::Work work{settings.concurrency};
-  work.handle = [&](const std::shared_ptr<client::Message>& message) {
-    auto error = run_job(arguments.command, *message);
-    if (!error) return error;
+  using Failure = std::optional<client::JobFailure>;
+  work.handle = [&](const std::shared_ptr<client::Message>& message) -> Failure {
+    const auto error = run_job(arguments.command, *message);
+    if (!error) return std::nullopt;
     const recipes::Claim claim = message->claim();
-    const std::string line = fmt::format("paxledger: message {} failed in attempt {}: {}\n",
-                                         claim.message.value(), claim.attempt, escape(*error));
-    std::ignore = net::write_fully(STDERR_FILENO, line);
-    return error;
+    print_worker_warning(fmt::format("message {} failed in attempt {}: {}", claim.message.value(),
+                                     claim.attempt, escape(*error)));
+    return client::JobFailure{*error};
   };
   int received = 0;
   work.must_stop = [&] {
@@ -41,7 +49,7 @@ Result<ExitCode> work_on_topic(const CommonOptions& options, const WorkArguments
       member->close([](const auto&) {});  // which kills the commands
     return received > 0;
   };
-  if (arguments.idle > Duration::zero()) work.idle = arguments.idle;
+  work.warn = print_worker_warning;
   RETURN_IF_ERROR(client::work(*member, work));
   return ExitCode::ok;
 }
@@ -73,7 +81,9 @@ void add_work_command(CommandLine& line) {
   add_ttl(command, "--backoff-max", member.backoff_ms_max, "The longest delay");
   add_ttl(command, "--ack-within", member.ack_within_ms,
           "Kill a command after this time; `echo >&3` starts the time again");
-  command.option("--idle", work->idle, "End after this time without a message");
+  command.option("--keep-in-outage", member.keeps_in_outage,
+                 "Let commands run on while no node answers, and keep their messages");
+  command.option("--idle", work->idle, "End after this time without a message, outages excluded");
   command.example("Pass each job to a program, until none is left",
                   "paxledger work jobs --group workers --idle 1s -- cat");
 }

@@ -371,8 +371,14 @@ std::optional<std::string> Hold::ending() const {
   const auto held = background_->lock();
   if (stage_ == Stage::ended) return ending_;
   // After a pause of the process, the timer may not have run yet.
-  if (stage_ == Stage::held && left() == Duration::zero()) return std::string(kNotRenewed);
+  if (stage_ == Stage::held && left() == Duration::zero() && !is_in_doubt())
+    return std::string(kNotRenewed);
   return std::nullopt;
+}
+
+bool Hold::is_in_doubt() const {
+  const auto held = background_->lock();
+  return stage_ == Stage::held && background_->renewals().is_in_doubt(claim_.lease);
 }
 
 void Hold::when_ended(std::function<void()> waiter) {

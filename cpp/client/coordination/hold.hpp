@@ -60,8 +60,11 @@ class Hold : public std::enable_shared_from_this<Hold> {
   [[nodiscard]] recipes::Claim claim() const;
   // Returns how long it is certain to last, unless somebody revokes it; zero once it has ended.
   [[nodiscard]] Duration left() const;
-  // Returns why it has ended, or nothing while it is held or waited for.
+  // Returns why it has ended, or nothing while it is held, in doubt or waited for.
   [[nodiscard]] std::optional<std::string> ending() const;
+  // Returns whether only the cluster can tell if it is still held; left() is zero meanwhile. This
+  // happens to the messages of a member that keeps them in an outage (holdings.hpp).
+  [[nodiscard]] bool is_in_doubt() const;
   // Calls `waiter` when it has ended, or earlier. So the waiter must check ending().
   void when_ended(std::function<void()> waiter);
 

@@ -55,7 +55,9 @@ class JoinedOutcome {
 LeaseId Holdings::lease() {
   used_at_ = background_->now();
   // After a pause of the process, the timer of the renewals may not have run yet.
-  if (current_ != kNoLease && background_->renewals().left(current_) == Duration::zero())
+  const Renewals& renewals = background_->renewals();
+  if (current_ != kNoLease && renewals.left(current_) == Duration::zero() &&
+      !renewals.is_in_doubt(current_))
     drop_messages(current_);
   return current_;
 }
@@ -67,7 +69,7 @@ void Holdings::add_lease(LeaseId id, LeaseClock::time_point sent) {
   const auto lost = [self = shared_from_this(), id](const std::string& reason) {
     self->on_lease_lost(id, reason);
   };
-  background_->renewals().keep(id, {ttl, interval, sent, lost});
+  background_->renewals().keep(id, {ttl, interval, sent, lost, settings.keeps_in_outage});
   current_ = id;
   leases_.try_emplace(id);
   used_at_ = background_->now();
@@ -102,19 +104,29 @@ void Holdings::add_with_own_lease(const std::shared_ptr<Message>& message) {
   with_own_lease_.push_back(message);
 }
 
+std::size_t Holdings::unsettled_count() const {
+  std::size_t count = 0;
+  for (const auto& [id, lease] : leases_) count += lease.messages.size();
+  return count;
+}
+
+bool Holdings::is_in_doubt() const {
+  return std::ranges::any_of(leases_, [this](const auto& each) {
+    return background_->renewals().is_in_doubt(each.first);
+  });
+}
+
 bool Holdings::holds_suspect() const {
   const auto suspect = suspect_.lock();
   return suspect && !suspect->ending();
 }
 
 bool Holdings::is_giving_back() const {
-  std::size_t count = 0;
   for (const auto& [id, lease] : leases_) {
     // The end of a retired lease gives back the messages of a take that got no answer.
     if (id != current_ && lease.messages.empty()) return true;
-    count += lease.messages.size();
   }
-  return count > held_count_;
+  return unsettled_count() > held_count_;
 }
 
 // --- verdicts -----------------------------------------------------------------------------------
@@ -125,7 +137,7 @@ std::string Holdings::encode_verdict(const Message& message, const Verdict& verd
   Verdict::Kind kind = verdict.kind;
   // A message that the program never read does not use up an attempt, unless the program itself has
   // given a delay or an error.
-  const bool has_reason = verdict.delay_ms || (!verdict.error.empty() && !message.is_overdue_);
+  const bool has_reason = verdict.delay_ms || (!verdict.error.empty() && !message.has_timed_out_);
   if ((kind == failed || kind == dropped) && !message.is_seen_ && !has_reason) kind = unseen;
   if (kind == failed && settings.attempts_max != 0 && claim.attempt >= settings.attempts_max)
     kind = dead;
@@ -166,20 +178,28 @@ void Holdings::settle(const Messages& messages, const Verdict& verdict, Client::
     } else if (!message->can_settle_as(verdict.kind)) {
       ++lost_count;
     } else {
-      if (verdict.is_final && message->state() == Message::State::held) {
-        message->pending_verdict_ = encode_verdict(*message, verdict);
-        std::string reason = "it was settled";
-        if (verdict.kind == Verdict::Kind::dropped) reason = "its member lost or gave up its lease";
-        if (message->is_overdue_) reason = verdict.error;
-        message->end(reason, {});
+      const bool ends = verdict.is_final && message->state() == Message::State::held;
+      if (ends) end_with_verdict(*message, verdict);
+      if (!verdict.is_batched || settles_under_way_ == 0) {
+        batch.push_back(message);
+      } else if (ends) {
+        batched_.push_back(message);
       }
-      batch.push_back(message);
     }
     if (batch.size() == kv::kMessagesAtOnceMax)
       send_verdicts(std::exchange(batch, {}), joined.part());
   }
   if (!batch.empty()) send_verdicts(batch, joined.part());
   own({.count = lost_count});
+}
+
+void Holdings::end_with_verdict(Message& message, const Verdict& verdict) {
+  message.pending_verdict_ = encode_verdict(message, verdict);
+  if (message.has_timed_out_) return message.end(verdict.error, {});
+  if (verdict.kind == Verdict::Kind::dropped)
+    return message.end("its member lost or gave up its lease", {});
+  message.is_settled_by_program_ = true;
+  message.end("it was settled", {});
 }
 
 // Below cluster version 3, a message can only be acknowledged, or lose its lease.
@@ -215,6 +235,7 @@ void Holdings::send_verdicts(const Messages& messages, const Client::Callback& d
                                               : message->pending_verdict_;
     ++message->verdicts_under_way_;
   }
+  ++settles_under_way_;
   const auto answered = [self = shared_from_this(), messages, done](Outcome outcome) {
     self->on_verdicts_answered(messages, outcome);
     // The result lists the numbers of the messages that the member no longer held.
@@ -229,9 +250,12 @@ void Holdings::on_verdicts_answered(const Messages& messages, const Outcome& out
   // After such a failure the messages stay as they are, and tick() repeats their pending verdicts.
   const bool may_retry = is_retryable(outcome.code) || outcome.code == ErrorCode::too_large ||
                          outcome.code == ErrorCode::session_expired;
+  --settles_under_way_;
   for (const auto& message : messages) {
     --message->verdicts_under_way_;
     if (outcome.ok()) {
+      const bool is_acknowledged = message->pending_verdict_.empty() && outcome.value.empty();
+      if (is_acknowledged) message->is_settled_by_program_ = true;
       message->pending_verdict_.clear();
       message->forget();
       remove(*message);
@@ -239,7 +263,17 @@ void Holdings::on_verdicts_answered(const Messages& messages, const Outcome& out
       forget_lease(message->claim_.lease, outcome.error().message);
     }
   }
+  send_batched_verdicts();
   after_request(!outcome.ok());
+}
+
+void Holdings::send_batched_verdicts() {
+  Messages due = std::exchange(batched_, {});
+  std::erase_if(due, [](const auto& each) {
+    return each->state() != Message::State::settling || each->verdicts_under_way_ > 0;
+  });
+  // Each message keeps the verdict that it has.
+  if (!due.empty()) settle(due, {Verdict::Kind::failed}, ignore_outcome);
 }
 
 void Holdings::remove(const Message& message) {
@@ -336,6 +370,7 @@ Detached Holdings::run_timer() {
   while (background_->client() != nullptr && !leases_.empty()) {
     check_invariants();
     tick();
+    on_change();
     co_await calls_.sleep(kHoldingsTick);
   }
   while (!leases_.empty()) forget_lease(leases_.begin()->first, client_was_closed().message);
@@ -357,7 +392,7 @@ void Holdings::tick() {
       if (message->state() == Message::State::settling) {
         due.push_back(message);
       } else if (message->ack_deadline_ && *message->ack_deadline_ <= now) {
-        message->is_overdue_ = true;
+        message->has_timed_out_ = true;
         due.push_back(message);
       }
       if (watches_keys) message->watch_adopted();

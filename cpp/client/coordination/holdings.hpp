@@ -25,6 +25,11 @@
 //     gets a new lease, and takes messages again. Its fetches have waited, and see no error.
 // So the job is not lost, but it may run twice, even at the same time. Its writes take effect only
 // once if they share a transaction with Message::acknowledgement().
+//
+// With `keeps_in_outage`, step 2 differs. Nothing expires while the cluster is down, so the client
+// continues to renew, and the messages are *in doubt*: they have not ended, but Message::left() is
+// zero, and the member takes no others. A confirmed renewal makes them held again. If only this
+// member was cut off, step 3 happens, and the member hears of it when its connection returns.
 #pragma once
 
 #include <map>
@@ -42,6 +47,8 @@ struct MemberSettings {
   std::uint64_t backoff_ms_max = 0;
   std::uint64_t ack_within_ms = 0;  // the visibility timeout, which the client enforces
   std::uint32_t concurrency = 0;    // Above 0, the member is a *worker*, which keeps no order.
+  bool keeps_in_outage = false;
+  std::optional<std::uint64_t> idle_ms;  // See Member::is_idle().
 };
 
 // Callers hold the lock of the Background. Only settle() takes it itself.
@@ -58,7 +65,7 @@ class Holdings : public std::enable_shared_from_this<Holdings> {
   Holdings(Client& client, kv::GroupKeys its_group, const MemberSettings& its_settings)
       : group(std::move(its_group)), settings(its_settings), background_(client.background()) {}
 
-  // Returns the current lease, or kNoLease. If its time is up, this drops its messages first.
+  // Returns the current lease, or kNoLease. If it is lost, this drops its messages first.
   [[nodiscard]] LeaseId lease();
   // Makes a new lease the current one. `sent` is the time of the request that granted it.
   void add_lease(LeaseId id, LeaseClock::time_point sent);
@@ -76,6 +83,9 @@ class Holdings : public std::enable_shared_from_this<Holdings> {
   void close(const Client::Callback& done);
 
   [[nodiscard]] bool holds_any() const { return held_count_ > 0; }
+  // Counts the messages that are held, or whose verdict no node has confirmed.
+  [[nodiscard]] std::size_t unsettled_count() const;
+  [[nodiscard]] bool is_in_doubt() const;
   // A *suspect* is a message whose last holder crashed. A worker runs one at a time, so that the
   // next crash can be blamed on the right message.
   [[nodiscard]] bool holds_suspect() const;
@@ -84,8 +94,9 @@ class Holdings : public std::enable_shared_from_this<Holdings> {
 
   const kv::GroupKeys group;
   const MemberSettings settings;
-  std::function<void()> on_change = [] {};  // This is called when is_giving_back() may change.
-  bool is_taking = false;                   // During a take, the current lease is not idle.
+  // This is called after each verdict's answer and each tick, when the above may have changed.
+  std::function<void()> on_change = [] {};
+  bool is_taking = false;  // During a take, the current lease is not idle.
 
  private:
   friend Message;
@@ -95,10 +106,12 @@ class Holdings : public std::enable_shared_from_this<Holdings> {
   };
 
   [[nodiscard]] std::string encode_verdict(const Message& message, const Verdict& verdict) const;
+  void end_with_verdict(Message& message, const Verdict& verdict);
   void settle_with_own_lease(const std::shared_ptr<Message>& message, const Verdict& verdict,
                              const Client::Callback& done);
   void send_verdicts(const Messages& messages, const Client::Callback& done);
   void on_verdicts_answered(const Messages& messages, const Outcome& outcome);
+  void send_batched_verdicts();
   void remove(const Message& message);
 
   void on_lease_lost(LeaseId id, const std::string& reason);
@@ -120,6 +133,8 @@ class Holdings : public std::enable_shared_from_this<Holdings> {
   std::size_t held_count_ = 0;  // This many messages of `leases_` are held.
   std::uint64_t last_serial_ = 0;
   std::weak_ptr<Message> suspect_;
+  std::size_t settles_under_way_ = 0;
+  Messages batched_;  // Their verdicts wait for the answer to one of those requests.
   std::vector<std::weak_ptr<Message>> with_own_lease_;
   bool is_timer_running_ = false;
   Waiters close_waiters_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/coordination/compat/old_topics.hpp"
+#include "client/coordination/inbox.hpp"
 #include "client/coordination/overview.hpp"
 
 namespace paxledger::client {
@@ -11,6 +12,10 @@ namespace {
 constexpr Duration kMemberPause = std::chrono::milliseconds(100);
 // After the `max_wait` of a fetch, the cluster still has this long for each answer.
 constexpr Duration kFetchGrace = std::chrono::seconds(1);
+// While a member counts its idle time, its polls have these bounds. An outage that does not make a
+// poll fail adds at most the longer one.
+constexpr Duration kIdlePollMin = std::chrono::milliseconds(50);
+constexpr Duration kIdlePollMax = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -19,7 +24,8 @@ Member::Member(Client& client, kv::GroupKeys group, const MemberSettings& settin
       holdings_(std::make_shared<Holdings>(client, std::move(group), settings)),
       name_(own_name(client.host())) {
   const bool works_in_version_2 = settings.attempts_max == 0 && settings.backoff_ms == 0 &&
-                                  settings.ack_within_ms == 0 && settings.concurrency == 0;
+                                  settings.ack_within_ms == 0 && settings.concurrency == 0 &&
+                                  !settings.keeps_in_outage;
   if (works_in_version_2) {
     make_recipe_ = member_by_recipe(holdings_->group, name_, settings.ttl_ms, settings.skips_old);
   }
@@ -30,7 +36,12 @@ std::shared_ptr<Member> Member::open(Client& client, std::string_view topic, std
   const auto member =
       std::make_shared<Member>(client, kv::GroupKeys(kv::TopicKeys(topic), group), settings);
   member->holdings_->on_change = [weak = std::weak_ptr(member)] {
-    if (const auto self = weak.lock()) self->wake();
+    const auto self = weak.lock();
+    if (!self) return;
+    self->wake();
+    for (const auto& each : self->inboxes_) {
+      if (const auto inbox = each.lock()) inbox->advance();
+    }
   };
   // The member's coroutines keep it alive, so the callers get a pointer with a count of its own.
   return {member.get(), [member](Member*) { member->close(ignore_outcome); }};
@@ -43,6 +54,7 @@ void Member::fetch(const std::shared_ptr<Fetch>& fetch, std::optional<Duration> 
   const auto held = background_->lock();
   if (fetch->count == 0 && stage_ == Stage::running) return done({});
   if (max_wait) fetch->until = background_->now() + *max_wait;
+  if (fetch->goal == Fetch::Goal::one_take) fetch->until = background_->now();
   fetch->done = std::move(done);
   fetches_.push_back(fetch);
   if (max_wait && activity_ == Activity::polling) {
@@ -121,6 +133,32 @@ void Member::close(const Client::Callback& done) {
   if (activity_ != Activity::granting) close_waiters_.wake();
 }
 
+// --- idleness and obstacles ---------------------------------------------------------------------
+
+bool Member::is_idle() const {
+  const auto held = background_->lock();
+  const auto idle_ms = holdings_->settings.idle_ms;
+  return idle_ms && idle_time_ > std::chrono::milliseconds(*idle_ms) && !expects_messages_;
+}
+
+void Member::note_busy() {
+  const auto held = background_->lock();
+  busy_at_ = background_->now();
+  idle_time_ = {};
+}
+
+void Member::count_idle_time(Clock::time_point sent, Duration wait) {
+  // A message that the member holds or gives back may be ready again soon.
+  if (holdings_->holds_any() || holdings_->is_giving_back()) return;
+  idle_time_ += std::min<Duration>(wait, background_->now() - std::max(sent, busy_at_));
+}
+
+std::optional<std::string> Member::obstacle() const {
+  const auto held = background_->lock();
+  if (!obstacle_ && holdings_->is_in_doubt()) return std::string(kNotRenewed);
+  return obstacle_;
+}
+
 // --- the loop -----------------------------------------------------------------------------------
 
 void Member::wake() {
@@ -135,21 +173,9 @@ Detached Member::serve_fetches() {
   while (!fetches_.empty()) {
     // This comes first: if it finds the lease lost, messages begin their way back.
     const LeaseId lease = joined_at_ && expects_messages_ ? holdings_->lease() : kNoLease;
-    if (would_overtake()) break;  // Holdings::on_change wakes the member again.
+    if (fetches_.empty() || would_overtake()) break;  // Holdings::on_change wakes the member again.
 
-    Next next = Next::proceed;
-    if (make_recipe_) {
-      next = co_await fetch_by_recipe();
-    } else if (!joined_at_) {
-      next = co_await join();
-    } else if (!expects_messages_) {
-      next = co_await await_turn();
-    } else if (lease == kNoLease) {
-      next = co_await grant_lease();
-    } else {
-      next = co_await take(lease);
-    }
-
+    const Next next = co_await next_step(lease);
     if (next == Next::leave_to_new_loop) co_return;
     close_waiters_.wake();
     if (next == Next::pause) {
@@ -160,6 +186,30 @@ Detached Member::serve_fetches() {
     check_invariants();
   }
   activity_ = Activity::idle;
+}
+
+Async<Member::Next> Member::next_step(LeaseId lease) {
+  const bool takes_nothing = fetches_.front()->goal == Fetch::Goal::readiness;
+  // The recipe cannot do that. Below version 3, join() gets the error that says so.
+  if (takes_nothing) make_recipe_ = nullptr;
+
+  Next next = Next::proceed;
+  if (make_recipe_) {
+    next = co_await fetch_by_recipe();
+  } else if (!joined_at_) {
+    next = co_await join();
+  } else if (!expects_messages_) {
+    next = co_await await_turn();
+  } else if (holdings_->is_in_doubt()) {
+    next = Next::pause;
+  } else if (takes_nothing) {
+    end_fetch(fetches_.front(), {});
+  } else if (lease == kNoLease) {
+    next = co_await grant_lease();
+  } else {
+    next = co_await take(lease);
+  }
+  co_return next;
 }
 
 // Returns whether invariant 2 forbids a take.
@@ -183,7 +233,14 @@ Member::Next Member::handle_failure(const Outcome& outcome) {
   }
   const bool may_retry = is_retryable(outcome.code) || outcome.code == ErrorCode::session_expired ||
                          outcome.reason == Reason::block_read_too_much;
-  if (stage_ == Stage::running && may_retry) return Next::pause;
+  // Jobs that end make room, so a worker waits at the data limit.
+  const bool waits_for_room =
+      outcome.reason == Reason::data_limit && holdings_->settings.concurrency > 0;
+  note_busy();
+  if (stage_ == Stage::running && (may_retry || waits_for_room)) {
+    obstacle_ = outcome.error().message;
+    return Next::pause;
+  }
   if (outcome.code == ErrorCode::pruned) {
     // A restore has replaced the cluster. The next fetch joins the new one.
     call_ = CallOptions().tied();
@@ -262,7 +319,13 @@ Async<Member::Next> Member::join() {
 
 // Waits at a node until a message is ready. This writes nothing, so an idle member adds no blocks.
 Async<Member::Next> Member::await_turn() {
+  const Clock::time_point sent = background_->now();
   Duration wait = poll_wait(background_->host());
+  if (const auto idle_ms = holdings_->settings.idle_ms) {
+    const Duration idle = std::chrono::milliseconds(*idle_ms);
+    wait = std::clamp(idle - idle_time_, kIdlePollMin, kIdlePollMax);
+  }
+  if (obstacle_) wait = std::min(wait, kIdlePollMax);  // Its answer tells that the outage is over.
   for (const auto& each : fetches_) {
     if (each->until) wait = std::min<Duration>(wait, *each->until - background_->now());
   }
@@ -275,6 +338,8 @@ Async<Member::Next> Member::await_turn() {
   if (!reply) co_return handle_failure(Outcome::of(reply.error()));
 
   answered_at_ = background_->now();
+  obstacle_.reset();
+  count_idle_time(sent, wait);
   expects_messages_ = !reply->page.changes.empty();
   if (!expects_messages_) end_late_fetches();
   co_return Next::proceed;
@@ -332,6 +397,7 @@ Async<Member::Next> Member::take(LeaseId lease) {
 
   const auto taken = kv::Take::Taken::of(outcome.value.view());
   expects_messages_ = taken.has_more;
+  obstacle_.reset();
   // If the lease was lost or retired meanwhile, its end gives these messages back.
   if (holdings_->lease() != lease) co_return Next::pause;
   if (taken.messages.empty()) {
@@ -340,17 +406,20 @@ Async<Member::Next> Member::take(LeaseId lease) {
     co_return Next::proceed;
   }
   joined_at_ = ClusterTime(0);
+  note_busy();
   deliver(holdings_->add(taken, outcome.revision));
   co_return Next::proceed;
 }
 
-// Serves the fetches in their order. Messages for fetches that have ended meanwhile go back.
+// Serves the fetches in their order. Messages go back if their fetches have ended meanwhile, or if
+// the answer was so late that they are in doubt.
 void Member::deliver(Messages messages) {
-  while (!messages.empty() && !fetches_.empty()) {
+  while (!messages.empty() && !fetches_.empty() && !holdings_->is_in_doubt()) {
     Fetch& fetch = *fetches_.front();
+    if (fetch.goal == Fetch::Goal::readiness) break;
     const auto rest =
         messages.begin() + static_cast<std::ptrdiff_t>(std::min(fetch.count, messages.size()));
-    messages.front()->see();
+    if (fetch.goal == Fetch::Goal::messages) messages.front()->see();
     fetch.messages.assign(messages.begin(), rest);
     messages.erase(messages.begin(), rest);
     end_fetch(fetches_.front(), {});

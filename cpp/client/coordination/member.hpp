@@ -16,9 +16,19 @@
 
 namespace paxledger::client {
 
+class Inbox;
+
 // One wait for messages. The caller sets `count`, and reads `messages` once the fetch has ended.
 struct Fetch {
+  // An inbox (inbox.hpp) splits its fetches in two, so that it can choose among several members.
+  enum class Goal : std::uint8_t {
+    messages,
+    readiness,  // It ends when a take would probably find a message, and takes nothing.
+    one_take,   // It ends after one try, even without a message. No message counts as seen.
+  };
+
   std::size_t count = 0;  // With 0, the fetch ends as soon as the member has joined.
+  Goal goal = Goal::messages;
   Messages messages;
   std::optional<Clock::time_point> until;
   Client::Callback done;
@@ -53,10 +63,19 @@ class Member : public std::enable_shared_from_this<Member> {
   // Stops, and gives all messages back. Calls `done` when the cluster has them, or does not answer.
   void close(const Client::Callback& done);
 
+  // Returns whether the cluster has confirmed, for the `idle_ms` of the settings, that it has no
+  // message. That time begins anew after each message, after an outage, and with note_busy().
+  [[nodiscard]] bool is_idle() const;
+  void note_busy();
+  // Returns why the member gets no messages, if it waits for the end of an outage or for room.
+  [[nodiscard]] std::optional<std::string> obstacle() const;
+
   // Only open() calls this.
   Member(Client& client, kv::GroupKeys group, const MemberSettings& settings);
 
  private:
+  friend Inbox;
+
   // The stage only moves forward.
   enum class Stage : std::uint8_t {
     starting,  // It has never joined. An outage fails its fetches.
@@ -79,6 +98,7 @@ class Member : public std::enable_shared_from_this<Member> {
   [[nodiscard]] bool would_overtake() const;
 
   // These are the steps of the loop.
+  Async<Next> next_step(LeaseId lease);
   Async<Next> fetch_by_recipe();
   Async<Next> join();
   Async<Next> await_turn();
@@ -90,6 +110,7 @@ class Member : public std::enable_shared_from_this<Member> {
   [[nodiscard]] bool accept(const Outcome& outcome);
   [[nodiscard]] Next handle_failure(const Outcome& outcome);
 
+  void count_idle_time(Clock::time_point sent, Duration wait);
   void deliver(Messages messages);
   void end_fetch(std::shared_ptr<Fetch> fetch, const Outcome& outcome);
   void end_fetches_if_stopped();
@@ -110,6 +131,8 @@ class Member : public std::enable_shared_from_this<Member> {
   std::uint64_t replaced_polls_ = 0;
   bool is_timer_running_ = false;
   Waiters close_waiters_;
+  // These inboxes count its messages, and hear of each Holdings::on_change.
+  std::vector<std::weak_ptr<Inbox>> inboxes_;
 
   // The member has learned these from the cluster.
   CallOptions call_ = CallOptions().tied();
@@ -119,6 +142,9 @@ class Member : public std::enable_shared_from_this<Member> {
   // member from overtaking the messages that it held before. It is 0 once that no longer matters.
   std::optional<ClusterTime> joined_at_;
   bool expects_messages_ = false;
+  std::optional<std::string> obstacle_;
+  Clock::time_point busy_at_;
+  Duration idle_time_{};  // Since `busy_at_`, polls that were answered have waited for so long.
   std::size_t count_max_ = kv::kMessagesAtOnceMax;  // A take asks for fewer at the data limit.
 };
 

@@ -12,7 +12,31 @@ Result<void> Message::extend(std::uint64_t milliseconds) {
   return {};
 }
 
+bool Message::is_overdue() const {
+  const auto held = background_->lock();
+  return has_timed_out_ || (!is_settled_by_program_ && is_past_deadline());
+}
+
+bool Message::is_past_deadline() const {
+  const auto held = background_->lock();
+  return stage_ == Stage::ended && ack_deadline_ && *ack_deadline_ <= background_->now();
+}
+
+void Message::give_back_after(Duration delay) {
+  const auto held = background_->lock();
+  if (stage_ == Stage::ended || background_->client() == nullptr) return;
+  is_seen_ = false;  // So it uses up no attempt if its member closes first.
+  ack_deadline_.reset();
+  background_->after(delay, [this, self = shared_from_this()] {
+    settle({Verdict::Kind::unseen}, ignore_outcome);
+  });
+}
+
 void Message::settle(const Verdict& verdict, Client::Callback done) {
+  if (verdict.kind == Verdict::Kind::unseen && verdict.delay_ms) {
+    give_back_after(std::chrono::milliseconds(*verdict.delay_ms));
+    return done({});
+  }
   holdings_->settle({std::static_pointer_cast<Message>(shared_from_this())}, verdict,
                     std::move(done));
 }
@@ -21,7 +45,16 @@ Attempt::Part Message::acknowledgement() {
   const auto held = background_->lock();
   kv::TransactionWriter writer;
   recipes::add_acknowledgement(writer, claim_);
-  return {guard_of(claim_), writer.encode(), [self = shared_from_this()] { self->forget(); }};
+  return {guard_of(claim_), writer.encode(),
+          [this, self = shared_from_this()] { on_acknowledged(); }};
+}
+
+// A transaction with acknowledgement() has committed.
+void Message::on_acknowledged() {
+  const auto held = background_->lock();
+  is_settled_by_program_ = true;
+  forget();
+  holdings_->on_change();
 }
 
 Message::State Message::state() const {

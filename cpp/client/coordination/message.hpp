@@ -9,12 +9,17 @@ namespace paxledger::client {
 struct Verdict {
   using Kind = kv::Settlement::Verdict;
 
-  Kind kind = Kind::done;                 // After the last attempt, `failed` turns into `dead`.
-  std::optional<std::uint64_t> delay_ms;  // For `failed`, this replaces the backoff.
+  Kind kind = Kind::done;  // After the last attempt, `failed` turns into `dead`.
+  // For `failed`, this replaces the backoff. For `unseen`, Message::settle() keeps the message for
+  // so long before it goes back, so that other messages get their turn.
+  std::optional<std::uint64_t> delay_ms;
   std::string error;
   // With a final verdict, the message ends at once, and the client repeats the verdict until a node
   // confirms it. Otherwise the message stays held if no node answers, and the caller may try again.
   bool is_final = kind != Kind::done;
+  // A final verdict may wait for the answer to earlier ones, and then share a command with others.
+  // Its callback says nothing about the cluster.
+  bool is_batched = false;
 };
 
 class Holdings;
@@ -29,8 +34,11 @@ class Message final : public Hold {
   void see() { is_seen_ = true; }
   // Restarts the visibility timeout. 0 stands for `ack_within_ms`. Errors: Reason::lock_lost.
   [[nodiscard]] Result<void> extend(std::uint64_t milliseconds);
-  // Returns whether the visibility timeout has expired.
-  [[nodiscard]] bool is_overdue() const { return is_overdue_; }
+  // Returns whether the visibility timeout has expired before the program settled the message. That
+  // also happens to a message that was lost meanwhile.
+  [[nodiscard]] bool is_overdue() const;
+  // Returns whether the message has ended in any way, and its visibility timeout is in the past.
+  [[nodiscard]] bool is_past_deadline() const;
   void settle(const Verdict& verdict, Client::Callback done);
   void release(Client::Callback done) override { settle({Verdict::Kind::failed}, std::move(done)); }
   // Returns the steps that acknowledge the message within a transaction. That transaction fails
@@ -48,12 +56,15 @@ class Message final : public Hold {
   [[nodiscard]] State state() const;
   // Returns whether settling it with this verdict needs a request. If not, it counts as lost.
   [[nodiscard]] bool can_settle_as(Verdict::Kind kind) const;
+  void give_back_after(Duration delay);
+  void on_acknowledged();
   void on_ended() override;
 
   const std::shared_ptr<Holdings> holdings_;
   std::uint64_t serial_ = 0;  // A member numbers its messages in the order in which it takes them.
   std::atomic<bool> is_seen_ = false;
-  std::atomic<bool> is_overdue_ = false;
+  bool has_timed_out_ = false;  // The visibility timeout has ended it.
+  bool is_settled_by_program_ = false;
   std::optional<Clock::time_point> ack_deadline_;
   std::string pending_verdict_;  // While it is settling, this is its encoded kv::Settlement.
   int verdicts_under_way_ = 0;

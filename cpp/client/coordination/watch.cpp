@@ -1,6 +1,9 @@
 #include "client/coordination/watch.hpp"
 
+#include <algorithm>
+
 #include "base/try.hpp"
+#include "client/keys/reads.hpp"
 #include "client/keys/scan.hpp"
 #include "client/transport/async_calls.hpp"
 #include "wire/unpack.hpp"
@@ -11,6 +14,18 @@ namespace {
 constexpr Duration kWatchRetryPause = std::chrono::milliseconds(200);
 constexpr std::size_t kWaitingBytesMax = std::size_t{1} << 20;
 constexpr std::size_t kWatchPageBytes = 256;  // A page costs about this much beside its changes.
+
+// A malformed page stays as it is, so that take() reports it.
+SharedBytes changes_of_keys(const SharedBytes& page, const std::vector<std::string>& keys) {
+  const auto changes = kv::decode_changes(page.view());
+  if (!changes) return page;
+  std::string kept;
+  for (const kv::WatchedChange& change : *changes) {
+    if (std::binary_search(keys.begin(), keys.end(), change.entry.key))
+      kv::append_change(kept, change);
+  }
+  return SharedBytes(std::move(kept));
+}
 
 }  // namespace
 
@@ -46,6 +61,10 @@ Async<Result<kv::ChangePage>> Watch::find_start() {
     co_return Error{ErrorCode::bad_request,
                     "a watch begins with the present keys or after a revision, not both"};
   }
+  if (query_.initial && !query_.keys.empty()) {
+    Result<kv::ChangePage> first = co_await read_named_keys();
+    co_return first;
+  }
   if (query_.initial) {
     const auto scan_range = [this](const Done<Scanned>& done) {
       scan(*background_->client(), {.bounds = query_.range}, call_, background_->locked(done));
@@ -68,6 +87,25 @@ Async<Result<kv::ChangePage>> Watch::find_start() {
   const Duration no_wait = Duration::zero();
   CO_ASSIGN_OR_RETURN(reply, co_await calls.changes(query, no_wait, call_));
   co_return std::move(reply.page);
+}
+
+Async<Result<kv::ChangePage>> Watch::read_named_keys() {
+  const auto read = [this](const Done<Entries>& done) {
+    get_many(*background_->client(), query_.keys, kv::Consistency::linearizable, std::nullopt,
+             call_, background_->locked(done));
+  };
+  CO_ASSIGN_OR_RETURN(entries, co_await result_of<Result<Entries>>(read));
+  Page present;
+  for (auto& item : entries.items) {
+    if (item) present.items.push_back(std::move(*item));
+  }
+  if (state_ == State::starting && !present.items.empty()) {
+    const auto pages = std::make_shared<Spool>(SIZE_MAX);  // They are in memory already.
+    const Result<void> pushed = pages->push(std::move(present));
+    if (!pushed) co_return pushed.error();
+    initial_ = pages;
+  }
+  co_return kv::ChangePage{{}, {entries.revision.next(), {}}};
 }
 
 // A watch that nobody keeps must end. So this lets go of it during each wait, and uses no member
@@ -96,7 +134,7 @@ Detached Watch::poll() {
     if (reply) {
       missing_since_.reset();
       buffer(std::move(reply->page));
-      waiters_.wake();
+      if (query_.keys.empty() || !pages_.empty()) waiters_.wake();
     } else if (background->client() == nullptr) {
       fail(client_was_closed());
     } else if (!should_retry(reply.error())) {
@@ -123,11 +161,14 @@ bool Watch::should_retry(const Error& error) {
 void Watch::buffer(kv::ChangePage page) {
   next_ = std::move(page.next);
   const Revision through(next_.revision.value() - 1);
-  if (!page.changes.empty()) {
+  if (!query_.keys.empty()) page.changes = changes_of_keys(page.changes, query_.keys);
+  // The reader must learn where a cut revision ends, even if its rest has only other keys.
+  if (!page.changes.empty() || is_buffer_cut_) {
+    is_buffer_cut_ = !next_.key.empty();
     buffered_bytes_ += kWatchPageBytes + page.changes.size();
     // A slice would keep the whole packet alive.
     pages_.push_back(
-        {.changes = SharedBytes::copy_of(page.changes.view()), .is_cut = !next_.key.empty()});
+        {.changes = SharedBytes::copy_of(page.changes.view()), .is_cut = is_buffer_cut_});
   }
   // Even an empty page shows that nothing else has happened up to this revision.
   if (pages_.empty()) {

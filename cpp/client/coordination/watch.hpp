@@ -31,6 +31,9 @@ struct WatchQuery {
   bool previous = false;
   // If set, it edits what take() returns. It is also called if no key is present.
   std::function<void(Changes&)> filter;
+  // If there are any, it follows only these keys of the range. They are sorted, and distinct. Nodes
+  // still send all changes of the range, but the others never reach the buffer or wake the reader.
+  std::vector<std::string> keys;
 };
 
 // One thread at a time reads it; any may close it. Dropping it ends it, too.
@@ -80,6 +83,7 @@ class Watch : public std::enable_shared_from_this<Watch> {
   Detached run_start();
   // Returns the first page, which has the place at which polling begins.
   Async<Result<kv::ChangePage>> find_start();
+  Async<Result<kv::ChangePage>> read_named_keys();
   Detached poll();
   [[nodiscard]] bool should_retry(const Error& error);
   void buffer(kv::ChangePage page);
@@ -103,6 +107,7 @@ class Watch : public std::enable_shared_from_this<Watch> {
   std::shared_ptr<Spool> initial_;  // the present keys, which come before `pages_`
   std::deque<WatchPage> pages_;
   std::size_t buffered_bytes_ = 0;
+  bool is_buffer_cut_ = false;                      // The page that was buffered last is cut.
   kv::PastPlace next_;                              // The next poll begins here.
   Revision through_;                                // All changes up to here have left `pages_`.
   std::optional<Clock::time_point> missing_since_;  // Since then, no node has had `next_`.

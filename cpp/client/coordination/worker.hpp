@@ -11,17 +11,24 @@ namespace paxledger::client {
 
 inline constexpr std::uint32_t kConcurrencyMax = 1000;
 
+struct JobFailure {
+  std::string error;
+  bool is_data_limit = false;  // The cluster had no room for a write, which uses up no attempt.
+};
+
 struct Work {
   std::size_t concurrency = 1;
   // Returns why it has failed, or nothing. It may settle the message itself.
-  std::function<std::optional<std::string>(const std::shared_ptr<Message>&)> handle;
+  std::function<std::optional<JobFailure>(const std::shared_ptr<Message>&)> handle;
   // The calling thread asks this often, also while it waits for the last handlers.
   std::function<bool()> must_stop;
-  std::optional<Duration> idle;  // The worker stops after so long without a message.
+  // The calling thread passes a sentence when a handler hangs, or the worker cannot work.
+  std::function<void(const std::string&)> warn;
 };
 
-// Blocks until it must stop and all handlers have returned, and closes the member. A handler whose
-// time is up no longer counts against the concurrency. Errors: those of Member::fetch().
+// Blocks until it must stop or the member is idle, and all handlers have returned. Then it closes
+// the member. A handler whose time is up no longer counts against the concurrency. Errors: those of
+// Member::fetch().
 [[nodiscard]] Result<void> work(Member& member, const Work& work);
 
 }  // namespace paxledger::client

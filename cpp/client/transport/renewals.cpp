@@ -76,6 +76,12 @@ Duration Renewals::left(LeaseId id) const {
   return std::max<Duration>(lease->second.end() - background_->lease_now(), Duration::zero());
 }
 
+bool Renewals::is_in_doubt(LeaseId id) const {
+  const auto lease = leases_.find(id);
+  return lease != leases_.end() && lease->second.outlasts_outage &&
+         background_->lease_now() >= lease->second.end();
+}
+
 std::vector<LeaseId> Renewals::close() {
   std::vector<LeaseId> ids(revoking_.begin(), revoking_.end());
   while (!leases_.empty()) {
@@ -89,7 +95,7 @@ void Renewals::check_invariants() const {
   invariant(by_time_.size() == leases_.size(), "each lease is in the timetable once");
   for (const auto& [id, state] : leases_) {
     invariant(by_time_.contains({state.at, id}), "each lease is in the timetable at its time");
-    invariant(state.at <= state.end(), "a lease is looked at before it counts as lost");
+    invariant(state.at <= state.lost_at(), "a lease is looked at before it counts as lost");
     invariant(!armed_.empty() && *armed_.begin() <= state.at, "a timer is set for each lease");
   }
 }
@@ -102,7 +108,7 @@ void Renewals::lose(LeaseId id, const std::string& reason) {
 
 void Renewals::schedule(LeaseId id, State& state, LeaseClock::time_point at) {
   by_time_.erase({state.at, id});
-  state.at = std::min(at, state.end());
+  state.at = std::min(at, state.lost_at());
   by_time_.emplace(state.at, id);
 }
 
@@ -124,7 +130,7 @@ void Renewals::tick() {
   while (!by_time_.empty()) {
     const auto [at, id] = *by_time_.begin();
     State& state = leases_.at(id);
-    if (now >= state.end()) {
+    if (now >= state.lost_at()) {
       lose(id, std::string(kNotRenewed));
       revoke(id, {});  // the cluster may still have it, and others may wait for it
       continue;
@@ -132,7 +138,7 @@ void Renewals::tick() {
     // Some come early, so that leases of about the same age share a command.
     if (state.is_renewing || at - state.interval / 4 > now) break;
     state.is_renewing = true;
-    schedule(id, state, state.end());
+    schedule(id, state, state.lost_at());
     due.push_back(id);
     if (due.size() == kv::kLeasesPerCommandMax) renew(std::exchange(due, {}), now);
   }
@@ -146,6 +152,7 @@ void Renewals::renew(std::vector<LeaseId> ids, LeaseClock::time_point now) {
   for (const LeaseId id : ids) {
     if (const Duration rest = left(id); rest > Duration::zero())
       deadline = std::min(deadline, rest);
+    if (is_in_doubt(id)) deadline = std::min(deadline, leases_.at(id).ttl);
   }
   const std::string encoded = kv::encode_lease_ids(ids);
   background_->client()->execute(
@@ -163,15 +170,18 @@ void Renewals::renewed(const std::vector<LeaseId>& ids, LeaseClock::time_point s
   for (const LeaseId id : kv::decode_lease_ids(outcome.ok() ? outcome.value.view() : "")) {
     if (leases_.contains(id)) lose(id, "it has expired, or was revoked");
   }
+  const bool is_outage = is_retryable(outcome.code) || outcome.code == ErrorCode::session_expired;
   for (const LeaseId id : ids) {
     const auto lease = leases_.find(id);
     // The holder may have seen left() return zero, so a late answer must not revive the lease.
-    if (lease == leases_.end() || now >= lease->second.end()) continue;
+    if (lease == leases_.end() || now >= lease->second.lost_at()) continue;
     State& state = lease->second;
     state.is_renewing = false;
     if (outcome.ok()) {
       state.sent = sent;
       schedule(id, state, sent + state.interval);
+    } else if (!is_outage && is_in_doubt(id)) {
+      lose(id, outcome.error().message);
     } else {
       schedule(id, state, now + kRetryPause + state.interval / 4);
     }

@@ -4,6 +4,11 @@
 // under way, the time at which it counts as lost. A timer runs tick() for the earliest entry. A
 // failed renewal is tried again until that time. A lost lease stays lost, even if a late answer
 // confirms it. It is then revoked, so that others need not wait until it expires.
+//
+// A holder may choose to outlast an outage instead. Its lease is then *in doubt* where another one
+// would be lost, and renewals continue until the cluster either confirms one or lacks the lease.
+// That is safe because an expired lease never returns: a confirmed renewal proves that the lease
+// has existed all the time.
 #pragma once
 
 #include <functional>
@@ -23,9 +28,9 @@ inline constexpr std::string_view kNotRenewed = "no renewal was confirmed in tim
 
 // Every call needs the lock of its Background.
 //
-// Invariant: a lease counts as lost nine tenths of its time to live after the last confirmed
-// renewal was *sent*. The cluster ends it no earlier than ten tenths after that, by the clock of
-// its leader.
+// Invariant: a lease counts as lost, or is in doubt, nine tenths of its time to live after the last
+// confirmed renewal was *sent*. The cluster ends it no earlier than ten tenths after that, by the
+// clock of its leader.
 class Renewals {
  public:
   explicit Renewals(Background& background) : background_(&background) {}
@@ -35,6 +40,7 @@ class Renewals {
     Duration interval;
     LeaseClock::time_point sent;  // When its last confirmed grant or renewal was sent.
     std::function<void(const std::string& reason)> lost;  // Runs after forget().
+    bool outlasts_outage = false;
   };
   // Renews the lease from now on. Precondition: the client is open.
   void keep(LeaseId id, Kept kept);
@@ -46,6 +52,7 @@ class Renewals {
   [[nodiscard]] bool keeps(LeaseId id) const { return leases_.contains(id); }
   // Returns how long the lease is certain to last, or zero if it is not kept.
   [[nodiscard]] Duration left(LeaseId id) const;
+  [[nodiscard]] bool is_in_doubt(LeaseId id) const;
 
   // Reports all leases as lost. Returns them, and those that are being revoked. Call it once.
   std::vector<LeaseId> close();
@@ -59,6 +66,9 @@ class Renewals {
     bool is_renewing = false;
 
     [[nodiscard]] LeaseClock::time_point end() const { return sent + ttl / 10 * 9; }
+    [[nodiscard]] LeaseClock::time_point lost_at() const {
+      return outlasts_outage ? LeaseClock::time_point::max() : end();
+    }
   };
 
   void revoked(LeaseId id, const CallOptions& call, ErrorCode code);

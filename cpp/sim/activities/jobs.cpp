@@ -3,6 +3,10 @@
 //
 // sim/checks/queue_check.hpp has the rules. The members stay until every job has ended, so a job
 // that a member holds without knowing it fails the run.
+//
+// Some members keep their jobs in an outage. The rule `lease` (locks.cpp) also holds for a job that
+// was in doubt, and no job is handed out in doubt. Some programs read two members through an inbox.
+#include "client/coordination/inbox.hpp"
 #include "client/coordination/member.hpp"
 #include "sim/activities/activities.hpp"
 
@@ -33,6 +37,7 @@ client::Async<void> prepare_topic(Program& program, const client::Topic& topic) 
 
 client::MemberSettings draw_member_settings(Prng& prng, std::string_view group) {
   client::MemberSettings settings{.ttl_ms = prng.between(200, 900)};
+  settings.keeps_in_outage = prng.chance(1, 2);
   if (group == kSingleGroup) return settings;
   if (prng.chance(1, 2)) settings.attempts_max = 3;
   if (prng.chance(1, 3)) settings.ack_within_ms = prng.between(100, 400);
@@ -53,12 +58,29 @@ client::Async<void> acknowledge(Program& program, client::Message& job,
     attempt->commit(program.client(), done);
   };
   updated_check(program).acknowledging(place);
+  if (program.prng().chance(1, 4)) {
+    co_return job.settle({.is_final = true, .is_batched = true}, client::ignore_outcome);
+  }
   do {
     const client::Outcome outcome = co_await program.call(send);
     if (program.record("acknowledge", outcome))
       co_return updated_check(program).acknowledged(place);
     co_await program.sleep(20);
   } while (!job.ending());
+}
+
+// Waits until the cluster has said whether the job is still held.
+client::Async<void> outlast_doubt(Program& program, client::Message& job) {
+  while (job.is_in_doubt()) co_await program.sleep(20);
+  if (job.ending()) co_return;
+  program.record("keep a job", client::Outcome());
+  co_await keep_holding(program, job, 0);
+}
+
+void check_none_in_doubt(Program& program, const client::Messages& jobs) {
+  for (const auto& job : jobs) {
+    if (job->is_in_doubt()) program.report("queue: a job is handed out while it is in doubt");
+  }
 }
 
 client::Async<void> work_on(Program& program, client::Message& job, std::string_view group) {
@@ -70,6 +92,7 @@ client::Async<void> work_on(Program& program, client::Message& job, std::string_
   const bool is_slow = !program.is_finishing() && prng.chance(1, 5);
   const std::uint64_t work_ms = is_slow ? prng.below(600) : 0;
   co_await keep_holding(program, job, work_ms);
+  if (job.is_in_doubt() && prng.chance(2, 3)) co_await outlast_doubt(program, job);
   if (program.is_finishing() || prng.chance(4, 5)) {
     co_await acknowledge(program, job, place);
     co_return;
@@ -91,7 +114,12 @@ client::Async<void> work_in(Program& program, std::string_view group) {
     wanted->count = group == kSingleGroup ? 1 : prng.between(1, 3);
     const Duration max_wait =
         std::chrono::milliseconds(prng.below(program.is_finishing() ? 100 : 500));
-    const auto fetch = [&](const auto& done) { member->fetch(wanted, max_wait, done); };
+    const auto fetch = [&](const auto& done) {
+      member->fetch(wanted, max_wait, [&program, wanted, done](const client::Outcome& outcome) {
+        check_none_in_doubt(program, wanted->messages);
+        done(outcome);
+      });
+    };
     if (!program.is_finishing() && prng.chance(1, 10)) {
       fetch([](const client::Outcome&) {});
       co_await program.sleep(30);
@@ -107,6 +135,39 @@ client::Async<void> work_in(Program& program, std::string_view group) {
   }
   const auto close = [&](const auto& done) { member->close(done); };
   co_await program.call(close);
+}
+
+client::Async<void> work_through_inbox(Program& program) {
+  Prng& prng = program.prng();
+  const std::size_t prefetch = prng.between(1, 4);
+  const auto inbox = client::Inbox::open(program.client());
+  inbox->set_prefetch(prefetch);
+  std::vector<std::shared_ptr<client::Member>> members;
+  for (client::Inbox::SourceId id = 0; id < 2; ++id) {
+    members.push_back(client::Member::open(program.client(), kProgramsTopic, kSharedGroup,
+                                           draw_member_settings(prng, kSharedGroup)));
+    inbox->add(id, *members.back(), prng.chance(1, 2) ? 1 : 0);
+  }
+
+  while (!program.observations().is_topic_drained) {
+    co_await program.sleep(20);
+    if (!program.is_finishing() && prng.chance(1, 30)) {
+      inbox->remove(0);
+      inbox->add(0, *members.front(), 0);
+    }
+    const client::Inbox::Arrivals arrivals = inbox->take(SIZE_MAX);
+    for (const auto& [id, error] : arrivals.failures) {
+      program.record("inbox", error);
+      inbox->add(id, *members.at(id), 0);
+    }
+    client::Messages jobs;
+    jobs.reserve(arrivals.messages.size());
+    for (const auto& [id, job] : arrivals.messages) jobs.push_back(job);
+    if (jobs.size() > prefetch) program.report("queue: an inbox exceeds its prefetch limit");
+    check_none_in_doubt(program, jobs);
+    if (!jobs.empty()) program.record("inbox", client::Outcome());
+    for (const auto& job : jobs) co_await work_on(program, *job, kSharedGroup);
+  }
 }
 
 }  // namespace
@@ -129,6 +190,7 @@ client::Async<void> publish_jobs(Program& program) {
 }
 
 client::Async<void> work_in_shared_group(Program& program) {
+  if (program.prng().chance(1, 3)) return work_through_inbox(program);
   return work_in(program, kSharedGroup);
 }
 

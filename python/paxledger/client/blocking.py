@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from paxledger.client import transactions
@@ -14,6 +14,7 @@ from paxledger.client.transactions import Transaction
 from paxledger.codecs import Codec
 from paxledger.coordination.caches import Cache
 from paxledger.coordination.holds import Held, Ttl
+from paxledger.coordination.inboxes import Inbox
 from paxledger.coordination.leases import Lease
 from paxledger.coordination.locks import Election, Lock
 from paxledger.coordination.topics import Topic
@@ -29,6 +30,8 @@ class Client(BaseClient):
     Any number of threads may use it at once. Ctrl-C ends every wait; the request continues, so the
     outcome of a write is then unknown. In a fork it connects again; locks, leases, watches and
     subscriptions stay the parent's.
+
+    After gevent's monkey patching, its calls and waits yield to other greenlets.
 
     It also works like a dictionary: `db[key]`, `db[key] = value`, `del db[key]`, `key in db`.
 
@@ -116,6 +119,7 @@ class Client(BaseClient):
         prefix: Key = "",
         *,
         key: Key | None = None,
+        keys: Iterable[Key] | None = None,
         start: Key | None = None,
         stop: Key | None = None,
         after: int | None = None,
@@ -132,6 +136,7 @@ class Client(BaseClient):
         Args:
             prefix: What the keys begin with, as for `scan`.
             key: Watch only this key, instead of a prefix.
+            keys: Watch only these keys. The nodes also send the changes of the keys between them.
             start: Only keys from this one on.
             stop: Only keys below this one.
             after: Begin after this revision, as far back as the ledger is kept.
@@ -150,8 +155,21 @@ class Client(BaseClient):
             >>> next(db.watch("config/", initial=True)).value
             b'30'
         """
-        keys = prefix, key, start, stop
-        return Watch(self, WatchArguments(*keys, after, initial, previous, node, codec, timeout))
+        named = prefix, key, start, stop
+        arguments = WatchArguments(*named, after, initial, previous, node, codec, timeout, keys)
+        return Watch(self, arguments)
+
+    def inbox(self, *, prefetch: int | None = None) -> Inbox:
+        """Return an inbox, which reads several subscriptions and watches in one thread.
+
+        Args:
+            prefetch: The most unsettled messages of all its groups together.
+
+        Example:
+            >>> db.inbox(prefetch=10).fetch(timeout=0)
+            []
+        """
+        return Inbox(self, prefetch)
 
     def cache(
         self, prefix: Key = "", *, codec: str | Codec | None = None, timeout: float | None = None

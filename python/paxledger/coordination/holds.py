@@ -95,7 +95,7 @@ class Held:
 
         It turns false a tenth of the time to live before the cluster may end the lease.
         """
-        return self._claim.lease != 0 and self._is_active
+        return not self._is_in_doubt and not self._is_lost
 
     @property
     def remaining(self) -> float:
@@ -104,11 +104,22 @@ class Held:
 
     @waits
     def wait_lost(self, timeout: float | None = None) -> Steps[bool]:
-        """Wait until it is no longer `held`, and return whether that is so."""
+        """Wait until it is no longer `held`, and return whether that is so.
+
+        A message that is `in_doubt` does not count as lost.
+        """
         deadline = Deadline(timeout)
-        while self._hold is not None and self.held and deadline.left != 0:
+        while self._hold is not None and not self._is_lost and deadline.left != 0:
             yield Wait(self._hold.when_ended, deadline.left)
-        return not self.held
+        return self._is_lost
+
+    @property
+    def _is_lost(self) -> bool:
+        return self._claim.lease == 0 or not self._is_active
+
+    @property
+    def _is_in_doubt(self) -> bool:
+        return self._hold is not None and not self._hold.forked and self._hold.is_in_doubt()
 
     @property
     def _is_active(self) -> bool:

@@ -4,6 +4,7 @@ A message of a consumer group belongs to one member until that member settles it
 it, `release` lets the group deliver it again, and `reject` makes it a dead letter. If the member
 cannot renew its lease for nine tenths of the subscription's `ttl`, it gives the message up, and
 `ack` raises LockLost. When the lease has expired, the group delivers the message again.
+With `keep_in_outage`, the message is *in doubt* instead, until the cluster answers.
 
 A message of a subscription without a group has no `_hold`, and settling it does nothing.
 """
@@ -23,7 +24,9 @@ from paxledger.errors import BadRequest
 from paxledger.transport.arguments import Key, decode_value, key_bytes, named
 from paxledger.transport.calls import error_from, succeeded
 from paxledger.transport.styles import Async, Blocking, waits
-from paxledger.transport.waits import Steps, Wait
+from paxledger.transport.waits import Deadline, Steps, Wait
+
+_DOUBT_POLL_S = 0.05
 
 
 class Verdict(IntEnum):
@@ -72,6 +75,19 @@ class BaseMessage(Held):
         """How often its group has given it out, from 1."""
         return self._claim.attempt or 1
 
+    @property
+    def in_doubt(self) -> bool:
+        """With `keep_in_outage`: whether it is not `held`, but may be again after the outage."""
+        return self._is_in_doubt
+
+    @waits
+    def wait_held(self, timeout: float | None = None) -> Steps[bool]:
+        """Wait while it is `in_doubt`, and return whether it is `held`."""
+        deadline = Deadline(timeout)
+        while self._hold is not None and self.in_doubt and (left := deadline.left) != 0:
+            yield Wait(self._hold.when_ended, min(left or _DOUBT_POLL_S, _DOUBT_POLL_S))
+        return self.held
+
     @waits
     def ack(self) -> Steps[None]:
         """Tell the group that it is done. Without a group this does nothing.
@@ -81,7 +97,7 @@ class BaseMessage(Held):
         """
         if self._hold is not None:
             self._client._core.check()
-            send = partial(self._hold.settle, Verdict.DONE, None, b"", False)
+            send = partial(self._hold.settle, Verdict.DONE, None, b"", False, False)
             yield self._client._write_call("ack", self._topic, send, succeeded)
 
     @waits
@@ -104,14 +120,38 @@ class BaseMessage(Held):
         if outcome is not None and outcome.code:
             raise error_from(outcome, "reject")
 
+    def ack_nowait(self) -> None:
+        """Acknowledge it without waiting, from any thread. If it was lost, nothing happens.
+
+        The client sends many such verdicts with one request, and repeats them until a node answers.
+        Close the subscription before the client: that waits for them.
+        """
+        self._settle_nowait(Verdict.DONE, None)
+
+    def release_nowait(self, delay: Ttl | None = None, *, error: object = None) -> None:
+        """`release` it without waiting; see `ack_nowait`."""
+        self._settle_nowait(Verdict.FAILED, error, None if delay is None else delay_ms(delay))
+
+    def reject_nowait(self, error: object = None) -> None:
+        """`reject` it without waiting; see `ack_nowait`."""
+        self._settle_nowait(Verdict.DEAD, error)
+
+    def give_back_nowait(self) -> None:
+        """Give it back without waiting, and without using up an attempt; see `ack_nowait`."""
+        self._settle_nowait(Verdict.UNSEEN, None)
+
     def extend(self, seconds: Ttl | None = None) -> None:
         """Let its time limit end so long from now; by default `ack_within`. Raises LockLost."""
         milliseconds = 0 if seconds is None else ttl_ms(seconds, "seconds")
         if self._hold is not None:
             self._hold.extend(milliseconds)
 
+    def _settle_nowait(self, verdict: Verdict, error: object, pause: int | None = None) -> None:
+        if (step := self._settle_step(verdict, error, pause, True)) is not None:
+            step.start()
+
     def _settle_step(
-        self, verdict: Verdict, error: object, pause: int | None = None
+        self, verdict: Verdict, error: object, pause: int | None = None, batched: bool = False
     ) -> Wait | None:
         """Return the step that settles it for good; the C++ client retries until a node answers."""
         if self._hold is None:
@@ -119,7 +159,8 @@ class BaseMessage(Held):
         text = "" if error is None else str(error)
         if isinstance(error, BaseException):
             text = f"{type(error).__name__}: {text}".removesuffix(": ")
-        return Wait(partial(self._hold.settle, verdict, pause, text.encode(errors="replace"), True))
+        reason = text.encode(errors="replace")
+        return Wait(partial(self._hold.settle, verdict, pause, reason, True, batched))
 
     def _adopt(self, hold: _core.Hold) -> None:
         self._hold = hold

@@ -15,8 +15,9 @@ from paxledger import _core
 from paxledger.codecs import Codec
 from paxledger.coordination.holds import Claim, Ttl, delay_ms, name_bytes, ttl_ms
 from paxledger.coordination.messages import AsyncMessage, BaseMessage, Message, Verdict
-from paxledger.coordination.watches import BaseWatch, WatchArguments, until_closed
+from paxledger.coordination.watches import BaseWatch, Readable, WatchArguments, until_closed
 from paxledger.errors import BadRequest, ClosedError
+from paxledger.keys.entries import Change
 from paxledger.transport.arguments import U64_MAX, Key
 from paxledger.transport.calls import Caller, error_from, succeeded
 from paxledger.transport.connection import whole
@@ -34,17 +35,24 @@ class Retries(NamedTuple):
     backoff_ms: int = 0
     longest_backoff_ms: int = 0
     ack_within_ms: int = 0
-    concurrency: int = 0
+    concurrency: int = 0  # Above 0, the member keeps no order.
+    keep_in_outage: bool = False
+    idle_ms: int | None = None
 
 
 def retries_of(
-    max_attempts: int | None, backoff: Backoff | None, ack_within: Ttl | None
+    max_attempts: int | None,
+    backoff: Backoff | None,
+    ack_within: Ttl | None,
+    keep_in_outage: bool,
+    ordered: bool = True,
 ) -> Retries:
     """Check and convert these arguments of `subscribe` and `work`."""
     first_ms, longest_ms = _backoff_ms(backoff)
     attempts = 0 if max_attempts is None else whole(max_attempts, "max_attempts", 1, 2**32 - 1)
     limit_ms = 0 if ack_within is None else ttl_ms(ack_within, "ack_within")
-    return Retries(attempts, first_ms, longest_ms, limit_ms)
+    concurrency = 0 if ordered else 1
+    return Retries(attempts, first_ms, longest_ms, limit_ms, concurrency, bool(keep_in_outage))
 
 
 def _backoff_ms(backoff: Backoff | None) -> tuple[int, int]:
@@ -59,7 +67,7 @@ def _backoff_ms(backoff: Backoff | None) -> tuple[int, int]:
     raise BadRequest(f"backoff must be seconds, or (first, longest) above 0, not {backoff!r:.60}")
 
 
-class BaseSubscription(Generic[M]):
+class BaseSubscription(Readable, Generic[M]):
     """What `Subscription` and `AsyncSubscription` share."""
 
     _message_type: type[M]
@@ -85,7 +93,8 @@ class BaseSubscription(Generic[M]):
         if group is None:
             if any(retries):
                 raise BadRequest(
-                    "max_attempts, backoff, ack_within and work need a group; pass group="
+                    "keep_in_outage, ordered=False, max_attempts, backoff, ack_within and work "
+                    "need a group; pass group="
                 )
             messages = _core.Topic(stored).messages(bool(new))
             self._source = BaseWatch(client, WatchArguments(topic, codec="bytes"), messages)
@@ -137,9 +146,10 @@ class BaseSubscription(Generic[M]):
         if isinstance(self._source, BaseWatch):
             yield from BaseWatch._begin(self._source)
         else:
-            yield from self._fetch(0, None)
+            yield from self._fetch_from_group(self._source, 0, None)
 
     def _fetch(self, count: int, timeout: float | None) -> Steps[list[M]]:
+        self._refuse_in_inbox()
         if isinstance(self._source, BaseWatch):
             return self._fetch_from_watch(self._source, count, timeout)
         return self._fetch_from_group(self._source, count, timeout)
@@ -154,12 +164,7 @@ class BaseSubscription(Generic[M]):
         changes = [first]
         while len(changes) < count and watch._fill_buffer(False):
             changes += watch._pop_changes(1)
-        messages = []
-        for change in changes:
-            message = self._message_type(self._client, self._topic, self._codec)
-            message._claim = Claim(message=change.revision, value=change.value)
-            messages.append(message)
-        return messages
+        return [self._message_of_change(change) for change in changes]
 
     def _fetch_from_group(
         self, member: _core.Member, count: int, timeout: float | None
@@ -172,12 +177,17 @@ class BaseSubscription(Generic[M]):
         if outcome.code:
             self._client._core.check()
             raise error_from(outcome, "subscribe", self._topic)
-        messages = []
-        for hold in fetch.messages():
-            message = self._message_type(self._client, self._topic, self._codec)
-            message._adopt(hold)
-            messages.append(message)
-        return messages
+        return [self._message_of_hold(hold) for hold in fetch.messages()]
+
+    def _message_of_change(self, change: Change) -> M:
+        message = self._message_type(self._client, self._topic, self._codec)
+        message._claim = Claim(message=change.revision, value=change.value)
+        return message
+
+    def _message_of_hold(self, hold: _core.Hold) -> M:
+        message = self._message_type(self._client, self._topic, self._codec)
+        message._adopt(hold)
+        return message
 
     def _settle(self, what: str, messages: Iterable[M], verdict: Verdict) -> Steps[None]:
         given: list[Any] = [messages] if isinstance(messages, BaseMessage) else list(messages)
@@ -187,7 +197,7 @@ class BaseSubscription(Generic[M]):
         if holds and isinstance(self._source, BaseWatch):
             raise BadRequest(f"{what}: a message is of another subscription; pass it to that one")
         if not isinstance(self._source, BaseWatch):
-            send = partial(self._source.settle, holds, verdict)
+            send = partial(self._source.settle, holds, verdict, False)
             yield self._client._write_call(what, self._topic, send, succeeded)
 
 

@@ -204,8 +204,11 @@ def _one_or_all(revision: int | None) -> tuple[int, int]:
     return number, number
 
 
-def _with_concurrency(retries: Retries, concurrency: int) -> Retries:
-    return retries._replace(concurrency=whole(concurrency, "concurrency", 1, _CONCURRENCY_MAX))
+def _for_worker(retries: Retries, concurrency: int, idle: Ttl | None) -> Retries:
+    return retries._replace(
+        concurrency=whole(concurrency, "concurrency", 1, _CONCURRENCY_MAX),
+        idle_ms=None if idle is None else delay_ms(idle, "idle"),
+    )
 
 
 class Topic(BaseTopic):
@@ -229,6 +232,8 @@ class Topic(BaseTopic):
         max_attempts: int | None = None,
         backoff: Backoff | None = None,
         ack_within: Ttl | None = None,
+        keep_in_outage: bool = False,
+        ordered: bool = True,
     ) -> Subscription:
         """Return the messages that are kept, in their order, and then each new one.
 
@@ -239,8 +244,10 @@ class Topic(BaseTopic):
             max_attempts: After so many failures a message is dead.
             backoff: Seconds until a released message comes again. Or (first, longest): it doubles.
             ack_within: Seconds after which a message counts as failed; see `Message.extend`.
+            keep_in_outage: Keep messages while no node answers; see `Message.in_doubt`.
+            ordered: If false, it never waits for earlier messages that may come back, like `work`.
         """
-        retries = retries_of(max_attempts, backoff, ack_within)
+        retries = retries_of(max_attempts, backoff, ack_within, keep_in_outage, ordered)
         subscription = self._open(Subscription, group, new, ttl, retries)
         subscription._begin()
         return subscription
@@ -258,10 +265,12 @@ class Topic(BaseTopic):
         ttl: Ttl = 10,
         stop: Flag | None = None,
         idle: Ttl | None = None,
+        keep_in_outage: bool = False,
     ) -> None:
         """Call `handler(message)` in threads. A return acknowledges, and an exception retries.
 
         It keeps no order. On SIGTERM or Ctrl-C it finishes what it has begun, and ends.
+        The logger `paxledger` gets a warning when a job fails or hangs, or the worker is held up.
 
         Args:
             handler: It may also acknowledge, release or reject the message itself.
@@ -273,11 +282,13 @@ class Topic(BaseTopic):
             new: As for `subscribe`.
             ttl: As for `subscribe`.
             stop: An event that ends it as SIGTERM does.
-            idle: End after so many seconds without a message.
+            idle: End after so many seconds without a message. An outage does not count.
+            keep_in_outage: As for `subscribe`.
         """
-        retries = _with_concurrency(retries_of(max_attempts, backoff, ack_within), concurrency)
+        retries = retries_of(max_attempts, backoff, ack_within, keep_in_outage)
+        retries = _for_worker(retries, concurrency, idle)
         subscription = self._open(Subscription, group, new, ttl, retries)
-        Worker(subscription, handler, concurrency, stop, idle).run()
+        Worker(subscription, handler, concurrency, stop).run()
 
 
 class AsyncTopic(BaseTopic):
@@ -302,9 +313,11 @@ class AsyncTopic(BaseTopic):
         max_attempts: int | None = None,
         backoff: Backoff | None = None,
         ack_within: Ttl | None = None,
+        keep_in_outage: bool = False,
+        ordered: bool = True,
     ) -> AsyncSubscription:
         """Return the messages; see `Topic.subscribe`."""
-        retries = retries_of(max_attempts, backoff, ack_within)
+        retries = retries_of(max_attempts, backoff, ack_within, keep_in_outage, ordered)
         return self._open(AsyncSubscription, group, new, ttl, retries)
 
     async def work(
@@ -320,8 +333,10 @@ class AsyncTopic(BaseTopic):
         ttl: Ttl = 10,
         stop: Flag | None = None,
         idle: Ttl | None = None,
+        keep_in_outage: bool = False,
     ) -> None:
         """Await `handler(message)` in tasks; see `Topic.work`. It cancels overdue ones."""
-        retries = _with_concurrency(retries_of(max_attempts, backoff, ack_within), concurrency)
+        retries = retries_of(max_attempts, backoff, ack_within, keep_in_outage)
+        retries = _for_worker(retries, concurrency, idle)
         subscription = self._open(AsyncSubscription, group, new, ttl, retries)
-        await Worker(subscription, handler, concurrency, stop, idle).run_async()
+        await Worker(subscription, handler, concurrency, stop).run_async()

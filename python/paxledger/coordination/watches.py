@@ -9,13 +9,14 @@ from __future__ import annotations
 
 import contextlib
 import itertools
+import weakref
 from collections import deque
-from collections.abc import Generator, Iterator
+from collections.abc import Generator, Iterable, Iterator
 from typing import Any, NamedTuple, cast
 
 from paxledger import _core
 from paxledger.codecs import Codec, Lenient, Undecodable
-from paxledger.errors import ClosedError, CodecError
+from paxledger.errors import BadRequest, ClosedError, CodecError
 from paxledger.keys.entries import Change, make_entry
 from paxledger.keys.rows import EntryRow
 from paxledger.transport.arguments import (
@@ -49,6 +50,7 @@ class WatchArguments(NamedTuple):
     node: int | None = None
     codec: str | Codec | None = None
     timeout: float | None = None
+    keys: Iterable[Key] | None = None
 
     def bounds(self) -> tuple[bytes, bytes]:
         """Return the range of keys."""
@@ -58,18 +60,50 @@ class WatchArguments(NamedTuple):
             raise TypeError("name either key=, or a range with a prefix, start= or stop=")
         return one_key(self.key)
 
+    def listed_keys(self) -> list[Key]:
+        """Check and return `keys`; [] if the watch is of a range."""
+        if self.keys is None:
+            return []
+        if self.prefix or any(each is not None for each in (self.key, self.start, self.stop)):
+            raise TypeError("keys= excludes a prefix, key=, start= and stop=")
+        if isinstance(self.keys, (str, bytes)):
+            raise TypeError("keys must be a list of keys; key= watches one")
+        if not (listed := list(self.keys)):
+            raise BadRequest("keys must not be empty")
+        return listed
 
-class BaseWatch:
+
+class Readable:
+    """A watch or a subscription, which either its user or an inbox reads."""
+
+    _inbox: weakref.ref[Any] | None = None
+
+    @property
+    def _is_in_inbox(self) -> bool:
+        return self._inbox is not None and self._inbox() is not None
+
+    def _refuse_in_inbox(self) -> None:
+        if self._is_in_inbox:
+            raise BadRequest("it is in an inbox; fetch from that, or remove it there first")
+
+
+class BaseWatch(Readable):
     """What `Watch` and `AsyncWatch` share. A `query` replaces the keys of the arguments."""
 
     def __init__(
         self, client: Caller, arguments: WatchArguments, query: _core.WatchQuery | None = None
     ) -> None:
-        prefix, key, start, stop, after, initial, previous, node, codec, timeout = arguments
+        prefix, key, start, stop, after, initial, previous, node, codec, timeout, _ = arguments
+        keys = arguments.listed_keys()
         self._client = client
         self._codec = client._choose(codec)
-        self._named = next((each for each in (key, prefix, start, stop) if each), prefix)
+        self._named = next((each for each in (*keys[:1], key, prefix, start, stop) if each), prefix)
         after = None if after is None else whole(after, "after", 0, U64_MAX)
+        if keys:
+            stored = sorted({one_key(each)[0] for each in keys})
+            bounds = stored[0], stored[-1] + b"\0"
+            query = _core.WatchQuery(bounds, after, bool(initial), bool(previous))
+            query.select(stored)
         query = query or _core.WatchQuery(arguments.bounds(), after, bool(initial), bool(previous))
         endpoint = client._connection.endpoint_of(node)
         self._core = _core.Watch(client._core, query, timeout_of(timeout), endpoint)
@@ -155,6 +189,7 @@ class BaseWatch:
 
     def _wait_for_changes(self, batch: bool, timeout: float | None) -> Steps[bool]:
         """Wait until the buffer has changes. Return False after `timeout` seconds."""
+        self._refuse_in_inbox()
         deadline = Deadline(timeout)
         if not self._has_begun:
             yield from BaseWatch._begin(self, timeout)
@@ -243,6 +278,8 @@ class Watch(BaseWatch):
         return self
 
     def __next__(self) -> Change:
+        if self._inbox is not None:
+            self._refuse_in_inbox()
         try:
             return (
                 self._pop_changes(1)[0] if self._fill_buffer(False) else cast(Change, self.next())

@@ -11,6 +11,9 @@ handler returns. An overdue task is cancelled.
 A lost connection does not interrupt a handler. If the lease expires meanwhile, the group delivers
 the message again, so a handler can run more than once for it.
 
+A worker works, or logs why not: a handler that fails or is overdue, an outage, the data limit, or
+too many overdue runners. cpp/client/coordination/worker.cpp does the same for C++.
+
 To stop, the worker fetches nothing more, waits for the runners that are not overdue, and gives back
 all messages that it still holds.
 """
@@ -21,22 +24,31 @@ import asyncio
 import contextlib
 import inspect
 import logging
-import signal
+import sys
 import threading
 import time
+import traceback
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any, Protocol
 
 from paxledger import _core
-from paxledger.coordination.holds import Ttl, delay_ms
 from paxledger.coordination.messages import BaseMessage, Verdict
+from paxledger.coordination.signals import CTRL_C, SIGTERM, ctrl_c_put_off
 from paxledger.coordination.subscriptions import BaseSubscription
-from paxledger.errors import ClosedError, Pruned
-from paxledger.transport.waits import Steps, run_async, run_blocking
+from paxledger.errors import ClosedError, DataLimit, Pruned
+from paxledger.transport.arguments import Key, named
+from paxledger.transport.greenlets import is_gevent_timeout
+from paxledger.transport.waits import Steps, Wait, run_async, run_blocking
 
 _POLL_S = 0.05
 _OVERDUE_MAX = 64  # Further overdue runners are not replaced.
+_REPEAT_WARNING_S = 60
+# A job that has met the data limit comes again after a delay. Its runner pauses for less, and then
+# tries other jobs, which may make room.
+_DELAY_WHEN_FULL_MS = 1000
+_PAUSE_WHEN_FULL_S = 0.1
+_COUNTS_AS_FULL_S = 5
 _log = logging.getLogger("paxledger")
 
 
@@ -52,7 +64,10 @@ class _Runner:
     """A thread or task that handles one message after another, until it is overdue."""
 
     message: BaseMessage | None = None
+    reported: BaseMessage | None = None  # The log has said that the handler of this one hangs.
+    must_pause: bool = False
     has_ended: bool = False
+    thread: int | None = None
     task: asyncio.Task[None] | None = None
 
     @property
@@ -60,36 +75,29 @@ class _Runner:
         message = self.message
         return message is not None and message._hold is not None and message._hold.is_overdue()
 
+    def place(self) -> str:
+        """Return the end of a warning that shows where its thread is; nothing for a task."""
+        frame = sys._current_frames().get(self.thread or 0)
+        if frame is None:
+            return ""
+        return ", and is at:\n" + "".join(traceback.format_stack(frame)).rstrip()
 
-class _Sigterm:
-    """One handler for all workers of the process. A second signal finds the former handler."""
 
-    users = 0
-    count = 0
-    former: Any = signal.SIG_DFL
+class _ObstacleLog:
+    """Warns when an obstacle appears, each minute while it lasts, and when it is gone."""
 
-    @classmethod
-    @contextlib.contextmanager
-    def caught(cls) -> Iterator[None]:
-        if threading.current_thread() is not threading.main_thread():
-            yield
-            return
-        if signal.getsignal(signal.SIGTERM) != cls._handle:
-            cls.former = signal.signal(signal.SIGTERM, cls._handle) or signal.SIG_DFL
-        cls.users += 1
-        try:
-            yield
-        finally:
-            cls.users -= 1
-            if not cls.users and signal.getsignal(signal.SIGTERM) == cls._handle:
-                signal.signal(signal.SIGTERM, cls.former)
+    def __init__(self, topic: Key) -> None:
+        self._topic = named(topic)
+        self._repeat_at: float | None = None
 
-    @classmethod
-    def _handle(cls, *arguments: Any) -> None:
-        cls.count += 1
-        signal.signal(signal.SIGTERM, cls.former)
-        if callable(cls.former):
-            cls.former(*arguments)
+    def note(self, obstacle: str) -> None:
+        if not obstacle:
+            if self._repeat_at is not None:
+                _log.warning("the worker of %s continues", self._topic)
+            self._repeat_at = None
+        elif self._repeat_at is None or time.monotonic() >= self._repeat_at:
+            _log.warning("the worker of %s is held up: %s", self._topic, obstacle)
+            self._repeat_at = time.monotonic() + _REPEAT_WARNING_S
 
 
 class Worker:
@@ -101,7 +109,6 @@ class Worker:
         handler: Callable[[Any], Any],
         concurrency: int,
         stop: Flag | None,
-        idle: Ttl | None,
     ) -> None:
         if not callable(handler):
             raise TypeError(f"the handler must be a function of a message, not {handler!r:.60}")
@@ -112,12 +119,12 @@ class Worker:
         self._handler = handler
         self._concurrency = concurrency
         self._stop = stop
-        self._idle = None if idle is None else delay_ms(idle, "idle") / 1000
         self._runners: list[_Runner] = []
         self._failure: BaseException | None = None
         self._is_stopping = False
-        self._signals = _Sigterm.count
-        self._busy_at = time.monotonic()
+        self._signals = SIGTERM.count
+        self._obstacles = _ObstacleLog(subscription._topic)
+        self._full_until = 0.0
 
     # --- in threads
 
@@ -125,7 +132,7 @@ class Worker:
         """Work until it must stop, and finish what has begun."""
         if inspect.iscoroutinefunction(self._handler):
             raise TypeError("a coroutine function needs the work() of an AsyncClient")
-        with _Sigterm.caught(), contextlib.closing(self):
+        with SIGTERM.caught(), contextlib.closing(self):
             run_blocking(self._client, BaseSubscription._begin(self._subscription))
             try:
                 while self._should_continue():
@@ -143,9 +150,10 @@ class Worker:
         run_blocking(self._client, BaseSubscription.close(self._subscription))
 
     def _serve(self, runner: _Runner) -> None:
+        runner.thread = threading.get_ident()
         with self._runner_scope(runner):
             while message := run_blocking(self._client, self._next_message(runner)):
-                with self._settling(message):
+                with self._settling(runner, message):
                     result = self._handler(message)
                     if inspect.isawaitable(result) or inspect.isgenerator(result):
                         self._failure = TypeError(
@@ -153,30 +161,38 @@ class Worker:
                             "pass a plain function, or use the work() of an AsyncClient"
                         )
                         raise self._failure
+                if runner.must_pause:
+                    time.sleep(_PAUSE_WHEN_FULL_S)
 
     # --- in tasks
 
     async def run_async(self) -> None:
         """Work in tasks until it must stop. A cancellation cancels the handlers."""
+        with SIGTERM.caught():
+            await run_async(self._client, BaseSubscription._begin(self._subscription))
+            async with ctrl_c_put_off():
+                await self._supervise_tasks()
+        if self._failure:
+            raise self._failure
+
+    async def _supervise_tasks(self) -> None:
         try:
-            with _Sigterm.caught():
-                await run_async(self._client, BaseSubscription._begin(self._subscription))
-                while self._should_continue() or self._drain():
-                    for runner in self._missing_runners():
-                        runner.task = asyncio.create_task(self._serve_async(runner))
-                    await asyncio.sleep(_POLL_S)
-                    self._cancel([runner for runner in self._runners if runner.is_overdue])
+            while self._should_continue() or self._drain():
+                for runner in self._missing_runners():
+                    runner.task = asyncio.create_task(self._serve_async(runner))
+                await asyncio.sleep(_POLL_S)
+                overdue = [runner for runner in self._runners if runner.is_overdue]
+                self._report_hangs()
+                self._cancel(overdue)
         finally:
             self._is_stopping = True
             self._cancel(self._runners)
             await run_async(self._client, BaseSubscription.close(self._subscription))
-        if self._failure:
-            raise self._failure
 
     async def _serve_async(self, runner: _Runner) -> None:
         with self._runner_scope(runner):
             while message := await run_async(self._client, self._next_message(runner)):
-                with self._settling(message):
+                with self._settling(runner, message):
                     try:
                         if inspect.isawaitable(result := self._handler(message)):
                             await result
@@ -185,6 +201,8 @@ class Worker:
                             raise
                         runner.has_ended = True
                         raise RuntimeError("the handler was cancelled") from cancelled
+                if runner.must_pause:
+                    await asyncio.sleep(_PAUSE_WHEN_FULL_S)
 
     @staticmethod
     def _cancel(runners: list[_Runner]) -> None:
@@ -209,30 +227,54 @@ class Worker:
             self._runners.append(runner)
 
     def _must_stop(self) -> bool:
-        asked = self._signals != _Sigterm.count or (self._stop is not None and self._stop.is_set())
-        return asked or self._is_stopping or self._failure is not None
+        is_signalled = self._signals != SIGTERM.count or CTRL_C.count > 0
+        is_asked = self._stop is not None and self._stop.is_set()
+        return is_signalled or is_asked or self._is_stopping or self._failure is not None
 
     def _should_continue(self) -> bool:
-        active = self._active_runners()
-        if not active or any(runner.message for runner in active):
-            self._busy_at = time.monotonic()
-        is_idle = self._idle is not None and time.monotonic() - self._busy_at > self._idle
-        if is_idle and active:
+        if self._must_stop():
             return False
-        return not self._must_stop()
+        active = self._active_runners()
+        self._report_hangs()
+        self._obstacles.note(self._obstacle(len(active)))
+        if not active or any(runner.message for runner in active):
+            self._member.note_busy()
+        return not self._member.is_idle()
+
+    def _obstacle(self, active: int) -> str:
+        """Return what keeps the worker from working, or an empty text."""
+        if (hanging := len(self._runners) - active) > _OVERDUE_MAX:
+            return (
+                f"{hanging} handlers hang, and {active} are left to take jobs; restart the worker"
+            )
+        if time.monotonic() < self._full_until:
+            return "jobs cannot write, because the data is at its limit"
+        return self._member.obstacle()
+
+    def _report_hangs(self) -> None:
+        for runner in self._runners:
+            message = runner.message
+            if message is None or message is runner.reported or message._hold is None:
+                continue
+            if message._hold.is_past_deadline():
+                runner.reported = message
+                text = "the handler of %r has exceeded ack_within in attempt %d%s"
+                _log.warning(text, message, message.attempt, runner.place())
 
     def _drain(self) -> bool:
         """Stop fetching messages, and return whether handlers still run."""
         self._is_stopping = True
         self._member.stop()
-        return bool(self._active_runners())
+        active = self._active_runners()
+        self._report_hangs()
+        return bool(active)
 
     def _next_message(self, runner: _Runner) -> Steps[Any]:
         """Wait for the next message of a runner. Return None if the runner should end."""
         if runner.is_overdue or runner.has_ended:
             return None
         runner.message = None
-        self._busy_at = time.monotonic()
+        self._member.note_busy()
         while runner.message is None and not self._must_stop():
             with contextlib.suppress(Pruned):  # The cluster was restored from a backup.
                 runner.message = yield from BaseSubscription.next(self._subscription)
@@ -252,15 +294,35 @@ class Worker:
             runner.has_ended = True
 
     @contextlib.contextmanager
-    def _settling(self, message: BaseMessage) -> Iterator[None]:
+    def _settling(self, runner: _Runner, message: BaseMessage) -> Iterator[None]:
         """Acknowledge the message after the handler, or release it if the handler raises."""
+        runner.must_pause = False
         try:
             yield
-        except Exception as error:
-            _log.warning("%r failed in attempt %d", message, message.attempt, exc_info=True)
-            verdict = message._settle_step(Verdict.FAILED, error)
+        except BaseException as error:
+            is_cancelled = isinstance(error, asyncio.CancelledError) and runner.thread is None
+            # A process that the handler has forked may end with sys.exit().
+            is_forked = message._hold is not None and message._hold.forked
+            if is_cancelled or is_forked or isinstance(error, GeneratorExit):
+                raise
+            verdict = self._verdict_on_failure(runner, message, error)
         else:
             verdict = message._settle_step(Verdict.DONE, None)
         assert verdict is not None
         # Nothing waits for the answer, so the verdict can share a request with the next fetch.
         verdict.start()
+
+    def _verdict_on_failure(
+        self, runner: _Runner, message: BaseMessage, error: BaseException
+    ) -> Wait | None:
+        if isinstance(error, DataLimit) or isinstance(error.__cause__, DataLimit):
+            runner.must_pause = True
+            self._full_until = time.monotonic() + _COUNTS_AS_FULL_S
+            return message._settle_step(Verdict.UNSEEN, error, _DELAY_WHEN_FULL_MS)
+        if isinstance(error, (Exception, asyncio.CancelledError)) or is_gevent_timeout(error):
+            _log.warning("%r failed in attempt %d", message, message.attempt, exc_info=error)
+        else:
+            text = "the worker stops, because the handler of %r raised %r"
+            _log.error(text, message, error, exc_info=error)
+            self._failure = self._failure or error
+        return message._settle_step(Verdict.FAILED, error)

@@ -22,6 +22,7 @@ from paxledger.codecs import Codec, find_codec
 from paxledger.errors import CompareFailed, Error, ReceiptError, error_of
 from paxledger.transport.arguments import Key, named, timeout_of
 from paxledger.transport.connection import Connection
+from paxledger.transport.greenlets import wait_for
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -192,7 +193,7 @@ class Caller:
 
     def _run(self, call: Call[Any]) -> Any:
         """Block until a call and its successors have ended. Other kinds of client override it."""
-        while isinstance(result := call.result(call.start().result()), Call):
+        while isinstance(result := call.result(wait_for(call.start)), Call):
             call = result
         return result
 

@@ -19,6 +19,7 @@ from paxledger import _core
 from paxledger._paths import names_file, typed_path
 from paxledger.audit import cluster_id, genesis
 from paxledger.errors import BadRequest
+from paxledger.transport.greenlets import run_aside
 
 
 class Connection:
@@ -104,6 +105,9 @@ class Connection:
         Scans that are still in use fetch their remaining pages first, so that they can be read
         afterwards.
         """
+        run_aside(self._close)
+
+    def _close(self) -> None:
         try:
             for spool in list(self.spools):
                 if not spool.forked:

@@ -5,7 +5,7 @@ Such an operation is a generator, which never waits itself. It yields one of the
 - a `Call`, and receives its result;
 - a `Wait`, and receives its `Outcome`, or None if the time ran out;
 - `Items`, which the user's loop receives;
-- None, to let other tasks run.
+- None, to let other tasks or greenlets run.
 
 `run_blocking` and `run_async` do the waiting. They throw every exception into the generator, Ctrl-C
 and cancellations too, so that it can clean up with further steps.
@@ -21,6 +21,7 @@ from typing import Any, Generic, NamedTuple
 from paxledger import _core
 from paxledger.transport.calls import Call, Caller, Outcome, T, as_outcome
 from paxledger.transport.connection import seconds
+from paxledger.transport.greenlets import let_others_run, wait_for
 
 # An interrupted operation waits this long for the release of what it has acquired.
 CLEAN_UP_S = 0.5
@@ -82,10 +83,11 @@ def outcome_of(wait: Wait, undo: Callable[..., Any]) -> Steps[Outcome]:
 
 def _block(client: Caller, step: Wait | Call[Any] | None) -> Any:
     if step is None:
+        let_others_run()
         return None
     if not isinstance(step, Wait):
         return client._run(step)
-    outcome = step.start().result(step.seconds)
+    outcome = wait_for(step.start, step.seconds)
     return None if outcome is None else as_outcome(outcome)
 
 

@@ -38,9 +38,9 @@ TEST(SimulatedPrograms, SendEveryCommandAndCompleteEveryOperation) {
                    raise_ids, limit_results, tend_topic});
   // kv::Put has two kinds.
   EXPECT_EQ(commands.size(), std::variant_size_v<kv::Operation> + 1);
-  for (const char* name :
-       {"write", "get", "transaction", "watched change", "lease", "lock", "guarded write",
-        "publish", "acknowledge", "fail a job", "old scan", "old get", "history", "undo"}) {
+  for (const char* name : {"write", "get", "transaction", "watched change", "lease", "lock",
+                           "guarded write", "publish", "acknowledge", "fail a job", "keep a job",
+                           "inbox", "old scan", "old get", "history", "undo"}) {
     EXPECT_TRUE(completed.contains(name)) << name;
   }
   EXPECT_GT(disk_reads, 0U);

@@ -1,0 +1,101 @@
+"""Lets the blocking client yield under gevent.
+
+A thread normally waits for the C++ client on a condition variable, which would stop all of its
+greenlets. Once gevent has patched the standard library, a call instead leaves its outcome in a
+`CompletionQueue`, as for asyncio (`loop_bridge`). The hub watches the descriptor of that queue, and
+wakes the greenlet that waits for each token.
+
+gevent is used only if the program has loaded it.
+"""
+
+from __future__ import annotations
+
+import importlib
+import os
+import sys
+import weakref
+from collections.abc import Callable
+from typing import Any
+
+from paxledger import _core
+from paxledger.errors import ForkedError
+
+_READABLE = 1  # gevent's number for this event
+
+
+class _HubBridge:
+    """Completes the calls of all clients in one hub, which is the event loop of one thread.
+
+    The hub watches the queue only while calls are pending, so that `gevent.wait()` can return.
+    """
+
+    def __init__(self, hub: Any) -> None:
+        self._queue = _core.CompletionQueue()
+        self._watcher = hub.loop.io(self._queue.fileno(), _READABLE)
+        self._new_result = importlib.import_module("gevent.event").AsyncResult
+        self._pending: dict[int, Any] = {}  # an AsyncResult for each token
+
+    def wait(self, start: Callable[..., Any], seconds: float | None) -> Any:
+        token = start(self._queue)
+        outcome = self._pending[token] = self._new_result()
+        try:
+            if not self._watcher.active:
+                self._watcher.start(self._complete)
+            outcome.wait(seconds)
+            return outcome.get() if outcome.ready() else None
+        finally:
+            del self._pending[token]
+            if not self._pending:
+                self._watcher.stop()
+
+    def _complete(self) -> None:
+        try:
+            ended = self._queue.drain()
+        except ForkedError:  # Unlike threads, greenlets live on in a fork. Their calls do not.
+            self._watcher.stop()
+            return
+        for token, outcome in ended:
+            if token in self._pending:
+                self._pending[token].set(outcome)
+
+
+_bridges: weakref.WeakKeyDictionary[Any, _HubBridge] = weakref.WeakKeyDictionary()
+os.register_at_fork(after_in_child=_bridges.clear)
+
+
+def _hub() -> Any:
+    """Return the hub that the caller should yield to, or None."""
+    is_patched = getattr(sys.modules.get("gevent.monkey"), "is_module_patched", None)
+    if is_patched is None or not is_patched("socket"):
+        return None
+    gevent = sys.modules["gevent"]
+    hub = gevent.get_hub()
+    return None if gevent.getcurrent() is hub else hub  # A callback of the hub cannot yield.
+
+
+def wait_for(start: Callable[..., Any], seconds: float | None = None) -> Any:
+    """Call the `start` of a `Call` or a `Wait`. Return its raw outcome, or None after `seconds`."""
+    if "gevent" not in sys.modules or (hub := _hub()) is None:
+        return start().result(seconds)
+    if hub not in _bridges:
+        _bridges[hub] = _HubBridge(hub)
+    return _bridges[hub].wait(start, seconds)
+
+
+def let_others_run() -> None:
+    """Yield to the other greenlets, if there can be any."""
+    if _hub() is not None:
+        sys.modules["gevent"].sleep(0)
+
+
+def run_aside(function: Callable[[], None]) -> None:
+    """Call a function that blocks in C++. Under gevent, a real thread does that."""
+    if (hub := _hub()) is None:
+        function()
+    else:
+        hub.threadpool.apply(function)
+
+
+def is_gevent_timeout(error: BaseException) -> bool:
+    """Return whether this is a `gevent.Timeout`, which does not derive from `Exception`."""
+    return isinstance(error, getattr(sys.modules.get("gevent"), "Timeout", ()))
