@@ -424,6 +424,26 @@ TEST(InstalledClient, WorksOnJobsAndSetsBadOnesAside) {
   EXPECT_THROW(mail.rewind("senders"), paxledger::NotFound);
 }
 
+TEST(InstalledClient, WorksOnAtTheDataLimitAndSaysSo) {
+  Client db("cluster.yaml");
+  const paxledger::Topic reports = db.topic("reports");
+  reports.publish("large");
+  std::vector<std::uint64_t> attempts;
+  std::string warnings;
+  const auto write = [&](paxledger::Message& message) {
+    EXPECT_FALSE(message.in_doubt());
+    attempts.push_back(message.attempt);
+    if (attempts.size() == 1) throw paxledger::DataLimit("full");
+  };
+  reports.work(write, {.group = "writers",
+                       .max_attempts = 1,
+                       .idle = 100ms,
+                       .keep_in_outage = true,
+                       .warn = [&](const std::string& text) { warnings += text; }});
+  EXPECT_THAT(attempts, testing::ElementsAre(1, 1));
+  EXPECT_THAT(warnings, testing::HasSubstr("the data is at its limit"));
+}
+
 TEST(InstalledClient, SeesItsOwnWritesInATransactionOrGivesUp) {
   Client db("cluster.yaml");
   db.put_many({{"o/a", "1"}, {"o/c", "3"}});

@@ -47,7 +47,9 @@ class StopSignal:
             return
         if not self._is_installed():
             self.former = signal.getsignal(self._number) or signal.SIG_DFL
-        signal.signal(self._number, self._handle)
+        is_put_off = self.count and not self._calls_former
+        if not is_put_off:
+            signal.signal(self._number, self._handle)
         process = os.getpid()
         self.users += 1
         try:

@@ -270,6 +270,22 @@ def test_work_retries_and_sets_aside(one, start):
     assert "edit t, group g: delete_group" in one.command("log").stdout
 
 
+def test_work_can_keep_its_command_through_an_outage_which_is_not_idleness(one, start):
+    shell(one.root, "seq 2 | paxledger publish t --lines")
+    script = 'echo "$(cat) $PAXLEDGER_ATTEMPT"; until [ -e go ]; do sleep 0.05; done'
+    options = "--keep-in-outage", "--ttl", SHORT, "--idle", "100ms"
+    worker = start(one, "work", "t", "--group", "g", *options, "--", "sh", "-c", script)
+    assert worker.stdout.readline() == "1 1\n"
+    one.kill()
+    assert "the worker is held up" in worker.stderr.readline()
+    (one.root / "go").touch()
+    with pytest.raises(subprocess.TimeoutExpired):
+        worker.wait(0.5)
+    one.start()
+    assert worker.stdout.read() == "2 1\n" and worker.wait() == 0
+    assert worker.stderr.read() == "paxledger: the worker continues\n"
+
+
 def test_work_finishes_its_command_after_sigterm(one, start):
     shell(one.root, "seq 3 | paxledger publish t --lines")
     script = "echo begun; until [ -e go ]; do sleep 0.05; done"

@@ -3,6 +3,8 @@
 import asyncio
 import contextlib
 import itertools
+import signal
+import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -68,6 +70,94 @@ db.topic("jobs").work(lambda m: (os.write(1, b"begun\\n"), told.wait()), "g", co
         assert worker.wait(SOON) == 0
     with jobs.subscribe("g") as member:
         assert [(m.value, m.attempt) for m in member.fetch(5, SOON)] == [(2, 1), (3, 1), (4, 1)]
+
+
+@pytest.mark.parametrize("signals", [1, 2])
+def test_in_asyncio_only_a_second_ctrl_c_cancels_jobs(db, tmp_path, signals):
+    source = """
+import asyncio, signal
+signal.signal(signal.SIGINT, signal.default_int_handler)
+async def handle(message):
+    before = signal.getsignal(signal.SIGINT)
+    print("begun")
+    while signal.getsignal(signal.SIGINT) == before:
+        await asyncio.sleep(0.01)
+    print("caught")
+    while "go" not in db:
+        await asyncio.sleep(0.01)
+async def main():
+    async with paxledger.AsyncClient(db.endpoints, timeout=60) as adb:
+        await asyncio.gather(*(adb.topic(name).work(handle, "g") for name in ("jobs", "empty")))
+try:
+    asyncio.run(main())
+except KeyboardInterrupt:
+    print("interrupted")
+"""
+    jobs = db.topic("jobs")
+    jobs.publish_many(["a", "b"])
+    with program(db, tmp_path, source) as worker:
+        assert worker.stdout.readline() == "begun\n"
+        worker.send_signal(signal.SIGINT)
+        assert worker.stdout.readline() == "caught\n"
+        worker.send_signal(signal.SIGINT) if signals == 2 else db.put("go", "")
+        assert worker.stdout.read() == "interrupted\n"
+    assert left(jobs) == signals
+
+
+def test_sigterm_ends_what_a_handler_has_forked(db, tmp_path):
+    source = """
+import multiprocessing
+def handle(message):
+    child = multiprocessing.get_context("fork").Process(target=time.sleep, args=[20])
+    child.start()
+    child.terminate()
+    child.join()
+    print(child.exitcode)
+db.topic("jobs").work(handle, "g")
+"""
+    db.topic("jobs").publish("job")
+    with program(db, tmp_path, source) as worker:
+        assert worker.stdout.readline() == "-15\n"
+
+
+def test_process_1_has_a_handler_for_the_second_sigterm(db, tmp_path):
+    source = """
+import signal
+os.getpid = lambda: 1
+def handle(message):
+    for _ in range(2):
+        before = signal.getsignal(signal.SIGTERM)
+        print("ready")
+        while signal.getsignal(signal.SIGTERM) == before:
+            time.sleep(0.01)
+db.topic("jobs").work(handle, "g")
+"""
+    db.topic("jobs").publish("job")
+    with program(db, tmp_path, source) as worker:
+        for _ in range(2):
+            assert worker.stdout.readline() == "ready\n"
+            worker.terminate()
+        assert worker.wait(SOON) == 143
+
+
+@pytest.mark.parametrize("style", ["threads", "tasks"])
+def test_sys_exit_in_a_handler_fails_its_job_and_is_logged(db, caplog, style):
+    def work(client):
+        return client.topic("jobs").work(lambda _: sys.exit(3), "g", max_attempts=1)
+
+    async def work_in_tasks(adb):
+        with pytest.raises(SystemExit, match="3"):
+            await work(adb)
+
+    jobs = db.topic("jobs")
+    jobs.publish_many(["a", "b"])
+    if style == "tasks":
+        with_async(db, work_in_tasks)
+    else:
+        with pytest.raises(SystemExit, match="3"):
+            work(db)
+    assert [each.error for each in jobs.dead("g")] == ["SystemExit: 3"] and left(jobs) == 1
+    assert "the worker stops, because the handler" in caplog.text
 
 
 def test_a_job_that_kills_its_worker_takes_no_neighbour_with_it(db, tmp_path):
