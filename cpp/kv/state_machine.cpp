@@ -51,6 +51,12 @@ void StateMachine::save() {
   put_state(kCountersKey, counters);
 }
 
+ClusterTime StateMachine::time_in(std::string_view counters) {
+  ByteReader in(counters);
+  in.bytes(3 * sizeof(std::uint64_t));
+  return in.id<ClusterTime>();
+}
+
 std::optional<StateMachine> StateMachine::load(Tree tree) {
   StateMachine machine;
   machine.space_.tree = std::move(tree);

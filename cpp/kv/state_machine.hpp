@@ -48,6 +48,8 @@ class StateMachine {
   // Nothing if save() did not write this tree.
   static std::optional<StateMachine> load(Tree tree);
   void save();
+  // Returns the time() that save() has written into the value of kCountersKey.
+  [[nodiscard]] static ClusterTime time_in(std::string_view counters);
 
   // Called for each block, before its commands. Ends the sessions that were silent for too long.
   // The height and timestamp of the block are for receipts.
@@ -84,6 +86,7 @@ class StateMachine {
     page.version = version();
     return page;
   }
+  [[nodiscard]] bool may_have_topics() const { return !space_.topics.prefixes().empty(); }
   [[nodiscard]] const KeptValues& kept_values() const { return sessions_.values(); }
   // An estimate, of the tree and the indexes of leases. Kept values have a limit of their own.
   [[nodiscard]] std::uint64_t memory_bytes() const {

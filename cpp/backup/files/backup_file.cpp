@@ -13,6 +13,7 @@
 #include "client/proofs/trust.hpp"
 #include "client/transport/files.hpp"
 #include "kv/state_keys.hpp"
+#include "kv/state_machine.hpp"
 #include "kv/tree/proof.hpp"
 #include "kv/user.hpp"
 #include "net/replace_file.hpp"
@@ -113,6 +114,7 @@ Result<void> add_entries(const kv::Proof& page, BackupSummary& summary, const En
     }
     if (entry.key == kv::kCountersKey && entry.value.size() >= sizeof(std::uint64_t)) {
       summary.revision = Revision(read_le<std::uint64_t>(entry.value, 0));
+      summary.time = kv::StateMachine::time_in(entry.value);
     }
     if (entry.key == kv::kOriginKey) summary.origin = kv::Origin::parse(entry.value);
     if (visit) RETURN_IF_ERROR(visit(entry));

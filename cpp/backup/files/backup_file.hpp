@@ -29,6 +29,7 @@ struct BackupSummary {
   Revision revision;  // of the newest change
   kv::Origin origin;
   std::map<LeaseId, kv::Lease> leases;
+  ClusterTime time;
 };
 
 using EntryVisitor = std::function<Result<void>(const kv::Entry&)>;

@@ -25,6 +25,7 @@ struct BackupMoment {
   Height height{UINT64_MAX};         // For a time, this is the last block that is not younger.
   std::optional<Revision> revision;  // It is set once the replay has reached the moment.
   KeptTime kept;                     // It finds a time that is before the first block.
+  ClusterTime cluster_time;          // It is set with `revision`.
 };
 
 void apply_change(kv::Tree& tree, const kv::PastChange& change) {
@@ -111,7 +112,11 @@ class BackupReplay {
       return Error{ErrorCode::unverified, file_.name() + " was changed while it was read"};
     }
     // Without blocks, the first state is the only one.
-    if (!state_) since.revision = until.revision = backup.start_revision;
+    if (!state_) {
+      since.revision = until.revision = backup.start_revision;
+      const kv::Entry counters = tree.find(kv::kCountersKey).value_or(kv::Entry());
+      since.cluster_time = until.cluster_time = kv::StateMachine::time_in(counters.value);
+    }
     if (since.revision && since.revision <= until.revision) return {};
     return Error{ErrorCode::bad_request, "the first moment is after the second"};
   }
@@ -172,6 +177,7 @@ class BackupReplay {
       const Height last = std::min(moment->height, backup.end.checkpoint.height);
       if (moment->revision || (newest < wanted && state_->height() < last)) continue;
       moment->revision = std::min(wanted, newest);
+      moment->cluster_time = state_->store().time();
     }
   }
 
@@ -277,6 +283,7 @@ Result<BackupState> state_in_backup(net::InputFile& file,
   RETURN_IF_ERROR(replay.run_for_restore());
   BackupState state{replay.backup, *replay.since.revision, replay.tree,
                     kv::Origin::of(replay.last_tree())};
+  state.time = replay.since.cluster_time;
   const Revision first = state.origin.revision.plus(state.origin.has_older_keys ? 0 : 1);
   if (!moment.is_present() && state.revision < first) {
     return Error{ErrorCode::pruned, "that moment is before the first write of the cluster"};

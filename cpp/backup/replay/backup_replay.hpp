@@ -25,6 +25,7 @@ struct BackupState {
   kv::Tree tree;
   kv::Origin origin;
   std::map<LeaseId, kv::Lease> leases;
+  ClusterTime time;
 };
 // Returns the state at a moment. Precondition: `file` is kept, and nothing was read from it.
 [[nodiscard]] Result<BackupState> state_in_backup(net::InputFile& file,

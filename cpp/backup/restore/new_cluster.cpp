@@ -104,14 +104,14 @@ Result<void> copy_front_settings(WritePipeline& writes, const kv::Entry& entry) 
   return writes.add(kv::ConfigureFronts{entry.key.substr(kv::kFrontsPrefix.size()), value});
 }
 
-// A key with a time to live gets a new lease of that length.
+// A key with a time to live gets a new lease.
 Result<void> copy_key(WritePipeline& writes, const kv::Entry& entry,
-                      const std::optional<kv::Lease>& lease) {
+                      const std::optional<kv::Lease>& lease, ClusterTime time) {
   if (!lease) return writes.add(kv::Put{entry.key, entry.value});
   const kv::Step put{.kind = kv::Step::Kind::put,
                      .keys = {entry.key},
                      .value = entry.value,
-                     .ttl_ms = lease->ttl_ms};
+                     .ttl_ms = kv::restored_ttl_ms(entry.key, *lease, time)};
   return writes.add(kv::Transaction{kv::TransactionWriter().then(put).encode()});
 }
 
@@ -202,7 +202,7 @@ Result<void> write_earlier_data(client::Client& client, const EarlierData& data,
     }
     ++keys;
     if (keys % 100 == 1) observer.progress(concat("writing key ", keys, total));
-    return copy_key(writes, entry, lease);
+    return copy_key(writes, entry, lease, data.time);
   };
   RETURN_IF_ERROR(data.copy(put));
   RETURN_IF_ERROR(writes.wait_until_left(0));

@@ -29,6 +29,7 @@ struct EarlierData {
 
   Revision revision;  // The earlier cluster has reached at least this one.
   kv::Origin origin;
+  ClusterTime time;              // The state is from this time of the earlier cluster.
   std::uint64_t keys = 0;        // The progress shows this total, unless it is 0.
   bool lower_revisions = false;  // New revisions may be lower, if they cannot be higher.
   bool is_in_place = false;      // The nodes' folders have it, and move to old_data_folder().
@@ -60,7 +61,7 @@ struct EarlierData {
   return entry.key.starts_with(kv::kFrontsPrefix) || entry.key.starts_with(kv::kOwnerPrefix);
 }
 
-// A key with a time to live gets all of it again. Other leases end with their cluster: nobody
+// A key with a time to live gets a new one. Other leases end with their cluster: nobody
 // could renew them.
 [[nodiscard]] inline bool is_left_out(const kv::Entry& entry,
                                       const std::optional<kv::Lease>& lease) {

@@ -64,7 +64,8 @@ Result<RestoreSource> open_history_backup(net::InputFile& file,
   BackupSummary summary{.checkpoint = state.backup.end.checkpoint,
                         .revision = state.backup.end.revision,
                         .origin = state.origin,
-                        .leases = std::move(state.leases)};
+                        .leases = std::move(state.leases),
+                        .time = state.time};
   for (const kv::KeyRange& part : kv::KeyRange().visible_parts())
     summary.keys += state.tree.totals(part).keys;
   const auto visit = [tree = state.tree](const EntryVisitor& each) -> Result<void> {
@@ -105,6 +106,7 @@ Result<RestoredBackup> restore_backup(const config::Configuration& configuration
   };
   const EarlierData data{.revision = source.summary.revision,
                          .origin = source.summary.origin,
+                         .time = source.summary.time,
                          .keys = source.summary.keys,
                          .lower_revisions = lower_revisions,
                          .copy = copy};

@@ -257,6 +257,7 @@ Result<ExitCode> recover(const CommonOptions& options, const RecoverArguments& a
                            .lower_revisions = arguments.lower_revisions,
                            .is_in_place = true};
   data.origin = kv::Origin::of(tree);
+  data.time = stored.state.store().time();
   RETURN_IF_ERROR(backup::check_can_create(old, data));
   const std::string source = describe_recovered(nodes, stored);
   if (!arguments.confirmed) {

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "kv/leases/leases.hpp"
-
 namespace paxledger::kv {
 namespace {
 
@@ -100,6 +98,13 @@ TopicClock TopicClock::of(const Tree& tree, const TopicKeys& topic, ClusterTime 
   const std::uint64_t alarm = clock_time_in(timer->value);
   // The clock shows the alarm minus the time that the lease has left, but never less than 0.
   return {std::max(alarm + time.value(), lease->deadline.value()) - lease->deadline.value(), alarm};
+}
+
+std::uint64_t restored_ttl_ms(std::string_view key, const Lease& lease, ClusterTime time) {
+  const bool is_timer = !topic_of(key).empty() && key == TopicKeys(topic_of(key)).timer_key();
+  if (!is_timer) return lease.ttl_ms;
+  const std::uint64_t left_us = lease.deadline.value() - std::min(lease.deadline, time).value();
+  return std::min(std::max((left_us + 999) / 1000, kLeaseMillisecondsMin), lease.ttl_ms);
 }
 
 std::optional<std::uint64_t> first_due(const Tree& tree, const TopicKeys& topic) {

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/time.hpp"
+#include "kv/leases/leases.hpp"
 #include "kv/topics/keys.hpp"
 
 namespace paxledger::kv {
@@ -47,6 +48,10 @@ struct TopicClock {
   std::uint64_t now = 0;
   std::optional<std::uint64_t> alarm;
 };
+// Returns the time to live of a key in a cluster that is restored from the state at `time`. A timer
+// gets what it had left, so that its topic's clock continues. Other keys get their whole time.
+[[nodiscard]] std::uint64_t restored_ttl_ms(std::string_view key, const Lease& lease,
+                                            ClusterTime time);
 // Returns the time on that clock at which the first delayed message or retry is due.
 [[nodiscard]] std::optional<std::uint64_t> first_due(const Tree& tree, const TopicKeys& topic);
 // Returns the due entries below `delayed/` or `retry/`, as many as one command takes.
