@@ -237,6 +237,10 @@ void Replica::Impl::on(TimerFired& input) {
     tell_leader_of_checkpoint();
     applied_.sweep_leases();
     data_limit_.report(voters_, this_step());
+    if (data_limit_.lowest(voters_).bytes != 0) {
+      admission_.count_queues(applied_.store(), applied_slot(),
+                              leader_ ? leader_->next_slot() : applied_slot().next());
+    }
     answers_.release_unused(this_step());
   }
   watch_election();
@@ -317,6 +321,7 @@ Status Replica::Impl::status(Instant now) const {
   status.data_bytes = applied_.store().memory_bytes();
   status.data_bytes_max = limit.bytes;
   status.data_limit_node = limit.node;
+  status.queue_reserve_bytes = admission_.queue_reserve();
   status.data_full = limit.is_reached_by(status.data_bytes);
   status.queued_commands = requests_.queued();
   status.queued_bytes = requests_.queued_bytes();

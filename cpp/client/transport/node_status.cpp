@@ -168,6 +168,7 @@ class StatusReader {
     field("data_bytes_max", out.data_bytes_max);
     field("data_limit_node", out.data_limit_node);
     field("data_full", out.data_full);
+    field("queue_reserve_bytes", out.queue_reserve_bytes);
     field("checkpoint", out.checkpoint);
   }
 

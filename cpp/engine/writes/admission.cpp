@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/writes/queue_room.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/user.hpp"
 #include "recipes/recipe.hpp"
@@ -45,7 +46,7 @@ std::uint64_t growth_in(const kv::Tree& tree, const kv::Operation& operation) {
 }
 
 // Whether it deletes as much as it adds, apart from the small keys of locks and groups. Conditions
-// or commands in flight may prove that wrong, so the reserve has a limit too.
+// or commands in flight may prove that wrong, so such commands have a limit too.
 bool helps_to_free(const kv::Tree& tree, const kv::Operation& operation, std::uint64_t growth) {
   constexpr std::size_t kSmallValueBytesMax = 1024;
   if (kv::traits_of(operation).helps_to_free) return true;
@@ -104,13 +105,38 @@ Requests::Cut Admission::cut_batch(Requests& requests, const Limits& limits,
   return cut;
 }
 
-Requests::Verdict Admission::judge(const Requests::Request& request, Cutting& cutting) {
+inline bool Admission::was_refused(const Requests::Request& request, Instant now) const {
+  if (refused_until_.empty()) return false;
+  const auto refusal = refused_until_.find(request.key);
+  return refusal != refused_until_.end() && now < refusal->second;
+}
+
+// Every put comes through here. So this is inlined, and the rare cases are not.
+[[gnu::always_inline]] inline Requests::Verdict Admission::judge_growth(
+    const Requests::Request& request, Cutting& cutting, std::uint64_t own, std::uint64_t growth) {
   using Verdict = Requests::Verdict;
-  const auto& [tree, applied, slot, unknown_through, limit, now, leases, data_bytes] =
-      cutting.situation;
+  const auto& [store, applied, slot, unknown_through, limit, now, data_bytes] = cutting.situation;
+  if (limit == 0 || growth == 0) return Verdict::propose;
+  if (was_refused(request, now))
+    return applied >= unknown_through ? Verdict::refuse : Verdict::wait;
+  // Far from the limit, count every key as new, which saves a search.
+  const std::uint64_t used = data_bytes + cutting.total.bytes;
+  if (used + growth + cutting.window_bytes > limit) {
+    growth = own + growth_in(store->tree(), request.operation);
+    if (growth > 0 && applied < unknown_through) return Verdict::wait;
+    if (growth > 0 && used + growth > limit) {
+      const Verdict verdict = judge_above_limit(request, cutting, growth);
+      if (verdict != Verdict::propose) return verdict;
+    }
+  }
+  cutting.total.bytes += growth;
+  return Verdict::propose;
+}
+
+Requests::Verdict Admission::judge(const Requests::Request& request, Cutting& cutting) {
   kv::Cost& total = cutting.total;
   const bool has_steps_left = total.steps < kStepsMax;
-  const kv::Cost own = kv::cost_of(request.operation, leases);
+  const kv::Cost own = kv::cost_of(request.operation, &cutting.situation.store->leases());
   if (has_steps_left) total.steps += own.steps;
   bool is_measured = own.steps > 0;
   bool is_first = true;
@@ -124,33 +150,71 @@ Requests::Verdict Admission::judge(const Requests::Request& request, Cutting& cu
     is_measured = is_measured || is_further || reads || is_long;
     if (!has_steps_left || total.steps >= kStepsMax) return;
     if (is_further) ++total.steps;
-    if (reads) total.steps += steps_to_read(*cutting.situation.tree, access);
+    if (reads) total.steps += steps_to_read(cutting.situation.store->tree(), access);
     if (is_long)
-      total.steps += cutting.situation.tree->deep_steps_to(access.key, cutting.shortcuts);
+      total.steps += cutting.situation.store->tree().deep_steps_to(access.key, cutting.shortcuts);
   });
-  if (is_measured && !has_steps_left) return Verdict::wait;
-  if (limit == 0 || growth == 0) return Verdict::propose;
+  // No plain put of a short key is measured, but every command for topics is.
+  if (!is_measured) return judge_growth(request, cutting, own.bytes, growth);
+  return has_steps_left ? judge_with_reserve(request, cutting, own.bytes, growth)
+                        : Requests::Verdict::wait;
+}
 
-  const bool is_settled = applied >= unknown_through;
-  const auto refusal = refused_until_.find(request.key);
-  if (refusal != refused_until_.end() && now < refusal->second) {
-    return is_settled ? Verdict::refuse : Verdict::wait;
-  }
-  // Far from the limit, count every key as new, which saves a search.
-  const std::uint64_t used = data_bytes + total.bytes;
-  if (used + growth + cutting.window_bytes > limit) {
-    growth = own.bytes + growth_in(*tree, request.operation);
-    if (growth > 0 && !is_settled) return Verdict::wait;
-    if (growth > 0 && used + growth > limit) {
-      const std::uint64_t with_reserve = limit + limit / 16;
-      if (data_bytes + growth > with_reserve || !helps_to_free(*tree, request.operation, growth)) {
-        return refuse(request);
-      }
-      if (used + growth > with_reserve) return Verdict::wait;
+[[gnu::noinline]] Requests::Verdict Admission::judge_with_reserve(const Requests::Request& request,
+                                                                  Cutting& cutting,
+                                                                  std::uint64_t own,
+                                                                  std::uint64_t growth) {
+  using Verdict = Requests::Verdict;
+  const Situation& situation = cutting.situation;
+  const QueueRoom room{*situation.store, census_, situation.data_bytes_max, cutting.total.bytes};
+  const bool has_reserve = room.limit != 0 && room.store.version() >= QueueRoom::kSinceVersion;
+  const QueueLoad demand = has_reserve ? room.demand_of(request.operation) : QueueLoad();
+  if (demand.reserve > 0) {
+    const bool is_settled = situation.applied >= situation.unknown_through;
+    if (was_refused(request, situation.now)) return is_settled ? Verdict::refuse : Verdict::wait;
+    if (!room.fits(request.operation, growth, demand.reserve)) {
+      if (!is_settled) return Verdict::wait;
+      recount(situation);
+      const std::uint64_t exact = own + growth_in(room.store.tree(), request.operation);
+      if (!room.fits(request.operation, exact, demand.reserve)) return refuse(request);
     }
   }
-  total.bytes += growth;
-  return Verdict::propose;
+  const Verdict verdict = judge_growth(request, cutting, own, growth);
+  if (verdict != Verdict::propose) return verdict;
+  if (demand.reserve + demand.held > 0) census_.admit(situation.slot, demand);
+  if (std::holds_alternative<kv::EditTopic>(request.operation)) census_.forget_groups();
+  return verdict;
+}
+
+[[gnu::noinline]] Requests::Verdict Admission::judge_above_limit(const Requests::Request& request,
+                                                                 const Cutting& cutting,
+                                                                 std::uint64_t growth) {
+  using Verdict = Requests::Verdict;
+  const Situation& situation = cutting.situation;
+  const QueueRoom room{*situation.store, census_, situation.data_bytes_max, cutting.total.bytes};
+  const std::uint64_t with_margin = room.limit + room.limit / 16;
+  const std::uint64_t used = situation.data_bytes + growth;
+  bool may_fit_later =
+      used <= with_margin && helps_to_free(room.store.tree(), request.operation, growth);
+  if (may_fit_later && used + room.in_flight <= with_margin) return Verdict::propose;
+  if (room.store.version() >= QueueRoom::kSinceVersion) {
+    if (std::holds_alternative<kv::Take>(request.operation)) recount(situation);
+    const QueueRoom::Excuse excuse = room.excuse_of(request.operation, growth);
+    if (excuse == QueueRoom::Excuse::now) return Verdict::propose;
+    may_fit_later = may_fit_later || excuse == QueueRoom::Excuse::after_those_in_flight;
+  }
+  return may_fit_later ? Verdict::wait : refuse(request);
+}
+
+void Admission::count_queues(const kv::StateMachine& store, Slot applied, Slot unused) {
+  if (store.version() < QueueRoom::kSinceVersion) return;
+  census_.forget_from(unused);
+  census_.advance(store, applied);
+}
+
+void Admission::recount(const Situation& situation) {
+  if (std::exchange(recounted_at_, situation.applied) == situation.applied) return;
+  census_.advance(*situation.store, situation.applied);
 }
 
 Requests::Verdict Admission::refuse(const Requests::Request& request) {
@@ -165,8 +229,8 @@ Requests::Verdict Admission::refuse(const Requests::Request& request) {
 }
 
 void Admission::hash_into(StateHasher& hasher) const {
-  const auto& [in_flight, refused_until, refusals] = *this;
-  hasher.add(in_flight.size(), refusals.size());
+  const auto& [in_flight, refused_until, refusals, census, recounted_at] = *this;
+  hasher.add(in_flight.size(), refusals.size(), census, recounted_at);
   for (const auto& [slot, load] : in_flight) hasher.add(slot, load.bytes, load.steps);
   for (const CommandKey& key : refusals) {
     hasher.add(key.session, key.sequence, refused_until.at(key));

@@ -17,10 +17,15 @@ std::uint64_t DataLimit::Limit::for_results() const {
   return std::clamp(bytes / 6, 2 * kv::kTransactionWorkMax.bytes, kv::KeptValues::kBytesMax);
 }
 
-std::string DataLimit::Limit::explain() const {
-  return "the data has reached its limit: node " + std::to_string(node.value()) + " allows " +
-         std::to_string(bytes >> 20) +
-         " MiB; delete keys, or give that node more memory or a higher limits.data_bytes";
+std::string DataLimit::Limit::explain(std::uint64_t queue_reserve) const {
+  std::string text =
+      "the data has reached its limit: node " + std::to_string(node.value()) + " allows " +
+      std::to_string(bytes >> 20) +
+      " MiB; delete keys, or give that node more memory or a higher limits.data_bytes";
+  if (queue_reserve == 0) return text;
+  return text + ". New messages and groups must also leave " +
+         std::to_string((queue_reserve + 1023) >> 10) +
+         " KiB free for the failures of unfinished messages; finish or purge those";
 }
 
 DataLimit::Limit DataLimit::lowest(const std::vector<NodeId>& voters) const {

@@ -27,7 +27,7 @@ class DataLimit {
     // How many bytes of results a node with this limit can keep beside the data.
     [[nodiscard]] std::uint64_t for_results() const;
     // Why a write is refused, and what to do.
-    [[nodiscard]] std::string explain() const;
+    [[nodiscard]] std::string explain(std::uint64_t queue_reserve = 0) const;
   };
   // Of this node and these others.
   [[nodiscard]] Limit lowest(const std::vector<NodeId>& voters) const;

@@ -155,13 +155,12 @@ void Replica::Impl::propose_queued() {
 std::vector<SharedBytes> Replica::Impl::cut_batch() {
   Requests::Cut cut = admission_.cut_batch(
       requests_, settings_.limits,
-      {.tree = &applied_.store().tree(),
+      {.store = &applied_.store(),
        .applied = applied_slot(),
        .slot = leader_->next_slot(),
        .unknown_through = std::max(leader_->barrier(), requests_.expired_through()),
        .data_bytes_max = data_limit_.lowest(voters_).bytes,
        .now = now_,
-       .leases = &applied_.store().leases(),
        .data_bytes = applied_.store().memory_bytes()});
   for (const auto& request : cut.refused) refuse_growth(request.origin, !request.is_exposed());
   return std::move(cut.commands);
@@ -171,7 +170,7 @@ std::vector<SharedBytes> Replica::Impl::cut_batch() {
 void Replica::Impl::refuse_growth(const Origin& origin, bool is_only_copy) {
   const kv::CommandResult refused{.code = ErrorCode::too_large, .reason = Reason::data_limit};
   answer(origin, is_only_copy ? refused : kv::CommandResult{ErrorCode::timeout},
-         data_limit_.lowest(voters_).explain());
+         data_limit_.lowest(voters_).explain(admission_.queue_reserve()));
 }
 
 // Refuse commands that would be applied after their clients gave up: they have had no effect yet,

@@ -55,7 +55,7 @@ struct Traits {
   Sender sender = Sender::writer;
   bool may_only_read = false;  // it has no effect beyond its accesses, which may all be reads
   bool expires = false;        // the keys that it deletes have expired
-  bool helps_to_free = false;  // so it may use the reserve above the data limit
+  bool helps_to_free = false;  // so it may exceed the data limit a little
   // Whether lists of what clients did leave it out.
   bool is_housekeeping = sender != Sender::writer && sender != Sender::administrator && !expires;
 };

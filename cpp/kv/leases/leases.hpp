@@ -4,6 +4,7 @@
 //               kLastLeaseKey    →  id:u64                                  absent before the first
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -65,6 +66,10 @@ class Leases {
   [[nodiscard]] bool empty() const { return expiry_.empty(); }
   [[nodiscard]] std::size_t size() const { return expiry_.size(); }
   [[nodiscard]] std::uint64_t index_bytes() const;
+  // It may miss some for a while after a large range delete, so no command may depend on it.
+  [[nodiscard]] std::size_t count_without_keys() const {
+    return size() - std::min(size(), attached_.size());
+  }
 
   [[nodiscard]] LeaseId last() const { return last_; }
   // The first of `count` unused ids in a row. They are above last(), and above the revision, so

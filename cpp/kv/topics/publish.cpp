@@ -152,7 +152,7 @@ void Publish::accesses(const AccessVisitor& visit) const {
 }
 
 Cost Publish::cost(const Leases* /*leases*/) const {
-  Cost cost;
+  Cost cost{.steps = 1};
   for_each_publication(list(), [&](const Publication& each) {
     // Count the lease too that a retention by age would give it.
     const std::uint64_t key = Tree::memory_of({each.topic, each.topic}) + Leases::kBytesEach;

@@ -106,7 +106,8 @@ Fields Settle::fields() const {
   return with_subject({{"messages", std::move(messages)}, {"lease", ended.value()}});
 }
 
-// Its keys replace larger ones, so it also works at the data limit.
+// It must work at the data limit. The leader has reserved room for the keys of failures before
+// (engine/writes/queue_room.hpp).
 Cost Settle::cost(const Leases* leases) const {
   constexpr std::size_t kBytesPerStep = 4;
   return {0, body.size() / kBytesPerStep + (leases == nullptr ? 0 : 4 * leases->key_bound(ended))};

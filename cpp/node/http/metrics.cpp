@@ -136,6 +136,8 @@ void write_state(MetricsText& text, const Report& report) {
   text.gauge("data_bytes", "Memory that keys and values take.", status.data_bytes);
   text.gauge("data_limit_bytes", "Limit for the data: the lowest of this node and the voters.",
              status.data_bytes_max);
+  text.gauge("queue_reserve_bytes", "Part of the limit that publishes leave free for failed jobs.",
+             status.queue_reserve_bytes);
   text.gauge("data_full", "1 if writes that grow the data are refused.", status.data_full);
   text.gauge("queue_commands", "Commands that wait to be proposed.", status.queued_commands);
   text.gauge("queue_bytes", "Bytes of these commands.", status.queued_bytes);

@@ -244,6 +244,7 @@ std::string status_json(const Report& report) {
   json["data_bytes_max"] = status.data_bytes_max;
   json["data_limit_node"] = status.data_limit_node.value();
   json["data_full"] = status.data_full;
+  json["queue_reserve_bytes"] = status.queue_reserve_bytes;
   json["queue"] = {{"commands", status.queued_commands},
                    {"bytes", status.queued_bytes},
                    {"in_flight", status.slots_in_flight},

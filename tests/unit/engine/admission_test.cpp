@@ -232,11 +232,11 @@ TEST(DataLimit, OfANodeThatDoesNotVoteDoesNotCount) {
 TEST(Admission, BoundsTheDeepNodesInFlightAndCountsEachOnce) {
   constexpr std::size_t kPaths = 80;
   constexpr std::size_t kDepth = 800;
-  kv::Tree tree;
+  kv::StateMachine store;
   std::vector<std::string> deepest;
   for (std::size_t path = 0; path < kPaths; ++path) {
     const auto keys = kv::deep_keys(std::to_string(path) + "/", kDepth / 8);
-    for (const std::string& key : keys) tree.put({key, ""});
+    for (const std::string& key : keys) store.put_state(key, "");
     deepest.push_back(keys.back());
   }
   const Limits limits;
@@ -250,7 +250,7 @@ TEST(Admission, BoundsTheDeepNodesInFlightAndCountsEachOnce) {
         requests.add(RequestKey(count), bytes, *kv::parse_command(bytes.view()), at(1000)));
   };
   const auto cut = [&](std::uint64_t applied, std::uint64_t slot) {
-    return admission.cut_batch(requests, limits, {&tree, Slot(applied), Slot(slot)})
+    return admission.cut_batch(requests, limits, {&store, Slot(applied), Slot(slot)})
         .commands.size();
   };
   for (int i = 0; i < 500; ++i) enqueue(deepest.front());
