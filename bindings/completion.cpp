@@ -117,6 +117,13 @@ PythonOutcome convert(const kv::TopicPage& page) {
   return make_outcome({}, topics);
 }
 
+PythonOutcome convert(const client::DelayedPage& page) {
+  py::list messages;
+  for (const auto& [number, due, left_ms, value] : page.messages)
+    messages.append(py::make_tuple(number, due, left_ms, value));
+  return make_outcome({}, py::make_tuple(messages, py::bytes(page.next)));
+}
+
 PythonOutcome convert(const client::DeadPage& page) {
   py::list messages;
   for (const auto& [number, value, attempt, error] : page.messages)

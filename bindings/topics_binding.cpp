@@ -45,6 +45,19 @@ void list_dead(client::Topic& self, const Call& call, ClientBinding& owner, Key 
   self.dead(owner.client(), group, first, call.done);
 }
 
+void purge_topic(client::Topic& self, const Call& call, ClientBinding& owner) {
+  self.purge(owner.client(), call.done);
+}
+
+void list_delayed(client::Topic& self, const Call& call, ClientBinding& owner, Key start) {
+  self.delayed(owner.client(), start, call.done);
+}
+
+void cancel_delayed(client::Topic& self, const Call& call, ClientBinding& owner, Revision number,
+                    std::uint64_t due) {
+  self.cancel(owner.client(), number, due, call.done);
+}
+
 void list_topics(ClientBinding& self, const Call& call, Key prefix) {
   client::list_topics(self.client(), prefix, call, call.done);
 }
@@ -59,6 +72,9 @@ void define_topic(py::module_& module) {
   define_call(topic, "retain", retain, "client", "keep", "keep_for_ms", "until_acked");
   define_call(topic, "edit_group", edit_group, "client", "group", "action", "first", "second");
   define_call(topic, "dead", list_dead, "client", "group", "first");
+  define_call(topic, "purge", purge_topic, "client");
+  define_call(topic, "delayed", list_delayed, "client", "start");
+  define_call(topic, "cancel", cancel_delayed, "client", "number", "due");
 
   py::class_<client::MessageBatch> batch(module, "MessageBatch");
   batch.def(py::init<>()).def("size", &client::MessageBatch::size);

@@ -72,6 +72,7 @@ enum class Reason : std::uint8_t {
   lease_has_other_keys = 17,
   fronts_changed = 18,
   front_locked = 19,
+  too_many_groups_to_purge = 20,
 
   // Of a node.
   data_limit = 64,

@@ -82,6 +82,37 @@ void Topic::publish_many(const std::vector<std::string>& values,
   }
 }
 
+std::vector<DelayedMessage> Topic::delayed() const {
+  std::vector<DelayedMessage> all;
+  client::DelayedPage page;
+  do {
+    page = fetch<client::DelayedPage>(context_of("delayed", state_->name), [&](const auto& done) {
+      state_->core.delayed(state_->owner->core(), page.next, done);
+    });
+    for (const auto& [number, due, left_ms, value] : page.messages) {
+      all.push_back(
+          {std::string(value.view()), number.value(), std::chrono::milliseconds(left_ms), due});
+    }
+  } while (!page.next.empty());
+  return all;
+}
+
+bool Topic::cancel(const DelayedMessage& message) const {
+  const auto start = [&](const auto& done) {
+    state_->core.cancel(state_->owner->core(), Revision(message.revision), message.place, done);
+  };
+  return run(context_of("cancel", state_->name), start).count > 0;
+}
+
+bool Topic::cancel(std::uint64_t revision) const {
+  return cancel(DelayedMessage{.revision = revision});
+}
+
+std::uint64_t Topic::purge() const {
+  const auto start = [this](const auto& done) { state_->core.purge(state_->owner->core(), done); };
+  return run(context_of("purge", state_->name), start).count;
+}
+
 // --- groups -------------------------------------------------------------------------------------
 
 std::uint64_t Topic::State::edit(std::string_view call, std::string_view group,

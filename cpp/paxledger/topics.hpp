@@ -112,6 +112,14 @@ struct DeadMessage {
   std::string error;
 };
 
+// A message that was published with a delay, and is not due yet.
+struct DelayedMessage {
+  std::string value;
+  std::uint64_t revision = 0;  // Its publish has returned this.
+  std::chrono::duration<double> due_in{};
+  std::uint64_t place = 0;  // It lets Topic::cancel() skip the search.
+};
+
 struct GroupStatus {
   std::uint64_t backlog = 0;  // not given out yet
   std::uint64_t waiting = 0;  // those, and the ones that came back
@@ -153,6 +161,14 @@ class Topic {
   std::uint64_t retry_dead(std::string_view group,
                            std::optional<std::uint64_t> revision = {}) const;
   std::uint64_t drop_dead(std::string_view group, std::optional<std::uint64_t> revision = {}) const;
+
+  // Returns them with the soonest first.
+  [[nodiscard]] std::vector<DelayedMessage> delayed() const;
+  // Both delete a delayed message, and return false if it is not delayed any more.
+  bool cancel(const DelayedMessage& message) const;
+  bool cancel(std::uint64_t revision) const;
+  // Deletes all messages that are neither held nor dead, also delayed ones. Returns how many.
+  std::uint64_t purge() const;
 
   void retain(const Retention& retention) const;
   [[nodiscard]] std::uint64_t count() const;

@@ -26,7 +26,7 @@ from paxledger.coordination.caches import AsyncCache, Cache
 from paxledger.coordination.inboxes import AsyncInbox, Inbox
 from paxledger.coordination.leases import AsyncLease, Lease, LeaseStatus
 from paxledger.coordination.locks import AsyncElection, AsyncLock, Election, Lock
-from paxledger.coordination.messages import AsyncMessage, DeadMessage, Message
+from paxledger.coordination.messages import AsyncMessage, DeadMessage, DelayedMessage, Message
 from paxledger.coordination.statuses import GroupStatus, TopicStatus
 from paxledger.coordination.subscriptions import AsyncSubscription, Subscription
 from paxledger.coordination.topics import AsyncTopic, Topic
@@ -100,6 +100,7 @@ __all__ = [
     "CorruptionError",
     "DataLimit",
     "DeadMessage",
+    "DelayedMessage",
     "Difference",
     "Election",
     "Entry",

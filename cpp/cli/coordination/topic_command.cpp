@@ -18,6 +18,9 @@ struct TopicEdits : TopicArguments {
   std::optional<std::uint64_t> message;
   std::optional<std::size_t> limit;
   bool lists_dead = false;
+  bool lists_delayed = false;
+  bool purges = false;
+  std::optional<std::uint64_t> cancelled;
 };
 
 Json topic_json(const kv::TopicStatus& topic) {
@@ -44,12 +47,14 @@ Json topic_json(const kv::TopicStatus& topic) {
   return json;
 }
 
-std::string age_cell(const kv::GroupStatus& group) {
-  const auto age = client::oldest_age_of(group);
-  if (!age) return "-";
-  const auto seconds = static_cast<std::uint64_t>(*age);
+std::string seconds_cell(std::uint64_t seconds) {
   if (seconds < 120) return fmt::format("{}s", seconds);
   return seconds < 7200 ? fmt::format("{}m", seconds / 60) : fmt::format("{}h", seconds / 3600);
+}
+
+std::string age_cell(const kv::GroupStatus& group) {
+  const auto age = client::oldest_age_of(group);
+  return age ? seconds_cell(static_cast<std::uint64_t>(*age)) : "-";
 }
 
 // Adds the columns that both tables end with.
@@ -118,6 +123,57 @@ Result<ExitCode> print_dead(const CommonOptions& options, client::Client& client
   return ExitCode::ok;
 }
 
+Result<ExitCode> print_delayed(const CommonOptions& options, client::Client& client,
+                               const TopicEdits& arguments) {
+  Rows rows{{"MESSAGE", "DUE IN", "VALUE"}};
+  std::vector<std::size_t> widths;
+  std::size_t left = arguments.limit.value_or(SIZE_MAX);
+  std::string from;
+  const auto read = [&](const auto& done) {
+    client::Topic(arguments.name).delayed(client, from, done);
+  };
+  do {
+    ASSIGN_OR_RETURN(page, client::await<Result<client::DelayedPage>>(read));
+    for (const auto& [number, due, left_ms, value] : page.messages) {
+      if (left == 0) break;
+      --left;
+      Json json{{"revision", number.value()}, {"due_in_ms", left_ms}};
+      set_bytes(json, "value", value.view());
+      if (options.json()) std::cout << dump(json) << '\n';
+      rows.push_back(
+          {std::to_string(number.value()), seconds_cell(left_ms / 1000), shorten(value.view())});
+    }
+    if (!options.json() && !rows.empty()) std::cout << trimmed(format_table(rows, widths)) << '\n';
+    rows.clear();
+    from = page.next;
+  } while (!from.empty() && left > 0);
+  return ExitCode::ok;
+}
+
+Result<ExitCode> cancel_message(const CommonOptions& options, client::Client& client,
+                                const TopicEdits& arguments) {
+  const std::uint64_t number = *arguments.cancelled;
+  const client::Outcome outcome = client::await([&](const auto& done) {
+    client::Topic(arguments.name).cancel(client, Revision(number), 0, done);
+  });
+  if (!outcome.ok()) return report(options, outcome.error(), outcome.outcome_unknown);
+  if (outcome.count == 0) {
+    return Error{ErrorCode::not_found,
+                 fmt::format("{} has no delayed message {}; it may be due or cancelled already",
+                             shorten(arguments.name), number)};
+  }
+  return print(options, {{"cancelled", number}}, fmt::format("cancelled message {}", number));
+}
+
+ExitCode purge_topic(const CommonOptions& options, client::Client& client,
+                     const TopicEdits& arguments) {
+  const client::Outcome outcome =
+      client::await([&](const auto& done) { client::Topic(arguments.name).purge(client, done); });
+  if (!outcome.ok()) return report(options, outcome.error(), outcome.outcome_unknown);
+  return print(options, {{"purged", outcome.count}},
+               fmt::format("purged {} message{}", outcome.count, outcome.count == 1 ? "" : "s"));
+}
+
 client::Outcome edit_topic(client::Client& client, const TopicEdits& arguments) {
   const client::Topic topic(arguments.name);
   client::Outcome outcome;
@@ -145,6 +201,9 @@ Result<ExitCode> show_topic(const CommonOptions& options, const TopicEdits& argu
   if (const auto edited = edit_topic(client, arguments); !edited.ok())
     return report(options, edited.error(), edited.outcome_unknown);
   if (arguments.lists_dead) return print_dead(options, client, arguments);
+  if (arguments.lists_delayed) return print_delayed(options, client, arguments);
+  if (arguments.cancelled) return cancel_message(options, client, arguments);
+  if (arguments.purges) return purge_topic(options, client, arguments);
   ASSIGN_OR_RETURN(page, client::await<Result<kv::TopicPage>>([&](const auto& done) {
                      client::list_topics(
                          client, lists ? arguments.prefix : kv::TopicKeys(arguments.name).prefix,
@@ -155,6 +214,23 @@ Result<ExitCode> show_topic(const CommonOptions& options, const TopicEdits& argu
   if (lists) return print_topics(options, page.topics);
   return print_topic(options,
                      page.topics.empty() ? kv::TopicStatus{arguments.name} : page.topics.front());
+}
+
+// Each excludes the other two, and the options in `others`.
+void add_delay_and_purge_options(Command& command, TopicEdits& topic, usage::Words others) {
+  others.emplace_back("--message");
+  command.option("--delayed", topic.lists_delayed, "List the messages that are not due yet")
+      .needs("topic")
+      .excluded = others;
+  others.insert(others.end(), {"--delayed", "--limit"});
+  command.option("--cancel", topic.cancelled, "Delete the delayed message with this number")
+      .positive()
+      .needs("topic")
+      .excluded = others;
+  others.emplace_back("--cancel");
+  command.option("--purge", topic.purges, "Delete all messages that are neither held nor dead")
+      .needs("topic")
+      .excluded = others;
 }
 
 }  // namespace
@@ -168,7 +244,7 @@ void add_topic_command(CommandLine& line) {
   command.option("--prefix", topic->prefix, "Only topics whose names start with this")
       .may_be_empty()
       .excludes({"topic"});
-  add_limit(command, topic->limit, "topics or dead messages");
+  add_limit(command, topic->limit, "topics or messages");
   command.option("--keep", topic->retention.keep, "Keep only this number of messages, the newest")
       .positive()
       .needs("topic");
@@ -207,6 +283,7 @@ void add_topic_command(CommandLine& line) {
       .excludes({"--add-group", "--delete-group", "--dead"});
   command.option("--new", topic->member.skips_old, "Leave out the present messages")
       .needs("--add-group");
+  add_delay_and_purge_options(command, *topic, earlier);
   command.example("Show the backlog of all topics", "paxledger topic");
   command.example("List the jobs that failed too often", "paxledger topic jobs --dead workers");
 }

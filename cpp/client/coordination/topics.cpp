@@ -19,20 +19,24 @@ DeadMessage dead_message_of(const kv::Entry& mark) {
           error.is_string() ? error.get<std::string>() : printable(detail)};
 }
 
-// One command changes a bounded number of dead letters, and says where the next must continue.
-Async<Outcome> edit_until_done(Client& client, kv::GroupKeys group, kv::EditTopic::Edit edit) {
+// One command changes a bounded number of messages, and says where the next must continue.
+Async<Outcome> edit_until_done(Client& client, std::string prefix, kv::EditTopic::Edit edit) {
   const AsyncCalls calls(client);
   const CallOptions call{};
   std::uint64_t count = 0;
   for (;;) {
     const std::string body = edit.encode();
-    const kv::Operation command = kv::EditTopic{{group.prefix, body}};
+    const kv::Operation command = kv::EditTopic{{prefix, body}};
     Outcome outcome = co_await calls.execute(command, call);
     const auto edited = kv::EditTopic::Edited::of(outcome.ok() ? outcome.value.view() : "");
     count += edited.count;
     outcome.count = count;
+    if (!outcome.ok() && count > 0)
+      outcome.message += " (" + std::to_string(count) + " messages were done before that)";
     if (edited.next == Revision(0)) co_return std::move(outcome);
     edit.first = edited.next.value();
+    // Leave later messages alone, or busy publishers would keep this running.
+    edit.second = std::min(edit.second, outcome.revision.value());
   }
 }
 
@@ -160,7 +164,11 @@ void Topic::retain(Client& client, const kv::Retention& retention, Client::Callb
 
 void Topic::edit_group(Client& client, std::string_view group, const kv::EditTopic::Edit& edit,
                        const Client::Callback& done) const {
-  spawn(edit_until_done(client, kv::GroupKeys(keys_, group), edit), done);
+  spawn(edit_until_done(client, kv::GroupKeys(keys_, group).prefix, edit), done);
+}
+
+void Topic::purge(Client& client, const Client::Callback& done) const {
+  spawn(edit_until_done(client, keys_.prefix, {Action::purge, 0, UINT64_MAX}), done);
 }
 
 void Topic::dead(Client& client, std::string_view group, Revision from,

@@ -34,6 +34,18 @@ struct DeadPage {
   Revision next;  // 0 at the end
 };
 
+// A message that was published with a delay, and is not due yet.
+struct DelayedMessage {
+  Revision number;        // Its publish has returned this.
+  std::uint64_t due = 0;  // on the clock of its topic; it lets Topic::cancel() skip the search
+  std::uint64_t left_ms = 0;
+  SharedBytes value;
+};
+struct DelayedPage {
+  std::vector<DelayedMessage> messages;
+  std::string next;  // empty at the end
+};
+
 class Topic {
  public:
   using Action = kv::EditTopic::Action;
@@ -50,6 +62,16 @@ class Topic {
   // Reads one page of a group's dead letters, from the message with the number `from` on.
   void dead(Client& client, std::string_view group, Revision from,
             const Done<DeadPage>& done) const;
+  // Deletes all messages that are neither held nor dead. Outcome::count is their number, also after
+  // an error.
+  void purge(Client& client, const Client::Callback& done) const;
+  // Reads one page of the delayed messages, the soonest first. `from` is empty, or `next` of a
+  // page.
+  void delayed(Client& client, std::string from, const Done<DelayedPage>& done) const;
+  // Deletes a delayed message. Outcome::count is 0 if it was not delayed any more, and else 1.
+  // If `due` is 0, it searches the keys of all delayed messages.
+  void cancel(Client& client, Revision number, std::uint64_t due,
+              const Client::Callback& done) const;
   // Returns the query of a watch whose changes are the messages, with their numbers as revisions.
   [[nodiscard]] WatchQuery messages(bool skips_old) const;
 

@@ -62,6 +62,10 @@ Error Refusal::error() const {
       return {ErrorCode::too_large,
               "a topic that keeps messages until they are acknowledged may have 100 groups",
               reason};
+    case Reason::too_many_groups_to_purge:
+      return {ErrorCode::too_large,
+              "a topic with more than 1000 groups cannot be purged; delete groups, or the topic",
+              reason};
     case Reason::invalid_cursor:
       return {ErrorCode::bad_request,
               "invalid value of \"" + printable(key) + "\"; delete it to start the group again",

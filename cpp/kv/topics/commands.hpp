@@ -195,7 +195,7 @@ struct Settle : TopicOperation<Settle> {
 
 // --- edit ---------------------------------------------------------------------------------------
 
-// Changes a group, or the retention.
+// Changes a group or the retention, or purges the topic.
 struct EditTopic : TopicOperation<EditTopic> {
   enum class Action : std::uint8_t {
     add_group = 1,  // Adds the group unless it exists. It begins at the message `first`.
@@ -206,6 +206,7 @@ struct EditTopic : TopicOperation<EditTopic> {
     grant,               // Grants a member a lease of `first` milliseconds, also at the data limit.
     retain,              // Keeps `first` messages, each for `second` milliseconds.
     retain_until_acked,  // Does the same, and also deletes what all groups have acknowledged.
+    purge,               // Deletes messages from `first` to `second` (purge.hpp).
   };
   struct Edit {
     Action action = Action::add_group;
@@ -217,8 +218,8 @@ struct EditTopic : TopicOperation<EditTopic> {
   // The decoded result of the command.
   struct Edited {
     ClusterTime time;         // It is never 0, so it can serve as Take::Request::joined.
-    std::uint64_t count = 0;  // It counts groups or dead letters. For `grant`, it is the lease.
-    Revision next;            // This is the first dead letter that is left, or 0.
+    std::uint64_t count = 0;  // It counts groups or messages. For `grant`, it is the lease.
+    Revision next;            // This is the first message that is left, or 0.
 
     static Edited of(std::string_view value);
   };
@@ -226,6 +227,7 @@ struct EditTopic : TopicOperation<EditTopic> {
   static constexpr Traits kTraits{
       .kind = CommandKind::edit_topic, .name = "edit_topic", .helps_to_free = true};
   [[nodiscard]] Edit edit() const;
+  [[nodiscard]] Need need() const;
   [[nodiscard]] std::string_view validate() const;
   [[nodiscard]] std::string text(const TextContext& context) const;
   [[nodiscard]] Fields fields() const;

@@ -1,17 +1,24 @@
-// kv::EditTopic: adds, deletes and rewinds groups, handles dead letters, and sets the retention.
+// kv::EditTopic: adds, deletes and rewinds groups, handles dead letters, sets the retention, and
+// purges a topic.
 #include <algorithm>
 #include <array>
 
 #include "kv/topics/commands.hpp"
+#include "kv/topics/purge.hpp"
 #include "kv/topics/topic_writer.hpp"
 
 namespace paxledger::kv {
 namespace {
 
 std::string action_name(EditTopic::Action action) {
-  constexpr std::array kNames = {"add_group", "delete_group", "rewind", "retry_dead",
-                                 "drop_dead", "grant",        "retain", "retain_until_acked"};
+  constexpr std::array kNames = {"add_group",  "delete_group",       "rewind",
+                                 "retry_dead", "drop_dead",          "grant",
+                                 "retain",     "retain_until_acked", "purge"};
   return kNames.at(static_cast<std::size_t>(action) - 1);
+}
+
+bool sets_retention(EditTopic::Action action) {
+  return action == EditTopic::Action::retain || action == EditTopic::Action::retain_until_acked;
 }
 
 struct Editing {
@@ -33,6 +40,10 @@ struct Editing {
     if ((adds || edit.action == retain_until_acked) &&
         groups_of(writes.tree(), group.topic, most + 1).size() > most) {
       return Refusal{Reason::too_many_groups};
+    }
+    if (edit.action == purge &&
+        groups_of(writes.tree(), group.topic, kPurgedGroupsMax + 1).size() > kPurgedGroupsMax) {
+      return Refusal{Reason::too_many_groups_to_purge};
     }
     return topic.check(2);
   }
@@ -96,6 +107,13 @@ struct Editing {
     edited.count = lease.value();
   }
 
+  void purge_topic() {
+    const Purged purged =
+        purge_messages(writes, topic, Revision(edit.first), Revision(edit.second));
+    edited.count = purged.count;
+    edited.next = purged.next;
+  }
+
   void set_retention() {
     writes.put(group.topic.retention_key(), Retention{edit.first, edit.second}.encode());
     if (edit.action == retain) {
@@ -122,6 +140,11 @@ EditTopic::Edit EditTopic::edit() const {
           in.number<std::uint64_t>()};
 }
 
+Need EditTopic::need() const {
+  if (edit().action == Action::purge) return {Version(4), "a purge"};
+  return TopicOperation::need();
+}
+
 EditTopic::Edited EditTopic::Edited::of(std::string_view value) {
   ByteReader in(value);
   return {in.id<ClusterTime>(), in.number<std::uint64_t>(), in.id<Revision>()};
@@ -129,9 +152,10 @@ EditTopic::Edited EditTopic::Edited::of(std::string_view value) {
 
 std::string_view EditTopic::validate() const {
   const auto [action, first, second] = edit();
-  if (edit().encode() != body || action < Action::add_group || action > Action::retain_until_acked)
+  if (edit().encode() != body || action < Action::add_group || action > Action::purge)
     return "expected an action and two numbers";
   if (action == Action::grant && !check_ttl(first)) return "expected a time to live";
+  if (action == Action::purge) return is_of_topic() ? "" : "expected a topic";
   if (action < Action::retain) return is_of_group() ? "" : "expected a group";
   return is_of_topic() && (second == 0 || check_ttl(second)) ? ""
                                                              : "expected a topic and its retention";
@@ -141,7 +165,7 @@ std::string EditTopic::text(const TextContext& context) const {
   const auto [action, first, second] = edit();
   std::string text = "edit " + subject(context) + ": " + action_name(action);
   if (action == Action::grant) return text + " a lease for " + std::to_string(first) + " ms";
-  if (action >= Action::retain) return text + " " + Retention{first, second}.encode();
+  if (sets_retention(action)) return text + " " + Retention{first, second}.encode();
   if (first == 0) return text;
   return text + " from " + (first == UINT64_MAX ? "now" : std::to_string(first));
 }
@@ -153,7 +177,7 @@ Fields EditTopic::fields() const {
 
 Cost EditTopic::cost(const Leases* /*leases*/) const {
   if (edit().action == Action::grant) return {Leases::kBytesEach, 0};
-  const bool adds = edit().action == Action::add_group || edit().action >= Action::retain;
+  const bool adds = edit().action == Action::add_group || sets_retention(edit().action);
   return {adds ? 2 * Tree::memory_of({prefix, body}) : 0, kMessagesAtOnceMax};
 }
 
@@ -178,6 +202,9 @@ CommandResult EditTopic::run(WriteTransaction& writes) const {
       break;
     case Action::grant:
       editing.grant_lease();
+      break;
+    case Action::purge:
+      editing.purge_topic();
       break;
     default:
       editing.set_retention();

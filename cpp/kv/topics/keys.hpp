@@ -43,6 +43,9 @@ struct TopicKeys {
   [[nodiscard]] std::string sweep_key() const { return prefix + "sweep"; }
   [[nodiscard]] std::string timer_key() const { return prefix + "timer"; }
   [[nodiscard]] std::string delayed_prefix() const { return prefix + "delayed/"; }
+  [[nodiscard]] std::string delayed_key(std::uint64_t due, Revision message) const {
+    return with_number(with_number(delayed_prefix(), Revision(due)) + "/", message);
+  }
   [[nodiscard]] std::string retry_prefix() const { return prefix + "retry/"; }
   [[nodiscard]] std::string id_prefix() const { return prefix + "id/"; }
   [[nodiscard]] std::string time_prefix() const { return prefix + "time/"; }

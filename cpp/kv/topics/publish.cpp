@@ -61,9 +61,7 @@ Revision add_publication(WriteTransaction& writes, TopicWriter& topic, const Pub
   if (message.delay_ms == 0) {
     topic.add_message(number, message.value);
   } else {
-    const Revision due(topic.due_in(message.delay_ms));
-    writes.put(with_number(with_number(topic.keys().delayed_prefix(), due) + "/", number),
-               message.value);
+    writes.put(topic.keys().delayed_key(topic.due_in(message.delay_ms), number), message.value);
   }
   return number;
 }

@@ -69,6 +69,11 @@ const std::vector<GroupPlace>& TopicWriter::acking_groups() {
   return *groups_;
 }
 
+void TopicWriter::drop(Revision message) {
+  if (writes_.remove({with_number(keys_.message_prefix(), message)}) > 0)
+    dropped_.push_back(message);
+}
+
 void TopicWriter::drop_if_acknowledged(Revision message) {
   const auto has = [&](const std::string& prefix) {
     ++writes_.block_work().keys;

@@ -40,6 +40,8 @@ class TopicWriter {
   // Makes the message a dead letter. `error` is a JSON string. Precondition: its `open/N` is gone.
   void dead_letter(const GroupKeys& group, Revision message, std::uint64_t attempts,
                    std::string_view error);
+  // Deletes a message that this command has not written.
+  void drop(Revision message);
   // Deletes the message if the retention is `until_acked` and no group needs it. Call it after all
   // changes of groups.
   void drop_if_acknowledged(Revision message);

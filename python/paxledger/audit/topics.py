@@ -59,8 +59,8 @@ def _is_valid(kind: str, key: bytes, body: Reader) -> bool:
     elif kind == "edit_topic":
         action, first, second = (body.integer(size) for size in (1, 8, 8))
         subject = GROUP if action < 7 else TOPIC
-        ttl_ms = first if action == 6 else second if action > 6 and second else TTL_MS.start
-        fits = 1 <= action <= 8 and ttl_ms in TTL_MS
+        ttl_ms = first if action == 6 else second if action in (7, 8) and second else TTL_MS.start
+        fits = 1 <= action <= 9 and ttl_ms in TTL_MS
     else:
         subject, fits = TOPIC, True
         while body.left:

@@ -12,7 +12,7 @@ A message of a subscription without a group has no `_hold`, and settling it does
 from __future__ import annotations
 
 import functools
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import IntEnum
 from functools import partial
 from typing import Any
@@ -218,3 +218,25 @@ class DeadMessage:
     attempt: int
     error: str
     value: Any
+
+
+@dataclass(frozen=True)
+class DelayedMessage:
+    """A message that was published with a delay, and is not due yet.
+
+    Attributes:
+        revision: What its `publish` returned. It gets another number when it is due.
+        due_in: About how many seconds were left when it was listed.
+        value: What was published; an `Undecodable` if the codec cannot read it.
+
+    Example:
+        >>> reminders = db.topic("reminders")
+        >>> _ = reminders.publish("call back", delay=3600)
+        >>> [(each.value, reminders.cancel(each)) for each in reminders.delayed()]
+        [(b'call back', True)]
+    """
+
+    revision: int
+    due_in: float
+    value: Any
+    _due: int = field(default=0, repr=False)  # With the revision, this gives its key.

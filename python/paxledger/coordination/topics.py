@@ -14,7 +14,13 @@ from typing import Any, TypeVar
 from paxledger import _core
 from paxledger.codecs import Codec, Lenient
 from paxledger.coordination.holds import Ttl, delay_ms, name_bytes, ttl_ms
-from paxledger.coordination.messages import AsyncMessage, DeadMessage, Message, publish_terms
+from paxledger.coordination.messages import (
+    AsyncMessage,
+    DeadMessage,
+    DelayedMessage,
+    Message,
+    publish_terms,
+)
 from paxledger.coordination.statuses import GroupStatus, topics_of
 from paxledger.coordination.subscriptions import (
     AsyncSubscription,
@@ -107,6 +113,48 @@ class BaseTopic:
             error.message += f" (the first {written} messages were published before)"
             raise
         return written
+
+    @streams
+    def delayed(self) -> Stream[DelayedMessage]:
+        """Yield the messages whose `delay` has not ended, the soonest first."""
+        start = b""
+        decode = Lenient(self._codec).decode
+        while True:
+            send = partial(self._core.delayed, self._client._core, start)
+            page = yield self._client._read_call("delayed", self.name, send, lambda end: end)
+            found, start = page.value
+            messages = [
+                DelayedMessage(revision, left_ms / 1000, decode(data), due)
+                for revision, due, left_ms, data in found
+            ]
+            yield Items(messages)
+            if not start:
+                return
+
+    @waits
+    def cancel(self, message: DelayedMessage | int) -> Steps[bool]:
+        """Delete a delayed message. Return False if it is not delayed any more.
+
+        Args:
+            message: An item of `delayed`, or the result of `publish`. For that number, the client
+                searches the keys of the topic's delayed messages.
+        """
+        if isinstance(message, DelayedMessage):
+            place = message.revision, message._due
+        else:
+            place = whole(message, "message", 1, U64_MAX), 0
+        send = partial(self._core.cancel, self._client._core, *place)
+        return bool((yield self._client._write_call("cancel", self.name, send, its_count)))
+
+    @waits
+    def purge(self) -> Steps[int]:
+        """Delete its messages, also delayed ones and retries, and return how many.
+
+        Held messages, dead letters, the groups and the retention stay. A large purge takes several
+        steps, so after an error a part of the messages may be gone.
+        """
+        send = partial(self._core.purge, self._client._core)
+        return int((yield self._client._write_call("purge", self.name, send, its_count)))
 
     @waits
     def add_group(self, group: Key, *, new: bool = False) -> Steps[bool]:
