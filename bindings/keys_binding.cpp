@@ -1,6 +1,7 @@
 // The calls of the client for keys and transactions.
 #include "client/coordination/topics.hpp"
 #include "client_binding.hpp"
+#include "errors.hpp"
 #include "transaction_binding.hpp"
 
 namespace paxledger::bindings {
@@ -55,8 +56,9 @@ void write_key(ClientBinding& self, const Call& call, Key key,
                     terms_of(self, guards, receipt), call, call.done);
 }
 
-void increment(ClientBinding& self, const Call& call, Key key, std::int64_t amount) {
-  self.client().execute(kv::Increment{key, amount}, call, call.done);
+void increment(ClientBinding& self, const Call& call, Key key, std::int64_t amount,
+               std::uint64_t ttl_ms) {
+  client::increment(self.client(), {key, amount}, ttl_ms, call, call.done);
 }
 
 void remove_range(ClientBinding& self, const Call& call, const kv::KeyRange& range) {
@@ -147,6 +149,9 @@ void define_attempt(py::module_& module) {
   attempt.def("write",
               [](Attempt& self, Key key, const std::optional<py::bytes>& value, LeaseId lease,
                  std::uint64_t ttl_ms) { self.core->write(step_of(key, value, lease, ttl_ms)); });
+  attempt.def("increment", [](Attempt& self, Key key, std::int64_t amount, std::uint64_t ttl_ms) {
+    value_or_raise(self.core->increment(key, amount, ttl_ms));
+  });
   attempt.def("remove_range", [](Attempt& self, const kv::KeyRange& range) {
     self.core->write({kv::Step::Kind::remove, kv::Keys::of(range)});
   });
@@ -172,7 +177,7 @@ void define_keys(py::module_& module, ClientClass& client) {
   define_call(client, "put", plain_put, "key", "value");
   define_call(client, "write_key", write_key, "key", "value", "lease", "ttl_ms", "revision",
               "guards", "receipt");
-  define_call(client, "increment", increment, "key", "amount");
+  define_call(client, "increment", increment, "key", "amount", "ttl_ms");
   define_call(client, "remove_range", remove_range, "bounds");
   define_call(client, "commit", commit, "transaction", "guards", "receipt");
   define_call(client, "put_batch", put_batch, "source");

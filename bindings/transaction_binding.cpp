@@ -32,9 +32,9 @@ using Bytes = std::string_view;
 using PythonCondition =
     std::tuple<std::uint8_t, std::uint8_t, Bytes, std::optional<Bytes>, std::uint64_t, Bytes>;
 // kind, key, end of the range, value, previous, reverse, keys only, count, limit, lease,
-// time to live, numbered
+// time to live, numbered, increments
 using PythonStep = std::tuple<std::uint8_t, Bytes, std::optional<Bytes>, Bytes, bool, bool, bool,
-                              bool, std::uint32_t, std::uint64_t, std::uint64_t, bool>;
+                              bool, std::uint32_t, std::uint64_t, std::uint64_t, bool, bool>;
 
 py::bytes encode_transaction(const std::vector<PythonCondition>& when,
                              const std::vector<PythonStep>& then,
@@ -49,10 +49,10 @@ py::bytes encode_transaction(const std::vector<PythonCondition>& when,
   }
   for (const auto* const steps : {&then, &otherwise}) {
     for (const auto& [kind, key, to, value, previous, reverse, keys_only, count, limit, lease,
-                      ttl_ms, numbered] : *steps) {
+                      ttl_ms, numbered, increments] : *steps) {
       const kv::Step step{
-          kv::Step::Kind{kind}, {key, to}, value,   previous, reverse, keys_only, count, limit,
-          LeaseId(lease),       ttl_ms,    numbered};
+          kv::Step::Kind{kind}, {key, to}, value,    previous,  reverse, keys_only, count, limit,
+          LeaseId(lease),       ttl_ms,    numbered, increments};
       if (steps == &then) {
         writer.then(step);
       } else {

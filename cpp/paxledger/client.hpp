@@ -131,6 +131,8 @@ class Transaction {
   std::vector<Entry> scan(const op::Keys& keys, const op::Options& options = {});
   // Only the options `lease` and `ttl` apply.
   void put(std::string_view key, std::string_view value, const op::Options& options = {});
+  // As op::increment. It reads nothing, so it causes no conflict. A later get() sees the sum.
+  void increment(std::string_view key, std::int64_t amount = 1, const op::Options& options = {});
   void remove(std::string_view key);
   void remove_prefix(std::string_view prefix);
   void remove_all();
@@ -270,6 +272,10 @@ class Client {
   // Adds to a decimal number, atomically and once, and returns the sum. A missing key counts as 0.
   std::int64_t increment(std::string_view key, std::int64_t amount = 1,
                          const CallOptions& options = {});
+  // Does the same. If this creates the key, the key is deleted after `ttl`.
+  std::int64_t increment_with_ttl(std::string_view key, std::int64_t amount,
+                                  std::chrono::duration<double> ttl,
+                                  const CallOptions& options = {});
 
   // Returns the value of a key, or nothing if it does not exist.
   std::optional<std::string> get(std::string_view key, const ReadOptions& options = {});

@@ -88,6 +88,12 @@ kv::Step step_of(op::Operation::Kind kind, kv::Keys keys, std::string_view value
   step.lease = LeaseId(lease);
   step.ttl_ms = ttl ? milliseconds_of(*ttl) : 0;
   step.numbered = numbered;
+  if (kind == op::Operation::Kind::increment) {
+    if (lease != 0 || previous || numbered)
+      throw BadRequest("an increment takes only the option ttl");
+    step.kind = kv::Step::Kind::put;
+    step.increments = true;
+  }
   return step;
 }
 

@@ -129,4 +129,12 @@ std::int64_t Client::increment(std::string_view key, std::int64_t amount,
   return std::stoll(std::string(sum.value.view()));
 }
 
+std::int64_t Client::increment_with_ttl(std::string_view key, std::int64_t amount, Seconds ttl,
+                                        const CallOptions& options) {
+  const auto start = [&](const auto& done) {
+    client::increment(state()->core(), {key, amount}, milliseconds_of(ttl), call_of(options), done);
+  };
+  return std::stoll(std::string(run(context_of("increment", key), start).value.view()));
+}
+
 }  // namespace paxledger

@@ -50,6 +50,12 @@ void Transaction::put(std::string_view key, std::string_view value, const op::Op
   attempt_->core->write(step_of(op::Operation::Kind::put, {key}, value, options));
 }
 
+void Transaction::increment(std::string_view key, std::int64_t amount, const op::Options& options) {
+  const kv::Step step = step_of(op::Operation::Kind::increment, {key}, {}, options);
+  const auto added = attempt_->core->increment(std::string(key), amount, step.ttl_ms);
+  if (!added) throw BadRequest(added.error().message);
+}
+
 void Transaction::remove(std::string_view key) {
   attempt_->core->write({kv::Step::Kind::remove, {key}});
 }

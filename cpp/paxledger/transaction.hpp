@@ -144,7 +144,7 @@ struct Options {
 };
 
 struct Operation {
-  enum class Kind : std::uint8_t { put = 1, remove, get, commit };
+  enum class Kind : std::uint8_t { put = 1, remove, get, commit, increment };
   Kind kind;
   Keys keys;
   std::string value{};
@@ -154,6 +154,11 @@ struct Operation {
 
 inline Operation put(std::string key, std::string value, Options options = {}) {
   return {Operation::Kind::put, std::move(key), std::move(value), options};
+}
+// Adds to a number, as Client::increment does. Its result has one entry, whose value is the sum.
+// Only the option `ttl` applies, and only if this creates the key.
+inline Operation increment(std::string key, std::int64_t amount = 1, Options options = {}) {
+  return {Operation::Kind::increment, std::move(key), std::to_string(amount), options};
 }
 inline Operation remove(Keys keys, Options options = {}) {
   return {Operation::Kind::remove, std::move(keys), {}, options};
@@ -167,7 +172,7 @@ inline Operation commit(Branches nested) {
 
 // The result of one operation.
 struct Result {
-  std::vector<Entry> entries;  // found, or replaced
+  std::vector<Entry> entries;  // found, replaced, or incremented
   std::uint64_t count = 0;     // keys that were found or removed
   bool more = false;           // the range has further keys
   // These are set for a nested transaction.

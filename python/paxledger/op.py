@@ -24,7 +24,7 @@ from dataclasses import dataclass
 from typing import Any, NoReturn
 
 from paxledger.codecs import Codec
-from paxledger.coordination.holds import Held, Ttl, lease_and_ttl
+from paxledger.coordination.holds import Held, Ttl, lease_and_ttl, ttl_ms
 from paxledger.transport.arguments import U64_MAX, Key, key_bytes, key_range
 from paxledger.transport.connection import whole
 
@@ -37,6 +37,7 @@ __all__ = [
     "delete",
     "exists",
     "get",
+    "increment",
     "lease",
     "missing",
     "put",
@@ -358,6 +359,24 @@ def put(
         lease=number,
         ttl_ms=milliseconds,
         numbered=bool(numbered),
+    )
+
+
+def increment(key: Key, amount: int = 1, *, ttl: Ttl | None = None) -> Operation:
+    """Add to a number, as `Client.increment` does. The result is the sum.
+
+    If the key holds something else, the whole transaction raises BadRequest and has no effect.
+
+    Example:
+        >>> from paxledger import op
+        >>> db.commit(then=[op.increment("sold", 2), op.increment("stock", -2)]).results
+        [2, -2]
+    """
+    return Operation(
+        "increment",
+        Keys(key_bytes(key), None, key),
+        whole(amount, "amount", -(1 << 63), (1 << 63) - 1),
+        ttl_ms=0 if ttl is None else ttl_ms(ttl),
     )
 
 

@@ -94,7 +94,10 @@ Result<ExitCode> delete_prefix(const CommonOptions& options, const KeyArguments&
 
 Result<ExitCode> increment(const CommonOptions& options, Connection& connection,
                            const KeyArguments& arguments) {
-  const auto sum = connection.client->execute(kv::Increment{arguments.key, arguments.amount}).get();
+  const client::Outcome sum = client::await([&](const auto& done) {
+    client::increment(*connection.client, {arguments.key, arguments.amount}, arguments.ttl_ms, {},
+                      done);
+  });
   if (!sum.ok()) return report(options, sum.error(), sum.outcome_unknown);
   Json json{{"revision", sum.revision.value()}, {"height", sum.height.value()}};
   set_bytes(json, "key", arguments.key);
@@ -209,7 +212,9 @@ void add_key_commands(CommandLine& line) {
   Command& adding = line.add("increment", "Add to a number, and print the result", increment, keys);
   add_key(adding, *keys, "If it does not exist, it counts as 0").required();
   adding.option("amount", keys->amount, "May be negative");
+  add_ttl(adding, "--ttl", keys->ttl_ms, "If this creates the key, delete it after this time");
   adding.example("Count a visit", "paxledger increment visits");
+  adding.example("Count the logins of one minute", "paxledger increment logins/alice --ttl 1m");
 }
 
 }  // namespace paxledger::cli

@@ -32,6 +32,8 @@ void add_result_lines(const kv::StepResult& transaction, const std::string& inde
     if (step.kind == Kind::transaction) {
       text += result.succeeded ? "transaction succeeded" : "transaction: conditions failed";
       add_result_lines(result, indent + "  ", text);
+    } else if (step.increments) {
+      text += "incremented " + key;
     } else if (step.kind == Kind::put) {
       text += "put " + key + (step.numbered ? "<revision>" : "");
     } else if (step.keys.to) {

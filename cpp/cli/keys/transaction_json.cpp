@@ -60,6 +60,22 @@ class Members {
     fail(fmt::format("\"{}\" must be a whole number from 0 to {}", name, most));
     return 0;
   }
+  // Returns 0 if there is none.
+  [[nodiscard]] std::uint64_t ttl_ms() const {
+    if (!has("ttl_ms")) return 0;
+    const std::uint64_t milliseconds = number("ttl_ms");
+    if (const auto checked = kv::check_ttl(milliseconds); !checked) fail(checked.error().message);
+    return milliseconds;
+  }
+  // Returns the amount of an increment, as its digits.
+  [[nodiscard]] std::string amount() const {
+    if (!has("amount")) return "1";
+    const Json& given = json_.at("amount");
+    std::string digits = given.is_number_integer() ? dump(given) : "";
+    if (!kv::parse_number(digits))
+      fail(R"("amount" must be a whole number of 64 bits, such as -7)");
+    return digits;
+  }
   [[nodiscard]] bool flag(const std::string& name) const {
     if (has(name) && !json_.at(name).is_boolean()) fail("\"" + name + "\" must be true or false");
     return get_or(json_, name.c_str(), false);
@@ -182,17 +198,24 @@ kv::Step step_from(Members& json, std::size_t depth, std::string& value) {
     value = json.bytes("value");
     kv::Step put{Kind::put, keys, value, json.flag("previous")};
     if (json.has("lease")) put.lease = LeaseId(json.number("lease"));
-    if (json.has("ttl_ms")) put.ttl_ms = json.number("ttl_ms");
-    if (json.has("ttl_ms") && !kv::check_ttl(put.ttl_ms))
-      json.fail(kv::check_ttl(put.ttl_ms).error().message);
+    put.ttl_ms = json.ttl_ms();
     if (json.has("lease") && (json.has("ttl_ms") || put.lease == kNoLease))
       json.fail(R"(expected either a "lease" above 0 or "ttl_ms")");
     put.numbered = json.flag("numbered");
     return put;
   }
+  if (op == "increment") {
+    json.allow({"op", "key", "amount", "ttl_ms"});
+    value = json.amount();
+    return {.kind = Kind::put,
+            .keys = json.keys(),
+            .value = value,
+            .ttl_ms = json.ttl_ms(),
+            .increments = true};
+  }
   if (op == "delete") return {Kind::remove, keys_to_delete(json), {}, json.flag("previous")};
   if (op != "get" && op != "scan")
-    json.fail("\"op\" must be put, delete, get, scan or transaction");
+    json.fail("\"op\" must be put, delete, get, scan, increment or transaction");
   json.allow({"op", "key", "prefix", "start", "stop", "limit", "reverse", "keys_only", "count"});
   return {.keys = json.keys(),
           .reverse = json.flag("reverse"),
@@ -237,7 +260,7 @@ Json results_json(const kv::StepResult& transaction) {
     if (step.kind == kv::Step::Kind::remove) json["deleted"] = result.count;
     if (step.kind == kv::Step::Kind::get)
       json.update({{"count", result.count}, {"more", result.more}});
-    if (step.kind != kv::Step::Kind::get && !step.previous) continue;
+    if (step.kind != kv::Step::Kind::get && !step.previous && !step.increments) continue;
     Json& items = json[step.previous ? "previous" : "items"] = Json::array();
     for (const kv::Entry& entry : result.decode_entries()) {
       Json& item = items.emplace_back();

@@ -8,10 +8,29 @@
 #include "kv/transactions/transaction_results.hpp"
 
 namespace paxledger::client {
+namespace {
+
+Result<SharedBytes> sum_for_key(std::string_view key, std::string_view number,
+                                std::int64_t amount) {
+  kv::Sum sum = kv::Sum::of(number, amount);
+  if (sum.refusal != Reason::none) return kv::Refusal{.reason = sum.refusal, .key = key}.error();
+  return SharedBytes(std::move(sum.value));
+}
+
+}  // namespace
 
 bool Attempt::is_own(const std::string& key) const {
   return written_.contains(key) ||
          std::ranges::any_of(removed_, [&](const auto& range) { return range.contains(key); });
+}
+
+Result<void> Attempt::add_own_amount(const std::string& key,
+                                     std::optional<kv::ScanItem>& item) const {
+  const auto added = added_.find(key);
+  if (added == added_.end()) return {};
+  ASSIGN_OR_RETURN(sum, sum_for_key(key, item ? item->value.view() : "0", added->second.amount));
+  item = kv::ScanItem{SharedBytes(key), std::move(sum)};
+  return {};
 }
 
 bool Attempt::accepts(Revision revision) {
@@ -40,6 +59,7 @@ Attempt::Lookup Attempt::look_up_locally(const std::vector<std::string>& keys) {
     if (is_own(key)) continue;
     if (read_.contains(key)) {
       item = read_.at(key);
+      if (lookup.sums) lookup.sums = add_own_amount(key, item);
     } else {
       lookup.unread.push_back(key);
     }
@@ -51,6 +71,7 @@ Async<Result<Entries>> Attempt::read_keys(Client& client, std::vector<std::strin
   const auto self = shared_from_this();
   for (;;) {
     Lookup lookup = look_up_locally(keys);
+    if (!lookup.sums) co_return lookup.sums.error();
     if (lookup.unread.empty()) co_return std::move(lookup.known);
     const auto ask = [&](const Done<Entries>& done) {
       client::get_many(client, lookup.unread, kv::Consistency::linearizable, lookup.revision, call_,
@@ -105,12 +126,20 @@ Result<Entries> Attempt::merge(const Query& query, const Scanned& scanned) {
   for (const auto& [key, put] : written_) {
     if (put && range.contains(key)) items.emplace_back(kv::ScanItem{SharedBytes(key), put->value});
   }
+  std::ranges::sort(stored);
+  for (const auto& [key, addition] : added_) {
+    if (range.contains(key) && !std::ranges::binary_search(stored, key))
+      items.emplace_back(kv::ScanItem{SharedBytes(key), SharedBytes::copy_of("0")});
+  }
   std::ranges::sort(items, {}, [](const auto& item) { return item->key.view(); });
   if (query.reverse) std::ranges::reverse(items);
   if (items.size() >= query.limit) {  // keys beyond the last one do not matter
     items.resize(query.limit);
     const std::string last(items.back()->key.view());
     range = query.reverse ? kv::KeyRange{last, range.to} : kv::KeyRange{range.from, last + '\0'};
+  }
+  if (!added_.empty() && !query.keys_only) {
+    for (auto& item : items) RETURN_IF_ERROR(add_own_amount(std::string(item->key.view()), item));
   }
   std::erase_if(stored, [&](const std::string& key) { return !range.contains(key); });
   using Target = kv::Condition::Target;
@@ -123,7 +152,9 @@ Result<Entries> Attempt::merge(const Query& query, const Scanned& scanned) {
 void Attempt::write(const kv::Step& step) {
   const std::lock_guard lock(mutex_);
   const kv::KeyRange range = step.keys.range();
+  if (!step.keys.to) added_.erase(range.from);
   if (step.keys.to) {
+    std::erase_if(added_, [&](const auto& each) { return range.contains(each.first); });
     std::erase_if(written_, [&](const auto& each) { return range.contains(each.first); });
     removed_.push_back(range);
   } else if (step.kind == kv::Step::Kind::put) {
@@ -131,6 +162,23 @@ void Attempt::write(const kv::Step& step) {
   } else {
     written_[range.from].reset();
   }
+}
+
+Result<void> Attempt::increment(const std::string& key, std::int64_t amount, std::uint64_t ttl_ms) {
+  const std::lock_guard lock(mutex_);
+  if (is_own(key)) {
+    // The attempt knows the value, so this is a put.
+    std::optional<Put>& put = written_[key];
+    if (!put) put = Put{SharedBytes::copy_of("0"), kNoLease, ttl_ms};
+    ASSIGN_OR_RETURN(sum, sum_for_key(key, put->value.view(), amount));
+    put->value = std::move(sum);
+    return {};
+  }
+  // Only the first increment can create the key, so its time to live counts.
+  Addition& addition = added_.try_emplace(key, Addition{0, ttl_ms}).first->second;
+  RETURN_IF_ERROR(sum_for_key(key, std::to_string(addition.amount), amount));
+  addition.amount += amount;
+  return {};
 }
 
 void Attempt::publish(const kv::Publication& message) {
@@ -164,6 +212,13 @@ std::string Attempt::encode() const {
     writer.then(
         {.kind = kind, .keys = {key}, .value = value.view(), .lease = lease, .ttl_ms = ttl_ms});
   }
+  for (const auto& [key, addition] : added_) {
+    writer.then({.kind = Kind::put,
+                 .keys = {key},
+                 .value = std::to_string(addition.amount),
+                 .ttl_ms = addition.ttl_ms,
+                 .increments = true});
+  }
   for (const auto& [name, part] : parts_) {
     kv::for_each_step(part.transaction, {}, [&](const kv::Step& step) { writer.then(step); });
   }
@@ -177,7 +232,8 @@ std::optional<Attempt::Commit> Attempt::prepare_commit() {
     prepared.terms.guards.push_back(part.guard);
     prepared.on_committed.push_back(part.committed);
   }
-  const bool has_writes = !written_.empty() || !removed_.empty() || !publications_.empty();
+  const bool has_writes =
+      !written_.empty() || !removed_.empty() || !added_.empty() || !publications_.empty();
   if (!has_writes && prepared.terms.guards.empty()) return std::nullopt;
   prepared.transaction = encode();
   return prepared;

@@ -32,6 +32,10 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
 
   // Buffers a put, or a delete of a key or a range.
   void write(const kv::Step& step);
+  // Buffers an increment, which reads nothing and so causes no conflict. Errors: bad_request, if
+  // the attempt has put something else than a number, or if its own sum overflows.
+  [[nodiscard]] Result<void> increment(const std::string& key, std::int64_t amount,
+                                       std::uint64_t ttl_ms);
   void publish(const kv::Publication& message);
   // Further steps that are committed with the attempt, such as the acknowledgement of a message.
   // The guard replaces the conditions of `transaction`. A second part with the same guard is
@@ -60,11 +64,17 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
     std::uint64_t ttl_ms = 0;
   };
 
+  struct Addition {
+    std::int64_t amount = 0;
+    std::uint64_t ttl_ms = 0;
+  };
+
   // What the attempt knows of some keys from its earlier reads and writes.
   struct Lookup {
     Entries known;
     std::vector<std::string> unread;
     std::optional<Revision> revision;  // The unread keys must be read at this revision.
+    Result<void> sums;                 // This fails if a key was incremented, but has no number.
   };
   struct Commit {
     std::string transaction;
@@ -88,6 +98,9 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   // The caller of these holds the mutex.
   // Returns whether the attempt has written or deleted the key.
   [[nodiscard]] bool is_own(const std::string& key) const;
+  // Applies the attempt's increment of this key, if there is one, to what the cluster has.
+  [[nodiscard]] Result<void> add_own_amount(const std::string& key,
+                                            std::optional<kv::ScanItem>& item) const;
   // The first answer sets the revision. A read that began before it may have to be repeated.
   [[nodiscard]] bool accepts(Revision revision);
   // Applies the attempt's writes to the scanned keys, and adds the conditions for their range.
@@ -107,6 +120,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   // These apply after `removed_`. A key without a Put is deleted.
   std::map<std::string, std::optional<Put>> written_;
   std::vector<kv::KeyRange> removed_;
+  std::map<std::string, Addition> added_;  // No key of these is_own().
   std::map<std::string, Part> parts_;
   std::string publications_;
 };

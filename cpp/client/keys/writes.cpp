@@ -121,6 +121,26 @@ void write_key(Client& client, const kv::Step& step, std::optional<Revision> if_
   commit_step(client, writer.then(step).encode(), terms, call, finish);
 }
 
+void increment(Client& client, const kv::Increment& wanted, std::uint64_t ttl_ms,
+               const CallOptions& call, const Client::Callback& done) {
+  // The plain command also works in cluster version 3.
+  if (ttl_ms == 0) return client.execute(wanted, call, done);
+  const std::string amount = std::to_string(wanted.amount);
+  const kv::Step step{.kind = kv::Step::Kind::put,
+                      .keys = {wanted.key},
+                      .value = amount,
+                      .ttl_ms = ttl_ms,
+                      .increments = true};
+  client.commit(kv::TransactionWriter().then(step).encode(), call, [done](Outcome outcome) {
+    if (outcome.ok()) {
+      const SharedBytes entries = kv::first_entries(outcome.value);
+      ByteReader in(entries.view());
+      outcome.value = SharedBytes::copy_of(kv::read_entry(in).value);
+    }
+    done(std::move(outcome));
+  });
+}
+
 void remove_range(Client& client, const kv::KeyRange& range, const WriteTerms& terms,
                   const CallOptions& call, const Written& done) {
   const kv::Step remove{kv::Step::Kind::remove, kv::Keys::of(range)};

@@ -32,6 +32,10 @@ void commit(Client& client, std::string transaction, const WriteTerms& terms,
 void write_key(Client& client, const kv::Step& step, std::optional<Revision> if_revision,
                const WriteTerms& terms, const CallOptions& call, const Written& done);
 
+// The value of the outcome is the sum. If `ttl_ms` is not 0, a key that this creates expires.
+void increment(Client& client, const kv::Increment& wanted, std::uint64_t ttl_ms,
+               const CallOptions& call, const Client::Callback& done);
+
 // Outcome::count is the number of keys that were deleted.
 void remove_range(Client& client, const kv::KeyRange& range, const WriteTerms& terms,
                   const CallOptions& call, const Written& done);

@@ -1,9 +1,8 @@
 // An operation (kv/commands/operation.hpp) that adds to the number in a key.
 #pragma once
 
-#include <charconv>
-
 #include "kv/commands/operation.hpp"
+#include "kv/transactions/numbers.hpp"
 
 namespace paxledger::kv {
 
@@ -13,7 +12,6 @@ struct Increment {
   std::string_view key;
   std::int64_t amount = 1;
 
-  static constexpr std::string_view kLongest = "-9223372036854775808";
   static constexpr Traits kTraits{CommandKind::increment, "increment"};
   [[nodiscard]] static Need need() { return {Version(3), "an increment"}; }
 
@@ -29,22 +27,14 @@ struct Increment {
   [[nodiscard]] Fields fields() const { return {{"key", key}, {"amount", amount}}; }
   void accesses(auto& visit) const {
     visit(KeyAccess{
-        .kind = KeyAccess::Kind::put, .key = key, .value = kLongest, .is_computed = true});
+        .kind = KeyAccess::Kind::put, .key = key, .value = kLongestNumber, .is_computed = true});
   }
 
   CommandResult run(WriteTransaction& transaction) const {
     const Entry before = transaction.find(key).value_or(Entry{key, "0"});
-    const std::string_view digits = before.value.substr(0, kLongest.size());
-    std::int64_t number = 0;
-    std::from_chars(digits.data(), digits.data() + digits.size(), number);
-    if (std::to_string(number) != before.value) {
-      return CommandResult::of({.reason = Reason::not_a_number, .key = key});
-    }
-    if (__builtin_add_overflow(number, amount, &number)) {
-      return CommandResult::of({.reason = Reason::number_out_of_range, .key = key});
-    }
-    const SharedBytes sum(std::to_string(number));
-    return {ErrorCode::ok, transaction.put(key, sum.view(), before.lease), sum};
+    const Sum sum = Sum::of(before.value, amount);
+    if (sum.refusal != Reason::none) return CommandResult::of({.reason = sum.refusal, .key = key});
+    return {ErrorCode::ok, transaction.put(key, sum.value, before.lease), SharedBytes(sum.value)};
   }
 
   // The block has only the amount, so the outcome keeps the rest for the history.

@@ -101,10 +101,15 @@ struct Transaction {
   [[nodiscard]] Fields fields() const;
   // Those of all branches.
   void accesses(const AccessVisitor& visit) const;
-  [[nodiscard]] static std::string note(const CommandResult& result,
-                                        std::span<const Change> changes);
+  // The block has only the amounts of increments, so Outcome::puts begins with what they wrote:
+  //   sums := { value:varstr lease:var }*
+  [[nodiscard]] std::string sums_in(std::string_view results) const;
+  [[nodiscard]] std::string note(const CommandResult& result,
+                                 std::span<const Change> changes) const;
   void writes(const Outcome& outcome, const AccessVisitor& visit) const;
-  [[nodiscard]] static Need need() { return {Version(2), "a transaction"}; }
+  // Does the same, and takes the sums from the start of `puts`.
+  void writes(const Outcome& outcome, const AccessVisitor& visit, ByteReader& puts) const;
+  [[nodiscard]] Need need() const;
   CommandResult run(WriteTransaction& transaction) const;
 };
 

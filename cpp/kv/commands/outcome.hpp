@@ -34,7 +34,7 @@ struct Outcome {
   // Of the key whose value it computed, if there is one.
   std::string value;
   LeaseId kept_lease;
-  std::string puts;  // kv/topics/computed_puts.hpp
+  std::string puts;  // Transaction::sums_in(), and then kv/topics/computed_puts.hpp
 
   [[nodiscard]] static std::string note_of(std::string_view value, LeaseId kept_lease);
   [[nodiscard]] static std::string note_of_puts(std::string_view choices, std::string_view puts);

@@ -17,6 +17,7 @@ namespace {
 std::string_view verb_of(const Step& step) {
   if (step.kind == Step::Kind::get) return step.keys.to ? "scan" : "get";
   if (step.kind == Step::Kind::transaction) return "transaction";
+  if (step.increments) return "increment";
   return step.kind == Step::Kind::put ? "put" : "delete";
 }
 
@@ -46,7 +47,11 @@ std::string steps_text(std::string_view steps, const TextContext& context) {
     }
     text += std::string(verb_of(step)) + " " + keys_text(step.keys, context);
     if (step.numbered) text += "<revision>";
-    if (step.kind == Step::Kind::put) text += " \"" + context.show(step.value) + "\"";
+    if (step.increments) {
+      text.append(" by ").append(step.value);
+    } else if (step.kind == Step::Kind::put) {
+      text += " \"" + context.show(step.value) + "\"";
+    }
     if (step.lease != kNoLease) text += " with lease " + std::to_string(step.lease.value());
     if (step.ttl_ms != 0) text += " for " + std::to_string(step.ttl_ms) + " ms";
   }
@@ -94,7 +99,11 @@ std::vector<Fields> steps_fields(std::string_view steps) {
       continue;
     }
     add_keys(fields, step.keys);
-    if (step.kind == Step::Kind::put) fields.emplace_back("value", step.value);
+    if (step.increments) {
+      fields.emplace_back("amount", parse_number(step.value).value_or(0));
+    } else if (step.kind == Step::Kind::put) {
+      fields.emplace_back("value", step.value);
+    }
     if (step.lease != kNoLease) fields.emplace_back("lease", step.lease.value());
     if (step.ttl_ms != 0) fields.emplace_back("ttl_ms", step.ttl_ms);
     if (step.numbered) fields.emplace_back("numbered", true);
@@ -144,6 +153,15 @@ std::string common_prefix(std::string_view writes) {
   return std::string(prefix.value_or(""));
 }
 
+void append_sums(std::string& sums, const StepResult& result) {
+  for (const StepResult& each : result.results) append_sums(sums, each);
+  if (!result.step.increments) return;
+  for (const Entry& entry : result.decode_entries()) {
+    append_varint_sized(sums, entry.value);
+    append_varint(sums, entry.lease.value());
+  }
+}
+
 }  // namespace
 
 std::string Transaction::text(const TextContext& context) const {
@@ -173,10 +191,11 @@ void Transaction::accesses(const AccessVisitor& visit) const {
         continue;
       }
       KeyAccess access{.key = step.keys.from,
-                       .value = step.value,
+                       .value = step.increments ? kLongestNumber : step.value,
                        .to = step.keys.to,
                        .lease = step.lease,
-                       .has_ttl = step.ttl_ms != 0};
+                       .has_ttl = step.ttl_ms != 0,
+                       .is_computed = step.increments};
       const std::string end = step.numbered ? KeyRange::of_prefix(access.key).to : std::string();
       if (step.numbered) access.to = end;
       if (step.writes()) access.kind = step.kind == Step::Kind::put ? Kind::put : Kind::remove;
@@ -186,14 +205,44 @@ void Transaction::accesses(const AccessVisitor& visit) const {
   }
 }
 
-std::string Transaction::note(const CommandResult& result, std::span<const Change> /*changes*/) {
-  return std::string(choices_of(result.value.view()));
+Need Transaction::need() const {
+  if (has_increments(body))
+    return {Version(4), "an increment in a transaction or with a time to live"};
+  return {Version(2), "a transaction"};
+}
+
+std::string Transaction::sums_in(std::string_view results) const {
+  std::string sums;
+  if (!has_increments(body)) return sums;
+  const auto decoded = decode_results(body, results);
+  invariant(decoded.ok(), "the results of a transaction fit its steps");
+  append_sums(sums, *decoded);
+  return sums;
+}
+
+std::string Transaction::note(const CommandResult& result,
+                              std::span<const Change> /*changes*/) const {
+  return Outcome::note_of_puts(choices_of(result.value.view()), sums_in(result.value.view()));
 }
 
 void Transaction::writes(const Outcome& outcome, const AccessVisitor& visit) const {
+  ByteReader puts(outcome.puts);
+  writes(outcome, visit, puts);
+}
+
+void Transaction::writes(const Outcome& outcome, const AccessVisitor& visit,
+                         ByteReader& puts) const {
   std::uint64_t granted = 0;
   for_each_step(body, outcome.choices, [&](const Step& step) {
     if (!step.writes()) return;
+    if (step.increments) {
+      const std::string_view sum = puts.varint_sized();
+      const LeaseId lease(puts.varint());
+      const bool is_new_lease = step.ttl_ms != 0 && lease == outcome.lease.plus(granted);
+      if (is_new_lease) ++granted;
+      visit({.kind = KeyAccess::Kind::put, .key = step.keys.from, .value = sum, .lease = lease});
+      return;
+    }
     const std::string numbered = step.numbered ? with_number(step.keys.from, outcome.revision) : "";
     visit({.kind = step.kind == Step::Kind::put ? KeyAccess::Kind::put : KeyAccess::Kind::remove,
            .key = step.numbered ? numbered : step.keys.from,

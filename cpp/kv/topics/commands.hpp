@@ -95,7 +95,7 @@ struct Publish {
   };
 
   static constexpr Traits kTraits{CommandKind::publish, "publish"};
-  [[nodiscard]] static Need need() { return TopicOperation<Publish>::need(); }
+  [[nodiscard]] Need need() const;
   static Publish from(const Layout& layout) { return {layout.value, layout.argument}; }
   [[nodiscard]] Layout layout() const { return {.argument = transaction_bytes, .value = body}; }
   [[nodiscard]] std::string_view transaction() const { return body.substr(0, transaction_bytes); }

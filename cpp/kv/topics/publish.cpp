@@ -91,6 +91,12 @@ Publish::Published Publish::Published::of(std::string_view value, Revision revis
   return published;
 }
 
+Need Publish::need() const {
+  const Need own = TopicOperation<Publish>::need();
+  const Need of_steps = Transaction{transaction()}.need();
+  return of_steps.version > own.version ? of_steps : own;
+}
+
 Result<void> Publish::check() const {
   if (body.size() > kValueBytesMax) {
     return Error{ErrorCode::too_large, "the messages take " + std::to_string(body.size()) +
@@ -160,13 +166,16 @@ Cost Publish::cost(const Leases* /*leases*/) const {
 }
 
 std::string Publish::note(const CommandResult& result, std::span<const Change> changes) const {
-  return Outcome::note_of_puts(choices_of(ByteReader(result.value.view()).sized()),
-                               encode_puts(changes, published_values(list())));
+  const std::string_view results = ByteReader(result.value.view()).sized();
+  const std::string sums = Transaction{transaction()}.sums_in(results);
+  return Outcome::note_of_puts(choices_of(results),
+                               sums + encode_puts(changes, published_values(list())));
 }
 
 void Publish::writes(const Outcome& outcome, const AccessVisitor& visit) const {
-  if (!transaction().empty()) Transaction{transaction()}.writes(outcome, visit);
-  visit_puts(outcome.puts, visit, published_values(list()));
+  ByteReader puts(outcome.puts);
+  if (!transaction().empty()) Transaction{transaction()}.writes(outcome, visit, puts);
+  visit_puts(puts.rest(), visit, published_values(list()));
 }
 
 CommandResult Publish::run(WriteTransaction& writes) const {

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/transactions/numbers.hpp"
 #include "kv/transactions/transaction.hpp"
 
 namespace paxledger::kv {
@@ -70,6 +71,7 @@ class Evaluation {
     choose(transaction);
     if (is_too_deep()) return refuse_depth();
     if (has_leases_or_numbers_) {
+      if (const auto refusal = prepare_increments()) return CommandResult::of(*refusal);
       if (const auto refusal = prepare_puts()) return CommandResult::of(*refusal);
     }
     if (const auto key = find_conflict(steps_)) {
@@ -152,8 +154,24 @@ class Evaluation {
       } else {
         steps_.push_back(step);
       }
-      has_leases_or_numbers_ |= step.lease != kNoLease || step.ttl_ms != 0 || step.numbered;
+      has_leases_or_numbers_ |=
+          step.lease != kNoLease || step.ttl_ms != 0 || step.numbered || step.increments;
     }
+  }
+
+  // Replaces each amount by its sum. No other step may write that key, so the order is irrelevant.
+  std::optional<Refusal> prepare_increments() {
+    for (Step& step : steps_) {
+      if (!step.increments) continue;
+      const auto before = tree_.find(step.keys.from);
+      Sum sum = Sum::of(before ? before->value : "0", parse_number(step.value).value_or(0));
+      if (sum.refusal != Reason::none) return Refusal{.reason = sum.refusal, .key = step.keys.from};
+      step.value = computed_.emplace_back(std::move(sum.value));
+      if (!before) continue;
+      step.lease = before->lease;
+      step.ttl_ms = 0;
+    }
+    return std::nullopt;
   }
 
   // Gives the puts their whole keys and their leases.
@@ -165,9 +183,9 @@ class Evaluation {
     for (Step& step : steps_) {
       if (step.numbered) {
         step.keys.from =
-            numbered_keys_.emplace_back(with_number(step.keys.from, writes_->revision().next()));
+            computed_.emplace_back(with_number(step.keys.from, writes_->revision().next()));
       }
-      if (step.lease != kNoLease) {
+      if (step.lease != kNoLease && !step.increments) {
         const bool has_it = tree_.find(step.keys.from).value_or(Entry()).lease == step.lease;
         further_keys[step.lease] += has_it ? 0 : 1;
       }
@@ -220,6 +238,10 @@ class Evaluation {
     if (step.kind == Step::Kind::get || step.previous) found = read(step);
     append_taken();
     if (step.kind == Step::Kind::put) writes_->put(step.keys.from, step.value, step.lease);
+    if (step.increments) {
+      found = read(step);
+      append_taken();
+    }
     if (step.kind == Step::Kind::remove) found.count = writes_->remove(step.keys);
     more = more || found.more;
     std::string head;
@@ -288,7 +310,7 @@ class Evaluation {
   bool has_ranges_ = false;
   std::vector<Step> steps_;
   bool has_leases_or_numbers_ = false;
-  std::list<std::string> numbered_keys_;
+  std::list<std::string> computed_;  // numbered keys and sums, which the steps refer to
   std::string choices_;
   std::string results_;
   std::vector<Entry> taken_;  // by the current step

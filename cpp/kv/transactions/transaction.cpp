@@ -5,6 +5,7 @@
 
 #include "kv/commands/layout.hpp"
 #include "kv/leases/leases.hpp"
+#include "kv/transactions/numbers.hpp"
 
 namespace paxledger::kv {
 namespace {
@@ -16,6 +17,7 @@ constexpr unsigned kCount = 8;
 constexpr unsigned kWithLease = 16;
 constexpr unsigned kWithTtl = 32;
 constexpr unsigned kNumbered = 64;
+constexpr unsigned kIncrements = 128;
 
 void append_keys(std::string& out, const Keys& keys) {
   append_le<std::uint8_t>(out, keys.to ? 1 : 0);
@@ -29,6 +31,11 @@ Keys read_keys(ByteReader& in) {
   if (is_range == 1) keys.to = in.sized();
   if (is_range > 1) in.fail();
   return keys;
+}
+
+// Inlined, this would slow down the reading of all steps.
+[[gnu::noinline]] bool is_amount(std::string_view text) {
+  return parse_number(text).has_value();
 }
 
 // Keeps the first error.
@@ -136,6 +143,11 @@ Step read_step(ByteReader& in) {
     if ((flags & kWithTtl) != 0) step.ttl_ms = in.number<std::uint64_t>();
     if ((flags & (kWithLease | kWithTtl)) != 0 && step.lease == kNoLease && step.ttl_ms == 0)
       in.fail();
+    if ((flags & kIncrements) != 0) {
+      step.increments = true;
+      allowed = kIncrements | kWithTtl;
+      if (!is_amount(step.value)) in.fail();
+    }
   } else if (step.kind == Step::Kind::remove) {
     step.keys = read_keys(in);
   } else if (step.kind == Step::Kind::get) {
@@ -161,7 +173,8 @@ void append_step(std::string& out, const Step& step) {
   out += static_cast<char>((step.previous ? kPrevious : 0) | (step.reverse ? kReverse : 0) |
                            (step.keys_only ? kKeysOnly : 0) | (step.count ? kCount : 0) |
                            (step.lease != kNoLease ? kWithLease : 0) |
-                           (step.ttl_ms != 0 ? kWithTtl : 0) | (step.numbered ? kNumbered : 0));
+                           (step.ttl_ms != 0 ? kWithTtl : 0) | (step.numbered ? kNumbered : 0) |
+                           (step.increments ? kIncrements : 0));
   if (step.kind == Step::Kind::transaction) return append_sized(out, step.value);
   if (step.kind == Step::Kind::put) {
     append_sized(out, step.keys.from);
@@ -189,6 +202,18 @@ Result<void> check_transaction(std::string_view transaction) {
   check.transaction(transaction, 1);
   if (check.error) return *check.error;
   return {};
+}
+
+bool has_increments(std::string_view transaction) {
+  const Branches branches = Branches::of(transaction);
+  for (const std::string_view steps : {branches.then, branches.otherwise}) {
+    for (ByteReader in(steps); !in.empty();) {
+      const Step step = read_step(in);
+      if (step.kind == Step::Kind::transaction ? has_increments(step.value) : step.increments)
+        return true;
+    }
+  }
+  return false;
 }
 
 void for_each_step(std::string_view transaction, Choices choices,

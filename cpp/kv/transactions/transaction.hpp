@@ -8,9 +8,9 @@
 //                | 3:u8 flags:u8 keys limit:u32                     get
 //                | 4:u8 0:u8 transaction:str
 //   keys        := 0:u8 key:str | 1:u8 from:str to:str
-//   flags       := the sum of 1 (previous), 2 (reverse), 4 (keys only), 8 (count), 16 (the number
-//   is
-//                  a lease), 32 (it is a time to live in milliseconds) and 64 (numbered)
+//   flags       := the sum of 1 (previous), 2 (reverse), 4 (keys only), 8 (count),
+//                  16 (the number is a lease), 32 (it is a time to live in milliseconds),
+//                  64 (numbered) and 128 (increments)
 //
 // Nothing here owns its bytes but TransactionWriter.
 #pragma once
@@ -63,10 +63,13 @@ struct Step {
   LeaseId lease;
   std::uint64_t ttl_ms = 0;  // instead: the key gets a lease of its own
   bool numbered = false;     // the key is with_number() of the revision
+  // The put adds the number in `value` to that of the key, and its result is the new entry. A key
+  // that exists keeps its lease, and `ttl_ms` is for a new one. It takes no other option.
+  bool increments = false;
 
   [[nodiscard]] bool writes() const { return kind == Kind::put || kind == Kind::remove; }
   [[nodiscard]] bool has_result() const {
-    return kind == Kind::remove || kind == Kind::get || previous;
+    return kind == Kind::remove || kind == Kind::get || previous || increments;
   }
 };
 
@@ -93,6 +96,9 @@ void append_step(std::string& out, const Step& step);
 
 // Errors: bad_request; too_large, which names the limit.
 [[nodiscard]] Result<void> check_transaction(std::string_view transaction);
+
+// Tells whether a step of any branch increments.
+[[nodiscard]] bool has_increments(std::string_view transaction);
 
 // Whether the conditions of the transactions on the way held: one byte each, in the order of the
 // steps. Empty if all held.

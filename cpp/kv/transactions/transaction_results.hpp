@@ -22,7 +22,7 @@ struct StepResult {
   // Of a get or a delete.
   std::uint64_t count = 0;   // keys that were found or deleted
   bool more = false;         // the range has further keys
-  std::string_view entries;  // found, or replaced
+  std::string_view entries;  // found, replaced, or incremented
   // Of a transaction.
   bool succeeded = false;
   std::vector<StepResult> results;

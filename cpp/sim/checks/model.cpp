@@ -48,6 +48,15 @@ void put_item(ModelState& state, const std::string& key, std::string_view value,
           item.version + 1, lease};
 }
 
+// Returns nothing if the item is no number, or the sum is too large.
+std::optional<std::string> sum_with(const Model::Item& item, std::int64_t amount) {
+  const std::int64_t number = std::strtoll(item.value.c_str(), nullptr, 10);
+  const bool is_number = item.version == 0 || item.value == std::to_string(number);
+  const bool fits = amount < 0 ? number >= INT64_MIN - amount : number <= INT64_MAX - amount;
+  if (!is_number || !fits) return std::nullopt;
+  return std::to_string(number + amount);
+}
+
 struct ModelTransaction {
   const ModelState& before;
   ModelState after;
@@ -61,6 +70,7 @@ struct ModelTransaction {
   std::vector<std::string> puts{};
   std::vector<NamedKeys> deletes{};
   std::map<std::string, std::uint16_t> orders{};  // of the write that changed a key
+  bool lacks_sum = false;
 
   [[nodiscard]] std::uint16_t writes() const {
     return static_cast<std::uint16_t>(puts.size() + deletes.size());
@@ -120,11 +130,26 @@ struct ModelTransaction {
     touched.insert(key);
   }
 
+  void increment(ByteReader& in, unsigned flags) {
+    const std::string key(in.sized());
+    const Model::Item present = before.contains(key) ? before.at(key) : Model::Item();
+    const auto sum = sum_with(present, std::stoll(std::string(in.sized())));
+    lacks_sum = lacks_sum || !sum;
+    const std::uint64_t ttl_ms = (flags & 32) != 0 ? in.number<std::uint64_t>() : 0;
+    std::uint64_t lease = present.lease;
+    if (ttl_ms != 0 && present.version == 0) granted[lease = next_lease++] = ttl_ms;
+    put_item(after, key, sum.value_or(""), revision, lease);
+    add_result(1, false, {key}, true);
+    orders[key] = writes();
+    puts.push_back(key);
+    touched.insert(key);
+  }
+
   void step(ByteReader& in) {
     const unsigned kind = in.number<std::uint8_t>();
     const unsigned flags = in.number<std::uint8_t>();
     if (kind == 4) return run(in.sized());
-    if (kind == 1) return put(in, flags);
+    if (kind == 1) return flags >= 128 ? increment(in, flags) : put(in, flags);
     const NamedKeys named(in);
     std::vector<std::string> keys = named.find_in(after);
     const std::size_t all = keys.size();
@@ -257,6 +282,7 @@ Model::Answer Model::run_transaction(std::string_view bytes) {
   trial.run(bytes);
   ModelTransaction running{state_, state_, revision_ + 1, free_leases(trial.granted.size())};
   running.run(bytes);
+  if (running.lacks_sum) return {ErrorCode::bad_request};
   for (const std::uint64_t lease : running.used_leases) {
     if (!leases_.contains(lease)) return {ErrorCode::not_found};
     if (leases_.at(lease).is_of_one_key) return {ErrorCode::bad_request};
@@ -271,12 +297,10 @@ Model::Answer Model::run_transaction(std::string_view bytes) {
 
 Model::Answer Model::run_increment(const std::string& key, const Item& present,
                                    std::int64_t amount) {
-  const std::int64_t number = std::strtoll(present.value.c_str(), nullptr, 10);
-  const bool is_number = present.version == 0 || present.value == std::to_string(number);
-  const bool fits = amount < 0 ? number >= INT64_MIN - amount : number <= INT64_MAX - amount;
-  if (!is_number || !fits) return {.code = ErrorCode::bad_request, .touched = {key}};
+  const auto sum = sum_with(present, amount);
+  if (!sum) return {.code = ErrorCode::bad_request, .touched = {key}};
   State next = state_;
-  put_item(next, key, std::to_string(number + amount), revision_ + 1, present.lease);
+  put_item(next, key, *sum, revision_ + 1, present.lease);
   commit(std::move(next));
   return {ErrorCode::ok, revision_, state_.at(key).value, {key}};
 }

@@ -116,6 +116,8 @@ def _answer_lines(answer: Answer) -> Iterator[str]:
 
 
 def _write_text(step: Step) -> str:
+    if step.increments:
+        return f"{step.key!r} was incremented by {int(step.value)}"
     if step.kind == PUT:
         return f"{step.key!r} was set to {step.value!r}"
     if step.stop is None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import re
 from dataclasses import dataclass
 
 from .reader import Damage, Reader
@@ -13,11 +14,12 @@ PARTS_MAX = 16_384
 RANGES_MAX = 512
 DEPTH_MAX = 128
 PUT, DELETE, GET, NESTED = 1, 2, 3, 4
-LEASE, TTL, NUMBERED = 16, 32, 64
+LEASE, TTL, NUMBERED, INCREMENTS = 16, 32, 64, 128
+AMOUNT = re.compile(rb"0|-?[1-9][0-9]{0,18}")
 TTL_MS = range(100, 365 * 86_400_000 + 1)
 # Each kind of step may have only these flags.
 FLAGS = {
-    PUT: 1 | LEASE | TTL | NUMBERED,
+    PUT: 1 | LEASE | TTL | NUMBERED | INCREMENTS,
     DELETE: 1,
     GET: 2 | 4 | 8,
     NESTED: 0,
@@ -32,6 +34,7 @@ class Step:
         stop: The end of a range that begins at `key`; None for one key.
         value: The value of a put, or a nested transaction.
         numbered: Whether a put appends its revision to the key.
+        increments: Whether a put adds its value to the number in the key.
     """
 
     kind: int
@@ -39,6 +42,7 @@ class Step:
     stop: bytes | None = None
     value: bytes = b""
     numbered: bool = False
+    increments: bool = False
 
 
 def _read_keys(reader: Reader) -> tuple[bytes, bytes | None]:
@@ -46,6 +50,10 @@ def _read_keys(reader: Reader) -> tuple[bytes, bytes | None]:
     if is_range > 1:
         raise Damage("neither a key nor a range")
     return reader.string(), reader.string() if is_range else None
+
+
+def _is_amount(value: bytes) -> bool:
+    return bool(AMOUNT.fullmatch(value)) and -(2**63) <= int(value) < 2**63
 
 
 def read_steps(data: bytes) -> list[Step]:
@@ -56,7 +64,11 @@ def read_steps(data: bytes) -> list[Step]:
         if kind not in FLAGS or flags & ~FLAGS[kind]:
             raise Damage("an unknown step")
         if kind == PUT:
-            steps.append(Step(kind, reader.string(), None, reader.string(), bool(flags & NUMBERED)))
+            key, value = reader.string(), reader.string()
+            increments = bool(flags & INCREMENTS)
+            if increments and (flags & ~(INCREMENTS | TTL) or not _is_amount(value)):
+                raise Damage("an invalid increment")
+            steps.append(Step(kind, key, None, value, bool(flags & NUMBERED), increments))
             number = reader.integer(8) if flags & (LEASE | TTL) else 1
             if number == 0 or (flags & TTL and (flags & LEASE or number not in TTL_MS)):
                 raise Damage("an invalid lease or time to live")

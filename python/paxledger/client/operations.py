@@ -153,11 +153,14 @@ class Operations(Caller):
         return self._write_call("delete", key, send, succeeded, timeout, handles=_ABSENT)
 
     @operation
-    def increment(self, key: Key, amount: int = 1, *, timeout: float | None = None) -> Call[int]:
+    def increment(
+        self, key: Key, amount: int = 1, *, ttl: Ttl | None = None, timeout: float | None = None
+    ) -> Call[int]:
         """Add to a number, atomically and once, and return the sum.
 
         The number is stored in decimal digits, as the codecs `"str"` and `"json"` store it. A
-        missing key counts as 0. The key keeps its lease or its time to live.
+        missing key counts as 0. With `ttl`, a key that this call creates is deleted after so many
+        seconds. A key that exists keeps its lease or its time to live, or stays without one.
 
         Raises:
             BadRequest: The value is not a whole number, or the sum needs more than 64 bits.
@@ -167,10 +170,9 @@ class Operations(Caller):
             >>> db.increment("hits"), db.increment("hits", -3)
             (1, -2)
         """
-        if self._codec is find_codec("msgpack"):  # That codec would read the digit 1 as 49.
-            raise BadRequest("increment stores decimal digits; use a client with codec='json'")
-        amount = whole(amount, "amount", -(1 << 63), (1 << 63) - 1)
-        send = partial(self._core.increment, key_bytes(key), amount)
+        commits.check_reads_digits(self._codec)
+        step = op.increment(key, amount, ttl=ttl)
+        send = partial(self._core.increment, step.keys.start, step.value, step.ttl_ms)
         return self._write_call("increment", key, send, lambda end: int(end.value), timeout)
 
     @operation

@@ -21,6 +21,7 @@ from paxledger.codecs import Codec, find_codec
 from paxledger.coordination.holds import Held, Ttl, guards_of, lease_and_ttl, name_bytes
 from paxledger.coordination.messages import BaseMessage, publish_terms
 from paxledger.errors import BadRequest, CompareFailed, Conflict, Pruned
+from paxledger.keys.commits import check_reads_digits
 from paxledger.keys.entries import Entry
 from paxledger.keys.pages import entries_of, values_of
 from paxledger.transport.arguments import Key, encode_value, key_bytes, limit_of, timeout_of
@@ -87,6 +88,16 @@ class Workspace:
         """Store a value when the transaction commits. Later reads of it see the value."""
         data = encode_value(self._choose(codec), key, value)
         self._for_write().write(key_bytes(key), data, *lease_and_ttl(lease, ttl))
+
+    def increment(self, key: Key, amount: int = 1, *, ttl: Ttl | None = None) -> None:
+        """Add to a number when the transaction commits; see `Client.increment`.
+
+        This reads nothing, so transactions that only increment a key do not conflict. A later
+        `get` of the key returns the sum, and conflicts as any read does.
+        """
+        check_reads_digits(self._codec)
+        step = op.increment(key, amount, ttl=ttl)
+        self._for_write().increment(step.keys.start, step.value, step.ttl_ms)
 
     def ack(self, message: BaseMessage) -> None:
         """Acknowledge a message of a group with the writes, so that they happen exactly once.

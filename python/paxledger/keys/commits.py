@@ -8,7 +8,7 @@ from typing import Any, cast
 
 from paxledger import _core, op
 from paxledger.codecs import Codec, Lenient, find_codec
-from paxledger.errors import CodecError, TooLarge
+from paxledger.errors import BadRequest, CodecError, TooLarge
 from paxledger.keys.pages import entries_of
 from paxledger.transport.arguments import encode_value
 from paxledger.transport.calls import Outcome
@@ -16,7 +16,7 @@ from paxledger.transport.calls import Outcome
 # These numbers and limits must match cpp/kv/transactions/transaction.hpp.
 _TARGETS = {"value": 1, "revision": 2, "created": 3, "version": 4, "count": 5, "lease": 6}
 _RELATIONS = {"==": 1, "!=": 2, "<": 3, "<=": 4, ">": 5, ">=": 6}
-_KINDS = {"put": 1, "delete": 2, "get": 3, "count": 3, "commit": 4}
+_KINDS = {"put": 1, "increment": 1, "delete": 2, "get": 3, "count": 3, "commit": 4}
 _NO_LIMIT = (1 << 32) - 1
 _DEPTH_MAX = 128
 
@@ -45,6 +45,12 @@ class Commit:
         return self.succeeded
 
 
+def check_reads_digits(codec: Codec) -> None:
+    """Raise BadRequest if the codec would misread the number that an increment stores."""
+    if codec is find_codec("msgpack"):  # That codec would read the digit 1 as 49.
+        raise BadRequest("increment stores decimal digits; use a client with codec='json'")
+
+
 def encode(transaction: op.Operation, codec: Codec, depth: int = 1) -> bytes:
     """Return the bytes of an `op.commit`."""
     if depth > _DEPTH_MAX:
@@ -71,6 +77,9 @@ def encode(transaction: op.Operation, codec: Codec, depth: int = 1) -> bytes:
         value = b""
         if each.kind == "put":
             value = encode_value(_codec_of(each, codec), keys.named, each.value)
+        elif each.kind == "increment":
+            check_reads_digits(codec)
+            value = b"%d" % each.value
         elif each.kind == "commit":
             value = encode(each, codec, depth + 1)
         flags = each.previous, each.reverse, each.keys_only, counts
@@ -85,6 +94,7 @@ def encode(transaction: op.Operation, codec: Codec, depth: int = 1) -> bytes:
             each.lease,
             each.ttl_ms,
             each.numbered,
+            each.kind == "increment",
         )
 
     return _core.encode_transaction(
@@ -104,6 +114,9 @@ def decode(
         decoded = [decode(each, its, codec, revision, height, lenient) for each, its in steps]
         return Commit(succeeded, revision, decoded)
     count, _has_more, found = result
+    if step.kind == "increment":
+        _key, total, *_ = found[0]
+        return int(total)
     if step.kind != "get" and not step.previous:
         return None if step.kind == "put" else count
     reader = Lenient(_codec_of(step, codec)) if lenient else _codec_of(step, codec)

@@ -53,10 +53,17 @@ class RandomLedger {
     for (std::uint64_t left = prng.below(8); left > 0; --left) {
       const kv::KeyRange keys = range();
       const std::string one = key();
+      const std::string counter = one + "+";  // Other keys rarely hold a number.
       std::string bytes = value();
       kv::Step step{.keys = prng.chance(1, 3) ? kv::Keys::of(keys) : kv::Keys{one}};
       const std::uint64_t what = prng.between(writes ? 0 : 6, depth < 2 ? 9 : 8);
-      if (what < 5) {
+      if (what == 0) {
+        step = {.kind = kv::Step::Kind::put,
+                .keys = {prng.chance(1, 8) ? one : counter},
+                .value = prng.chance(1, 2) ? "7" : "-2",
+                .ttl_ms = prng.chance(1, 2) ? ttl_ms() : 0,
+                .increments = true};
+      } else if (what < 5) {
         step = {kv::Step::Kind::put, {one}, bytes, prng.chance(1, 4)};
         step.numbered = prng.chance(1, 10);
         step.ttl_ms = prng.chance(1, 6) ? ttl_ms() : 0;

@@ -63,7 +63,7 @@ void ask_for_topic_commands(Client& client, const kv::TopicKeys& topic, const Ca
   Background& background = *client.background();
   const auto held = background.lock();
   Background::KnownVersion& known = background.known_version;
-  const auto has_commands = [&known] { return known.version >= kv::Publish::need().version; };
+  const auto has_commands = [&known] { return known.version >= kv::Take::need().version; };
   if (has_commands() || background.now() < known.asked_at + kTrustedFor)
     return then(has_commands(), call);
   const std::uint64_t ticket = ++known.tickets;
