@@ -69,6 +69,7 @@ class AgreedHistory {
                                        const kv::CommandResult& result) const;
 
   [[nodiscard]] Version version() const { return store_.version(); }
+  [[nodiscard]] const kv::StateMachine& store() const { return store_; }
   [[nodiscard]] const Model& model() const { return model_; }
   [[nodiscard]] KeyVersion at(const std::string& key, Height height) const;
   [[nodiscard]] const std::map<std::string, KeyVersions>& versions() const { return versions_; }

@@ -51,6 +51,7 @@ void visit(In& in, WorkProfile& work) {
   in.number("timeout_ms_max", work.timeout_ms_max, 5, kDayMs);
   in.number("prunes_permille", work.prunes_permille, 0, 1000);
   in.number("audits_permille", work.audits_permille, 0, 1000);
+  in.flag("full_queue", work.full_queue);
 }
 
 template <class In>

@@ -287,6 +287,7 @@ Profile Profile::draw(Prng& prng) {
   const bool has_programs = waits.chance(1, 5);
   draw_programs(waits, profile.programs);
   if (has_programs) profile.use_programs(waits.between(2, 3));
+  profile.work.full_queue = waits.chance(1, 12);
   return profile;
 }
 

@@ -74,6 +74,7 @@ struct WorkProfile {
   // Of the turns of the operator (run/operator.hpp). If both are 0, there is none.
   std::uint64_t prunes_permille = 0;
   std::uint64_t audits_permille = 0;
+  bool full_queue = false;  // at the end (run/simulation_full_queue.cpp)
 };
 
 // The programs that use the real client (sim/programs/programs.hpp).

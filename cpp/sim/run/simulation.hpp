@@ -169,8 +169,13 @@ class Simulation {
   void await_restore();
 
   // --- a new cluster, and the clients of the old one (simulation_successor.cpp)
+  class ScriptedCluster;
   class Successor;
   void await_successor();
+
+  // --- a queue at the data limit, and its restore (simulation_full_queue.cpp)
+  class FullQueue;
+  void await_full_queue();
 
   // --- a large value on slow links (simulation_slow_links.cpp)
   void await_slow_links();

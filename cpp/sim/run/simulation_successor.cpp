@@ -6,20 +6,14 @@
 #include <set>
 
 #include "kv/commands/origin.hpp"
-#include "sim/run/simulation.hpp"
+#include "sim/run/scripted_cluster.hpp"
 
 namespace paxledger::sim {
 
-class Simulation::Successor {
+class Simulation::Successor : ScriptedCluster {
  public:
   explicit Successor(Simulation& old)
-      : old_(old), model_(old.world_->history().model()), next_(plan_after(old.plan_)) {
-    next_.on_answer_ = [this](const Answered& answered) {
-      if (answered.request.key != asked_) return;
-      const auto* const result = std::get_if<kv::CommandResult>(&answered.reply.what);
-      result_ = result == nullptr ? kv::CommandResult() : *result;
-    };
-  }
+      : ScriptedCluster(old, "successor"), old_(old), model_(old.world_->history().model()) {}
 
   void run() {
     const bool is_adopted = old_.plan_.profile.programs.count > 0;
@@ -33,59 +27,13 @@ class Simulation::Successor {
     use_old_leases();
     if (is_restored && model_.revision() > 0)
       use_old_revision(Revision(prng().between(1, model_.revision())));
-    if (next_.failed()) old_.fail(next_.result_.verdict, next_.failure());
+    report_to(old_);
   }
 
  private:
-  static constexpr Duration kTimeout = std::chrono::seconds(2);
-
-  static Plan plan_after(const Plan& old) {
-    Plan plan;
-    plan.seed = ~old.seed;
-    plan.profile = Profile::usual();
-    plan.profile.options.nodes = old.profile.options.nodes;
-    plan.profile.options.program_version = kv::kVersionMax;
-    plan.profile.work.clients = 0;
-    return plan;
-  }
-  World& world() { return *next_.world_; }
-  Prng& prng() { return next_.timing_; }
-
-  // Asks node after node until one has a result.
-  kv::CommandResult expect(ErrorCode code, const std::string& what,
-                           const std::function<void(NodeId)>& ask) {
-    result_ = {ErrorCode::timeout};
-    const auto is_open = [this] {
-      return !result_ || is_refusal(result_->code) || result_->code == ErrorCode::timeout;
-    };
-    const Duration end = next_.now() + 10 * kTimeout;
-    while (is_open() && next_.step(end)) {
-      if (!result_ || !is_open()) continue;
-      result_.reset();
-      asked_ = world().next_request();
-      ask(world().nodes()[prng().below(world().nodes().size())]);
-    }
-    if (is_open()) {
-      next_.fail(RunVerdict::liveness, "progress: the new cluster does not answer " + what);
-    } else if (result_->code != code) {
-      next_.fail(RunVerdict::correctness,
-                 "successor: answers " + what + " with " + std::string(to_string(result_->code)));
-    }
-    return result_.value_or(kv::CommandResult());
-  }
-  kv::CommandResult expect(ErrorCode code, const std::string& what, const kv::Command& command) {
-    return expect(code, what, [&](NodeId node) { world().propose(node, command, kTimeout); });
-  }
-  kv::Command in_session(const kv::Operation& operation) {
-    return {operation, session_, sequence_ = sequence_.next()};
-  }
-
   // It takes the ids that old clients would have, if all clusters counted alike.
   void add_client() {
-    const kv::Command opening{kv::OpenSession{kv::kSessionMillisecondsMax},
-                              SessionId(prng().next() | 1)};
-    session_ = kv::decode_session_id(expect(ErrorCode::ok, "a new client", opening).value.view());
-    sequence_ = {};
+    open_session();
     expect(ErrorCode::ok, "a new lease", in_session(kv::GrantLease(kv::kLeaseMillisecondsMax)));
   }
 
@@ -97,11 +45,6 @@ class Simulation::Successor {
       if (item.lease == 0)
         expect(ErrorCode::ok, "the restore", in_session(kv::Put{key, item.value}));
     }
-  }
-
-  void crash_all() {
-    for (const NodeId node : world().nodes()) world().crash(node, &prng());
-    for (const NodeId node : world().nodes()) next_.start_node(node);
   }
 
   // Sends what `paxledger restore` makes of a snapshot of etcd. Some keys get a lease.
@@ -170,11 +113,6 @@ class Simulation::Successor {
 
   Simulation& old_;
   const Model& model_;  // of the old cluster
-  Simulation next_;
-  RequestKey asked_;
-  std::optional<kv::CommandResult> result_;  // nothing while a node has the request
-  SessionId session_;
-  Sequence sequence_;
 };
 
 void Simulation::await_successor() {
