@@ -56,7 +56,8 @@ ROWS = {
     "control": "base json client kv/user.hpp net/addresses config members storage/directory.hpp "
     "storage/disk/posix_disk.hpp wire/peer/peer_messages.hpp net/replace_file.hpp",
     "paxledger": "base kv client ledger config members",
-    "console": "base json client control ledger kv recipes net/addresses config members readable",
+    "console": "base json client control ledger kv recipes net/addresses config members readable "
+    "kube",
     "sim": "base json ledger paxos kv recipes engine wire storage history upkeep client "
     "node/service",
     "compat": "base json logging ledger kv engine wire storage net/clients/translator.hpp "

@@ -1,4 +1,4 @@
-paxledger_module(console QUICK DEPS base client control ledger kv recipes config readable
+paxledger_module(console QUICK FOLDERS undo DEPS base client control ledger kv recipes config readable kube
                  LIBS paxledger::json PRIVATE_LIBS paxledger::http paxledger::log Threads::Threads)
 
 # A notebook's widget can load only one module. So the modules of the script are joined into console.js, without

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <charconv>
 #include <chrono>
+#include <functional>
 #include <limits>
 #include <map>
 #include <memory>
@@ -21,12 +22,14 @@
 #include "console/coordination.hpp"
 #include "console/key_list.hpp"
 #include "console/past.hpp"
+#include "console/undo/activity.hpp"
 #include "control/local_cluster.hpp"
 #include "kv/commands/command.hpp"
 #include "kv/transactions/transaction_results.hpp"
 #include "kv/tree/proof.hpp"
 #include "ledger/block.hpp"
 #include "ledger/merkle.hpp"
+#include "readable/value_diff.hpp"
 
 namespace paxledger::console {
 namespace {
@@ -43,6 +46,7 @@ struct Context {
   const config::Configuration& configuration;
   client::Client& db;
   Watcher& watcher;
+  OpenPlans& plans;
   const std::atomic<bool>& ended;
 
   [[nodiscard]] control::LocalCluster cluster() const {
@@ -189,6 +193,8 @@ Result<Json> get(const Context& context) {
   if (!outcome.ok()) return outcome.error();
   Json entry{{"value", to_hex(outcome.value.view())}, {"revision", outcome.revision.value()}};
   if (outcome.lease != kNoLease) entry["lease"] = outcome.lease.value();
+  add_summary(entry, key, outcome.value.view());
+  if (entry.contains("summary")) entry["text"] = readable::text_of(key, outcome.value.view());
   return entry;
 }
 
@@ -270,6 +276,7 @@ Result<Json> history(const Context& context) {
                          {"revision", change.revision.value()},
                          {"version", change.version},
                          {"user", printable(change.user)}});
+      if (change.value) add_summary(changes.back(), change.key.view(), value);
     }
     query.from = std::move(reply->page.next);
   } while (query.from);
@@ -315,6 +322,61 @@ Result<Json> block(const Context& context) {
   return answer;
 }
 
+// --- Bursts and plans ---------------------------------------------------------------------------
+
+Result<Json> activity(const Context& context) {
+  const Json& command = context.command;
+  ActivityPeriod period{command.at("span_ms").get<std::uint64_t>()};
+  if (command.contains("to")) period.to_ms = command.at("to").get<std::uint64_t>();
+  return activity_json(context.db, bytes_of(command, "prefix"), period);
+}
+
+Result<Json> open_plan(const Context& context) {
+  const Json& command = context.command;
+  const std::string verb = command.value("kubernetes", "undo");
+  if (verb != "undo" && verb != "undelete") {
+    throw std::invalid_argument("kubernetes must be undo or undelete");
+  }
+  PlanQuery query;
+  query.prefix = bytes_of(command, "prefix");
+  query.since = Revision(command.at("since").get<std::uint64_t>());
+  query.until = revision_in(command, "until");
+  if (std::string user = bytes_of(command, "user"); !user.empty()) query.user = std::move(user);
+  query.only_undeletes = verb == "undelete";
+  query.space = bytes_of(command, "namespace");
+  query.kind = bytes_of(command, "kind");
+  return context.plans.open(query);
+}
+
+std::string plan_id_in(const Json& command) {
+  return command.at("plan").get<std::string>();
+}
+
+OpenPlans::Rows rows_in(const Json& command) {
+  const Json& rows = command.at("rows");
+  if (!std::all_of(rows.begin(), rows.end(), std::mem_fn(&Json::is_number_unsigned))) {
+    throw std::invalid_argument("rows must be a list of row numbers");
+  }
+  return rows.get<OpenPlans::Rows>();
+}
+
+Result<Json> plan_row(const Context& context) {
+  const Json& command = context.command;
+  return context.plans.difference(plan_id_in(command), command.at("row").get<std::size_t>());
+}
+
+Result<Json> plan_command(const Context& context) {
+  return context.plans.describe(plan_id_in(context.command), rows_in(context.command));
+}
+
+Result<Json> undo_plan(const Context& context) {
+  return context.plans.start(plan_id_in(context.command), rows_in(context.command));
+}
+
+Result<Json> undo_state(const Context& context) {
+  return context.plans.await_state(plan_id_in(context.command));
+}
+
 // --- Watches and leases -------------------------------------------------------------------------
 
 Result<Json> changes(const Context& context) {
@@ -335,7 +397,7 @@ Result<Json> revoke(const Context& context) {
 
 struct Action {
   Result<Json> (*run)(const Context&);
-  bool only_reads = false;
+  Rights needs = Rights::all;
 };
 
 const std::map<std::string, Action>& actions() {
@@ -355,30 +417,40 @@ const std::map<std::string, Action>& actions() {
       {"delete", {remove}},
       {"commit", {commit}},
       {"revoke", {revoke}},
-      {"undo", {undo}},
-      {"diff", {diff, true}},
-      {"kept_time", {kept_time, true}},
-      {"moment", {moment, true}},
-      {"changes", {changes, true}},
-      {"coordination", {coordination, true}},
-      {"get", {get, true}},
-      {"verify", {verify, true}},
-      {"scan", {scan, true}},
-      {"history", {history, true}},
-      {"block", {block, true}},
+      {"undo", {undo, Rights::undo}},
+      {"undo_plan", {undo_plan, Rights::undo}},
+      {"undo_state", {undo_state, Rights::undo}},
+      {"activity", {activity, Rights::watch}},
+      {"plan", {open_plan, Rights::watch}},
+      {"plan_row", {plan_row, Rights::watch}},
+      {"plan_command", {plan_command, Rights::watch}},
+      {"diff", {diff, Rights::watch}},
+      {"kept_time", {kept_time, Rights::watch}},
+      {"moment", {moment, Rights::watch}},
+      {"changes", {changes, Rights::watch}},
+      {"coordination", {coordination, Rights::watch}},
+      {"get", {get, Rights::watch}},
+      {"verify", {verify, Rights::watch}},
+      {"scan", {scan, Rights::watch}},
+      {"history", {history, Rights::watch}},
+      {"block", {block, Rights::watch}},
   };
   return all;
 }
 
 }  // namespace
 
-Json Commands::run(const Json& command, bool read_only) {
+Json Commands::run(const Json& command, Rights rights) {
   try {
     const auto name = command.at("action").get<std::string>();
     const auto action = actions().find(name);
     if (action == actions().end()) return {{"error", "unknown action: " + name}};
-    if (read_only && !action->second.only_reads) return {{"error", "this page can only watch"}};
-    auto answer = action->second.run({command, configuration_, db_, watcher_, ended_});
+    if (rights < action->second.needs) {
+      return {{"error", rights == Rights::undo ? "this page can only watch and undo"
+                                               : "this page can only watch"}};
+    }
+    OpenPlans& plans = rights == Rights::watch ? watched_plans_ : plans_;
+    auto answer = action->second.run({command, configuration_, db_, watcher_, plans, ended_});
     if (!answer) return {{"error", answer.error().message}};
     return std::move(*answer);
   } catch (const Json::exception& error) {

@@ -6,6 +6,8 @@
 #include "client/transport/client.hpp"
 #include "config/configuration.hpp"
 #include "console/event_log.hpp"
+#include "console/source.hpp"
+#include "console/undo/open_plans.hpp"
 #include "console/watcher.hpp"
 
 namespace paxledger::console {
@@ -14,19 +16,28 @@ namespace paxledger::console {
 class Commands {
  public:
   Commands(const config::Configuration& configuration, client::Client& db, Watcher& watcher)
-      : configuration_(configuration), db_(db), watcher_(watcher) {}
+      : configuration_(configuration),
+        db_(db),
+        watcher_(watcher),
+        plans_(db, configuration.file),
+        watched_plans_(db, configuration.file) {}
 
-  // The answer, with an "error" if the command failed. With `read_only`, refuses what changes
-  // something.
-  [[nodiscard]] Json run(const Json& command, bool read_only);
+  // The answer, with an "error" if the command failed or needs more rights.
+  [[nodiscard]] Json run(const Json& command, Rights rights);
 
-  // Ends all waits for processes.
-  void end() { ended_ = true; }
+  // Ends all waits for processes and for Kubernetes.
+  void end() {
+    ended_ = true;
+    plans_.end();
+    watched_plans_.end();
+  }
 
  private:
   const config::Configuration configuration_;
   client::Client& db_;
   Watcher& watcher_;
+  OpenPlans plans_;
+  OpenPlans watched_plans_;  // Pages that only watch cannot push out the plan of an operator.
   std::atomic<bool> ended_ = false;
 };
 

@@ -29,13 +29,14 @@ void Console::close() {
   db_->begin_close();
 }
 
-std::shared_ptr<EventLog::Reader> Console::read_events(bool for_audience) {
+std::shared_ptr<EventLog::Reader> Console::read_events(Rights rights) {
   Json nodes = Json::array();
   for (const NodeId node : configuration_.node_ids()) nodes.push_back(node.value());
   return events_.read({{"type", "cluster"},
                        {"name", configuration_.cluster},
                        {"nodes", std::move(nodes)},
-                       {"read_only", is_read_only(for_audience)}});
+                       {"read_only", granted(rights) != Rights::all},
+                       {"can_undo", granted(rights) >= Rights::undo}});
 }
 
 }  // namespace paxledger::console

@@ -19,17 +19,17 @@ class Console final : public Source {
   static Result<std::unique_ptr<Console>> open(const config::Configuration& configuration);
   ~Console() override;
 
-  // Where the configuration has no `fault_injection`, everybody can only watch.
-  [[nodiscard]] std::shared_ptr<EventLog::Reader> read_events(bool for_audience) override;
-  [[nodiscard]] Json run(const Json& command, bool for_audience) override {
-    return commands_.run(command, is_read_only(for_audience));
+  [[nodiscard]] std::shared_ptr<EventLog::Reader> read_events(Rights rights) override;
+  [[nodiscard]] Json run(const Json& command, Rights rights) override {
+    return commands_.run(command, granted(rights));
   }
   void close() override;
 
  private:
   Console(const config::Configuration& configuration, std::unique_ptr<client::Client> db);
-  [[nodiscard]] bool is_read_only(bool for_audience) const {
-    return for_audience || !configuration_.fault_injection;
+  // Rights::all comes without a token, so it counts only on a cluster that is made for experiments.
+  [[nodiscard]] Rights granted(Rights rights) const {
+    return rights == Rights::all && !configuration_.fault_injection ? Rights::watch : rights;
   }
 
   const config::Configuration configuration_;

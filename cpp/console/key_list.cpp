@@ -7,11 +7,14 @@
 #include "base/try.hpp"
 #include "client/keys/reads.hpp"
 #include "client/keys/scan.hpp"
+#include "readable/document.hpp"
+#include "readable/value_diff.hpp"
 
 namespace paxledger::console {
 namespace {
 
 constexpr std::size_t kNoFolders = SIZE_MAX;
+constexpr std::size_t kSummaryColumns = 80;
 
 client::Outcome count_keys(client::Client& db, const kv::KeyRange& range,
                            std::optional<Revision> revision) {
@@ -63,6 +66,7 @@ Json entry_json(const kv::ScanItem& item) {
             {"value_bytes", item.value.size()},
             {"revision", item.revision.value()}};
   if (item.lease != kNoLease) json["lease"] = item.lease.value();
+  add_summary(json, item.key.view(), item.value.view());
   return json;
 }
 
@@ -95,6 +99,13 @@ Result<Json> read_rows(client::Client& db, KeyListQuery& query, std::size_t comm
 }
 
 }  // namespace
+
+void add_summary(Json& entry, std::string_view key, std::string_view value) {
+  const bool is_secret = readable::hides_secrets(key, value);
+  if (!is_secret && !value.starts_with(readable::kKubernetesMagic)) return;
+  entry["summary"] = readable::summary_of(key, value, kSummaryColumns);
+  entry["secret"] = is_secret;
+}
 
 Result<Json> list_keys(client::Client& db, KeyListQuery query) {
   const auto range = kv::KeyRange::of_prefix(query.prefix);

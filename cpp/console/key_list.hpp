@@ -22,6 +22,10 @@ struct KeyListQuery {
   bool folds = false;
 };
 
+// If the value is an object of Kubernetes or holds a Secret, adds the `summary` that the page shows
+// instead of it, and `secret`.
+void add_summary(Json& entry, std::string_view key, std::string_view value);
+
 // {entries, more, next}; if it counts, also {count, counted_all}.
 [[nodiscard]] Result<Json> list_keys(client::Client& db, KeyListQuery query);
 

@@ -36,17 +36,24 @@ Json difference_json(const kv::Difference& difference, std::size_t& compared_byt
     return json;
   }
   compared_bytes += before.value_or("").size() + after.value_or("").size();
-  for (const readable::Line& line : readable::diff_lines(last.key.view(), before, after)) {
-    if (lines.size() == kLinesShown) {
+  lines = lines_json(last.key.view(), before, after, kLinesShown);
+  return json;
+}
+
+}  // namespace
+
+Json lines_json(std::string_view key, std::optional<std::string_view> before,
+                std::optional<std::string_view> after, std::size_t lines_max) {
+  Json lines = Json::array();
+  for (const readable::Line& line : readable::diff_lines(key, before, after)) {
+    if (lines.size() == lines_max) {
       lines.push_back({"@", "more is not shown"});
       break;
     }
     lines.push_back(Json::array({std::string(1, static_cast<char>(line.mark)), line.text}));
   }
-  return json;
+  return lines;
 }
-
-}  // namespace
 
 Result<Json> revision_json(client::Client& db, std::uint64_t time_ms) {
   ASSIGN_OR_RETURN(revision, client::await<Result<Revision>>([&](const auto& done) {

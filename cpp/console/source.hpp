@@ -1,11 +1,15 @@
 // What a web server shows: a cluster, or a simulated one.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 
 #include "console/event_log.hpp"
 
 namespace paxledger::console {
+
+// What a request may do. Each includes those before it.
+enum class Rights : std::uint8_t { watch, undo, all };
 
 // Threads: any.
 class Source {
@@ -15,9 +19,8 @@ class Source {
   Source(const Source&) = delete;
   Source& operator=(const Source&) = delete;
 
-  // An audience can only watch: commands that change something are refused.
-  [[nodiscard]] virtual std::shared_ptr<EventLog::Reader> read_events(bool for_audience) = 0;
-  [[nodiscard]] virtual Json run(const Json& command, bool for_audience) = 0;
+  [[nodiscard]] virtual std::shared_ptr<EventLog::Reader> read_events(Rights rights) = 0;
+  [[nodiscard]] virtual Json run(const Json& command, Rights rights) = 0;
   // Ends all readers and commands.
   virtual void close() = 0;
 };

@@ -10,12 +10,12 @@
 #include <array>
 #include <chrono>
 #include <mutex>
-#include <random>
 #include <string_view>
 #include <utility>
 
 #include "base/try.hpp"
 #include "console/page.hpp"
+#include "console/token.hpp"
 #include "json/text.hpp"
 
 namespace paxledger::console {
@@ -56,6 +56,7 @@ MHD_Result send(MHD_Connection* connection, unsigned status, const char* content
   const bool added = add(MHD_HTTP_HEADER_CONTENT_TYPE, content_type) &&
                      add(MHD_HTTP_HEADER_CACHE_CONTROL, "no-cache") &&
                      add("X-Content-Type-Options", "nosniff") &&
+                     add("Referrer-Policy", "same-origin") &&
                      add("Content-Security-Policy", "frame-ancestors 'none'");
   return added ? MHD_queue_response(connection, status, response.get()) : MHD_NO;
 }
@@ -69,12 +70,8 @@ MHD_Result send(MHD_Connection* connection, unsigned status, const char* content
                        &MHD_destroy_response));
 }
 
-// 128 random bits.
-std::string make_token() {
-  std::random_device random;
-  std::string bytes;
-  for (int i = 0; i < 4; ++i) append_le(bytes, random());
-  return to_hex(bytes);
+const char* token_of(MHD_Connection* connection) {
+  return MHD_lookup_connection_value(connection, MHD_GET_ARGUMENT_KIND, "token");
 }
 
 // The events for one connection.
@@ -106,8 +103,11 @@ struct Stream {
 // Its callbacks run in the threads of connections.
 class WebServer::Impl {
  public:
-  Impl(Source& source, config::Address address, std::string token)
-      : source_(source), address_(std::move(address)), token_(std::move(token)) {}
+  Impl(Source& source, config::Address address, Rights rights)
+      : source_(source),
+        address_(std::move(address)),
+        rights_(rights),
+        token_(rights == Rights::all ? "" : make_token()) {}
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
   ~Impl() { source_.close(); }  // ends what the connections wait for
@@ -138,6 +138,7 @@ class WebServer::Impl {
   [[nodiscard]] std::string url() const {
     return address_.http() + (token_.empty() ? "" : "/?token=" + token_);
   }
+  [[nodiscard]] std::string url_without_token() const { return address_.http(); }
 
  private:
   static MHD_Result on_request(void* self, MHD_Connection* connection, const char* path,
@@ -175,7 +176,7 @@ class WebServer::Impl {
       if (!header(connection, MHD_HTTP_HEADER_CONTENT_TYPE).starts_with(kJson)) {
         return send(connection, 415, kText, "a command is application/json\n");
       }
-      const Json result = source_.run(json::parse<Json>(body), is_for_audience());
+      const Json result = source_.run(json::parse<Json>(body), rights_of(connection));
       return send(connection, 200, kJson, json::to_text(result));
     }
     if (method != "GET") return send(connection, 405, kText, "only GET, and POST /command\n");
@@ -193,22 +194,21 @@ class WebServer::Impl {
     if (!origin.empty() && origin != "http://" + std::string(host)) {
       return "another website may not use the console\n";
     }
-    if (token_.empty()) {
+    if (rights_ != Rights::watch) {
       const std::lock_guard opened(address_mutex_);
       const std::string port = ":" + std::to_string(address_.port);
       const bool is_here = host == address_.text() || host == "localhost" + port;
-      return is_here ? nullptr : "the console has another address\n";
+      if (!is_here) return "the console has another address\n";
+      if (rights_ == Rights::all || token_of(connection) == nullptr) return nullptr;
     }
     if (path == "/console.js" || path == "/console.css") return nullptr;  // the same for everybody
-    const char* token = MHD_lookup_connection_value(connection, MHD_GET_ARGUMENT_KIND, "token");
-    const std::string_view given = token == nullptr ? "" : token;
-    const bool is_right = given.size() == token_.size() &&
-                          CRYPTO_memcmp(given.data(), token_.data(), given.size()) == 0;
-    return is_right ? nullptr : "open the link that `paxledger console` printed, with its token\n";
+    if (has_token(connection)) return nullptr;
+    return "open the link that `paxledger console` printed, with its token\n";
   }
 
   MHD_Result stream(MHD_Connection* connection) const {
-    auto stream = std::make_unique<Stream>(Stream{source_.read_events(is_for_audience()), {}, 0});
+    auto stream =
+        std::make_unique<Stream>(Stream{source_.read_events(rights_of(connection)), {}, 0});
     Response response(MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, kStreamBlockBytes,
                                                         &Stream::read, stream.get(), &Stream::end),
                       &MHD_destroy_response);
@@ -216,12 +216,21 @@ class WebServer::Impl {
     return send(connection, 200, kEventStream, std::move(response));
   }
 
-  [[nodiscard]] bool is_for_audience() const { return !token_.empty(); }
+  bool has_token(MHD_Connection* connection) const {
+    const char* const given = token_of(connection);
+    return given != nullptr && std::string_view(given).size() == token_.size() &&
+           CRYPTO_memcmp(given, token_.data(), token_.size()) == 0;
+  }
+
+  Rights rights_of(MHD_Connection* connection) const {
+    return rights_ == Rights::all || has_token(connection) ? rights_ : Rights::watch;
+  }
 
   Source& source_;
   mutable std::mutex address_mutex_;  // a request can come before open() has noted the port
   config::Address address_;
-  const std::string token_;  // of an audience
+  const Rights rights_;
+  const std::string token_;  // empty with Rights::all
   // Last, so that its threads end before what they use.
   std::unique_ptr<MHD_Daemon, decltype(&MHD_stop_daemon)> daemon_{nullptr, &MHD_stop_daemon};
 };
@@ -230,14 +239,18 @@ WebServer::WebServer(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 WebServer::~WebServer() = default;
 
 Result<std::unique_ptr<WebServer>> WebServer::open(Source& source, const config::Address& address,
-                                                   bool for_audience) {
-  auto impl = std::make_unique<Impl>(source, address, for_audience ? make_token() : "");
+                                                   Rights rights) {
+  auto impl = std::make_unique<Impl>(source, address, rights);
   RETURN_IF_ERROR(impl->open());
   return std::unique_ptr<WebServer>(new WebServer(std::move(impl)));
 }
 
 std::string WebServer::url() const {
   return impl_->url();
+}
+
+std::string WebServer::url_without_token() const {
+  return impl_->url_without_token();
 }
 
 }  // namespace paxledger::console

@@ -14,7 +14,8 @@ namespace paxledger::console {
 //
 // Invariants:
 //  1. A request that another website makes is refused: one whose `Origin` is not the host that it
-//     asks, or, without a token, one that asks for a host other than this address or localhost.
+//     asks, or, except for an audience, one that asks for a host other than this address or
+//     localhost.
 //  2. At most kConnectionsMax connections are open.
 //  3. A body is at most kBodyBytesMax long.
 class WebServer {
@@ -22,11 +23,13 @@ class WebServer {
   static constexpr unsigned kConnectionsMax = 500;
   static constexpr std::size_t kBodyBytesMax = std::size_t{4} << 20;
 
-  // At port 0 the system chooses one. For an audience, the page can only watch, every request needs
-  // the token of url(), and the host in a request may be any name of this machine. Errors: io, if
-  // it cannot listen there.
+  // At port 0 the system chooses one. `rights` is the most that a request can get:
+  //  - all:   every request gets it.
+  //  - undo:  a request gets it with the token of url(), and can only watch without a token.
+  //  - watch: for an audience. Every request needs the token, and may name any host.
+  // Errors: io, if it cannot listen there.
   static Result<std::unique_ptr<WebServer>> open(Source& source, const config::Address& address,
-                                                 bool for_audience);
+                                                 Rights rights);
   // Closes the source, and waits for all connections.
   ~WebServer();
   WebServer(const WebServer&) = delete;
@@ -34,6 +37,7 @@ class WebServer {
 
   // The address for a browser, with the token.
   [[nodiscard]] std::string url() const;
+  [[nodiscard]] std::string url_without_token() const;
 
  private:
   class Impl;

@@ -35,6 +35,8 @@ class Console:
         urls = json.loads(self.process.stdout.readline())
         self.url: str = urls["url"]
         self.audience_url: str = urls.get("audience_url", "")
+        self.undo_url: str = urls.get("undo_url", "")
+        self.token = ""  # order() sends it
 
     @property
     def port(self) -> int:
@@ -51,7 +53,15 @@ class Console:
             return refused.code, refused.read().decode()
 
     def order(self, action: str, **fields: object) -> Any:
-        return json.loads(self.request(f"{self.url}/command", {"action": action, **fields})[1])
+        url = f"{self.url}/command" + (f"?token={self.token}" if self.token else "")
+        return json.loads(self.request(url, {"action": action, **fields})[1])
+
+    def undo(self, plan: str, rows: object) -> Any:
+        """Carries out rows of a plan, and waits for the result."""
+        state = self.order("undo_plan", plan=plan, rows=rows)
+        while state.get("running"):
+            state = self.order("undo_state", plan=plan)
+        return state
 
     def events(self, url: str = "") -> Events:
         return Events(url or f"{self.url}/events")
@@ -82,6 +92,15 @@ class Events:
             event = self._events.get(timeout=max(0, deadline - time.monotonic()))
             if event["type"] == kind and accept(event):
                 return event
+
+
+def run_copied(command: str) -> None:
+    """Runs a command of the page in a shell, and answers its questions."""
+    script = f'paxledger() {{ echo y | "$0" "$@"; }}\n{command}'
+    run = subprocess.run(
+        ["bash", "-c", script, COMMAND], capture_output=True, timeout=scaled(60), check=False
+    )
+    assert run.returncode == 0, (command, run.stdout, run.stderr)
 
 
 OpenConsole = Callable[..., Console]

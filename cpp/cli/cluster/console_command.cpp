@@ -23,6 +23,7 @@ namespace {
 struct ConsoleArguments {
   std::uint16_t port = 7300;
   std::string listen;  // HOST:PORT; empty: no audience
+  bool allow_undo = false;
   bool end_with_input = false;
 };
 
@@ -56,13 +57,19 @@ Result<ExitCode> run_console(const CommonOptions& options, const ConsoleArgument
   std::signal(SIGCHLD, SIG_IGN);  // nodes that it starts leave no zombies
 
   ASSIGN_OR_RETURN(console, console::Console::open(cluster->configuration()));
+  const auto rights = arguments.allow_undo ? console::Rights::undo : console::Rights::all;
   ASSIGN_OR_RETURN(server,
-                   console::WebServer::open(*console, {"127.0.0.1", arguments.port}, false));
-  Json urls{{"url", server->url()}};
-  std::string text = "console: " + server->url();
+                   console::WebServer::open(*console, {"127.0.0.1", arguments.port}, rights));
+  Json urls{{"url", server->url_without_token()}};
+  std::string text = "console: " + server->url_without_token();
+  if (arguments.allow_undo) {
+    const std::string link = server->url() + "#changes";
+    urls["undo_url"] = link;
+    text += "\nto undo, keep this link secret: " + link;
+  }
   std::unique_ptr<console::WebServer> watched;
   if (audience) {
-    ASSIGN_OR_RETURN(opened, console::WebServer::open(*console, *audience, true));
+    ASSIGN_OR_RETURN(opened, console::WebServer::open(*console, *audience, console::Rights::watch));
     watched = std::move(opened);
     urls["audience_url"] = watched->url();
     text += "\nfor an audience, which can only watch: " + watched->url();
@@ -78,11 +85,13 @@ Result<ExitCode> run_console(const CommonOptions& options, const ConsoleArgument
 
 void add_console_command(CommandLine& line) {
   const auto arguments = std::make_shared<ConsoleArguments>();
-  Command& command = line.add("console", "Show the cluster live in a browser, and break it there",
+  Command& command = line.add("console", "Show the cluster live in a browser, and undo changes",
                               run_console, arguments);
   command.option("--port", arguments->port, "Port on 127.0.0.1; 0: any that is free");
   command.option("--listen", arguments->listen,
                  "Another address, HOST:PORT, for people who may only watch");
+  command.option("--allow-undo", arguments->allow_undo,
+                 "Print a secret link that may undo; refuse all other changes");
   command.option("--end-with-input", arguments->end_with_input,
                  "End when standard input does, for programs that start it");
   command.example("Serve it on a free port, and print the URL", "paxledger console --port 0");

@@ -94,17 +94,18 @@ void PlayedWorld::play() {
   }
 }
 
-std::shared_ptr<console::EventLog::Reader> PlayedWorld::read_events(bool for_audience) {
+std::shared_ptr<console::EventLog::Reader> PlayedWorld::read_events(console::Rights rights) {
   const std::lock_guard locked(mutex_);
   console::Json first = first_event();
-  first["read_only"] = for_audience;
+  first["read_only"] = rights != console::Rights::all;
   return events_.read(first);
 }
 
-console::Json PlayedWorld::run(const console::Json& command, bool for_audience) {
+console::Json PlayedWorld::run(const console::Json& command, console::Rights rights) {
   const console::Json action =
       command.is_object() ? command.value("action", console::Json()) : console::Json();
-  if (for_audience && action != "block") return {{"error", "this page can only watch"}};
+  if (rights != console::Rights::all && action != "block")
+    return {{"error", "this page can only watch"}};
   const std::lock_guard locked(mutex_);
   console::Json answer = console::Json::object();
   if (action != "begin") {

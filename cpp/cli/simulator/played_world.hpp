@@ -18,8 +18,9 @@ class PlayedWorld final : public console::Source {
   explicit PlayedWorld(sim::Plan plan);
   ~PlayedWorld() override;
 
-  [[nodiscard]] std::shared_ptr<console::EventLog::Reader> read_events(bool for_audience) override;
-  [[nodiscard]] console::Json run(const console::Json& command, bool for_audience) override;
+  [[nodiscard]] std::shared_ptr<console::EventLog::Reader> read_events(
+      console::Rights rights) override;
+  [[nodiscard]] console::Json run(const console::Json& command, console::Rights rights) override;
   void close() override;
 
  private:

@@ -391,7 +391,8 @@ Result<sim::Plan> read_case(const std::string& path) {
 Result<ExitCode> play(const CommonOptions& options, const SimArguments& arguments, sim::Plan plan) {
   const EndSignals signals;
   PlayedWorld world(std::move(plan));
-  const auto server = console::WebServer::open(world, {"127.0.0.1", arguments.port}, false);
+  const auto server =
+      console::WebServer::open(world, {"127.0.0.1", arguments.port}, console::Rights::all);
   if (!server) return server.error();
   print(options, Json{{"url", (*server)->url()}}, "simulated cluster: " + (*server)->url() + "\n");
   std::cout.flush();

@@ -10,11 +10,12 @@ export class Cluster {
   #lostAt = null;            // since when no leader has a majority
   #tops = [0, 0];            // the greatest height at the last two samples
 
-  constructor({nodes, read_only, plan}, address = "http://127.0.0.1:7301/") {
+  constructor({nodes, read_only, can_undo, plan}, address = "http://127.0.0.1:7301/") {
     this.plan = plan;        // of a simulated cluster
     this.address = address;  // for links; in a notebook, where `paxledger sim --play` serves this page
     this.nodes = new Map(nodes.map(id => [id, {node: id, state: "", role: "", ballot: "", problem: "", height: 0}]));
     this.canChange = !read_only;
+    this.canUndo = can_undo === true;
   }
 
   // Returns what to show: the event itself, and a "mark" for each fault and new leader that it tells of.

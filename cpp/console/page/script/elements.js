@@ -2,7 +2,7 @@
 
 export const reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
 
-const SVG = new Set(["svg", "g", "line", "circle", "path", "rect", "text", "tspan"]);
+const SVG = new Set(["svg", "g", "line", "circle", "path", "rect", "text", "tspan", "title"]);
 
 export function h(tag, attributes = {}, ...children) {
   const space = SVG.has(tag) ? "http://www.w3.org/2000/svg" : "http://www.w3.org/1999/xhtml";
@@ -37,6 +37,10 @@ export function atMost(ms, draw) {
 // Sets only what differs, because the browser would draw again.
 export const setText = (element, text) => { if (element.textContent !== text) element.textContent = text; };
 export const setClass = (element, name) => { if (element.classList.value !== name) element.setAttribute("class", name); };
+
+// Draws a line of a difference that the server has made. "@" marks a gap.
+export const diffLine = ([mark, text]) =>
+  h({"-": "del", "+": "ins"}[mark] ?? "span", {}, `${{"-": "−", "@": "…"}[mark] ?? mark} ${text}`);
 
 export const shortHash = hash => h("code", {title: hash}, hash.slice(0, 8));
 export const table = (titles, rows) => h("table", {}, h("thead", {}, h("tr", {}, ...titles.map(title => h("th", {}, title)))),

@@ -4,6 +4,7 @@
 //   connect(url)                    the source of a web page: server-sent events and POST requests
 //   source.subscribe(listener)      calls listener(event) for every event and returns a function that stops that
 //   source.send(command)            returns a promise of the answer
+//   source.view                     "cluster" or "changes": which view is shown
 //
 // docs/reference/console.md lists the events and commands. A source adds the event "lost": no connection, or
 // `refused`.
@@ -16,6 +17,7 @@
 import {Cluster} from "./cluster.js";
 import {atMost, h, setText} from "./elements.js";
 import {ChainPanel} from "./panels/chain.js";
+import {ChangesPanel} from "./panels/changes.js";
 import {ChartPanel} from "./panels/chart.js";
 import {CheckpointPanel} from "./panels/checkpoints.js";
 import {CoordinationPanel} from "./panels/coordination.js";
@@ -25,12 +27,12 @@ import {ProofPanel} from "./panels/proof.js";
 import {RingPanel} from "./panels/ring.js";
 import {StatusPanel} from "./panels/status.js";
 import {TimePanel} from "./panels/time.js";
-import {UndoPanel} from "./panels/undo.js";
+import {ViewSwitch} from "./panels/views.js";
 
 export function renderConsole(element, source) {
   const notice = h("p", {class: "notice", role: "alert", hidden: true});
   let show = () => {};
-  const send = command => source.send(command).catch(() => ({error: "The console does not answer."}));
+  const send = command => source.send(command).catch(() => ({error: "The console does not answer.", unanswered: true}));
   const begin = async plan => {                        // if it works, "cluster" comes again
     const {error} = await send({action: "begin", plan});
     if (error) setText(notice, `The link does not work: ${error}`);
@@ -47,7 +49,7 @@ export function renderConsole(element, source) {
       notice.hidden = true;
       if (event.plan && source.plan) begin(source.plan);
       source.plan = null;
-      const panels = makePanels(new Cluster(event, source.address), send, element.classList.contains("compact"));
+      const panels = makePanels(new Cluster(event, source.address), source, send, element.classList.contains("compact"));
       element.replaceChildren(notice, h("main", {}, ...panels.views));
       show = panels.show;
     } else {
@@ -60,24 +62,31 @@ export function renderConsole(element, source) {
   };
 }
 
-function makePanels(cluster, send, compact) {
+function makePanels(cluster, source, send, compact) {
   const ring = new RingPanel(cluster, send), status = new StatusPanel(cluster, send), panels = [status, ring];
+  const update = atMost(400, () => { for (const panel of panels) panel.update?.(); });
+  let showChanges;
   if (cluster.plan) {
     panels.push(new TimePanel(cluster, send, compact));
   } else {
     const coordination = new CoordinationPanel(cluster, send);
-    status.view.append(coordination.button);
-    panels.push(new ChartPanel(), coordination);
+    const changes = new ChangesPanel(cluster, send);
+    const viewSwitch = new ViewSwitch(source, update);
+    showChanges = (prefix, since) => {
+      viewSwitch.show("changes");
+      changes.planSince(prefix, since);
+    };
+    status.view.append(coordination.button, viewSwitch.view);
+    panels.push(new ChartPanel(), coordination, changes);
   }
   const first = panels.length, checkpoints = new CheckpointPanel(cluster), chain = new ChainPanel(send, checkpoints.button);
   if (!cluster.plan) {
-    const proof = new ProofPanel(), undo = new UndoPanel(cluster, send);
-    panels.push(new DataPanel(cluster, send, height => chain.open(height), proof.open, undo), checkpoints, proof, undo);
+    const proof = new ProofPanel();
+    panels.push(new DataPanel(cluster, send, height => chain.open(height), proof.open, showChanges), checkpoints, proof);
   }
   panels.push(new LogPanel(cluster), chain);
   const views = panels.map(panel => panel.view);
   if (compact) views.push(h("details", {}, h("summary", {}, "Keys, events and blocks"), ...views.splice(first)));
-  const update = atMost(400, () => { for (const panel of panels) panel.update?.(); });
   const apply = event => {
     for (const change of cluster.apply(event)) for (const panel of panels) panel[change.type]?.(change);
     update();

@@ -8,6 +8,8 @@ export function connect(url = "") {
   return {
     address: `${location.origin}/`,
     plan: planOf(new URLSearchParams(location.hash.slice(1))),      // of the simulated cluster that the link names
+    get view() { return location.hash === "#changes" ? "changes" : "cluster"; },
+    set view(name) { history.replaceState(null, "", name === "changes" ? "#changes" : location.pathname + location.search); },
     subscribe(listener) {
       let stream, timer;
       const wait = (ms, action) => { clearTimeout(timer); timer = setTimeout(action, ms); };

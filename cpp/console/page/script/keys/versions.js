@@ -18,12 +18,12 @@ export class VersionList {
   }
 
   rowOf(change, openBlock) {
-    const {height, time, kind, value, revision, version, user} = change;
+    const {height, time, kind, value, summary, revision, version, user} = change;
     const box = h("input", {type: "checkbox", "aria-label": `Compare revision ${revision}`,
                             onchange: () => this.#tick(change, box)});
     const row = h("tr", {class: "version"},
       h("td", {}, box, h("button", {onclick: openBlock}, `block ${format(height)}`)),
-      h("td", {}, kind === "put" ? preview(value) : h("i", {}, kind === "expire" ? "expired" : "deleted")),
+      h("td", {}, kind === "put" ? summary ?? preview(value) : h("i", {}, kind === "expire" ? "expired" : "deleted")),
       h("td", {title: `${version ? `version ${format(version)}, ` : ""}${new Date(time).toLocaleString("en-GB")}`},
         [`revision ${format(revision)}`, user, clock(time)].filter(Boolean).join(" · ")));
     if (this.#ticked.length < 2) {
@@ -46,14 +46,16 @@ export class VersionList {
       this.send({action: "get", key: this.key, revision})));
     if (ticked !== this.#ticked) return;
     const error = isLong ? "The values are too long to compare." : values.find(each => each.error)?.error;
-    const lines = error ? [] : difference(...values.map(({value}) => value === undefined ? null : toText(value)));
+    const textOf = ({value, text}) => text ?? (value === undefined ? null : toText(value));
+    const same = values[0]?.value === values[1]?.value ? "The values are the same." : "They differ in what is not shown.";
+    const lines = error ? [] : difference(...values.map(textOf));
     const isNear = i => [i - 1, i, i + 1].some(near => (lines[near]?.[0] ?? " ") !== " ");
     const shown = lines.flatMap(([sign, text], i) => isNear(i)
       ? [h({" ": "span", "−": "del", "+": "ins"}[sign], {}, `${sign} ${text}`)]
       : isNear(i - 1) || i === 0 ? [h("span", {}, "  …")] : []);
     this.#cell.replaceChildren(h("b", {}, `Revision ${format(pair[0].revision)} to ${format(pair[1].revision)}`),
       h("article", {tabindex: 0},
-        ...error ? [error] : lines.some(([sign]) => sign !== " ") ? shown : ["The values are the same."]));
+        ...error ? [error] : lines.some(([sign]) => sign !== " ") ? shown : [same]));
     sorted[0].box.closest("tr").after(this.differenceRow);
     this.differenceRow.scrollIntoView({block: "nearest"});
   }

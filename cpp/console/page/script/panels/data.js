@@ -36,10 +36,13 @@ export class DataPanel {
   #watch;
   #slider;
 
-  constructor(cluster, send, openBlock, showProof, undo) {
+  constructor(cluster, send, openBlock, showProof, showChanges) {
     this.send = send;
     this.#slider = new TimeSlider(command => this.#ask(command), () => this.#travel(),
-      () => undo.open(this.#prefix, this.#slider, answer => this.#showUndone(answer)));
+      () => {
+        showChanges(this.#prefix, this.#slider);
+        this.#slider.reset();
+      });
     this.openBlock = openBlock;
     this.showProof = showProof;
     this.#watch = new KeyWatch(send, () => this.#isShown, () => this.#refresh());
@@ -79,11 +82,6 @@ export class DataPanel {
     this.#say(this.#isPast ? `The keys at revision ${format(this.#slider.revision)}` : SEARCH_HINT);
     this.#pager.rewind();
     this.#scan();
-  }
-
-  async #showUndone({count: keys, revision}) {
-    await this.#slider.reset();
-    this.#say(`${count(keys, "change")} undone, revision ${format(revision)}`);
   }
 
   #submitOnEnter(event) {                              // Shift and Enter begin a new line
@@ -129,7 +127,7 @@ export class DataPanel {
     if (isClicked) return;
     if (this.#answer.textContent === this.#searchError) this.#say(SEARCH_HINT);
     this.#fill(entries.map(entry => entry.folder ? this.#folderRow(entry) : [() => this.#open(entry), keyText(entry.key),
-      preview(entry.value),
+      entry.summary ?? preview(entry.value),
       entry.lease ? h("span", {class: "leased"}, `lease ${entry.lease} · ${format(entry.revision)}`) : format(entry.revision)]));
     this.#pager.show(answer, prefix !== "" || this.#isPast);
   }
@@ -154,6 +152,7 @@ export class DataPanel {
     if (value_bytes > EDITED_BYTES_MAX) return this.#say(`${name} has ${format(value_bytes)} bytes: too long to edit`);
     const entry = await this.#ask({action: "get", key, revision: this.#slider.revision});
     if (!entry || this.#opened?.key !== key) return;
+    if (entry.secret) return this.#say(`${name} holds a Secret, which is not shown`);
     this.#opened = {key, revision: entry.revision ?? 0};
     this.#value.value = toText(entry.value ?? "");
     const lease = entry.lease ? `, lease ${entry.lease}` : "";
@@ -187,7 +186,7 @@ export class DataPanel {
     const entry = await this.send({action: "get", key}), newer = entry.revision ?? 0;
     if (entry.error || newer === revision) return;
     this.#opened = {key, revision: newer};
-    const state = newer ? `is now “${shorten(preview(entry.value), 40)}”` : "was deleted";
+    const state = newer ? `is now “${shorten(entry.summary ?? preview(entry.value), 40)}”` : "was deleted";
     this.#say(`Not done: ${shorten(keyText(key), 30)} ${state}. Try again to overwrite it.`, true);
   }
 

@@ -1,0 +1,69 @@
+// Lists the bursts of a period: changes that one writer made close together, to one prefix or namespace.
+import {h, setText} from "../elements.js";
+import {keyText} from "../formats/bytes.js";
+import {count, format, moment} from "../words.js";
+
+const sizeOf = ({created, changed, deleted}) => created + changed + deleted;
+
+// Names the keys of a burst, or of the question for a plan.
+export function placeOf({prefix, kubernetes, namespace, kind}) {
+  if (!kubernetes) return prefix ? keyText(prefix) : "all keys";
+  if (namespace) return `namespace ${keyText(namespace)}`;
+  return kind ? keyText(kind) : "all namespaces";
+}
+
+// The fields of the command "plan" that select a burst.
+export const questionOf = ({prefix, user, since, until, kubernetes, namespace, kind}) =>
+  ({prefix, user, since, until, kubernetes, namespace, kind});
+
+// It stays the same while a burst grows.
+const identityOf = burst => JSON.stringify({...questionOf(burst), until: 0});
+
+const BURST_ORDERS = {
+  "newest first": (a, b) => b.since - a.since,
+  "most deleted": (a, b) => b.deleted - a.deleted,
+  "largest first": (a, b) => sizeOf(b) - sizeOf(a),
+};
+
+export class BurstList {
+  #title = h("h2", {}, "Bursts");
+  #order = h("select", {"aria-label": "Order", onchange: () => this.#draw()},
+    ...Object.keys(BURST_ORDERS).map(name => h("option", {}, name)));
+  #items = h("ol");
+  #bursts = [];
+  #marked = null;            // the identity of the chosen one
+  view = h("section", {class: "bursts"}, h("header", {}, this.#title, this.#order), this.#items);
+
+  constructor(choose) { this.choose = choose; }
+
+  show({bursts, burst_count: all}) {
+    this.#bursts = bursts;
+    setText(this.#title, all > bursts.length ? `Largest ${bursts.length} of ${format(all)}` : count(all, "burst"));
+    if (!this.#items.matches(":active")) this.#draw();           // A row must not go while it is being clicked.
+  }
+
+  mark(burst) {
+    this.#marked = burst && identityOf(burst);
+    this.#draw();
+    this.#buttonOf(this.#marked)?.scrollIntoView({block: "nearest"});
+  }
+
+  #buttonOf(identity) { return [...this.#items.querySelectorAll("button")].find(({value}) => value === identity); }
+
+  #draw() {
+    const focused = this.#items.querySelector(":focus")?.value;
+    const sorted = this.#bursts.toSorted(BURST_ORDERS[this.#order.value]);
+    this.#items.replaceChildren(...sorted.map(burst => this.#itemOf(burst)));
+    if (!sorted.length) this.#items.append(h("li", {class: "remark"}, "No changes were found in this period."));
+    this.#buttonOf(focused)?.focus({preventScroll: true});
+  }
+
+  #itemOf(burst) {
+    const value = identityOf(burst);
+    const counts = ["deleted", "changed", "created"].filter(kind => burst[kind])
+      .map(kind => h("span", {class: kind}, `${format(burst[kind])} ${kind}`));
+    return h("li", {}, h("button", {value, "aria-pressed": `${value === this.#marked}`, onclick: () => this.choose(burst)},
+      h("b", {title: placeOf(burst)}, placeOf(burst)), h("time", {}, moment(burst.from)),
+      h("small", {}, ...counts), h("small", {}, burst.kubernetes ? "Kubernetes" : keyText(burst.user))));
+  }
+}

@@ -1,0 +1,110 @@
+// The rows of a plan, and which of them are ticked. A row says what the undo will do, not what has happened.
+import {h} from "../elements.js";
+import {keyText} from "../formats/bytes.js";
+import {format} from "../words.js";
+
+const ROWS_AT_ONCE = 200;
+const EFFECT_LABELS = {restore: "bring back", revert: "change back", delete: "delete", blocked: "cannot undo", none: "leave alone"};
+
+export const canBeTicked = ({effect}) => effect !== "none" && effect !== "blocked";
+export const nameOf = ({key, object}) => object ? `${object.kind}/${object.name}` : keyText(key);
+
+export class PlanRows {
+  #rows;
+  #ticked;
+  #boxes = new Map();        // each checkbox → the rows that it stands for
+  #drawn = 0;
+  #isLocked = false;
+  #more = h("li", {class: "more"}, h("button", {onclick: () => this.#drawMore()}));
+  view = h("ol", {class: "rows"}, this.#more);
+  totals = h("p", {class: "totals"});
+
+  // `isWanted(row)` says whether a row begins ticked.
+  constructor(rows, isWanted, onTick, onOpen) {
+    this.onTick = onTick;
+    this.onOpen = onOpen;
+    this.#rows = rows;
+    this.#ticked = new Set(rows.filter(row => canBeTicked(row) && isWanted(row)));
+    for (const [effect, label] of Object.entries(EFFECT_LABELS)) {
+      const all = rows.filter(row => row.effect === effect);
+      if (!all.length) continue;
+      const box = canBeTicked({effect}) ? this.#boxOf(all, `All to ${label}`) : "";
+      this.totals.append(h("label", {class: effect}, box, `${label} ${format(all.length)}`));
+    }
+    this.#drawMore();
+  }
+
+  get ticked() { return this.#rows.filter(row => this.#ticked.has(row)); }
+
+  openFirst() { this.view.querySelector(".row button")?.click(); }
+
+  untick(keys) {
+    for (const row of this.#rows) if (keys.has(row.key)) this.#ticked.delete(row);
+    this.#updateBoxes();
+  }
+
+  lock() {
+    this.#isLocked = true;
+    this.#updateBoxes();
+  }
+
+  #boxOf(rows, label) {
+    const possible = rows.filter(canBeTicked);
+    const box = h("input", {type: "checkbox", "aria-label": label, onchange: () => this.#tick(possible, box.checked)});
+    this.#boxes.set(box, possible);
+    return box;
+  }
+
+  #tick(rows, isOn) {
+    for (const row of rows) {
+      if (isOn) this.#ticked.add(row);
+      else this.#ticked.delete(row);
+    }
+    this.#updateBoxes();
+    this.onTick();
+  }
+
+  #updateBoxes() {
+    for (const [box, rows] of this.#boxes) {
+      const ticked = rows.filter(row => this.#ticked.has(row)).length;
+      box.checked = ticked > 0 && ticked === rows.length;
+      box.indeterminate = ticked > 0 && ticked < rows.length;
+      box.disabled = this.#isLocked || !rows.length;
+    }
+  }
+
+  #drawMore() {
+    const end = Math.min(this.#rows.length, this.#drawn + ROWS_AT_ONCE);
+    for (; this.#drawn < end; this.#drawn++) {
+      const row = this.#rows[this.#drawn];
+      const above = this.#rows[this.#drawn - 1];
+      if (row.object && row.object.namespace !== above?.object?.namespace) {
+        this.#more.before(this.#headingOf(row.object.namespace));
+      }
+      this.#more.before(this.#itemOf(row));
+    }
+    this.#more.hidden = end === this.#rows.length;
+    this.#more.firstChild.textContent = `Show more of the other ${format(this.#rows.length - end)}`;
+    this.#updateBoxes();
+  }
+
+  #headingOf(namespace) {
+    const name = namespace ? `Namespace ${namespace}` : "Outside namespaces";
+    const rows = this.#rows.filter(({object}) => object?.namespace === namespace);
+    return h("li", {class: "group"}, h("label", {}, this.#boxOf(rows, name), name));
+  }
+
+  #itemOf(row) {
+    const {object, effect, reason} = row;
+    const open = () => {
+      this.view.querySelector("[aria-current]")?.removeAttribute("aria-current");
+      item.ariaCurrent = "true";
+      this.onOpen(row);
+    };
+    const name = object ? [h("i", {}, `${object.kind}/`), object.name] : [nameOf(row)];
+    const item = h("li", {class: "row"}, this.#boxOf([row], nameOf(row)),
+      h("button", {onclick: open, title: nameOf(row)}, h("span", {class: effect}, EFFECT_LABELS[effect]),
+        h("b", {}, ...name), reason ? h("small", {}, reason) : ""));
+    return item;
+  }
+}

@@ -1,0 +1,109 @@
+// The view in which an incident is found and taken back: a chart of the changes, their bursts, and the plan of an undo.
+// Its parts are in the folder changes/.
+import {ActivityChart} from "../changes/activity_chart.js";
+import {BurstList, questionOf} from "../changes/bursts.js";
+import {PlanView} from "../changes/plan.js";
+import {atMost, h, setText} from "../elements.js";
+import {fromText} from "../formats/bytes.js";
+import {format, moment} from "../words.js";
+
+const PERIODS = [["5 minutes", 5], ["15 minutes", 15], ["1 hour", 60], ["6 hours", 360], ["1 day", 1440], ["7 days", 10_080]];
+const RELOAD_PAUSE_MS = 3000;
+const RELOAD_PAUSE_FACTOR = 20;      // An open page reads the history for at most a twentieth of the time.
+
+const timesText = ({from, to}) => [...new Set([moment(from), moment(to)])].join(" to ");
+
+export class ChangesPanel {
+  #period = h("select", {"aria-label": "Period", onchange: () => this.#load()},
+    ...PERIODS.map(([name, minutes]) => h("option", {value: minutes * 60_000, selected: minutes === 60}, name)));
+  #prefix = h("input", {placeholder: "prefix", "aria-label": "Only this prefix", spellcheck: "false",
+                        oninput: atMost(500, () => this.#load())});
+  #earlier = h("button", {onclick: () => this.#moveTo(this.#shown?.read_from)}, "Earlier");
+  #latest = h("button", {hidden: true, onclick: () => this.#moveTo(undefined)}, "Latest");
+  #remark = h("p", {role: "status"});
+  #written = h("span", {class: "written"});
+  #deleted = h("span", {class: "deleted"});
+  #chart = new ActivityChart(burst => this.#choose(burst), times => this.#chooseTime(times));
+  #bursts = new BurstList(burst => this.#choose(burst));
+  #plan;
+  #end = undefined;          // of the period; undefined: now
+  #shown = null;             // the last answer to "activity"
+  #loads = 0;                // how many were sent
+  #nextLoad = 0;             // as performance.now()
+
+  constructor(cluster, send) {
+    this.send = send;
+    this.#plan = new PlanView(cluster, send, () => this.#load());
+    const tools = h("header", {}, this.#period, this.#prefix, this.#earlier, this.#latest, this.#remark,
+                    this.#written, this.#deleted);
+    this.view = h("section", {class: "changes"}, tools, this.#chart.view, this.#bursts.view, this.#plan.view);
+  }
+
+  update() {
+    const isWatched = !document.hidden && this.view.checkVisibility() && this.#end === undefined;
+    if (isWatched && performance.now() >= this.#nextLoad) this.#load();
+  }
+
+  // Plans the undo of all that has happened to a prefix since a moment.
+  planSince(prefix, {revision, time}) {
+    this.#mark(null);
+    this.#plan.open({prefix, since: revision}, `since ${moment(time)}`);
+  }
+
+  #choose(burst) {
+    this.#mark(burst);
+    this.#plan.open(questionOf(burst), timesText(burst));
+  }
+
+  async #chooseTime(times) {
+    this.#mark(times);
+    const [first, last] = await Promise.all([times.from - 1, times.to].map(time => this.send({action: "moment", time})));
+    if (first.error || last.error) return this.#say(first.error ?? last.error, true);
+    this.#plan.open({prefix: fromText(this.#prefix.value), since: first.revision, until: last.revision}, timesText(times));
+  }
+
+  #mark(burst) {
+    this.#chart.mark(burst);
+    this.#bursts.mark(burst);
+  }
+
+  #moveTo(end) {
+    this.#end = end;
+    this.#latest.hidden = end === undefined;
+    this.#load();
+  }
+
+  async #load() {
+    const load = ++this.#loads;
+    const began = performance.now();
+    this.#nextLoad = Infinity;
+    const slow = setTimeout(() => load === this.#loads && this.#say("Reading the history…"), 500);
+    const answer = await this.send(
+      {action: "activity", prefix: fromText(this.#prefix.value), span_ms: Number(this.#period.value), to: this.#end});
+    clearTimeout(slow);
+    if (load !== this.#loads) return;
+    this.#nextLoad = performance.now() + Math.max(RELOAD_PAUSE_MS, RELOAD_PAUSE_FACTOR * (performance.now() - began));
+    if (answer.error) this.#say(answer.error, true);
+    else this.#show(answer);
+  }
+
+  #show(activity) {
+    this.#shown = activity;
+    const total = name => format(activity[name].reduce((sum, changes) => sum + changes, 0));
+    setText(this.#written, `${total("written")} created or changed`);
+    setText(this.#deleted, `${total("deleted")} deleted`);
+    const remarks = {
+      pruned: `The history before ${moment(activity.read_from)} is pruned.`,
+      limit: `Read back to ${moment(activity.read_from)} only. Click Earlier, or type a prefix.`,
+    };
+    this.#say(remarks[activity.stopped_by] ?? "");
+    this.#earlier.disabled = activity.stopped_by === "pruned";
+    this.#chart.show(activity);
+    this.#bursts.show(activity);
+  }
+
+  #say(text, isError = false) {
+    setText(this.#remark, text);
+    this.#remark.className = isError ? "error" : "";
+  }
+}

@@ -1,0 +1,238 @@
+// The nodes count the changes of each second (client/keys/activity.hpp). This file adds those
+// tallies up to the bars of the chart, and keeps the largest bursts.
+//
+// The bursts of plain keys are those of `paxledger activity`. Kubernetes has one writer and spreads
+// a namespace over many prefixes, so its tallies are joined here, by namespace. Its deletions and
+// its writes make separate bursts, because `kube undelete` and `kube undo` take them back.
+#include "console/undo/activity.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "base/try.hpp"
+#include "client/keys/activity.hpp"
+#include "console/undo/kubernetes_prefixes.hpp"
+
+namespace paxledger::console {
+namespace {
+
+constexpr std::uint64_t kBarsMax = 150;
+constexpr std::uint8_t kDepthOfAllFolders = 16;
+constexpr std::size_t kBurstsShown = 200;
+constexpr std::uint64_t kSpanMsMax = std::uint64_t{366} * 24 * 3600 * 1000;
+constexpr std::uint64_t kTimeMsMax = std::uint64_t{1} << 48;
+constexpr auto kActivityTimeMax = std::chrono::seconds(10);
+// The controller that empties a namespace pauses for some seconds.
+constexpr std::uint64_t kObjectGapSeconds = 15;
+// Among many bursts, a deletion counts as much as this many writes.
+constexpr std::uint64_t kDeletionWeight = 100;
+
+std::uint64_t milliseconds_of(Timestamp time) {
+  return time.microseconds() / 1000;
+}
+
+// What the changes of a burst of Kubernetes have in common.
+struct ObjectGroup {
+  std::string prefix;
+  std::string space;
+  std::string kind;  // only outside namespaces
+  bool deletes = false;
+
+  auto operator<=>(const ObjectGroup&) const = default;
+};
+
+Json burst_json(const kv::Tally& burst) {
+  return {{"prefix", to_hex(burst.prefix)},
+          {"user", to_hex(burst.user)},
+          {"since", burst.since.value()},
+          {"until", burst.until.value()},
+          {"from", milliseconds_of(burst.from)},
+          {"to", milliseconds_of(burst.to)},
+          {"created", burst.created},
+          {"changed", burst.changed},
+          {"deleted", burst.deleted}};
+}
+
+class ActivityReport {
+ public:
+  // Bars begin at multiples of their width, so they keep their height as time passes.
+  ActivityReport(client::Client& db, std::uint64_t span_ms, std::uint64_t to_ms)
+      : db_(db),
+        prefixes_(db),
+        step_ms_(1000 * ((span_ms - 1) / (1000 * kBarsMax) + 1)),
+        written_(span_ms / step_ms_),
+        deleted_(written_.size()),
+        to_ms_((to_ms + step_ms_ - 1) / step_ms_ * step_ms_),
+        from_ms_(to_ms_ - written_.size() * step_ms_),
+        oldest_ms_(to_ms_) {}
+
+  Result<Json> read(const std::string& prefix, bool ends_now, std::uint8_t depth) {
+    client::ActivityQuery query{.prefix = prefix, .since = just_before(from_ms_), .depth = depth};
+    if (!ends_now) query.until = just_before(to_ms_);
+    const auto deadline = std::chrono::steady_clock::now() + kActivityTimeMax;
+    Result<bool> added = true;
+    bool is_late = false;
+    const auto on_tally = [&](const kv::Tally& tally) {
+      if (added) added = add(tally);
+      return added && *added;
+    };
+    const auto on_burst = [this](const kv::Tally& burst) { keep(burst, burst_json(burst)); };
+    const auto on_progress = [&](const client::ActivityProgress& progress) {
+      is_late = progress.reached > progress.since && std::chrono::steady_clock::now() > deadline;
+      return added && !is_late && (depth != 0 || !has_other_prefix_);
+    };
+    ASSIGN_OR_RETURN(end, client::read_activity(db_, query, {on_tally, on_burst, on_progress}));
+    if (!added) return added.error();
+    close_groups_after(0);
+
+    Json json{{"from", from_ms_},
+              {"to", to_ms_},
+              {"step_ms", step_ms_},
+              {"read_from", from_ms_},
+              {"written", written_},
+              {"deleted", deleted_},
+              {"burst_count", burst_count_},
+              {"bursts", Json::array()}};
+    for (auto& [weight, burst] : bursts_) json["bursts"].push_back(std::move(burst));
+    if (end.is_cut || is_late) {
+      json["stopped_by"] = end.is_cut ? "pruned" : "limit";
+      json["read_from"] = oldest_ms_;
+    }
+    return json;
+  }
+
+  // Tells whether it met a Kubernetes with an --etcd-prefix. At depth 0 it then stops early.
+  [[nodiscard]] bool has_other_prefix() const { return has_other_prefix_; }
+
+ private:
+  static kv::Moment just_before(std::uint64_t time_ms) {
+    return {.time = Timestamp(time_ms * 1000 - 1)};
+  }
+
+  // Returns whether the tally is one of plain keys.
+  Result<bool> add(const kv::Tally& tally) {
+    if (kv::second_of(tally.from) < oldest_ms_ / 1000) {
+      close_groups_after(kv::second_of(tally.to) + kObjectGapSeconds);
+    }
+    oldest_ms_ = std::min(oldest_ms_, milliseconds_of(tally.from));
+    ASSIGN_OR_RETURN(kinds, prefixes_.find(tally.prefix.substr(0, tally.prefix.rfind('/') + 1)));
+    if (kinds == nullptr) {
+      add_to_bar(tally);
+      return true;
+    }
+    if (kinds->prefix() != kube::kDefaultPrefix) has_other_prefix_ = true;
+    if (is_noise(*kinds, tally.prefix)) return false;
+    add_to_bar(tally);
+    ObjectGroup group = group_of(*kinds, tally);
+    kv::Tally writes = tally;
+    writes.deleted = 0;
+    join(group, writes);
+    kv::Tally deletions = tally;
+    deletions.created = 0;
+    deletions.changed = 0;
+    group.deletes = true;
+    join(group, deletions);
+    return false;
+  }
+
+  // The leader's clock may be ahead of this machine's.
+  void add_to_bar(const kv::Tally& tally) {
+    const std::uint64_t time_ms = std::clamp(milliseconds_of(tally.from), from_ms_, to_ms_ - 1);
+    const std::size_t bar = (time_ms - from_ms_) / step_ms_;
+    written_[bar] += tally.created + tally.changed;
+    deleted_[bar] += tally.deleted;
+  }
+
+  static bool is_noise(const kube::Kinds& kinds, std::string_view keys) {
+    keys.remove_prefix(kinds.prefix().size());
+    const kube::Kind kind{.folder = std::string(keys.substr(0, keys.find('/')))};
+    return kind.is_noise() || std::ranges::count(kube::kInternalFolders, kind.folder) > 0;
+  }
+
+  // The prefix of a tally may end anywhere in the name of an object, or just before it.
+  ObjectGroup group_of(const kube::Kinds& kinds, const kv::Tally& tally) {
+    ObjectGroup group{kinds.prefix()};
+    const auto name =
+        kinds.name_of(tally.prefix.ends_with('/') ? tally.prefix + "x" : tally.prefix);
+    if (!name) return group;
+    group.space = name->is(kube::kNamespaces) && names_a_key(tally) ? name->name : name->space;
+    if (group.space.empty()) group.kind = name->kind.text();
+    return group;
+  }
+
+  // Tells whether all changes of the tally are of the key that is its prefix.
+  bool names_a_key(const kv::Tally& tally) {
+    if (tally.count() == 1) return true;
+    const kv::PastQuery query{.range = kv::KeyRange::of_key(tally.prefix),
+                              .from = kv::PastPlace{tally.until, {}},
+                              .after = tally.since};
+    const auto reply = client::await<Result<wire::HistoryReply>>(
+        [&](const auto& done) { db_.history(query, {}, done); });
+    return reply && reply->page.changes.size() >= tally.count();
+  }
+
+  void join(const ObjectGroup& group, const kv::Tally& tally) {
+    if (tally.count() == 0) return;
+    const auto [open, is_new] = groups_.try_emplace(group, tally);
+    if (!is_new) open->second.add(tally);
+  }
+
+  // Ends the bursts of Kubernetes that began after this second.
+  void close_groups_after(std::uint64_t second) {
+    std::erase_if(groups_, [&](const auto& open) {
+      const auto& [group, burst] = open;
+      if (kv::second_of(burst.from) <= second) return false;
+      Json json = burst_json(burst);
+      json["prefix"] = to_hex(group.prefix);
+      json["kubernetes"] = group.deletes ? "undelete" : "undo";
+      json["namespace"] = to_hex(group.space);
+      json["kind"] = to_hex(group.kind);
+      keep(burst, std::move(json));
+      return true;
+    });
+  }
+
+  void keep(const kv::Tally& burst, Json json) {
+    ++burst_count_;
+    const std::uint64_t weight = burst.created + burst.changed + kDeletionWeight * burst.deleted;
+    bursts_.emplace(std::pair(weight, burst.since), std::move(json));
+    if (bursts_.size() > kBurstsShown) bursts_.erase(bursts_.begin());
+  }
+
+  client::Client& db_;
+  KubernetesPrefixes prefixes_;
+  const std::uint64_t step_ms_;
+  std::vector<std::uint64_t> written_;  // by bar
+  std::vector<std::uint64_t> deleted_;
+  const std::uint64_t to_ms_;
+  const std::uint64_t from_ms_;
+  std::uint64_t oldest_ms_;                  // of the changes that were read
+  std::map<ObjectGroup, kv::Tally> groups_;  // the bursts whose beginning is not known yet
+  std::multimap<std::pair<std::uint64_t, Revision>, Json> bursts_;  // by weight, then by age
+  std::uint64_t burst_count_ = 0;
+  bool has_other_prefix_ = false;
+};
+
+}  // namespace
+
+Result<Json> activity_json(client::Client& db, const std::string& prefix,
+                           const ActivityPeriod& period) {
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  const std::uint64_t to_ms = period.to_ms.value_or(now / std::chrono::milliseconds(1));
+  if (period.span_ms < 1000 || period.span_ms > kSpanMsMax) {
+    return Error{ErrorCode::bad_request, "invalid span_ms: must be between a second and a year"};
+  }
+  if (to_ms <= period.span_ms || to_ms > kTimeMsMax) {
+    return Error{ErrorCode::bad_request, "invalid to: must be a time in milliseconds since 1970"};
+  }
+  ActivityReport report(db, period.span_ms, to_ms);
+  ASSIGN_OR_RETURN(json, report.read(prefix, !period.to_ms, 0));
+  if (!report.has_other_prefix()) return json;
+  // By themselves, the nodes keep namespaces apart only under the usual prefix.
+  return ActivityReport(db, period.span_ms, to_ms).read(prefix, !period.to_ms, kDepthOfAllFolders);
+}
+
+}  // namespace paxledger::console

@@ -1,0 +1,32 @@
+// Tells which keys belong to a Kubernetes, whatever its --etcd-prefix is.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "client/transport/client.hpp"
+#include "kube/kinds.hpp"
+
+namespace paxledger::console {
+
+// A prefix belongs to Kubernetes if it has the key of the namespace kube-system, which cannot be
+// deleted. The answers are remembered, so use one object for one request.
+class KubernetesPrefixes {
+ public:
+  explicit KubernetesPrefixes(client::Client& db) : db_(db) {}
+
+  // Returns the kinds of the Kubernetes that has this key, or this beginning of keys; or null.
+  [[nodiscard]] Result<const kube::Kinds*> find(std::string_view key);
+
+ private:
+  [[nodiscard]] bool may_follow_prefix(std::string_view rest) const;
+
+  client::Client& db_;
+  const kube::Kinds built_in_;
+  std::map<std::string, kube::Kinds> found_;
+  std::set<std::string> rejected_;
+};
+
+}  // namespace paxledger::console

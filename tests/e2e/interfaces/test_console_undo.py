@@ -1,0 +1,184 @@
+"""The console's bursts and plans, the commands that it offers, and who may undo."""
+
+from __future__ import annotations
+
+import base64
+import json
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+import paxledger
+from cluster import Cluster
+from cluster_fixtures import MakeCluster
+from console import Console, OpenConsole, run_copied
+from paxledger import op
+from stored_objects import PASSWORD, SYSTEM, application, data, stored, under
+from waiting import scaled
+
+HOUR_MS = 3_600_000
+
+
+@pytest.fixture
+def cluster(make_cluster: MakeCluster) -> Cluster:
+    cluster = make_cluster(1)
+    assert cluster.command("up").returncode == 0
+    return cluster
+
+
+@pytest.fixture
+def console(cluster: Cluster, open_console: OpenConsole) -> Console:
+    return open_console(cluster)
+
+
+@pytest.fixture
+def db(cluster: Cluster) -> Iterator[paxledger.Client]:
+    with paxledger.Client(cluster.config, codec="bytes", timeout=scaled(20)) as client:
+        yield client
+
+
+def effects(plan: Any) -> dict[bytes, str]:
+    return {bytes.fromhex(row["key"]): row["effect"] for row in plan["rows"]}
+
+
+def tick(plan: Any, keys: Any) -> dict[str, Any]:
+    wanted = {(key.encode() if isinstance(key, str) else key).hex() for key in keys}
+    rows = [row["row"] for row in plan["rows"] if row["key"] in wanted]
+    assert len(rows) == len(wanted)
+    return {"plan": plan["plan"], "rows": rows}
+
+
+def test_a_plan_says_what_it_does_and_writes_only_ticked_rows(
+    db: paxledger.Client, console: Console
+) -> None:
+    db.commit(then=[op.put(f"c/{name}", b"old") for name in ("gone", "edited", "kept", "later")])
+    writes = [op.put(f"c/{name}", b"bad") for name in ("edited", "new", "later")]
+    db.commit(then=[*writes, op.delete("c/gone"), op.delete("c/kept")])
+    db.put("c/later", b"mended")
+    activity = console.order("activity", span_ms=HOUR_MS)
+    assert (sum(activity["written"]), sum(activity["deleted"])) == (8, 2)
+    assert {burst["prefix"] for burst in activity["bursts"]} == {b"c/".hex()}
+    assert console.order("activity", span_ms=HOUR_MS, to=activity["from"])["bursts"] == []
+    assert "invalid span_ms" in console.order("activity", span_ms=0)["error"]
+
+    plan = console.order("plan", prefix=b"c/".hex(), since=1, until=2)
+    assert effects(plan) == {
+        b"c/edited": "revert",
+        b"c/gone": "restore",
+        b"c/kept": "restore",
+        b"c/new": "delete",
+        b"c/later": "blocked",
+    }
+    lines = console.order("plan_row", plan=plan["plan"], row=0)["lines"]
+    assert lines == [["-", "old"], ["+", "bad"]]
+    for rows in ([], [4], [5], [-1], [0.5], "all"):
+        assert "error" in console.undo(plan=plan["plan"], rows=rows)
+    assert "no longer has this plan" in console.undo(plan="other", rows=[0])["error"]
+
+    ticked = tick(plan, ["c/edited", "c/gone", "c/new"])
+    assert console.undo(**ticked) == {"count": 3, "revision": 4}
+    assert [db.get(key) for key in effects(plan)] == [b"old", b"old", None, None, b"mended"]
+    assert "already used" in console.undo(**ticked)["error"]
+
+
+def test_the_command_undoes_exactly_the_ticked_rows(db: paxledger.Client, console: Console) -> None:
+    odd = [b"it's", b"$HOME", b"`echo`", b"*", b"?", b"[a]", b"a,b", b"\\", b"\n", b"\xff", b"\0"]
+    keys = [b"-a b/" + name for name in odd] + [b"k/1", b"k/10", b"k/11", b"k/2", "é/!".encode()]
+    alone = [[key] for key in (keys[0], keys[8], keys[10])]
+    for ticked in (keys, keys[::2], keys[1::2], keys[4:], keys[12:14], *alone):
+        since = db.commit(then=[op.put(key, b"old") for key in keys]).revision
+        db.commit(then=[op.delete(key) for key in keys[:-2]] + [op.put(k, b"") for k in keys[-2:]])
+        db.put("k/3", b"%d" % since)
+        plan = console.order("plan", since=since)
+        command = console.order("plan_command", **tick(plan, ticked))["command"]
+        db.put("k/3", b"after the plan")
+        run_copied(command)
+        assert [key for key in keys if db.get(key) == b"old"] == ticked, command
+        assert db.get("k/3") == b"after the plan"
+
+
+@pytest.mark.parametrize("fault_injection", [False, True])
+def test_the_token_permits_an_undo_and_nothing_else(
+    make_cluster: MakeCluster, open_console: OpenConsole, fault_injection: bool
+) -> None:
+    cluster = make_cluster(1, fault_injection=fault_injection)
+    assert cluster.command("up").returncode == 0
+    cluster.json("put", "a", "1")
+    console = open_console(cluster, "--allow-undo", "--listen", "127.0.0.1:0")
+    token = console.undo_url.split("token=")[1].removesuffix("#changes")
+    audience, audience_token = console.audience_url.split("/?token=")
+    console.token = token
+    ticked = tick(console.order("plan", since=0), ["a"])
+
+    for undo in ({"action": "undo_plan", **ticked}, {"action": "undo", "since": 0, "until": 1}):
+        for url in (f"{console.url}/command", f"{audience}/command?token={audience_token}"):
+            assert json.loads(console.request(url, undo)[1]) == {
+                "error": "this page can only watch"
+            }
+        for wrong in ("", token[:-1], audience_token):
+            assert console.request(f"{console.url}/command?token={wrong}", undo)[0] == 403
+        assert console.request(f"{audience}/command?token={token}", undo)[0] == 403
+    for query, can_undo in (("", False), (f"?token={token}", True)):
+        event = console.events(f"{console.url}/events{query}").wait("cluster", bool)
+        assert (event["read_only"], event["can_undo"]) == (True, can_undo)
+    for action in ("put", "delete", "commit", "revoke", "workload", "kill", "links", "heal"):
+        assert console.order(action) == {"error": "this page can only watch and undo"}
+    if not fault_injection:
+        assert open_console(cluster).undo(**ticked) == {"error": "this page can only watch"}
+
+    for _ in range(20):  # The plans of watchers do not push this one out.
+        console.request(f"{console.url}/command", {"action": "plan", "since": 0})
+    assert console.undo(**ticked) == {"count": 1, "revision": 2}
+
+
+@pytest.mark.parametrize("prefix", ["/registry/", "/clusters/a/"])
+def test_objects_are_shown_by_namespace_without_secrets(
+    db: paxledger.Client, console: Console, prefix: str
+) -> None:
+    shop = under(prefix, application("shop"))
+    db.put_many(shop | under(prefix, SYSTEM | stored("Lease", "kube-node-lease", "node")))
+    db.commit(then=[*map(op.delete, shop), op.put("plain", b"")])
+    activity = console.order("activity", span_ms=HOUR_MS)
+    assert (sum(activity["written"]), sum(activity["deleted"])) == (7, 5)
+    [burst] = [burst for burst in activity["bursts"] if burst["deleted"]]
+    assert (burst["kubernetes"], burst["namespace"]) == ("undelete", b"shop".hex())
+
+    plan = console.order("plan", **burst)
+    assert ["{namespace} {kind}/{name}".format(**row["object"]) for row in plan["rows"]] == [
+        "shop namespace/shop",
+        "shop configmap/routes",
+        "shop configmap/settings",
+        "shop deployment.apps/web",
+        "shop secret/database",
+    ]
+    shown = str(console.order("plan_row", plan=plan["plan"], row=4))
+    assert "password" in shown
+    assert PASSWORD not in shown and base64.b64encode(PASSWORD.encode()).decode() not in shown
+
+    orphan = {"plan": plan["plan"], "rows": [0, 1]}
+    assert console.order("plan_command", **orphan)["blocked"] == [plan["rows"][1]["key"]]
+    assert "nothing was written" in console.undo(**orphan)["error"]
+    mixed = console.order("plan", since=burst["since"])
+    assert effects(mixed) == {b"plain": "delete"}
+    assert mixed["kubernetes_prefixes"] == [prefix.encode().hex()]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("way", ["button", "command"])
+def test_only_the_ticked_objects_go_back(db: paxledger.Client, console: Console, way: str) -> None:
+    objects = under("/k8s/", SYSTEM | application("shop") | application("blog"))
+    since = db.commit(then=[op.put(*item) for item in objects.items()]).revision
+    ticked = ["/k8s/secrets/shop/database", "/k8s/configmaps/shop/settings"]
+    unticked = "/k8s/secrets/blog/database"
+    db.commit(then=[op.delete(ticked[0]), op.delete(unticked)])
+    db.put_many(under("/k8s/", stored("ConfigMap", "shop", "settings", data("currency", "XXX"))))
+    db.put_many(under("/k8s/", stored("ConfigMap", "blog", "new")))
+
+    choice = tick(console.order("plan", prefix=b"/k8s/".hex(), since=since), ticked)
+    if way == "button":
+        assert console.undo(**choice)["count"] == 2
+    else:
+        run_copied(console.order("plan_command", **choice)["command"])
+    assert db[ticked[0]] == objects[ticked[0]] and b"EUR" in db[ticked[1]]
+    assert unticked not in db and "/k8s/configmaps/blog/new" in db
