@@ -22,6 +22,7 @@ LAYERS = [
     "keys op coordination",
     "client",
     "aio",
+    "celery",
     "cluster",
     "check_runner",
     "lab",

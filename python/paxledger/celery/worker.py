@@ -1,0 +1,108 @@
+"""What a worker of Celery does differently when its broker is Paxledger.
+
+Celery's interface for transports does not reach these places, so signals install the changes. Each
+leaves a worker with another broker as it is. The modules of the worker are imported late, because
+programs that only send tasks do not need them.
+"""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from celery import bootsteps, signals
+
+from paxledger.celery.channel import Message
+from paxledger.celery.envelope import Envelope
+from paxledger.celery.gate import Gate
+from paxledger.celery.queues import Queue
+from paxledger.celery.store import Store, log
+from paxledger.celery.transport import Transport
+
+_SCHEDULED_MAX = 200  # The reply to `inspect scheduled` must fit into one value.
+
+
+def install_hooks() -> None:
+    """Prepare the workers that this process will start."""
+    signals.worker_init.connect(_prepare_worker)
+    signals.worker_process_init.connect(_prepare_process)
+
+
+def _prepare_process(**_: Any) -> None:
+    Store.is_worker = True
+
+
+def _prepare_worker(sender: Any, **_: Any) -> None:
+    from celery.worker import control
+    from celery.worker.consumer import Gossip, Mingle
+
+    _prepare_process()
+    # Without mingle, a new worker would run the tasks that were revoked before it started.
+    Mingle.compatible_transports.add(Transport.driver_type)
+    Gossip.compatible_transports.add(Transport.driver_type)
+    control.Panel.data.update(scheduled=_scheduled, dump_schedule=_scheduled)
+    sender.app.steps["consumer"].add(Guards)
+
+
+class Guards(bootsteps.Step):  # type: ignore[misc]
+    """Checks each message when it arrives, and again when its task is about to start."""
+
+    def create(self, consumer: Any) -> None:
+        """Wrap the consumer's two callbacks."""
+        if isinstance(consumer.conninfo.transport, Transport):
+            create_handler = consumer.create_task_handler
+            consumer.create_task_handler = lambda: functools.partial(_handle, create_handler())
+            consumer.on_task_request = Gate(consumer).submit
+
+
+def _handle(handler: Callable[[Message], object], message: Message) -> None:
+    """Make a malformed task a dead letter. It would otherwise end one worker after another."""
+    try:
+        _check_time_limits(message.headers.get("timelimit"))
+        handler(message)
+    except (LookupError, TypeError, ValueError, AttributeError) as error:
+        log.exception("a malformed task is a dead letter: %.200r", message.headers)
+        if not message.acknowledged:
+            message.defect = error
+            message.reject()
+
+
+def _check_time_limits(limits: Any) -> None:
+    """Check the one header that Celery reads only when the task starts."""
+    if limits and (len(limits) != 2 or not all(isinstance(x, int | float | None) for x in limits)):
+        raise ValueError(f"timelimit must be two numbers, not {limits!r:.60}")
+
+
+def _scheduled(state: Any, **options: Any) -> list[dict[str, Any]]:
+    """Answer `inspect scheduled`, and add the soonest tasks that still wait in the cluster."""
+    from celery.worker import control
+
+    rows: list[dict[str, Any]] = control.scheduled(state, **options)
+    if isinstance(state.consumer.conninfo.transport, Transport):
+        delayed = sorted(map(_scheduled_row, _delayed(state.consumer)), key=lambda row: row["eta"])
+        rows += delayed[:_SCHEDULED_MAX]
+    return rows
+
+
+def _delayed(consumer: Any) -> Iterator[Envelope]:
+    for queue in consumer.task_consumer.queues:
+        yield from Queue(consumer.conninfo.transport.store, queue.name).delayed(_SCHEDULED_MAX)
+
+
+def _scheduled_row(envelope: Envelope) -> dict[str, Any]:
+    headers = envelope["headers"]
+    request = {
+        "id": headers.get("id"),
+        "name": headers.get("shadow") or headers.get("task"),
+        "type": headers.get("task"),
+        "args": headers.get("argsrepr"),
+        "kwargs": headers.get("kwargsrepr"),
+        "delivery_info": envelope["properties"]["delivery_info"],
+        "hostname": None,
+        "time_start": None,
+        "acknowledged": False,
+        "worker_pid": None,
+    }
+    priority = envelope["properties"].get("priority")
+    return {"eta": str(headers.get("eta")), "priority": priority, "request": request}
