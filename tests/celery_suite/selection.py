@@ -1,0 +1,29 @@
+"""A plugin of pytest that chooses among Celery's tests; see run.py."""
+
+from __future__ import annotations
+
+import os
+
+import pytest
+from celery.app.backends import BACKEND_ALIASES
+
+# Many tests suit any backend, but skip themselves unless its URL begins with "redis".
+BACKEND_ALIASES["redis-in-name-only"] = "paxledger.celery:Backend"
+
+LEFT_OUT = {
+    "test_asyncresult_forget_cancels_subscription": "looks inside Redis",
+    "test_asyncresult_get_cancels_subscription": "looks inside Redis",
+    "test_chord_on_error": "looks inside Redis",
+    "test_error_propagates_from_chord": "is expected to fail on Redis",
+    "test_chord_header_id_duplicated_on_rabbitmq_msg_duplication": "is expected to fail on Redis",
+    "test_report_with_multiserver_result_backend": "names other hosts",
+}
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_collection_modifyitems(items):
+    number, count = map(int, os.environ["SUITE_SHARE"].split("/"))
+    items[:] = items[number::count]
+    for item in items:
+        if reason := LEFT_OUT.get(item.originalname):
+            item.add_marker(pytest.mark.skip(reason=reason))
