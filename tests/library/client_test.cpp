@@ -317,6 +317,33 @@ TEST(InstalledClient, ConnectsAgainInAForkWithoutTheLocksOfItsParent) {
   EXPECT_FALSE(db->try_lock("parent"));
 }
 
+TEST(InstalledClient, IncrementsInTransactionsAndWithATimeToLive) {
+  Client db("cluster.yaml");
+  EXPECT_EQ(db.increment_with_ttl("window", 2, 1h), 2);
+  db.transact([](auto& txn) {
+    txn.increment("window", 3);
+    EXPECT_EQ(txn.get("window"), "5");
+  });
+  const auto commit = db.commit({.then = {paxledger::op::increment("window")}});
+  EXPECT_EQ(commit.results.at(0).entries.at(0).value, "6");
+  EXPECT_NE(db.entry("window").lease, 0U);
+  EXPECT_THROW(db.commit({.then = {paxledger::op::increment("window", 1, {.lease = 1})}}),
+               BadRequest);
+  db.remove("window");
+}
+
+TEST(InstalledClient, CancelsAndPurgesDelayedMessages) {
+  Client db("cluster.yaml");
+  const auto reminders = db.topic("reminders");
+  const std::uint64_t last = reminders.publish("last", {.delay = 2h});
+  reminders.publish_many({"first", "second"}, {.delay = 1h});
+  const paxledger::DelayedMessage first = reminders.delayed().at(0);
+  EXPECT_EQ(first.value, "first");
+  EXPECT_TRUE(reminders.cancel(first) && reminders.cancel(last));
+  EXPECT_FALSE(reminders.cancel(first));
+  EXPECT_EQ(reminders.purge(), 1U);
+}
+
 TEST(InstalledClient, GuardsWritesWithALock) {
   namespace op = paxledger::op;
   using paxledger::LockLost;

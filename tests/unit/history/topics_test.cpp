@@ -43,9 +43,10 @@ std::string random_topic_command(RandomLedger& ledger, Sequence sequence) {
     }
     return encode(kv::Settle{{group.prefix, body}, LeaseId(maybe(ledger.lease().value()))});
   }
-  kv::EditTopic::Edit edit{static_cast<kv::EditTopic::Action>(prng.between(1, 8)), maybe(2),
+  kv::EditTopic::Edit edit{static_cast<kv::EditTopic::Action>(prng.between(1, 9)), maybe(2),
                            maybe(300)};
   if (edit.action == kv::EditTopic::Action::grant) edit.first = 200;
+  if (edit.action == kv::EditTopic::Action::purge) edit.second = UINT64_MAX;
   return encode(kv::EditTopic{
       {edit.action < kv::EditTopic::Action::retain ? group.prefix : group.topic.prefix,
        edit.encode()}});

@@ -53,6 +53,46 @@ TEST(Increment, KeepsATimeToLive) {
   EXPECT_FALSE(machine.find("n"));
 }
 
+Step increment_step(std::string_view amount, std::uint64_t ttl_ms = 0) {
+  return {.kind = Step::Kind::put,
+          .keys = {"n"},
+          .value = amount,
+          .ttl_ms = ttl_ms,
+          .increments = true};
+}
+
+TEST(Increment, InATransactionGivesOnlyANewKeyItsTimeToLive) {
+  VersionedMachine machine;
+  machine.run(TransactionWriter().then(increment_step("5", 100)));
+  machine.run(TransactionWriter().then(increment_step("-7", 9000)));
+  EXPECT_EQ(machine.find("n")->value, "-2");
+  EXPECT_EQ(Leases::find(machine.tree(), machine.find("n")->lease)->ttl_ms, 100U);
+  machine.run(Put{"n", "1"});
+  machine.run(TransactionWriter().then(increment_step("1", 100)));
+  EXPECT_TRUE(machine.leases().empty());
+}
+
+TEST(Increment, InATransactionTakesOnlyANumberAndATimeToLive) {
+  std::vector<Step> steps(3, increment_step("1"));
+  steps[0].previous = true;
+  steps[1].numbered = true;
+  steps[2].lease = LeaseId(1);
+  for (const char* amount : {"", "01", "+1", "9223372036854775808"})
+    steps.push_back(increment_step(amount));
+  for (const Step& step : steps)
+    EXPECT_FALSE(check_transaction(TransactionWriter().then(step).encode()));
+}
+
+TEST(Increment, InAnyBranchOfATransactionNeedsVersion4) {
+  VersionedMachine machine(Version(3));
+  const std::string inner = TransactionWriter().otherwise(increment_step("1")).encode();
+  const std::string outer = TransactionWriter().then({Step::Kind::transaction, {}, inner}).encode();
+  std::string body = outer;
+  Publication{"t#topic/", "message"}.append_to(body);
+  EXPECT_EQ(machine.run(Transaction{outer}).code, ErrorCode::bad_request);
+  EXPECT_EQ(machine.run(Publish{body, outer.size()}).code, ErrorCode::bad_request);
+}
+
 TEST(Increment, NeedsVersion3AndAKeyThatAPutCouldHave) {
   VersionedMachine machine(Version(2));
   EXPECT_EQ(machine.run(Increment{"n"}).code, ErrorCode::bad_request);

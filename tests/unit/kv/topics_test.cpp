@@ -275,6 +275,53 @@ TEST_F(Topics, AreListedInPagesAlsoAfterASnapshot) {
   EXPECT_EQ(std::set(names.begin(), names.end()).size(), 601U);
 }
 
+TEST_F(Topics, PurgeAllButHeldAndDeadMessagesAndLeaveNoKeyOfThem) {
+  edit(Action::retain_until_acked);
+  const std::size_t keys_before = machine.key_count();
+  publish({"held", "dead", "returned", "retried", "new"});
+  publish({"delayed"}, {.delay_ms = 500});
+  take({.count = 4});
+  EXPECT_TRUE(settle("dead", Verdict::dead) && settle("returned", Verdict::failed) &&
+              settle("retried", Verdict::failed, 500));
+  EXPECT_EQ(EditTopic::Edited::of(edit(Action::purge, 0, UINT64_MAX).value.view()).count, 4U);
+  EXPECT_EQ(status().messages, 2U);
+  EXPECT_THAT(take(), IsEmpty());
+  EXPECT_TRUE(settle("held"));
+  edit(Action::drop_dead, 0, UINT64_MAX);
+  EXPECT_EQ(machine.key_count(), keys_before + 1);  // the newest time mark
+}
+
+TEST_F(Topics, PurgeInStepsThatSpareLaterMessages) {
+  publish(Texts(1000, "old"));
+  publish({"old"});
+  const CommandResult first = edit(Action::purge, 0, UINT64_MAX);
+  const auto edited = EditTopic::Edited::of(first.value.view());
+  EXPECT_EQ(edited.count, 1000U);
+  publish({"later"});
+  publish({"delayed"}, {.delay_ms = 500});
+  const CommandResult last = edit(Action::purge, edited.next.value(), first.revision.value());
+  EXPECT_EQ(EditTopic::Edited::of(last.value.view()).next, Revision(0));
+  pass(501);
+  EXPECT_THAT(take(), ElementsAre("later/1", "delayed/1"));
+}
+
+TEST_F(Topics, PurgeNeitherWithTooManyGroupsNorBelowClusterVersion4) {
+  for (int i = 0; i < 1000; ++i)
+    run(Put{GroupKeys(group.topic, std::to_string(i)).cursor_key(), GroupKeys::cursor_value({})});
+  EXPECT_EQ(edit(Action::purge, 0, UINT64_MAX).reason, Reason::too_many_groups_to_purge);
+  machine = VersionedMachine(Version(3));
+  publish({"a"});
+  EXPECT_EQ(edit(Action::purge, 0, UINT64_MAX).code, ErrorCode::bad_request);
+  EXPECT_EQ(status().messages, 1U);
+}
+
+TEST(RestoredTtl, IsWhatWasLeftOnlyForATimer) {
+  const Lease lease{.ttl_ms = 9000, .deadline = ClusterTime(10'000'000)};
+  EXPECT_EQ(restored_ttl_ms("t#topic/timer", lease, ClusterTime(7'999'999)), 2001U);
+  EXPECT_EQ(restored_ttl_ms("t#topic/timer", lease, ClusterTime(11'000'000)), 100U);
+  EXPECT_EQ(restored_ttl_ms("t#topic/id/timer", lease, ClusterTime(7'999'999)), 9000U);
+}
+
 TEST_F(Topics, ChangeNothingBelowClusterVersion3) {
   machine = VersionedMachine(Version(2));
   EXPECT_EQ(publish({"a"}).code, ErrorCode::bad_request);
