@@ -38,6 +38,7 @@ void Differ::check_invariants() const {
 
 Result<std::optional<kv::DiffPage>> Differ::advance(Reader& reader) {
   if (!page_) RETURN_IF_ERROR(begin(reader));
+  if (query_.tally_depth && query_.limit > 0) return list_tallies(reader);
   RETURN_IF_ERROR(reader.check_kept(page_->since));
   if (query_.limit > 0) {
     ASSIGN_OR_RETURN(is_page,
@@ -53,11 +54,30 @@ Result<std::optional<kv::DiffPage>> Differ::advance(Reader& reader) {
   return page_;
 }
 
-void Differ::add(kv::Difference row) {
-  const kv::Author author = kv::Author::parse(row.last.user);
-  if (const auto name = names_.find(std::string(author.user)); name != names_.end()) {
-    row.last.user = kv::Author{author.client, name->second}.text();
+// As in a history, the pages that are kept come first, and only then the error `pruned`.
+Result<std::optional<kv::DiffPage>> Differ::list_tallies(Reader& reader) {
+  const Revision until = query_.from ? std::min(query_.from->revision, page_->until) : page_->until;
+  if (until <= page_->since) return page_;
+  kv::TallySheet sheet({query_.range.from.size(), *query_.tally_depth});
+  ASSIGN_OR_RETURN(rest, reader.tally(query_.range, page_->since, until, sheet));
+  for (kv::Tally& tally : sheet.finish()) {
+    name_node(tally.user);
+    kv::append_tally(rows_, tally);
   }
+  if (rest > page_->since) page_->next = {rest, {}};
+  page_->body = SharedBytes(std::move(rows_));
+  return page_;
+}
+
+void Differ::name_node(std::string& user) const {
+  const kv::Author author = kv::Author::parse(user);
+  if (const auto name = names_.find(std::string(author.user)); name != names_.end()) {
+    user = kv::Author{author.client, name->second}.text();
+  }
+}
+
+void Differ::add(kv::Difference row) {
+  name_node(row.last.user);
   if (digest_) {
     digest_->add(row);
   } else {

@@ -8,6 +8,7 @@
 //
 // If the query names a user, a key counts from the start of that user's last run of changes to it.
 // If it wants a signature, the Differ goes through all pages, and returns only their digest.
+// If it wants tallies, each page counts the changes of one part of the index (reader_tally.cpp).
 #pragma once
 
 #include <map>
@@ -50,6 +51,8 @@ class Differ {
   void note(const KeyChange& change, bool is_wanted);
   Result<void> add_difference(Reader& reader, const std::string& key, Changed changed);
   void add(kv::Difference row);
+  Result<std::optional<kv::DiffPage>> list_tallies(Reader& reader);
+  void name_node(std::string& user) const;
 
   kv::DiffQuery query_;  // Its `from` and `limit` advance with each page.
   Revision newest_;

@@ -225,6 +225,11 @@ Result<Revision> Reader::revision_at(Timestamp time, Revision floor) {
     if (block) return block->revision;
   }
   if (floor == Revision(0)) return floor;
+  // Nothing happened between the last block that a prune has removed and the first that it kept.
+  const kv::PruneMark& mark = blocks_.mark;
+  if (store_.first() == mark.first && mark.time > Timestamp(0) && time >= mark.time) {
+    return store_.span(0).before;
+  }
   return pruned_through(floor);
 }
 

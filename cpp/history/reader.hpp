@@ -40,6 +40,8 @@
 #include "kv/changes/change_page.hpp"
 #include "kv/changes/moment.hpp"
 #include "kv/changes/past.hpp"
+#include "kv/changes/tally.hpp"
+#include "kv/commands/prune.hpp"
 #include "kv/entry.hpp"
 #include "ledger/block.hpp"
 
@@ -57,6 +59,7 @@ struct Blocks {
                  // Returns one encoded block. Precondition: the node has it.
   std::function<Result<SharedBytes>(Height)> read;
   std::shared_ptr<OpenBlocks> open = std::make_shared<OpenBlocks>();  // readers only add to them
+  kv::PruneMark mark{};
 };
 
 // The state for which a question is asked. The store has all its blocks.
@@ -119,6 +122,10 @@ class Reader {
   // Returns the revisions that this user wrote, in rising order, within the part that has
   // `revision`.
   Result<std::vector<Revision>> revisions_by(std::string_view user, Revision revision);
+  // Counts the newest changes of the range that are above `after` and up to `until`, but only
+  // within one part. Returns the revision to pass as `until` for the others. Errors: pruned.
+  Result<Revision> tally(const kv::KeyRange& range, Revision after, Revision until,
+                         kv::TallySheet& sheet);
   // Completes a change of the index with its value, time and user, from its block.
   Result<kv::PastChange> describe(const KeyChange& change);
   // Returns the put that the change replaced. If its block is pruned, the value comes from the
@@ -163,6 +170,13 @@ class Reader {
     Revision end;
     bool rises = false;
   };
+  // Consecutive revisions that one user wrote at one time.
+  struct Run {
+    Revision last;
+    Timestamp time;
+    std::size_t second = 0;  // as kv::TallySheet numbers them
+    std::string user;
+  };
 
   static Error pruned_through(Revision floor);
 
@@ -201,6 +215,8 @@ class Reader {
   Result<kv::PastPage> list(const kv::PastQuery& query, kv::PastPlace from, Revision floor);
   Result<kv::PastPage> look_up(const kv::KeyRange& key, Revision at, Revision floor,
                                const Present& present);
+  // Returns the runs of a part above `after` and up to `until`, the newest first.
+  Result<std::vector<Run>> runs_of(std::size_t part, Revision after, Revision until);
   Result<OpenBlock*> block_of(Revision revision);
   Result<OpenBlock::Described> describe_in_order(const KeyChange& change);
 

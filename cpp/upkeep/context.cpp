@@ -66,7 +66,7 @@ history::Reader Context::reader() {
     if (found.empty()) return Error{ErrorCode::repairing, "this node fetches its blocks again"};
     return found.front();
   };
-  return {history, {blocks.first(), read_block, open_blocks_}};
+  return {history, {blocks.first(), read_block, open_blocks_, situation.mark}};
 }
 
 void Context::finish(const history::Reader& reader) {

@@ -56,12 +56,30 @@ Result<void> check_is_past(Connection& connection, const kv::Moment& moment) {
 struct Horizon {
   Height first;  // This is the first block to keep, or 0 if nothing is old enough.
   bool is_now = false;
+  std::string time{};  // as in kv::Prune
 };
 
 Height first_above_holes(const NodeReport& node) {
   Height last;
   for (const NodeReport::Hole& hole : node.holes) last = std::max(last, Height(hole.last));
   return last.next();
+}
+
+// The nodes keep a time that no pruned block exceeds. Without it, they could not read the times
+// between that block and the next one.
+Result<Horizon> horizon_at(client::Client& client, const client::CallOptions& call,
+                           const kv::Moment& moment, Height first) {
+  std::optional<Timestamp> time = moment.time;
+  const auto note_time = [&time](const ledger::Block& block,
+                                 const client::Outcomes& /*outcomes*/) -> Result<void> {
+    time = block.header.proposal.timestamp;
+    return {};
+  };
+  const Height last(first.value() - 1);
+  if (!time) RETURN_IF_ERROR(client::read_blocks(client, call, last, last, note_time));
+  Horizon horizon{first};
+  append_le(horizon.time, time->microseconds());
+  return horizon;
 }
 
 Result<Horizon> find_horizon(Connection& connection, const kv::Moment& moment) {
@@ -72,10 +90,11 @@ Result<Horizon> find_horizon(Connection& connection, const kv::Moment& moment) {
   const Height whole = first_above_holes(node_status(connection).at(*source.call.endpoint));
   if (whole > source.first) {
     ASSIGN_OR_RETURN(later, first_block_after(client, source.call, moment, whole, source.last));
-    if (later > whole) return Horizon{later};
+    if (later > whole) return horizon_at(client, source.call, moment, later);
   }
   ASSIGN_OR_RETURN(low, first_block_after(client, source.call, moment, source.first, source.last));
-  return Horizon{low == source.first ? Height(0) : low};
+  if (low == source.first) return Horizon{Height(0)};
+  return horizon_at(client, source.call, moment, low);
 }
 
 // Tells whether the node has a hole in this state among the blocks that are to go.
@@ -144,6 +163,16 @@ Result<void> check_can_make_room(const Connection& connection, const std::vector
                                          "Enlarge the disks or free other space, and prune again"};
 }
 
+// Leaves the time out unless the cluster has the version for it.
+kv::Prune prune_command_for(const Horizon& horizon, const std::vector<NodeReport>& nodes) {
+  kv::Prune command{horizon.is_now ? Height(UINT64_MAX) : horizon.first, horizon.time};
+  const auto knows_it = [needed = command.need().version](const NodeReport& node) {
+    return node.versions && node.versions->cluster >= needed.value();
+  };
+  if (std::ranges::none_of(nodes, knows_it)) command.time = {};
+  return command;
+}
+
 Result<kv::PruneMark> log_prune(Connection& connection, const Horizon& horizon, PruningWatch& watch,
                                 Clock::time_point until) {
   for (;;) {
@@ -152,7 +181,7 @@ Result<kv::PruneMark> log_prune(Connection& connection, const Horizon& horizon, 
     if (control::full_disks_stop_writes(nodes) && Clock::now() < until) {
       RETURN_IF_ERROR(check_can_make_room(connection, nodes, watch));
     } else {
-      const kv::Prune command{horizon.is_now ? Height(UINT64_MAX) : horizon.first};
+      const kv::Prune command = prune_command_for(horizon, nodes);
       const client::Outcome logged = connection.client->execute(command).get();
       if (logged.ok()) break;
       const bool was_full = std::ranges::any_of(nodes, &NodeReport::has_full_disk) ||
@@ -258,8 +287,9 @@ Result<ExitCode> prune(const CommonOptions& options, const PruneArguments& argum
     return Error{ErrorCode::configuration, "with JSON output, add --yes or --dry-run"};
   }
   // `now` means the newest block, and not the time of this machine, whose clock may be behind.
-  ASSIGN_OR_RETURN(
-      moment, arguments.before == "now" ? kv::Moment() : moment_of("--before", arguments.before));
+  ASSIGN_OR_RETURN(moment, arguments.before == "now"
+                               ? kv::Moment()
+                               : parse_moment_option("--before", arguments.before));
   ASSIGN_OR_RETURN(connection, connect(options));
   RETURN_IF_ERROR(check_is_past(connection, moment));
   ASSIGN_OR_RETURN(horizon, find_horizon(connection, moment));

@@ -65,7 +65,8 @@ std::optional<Difference::Before> read_side(ByteReader& in, const SharedBytes& r
 
 std::string encode_diff_query(const DiffQuery& query) {
   std::string out(1, static_cast<char>((query.every_change ? 1 : 0) + (query.user ? 2 : 0) +
-                                       (query.signs ? 4 : 0) + (query.from ? 8 : 0)));
+                                       (query.signs ? 4 : 0) + (query.from ? 8 : 0) +
+                                       (query.tally_depth ? 16 : 0)));
   append_sized(out, query.range.from);
   append_sized(out, query.range.to);
   append_moment(out, query.since);
@@ -73,6 +74,7 @@ std::string encode_diff_query(const DiffQuery& query) {
   append_sized(out, query.user.value_or(""));
   append_le(out, query.limit);
   append_place(out, query.from);
+  if (query.tally_depth) append_le(out, *query.tally_depth);
   return out;
 }
 
@@ -88,8 +90,10 @@ Result<DiffQuery> decode_diff_query(std::string_view bytes) {
                   (flags & 4) != 0};
   if ((flags & 2) == 0) query.user.reset();
   if ((flags & 8) != 0) query.from = read_place(in);
+  if ((flags & 16) != 0) query.tally_depth = in.number<std::uint8_t>();
   if (encode_diff_query(query) != bytes || (query.user && query.every_change) ||
-      (query.signs && query.from)) {
+      (query.signs && query.from) ||
+      (query.tally_depth && (query.user || query.every_change || query.signs))) {
     return Error{ErrorCode::bad_request, "malformed question about changes"};
   }
   return query;

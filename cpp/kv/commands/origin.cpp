@@ -5,6 +5,12 @@
 #include "base/byte_reader.hpp"
 
 namespace paxledger::kv {
+namespace {
+
+// The old cluster went on after the backup. This is three years at 10,000 writes a second.
+constexpr std::uint64_t kSkippedRevisions = 1'000'000'000'000;
+
+}  // namespace
 
 IdBase IdBase::of(const Tree& tree) {
   ByteReader in(tree.find(kIdBaseKey).value_or(Entry()).value);
@@ -35,6 +41,10 @@ void Origin::save(Tree& tree) const {
   tree.put({kOriginKey, value});
 }
 
+bool Origin::has_copied_keys() const {
+  return !has_older_keys && revision.value() >= kSkippedRevisions;
+}
+
 Result<void> Origin::check(Revision seen) const {
   if (seen == Revision(0) || seen >= revision) return {};
   return Error{ErrorCode::pruned,
@@ -44,7 +54,9 @@ Result<void> Origin::check(Revision seen) const {
 }
 
 Result<void> Origin::check(const PastQuery& query) const {
-  if (query.time && *query.time < time) {
+  // An etcd front raises an empty cluster to revision 1, which is not a restore.
+  const bool is_restored = has_older_keys || revision > Revision(1);
+  if (is_restored && query.time && *query.time < time) {
     return Error{ErrorCode::pruned, "that time is before the restore of this cluster"};
   }
   if (auto checked = check(query.after); !checked || !query.from) return checked;
@@ -60,15 +72,13 @@ Result<void> Origin::check_watch(const PastPlace& next) const {
 // The ticks keep two restores of one cluster apart. They count from the last restore, so that a
 // chain of restores counts no time twice.
 Revision Origin::of_successor(Revision newest, Timestamp now) const {
-  // The old cluster went on after the backup. This is three years at 10,000 writes a second.
-  constexpr std::uint64_t kSkipped = 1'000'000'000'000;
   // Up to so many writes, it makes no difference which backup is restored.
-  constexpr std::uint64_t kUsualWritesMax = kSkipped / 10;
+  constexpr std::uint64_t kUsualWritesMax = kSkippedRevisions / 10;
   constexpr std::uint64_t kTickMicroseconds = 10;
   constexpr Timestamp kStartOf2026(1'767'225'600'000'000);
   const Timestamp since = std::min(std::max(time, kStartOf2026), now);
   const std::uint64_t ticks = (now.microseconds() - since.microseconds()) / kTickMicroseconds;
-  return std::max(newest, revision.plus(kUsualWritesMax)).plus(kSkipped + ticks);
+  return std::max(newest, revision.plus(kUsualWritesMax)).plus(kSkippedRevisions + ticks);
 }
 
 }  // namespace paxledger::kv

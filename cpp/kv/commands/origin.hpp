@@ -39,6 +39,9 @@ struct Origin {
   [[nodiscard]] static Origin of(const Tree& tree);
   void save(Tree& tree) const;
 
+  // Tells whether a restore has written the keys anew, with the revisions just above `revision`.
+  [[nodiscard]] bool has_copied_keys() const;
+
   // Errors: pruned, if the moment belongs to an earlier cluster. Revision 0 is the same in all.
   [[nodiscard]] Result<void> check(Revision seen) const;
   [[nodiscard]] Result<void> check(const PastQuery& query) const;

@@ -40,7 +40,7 @@ FIELDS = {
     "raise_ids": ("argument",),
     "limit_results": ("argument",),
     "increment": ("sequence", "argument", "key"),
-    "prune": ("sequence", "argument"),
+    "prune": ("sequence", "argument", "value"),
     "publish": ("sequence", "argument", "value"),
     "take": ("sequence", "key", "value"),
     "settle": ("sequence", "argument", "key", "value"),
@@ -222,6 +222,7 @@ def parse_command(data: bytes) -> Command:
         or (key.startswith(STATE_PREFIX) and "key" in used)
         or (name == "open_session" and value_length > 64)
         or (name == "raise_revision" and argument > 2**56)
+        or (name == "prune" and value_length not in (0, 8))
         or (name == "raise_version" and argument >= 2**32)
         or (name == "grant_lease" and argument not in TTL_MS)
         or (name == "grant_lease" and value and (value_length != 8 or not any(value)))

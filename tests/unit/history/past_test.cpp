@@ -104,6 +104,26 @@ void check_diff(HistoryNode& node) {
   EXPECT_EQ(finish<kv::DiffPage>(node, differ)->body.view(), digest.digest().view());
 }
 
+// The sheets are so small that most pages give seconds up.
+void check_tallies(HistoryNode& node) {
+  const auto [since, until] = std::minmax({kept_revision(node), kept_revision(node)});
+  kv::Tally expected;
+  for (const sim::Model::Change& change : node.ledger.model.changes()) {
+    if (change.revision <= since.value() || change.revision > until.value()) continue;
+    if (kv::is_system_key(change.key)) continue;
+    if (!change.item) ++expected.deleted;
+    if (change.item) ++(change.previous ? expected.changed : expected.created);
+  }
+  kv::Tally found;
+  for (Revision rest = until; rest > since;) {
+    kv::TallySheet sheet({}, node.ledger.prng.between(1, 400));
+    rest = node.reader().tally({}, since, rest, sheet).value();
+    for (const kv::Tally& tally : sheet.finish()) found.add(tally);
+  }
+  EXPECT_EQ(std::tie(found.created, found.changed, found.deleted),
+            std::tie(expected.created, expected.changed, expected.deleted));
+}
+
 Values values_of(const sim::Model::State& state, const kv::KeyRange& range) {
   Values values;
   for (const auto& [key, item] : state) {
@@ -161,6 +181,7 @@ TEST(Past, EqualsTheModelAmongPowerLossesSnapshotsAndPruning) {
         check_view(node);
         check_view(node);
         check_diff(node);
+        check_tallies(node);
         check_undo(node);
       }
       node.check();
