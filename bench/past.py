@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measure reads of the past, the undo, and the disk.
+"""Measure reads of the past, the undo, `activity`, and the disk.
 
     scripts/bench --past [OPTION…] [PART…]
 
@@ -12,6 +12,7 @@ import argparse
 import base64
 import http.client
 import json
+import subprocess
 import time
 from collections.abc import Callable, Iterator
 from contextlib import closing
@@ -156,6 +157,37 @@ def undo(folder: Path, options: argparse.Namespace) -> Figures:
                 yield f"undo of {count:,} keys, ms; their put_many", 1000 * undoing, 1000 * writing
 
 
+def activity_costs(system: Paxledger, changes: int) -> dict[str, float]:
+    """Of one run over the whole history. GNU time keeps this process out of the memory."""
+    command = [str(ROOT / "build/bin/paxledger"), "--endpoint", address(system), "activity"]
+    began = time.perf_counter()
+    done = subprocess.run(
+        ["time", "-f", "%M", *command, "--since", "0", "--json"], capture_output=True, check=True
+    )
+    elapsed = time.perf_counter() - began
+    bursts = json.loads(done.stdout)["bursts"]
+    assert sum(each["created"] + each["changed"] for each in bursts) == changes
+    return {"ms": 1000 * elapsed, "peak MiB": int(done.stderr.split()[-1]) / 1024}
+
+
+def activity(folder: Path, options: argparse.Namespace) -> Figures:
+    """How `activity` depends on the number of changes, which go to 100 prefixes."""
+    costs = []
+    for changes in (10 * options.writes, options.writes):
+        with Paxledger(folder / str(changes), nodes=1) as system:
+            wait_for_transactions(system)
+            with paxledger.Client(address(system), timeout=60) as db:
+                db.put_many((f"team-{key[-2:]}/{key}", VALUE) for key in pods(changes))
+            costs.append([activity_costs(system, changes) for _ in range(options.rounds)])
+    for long, short in zip(*costs, strict=True):
+        for unit, value in long.items():
+            yield (
+                f"activity over {10 * options.writes:,} changes, {unit}; a tenth",
+                value,
+                short[unit],
+            )
+
+
 def disk(folder: Path, options: argparse.Namespace) -> Figures:
     """Of the closed block files and the index. Small files keep the run short."""
     settings = "limits: {block_file: 4MiB, checkpoint_bytes: 4MiB}"
@@ -174,5 +206,11 @@ def disk(folder: Path, options: argparse.Namespace) -> Figures:
 
 
 if __name__ == "__main__":
-    PARTS: features.Parts = {"etcd": against_etcd, "growth": growth, "undo": undo, "disk": disk}
+    PARTS: features.Parts = {
+        "etcd": against_etcd,
+        "growth": growth,
+        "undo": undo,
+        "activity": activity,
+        "disk": disk,
+    }
     features.main(PARTS, "Measure the past.")

@@ -1,5 +1,7 @@
 // The calls of the client for the past.
+#include "client/keys/undo_start.hpp"
 #include "client_binding.hpp"
+#include "errors.hpp"
 
 namespace paxledger::bindings {
 namespace py = pybind11;
@@ -7,6 +9,7 @@ namespace {
 
 using MaybeMoment = std::optional<kv::Moment>;
 using MaybeText = const std::optional<std::string>&;
+using Texts = const std::vector<std::string>&;
 using ProofFile = const std::optional<std::filesystem::path>&;
 
 void history_page(ClientBinding& self, const Call& call, client::History& history) {
@@ -17,9 +20,19 @@ void diff_page(ClientBinding& self, const Call& call, client::Diff& diff) {
   diff.next(self.client(), call, call.done);
 }
 
-template <class Pages>
-void verify_answer(ClientBinding& self, const Call& call, Pages& pages, ProofFile proof) {
-  client::verify_diff(self.verifier_if(true), pages.question(), proof, call, call.done);
+void verify_history(ClientBinding& self, const Call& call, client::History& history,
+                    ProofFile proof) {
+  client::verify_diff(self.verifier_if(true), history.question(), proof, call, call.done);
+}
+
+void verify_differences(ClientBinding& self, const Call& call, client::Diff& diff,
+                        ProofFile proof) {
+  const auto select = [pages = diff.shared_from_this(),
+                       done = call.done](Result<client::VerifiedDiff> verified) {
+    if (verified) pages->select(verified->answer.rows);
+    done(std::move(verified));
+  };
+  client::verify_diff(self.verifier_if(true), diff.question(), proof, call, select);
 }
 
 void find_revision(ClientBinding& self, const Call& call, const kv::Moment& moment) {
@@ -34,8 +47,10 @@ void find_revision(ClientBinding& self, const Call& call, const kv::Moment& mome
 
 void plan_undo(ClientBinding& self, const Call& call, std::optional<Revision> revision,
                MaybeText key, MaybeText prefix, MaybeMoment since, const kv::Moment& until,
-               MaybeText user) {
-  client::plan_undo(self.client(), {revision, key, prefix, since, until, user}, call, call.done);
+               MaybeText user, Texts only, Texts exclude) {
+  client::plan_undo(self.client(),
+                    {revision, key, prefix, since, until, user, false, only, exclude}, call,
+                    call.done);
 }
 
 void carry_out_undo(ClientBinding& self, const Call& call, const PlannedUndo& planned) {
@@ -44,14 +59,15 @@ void carry_out_undo(ClientBinding& self, const Call& call, const PlannedUndo& pl
 
 std::shared_ptr<client::Diff> make_diff(const kv::KeyRange& range, const kv::Moment& since,
                                         const kv::Moment& until, MaybeText user,
-                                        std::uint64_t limit) {
-  return std::make_shared<client::Diff>(kv::DiffQuery{range, since, until, user, false, limit});
+                                        std::uint64_t limit, Texts only, Texts exclude) {
+  return std::make_shared<client::Diff>(kv::DiffQuery{range, since, until, user, false, limit},
+                                        value_or_raise(client::DiffFilter::parse(only, exclude)));
 }
 
 void define_plan(py::module_& module) {
   py::class_<PlannedUndo>(module, "Undo", "cpp/client/keys/undo.hpp.")
       .def("steps", [](const PlannedUndo& self) { return self.undo->plan.steps.size(); })
-      .def("warnings", [](const PlannedUndo& self) { return client::warnings_of(self.undo->plan); })
+      .def("warnings", [](const PlannedUndo& self) { return client::warnings_of(*self.undo); })
       .def("changes", [](const PlannedUndo& self) { return rows_of(self.undo->plan.changes); })
       .def("left_alone", [](const PlannedUndo& self) {
         std::vector<std::pair<py::bytes, std::string_view>> keys;
@@ -65,6 +81,7 @@ void define_plan(py::module_& module) {
 
 void define_history(py::module_& module, ClientClass& client) {
   define_plan(module);
+  module.def("describe_future", &client::describe_future, py::arg("name"), py::arg("moment"));
   py::class_<client::History, std::shared_ptr<client::History>>(module, "History")
       .def(py::init<kv::KeyRange, std::optional<Revision>, Revision, std::size_t>())
       .def("has_more", &client::History::has_more);
@@ -73,11 +90,11 @@ void define_history(py::module_& module, ClientClass& client) {
       .def("has_more", &client::Diff::has_more);
   define_call(client, "history", history_page, "history");
   define_call(client, "diff", diff_page, "diff");
-  define_call(client, "verify_history", verify_answer<client::History>, "history", "proof");
-  define_call(client, "verify_diff", verify_answer<client::Diff>, "diff", "proof");
+  define_call(client, "verify_history", verify_history, "history", "proof");
+  define_call(client, "verify_diff", verify_differences, "diff", "proof");
   define_call(client, "find_revision", find_revision, "moment");
-  define_call(client, "plan_undo", plan_undo, "revision", "key", "prefix", "since", "until",
-              "user");
+  define_call(client, "plan_undo", plan_undo, "revision", "key", "prefix", "since", "until", "user",
+              "only", "exclude");
   define_call(client, "undo", carry_out_undo, "plan");
 }
 

@@ -37,7 +37,8 @@ void describe_program(Command& program, CommonOptions& common) {
 // The everyday commands come first.
 void group_commands(Command& program) {
   program.group("Keys", {"put", "get", "scan", "delete", "increment", "txn", "import"});
-  program.group("History", {"history", "diff", "undo", "log", "export", "verify", "prune"});
+  program.group("History",
+                {"history", "activity", "diff", "undo", "log", "export", "verify", "prune"});
   program.group("Run a cluster", {"up", "status", "down", "restart", "console", "queue", "etcd"});
   program.group("Coordination", {"watch", "lease", "lock", "elect", "leader"});
   program.group("Jobs and messages", {"publish", "subscribe", "work", "topic"});
@@ -82,6 +83,7 @@ void add_all_commands(CommandLine& line) {
   add_transaction_command(line);
   add_import_command(line);
   add_history_command(line);
+  add_activity_command(line);
   add_diff_command(line);
   add_undo_command(line);
   add_prune_command(line);

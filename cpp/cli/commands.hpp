@@ -86,6 +86,7 @@ void add_scan_command(CommandLine& line);
 void add_transaction_command(CommandLine& line);
 void add_import_command(CommandLine& line);
 void add_history_command(CommandLine& line);
+void add_activity_command(CommandLine& line);
 void add_diff_command(CommandLine& line);
 void add_undo_command(CommandLine& line);
 void add_prune_command(CommandLine& line);

@@ -2,6 +2,7 @@
 #include <cmath>
 #include <cstdio>
 
+#include "client/keys/undo_start.hpp"
 #include "paxledger/client_state.hpp"
 
 namespace paxledger {
@@ -68,6 +69,9 @@ kv::Moment moment_of(std::optional<std::uint64_t> revision,
   if (time) {
     const auto since = time->time_since_epoch() / std::chrono::microseconds(1);
     moment.time = Timestamp(static_cast<std::uint64_t>(std::max<std::int64_t>(since, 0)));
+  }
+  if (const auto future = client::describe_future("the time", moment)) {
+    std::fputs(("paxledger: warning: " + *future + "\n").c_str(), stderr);
   }
   return moment;
 }

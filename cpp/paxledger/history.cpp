@@ -132,12 +132,17 @@ std::vector<Difference> Client::diff(const op::Keys& keys, const Moment& since,
                                options.limit.value_or(SIZE_MAX)};
   const client::CallOptions call = state()->call_to(options.timeout, options.node);
   const std::string context = context_of("diff", keys.start);
-  const auto all = [&](const auto& done) {
-    std::make_shared<client::Diff>(question)->rest(state()->core(), call, done);
-  };
-  const auto rows = options.verify
-                        ? verified_rows(*state(), question, *options.verify, call, context)
-                        : fetch<client::Diff::Page>(context, all);
+  auto filter = client::DiffFilter::parse(options.only, options.exclude);
+  if (!filter) throw BadRequest(filter.error().message);
+  const auto pages = std::make_shared<client::Diff>(question, std::move(*filter));
+  client::Diff::Page rows;
+  if (options.verify) {
+    rows = verified_rows(*state(), pages->question(), *options.verify, call, context);
+    pages->select(rows);
+  } else {
+    rows = fetch<client::Diff::Page>(
+        context, [&](const auto& done) { pages->rest(state()->core(), call, done); });
+  }
   std::vector<Difference> differences(rows.size());
   std::ranges::transform(rows, differences.begin(), difference_of);
   return differences;
@@ -154,12 +159,15 @@ UndoPlan Client::plan_undo(const Undo& what, const CallOptions& options) {
                           {},
                           core_moment(what.until),
                           what.user};
+  query.only = what.only;
+  query.exclude = what.exclude;
   if (what.since) query.since = core_moment(what.since);
   const auto undo = fetch<std::shared_ptr<const client::Undo>>("undo: ", [&](const auto& done) {
     client::plan_undo(state()->core(), query, call_of(options), done);
   });
   UndoPlan plan;
   plan.state_ = std::make_shared<UndoPlan::State>(UndoPlan::State{undo});
+  plan.warnings = client::warnings_of(*undo);
   plan.steps = undo->plan.steps.size();
   for (const kv::Difference& each : undo->plan.changes) plan.changes.push_back(difference_of(each));
   for (const auto& [each, why] : undo->plan.left_alone)
@@ -182,7 +190,7 @@ std::uint64_t Client::undo(const UndoPlan& plan, const CallOptions& options) {
 
 std::uint64_t Client::undo(const Undo& what, const CallOptions& options) {
   const UndoPlan plan = plan_undo(what, options);
-  for (const std::string& warning : client::warnings_of(plan.state_->undo->plan))
+  for (const std::string& warning : plan.warnings)
     std::cerr << "paxledger: warning: " << warning << "\n";
   return undo(plan, options);
 }

@@ -58,6 +58,10 @@ struct DiffOptions {
   // For each page.
   std::optional<std::chrono::duration<double>> timeout{};
   std::optional<std::uint32_t> node{};  // as in ReadOptions
+  // Only keys that were "deleted", "changed" or "created". Empty: all three.
+  std::vector<std::string> only{};
+  // Leaves out the keys that match one of these patterns, in which a star stands for any bytes.
+  std::vector<std::string> exclude{};
 };
 
 // What to take back: a revision, or all changes since a moment; with neither, the last change of
@@ -69,6 +73,9 @@ struct Undo {
   std::optional<Moment> since{};
   std::optional<Moment> until{};  // CompareFailed if one of the keys has changed later
   std::optional<std::string> user{};
+  // Both as in DiffOptions.
+  std::vector<std::string> only{};
+  std::vector<std::string> exclude{};
 };
 
 class UndoPlan {
@@ -79,6 +86,8 @@ class UndoPlan {
   std::vector<std::pair<Difference, std::string>> left_alone;
   // Transactions. With more than one, the undo is not atomic.
   std::size_t steps = 0;
+  // What an undo without a plan writes to standard error.
+  std::vector<std::string> warnings;
 
  private:
   friend class Client;

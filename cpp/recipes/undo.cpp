@@ -53,6 +53,7 @@ std::vector<std::size_t> steps_of(const std::vector<kv::Difference>& changes) {
 std::string_view to_string(LeftAlone why) {
   if (why == LeftAlone::lock) return "it belongs to a lock";
   if (why == LeftAlone::topic) return "it belongs to a topic";
+  if (why == LeftAlone::changed_later) return "it has changed again later";
   return why == LeftAlone::lease ? "it belongs to a lease" : "another user changed it later";
 }
 
@@ -67,8 +68,27 @@ UndoPlan UndoPlan::of(std::vector<kv::Difference> differences,
   if (!std::ranges::is_sorted(plan.changes, {}, rank_of)) {
     std::ranges::stable_sort(plan.changes, {}, rank_of);
   }
-  plan.steps = steps_of(plan.changes);
+  plan.divide();
   return plan;
+}
+
+void UndoPlan::divide() {
+  steps = steps_of(changes);
+}
+
+UndoPlan::Counts UndoPlan::counts() const {
+  const auto count = [this](kv::ChangeKind kind) {
+    return static_cast<std::size_t>(std::ranges::count(changes, kind, &kv::Difference::kind));
+  };
+  return {.returning = count(kv::ChangeKind::deleted),
+          .changing = count(kv::ChangeKind::changed),
+          .deleting = count(kv::ChangeKind::created)};
+}
+
+std::string UndoPlan::Counts::text() const {
+  return std::to_string(returning) + (returning == 1 ? " key returns, " : " keys return, ") +
+         std::to_string(changing) + (changing == 1 ? " changes, " : " change, ") +
+         std::to_string(deleting) + (deleting == 1 ? " is deleted" : " are deleted");
 }
 
 kv::Operation UndoPlan::command(std::size_t step, std::string& bytes) const {

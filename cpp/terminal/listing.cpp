@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/transport/files.hpp"
+#include "terminal/progress.hpp"
 
 namespace paxledger::terminal {
 namespace {
@@ -90,6 +91,7 @@ void Listing::render_rows() {
 }
 
 void Listing::write() {
+  end_progress();
   render_rows();
   std::cout << held_ << std::flush;
   held_.clear();

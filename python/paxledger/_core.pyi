@@ -206,6 +206,8 @@ class Client:
         since: tuple[int | None, int | None] | None,
         until: tuple[int | None, int | None],
         user: str | None,
+        only: list[str],
+        exclude: list[str],
         how: _How,
     ) -> typing.Any: ...
     def put(self, key: bytes, value: bytes, how: _How) -> typing.Any: ...

@@ -17,15 +17,13 @@ Example:
 
 from __future__ import annotations
 
-import sys
-import warnings
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any, NoReturn
 
 from paxledger.codecs import Codec
 from paxledger.coordination.holds import Held, Ttl, lease_and_ttl, ttl_ms
-from paxledger.transport.arguments import U64_MAX, Key, key_bytes, key_range
+from paxledger.transport.arguments import U64_MAX, Key, key_bytes, key_range, warn_caller
 from paxledger.transport.connection import whole
 
 __all__ = [
@@ -60,16 +58,6 @@ class Keys:
     def bounds(self) -> tuple[bytes, bytes]:
         """The start and the exclusive end of a range. An empty end means no limit."""
         return self.start, self.stop or b""
-
-
-def _warn(message: str) -> None:
-    """Warn at the line of the program that called this package."""
-    level = 1
-    frame = sys._getframe()
-    while frame.f_back and frame.f_globals.get("__name__", "").startswith("paxledger."):
-        level = level + 1
-        frame = frame.f_back
-    warnings.warn(message, stacklevel=level)
 
 
 def _keys(key: Key | None, prefix: Key | None, start: Key | None, stop: Key | None) -> Keys:
@@ -121,7 +109,7 @@ class Subject:
             or relation in ("==", "!=")
             or isinstance(operand, (str, bytes, bytearray, memoryview))
         ):
-            _warn(
+            warn_caller(
                 f"op.value(...) {relation} {type(operand).__qualname__} compares encoded bytes, "
                 "where 10 can be less than 9. Compare numbers in transact(), or pass as_bytes=True"
             )
@@ -407,7 +395,7 @@ def delete(
     is_unbounded = keys.start == b"" and keys.stop == b""
     has_empty_prefix = prefix is not None and not prefix
     if not all and (is_unbounded or has_empty_prefix):
-        _warn(
+        warn_caller(
             "an empty prefix or start matches all keys; to delete all, use delete_all() or "
             "op.delete(all=True)"
         )

@@ -12,6 +12,7 @@
 #include "config/configuration.hpp"
 #include "engine/state/applied_state.hpp"
 #include "history/reader.hpp"
+#include "kv/commands/compaction.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/user.hpp"
 #include "terminal/format.hpp"
@@ -101,9 +102,12 @@ class BackupReplay {
     };
     const auto add_block = [&](const ledger::Block& block) -> Result<void> {
       RETURN_IF_ERROR(begin());
-      // After `until`, only the accounts need further blocks.
-      if (until.revision && !accounts_) return {};
-      return apply(block, range, visit);
+      // After `until`, only the accounts and the end of a restore need further blocks.
+      const bool was_restoring = is_restoring();
+      if (until.revision && !accounts_ && !was_restoring) return {};
+      RETURN_IF_ERROR(apply(block, range, visit));
+      if (was_restoring) restored = state_->store().revision();
+      return {};
     };
     const HistoryVisitor visitor{add_entry, add_block, visit_stretch};
     ASSIGN_OR_RETURN(again, read_history_backup(file_, keys_, observer_, visitor));
@@ -138,9 +142,18 @@ class BackupReplay {
   HistoryBackup backup;
   BackupMoment since;
   BackupMoment until;
-  kv::Tree tree;  // Its keys are those at `since`.
+  kv::Tree tree;      // Its keys are those at `since`.
+  Revision restored;  // If the blocks begin with a restore, this is its last revision.
 
  private:
+  // A restore ends by setting the compaction mark.
+  [[nodiscard]] bool is_restoring() const {
+    const kv::Tree& newest = state_->store().tree();
+    const kv::Origin origin = kv::Origin::of(newest);
+    return (origin.has_copied_keys() || origin.has_older_keys) &&
+           !newest.find(kv::kCompactionPrefix);
+  }
+
   [[nodiscard]] Result<void> check(const BackupMoment& moment) const {
     const auto& [revision, time] = moment.asked;
     if (revision > backup.end.revision) {
@@ -296,6 +309,29 @@ Result<BackupState> state_in_backup(net::InputFile& file,
     }
   }
   return state;
+}
+
+Result<BackupRange> range_in_backup(net::InputFile& file,
+                                    const std::optional<ledger::ClusterKeys>& keys,
+                                    const kv::DiffQuery& query, const Observer& observer) {
+  BackupReplay replay(file, query.since, query.until, observer);
+  RETURN_IF_ERROR(replay.verify(keys));
+  if (query.since.time && replay.since.height == Height(0)) {
+    replay.since = {.asked = {.revision = replay.backup.start_revision}};
+  }
+  std::set<std::string> changed;
+  const auto add = [&](const kv::PastChange& change) {
+    apply_change(replay.tree, change);
+    changed.emplace(change.key.view());
+  };
+  RETURN_IF_ERROR(replay.run(query.range, add));
+  const Revision until = *replay.until.revision;
+  const Revision first = std::max(replay.restored, Revision(1));
+  if (!query.until.is_present() && until < first) {
+    return Error{ErrorCode::pruned,
+                 "that moment is before the cluster of the backup had its first keys"};
+  }
+  return BackupRange{*replay.since.revision, until, replay.tree, std::move(changed)};
 }
 
 Result<BackupAnswer> query_backup(net::InputFile& file,

@@ -33,6 +33,19 @@ struct BackupState {
                                                   const kv::Moment& moment,
                                                   const Observer& observer);
 
+struct BackupRange {
+  Revision since;
+  Revision until;
+  kv::Tree tree;                  // Its keys of the range are those at `until`.
+  std::set<std::string> changed;  // These keys of the range were written after `since`.
+};
+// Uses the range and the moments of the query. A time `since` may be before the backup begins. It
+// fails with pruned if a restore was still copying the keys. The precondition is the same as above.
+[[nodiscard]] Result<BackupRange> range_in_backup(net::InputFile& file,
+                                                  const std::optional<ledger::ClusterKeys>& keys,
+                                                  const kv::DiffQuery& query,
+                                                  const Observer& observer);
+
 struct BackupAnswer {
   HistoryBackup backup;
   Revision since;

@@ -10,18 +10,6 @@
 namespace paxledger::backup {
 namespace {
 
-// Its pages are read in any order, so a pipe is copied first.
-Result<etcd::SnapshotReader> open_snapshot(net::InputFile& file) {
-  std::string buffer(std::size_t{1} << 20, '\0');
-  while (!file.size()) {
-    ASSIGN_OR_RETURN(count, file.read(std::span(buffer)));
-    if (count == 0) RETURN_IF_ERROR(file.rewind());
-  }
-  return etcd::SnapshotReader::open({*file.size(), [&file](std::uint64_t at, std::size_t size) {
-                                       return file.read_at(at, size);
-                                     }});
-}
-
 Result<void> check_data_limit(const config::Configuration& configuration, std::uint64_t needed) {
   const auto share =
       config::memory_share(config::read_memory_limits(), configuration.nodes_here().size());
@@ -173,6 +161,18 @@ Result<RestoredSnapshot> restore_front_snapshot(const config::Configuration& con
 }
 
 }  // namespace
+
+// Its pages are read in any order, so a pipe is copied first.
+Result<etcd::SnapshotReader> open_snapshot(net::InputFile& file) {
+  std::string buffer(std::size_t{1} << 20, '\0');
+  while (!file.size()) {
+    ASSIGN_OR_RETURN(count, file.read(std::span(buffer)));
+    if (count == 0) RETURN_IF_ERROR(file.rewind());
+  }
+  return etcd::SnapshotReader::open({*file.size(), [&file](std::uint64_t at, std::size_t size) {
+                                       return file.read_at(at, size);
+                                     }});
+}
 
 Result<RestoredSnapshot> restore_etcd_snapshot(const config::Configuration& configuration,
                                                net::InputFile& file,

@@ -6,9 +6,13 @@
 
 #include "backup/observer.hpp"
 #include "config/configuration.hpp"
+#include "etcd/store/snapshot.hpp"
 #include "net/input_file.hpp"
 
 namespace paxledger::backup {
+
+// Preconditions: `file` is kept, nothing was read from it, and it outlives the result.
+[[nodiscard]] Result<etcd::SnapshotReader> open_snapshot(net::InputFile& file);
 
 struct RevisionChoice {
   bool bump = false;          // The revision rises as far as after any other restore.

@@ -207,7 +207,8 @@ Result<void> write_earlier_data(client::Client& client, const EarlierData& data,
   RETURN_IF_ERROR(data.copy(put));
   RETURN_IF_ERROR(writes.wait_until_left(0));
   // Clients of etcd must read everything again. Cluster version 1 has no such clients.
-  const auto marked = client.execute(kv::Compact{revision.plus(keys)}).get();
+  // The mark also tells an undo where the copies end (client/keys/undo_start.cpp).
+  const auto marked = client.execute(kv::Compact{writes.newest()}).get();
   if (marked.ok() || marked.code == ErrorCode::bad_request) return {};
   return marked.error();
 }

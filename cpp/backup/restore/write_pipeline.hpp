@@ -1,6 +1,7 @@
 // Keeps a bounded number of commands under way.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <future>
 
@@ -28,9 +29,13 @@ class WritePipeline {
       bytes_ -= writes_.front().bytes;
       writes_.pop_front();
       if (!written.ok()) return written.error();
+      newest_ = std::max(newest_, written.revision);
     }
     return {};
   }
+
+  // Returns the highest revision of the commands that have ended.
+  [[nodiscard]] Revision newest() const { return newest_; }
 
  private:
   static constexpr std::size_t kBytesAtOnce = std::size_t{8} << 20;
@@ -43,6 +48,7 @@ class WritePipeline {
   client::Client& client_;
   std::deque<Write> writes_;
   std::size_t bytes_ = 0;
+  Revision newest_;
 };
 
 }  // namespace paxledger::backup

@@ -16,6 +16,8 @@ struct DiffArguments {
   std::optional<std::string> since;
   std::optional<std::string> until;
   std::optional<std::string> user;
+  std::vector<std::string> only;
+  std::vector<std::string> exclude;
   std::optional<std::size_t> limit;
   std::optional<std::uint32_t> node;
   DifferenceStyle style;
@@ -34,9 +36,10 @@ Result<kv::DiffQuery> question_of(const DiffArguments& arguments) {
 }
 
 Result<ExitCode> show_backup_diff(const CommonOptions& options, const DiffArguments& arguments,
-                                  const kv::DiffQuery& question) {
+                                  client::Diff& diff) {
   ASSIGN_OR_RETURN(answer, ask_backup(options, arguments.verification.backup,
-                                      arguments.verification.keys, question));
+                                      arguments.verification.keys, diff.question()));
+  diff.select(answer.rows);
   Listing listing(options, Listing::Lines::allowed);
   listing.open(Json::object(), "changes");
   const DifferenceList list(options, listing, arguments.style);
@@ -51,12 +54,13 @@ Result<ExitCode> show_backup_diff(const CommonOptions& options, const DiffArgume
 Result<ExitCode> show_diff(const CommonOptions& options, const DiffArguments& arguments) {
   RETURN_IF_ERROR(arguments.verification.check());
   ASSIGN_OR_RETURN(question, question_of(arguments));
-  if (!arguments.verification.backup.empty()) return show_backup_diff(options, arguments, question);
+  ASSIGN_OR_RETURN(filter, client::DiffFilter::parse(arguments.only, arguments.exclude));
+  const auto diff = std::make_shared<client::Diff>(std::move(question), std::move(filter));
+  if (!arguments.verification.backup.empty()) return show_backup_diff(options, arguments, *diff);
   ASSIGN_OR_RETURN(connection, connect(options));
   ASSIGN_OR_RETURN(call, connection.call_to(arguments.node));
 
   Json members = Json::object();
-  const auto diff = std::make_shared<client::Diff>(question);
   const auto next_page = [&]() -> Result<client::Diff::Page> {
     if (!arguments.verification.verify) {
       auto page = client::await<Result<client::Diff::Page>>(
@@ -64,8 +68,9 @@ Result<ExitCode> show_diff(const CommonOptions& options, const DiffArguments& ar
       members = {{"since", diff->since().value()}, {"until", diff->until().value()}};
       return page;
     }
-    ASSIGN_OR_RETURN(answer,
-                     ask_verified(options, connection, arguments.verification, question, members));
+    ASSIGN_OR_RETURN(answer, ask_verified(options, connection, arguments.verification,
+                                          diff->question(), members));
+    diff->select(answer.rows);
     members.update({{"since", answer.since.value()}, {"until", answer.until.value()}});
     return std::move(answer.rows);
   };
@@ -97,6 +102,7 @@ void add_diff_command(CommandLine& line) {
   add_moment(command, "--since", arguments->since, "The first moment").required();
   add_moment(command, "--until", arguments->until, "The second moment [now]");
   command.option("--user", arguments->user, "Only keys that this user changed");
+  add_filter_options(command, arguments->only, arguments->exclude);
   add_limit(command, arguments->limit, "keys");
   command.option("--node", arguments->node, "Ask only this node");
   add_style_options(command, arguments->style);

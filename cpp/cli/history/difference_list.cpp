@@ -75,9 +75,10 @@ Result<void> DifferenceList::add(const kv::Difference& difference) const {
     set_bytes(json, "key", values.key);
     set_side(json, "before", values.key, values.before, style_.readable);
     set_side(json, "after", values.key, values.after, style_.readable);
-    json.update({{"revision", last.revision.value()},
-                 {"time", format_time(last.time.microseconds())},
-                 {"user", last.user}});
+    json["revision"] = last.revision.value();
+    if (!style_.is_from_backup) {
+      json.update({{"time", format_time(last.time.microseconds())}, {"user", last.user}});
+    }
     if (style_.by_lines) json.update(diff_json(values, style_.readable));
     listing_.add_item(json);
     return listing_.flush_if_large();
@@ -89,14 +90,17 @@ Result<void> DifferenceList::add(const kv::Difference& difference) const {
   const std::string time =
       style_.full ? format_time(last.time.microseconds()) : short_time(last.time);
   if (style_.by_lines) {
-    listing_.add_text(fmt::format("revision {}  {}  {}  {}\n{}\n", revision, time, user, name,
-                                  diff_text(values, style_.readable)));
+    const std::string origin =
+        style_.is_from_backup ? "" : fmt::format("revision {}  {}  {}  ", revision, time, user);
+    listing_.add_text(fmt::format("{}{}\n{}\n", origin, name, diff_text(values, style_.readable)));
     return listing_.flush_if_large();
   }
   std::string shown = values.before ? cell(values.key, *values.before) : "";
   if (values.before && values.after) shown += " → ";
   if (values.after) shown += cell(values.key, *values.after);
-  listing_.add_row({name, shown, revision, user, time});
+  std::vector row{name, shown};
+  if (!style_.is_from_backup) row.insert(row.end(), {revision, user, time});
+  listing_.add_row(std::move(row));
   return listing_.flush_if_large();
 }
 

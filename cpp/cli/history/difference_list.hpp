@@ -13,8 +13,9 @@ struct DifferenceStyle {
   bool full = false;
   bool by_lines = false;
   readable::Options readable;
-  bool is_backwards = false;  // shows what an undo does
-  bool is_history = false;    // the values before are unknown
+  bool is_backwards = false;    // shows what an undo does
+  bool is_history = false;      // the values before are unknown
+  bool is_from_backup = false;  // times and users are unknown
 };
 // Adds --full, --diff and --show-secrets.
 void add_style_options(Command& command, DifferenceStyle& style);

@@ -2,12 +2,15 @@
 
 #include <fmt/format.h>
 
+#include <array>
+#include <chrono>
 #include <iostream>
 #include <utility>
 
 #include "base/try.hpp"
 #include "cli/history/difference_list.hpp"
 #include "client/keys/diff.hpp"
+#include "client/keys/undo_start.hpp"
 #include "config/moments.hpp"
 
 namespace paxledger::cli {
@@ -41,13 +44,50 @@ std::string question_text(const client::SignedAnswer& answer) {
       question.limit == UINT64_MAX ? "" : fmt::format(", at most {}", question.limit));
 }
 
+// Returns a text such as "12 minutes ago", in the largest unit of which two have passed.
+std::string time_ago_text(Timestamp time) {
+  constexpr std::array<std::pair<std::int64_t, const char*>, 4> kUnits{
+      {{86'400, "days"}, {3600, "hours"}, {60, "minutes"}, {1, "seconds"}}};
+  const auto now = std::chrono::system_clock::now().time_since_epoch() / std::chrono::seconds(1);
+  const std::int64_t age = now - static_cast<std::int64_t>(time.microseconds() / 1'000'000);
+  for (const auto& [seconds, name] : kUnits) {
+    if (age >= 2 * seconds) return fmt::format("{} {} ago", age / seconds, name);
+  }
+  return age < -1 ? "ahead of this machine's clock" : "just now";
+}
+
 }  // namespace
 
-Result<kv::Moment> moment_of(const char* option, const std::optional<std::string>& text) {
+Result<kv::Moment> parse_moment_option(const char* option, const std::optional<std::string>& text) {
   auto moment = text ? config::parse_moment(*text) : kv::Moment();
   if (moment) return moment;
   return Error{ErrorCode::configuration,
                fmt::format("invalid {}: {}", option, moment.error().message)};
+}
+
+Result<kv::Moment> moment_of(const char* option, const std::optional<std::string>& text) {
+  ASSIGN_OR_RETURN(moment, parse_moment_option(option, text));
+  if (const auto future = client::describe_future(option, moment)) say("warning: " + *future);
+  return moment;
+}
+
+std::string moment_text(const kv::Moment& asked, Revision revision) {
+  if (!asked.time) return fmt::format("revision {}", revision.value());
+  return fmt::format("{} ({})", short_time(*asked.time), time_ago_text(*asked.time));
+}
+
+void add_filter_options(Command& command, std::vector<std::string>& only,
+                        std::vector<std::string>& exclude) {
+  const auto is_pattern = [](const std::string& text) {
+    const auto pattern = client::KeyPattern::parse(text);
+    return pattern ? std::string() : pattern.error().message;
+  };
+  command.option("--only", only, "Only keys to which this has happened")
+      .one_of({"deleted", "changed", "created"})
+      .comma_separated();
+  command.option("--exclude", exclude, "Leave out the keys that match, such as 'config/tmp/*'")
+      .shown_as("PATTERN")
+      .check(is_pattern);
 }
 
 Result<Revision> revision_at(client::Client& client, const client::CallOptions& call,

@@ -3,9 +3,11 @@
 
 #include <memory>
 
+#include "backup/replay/backup_keys.hpp"
 #include "base/try.hpp"
 #include "cli/history/difference_list.hpp"
 #include "cli/history/past_options.hpp"
+#include "cli/recovery/backup_commands.hpp"
 #include "client/keys/undo.hpp"
 
 namespace paxledger::cli {
@@ -16,6 +18,8 @@ struct UndoArguments {
   client::UndoQuery query;  // without its revision and moments
   std::optional<std::string> since;
   std::optional<std::string> until;
+  std::string backup;
+  std::string keys;  // a cluster.pub
   bool yes = false;
   bool dry_run = false;
   DifferenceStyle style{.is_backwards = true};
@@ -27,7 +31,9 @@ std::string count_of_keys(std::size_t count) {
 
 Result<void> list_plan(const CommonOptions& options, const UndoArguments& arguments,
                        const recipes::UndoPlan& plan, Listing& listing, Json& members) {
-  const DifferenceList list(options, listing, arguments.style);
+  DifferenceStyle style = arguments.style;
+  style.is_from_backup = !arguments.backup.empty();
+  const DifferenceList list(options, listing, style);
   for (const kv::Difference& change : plan.changes) {
     RETURN_IF_ERROR(list.add(change));
   }
@@ -42,27 +48,48 @@ Result<void> list_plan(const CommonOptions& options, const UndoArguments& argume
   return {};
 }
 
-std::string summary_of(const client::UndoQuery& query, const client::Undo& undo) {
-  const std::size_t count = undo.plan.changes.size();
-  std::string when = fmt::format("at revision {}", undo.since.value());
-  if (query.since && query.since->time) when = "at " + short_time(*query.since->time);
-  if (query.user)
-    when = fmt::format("before {} changed {}", escape(*query.user), count == 1 ? "it" : "them");
-  std::string text =
-      fmt::format("{} {} back to how {} {}.", count_of_keys(count), count == 1 ? "goes" : "go",
-                  count == 1 ? "it was" : "they were", when);
+// A time such as "10m ago" means a later moment in a second run, so the advice names its revision.
+std::string advice_for_interruption(const client::UndoQuery& query, const client::Undo& undo) {
+  if (!query.since) return "run the same command again";
+  std::string text = fmt::format("run it again with --since {}", undo.since.value());
+  if (query.until.time) text += fmt::format(" --until {}", undo.until.value());
+  return text;
+}
+
+std::string summary_of(const UndoArguments& arguments, const client::UndoQuery& query,
+                       const client::Undo& undo) {
+  const kv::Moment since = query.since.value_or(kv::Moment());
+  std::string when = moment_text(since, undo.since);
+  if (!query.until.is_present()) when += " up to " + moment_text(query.until, undo.until);
+  if (query.user) when += ", by " + escape(*query.user);
+  if (undo.plan.changes.empty())
+    return since.time ? "nothing to undo since " + when : "nothing to undo";
+
+  std::string scope = (arguments.backup.empty() ? "Since " : "As in the backup at ") + when;
+  if (query.revision) scope = fmt::format("Undo of revision {}", query.revision->value());
+  std::string text = fmt::format("{}: {}.", scope, undo.plan.counts().text());
   if (undo.plan.steps.size() == 1) return text;
   return text + fmt::format(
                     " That is too much for one transaction, so it takes {} steps and is NOT atomic."
-                    " If it is interrupted, run it again with --since {}.",
-                    undo.plan.steps.size(), undo.since.value());
+                    " If it is interrupted, {}.",
+                    undo.plan.steps.size(), advice_for_interruption(query, undo));
+}
+
+Json undo_members(const client::Undo& undo) {
+  const recipes::UndoPlan::Counts counts = undo.plan.counts();
+  return {{"since", undo.since.value()},   {"steps", undo.plan.steps.size()},
+          {"returning", counts.returning}, {"changing", counts.changing},
+          {"deleting", counts.deleting},   {"warnings", undo.warnings}};
 }
 
 Result<client::UndoQuery> query_of(const CommonOptions& options, const UndoArguments& arguments) {
   if (options.json() && !arguments.yes && !arguments.dry_run) {
     return Error{ErrorCode::configuration, "with JSON output, add --yes or --dry-run"};
   }
-  ASSIGN_OR_RETURN(since, moment_of("--since", arguments.since));
+  if (!arguments.backup.empty() && !arguments.query.key && !arguments.query.prefix) {
+    return Error{ErrorCode::configuration, "--backup needs --prefix or --key"};
+  }
+  ASSIGN_OR_RETURN(since, parse_moment_option("--since", arguments.since));
   ASSIGN_OR_RETURN(until, moment_of("--until", arguments.until));
   client::UndoQuery query = arguments.query;
   query.revision = std::optional<Revision>(arguments.revision);
@@ -71,22 +98,36 @@ Result<client::UndoQuery> query_of(const CommonOptions& options, const UndoArgum
   return query;
 }
 
+Result<std::shared_ptr<const client::Undo>> plan_key_undo(client::Client& client,
+                                                          const UndoArguments& arguments,
+                                                          const client::UndoQuery& query) {
+  if (arguments.backup.empty()) {
+    return client::await<Result<std::shared_ptr<const client::Undo>>>(
+        [&](const auto& done) { client::plan_undo(client, query, {}, done); });
+  }
+  ASSIGN_OR_RETURN(range, client::selected_range(query));
+  const backup::KeysQuery wanted{arguments.backup, arguments.keys,
+                                 query.since.value_or(kv::Moment()), std::move(range)};
+  ASSIGN_OR_RETURN(saved, backup::read_backup_keys(wanted, backup_observer()));
+  return client::plan_undo_to(client, query, saved.items, saved.revision);
+}
+
 Result<ExitCode> undo(const CommonOptions& options, const UndoArguments& arguments) {
   ASSIGN_OR_RETURN(query, query_of(options, arguments));
   ASSIGN_OR_RETURN(connection, connect(options));
   client::Client& client = *connection.client;
-  ASSIGN_OR_RETURN(planned,
-                   client::await<Result<std::shared_ptr<const client::Undo>>>(
-                       [&](const auto& done) { client::plan_undo(client, query, {}, done); }));
+  ASSIGN_OR_RETURN(planned, plan_key_undo(client, arguments, query));
   const recipes::UndoPlan& plan = planned->plan;
 
-  Json members{{"since", planned->since.value()}, {"steps", plan.steps.size()}};
+  Json members = undo_members(*planned);
   Listing listing(options);
   listing.open(Json::object(), "changes");
   if (auto listed = list_plan(options, arguments, plan, listing, members); !listed)
     return listing.fail(listed.error());
-  const std::string summary =
-      plan.changes.empty() ? "nothing to undo" : summary_of(query, *planned);
+  // The warnings come after the rows, so that a long plan does not push them off the screen.
+  if (!options.json()) listing.finish();
+  for (const std::string& warning : planned->warnings) say("warning: " + warning);
+  const std::string summary = summary_of(arguments, query, *planned);
   const bool writes = !plan.changes.empty() && !arguments.dry_run;
   if (!writes || arguments.yes) listing.add_text(summary + "\n");
   if (!writes) {
@@ -132,12 +173,22 @@ void add_undo_command(CommandLine& line) {
              "Refuse if a key has changed again after this [now]")
       .excludes({"revision"});
   command.option("--user", arguments->query.user, "Only the changes of this user");
+  add_filter_options(command, arguments->query.only, arguments->query.exclude);
+  command
+      .option("--backup", arguments->backup,
+              "Take the keys from this backup; with --since, as they were then")
+      .input()
+      .excludes({"revision", "--until", "--user"});
+  add_keys_option(command, arguments->keys, "cluster.pub: a majority must have signed the backup")
+      .needs("--backup");
   command.option("-y,--yes", arguments->yes, "Do not ask");
   command.option("--dry-run", arguments->dry_run, "Only show the plan").excludes({"--yes"});
   add_style_options(command, arguments->style);
   command.example("Take back the last change of a key", "paxledger undo --key config/timeout");
   command.example("See what undoing ten minutes would do",
                   "paxledger undo --prefix config/ --since 10m --dry-run");
+  command.example("Bring back only what was deleted",
+                  "paxledger undo --prefix config/ --since 10m --only deleted --exclude '*/tmp/*'");
   command.synonyms = {"revert", "rollback"};
 }
 

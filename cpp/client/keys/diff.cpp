@@ -18,6 +18,17 @@ void find_revision(Client& client, const kv::Moment& moment, const CallOptions& 
   });
 }
 
+Diff::Diff(kv::DiffQuery query, DiffFilter filter) : Diff(std::move(query)) {
+  filter_ = std::move(filter);
+  if (!filter_.selects_all()) selected_left_ = std::exchange(query_.limit, UINT64_MAX);
+}
+
+void Diff::select(Page& rows) {
+  std::erase_if(rows, [this](const kv::Difference& row) { return !filter_.selects(row); });
+  if (rows.size() > selected_left_) rows.resize(selected_left_);
+  selected_left_ -= rows.size();
+}
+
 Result<Diff::Page> Diff::advance(kv::DiffPage page) {
   ASSIGN_OR_RETURN(rows, kv::decode_rows(page.body));
   if (page.next && page.next == query_.from) {
@@ -28,7 +39,8 @@ Result<Diff::Page> Diff::advance(kv::DiffPage page) {
   query_.until = {page.until, {}};
   query_.limit -= std::min<std::uint64_t>(query_.limit, rows.size());
   query_.from = std::move(page.next);
-  has_more_ = query_.from.has_value();
+  select(rows);
+  has_more_ = query_.from && selected_left_ > 0;
   return rows;
 }
 

@@ -4,6 +4,7 @@
 #include <memory>
 #include <vector>
 
+#include "client/keys/diff_filter.hpp"
 #include "client/transport/async.hpp"
 #include "client/transport/client.hpp"
 
@@ -23,6 +24,11 @@ class Diff : public std::enable_shared_from_this<Diff> {
   explicit Diff(kv::DiffQuery query, std::shared_ptr<ClusterTie> tie = nullptr)
       : query_(std::move(query)), tie_(tie ? std::move(tie) : std::make_shared<ClusterTie>()) {}
 
+  // The limit of the query counts the rows that the filter selects.
+  Diff(kv::DiffQuery query, DiffFilter filter);
+
+  // Filters the rows that somebody else has read as the answer to question().
+  void select(Page& rows);
   // Returns the question to pass to verify_diff(). Precondition: no page was read.
   [[nodiscard]] const kv::DiffQuery& question() const { return query_; }
   [[nodiscard]] bool has_more() const { return has_more_; }
@@ -42,6 +48,8 @@ class Diff : public std::enable_shared_from_this<Diff> {
 
   kv::DiffQuery query_;
   std::shared_ptr<ClusterTie> tie_;
+  DiffFilter filter_;
+  std::uint64_t selected_left_ = UINT64_MAX;  // With a filter, the limit is here.
   bool has_more_ = true;
   Page gathered_;
 };

@@ -1,12 +1,17 @@
 #include "client/keys/undo.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <span>
 #include <utility>
 
 #include "base/try.hpp"
+#include "client/keys/cluster_marks.hpp"
 #include "client/keys/diff.hpp"
+#include "client/keys/kubernetes_keys.hpp"
 #include "client/keys/reads.hpp"
+#include "client/keys/scan.hpp"
+#include "client/keys/undo_start.hpp"
 #include "client/keys/writes.hpp"
 #include "client/transport/async_calls.hpp"
 #include "client/transport/request.hpp"
@@ -26,27 +31,15 @@ void narrow_to_revision(kv::DiffQuery& query, Revision revision) {
 
 Result<kv::DiffQuery> diff_query_of(const UndoQuery& query) {
   const auto refuse = [](const char* why) { return Error{ErrorCode::bad_request, why}; };
-  if (query.key && query.prefix) return refuse("name either a key or a prefix");
-  if (query.key == "") return refuse("invalid key: must not be empty");
-  if (query.prefix == "" && !query.takes_all_keys)
-    return refuse("the prefix is empty; name the prefix of the keys to undo");
-  if (kv::is_system_key(query.key.value_or(query.prefix.value_or("")))) {
-    return refuse("system keys cannot be undone");
-  }
-  if (query.user == "") return refuse("the name of the user is empty");
+  ASSIGN_OR_RETURN(range, selected_range(query));
   if (query.revision && (query.since || !query.until.is_present())) {
     return refuse("undo takes either `revision`, or `since` and `until`");
   }
   if (query.revision == Revision(0)) return refuse("the first revision is 1");
-  if (!query.revision && !query.key && !query.prefix && !query.user) {
-    return refuse("name what to undo: a revision, a key, a prefix or a user");
-  }
   if (!query.revision && !query.since && (!query.key || query.user)) {
     return refuse("undo needs `since`: a revision, or a time such as '10m ago'");
   }
-  kv::DiffQuery diff{query.key ? kv::KeyRange::of_key(*query.key)
-                               : kv::KeyRange::of_prefix(query.prefix.value_or("")),
-                     query.since.value_or(kv::Moment()), query.until, query.user};
+  kv::DiffQuery diff{std::move(range), query.since.value_or(kv::Moment()), query.until, query.user};
   if (query.revision) narrow_to_revision(diff, *query.revision);
   return diff;
 }
@@ -61,9 +54,11 @@ bool is_undone(const kv::Difference& difference, const MaybeItem& present) {
 }
 
 Error conflict_of(const kv::Difference& difference, const MaybeItem& present) {
+  // A plan from a backup knows no revision of a key that is absent.
+  const std::uint64_t seen = difference.last.revision.value();
+  const std::string after = seen == 0 ? "the plan was made" : "revision " + std::to_string(seen);
   return {ErrorCode::compare_failed,
-          "key " + in_quotes(difference.last.key.view()) + " has changed after revision " +
-              std::to_string(difference.last.revision.value()) +
+          "key " + in_quotes(difference.last.key.view()) + " has changed after " + after +
               (present ? ", at revision " + std::to_string(present->revision.value())
                        : ": it was deleted") +
               "; nothing was written"};
@@ -80,20 +75,45 @@ Pending<Result<Entries>> read_present(Client& client, std::span<const kv::Differ
   });
 }
 
-// Fails if a key has changed after the end of the plan. A plan of several steps may continue an
-// undo that was interrupted, so it drops the keys that already have their old value.
-Result<void> compare_with_present(recipes::UndoPlan& plan, const Entries& present) {
+// Fails if a key has changed after the end of the plan, unless it may skip the key. A plan of
+// several steps may continue an undo that was interrupted, so it drops the keys that have their old
+// value.
+Result<void> compare_with_present(recipes::UndoPlan& plan, const Entries& present,
+                                  bool skips_conflicts) {
+  const bool drops_undone = plan.steps.size() > 1 || skips_conflicts;
   std::vector<kv::Difference> remaining;
   for (std::size_t i = 0; i < plan.changes.size(); ++i) {
     kv::Difference& each = plan.changes[i];
-    if (plan.steps.size() > 1 && is_undone(each, present.items[i])) continue;
-    if (has_changed(each, present.items[i])) return conflict_of(each, present.items[i]);
-    remaining.push_back(std::move(each));
+    if (drops_undone && is_undone(each, present.items[i])) continue;
+    if (!has_changed(each, present.items[i])) {
+      remaining.push_back(std::move(each));
+    } else if (skips_conflicts) {
+      plan.left_alone.emplace_back(std::move(each), recipes::LeftAlone::changed_later);
+    } else {
+      return conflict_of(each, present.items[i]);
+    }
   }
-  auto left_alone = std::move(plan.left_alone);
-  plan = recipes::UndoPlan::of(std::move(remaining), {});
-  plan.left_alone = std::move(left_alone);
+  plan.changes = std::move(remaining);
+  plan.divide();
   return {};
+}
+
+// Gives the undo its plan, for the differences that the filter selects.
+void fill_plan(Undo& undo, Diff::Page differences, const DiffFilter& filter,
+               const std::optional<std::string>& user) {
+  // A mistyped pattern would protect nothing.
+  for (const KeyPattern& pattern : filter.exclude) {
+    const auto matches = [&pattern](const kv::Difference& each) {
+      return pattern.matches(each.last.key.view());
+    };
+    if (differences.empty() || std::ranges::any_of(differences, matches)) continue;
+    undo.warnings.push_back("the pattern " + in_quotes(pattern.text()) +
+                            " excludes nothing; it must match whole keys, as in 'config/tmp/*'");
+  }
+  std::erase_if(differences, [&](const kv::Difference& each) { return !filter.selects(each); });
+  undo.plan = recipes::UndoPlan::of(std::move(differences), user);
+  std::ranges::move(order_owners_first(undo.plan.changes), std::back_inserter(undo.warnings));
+  undo.plan.divide();
 }
 
 // Returns the revision of the last change of a key, up to the moment `until`.
@@ -105,18 +125,47 @@ Async<Result<Revision>> find_last_change(Client& client, const kv::KeyRange& key
   for (;;) {
     CO_ASSIGN_OR_RETURN(reply, co_await calls.history(query, call));
     if (!reply.page.changes.empty()) co_return reply.page.changes.front().revision;
-    if (!reply.page.next) {
-      co_return Error{ErrorCode::not_found, in_quotes(key.from) + " was never written"};
-    }
+    if (!reply.page.next) break;
     query.from = std::move(reply.page.next);
     query.time.reset();
   }
+  const auto read = [&](const auto& done) { read_cluster_marks(client, call, done); };
+  CO_ASSIGN_OR_RETURN(marks, co_await result_of<Result<ClusterMarks>>(read));
+  if (marks.origin.has_copied_keys() || marks.origin.has_older_keys) {
+    co_return Error{ErrorCode::pruned, in_quotes(key.from) +
+                                           " has not changed since the restore of this cluster, "
+                                           "and its earlier values are unknown"};
+  }
+  co_return Error{ErrorCode::not_found, in_quotes(key.from) + " was never written"};
+}
+
+// Kubernetes deletes an object with finalizers in several writes, which count as one change here.
+// Moves `deleted.before` and `since` back to the last live version, as far as the history reaches.
+Async<Result<void>> skip_termination(Client& client, kv::Difference& deleted, Revision& since,
+                                     const CallOptions& call) {
+  constexpr int kVersionsMax = 1000;
+  KeyRead read{.key = deleted.last.key.view()};
+  const auto read_earlier = [&](const auto& done) { read_key(client, read, call, done); };
+  for (int version = 0; version < kVersionsMax; ++version) {
+    const auto meta = read_kubernetes_meta(read.key, deleted.before->value.view());
+    if (!meta || !meta->is_terminating) break;
+    read.moment.revision = Revision(deleted.before->revision.value() - 1);
+    const Outcome old = co_await result_of<Outcome>(read_earlier);
+    if (old.code == ErrorCode::pruned || old.code == ErrorCode::not_found) break;
+    if (!old.ok()) co_return old.error();
+    deleted.before = {old.value, old.created, old.revision, old.version, old.lease};
+    since = *read.moment.revision;
+  }
+  co_return {};
 }
 
 Async<Result<std::shared_ptr<const Undo>>> make_undo_plan(Client& client, UndoQuery query,
                                                           CallOptions call) {
+  constexpr std::size_t kQuickKeysMax = 100;
   CO_ASSIGN_OR_RETURN(question, diff_query_of(query));
-  if (!query.revision && !query.since) {
+  CO_ASSIGN_OR_RETURN(filter, DiffFilter::parse(query.only, query.exclude));
+  const bool is_last_change = !query.revision && !query.since;
+  if (is_last_change) {
     CO_ASSIGN_OR_RETURN(last, co_await find_last_change(client, question.range, query.until, call));
     narrow_to_revision(question, last);
   }
@@ -124,15 +173,59 @@ Async<Result<std::shared_ptr<const Undo>>> make_undo_plan(Client& client, UndoQu
   const auto diff = std::make_shared<Diff>(question, call.tie);
   const auto read_all = [&](const auto& done) { diff->rest(client, call, done); };
   CO_ASSIGN_OR_RETURN(differences, co_await result_of<Result<Diff::Page>>(read_all));
-  recipes::UndoPlan plan = recipes::UndoPlan::of(std::move(differences), question.user);
 
-  if (!question.until.is_present()) {
-    const std::span<const kv::Difference> changes = plan.changes;
-    CO_ASSIGN_OR_RETURN(present, co_await read_present(client, changes, call));
-    CO_RETURN_IF_ERROR(compare_with_present(plan, present));
+  const auto would_undo = [&](const kv::Difference& each) {
+    return filter.selects(each) && !recipes::UndoPlan::of({each}, query.user).changes.empty();
+  };
+  const auto check_start = [&](const auto& done) {
+    find_undo_start(client, {question.range, question.since, query.user, would_undo}, call, done);
+  };
+  CO_ASSIGN_OR_RETURN(start, co_await result_of<Result<UndoStart>>(check_start));
+  Undo undo{{}, diff->since(), diff->until(), call.tie, std::move(start.warnings)};
+  if (is_last_change && !differences.empty() && !differences.front().last.value) {
+    kv::Difference& deleted = differences.front();
+    CO_RETURN_IF_ERROR(co_await skip_termination(client, deleted, undo.since, call));
   }
-  co_return std::make_shared<const Undo>(
-      Undo{std::move(plan), diff->since(), diff->until(), call.tie});
+
+  // Reading many values for their owners must not hold up the other calls of the client.
+  if (differences.size() > kQuickKeysMax) co_await switch_to_file_thread(client);
+  fill_plan(undo, std::move(differences), filter, query.user);
+  if (!question.until.is_present()) {
+    const std::span<const kv::Difference> changes = undo.plan.changes;
+    CO_ASSIGN_OR_RETURN(present, co_await read_present(client, changes, call));
+    CO_RETURN_IF_ERROR(compare_with_present(undo.plan, present, query.skips_conflicts));
+  }
+  co_return std::make_shared<const Undo>(std::move(undo));
+}
+
+// Merges the pages of a scan with the wanted entries. Both have rising keys.
+Result<Diff::Page> differences_from(const std::vector<kv::ScanItem>& wanted, Spool& present) {
+  Diff::Page differences;
+  auto next = wanted.begin();
+  const auto take_wanted = [&next] {
+    const kv::ScanItem& old = *next++;
+    return kv::Difference{{{old.value, old.created, old.revision, old.version, old.lease}},
+                          {.key = old.key}};
+  };
+  const auto compare = [&](const kv::ScanItem& item) {
+    while (next != wanted.end() && next->key.view() < item.key.view()) {
+      differences.push_back(take_wanted());
+    }
+    kv::Difference row;
+    if (next != wanted.end() && next->key == item.key) row = take_wanted();
+    if (row.before && row.before->value == item.value && row.before->lease == item.lease) return;
+    // Copy the bytes, so that one key does not keep its whole page in memory.
+    row.last = {.key = SharedBytes::copy_of(item.key.view()),
+                .value = SharedBytes::copy_of(item.value.view()),
+                .revision = item.revision,
+                .created = item.created,
+                .version = item.version,
+                .lease = item.lease};
+    differences.push_back(std::move(row));
+  };
+  RETURN_IF_ERROR(present.drain(compare));
+  while (next != wanted.end()) differences.push_back(take_wanted());
+  return differences;
 }
 
 // A step is either a conditional put or a transaction, and each reports a conflict in its own way.
@@ -189,9 +282,49 @@ void plan_undo(Client& client, const UndoQuery& query, const CallOptions& call,
   spawn(make_undo_plan(client, query, call.tied()), done);
 }
 
-std::vector<std::string> warnings_of(const recipes::UndoPlan& plan) {
+Result<kv::KeyRange> selected_range(const UndoQuery& query) {
+  const auto refuse = [](const char* why) { return Error{ErrorCode::bad_request, why}; };
+  if (query.key && query.prefix) return refuse("name either a key or a prefix");
+  if (query.key == "") return refuse("invalid key: must not be empty");
+  if (query.prefix == "" && !query.takes_all_keys)
+    return refuse("the prefix is empty; name the prefix of the keys to undo");
+  if (kv::is_system_key(query.key.value_or(query.prefix.value_or("")))) {
+    return refuse("system keys cannot be undone");
+  }
+  if (query.user == "") return refuse("the name of the user is empty");
+  if (!query.revision && !query.key && !query.prefix && !query.user) {
+    return refuse("name what to undo: a revision, a key, a prefix or a user");
+  }
+  if (query.key) return kv::KeyRange::of_key(*query.key);
+  return kv::KeyRange::of_prefix(query.prefix.value_or(""));
+}
+
+Result<std::shared_ptr<const Undo>> plan_undo_to(Client& client, const UndoQuery& query,
+                                                 const std::vector<kv::ScanItem>& wanted,
+                                                 Revision since) {
+  ASSIGN_OR_RETURN(range, selected_range(query));
+  ASSIGN_OR_RETURN(filter, DiffFilter::parse(query.only, query.exclude));
+  const CallOptions call = CallOptions().tied();
+  ASSIGN_OR_RETURN(present, scan(client, {.prefix = range.from, .bounds = range}, call));
+  ASSIGN_OR_RETURN(differences, differences_from(wanted, *present.pages));
+  Undo undo{.since = since, .until = present.revision, .tie = call.tie};
+  fill_plan(undo, std::move(differences), filter, {});
+  if (wanted.empty()) undo.warnings.emplace_back("the backup has none of the selected keys");
+  return std::make_shared<const Undo>(std::move(undo));
+}
+
+std::shared_ptr<const Undo> Undo::subset(
+    const std::function<bool(const kv::Difference&)>& keeps) const {
+  auto part = std::make_shared<Undo>(*this);
+  std::erase_if(part->plan.changes, std::not_fn(keeps));
+  part->plan.divide();
+  return part;
+}
+
+std::vector<std::string> warnings_of(const Undo& undo) {
   constexpr std::size_t kNamedMax = 5;
-  std::vector<std::string> warnings;
+  const recipes::UndoPlan& plan = undo.plan;
+  std::vector<std::string> warnings = undo.warnings;
   for (std::size_t i = 0; i < std::min(plan.left_alone.size(), kNamedMax); ++i) {
     const auto& [difference, why] = plan.left_alone[i];
     warnings.push_back("the undo leaves " + in_quotes(difference.last.key.view()) +

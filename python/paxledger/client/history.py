@@ -7,7 +7,7 @@ pages of an undo's plan, and its transactions, stay in C++ too (cpp/client/keys/
 from __future__ import annotations
 
 import os
-import warnings
+from collections.abc import Iterable
 from functools import partial
 from typing import Any
 
@@ -28,6 +28,7 @@ from paxledger.transport.arguments import (
     one_key,
     proof_of,
     revision_of,
+    warn_caller,
 )
 from paxledger.transport.calls import Outcome, its_revision
 from paxledger.transport.styles import streams, waits
@@ -43,6 +44,29 @@ def _user_of(user: str | None) -> Any:
     if user is not None and not isinstance(user, str):
         raise TypeError(f"user must be a str, not {type(user).__qualname__}")
     return _text_of(user)
+
+
+def _texts_of(texts: Key | Iterable[Key] | None, name: str) -> list[Any]:
+    if texts is None:
+        return []
+    items = (
+        [texts]
+        if isinstance(texts, (str, bytes)) or not isinstance(texts, Iterable)
+        else list(texts)
+    )
+    if not all(isinstance(item, (str, bytes)) for item in items):
+        raise TypeError(f"{name} must be a text or a list of texts")
+    return [key_bytes(item) for item in items]
+
+
+def _filter_of(
+    only: str | Iterable[str] | None, exclude: Key | Iterable[Key] | None
+) -> tuple[list[Any], list[Any]]:
+    kinds = _texts_of(only, "only")
+    # The C++ client would take an empty list for all kinds.
+    if only is not None and not kinds:
+        raise BadRequest("invalid only: must not be empty")
+    return kinds, _texts_of(exclude, "exclude")
 
 
 class HistoryCalls(Operations):
@@ -111,6 +135,8 @@ class HistoryCalls(Operations):
         until: Moment | None = None,
         key: Key | None = None,
         user: str | None = None,
+        only: str | Iterable[str] | None = None,
+        exclude: Key | Iterable[Key] | None = None,
         limit: int | None = None,
         verify: bool = False,
         proof: str | os.PathLike[str] | None = None,
@@ -127,6 +153,8 @@ class HistoryCalls(Operations):
             key: Instead of a prefix: only this key.
             user: Only keys that this user changed. `before` is then the value before that user's
                 last changes in a row.
+            only: Only keys that were `"deleted"`, `"changed"` or `"created"`; or a list of these.
+            exclude: Leave out the keys that match one of these patterns, such as `"config/tmp/*"`.
             limit: At most so many.
             verify: See `history`.
             proof: See `history`.
@@ -149,7 +177,9 @@ class HistoryCalls(Operations):
         named = prefix if key is None else key
         bounds = key_range(prefix, None, None) if key is None else one_key(key)
         moments = moment_of(since, "since"), _until(until)
-        cursor = _core.Diff(bounds, *moments, _user_of(user), limit_of(limit))
+        cursor = _core.Diff(
+            bounds, *moments, _user_of(user), limit_of(limit), *_filter_of(only, exclude)
+        )
         decode = partial(differences_of, named, self._choose(codec))
         file = proof_of(proof, verify)
         if verify:
@@ -172,6 +202,8 @@ class HistoryCalls(Operations):
         since: Moment | None = None,
         until: Moment | None = None,
         user: str | None = None,
+        only: str | Iterable[str] | None = None,
+        exclude: Key | Iterable[Key] | None = None,
         codec: str | Codec | None = None,
         timeout: float | None = None,
     ) -> Steps[UndoPlan]:
@@ -182,8 +214,12 @@ class HistoryCalls(Operations):
             'created'
         """
         keys = _text_of(key), _text_of(prefix)
-        moments = None if since is None else moment_of(since, "since"), _until(until)
-        send = partial(self._core.plan_undo, revision_of(revision), *keys, *moments, _user_of(user))
+        # The C++ client refuses a start in the future.
+        start = None if since is None else moment_of(since, "since", warn=False)
+        choice = _user_of(user), *_filter_of(only, exclude)
+        send = partial(
+            self._core.plan_undo, revision_of(revision), *keys, start, _until(until), *choice
+        )
         named = key or prefix
         core = yield self._read_call("undo", named, send, _its_value, timeout)
         return UndoPlan(core, named or "", self._choose(codec))
@@ -198,6 +234,8 @@ class HistoryCalls(Operations):
         since: Moment | None = None,
         until: Moment | None = None,
         user: str | None = None,
+        only: str | Iterable[str] | None = None,
+        exclude: Key | Iterable[Key] | None = None,
         timeout: float | None = None,
     ) -> Steps[int | None]:
         """Take changes back with a new write, which can be undone too.
@@ -212,6 +250,8 @@ class HistoryCalls(Operations):
             since: All changes after this moment; see `diff`.
             until: Only up to this moment; by default now.
             user: Only the changes of this user.
+            only: See `diff`. With `"deleted"`, keys return, and none changes or is deleted.
+            exclude: See `diff`.
             timeout: Seconds for each request.
 
         Returns:
@@ -219,6 +259,7 @@ class HistoryCalls(Operations):
 
         Raises:
             CompareFailed: One of the keys has changed since.
+            BadRequest: `since` is in the future.
             Error: As `diff` and `commit`. `.written` keys were taken back by earlier steps; run it
                 again for the others.
 
@@ -228,11 +269,19 @@ class HistoryCalls(Operations):
             >>> db.get("timeout")
             b'30'
         """
-        terms = {"key": key, "prefix": prefix, "since": since, "until": until, "user": user}
+        terms: dict[str, Any] = {
+            "key": key,
+            "prefix": prefix,
+            "since": since,
+            "until": until,
+            "user": user,
+            "only": only,
+            "exclude": exclude,
+        }
         if not isinstance(revision, UndoPlan):
             plan = yield from HistoryCalls.plan_undo(self, revision, **terms, timeout=timeout)
-            for sentence in plan._core.warnings():
-                warnings.warn(sentence, stacklevel=4)
+            for sentence in plan.warnings:
+                warn_caller(sentence)
         elif any(each is not None for each in terms.values()):
             raise BadRequest("a plan takes no further arguments; pass them to plan_undo()")
         else:

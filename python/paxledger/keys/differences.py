@@ -110,6 +110,11 @@ class UndoPlan:
         """The number of transactions. With more than one, the undo is not atomic."""
         return self._core.steps()
 
+    @property
+    def warnings(self) -> list[str]:
+        """What `undo` warns of if it gets no plan, such as changes within the named second."""
+        return self._core.warnings()
+
     def __repr__(self) -> str:
         keys = len(self._core.changes())
         alone = len(self.left_alone)

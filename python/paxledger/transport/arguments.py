@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import os
+import sys
+import warnings
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import Any
@@ -145,12 +147,22 @@ def one_key(key: Key) -> tuple[bytes, bytes]:
     return stored, stored + b"\0"
 
 
-def moment_of(when: Moment, name: str) -> tuple[int | None, int | None]:
+def warn_caller(message: str) -> None:
+    """Warn at the line of the program that called this package."""
+    level = 1
+    frame = sys._getframe()
+    while frame.f_back and frame.f_globals.get("__name__", "").startswith("paxledger."):
+        level = level + 1
+        frame = frame.f_back
+    warnings.warn(message, stacklevel=level)
+
+
+def moment_of(when: Moment, name: str, *, warn: bool = True) -> tuple[int | None, int | None]:
     """Return a moment as (revision, None) or as (None, time). A bare number is a revision."""
     if isinstance(when, str) and when.isascii() and when.strip().isdecimal():
         when = int(when)
     if isinstance(when, (str, datetime)):
-        return None, time_of(when, name)
+        return None, time_of(when, name) if warn else _microseconds(when, name)
     if not isinstance(when, int) or isinstance(when, bool):
         kind = type(when).__qualname__
         raise TypeError(f"{name} must be a revision, a datetime or a text, not {kind}")
@@ -158,9 +170,17 @@ def moment_of(when: Moment, name: str) -> tuple[int | None, int | None]:
 
 
 def time_of(at: datetime | str | None, name: str = "at") -> int | None:
-    """Return the argument `at` in microseconds. A `datetime` without a zone is local."""
+    """Return the argument `at` in microseconds, and warn if that is in the future."""
     if at is None:
         return None
+    time = _microseconds(at, name)
+    if future := _core.describe_future(name, (None, time)):
+        warn_caller(future)
+    return time
+
+
+def _microseconds(at: datetime | str, name: str) -> int:
+    """A `datetime` without a zone is local."""
     if isinstance(at, str):
         try:
             return _core.parse_time(at)

@@ -17,6 +17,8 @@ MAY_BE_EMPTY = {
     "publish value",
     "user add --prefix",
     "history --prefix",
+    "activity --prefix",
+    "activity prefix",
     "diff --prefix",
     "diff prefix",
     "topic --prefix",

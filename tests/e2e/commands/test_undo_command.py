@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import json
 import re
+import shutil
+import time
 
 import pytest
 
+import paxledger
 from cluster import Cluster
 from cluster_fixtures import MakeCluster
 
@@ -55,7 +58,7 @@ def test_undo_shows_its_plan_and_writes_only_after_a_yes(cluster: Cluster) -> No
     assert lines_of(cluster.command(*undo, "--dry-run").stdout)[1:] == [
         "~ config/timeout 5 → 30 3 -",
         "+ config/retries 3 4 -",
-        "3 keys go back to how they were at revision 2.",
+        "Since revision 2: 1 key returns, 1 changes, 1 is deleted.",
     ]
     for answer, code in (("", USAGE), ("\n", REFUSED), ("no\n", REFUSED)):
         assert cluster.command(*undo, input_text=answer).returncode == code
@@ -77,3 +80,95 @@ def test_secrets_are_hidden_in_every_form_of_output(cluster: Cluster) -> None:
         for form in (("--full",), ("--diff",), ("-o", "json"), ("--diff", "-o", "json")):
             assert "hunter2" not in cluster.command(*command, *form).stdout
             assert "hunter2" in cluster.command(*command, *form, "--show-secrets").stdout
+
+
+def test_a_time_is_shown_as_it_was_understood(cluster: Cluster) -> None:
+    undo = ("undo", "--prefix", "config/", "--dry-run", "--since")
+    summary = r"Z \(12 minutes ago\): 0 keys return, 0 change, 2 are deleted\.\n"
+    assert re.search(summary, cluster.command(*undo, "12m").stdout)
+    assert cluster.command(*undo, "now").stdout.startswith("nothing to undo since ")
+    future = "2126-01-01T10:00:00Z is in the future"
+    assert future in cluster.json(*undo, "2126-01-01 10:00", code=REFUSED)["message"]
+    read = cluster.command("get", "config/timeout", "--at", "2126-01-01 10:00")
+    assert read.returncode == 0 and f"warning: --at {future}" in read.stderr
+
+
+def test_the_advice_for_an_interruption_fits_the_command(cluster: Cluster) -> None:
+    with paxledger.Client(cluster.config) as db:
+        db.put("big/1", bytes(1_500_000))
+        db.put("big/2", bytes(1_500_000))
+        moment = f"@{time.time()}"
+        db.delete_prefix("big/")
+    assert "run the same command again." in cluster.command("undo", 8, "--dry-run").stdout
+    by_time = cluster.command("undo", "--prefix", "big/", "--since", moment, "--dry-run")
+    assert "run it again with --since 7." in by_time.stdout
+
+
+def test_a_backup_gives_a_prefix_back_to_the_running_cluster(cluster: Cluster) -> None:
+    plain, whole = cluster.root / "plain", cluster.root / "whole"
+    cluster.json("backup", plain)
+    cluster.json("backup", whole, "--history")
+    cluster.json("delete", "config/timeout")
+    cluster.json("put", "config/new", "new")
+    cluster.json("put", "other", "stays")
+    undo = ("undo", "--prefix", "config/", "--yes", "--backup")
+    cluster.json(*undo, plain, "--only", "deleted")
+    assert values(cluster)[1:] == ["new", "5", "stays"]
+    done = cluster.json(*undo, whole, "--since", 2, "--exclude", "*/n??")
+    assert (done["returning"], done["changing"], done["deleting"]) == (1, 1, 1)
+
+    cut = cluster.root / "cut"
+    cut.write_bytes(plain.read_bytes()[:-9])
+    for arguments, reason in (
+        ((cut,), "backup"),
+        ((plain, "--since", 2), "one moment only"),
+        ((whole, "--since", "1w ago"), "before the cluster"),
+        ((whole, "--since", 6), "after the end"),
+        ((whole, "--since", "2126-01-01"), "in the future"),
+    ):
+        refused = cluster.command(*undo, *arguments)
+        assert refused.returncode != 0 and reason in refused.stderr
+    assert values(cluster) == ["new", "3", "30", "stays"]
+    chosen = cluster.json(
+        "diff", "--backup", whole, "--since", 2, "--only", "changed", "--limit", 1
+    )
+    assert [each["key"] for each in chosen["changes"]] == ["config/timeout"]
+
+
+def test_a_restored_key_is_not_taken_for_a_new_one(cluster: Cluster) -> None:
+    cluster.json("backup", cluster.root / "old")
+    cluster.kill()
+    shutil.rmtree(cluster.root / "data")
+    try:
+        cluster.json("restore", cluster.root / "old")
+        end = cluster.json("put", "config/new", "")["revision"] - 1
+        cluster.json("backup", cluster.root / "new", "--history")
+        from_backup = ("--prefix", "config/", "--backup", cluster.root / "new", "--since")
+        for what in (
+            ("--key", "config/timeout"),
+            ("--key", "config/retries"),
+            ("--prefix", "config/", "--since", 0),
+            ("--prefix", "config/", "--since", end - 1),
+            (end,),
+            (*from_backup, end - 1),
+        ):
+            assert cluster.json("undo", *what, "--yes", code=REFUSED)["error"] == "pruned", what
+        assert cluster.json("undo", *from_backup, end, "--dry-run")["deleting"] == 1
+        assert cluster.json("undo", "--key", "config/new", "--yes")["written"] == 1
+        assert len(values(cluster)) == 2
+        assert not cluster.json("activity")["complete"]
+    finally:
+        cluster.command("down")
+
+
+@pytest.mark.parametrize("by_time", [True, False])
+def test_every_time_after_a_prune_can_be_undone_to(cluster: Cluster, by_time: bool) -> None:
+    horizon, later = f"@{time.time()}", f"@{time.time()}"
+    cluster.json("put", "config/timeout", "bad")
+    cluster.json("prune", "--before", horizon if by_time else 5, "--yes")
+    undo = ("undo", "--prefix", "config/", "--yes", "--since")
+    assert cluster.json(*undo, "1h ago", code=REFUSED)["error"] == "pruned"
+    kept = cluster.json("activity")
+    assert (kept["complete"], [each["since"] for each in kept["bursts"]]) == (False, [5])
+    cluster.json(*undo, later)
+    assert values(cluster)[1:] == ["5"]

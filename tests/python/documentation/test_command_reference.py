@@ -66,6 +66,7 @@ def test_commands_print_the_documented_members(
     check("history", "k")
     check("history", "k --verify")
     check("diff", "--since 0 --verify")
+    check("activity")
     check("undo", "1 --dry-run")
     check("watch", "k --initial --limit 1")
     check("txn", "txn.json --receipt receipt")

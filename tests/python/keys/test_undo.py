@@ -1,6 +1,7 @@
 """Looking back and taking back: `as_of`, `diff` and `undo`."""
 
 import asyncio
+import json
 import warnings
 from datetime import datetime, timedelta
 
@@ -92,6 +93,76 @@ def test_an_undo_overwrites_nothing_that_its_plan_did_not_show(db):
         with pytest.raises(paxledger.CompareFailed, match=f"'c/b' .* at revision {later}"):
             db.undo(what)
     assert state(db) == {"c/a": b"1", "c/b": b"2"}
+
+
+def test_only_and_exclude_choose_what_goes_back(db):
+    since = db.commit(then=[op.put(f"c/{name}", "1") for name in ("a", "tmp/x", "y", "z")]).revision
+    db.delete_prefix("c/")
+    bad = db.commit(then=[op.put("c/a", "2"), op.put("c/b", "2")]).revision
+    choice = {"since": since, "until": bad, "only": "deleted", "exclude": ["c/tmp/*"]}
+    for verify in (False, True):
+        assert rows(db.diff("c/", **choice, limit=1, verify=verify)) == [("c/y", b"1", None)]
+    both = db.diff("c/", since=since, only=("created", "changed"))
+    assert [each.key for each in both] == ["c/a", "c/b"]
+    (warning,) = db.plan_undo(prefix="c/", since=since, exclude="c/tmp/").warnings
+    assert "'c/tmp/' excludes nothing" in warning
+    db.put("c/tmp/x", "later")  # An excluded key is no conflict.
+    db.undo(prefix="c/", **choice)
+    assert state(db) == {"c/a": b"2", "c/b": b"2", "c/tmp/x": b"later", "c/y": b"1", "c/z": b"1"}
+
+
+def test_an_undo_warns_of_changes_within_the_named_second(db):
+    db.put("same-second", "bad")
+    shown = next(db.history("same-second")).time.strftime("%Y-%m-%d %H:%M:%SZ")
+    assert not db.plan_undo(prefix="same-", since=shown, only="deleted").warnings
+    with pytest.warns(UserWarning, match="'same-second' changed within the named") as caught:
+        assert db.undo(prefix="same-", since=shown) is None
+    db.undo(prefix="same-", since=str(caught[0].message).split()[-1])
+    assert "same-second" not in db
+
+
+def kubernetes_object(name, *owners, **metadata):
+    metadata |= {"uid": name, "ownerReferences": [{"uid": owner} for owner in owners]}
+    return json.dumps({"apiVersion": "v1", "kind": name.title(), "metadata": metadata}).encode()
+
+
+def protobuf_object(name, owner):
+    def field(number, content):
+        return bytes([number << 3 | 2, len(content)]) + content
+
+    metadata = field(5, name.encode()) + b"\x38\x01" + field(13, field(4, owner.encode()))
+    return b"k8s\0" + field(1, field(2, b"ReplicaSet")) + field(2, field(1, metadata))
+
+
+def test_objects_of_kubernetes_return_after_their_owners(db):
+    objects = {
+        "namespace": kubernetes_object("namespace"),
+        "deployment": kubernetes_object("deployment", "elsewhere"),
+        "replicas": protobuf_object("replicas", "deployment"),
+        "pod": kubernetes_object("pod", "replicas", "deployment"),
+        "circle": kubernetes_object("circle", "circle"),
+        "secret": b"k8s:enc:aescbc:v1:key:\xff",
+    }
+    for name in reversed(objects):
+        since = db.put(f"/other/{name}", objects[name])
+    db.delete_prefix("/other/")
+    plan = db.plan_undo(prefix="/other/", since=since)
+    assert [each.before for each in plan.changes] == list(objects.values())
+    advice, circle, encrypted = plan.warnings
+    assert "paxledger kube undelete" in advice
+    assert circle.startswith("'/other/circle'") and encrypted.startswith("'/other/secret'")
+
+
+def test_the_writes_that_delete_an_object_count_as_its_last_change(db):
+    key, live = "/registry/namespaces/shop", kubernetes_object("namespace")
+    db.put(key, live)
+    for finalizers in (["kubernetes"], []):
+        ending = kubernetes_object("namespace", deletionTimestamp="now", finalizers=finalizers)
+        last = db.put(key, ending)
+    db.delete(key)
+    assert "as being deleted" in db.plan_undo(last + 1).warnings[1]
+    db.undo(db.plan_undo(key=key))
+    assert db[key] == live
 
 
 def test_keys_of_leases_locks_and_topics_are_left_alone(db):
@@ -217,13 +288,18 @@ def test_an_old_value_outlives_its_block_until_its_replacement_is_pruned(make_cl
         ({"prefix": "a", "since": "tuesday week"}, "invalid since"),
         ({"prefix": "a", "since": 1, "until": 0}, "is after the second"),
         ({"prefix": b"\xffpaxledger/user/", "since": 0}, "system keys"),
+        ({"prefix": "a", "since": "2126-01-01"}, "2126-01-01T00:00:00Z is in the future"),
+        ({"revision": 1, "only": "removed"}, "expected deleted, changed or created"),
+        ({"revision": 1, "only": []}, "only: must not be empty"),
+        ({"revision": 1, "exclude": ["a[b"]}, "is not closed"),
     ],
 )
 def test_a_bad_undo_writes_nothing(db, arguments, message):
     revision = db.put("a", "")
     with pytest.raises(paxledger.BadRequest, match=message):
         db.undo(**arguments)
-    assert db.as_of(datetime.now() + timedelta(days=1)).revision == revision
+    with pytest.warns(UserWarning, match="in the future"):
+        assert db.as_of(datetime.now() + timedelta(days=1)).revision == revision
 
 
 def test_asyncio_has_the_same(db):
@@ -235,6 +311,8 @@ def test_asyncio_has_the_same(db):
             assert (fixed.revision, await lazy.get("k"), await fixed.count()) == (good, 1, 1)
             assert [entry.value async for entry in adb.as_of(good).scan()] == [1]
             assert rows([each async for each in adb.diff(since=good)]) == [("k", 1, 2)]
+            assert not [each async for each in adb.diff(since=good, only="deleted")]
+            assert await adb.undo(bad, exclude="k") is None
             assert await adb.undo(await adb.plan_undo(bad)) == bad + 1
 
     asyncio.run(main())

@@ -1,0 +1,56 @@
+"""`paxledger activity`."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+import paxledger
+from cluster import Cluster
+from cluster_fixtures import MakeCluster
+
+
+def bursts(cluster: Cluster, *options: object) -> list[tuple[object, ...]]:
+    names = ("user", "prefix", "created", "changed", "deleted")
+    found = cluster.json("activity", "--gap", "1h", *options)["bursts"]
+    return [tuple(each[name] for name in names) for each in found]
+
+
+@pytest.mark.parametrize("settings", ["", "cluster_version: 3\n"])
+def test_a_burst_gives_the_revision_to_undo_from(make_cluster: MakeCluster, settings: str) -> None:
+    cluster = make_cluster(1, with_keys=True, settings=settings).start()
+    credentials = cluster.root / "deploy.yaml"
+    added = cluster.command("user", "add", "deploy", "--role", "write", "--prefix", "config/")
+    credentials.write_text(added.stdout)
+    with paxledger.Client(cluster.config) as db, paxledger.Client(credentials) as deploy:
+        db.put_many({f"config/app/{number}": "good" for number in range(1200)})
+        db.put("/registry/secrets/shop/db", "")
+        db.put("/registry/secrets/\x1b[2J/db", "")
+        deploy.put("config/app/0", "bad")
+        deploy.delete_prefix("config/app/1")
+
+        incident = ("deploy", "config/app/", 0, 1, 311)
+        assert bursts(cluster) == [
+            incident,
+            ("node 1", "/registry/secrets/\x1b[2J/", 1, 0, 0),
+            ("node 1", "/registry/secrets/shop/", 1, 0, 0),
+            ("node 1", "config/app/", 1200, 0, 0),
+        ]
+        assert bursts(cluster, "--user", "deploy") == bursts(cluster, "--limit", 1) == [incident]
+        assert bursts(cluster, "/", "--depth", 1) == [("node 1", "/registry/secrets/", 2, 0, 0)]
+        assert len(bursts(cluster, "--min", 2)) == 2
+        assert json.loads(cluster.command("activity", "--json").stdout)["complete"]
+        table = cluster.command("activity", "--gap", "1h").stdout
+        assert "\x1b" not in table
+        deploy.undo(prefix="config/app/", since=table.splitlines()[1].split()[-1])
+        assert [entry.value for entry in db.scan("config/")] == [b"good"] * 1200
+
+
+def test_more_groups_than_a_page_holds_are_all_counted(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster(1).start()
+    with paxledger.Client(cluster.config, timeout=60) as db:
+        db.put_many((f"u/{number:0300}/name", "") for number in range(4000))
+        db.delete_prefix("u/")
+    found = cluster.json("activity", "u/")["bursts"]
+    assert sum(each["created"] for each in found) == sum(each["deleted"] for each in found) == 4000
