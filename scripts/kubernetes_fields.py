@@ -22,7 +22,7 @@ META = "k8s.io.apimachinery.pkg.apis.meta.v1"
 # Types that the reader knows by itself.
 SCALARS = {
     "string": "string",
-    "bytes": "string",
+    "bytes": "bytes",
     "int32": "int",
     "int64": "int",
     "bool": "bool",

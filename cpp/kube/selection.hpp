@@ -16,7 +16,7 @@ struct Selection {
   bool all_namespaces = false;
   // {"deploy/web", "cm/a"}, {"configmaps,secrets"} or {"cm", "a", "b"}. Empty selects all kinds.
   std::vector<std::string> objects;
-  std::vector<std::string> excluded;  // each is KIND or KIND/PATTERN, with * and ?
+  std::vector<std::string> excluded;  // each is KIND or [NAMESPACE/]KIND/NAME, with * and ?
   std::string key_prefix;             // only objects whose keys begin with this
 };
 
@@ -48,11 +48,13 @@ class Selector {
  private:
   struct Term {
     Kind kind;
-    std::string name;  // empty: all of the kind
+    std::string name;   // empty: all of the kind
+    std::string space;  // of an exclusion; empty: any
   };
 
   explicit Selector(Kinds kinds) : kinds_(std::move(kinds)) {}
-  Result<void> add_terms(std::string_view word, std::vector<Term>& terms) const;
+  Result<void> add_objects(const std::vector<std::string>& words);
+  Result<void> add_exclusion(const std::string& word);
   [[nodiscard]] std::string key_of(const Term& term) const;
   [[nodiscard]] std::vector<kv::KeyRange> ranges_of_all_kinds() const;
 

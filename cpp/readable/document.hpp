@@ -23,6 +23,7 @@ struct Node {
   std::string text;
   std::string name;  // in a map, where it need not be unique
   std::vector<Node> children;
+  bool is_bytes = false;  // Kubernetes writes this string as base64 in JSON and YAML.
 
   // Makes it hidden or folded. All its content goes into `text`.
   void conceal(Kind as);

@@ -3,7 +3,8 @@
 // kubernetes_fields.inc has a row for each message:
 //
 //   row   = message { " " number ":" name ":" shape type }
-//   type  = message | "string" | "int" | "bool" | "time" | "quantity" | "intorstring" | "json"
+//   type  = message | "string" | "bytes" | "int" | "bool" | "time" | "quantity" | "intorstring"
+//         | "json"
 #pragma once
 
 #include <cstdint>

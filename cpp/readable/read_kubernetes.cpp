@@ -86,7 +86,8 @@ Node time_node(std::string_view message) {
 bool fits(const FieldSchema& schema, const WireField& field) {
   if (schema.shape == FieldSchema::Shape::map) return field.has_bytes && is_message(field.bytes);
   if (schema.type == "int" || schema.type == "bool") return !field.has_bytes;
-  return field.has_bytes && (schema.type == "string" || is_message(field.bytes));
+  return field.has_bytes &&
+         (schema.type == "string" || schema.type == "bytes" || is_message(field.bytes));
 }
 
 class ObjectReader {
@@ -135,6 +136,8 @@ class ObjectReader {
     const auto part = [&field](std::uint64_t number) { return field_of(field.bytes, number); };
     if (type == "int") return literal_node(std::to_string(field.integer));
     if (type == "bool") return literal_node(field.integer == 0 ? "false" : "true");
+    if (type == "bytes")
+      return {.kind = Node::Kind::string, .text = std::string(field.bytes), .is_bytes = true};
     if (type == "string" || !is_message(field.bytes)) return string_node(field.bytes);
     if (type == "time") return time_node(field.bytes);
     if (type == "quantity") return string_node(part(1).bytes);
@@ -147,6 +150,8 @@ class ObjectReader {
     }
     Node map;
     add_fields(map, field.bytes, schema_of(type), depth + 1);
+    // Protobuf has no map of lists, so Kubernetes wraps each list in this message.
+    if (type.ends_with(".ExtraValue") && map.children.size() == 1) return map.children.front();
     return map;
   }
 

@@ -139,4 +139,8 @@ std::vector<Line> diff_lines(std::string_view key, std::optional<std::string_vie
   return with_gaps(lines);
 }
 
+std::vector<Line> diff_yaml(const Node& before, const Node& after) {
+  return with_gaps(all_lines(lines_of_yaml(before), lines_of_yaml(after)));
+}
+
 }  // namespace paxledger::readable

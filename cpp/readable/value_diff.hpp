@@ -13,6 +13,8 @@
 #include <string_view>
 #include <vector>
 
+#include "readable/document.hpp"
+
 namespace paxledger::readable {
 
 struct Options {
@@ -47,5 +49,8 @@ struct Line {
                                            std::optional<std::string_view> before,
                                            std::optional<std::string_view> after,
                                            const Options& options = {});
+
+// The same for two documents, as YAML. It hides nothing by itself.
+[[nodiscard]] std::vector<Line> diff_yaml(const Node& before, const Node& after);
 
 }  // namespace paxledger::readable

@@ -7,17 +7,21 @@
 
 namespace paxledger::terminal {
 
-void set_bytes(Json& json, const std::string& name, std::string_view bytes) {
-  if (utf8_length(bytes) == bytes.size()) {
-    json[name] = std::string(bytes);
-    return;
-  }
+std::string to_base64(std::string_view bytes) {
   std::string text((bytes.size() + 2) / 3 * 4 + 1, '\0');  // EVP_EncodeBlock() adds a NUL
   const int length = EVP_EncodeBlock(reinterpret_cast<unsigned char*>(text.data()),
                                      reinterpret_cast<const unsigned char*>(bytes.data()),
                                      static_cast<int>(bytes.size()));
   text.resize(static_cast<std::size_t>(length));
-  json[name + "_base64"] = std::move(text);
+  return text;
+}
+
+void set_bytes(Json& json, const std::string& name, std::string_view bytes) {
+  if (utf8_length(bytes) == bytes.size()) {
+    json[name] = std::string(bytes);
+    return;
+  }
+  json[name + "_base64"] = to_base64(bytes);
 }
 
 Result<std::string> need_bytes(const Json& json, const std::string& name) {

@@ -14,6 +14,8 @@ namespace paxledger::terminal {
 
 using Json = nlohmann::ordered_json;
 
+[[nodiscard]] std::string to_base64(std::string_view bytes);
+
 void set_bytes(Json& json, const std::string& name, std::string_view bytes);
 
 // The reverse. Errors: bad_request (missing, of another type, or not base64).

@@ -1,0 +1,348 @@
+#include "kube/candidates.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/try.hpp"
+#include "kube/object.hpp"
+
+namespace paxledger::kube {
+namespace {
+
+// A copy does not keep the rest of its page in memory.
+Version own_version(const SharedBytes& value, Revision revision) {
+  return {SharedBytes::copy_of(value.view()), revision};
+}
+
+// It also holds for an object that has returned, so that a second run finds its dependents.
+bool was_lost(const Row& row) {
+  return row.old && (row.deleted != Revision(0) || !is_alive(row.present));
+}
+
+class Finder {
+ public:
+  Finder(Store& store, const Request& request, const Selector& selector, Revision since,
+         Revision until)
+      : store_(store), request_(request), selector_(selector), since_(since), until_(until) {}
+
+  Result<RowsByKey> run() {
+    RowsByKey rows;
+    if (!request_.since && !request_.backup) {
+      for (const std::string& key : selector_.named_keys())
+        RETURN_IF_ERROR(add_last_change(key, rows));
+      return rows;
+    }
+    RETURN_IF_ERROR(find(selector_, selector_.ranges(), rows));
+    if (rows.empty()) RETURN_IF_ERROR(selector_.check_place(store_));
+    RETURN_IF_ERROR(mark_named(rows));
+    if (request_.takes_deleted && !selector_.has_all_kinds()) RETURN_IF_ERROR(add_dependents(rows));
+    std::erase_if(rows, [this](const auto& entry) {
+      const Row& row = entry.second;
+      return is_alive(row.present) ? !request_.takes_changed : !request_.takes_deleted;
+    });
+    RETURN_IF_ERROR(add_prerequisites(rows));
+    return rows;
+  }
+
+ private:
+  // --- the sources ---
+
+  Result<void> find(const Selector& selector, const std::vector<kv::KeyRange>& ranges,
+                    RowsByKey& rows) {
+    for (const kv::KeyRange& range : ranges) {
+      RowsByKey found;
+      if (request_.backup) {
+        add_from_backup(selector, range, found);
+      } else if (request_.verb == Request::Verb::undo) {
+        RETURN_IF_ERROR(add_differences(selector, range, found));
+      } else {
+        RETURN_IF_ERROR(add_deletions(selector, range, found));
+        RETURN_IF_ERROR(add_older_versions(range, found));
+      }
+      RETURN_IF_ERROR(read_present(found));
+      rows.merge(found);
+    }
+    return {};
+  }
+
+  void add_from_backup(const Selector& selector, const kv::KeyRange& range, RowsByKey& rows) const {
+    const auto end = request_.backup->lower_bound(range.to);
+    for (auto each = request_.backup->lower_bound(range.from); each != end; ++each) {
+      const auto& [key, value] = *each;
+      if (const auto name = selector.select(key))
+        rows[key] = {.key = key, .name = *name, .old = Version{value}};
+    }
+  }
+
+  // Until read_present() runs, `present` is the version at the second moment.
+  Result<void> add_differences(const Selector& selector, const kv::KeyRange& range,
+                               RowsByKey& rows) {
+    return store_.diff(range, since_, until_, [&](const kv::Difference& difference) {
+      const auto& [before, last] = difference;
+      const std::string key(last.key.view());
+      const auto name = selector.select(key);
+      if (!name) return;
+      Row row{key, *name};
+      if (before) row.old = own_version(before->value, before->revision);
+      if (last.value) {
+        row.present = own_version(*last.value, last.revision);
+      } else {
+        row.deleted = last.revision;
+        row.deleted_at = last.time;
+      }
+      if (before && is_alive(row.present) &&
+          has_same_content(before->value.view(), last.value->view()))
+        return;
+      rows[key] = std::move(row);
+    });
+  }
+
+  // Changes come newest first: the deletion, the versions with a deletionTimestamp, and then the
+  // version that returns. A diff would miss what was created or changed after `since`.
+  Result<void> add_deletions(const Selector& selector, const kv::KeyRange& range, RowsByKey& rows) {
+    return store_.each_change(range, since_, until_, [&](const kv::PastChange& change) {
+      const std::string key(change.key.view());
+      const bool is_whole = change.value && !Object(change.value->view()).is_terminating();
+      const auto known = rows.find(key);
+      if (known == rows.end()) {
+        const auto name = is_whole ? std::nullopt : selector.select(key);
+        if (name)
+          rows[key] = {
+              .key = key, .name = *name, .deleted = change.revision, .deleted_at = change.time};
+        return;
+      }
+      Row& row = known->second;
+      if (is_whole && !row.old) row.old = own_version(*change.value, change.revision);
+      if (!change.value && row.old && row.note.empty()) {
+        row.warn(fmt::format("deleted more than once; --until {} selects the version before",
+                             change.revision.value()));
+      }
+    });
+  }
+
+  // Most deleted objects were last written before `since`. One diff has all these versions.
+  Result<void> add_older_versions(const kv::KeyRange& range, RowsByKey& rows) {
+    if (rows.empty()) return {};
+    const auto compared = store_.diff(range, since_, until_, [&](const kv::Difference& each) {
+      const auto row = rows.find(std::string(each.last.key.view()));
+      if (row == rows.end() || row->second.old || !each.before) return;
+      row->second.old = own_version(each.before->value, each.before->revision);
+    });
+    if (!compared && compared.error().code != ErrorCode::pruned) return compared.error();
+    for (auto& [key, row] : rows) {
+      const auto found = go_before_termination(row);
+      if (found) continue;
+      if (found.error().code != ErrorCode::pruned) return found.error();
+      row.decide(Row::Action::blocked, "its last version before the deletion is pruned");
+    }
+    return {};
+  }
+
+  Result<void> go_before_termination(Row& row) {
+    for (;;) {
+      if (row.old) {
+        ASSIGN_OR_RETURN(is_late, was_terminating(row));
+        if (!is_late) return {};
+      }
+      ASSIGN_OR_RETURN(
+          earlier,
+          store_.get_at(row.key, row.old ? Revision(row.old->revision.value() - 1) : since_));
+      if (!earlier) {
+        if (!row.old)
+          row.decide(Row::Action::blocked, "the history has no version before its deletion");
+        return {};
+      }
+      row.old = std::move(earlier);
+    }
+  }
+
+  // An encrypted value hides its deletionTimestamp, but that of its namespace may be visible.
+  Result<bool> was_terminating(const Row& row) {
+    if (!is_encrypted(row.old->value.view())) return !is_alive(row.old);
+    if (row.name.space.empty() || row.old->revision <= since_) return false;
+    const std::string key = selector_.kinds().key_of(kNamespaces, "", row.name.space);
+    ASSIGN_OR_RETURN(space, store_.get_at(key, row.old->revision));
+    return space && !is_alive(space);
+  }
+
+  Result<void> add_last_change(const std::string& key, RowsByKey& rows) {
+    ASSIGN_OR_RETURN(present, store_.get(key));
+    Row row{.key = key,
+            .name = *selector_.select(key),
+            .old = present,
+            .present = present,
+            .is_named = true};
+    if (!present) {
+      RETURN_IF_ERROR(selector_.check_place(store_));
+      return Error{ErrorCode::not_found,
+                   fmt::format("{} does not exist; if it was deleted, use `kube undelete`",
+                               row.name.text())};
+    }
+    while (row.old && has_same_content(row.old->value.view(), present->value.view())) {
+      ASSIGN_OR_RETURN(earlier, store_.get_at(key, Revision(row.old->revision.value() - 1)));
+      row.old = std::move(earlier);
+    }
+    if (!row.old)
+      row.decide(Row::Action::blocked, "its content has not changed since it was created");
+    rows[key] = std::move(row);
+    return {};
+  }
+
+  Result<void> read_present(RowsByKey& rows) {
+    std::vector<std::string> keys;
+    keys.reserve(rows.size());
+    for (const auto& entry : rows) keys.push_back(entry.first);
+    ASSIGN_OR_RETURN(versions, store_.get_many(std::move(keys)));
+    const bool has_end = request_.verb == Request::Verb::undo && !request_.until.is_present();
+    auto next = versions.begin();
+    for (auto& [key, row] : rows) {
+      const std::optional<Version> present = *next++;
+      const auto is_like = [&present](const std::optional<Version>& other) {
+        if (!present || !other) return !present && !other;
+        return has_same_content(present->value.view(), other->value.view());
+      };
+      if (has_end && row.old && !is_like(row.present) && !is_like(row.old)) {
+        row.decide(Row::Action::blocked, "it has changed again after --until");
+      }
+      row.present = present;
+    }
+    return {};
+  }
+
+  // --- widening ---
+
+  Result<void> mark_named(RowsByKey& rows) {
+    for (const std::string& key : selector_.named_keys()) {
+      if (!rows.contains(key)) {
+        const ObjectName name = *selector_.select(key);
+        ASSIGN_OR_RETURN(present, store_.get(key));
+        if (request_.backup)
+          return Error{ErrorCode::not_found, name.text() + " is not in the backup"};
+        if (!present) {
+          const bool is_undo = request_.verb == Request::Verb::undo;
+          return Error{
+              ErrorCode::not_found,
+              fmt::format("{} does not exist, and {}; see `kube history`", name.text(),
+                          is_undo ? "did not exist then" : "was not deleted in that time")};
+        }
+        rows[key] = {.key = key, .name = name, .old = present, .present = present};
+      }
+      rows[key].is_named = true;
+    }
+    return {};
+  }
+
+  // Returns the other deleted objects in the namespaces where the rows can have dependents.
+  Result<RowsByKey> find_neighbours(const RowsByKey& rows) {
+    std::set<std::string> spaces;
+    for (const auto& [key, row] : rows) {
+      if (leads_to_dependents(row))
+        spaces.insert(row.name.is(kNamespaces) ? row.name.name : row.name.space);
+    }
+    RowsByKey others;
+    if (spaces.empty()) return others;
+    const Selector wider = selector_.widened(spaces.size() == 1 ? *spaces.begin() : "");
+    RETURN_IF_ERROR(find(wider, wider.ranges(), others));
+    std::erase_if(others, [&](const auto& each) {
+      return rows.contains(each.first) || !leads_to_dependents(each.second);
+    });
+    return others;
+  }
+
+  // An interrupted run may have brought back only the owner. A backup or a diff does not show that
+  // it was ever deleted.
+  [[nodiscard]] bool leads_to_dependents(const Row& row) const {
+    return was_lost(row) ||
+           (row.old && (request_.backup || (row.is_named && request_.verb == Request::Verb::undo)));
+  }
+
+  Result<void> add_dependents(RowsByKey& rows) {
+    ASSIGN_OR_RETURN(others, find_neighbours(rows));
+    // An owner is known by its UID; a namespace and a definition are known by their keys.
+    std::map<std::string, std::vector<std::string>> children;
+    for (const auto& [key, row] : others) {
+      for (const Owner& owner : Object(row.old->value.view()).owners())
+        children[owner.uid].push_back(key);
+      for (const std::string& parent : prerequisites_of(row, selector_.kinds()))
+        children[parent].push_back(key);
+    }
+    std::vector<Row> waiting;
+    for (const auto& [key, row] : rows) {
+      if (leads_to_dependents(row)) waiting.push_back(row);
+    }
+    std::set<std::string> spaces;
+    while (!waiting.empty()) {
+      const Row row = std::move(waiting.back());
+      waiting.pop_back();
+      if (was_lost(row)) {
+        rows.emplace(row.key, row);
+        spaces.insert(row.name.space);
+      }
+      if (row.name.is(kVolumes)) continue;  // Its claim was not deleted with it.
+      for (const std::string& parent : {row.key, Object(row.old->value.view()).uid()}) {
+        for (const std::string& key : children[parent]) {
+          if (auto child = others.extract(key)) waiting.push_back(std::move(child.mapped()));
+        }
+      }
+    }
+    for (auto& [key, row] : others) {
+      if (row.present || !is_encrypted(row.old->value.view()) || !spaces.contains(row.name.space))
+        continue;
+      row.decide(Row::Action::left,
+                 "deleted too, but its owners are encrypted; select it to bring it back");
+      rows[key] = row;
+    }
+    return {};
+  }
+
+  Result<void> add_prerequisites(RowsByKey& rows) {
+    std::set<std::string> seen;
+    std::vector<kv::KeyRange> ranges;
+    for (const auto& [key, row] : rows) {
+      if (!row.old || row.present || !row.writes()) continue;
+      for (const std::string& needed : prerequisites_of(row, selector_.kinds())) {
+        if (!rows.contains(needed) && seen.insert(needed).second)
+          ranges.push_back(kv::KeyRange::of_key(needed));
+      }
+    }
+    RowsByKey found;
+    RETURN_IF_ERROR(find(selector_.widened(""), ranges, found));
+    std::erase_if(found, [](const auto& each) { return each.second.present.has_value(); });
+    rows.merge(found);
+    return {};
+  }
+
+  Store& store_;
+  const Request& request_;
+  const Selector& selector_;
+  Revision since_;
+  Revision until_;
+};
+
+}  // namespace
+
+Result<RowsByKey> find_candidates(Store& store, const Request& request, const Selector& selector,
+                                  Revision since, Revision until) {
+  return Finder(store, request, selector, since, until).run();
+}
+
+std::vector<std::string> prerequisites_of(const Row& row, const Kinds& kinds) {
+  const Kind& kind = row.name.kind;
+  std::vector<std::string> keys;
+  if (!row.name.space.empty()) keys.push_back(kinds.key_of(kNamespaces, "", row.name.space));
+  if (kind.is_custom)
+    keys.push_back(kinds.key_of(kDefinitions, "", kind.plural + "." + kind.group));
+  if (row.name.is(kClaims)) {
+    const std::string volume =
+        kinds.key_of(kVolumes, "", Object(row.old->value.view()).spec().text("volumeName"));
+    if (kinds.name_of(volume)) keys.push_back(volume);
+  }
+  return keys;
+}
+
+bool is_alive(const std::optional<Version>& version) {
+  return version && !Object(version->value.view()).is_terminating();
+}
+
+}  // namespace paxledger::kube
