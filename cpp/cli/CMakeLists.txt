@@ -8,6 +8,8 @@ target_compile_definitions(paxledger_cli PRIVATE PAXLEDGER_VERSION="${PROJECT_VE
 paxledger_program(paxledger QUICK FOLDER launcher DEPS cli LIBS paxledger::json)
 paxledger_program(paxledger-sim QUICK FOLDER simulator DEPS cli sim LIBS paxledger::json paxledger::log)
 
+configure_file(kube/kubectl-paxledger ${PAXLEDGER_BIN_DIR}/kubectl-paxledger COPYONLY)
+
 # The programs write their own manual pages and completions, so they must run on this machine.
 if(TARGET program_paxledger AND NOT CMAKE_CROSSCOMPILING)
   install(CODE "set(programs \"$<TARGET_FILE_DIR:program_paxledger>\")" COMPONENT server)

@@ -37,8 +37,8 @@ void describe_program(Command& program, CommonOptions& common) {
 // The everyday commands come first.
 void group_commands(Command& program) {
   program.group("Keys", {"put", "get", "scan", "delete", "increment", "txn", "import"});
-  program.group("History",
-                {"history", "activity", "diff", "undo", "log", "export", "verify", "prune"});
+  program.group("History", {"history", "activity", "diff", "undo", "kube", "log", "export",
+                            "verify", "prune"});
   program.group("Run a cluster", {"up", "status", "down", "restart", "console", "queue", "etcd"});
   program.group("Coordination", {"watch", "lease", "lock", "elect", "leader"});
   program.group("Jobs and messages", {"publish", "subscribe", "work", "topic"});
@@ -64,6 +64,7 @@ void add_notebooks_command(CommandLine& line) {
 bool prints_items(const Command& command) {
   const std::string name = command.path().at(1);
   if (name == "lease") return command.name == "list";
+  if (name == "kube") return command.name != "undelete" && command.name != "undo";
   if (name == "topic") return command.has("--dead");
   if (name == "leader") return command.has("--follow");
   return std::set<std::string>{"scan", "history", "diff", "log", "watch", "subscribe"}.contains(
@@ -86,6 +87,7 @@ void add_all_commands(CommandLine& line) {
   add_activity_command(line);
   add_diff_command(line);
   add_undo_command(line);
+  add_kube_commands(line);
   add_prune_command(line);
   add_watch_command(line);
   add_lease_commands(line);

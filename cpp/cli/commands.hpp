@@ -89,6 +89,7 @@ void add_history_command(CommandLine& line);
 void add_activity_command(CommandLine& line);
 void add_diff_command(CommandLine& line);
 void add_undo_command(CommandLine& line);
+void add_kube_commands(CommandLine& line);  // kube undelete, undo, changes, history and get
 void add_prune_command(CommandLine& line);
 void add_watch_command(CommandLine& line);
 void add_lease_commands(CommandLine& line);    // lease grant, renew, revoke and list

@@ -22,5 +22,11 @@ def main() -> None:
     os.execv(program, [program, *sys.argv[1:]])
 
 
+def kubectl_plugin() -> None:
+    """Run `kubectl paxledger …` as `paxledger kube …`."""
+    sys.argv.insert(1, "kube")
+    main()
+
+
 if __name__ == "__main__":
     main()

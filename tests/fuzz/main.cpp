@@ -24,8 +24,8 @@ Targets all_targets() {
   for (const Targets& group :
        {backup_targets(), command_targets(), configuration_targets(), etcd_codec_targets(),
         etcd_connection_targets(), etcd_snapshot_targets(), history_targets(), import_targets(),
-        json_targets(), ledger_targets(), proof_targets(), readable_targets(), storage_targets(),
-        wire_targets()}) {
+        json_targets(), kube_targets(), ledger_targets(), proof_targets(), readable_targets(),
+        storage_targets(), wire_targets()}) {
     all.insert(all.end(), group.begin(), group.end());
   }
   return all;

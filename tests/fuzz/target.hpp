@@ -33,6 +33,7 @@ Targets etcd_snapshot_targets();
 Targets history_targets();
 Targets import_targets();
 Targets json_targets();
+Targets kube_targets();
 Targets ledger_targets();
 Targets proof_targets();
 Targets readable_targets();

@@ -1,0 +1,48 @@
+#include "kube/object.hpp"
+
+#include <gmock/gmock.h>
+
+#include "kube/manifest.hpp"
+#include "terminal/format.hpp"
+#include "unit/readable/stored_objects.hpp"
+
+namespace paxledger::kube {
+namespace {
+
+TEST(KubeObject, AnEditOfProtobufKeepsAllOtherBytes) {
+  const std::string stored = *terminal::from_hex(readable::kServiceHex);
+  const Object service(stored);
+  Fields spec = service.spec();
+  spec.set_text_map("selector", {{"app", "other"}});
+  Fields fields = service.fields();
+  fields.set_part("spec", spec);
+  const std::string changed = service.with_fields(fields);
+  EXPECT_FALSE(has_same_content(changed, stored));
+  EXPECT_EQ(Object(changed).with_content_of(service), stored);
+}
+
+TEST(KubeObject, AnEditOfJsonKeepsNumbersAndEscapes) {
+  const Object old(R"({"kind":"W","metadata":{},"spec":{"n":1.50,"s":"\u003c\",}"}})");
+  EXPECT_EQ(Object(R"({"kind":"W","metadata":{"uid":"u"},"new":1})").with_content_of(old),
+            R"({"kind":"W","metadata":{"uid":"u"},"spec":{"n":1.50,"s":"\u003c\",}"}})"
+            "\n");
+}
+
+TEST(KubeObject, MalformedValuesHaveNoFields) {
+  for (const char* value :
+       {"", "{", "{,}", R"({"})", R"({"kind"})", R"({"kind":"K","metadata":{})", "k8s"}) {
+    EXPECT_FALSE(Object(value).is_readable()) << value;
+  }
+}
+
+TEST(KubeManifest, BytesAreBase64UnlessTheyAreHidden) {
+  auto secret = document_of(*terminal::from_hex(readable::kSecretHex));
+  ASSERT_TRUE(secret);
+  keep_content(*secret);
+  EXPECT_THAT(to_yaml(*secret), testing::HasSubstr("password: aHVudGVyMg==\n"));
+  EXPECT_TRUE(hide_secret_data("/registry/secrets/shop/db", *secret));
+  EXPECT_THAT(to_yaml(*secret), testing::HasSubstr(R"(password: ["hidden"])"));
+}
+
+}  // namespace
+}  // namespace paxledger::kube
