@@ -296,3 +296,48 @@ jobs_are_done() {
   topic=$(app topic jobs)
   [[ $topic == *'"messages":0,"delayed":0,'* ]] || fail "jobs are left: $topic"
 }
+
+# ---- a full queue
+
+# until_full COMMAND…: runs it with the arguments 0, 1, … until the data limit refuses it. Prints how often it has succeeded.
+until_full() {
+  local i reply
+  for ((i = 0; i < 200; ++i)); do
+    reply=$("$@" "$i") || break
+  done
+  [[ $reply == *'"error":"too_large"'* ]] || fail "the limit was not reached: $reply" || return
+  echo "$i"
+}
+
+# publish_jobs COUNT BATCH: each job is its number in 1000 digits. From a file, they share one command.
+publish_jobs() {
+  seq -f %01000g $(($1 * $2)) $(($1 * $2 + $1 - 1)) >batch && app publish full --lines <batch
+}
+
+put_ballast() {
+  head -c 10000 /dev/zero | app put "full/ballast/$1" -
+}
+
+# run_full_job FAILING WRITING: the first jobs fail with a long error. The next ones acknowledge in a transaction with a result.
+run_full_job() {
+  local job
+  read -r job
+  job=$((10#$job))
+  echo "$job" >>drained
+  ((job >= $1)) || fail "$(printf %0300d 0)" || return
+  ((job < $1 + $2)) || return 0
+  printf '{"then": [{"op": "delete", "key": "%s/%020d"}, {"op": "put", "key": "full/result/%d", "value": "%0900d"}]}' \
+    'full#topic/group/workers#open' "$PAXLEDGER_MESSAGE" "$job" 0 | app txn
+}
+
+# drain_full_queue FAILING WRITING OPTION…
+drain_full_queue() (
+  export -f run_full_job app fail
+  export PATIENCE
+  paxledger work full --group workers --concurrency 4 --idle 3s "${@:3}" -f app.credentials --timeout "${PATIENCE}s" -- \
+    bash -c "run_full_job $1 $2"
+)
+
+cancel_first_delayed() {
+  [[ $(app topic "$1" --delayed --limit 1) =~ \"revision\":([0-9]+) ]] && app topic "$1" --cancel "${BASH_REMATCH[1]}"
+}

@@ -87,7 +87,9 @@ def _restore(drill: Drill, chosen: Backup, at: Moment | None) -> None:
     first = drill.random.choice(MACHINES)
     drill.cluster.init(first)
     options = f"--keys ../{chosen.file}.pub" + (f" --at {at.word}" if at else "")
-    drill.shell.run(f"on {first} restore ../{chosen.file} {options} && on {first} down")
+    drill.shell.run(f"on {first} restore ../{chosen.file} {options}")
+    _check_delays(drill, first)
+    drill.shell.run(f"on {first} down")
     drill.cluster.grow_from(first)
     drill.model = chosen.model.successor(at or chosen.end)
     for user, file in drill.model.facts.credentials.items():
@@ -110,7 +112,9 @@ def recover(drill: Drill) -> None:
     old = [file for file in list_files(drill, survivor, "blocks") if file.heights.stop <= snapshot]
     if old:
         drill.shell.run(f"{drill.random.choice(HARMS)} {drill.random.choice(old).word} 500")
-    drill.shell.run(f"on {survivor} recover --yes && on {survivor} down")
+    drill.shell.run(f"on {survivor} recover --yes")
+    _check_delays(drill, survivor)
+    drill.shell.run(f"on {survivor} down")
     drill.cluster.grow_from(survivor)
     drill.model = drill.model.successor(end)
     drill.add_user("app")
@@ -118,6 +122,13 @@ def recover(drill: Drill) -> None:
     if not drill.front_has_prefix:
         drill.add_user("front")
     _resume(drill, survivor)
+
+
+def _check_delays(drill: Drill, machine: str) -> None:
+    """In a cluster that has just begun, no message waits for longer than its delay of a day."""
+    for line in drill.shell.run(f"on {machine} topic later --delayed -o json").splitlines():
+        hours = json.loads(line)["due_in_ms"] / 3_600_000
+        expect(23 < hours <= 24, f"a message with a delay of a day is now {line}")
 
 
 def _resume(drill: Drill, machine: str) -> None:

@@ -1,0 +1,52 @@
+"""The step in which a queue reaches the data limit while its jobs fail."""
+
+from __future__ import annotations
+
+import json
+
+from ..checks import expect, expect_same
+from ..cluster import MACHINES
+from ..drill import Drill
+
+LIMIT = "data_bytes: 1MiB, "
+JOBS_AT_ONCE = 20
+JOBS_WITH_RESULTS = 5
+
+
+def full_queue(drill: Drill) -> None:
+    """Fill the data with jobs and keys, and work through the jobs while half of them fail."""
+    shell, machine = drill.shell, drill.random.choice(MACHINES)
+    _restart_with(drill, machine, f"s/^limits: {{/&{LIMIT}/")
+    shell.run("eventually all_agree_on data_bytes_max")
+    shell.run("app topic full --add-group workers --until-acked")
+    delayed = json.loads(shell.run("app publish full cancelled --delay 1d"))["revision"]
+    count = JOBS_AT_ONCE * int(shell.run(f"until_full publish_jobs {JOBS_AT_ONCE}"))
+    expect(count >= 200, f"the queue is full with only {count} jobs")
+    drill.cluster.await_status("m1", '"kind":"data_near_limit"')
+    drill.deploy()  # The reserve refuses no other write.
+    shell.run("until_full put_ballast")
+
+    failing = count // 2
+    they_die = drill.random.random() < 0.5
+    retries = "--max-attempts 1" if they_die else "--backoff 1h"
+    shell.run(f"drain_full_queue {failing} {JOBS_WITH_RESULTS} {retries}")
+    expect_same("the jobs that ran", sorted(map(int, drill.take_lines("drained"))), range(count))
+    results = shell.ask("app scan full/result/")["items"]
+    expect(len(results) == JOBS_WITH_RESULTS, f"{len(results)} jobs have written their result")
+    topic = shell.ask("app topic full")
+    found = topic["messages"], topic["groups"][0]["dead" if they_die else "delayed"]
+    expect(found == (failing, failing), f"{failing} jobs have failed, but the topic is {topic}")
+
+    (listed,) = shell.run("app topic full --delayed").splitlines()
+    expect(json.loads(listed)["revision"] == delayed, f"another message is delayed: {listed}")
+    shell.run("cancel_first_delayed full")
+    purged = json.loads(shell.run("app topic full --purge"))["purged"]
+    expect(purged == (0 if they_die else failing), f"the purge has deleted {purged} jobs")
+    shell.run("app delete --prefix full")
+    _restart_with(drill, machine, f"s/{LIMIT}//")
+
+
+def _restart_with(drill: Drill, machine: str, edit: str) -> None:
+    drill.shell.run(f"stop {machine} && sed -i '{edit}' {machine}/cluster.yaml")
+    drill.cluster.start(machine)
+    drill.cluster.settle()
