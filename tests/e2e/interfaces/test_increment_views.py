@@ -1,5 +1,6 @@
 """The block of an increment lacks the new value, but all that shows changes has it."""
 
+import json
 import subprocess
 import sys
 
@@ -59,3 +60,32 @@ def test_every_node_names_the_reason_of_a_refusal(cluster):
         refused = increment(client, b"word", 1)
         assert (refused.code, refused.revision) == (BAD_REQUEST, 0)
         assert client.connection().wait(0, timeout=0).revision == NOT_A_NUMBER
+
+
+def test_every_view_has_the_increments_of_transactions(make_cluster, tmp_path):
+    cluster = make_cluster(1, with_keys=True).start()
+    file, receipt, keys = (tmp_path / name for name in ("txn.json", "receipt", "cluster.pub"))
+    keys.write_text(cluster.command("member", "keys").stdout)
+    step = {"op": "increment", "key": "n", "amount": -4, "ttl_ms": 3_600_000}
+    for amount in "1", 1.5, 1 << 63:
+        file.write_text(json.dumps({"then": [step | {"amount": amount}]}))
+        assert '"amount" must be' in cluster.command("txn", file).stderr
+    file.write_text(json.dumps({"then": [step]}))
+    [result] = cluster.json("txn", file, "--receipt", receipt)["results"]
+    assert result["items"][0]["value"] == "-4"
+    assert cluster.json("verify", receipt, "--keys", keys)["writes"] == [step]
+    audit = [sys.executable, "-m", "paxledger.audit"]
+    assert b"incremented by -4" in subprocess.check_output([*audit, receipt, "--keys", keys])
+
+    with paxledger.Client(cluster.config) as db:
+        db.transact(lambda txn: (txn.publish("mail", "hello"), txn.increment("n", 10)))
+        db.topic("mail").purge()
+        operations = [repr(each) for block in db.chain() for each in block.operations]
+    assert "transaction(increment n by -4 for 3600000 ms)" in operations
+    assert "edit_topic(mail: purge)" in operations
+    assert [each["value"] for each in cluster.json("history", "n")["changes"]] == ["6", "-4"]
+    changes = cluster.json("history", "--prefix", "mail#topic/message/")["changes"]
+    assert [each.get("value") for each in changes] == [None, "hello"]
+    cluster.json("export", tmp_path / "history.json")
+    assert cluster.json("verify", tmp_path / "history.json")["ok"]
+    subprocess.run([*audit, cluster.data_dir], check=True)

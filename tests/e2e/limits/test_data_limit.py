@@ -2,6 +2,7 @@
 
 import contextlib
 import itertools
+import threading
 
 import pytest
 
@@ -101,3 +102,49 @@ def test_batches_retries_and_dead_messages_work_at_the_limit(db):
         while jobs.count():
             subscription.ack(subscription.fetch(1000, timeout=20))
     jobs.publish(bytes(1000))
+
+
+def fill_queue(db, size):
+    jobs = db.topic("jobs")
+    jobs.retain(until_acked=True)
+    with pytest.raises(paxledger.TooLarge, match="KiB free for the failures"):
+        for _ in range(500):
+            jobs.publish_many([bytes(size)] * 20)
+    return jobs
+
+
+def test_status_names_the_reserve_and_a_purge_frees_it(db, small):
+    jobs = fill_queue(db, 100)
+    assert small.node(1).status()["queue_reserve_bytes"] > LIMIT / 2
+    assert "with the reserve of its topics" in small.command("status").stdout
+    fill(db)
+    assert jobs.count() == jobs.purge() > 1000
+    jobs.publish(bytes(100))
+
+
+@pytest.mark.parametrize(("max_attempts", "state"), [(1, "dead"), (2, "delayed")])
+def test_jobs_that_write_and_publish_get_past_failed_ones_in_a_full_cluster(
+    db, max_attempts, state
+):
+    jobs = fill_queue(db, 1500)
+    count = jobs.count()
+    fill(db)
+    numbers, stop = itertools.count(1), threading.Event()
+
+    def handle(message):
+        def forward(txn):
+            txn.increment("forwarded")
+            txn.publish("next", bytes(1200))
+            txn.ack(message)
+
+        number = next(numbers)
+        if number == count:
+            stop.set()
+        if number <= 300:
+            raise OSError("down " * 100)
+        db.transact(forward)
+
+    options = {"max_attempts": max_attempts, "backoff": 3600, "stop": stop, "idle": 30}
+    jobs.work(handle, "workers", concurrency=16, **options)
+    assert getattr(jobs.groups()["workers"], state) == jobs.count() == 300
+    assert int(db.get("forwarded")) == db.topic("next").count() == count - 300
