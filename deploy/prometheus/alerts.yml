@@ -73,7 +73,7 @@ groups:
           description: Check the device and the kernel's log. While the majority needs this node, the cluster takes no writes.
 
       - alert: PaxledgerDataNearLimit
-        expr: paxledger_data_bytes / (paxledger_data_limit_bytes > 0) > 0.8
+        expr: (paxledger_data_bytes + paxledger_queue_reserve_bytes or paxledger_data_bytes) / (paxledger_data_limit_bytes > 0) > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
