@@ -218,6 +218,11 @@ def main(parts: Parts, description: str) -> None:
     options = parser.parse_args()
     if unknown := set(options.parts) - set(parts):
         parser.error(f"unknown part: {unknown.pop()}")
+    measure_parts(parts, options)
+
+
+def measure_parts(parts: Parts, options: argparse.Namespace) -> None:
+    """Measure the chosen parts, or all, and print a table."""
     rows: dict[str, list[tuple[float, float]]] = defaultdict(list)
     for part in options.parts or parts:
         with tempfile.TemporaryDirectory(prefix="bench-", dir=ROOT / "build") as folder:
