@@ -13,6 +13,7 @@ import pytest
 
 import help_text
 from etcd_front import FRONT
+from kube_objects import stored
 from machines import Machines
 from ports import PortBlock
 from typed_input import environment, run, shell
@@ -71,6 +72,10 @@ def test_the_examples_for_one_machine_work(tmp_path: Path, ports: PortBlock) -> 
     shell(folder, examples()["up"][0])
     shell(folder, "paxledger scan --verify")  # It remembers the keys that `member trust` replaces.
     for name, lines in examples().items():
+        if name == "kube":
+            versions = [stored("Deployment", "web", "shop", spec={"replicas": n}) for n in (2, 0)]
+            for each in (stored("Namespace", "shop"), *versions):
+                run(["paxledger", "put", *each], folder)
         for line in [] if name in ON_MACHINES else lines:
             if name in ENDLESS:
                 run_until_it_prints(folder, line.replace(":2379", f":{ports.take()}"))

@@ -108,6 +108,8 @@ def test_the_service_and_the_client_of_the_debian_package_run(
     subprocess.run([example], cwd=cluster.root, check=True)
     assert cluster.command("get", "visits").stdout == "1\n"
 
+    assert b"undelete" in subprocess.check_output([installed / "usr/bin/kubectl-paxledger", "-h"])
+
     for name in ("paxledger-backup.service", "paxledger-backup.timer"):
         assert (installed / "usr/lib/systemd/system" / name).is_file()
 

@@ -181,6 +181,7 @@ def test_brings_both_programs_and_the_libraries_that_they_need(environment: Path
         (zmq,) = re.findall("libzmq.* => (.*) ", run("ldd", package / file, cwd=environment))
         assert Path(zmq).resolve().is_relative_to(environment)
     assert run(package / "bin/paxledgerd", "--version", cwd=environment)
+    assert "undelete" in run(environment / "bin/kubectl-paxledger", "--help", cwd=environment)
     version = run(environment / "bin/paxledger", "--version", cwd=environment)
     assert (
         run(environment / "bin/python", "-m", "paxledger", "--version", cwd=environment) == version

@@ -1,0 +1,132 @@
+"""The commands below `kube`, without Kubernetes. tests/etcd/test_incidents.py has the real one."""
+
+import subprocess
+
+import pytest
+
+from cluster import COMMAND
+from kube_objects import stored
+
+QUICKLY = ("--settle", "1ms")
+SETTINGS = "/registry/configmaps/shop/settings"
+
+
+@pytest.fixture
+def shop(make_cluster):
+    """After revision 4, a ConfigMap is changed, and a Secret of each of two teams is deleted."""
+    cluster = make_cluster(1).start()
+    for each in (
+        stored("Namespace", "shop"),
+        stored("ConfigMap", "settings", "shop", data={"mode": "safe"}),
+        stored("Secret", "db", "shop", data={"password": "aHVudGVyMg=="}),
+        stored("Secret", "leaked", "team"),
+        stored("ConfigMap", "settings", "shop", data={"mode": "fast\x1b"}),
+        stored("ConfigMap", "settings", "shop", data={"mode": "fast\x1b"}, status=1),
+        stored("Lease", "leader", "shop"),
+    ):
+        cluster.json("put", *each)
+    cluster.json("delete", "--prefix", "/registry/secrets/")
+    return cluster
+
+
+def kube(cluster, line, code=0, **options):
+    done = cluster.command("kube", *line.split(), **options)
+    assert done.returncode == code, done
+    return done.stdout + done.stderr
+
+
+def planned(cluster, line):
+    return [
+        (each["action"], each["name"])
+        for each in cluster.json("kube", *line.split(), *QUICKLY, "--dry-run")["objects"]
+    ]
+
+
+def test_undelete_asks_writes_one_namespace_and_can_be_repeated(shop):
+    line = "undelete -n shop --since 10m --settle 1ms"
+    assert "1 object returns. Nothing else changes. Continue?" in kube(
+        shop, line, 6, input_text="n\n"
+    )
+    assert "undeleted: 1 object is back (revision 9)" in kube(shop, line, input_text="y\n")
+    assert "Nothing to undelete" in kube(shop, line)
+    assert [each["key"] for each in shop.json("diff", "--since", 8)["changes"]] == [
+        "/registry/secrets/shop/db"
+    ]
+
+
+def test_undo_takes_what_is_chosen(shop):
+    assert planned(shop, "undo -n shop --since 4 --only deleted") == [("restore", "db")]
+    for choice in ("--only changed", "--exclude secrets", "--exclude shop/secret/d*", "--until 7"):
+        assert planned(shop, f"undo -n shop --since 4 {choice}") == [("revert", "settings")]
+    assert "+   mode: safe" in kube(shop, "undo cm/settings -n shop --settle 1ms --yes")
+    (item,) = shop.json("kube", "get", "cm", "-n", "shop", "--full")["items"]
+    assert (item["data"], item["status"]) == ({"mode": "safe"}, 1)
+
+
+def test_changes_leave_out_leases_and_status(shop):
+    def listed(*options):
+        return [
+            (each["change"], each["name"])
+            for each in shop.json("kube", "changes", "--since", 4, *options)["changes"]
+        ]
+
+    assert listed("-n", "shop") == [("deleted", "db"), ("changed", "settings")]
+    assert listed("-A", "--only", "deleted") == [("deleted", "db"), ("deleted", "leaked")]
+    assert listed("cm,leases", "-A", "--status", "--limit", 2) == [
+        ("created", "leader"),
+        ("status", "settings"),
+    ]
+
+
+def test_secrets_are_hidden_and_encrypted_values_are_named(shop):
+    for line in ("history -n shop", "get -n shop --at 7", "get -n shop --at 7 -o json"):
+        said = kube(shop, line)
+        assert "aHVudGVyMg" not in said and "\x1b" not in said
+        assert "aHVudGVyMg" in kube(shop, f"{line} --show-secrets")
+    shop.json("put", "/registry/secrets/shop/db", "k8s:enc:aescbc:v1:first:bytes")
+    assert "encrypted with key first" in kube(shop, "history secret/db -n shop")
+    assert "secret/db: it is encrypted" in kube(shop, "get -n shop", 6)
+
+
+def test_bad_input_is_named_and_changes_nothing(shop):
+    shop.json("put", "/registry/configmaps/shop/broken", "{")
+    last = shop.json("delete", "/registry/configmaps/shop/broken")["revision"]
+    for line, code, message in (
+        ("undelete secrts -n shop --since 4", 2, "Did you mean 'secrets'"),
+        ("undelete -n shpo --since 4", 1, "unknown namespace 'shpo'"),
+        ("undelete cm/typo -n shop --since 4", 1, "configmap/typo does not exist"),
+        ("undelete cm/broken -n shop --since 4", 3, "cannot be decoded"),
+        ("undelete secret/db -A --since 4", 2, "needs its namespace"),
+        ("undelete -A --since 4 --etcd-prefix /other", 1, "no Kubernetes under /other/"),
+        ("undelete -n shop --since 2999-01-01", 6, "in the future"),
+        ("undelete -n shop", 2, "--since"),
+        ("undelete --since 4", 2, "select objects"),
+        ("undo -n shop", 2, "name an object"),
+        ("undo secret/db -n shop", 1, "kube undelete"),
+    ):
+        assert message in kube(shop, f"{line} --yes", code), line
+    assert shop.json("diff", "--since", last)["changes"] == []
+
+
+def test_a_backup_has_what_is_pruned(shop, tmp_path):
+    file = tmp_path / "backup"
+    shop.json("backup", "--history", file)
+    shop.json("prune", "--before", "now", "--yes")
+    for line in ("undelete --since 4", "undo --since 4", "changes --since 4", "get --at 4"):
+        assert "pruned" in kube(shop, f"{line} -n shop", 6)
+    assert "mode: safe" in kube(shop, f"get cm/settings -n shop --backup {file} --at 4")
+    from_backup = f"-n shop --backup {file} --since 4 --settle 1ms --yes"
+    assert "undeleted: 1 object" in kube(shop, f"undelete {from_backup}")
+    assert "undone: 1 object" in kube(shop, f"undo {from_backup}")
+    assert "safe" in shop.json("get", SETTINGS)["value"]
+
+
+def test_the_plugin_finds_an_object_outside_namespaces_under_another_prefix(shop, tmp_path):
+    key, value = stored("ClusterRole", "system:reader", prefix="/clusters/b")
+    shop.json("put", key, value)
+    shop.json("delete", key)
+    plugin = tmp_path / "kubectl-paxledger"
+    plugin.symlink_to(COMMAND.with_name(plugin.name))
+    line = "undelete clusterroles --since 1h --etcd-prefix /clusters/b --yes".split()
+    subprocess.run([plugin, *line, *QUICKLY], cwd=shop.root, check=True)
+    assert shop.json("get", key)["value"] == value
