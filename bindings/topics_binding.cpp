@@ -176,7 +176,7 @@ std::tuple<py::list, py::list, std::vector<SourceId>> take_arrivals(Inbox& self,
     messages.append(py::make_tuple(source, HeldMessage(message)));
   py::list failures;
   for (const auto& [source, error] : arrivals.failures)
-    failures.append(py::make_tuple(source, to_python(client::Outcome::of(error))));
+    failures.append(py::make_tuple(source, bindings::to_python(client::Outcome::of(error))));
   return {messages, failures, arrivals.signalled};
 }
 
