@@ -305,7 +305,7 @@ until_full() {
   for ((i = 0; i < 200; ++i)); do
     reply=$("$@" "$i") || break
   done
-  [[ $reply == *'"error":"too_large"'* ]] || fail "the limit was not reached: $reply" || return
+  [[ $reply == *'"error":"too large"'* ]] || fail "the limit was not reached: $reply" || return
   echo "$i"
 }
 
