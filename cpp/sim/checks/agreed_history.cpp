@@ -4,6 +4,9 @@
 
 #include "engine/members/membership_change.hpp"
 #include "kv/commands/command.hpp"
+#include "kv/commands/compaction.hpp"
+#include "kv/commands/origin.hpp"
+#include "kv/state_keys.hpp"
 #include "sim/checks/model_topics.hpp"
 #include "sim/world/describe.hpp"
 
@@ -55,7 +58,27 @@ std::string AgreedHistory::append(const ledger::Block& block) {
       outcomes.front() = outcome;
     }
   }
+  follow_marks();
   return complaint;
+}
+
+void AgreedHistory::follow_marks() {
+  Model::State items;
+  for (const std::string_view key : {kv::kVersionKey, kv::kOriginKey, kv::kCompactionPrefix}) {
+    if (const auto entry = store_.find(key)) items[std::string(key)].value = entry->value;
+  }
+  if (items != marks_.back().items) marks_.push_back({store_.revision(), std::move(items)});
+}
+
+bool AgreedHistory::explains_view(std::string_view transaction, Revision revision,
+                                  std::string_view results) const {
+  if (revision.value() > model_.revision()) return false;
+  for (std::size_t i = 0; i < marks_.size() && marks_[i].since <= revision; ++i) {
+    const bool was_replaced = i + 1 < marks_.size() && marks_[i + 1].since < revision;
+    if (!was_replaced && results == model_.view(transaction, revision.value(), marks_[i].items))
+      return true;
+  }
+  return false;
 }
 
 std::string AgreedHistory::compare(std::string_view bytes, const kv::Command& command,

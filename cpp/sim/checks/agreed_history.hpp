@@ -71,10 +71,20 @@ class AgreedHistory {
   [[nodiscard]] Version version() const { return store_.version(); }
   [[nodiscard]] const kv::StateMachine& store() const { return store_; }
   [[nodiscard]] const Model& model() const { return model_; }
+  // Tells whether a transaction without writes had these results at some moment of this revision.
+  [[nodiscard]] bool explains_view(std::string_view transaction, Revision revision,
+                                   std::string_view results) const;
   [[nodiscard]] KeyVersion at(const std::string& key, Height height) const;
   [[nodiscard]] const std::map<std::string, KeyVersions>& versions() const { return versions_; }
 
  private:
+  // The keys of the nodes that clients read. They change without taking a revision, so one revision
+  // may have several sets of them.
+  struct Marks {
+    Revision since;
+    Model::State items;
+  };
+  void follow_marks();
   // Runs the command in the model, unless its session or the version refuses it. Returns how the
   // model differs from `effect`, or nothing.
   std::string compare(std::string_view bytes, const kv::Command& command, const kv::Effect& effect);
@@ -84,6 +94,7 @@ class AgreedHistory {
   ledger::ClusterClock clock_;
   kv::StateMachine store_;  // decides only which sessions are open
   Model model_;
+  std::vector<Marks> marks_ = std::vector<Marks>(1);
   Height last_prune_;  // of the last block that has a Prune
   std::map<std::pair<SessionId, Sequence>, std::vector<Outcome>> outcomes_;
   std::map<std::string, KeyVersions> versions_;

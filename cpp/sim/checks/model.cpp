@@ -372,8 +372,10 @@ Model::State Model::state_at(std::uint64_t revision) const {
   return state;
 }
 
-std::string Model::view(std::string_view transaction, std::uint64_t revision) const {
-  const State state = state_at(revision);
+std::string Model::view(std::string_view transaction, std::uint64_t revision,
+                        const State& marks) const {
+  State state = state_at(revision);
+  state.insert(marks.begin(), marks.end());
   ModelTransaction running{state, state, 0};
   running.run(transaction);
   return running.value();

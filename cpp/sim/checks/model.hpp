@@ -72,8 +72,10 @@ class Model {
     State puts;                                   // their values and leases
   };
   Answer adopt(std::string_view command, const Adopted& adopted);
-  // The results of a transaction without writes, at a revision up to revision().
-  [[nodiscard]] std::string view(std::string_view transaction, std::uint64_t revision) const;
+  // The results of a transaction without writes, at a revision up to revision(). It also sees the
+  // keys of `marks`.
+  [[nodiscard]] std::string view(std::string_view transaction, std::uint64_t revision,
+                                 const State& marks = {}) const;
 
   [[nodiscard]] std::uint64_t revision() const { return revision_; }
   [[nodiscard]] const std::vector<Change>& changes() const { return changes_; }  // ever

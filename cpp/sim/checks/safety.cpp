@@ -324,9 +324,7 @@ void SafetyCheck::view_answered(NodeId node, const engine::View& view,
     violated("read", node, "takes a revision that was seen for a future one");
   if (result.code != ErrorCode::ok) return;
   if (view.revision.value_or(result.revision) != result.revision ||
-      result.revision.value() > history_.model().revision() ||
-      result.value.view() !=
-          history_.model().view(view.transaction.view(), result.revision.value())) {
+      !history_.explains_view(view.transaction.view(), result.revision, result.value.view())) {
     violated("read", node,
              "finds something else at revision " + revision + " than the model holds");
   }
