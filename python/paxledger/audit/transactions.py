@@ -35,6 +35,7 @@ class Step:
         value: The value of a put, or a nested transaction.
         numbered: Whether a put appends its revision to the key.
         increments: Whether a put adds its value to the number in the key.
+        ttl_ms: The time to live of a put; 0 without one.
     """
 
     kind: int
@@ -43,6 +44,7 @@ class Step:
     value: bytes = b""
     numbered: bool = False
     increments: bool = False
+    ttl_ms: int = 0
 
 
 def _read_keys(reader: Reader) -> tuple[bytes, bytes | None]:
@@ -68,10 +70,11 @@ def read_steps(data: bytes) -> list[Step]:
             increments = bool(flags & INCREMENTS)
             if increments and (flags & ~(INCREMENTS | TTL) or not _is_amount(value)):
                 raise Damage("an invalid increment")
-            steps.append(Step(kind, key, None, value, bool(flags & NUMBERED), increments))
             number = reader.integer(8) if flags & (LEASE | TTL) else 1
             if number == 0 or (flags & TTL and (flags & LEASE or number not in TTL_MS)):
                 raise Damage("an invalid lease or time to live")
+            ttl_ms = number if flags & TTL else 0
+            steps.append(Step(kind, key, None, value, bool(flags & NUMBERED), increments, ttl_ms))
         elif kind == NESTED:
             steps.append(Step(kind, value=reader.string()))
         else:
