@@ -54,7 +54,10 @@ void fit_into_memory(config::Configuration& configuration) {
   if (!configuration.is_incomplete()) return;
   // The old data may have been above the limit. A restore overwrites nothing, so it has the memory.
   const std::uint64_t by_default = config::fit_into(share.bytes, {}, 0).data_bytes_max;
-  configuration.limits.data_bytes_max = std::max(data_bytes + data_bytes / 4, 2 * by_default);
+  // Failed jobs can take it beyond twice the limit (engine/writes/queue_room.cpp).
+  const std::uint64_t with_failures = std::min(2 * data_bytes + data_bytes / 2, 4 * by_default);
+  configuration.limits.data_bytes_max =
+      std::max({data_bytes + data_bytes / 4, 2 * by_default, with_failures});
   // Nor would snapshots shorten the next start: the blocks are no larger than the data.
   configuration.limits.checkpoint_bytes = configuration.limits.data_bytes_max;
 }
