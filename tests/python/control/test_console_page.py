@@ -7,6 +7,7 @@ import os
 import re
 import shutil
 import signal
+import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from itertools import pairwise
@@ -18,8 +19,9 @@ from playwright.sync_api import Browser, Locator, Page, Route, expect, sync_play
 import paxledger
 from cluster import Cluster
 from cluster_fixtures import MakeCluster
-from console import Console, OpenConsole
+from console import Console, OpenConsole, run_copied
 from paxledger import op
+from stored_objects import PASSWORD, SYSTEM, application, under
 from waiting import scaled, wait_until
 
 pytestmark = pytest.mark.long
@@ -402,21 +404,120 @@ def test_the_slider_goes_back_and_the_undo_takes_only_what_it_showed(
 ) -> None:
     db.put("<b>timeout", "<i>5")
     page = open_page(console.url, viewport=LAPTOP)
-    rows, dialog = page.locator(".data td button"), page.locator(".undo")
+    rows, plan = page.locator(".data td button"), page.locator(".plan")
     expect(rows).to_have_text(["<b>timeout"])
     page.get_by_label("Time", exact=True).fill("0")
     expect(page.locator(".data output")).to_have_text("The keys at revision 0")
     expect(rows).to_have_count(0)
     button(page, "Diff").click()
-    expect(dialog.locator("summary b, ins")).to_have_text(["<b>timeout", "+ <i>5"])
+    expect(plan.locator(".row button > *, ins")).to_have_text(["delete", "<b>timeout", "+ <i>5"])
     db.put("<b>timeout", "6")
+    db.put("unseen", "v")
     button(page, "Undo 1 change").click()
-    expect(dialog.get_by_role("alert")).to_contain_text("Not done")
-    expect(dialog.locator("ins")).to_have_text("+ 6")
-    assert db.count() == 1
+    expect(plan.get_by_role("alert")).to_contain_text("nothing was written")
+    button(page, "Plan again").click()
+    expect(plan.locator("ins")).to_have_text("+ 6")
+    assert db.count() == 2
     button(page, "Undo 1 change").click()
-    expect(page.locator(".data output")).to_have_text("1 change undone, revision 3")
-    assert db.count() == 0
+    expect(plan.get_by_role("status")).to_have_text("Undone: 1 key, revision 4.")
+    assert db.count() == 1 and "unseen" in db
+
+
+@pytest.mark.parametrize("cluster", [1], indirect=True)
+def test_a_read_only_page_gives_the_command_for_the_ticked_rows(
+    db: paxledger.Client, console: Console, open_page: OpenPage
+) -> None:
+    db.put_many({f"config/{number:03}": "old" for number in range(250)})
+    time.sleep(6)  # A pause ends a burst.
+    deletes = [op.delete(f"config/{number:03}") for number in range(1, 250)]
+    db.commit(then=[*deletes, op.put("config/000", "<b>bad"), op.put("config/new", "v")])
+    page = open_page(console.audience_url, viewport=LAPTOP)
+    page.context.grant_permissions(["clipboard-read", "clipboard-write"])
+    button(page, "Changes and undo").click()
+    page.locator(".activity .deleted").click()
+    plan = page.locator(".plan")
+    expect(plan).to_contain_text("brings back 249 keys, changes back 1 key and deletes 1 key.")
+    expect(plan.locator("del, ins")).to_have_text(["\u2212 old", "+ <b>bad"])
+    expect(plan.locator(".confirm")).to_have_count(0)
+    expect(plan.locator(".row").nth(9)).to_be_in_viewport(ratio=0.99)
+    assert page.evaluate("document.body.scrollHeight") <= LAPTOP["height"]
+
+    page.get_by_label("All to delete").uncheck()
+    button(plan, "Show more of the other 51").click()
+    page.get_by_label("config/249").uncheck()
+    expect(plan).to_contain_text("brings back 248 keys and changes back 1 key.")
+    button(plan, "Copy").click()
+    expect(button(plan, "Copied")).to_be_in_viewport(ratio=0.99)
+    run_copied(page.evaluate("navigator.clipboard.readText()"))
+    values = [db.get(f"config/{name}") for name in ("000", "248", "249", "new")]
+    assert values == ["old", "old", None, "v"]
+
+
+@pytest.mark.parametrize("cluster", [1], indirect=True)
+def test_the_link_with_the_token_brings_a_namespace_back(
+    cluster: Cluster, db: paxledger.Client, open_console: OpenConsole, open_page: OpenPage
+) -> None:
+    shop, client = under("/registry/", application("shop")), cluster.client()
+    for key, value in (shop | under("/registry/", SYSTEM)).items():
+        assert client.put(key.encode(), value).ok
+    db.commit(then=[op.delete(key) for key in shop])
+    page = open_page(open_console(cluster, "--allow-undo").undo_url, viewport=LAPTOP)
+    page.locator(".bursts button", has_text="5 deleted").click()
+    plan = page.locator(".plan")
+    expect(plan.locator(".group")).to_have_text("Namespace shop")
+    plan.get_by_title("secret/database").click()
+    expect(plan.locator("article")).to_contain_text("password")
+    expect(plan).not_to_contain_text(PASSWORD)
+    plan.get_by_label("deployment.apps/web").uncheck()
+    expect(plan.get_by_label("configmap/routes")).not_to_be_checked()
+    expect(plan.get_by_label("Command")).to_contain_text("paxledger kube undelete -n shop")
+    for scheme in ("light", "dark"):
+        page.emulate_media(color_scheme=scheme)
+        assert_readable(page)
+    button(plan, "Undo 3 changes").click()
+    expect(plan).to_contain_text("Undone: 3 objects", timeout=scaled(60) * 1000)
+    assert [key.split("/")[-1] for key in shop if key not in db] == ["web", "routes"]
+
+    button(page, "Cluster").click()
+    expect(button(page, "Put")).to_have_count(0)
+    page.get_by_role("cell", name="Secret shop/database").click()
+    expect(page.locator(".data output")).to_contain_text("not shown")
+    expect(page.get_by_label("Value")).to_have_value("")
+
+
+# Gives the widget the messages that Jupyter would, from the console's own server.
+NOTEBOOK = """async () => {
+  const {default: widget, connect} = await import("/console.js");
+  const source = connect(), listeners = [];
+  const emit = message => listeners.forEach(listener => listener(message));
+  const send = async ({start, id, command}) => {
+    if (start) source.subscribe(event => emit({event: JSON.stringify(event)}));
+    if (command) emit({id, answer: await source.send(command)});
+  };
+  const el = document.createElement("div");
+  document.body = document.createElement("body");
+  document.body.append(el);
+  widget.render({model: {on: (name, listener) => listeners.push(listener), send}, el});
+}"""
+
+
+@pytest.mark.parametrize("cluster", [1], indirect=True)
+def test_the_widget_undoes_a_time_that_was_dragged_over(
+    db: paxledger.Client, console: Console, open_page: OpenPage
+) -> None:
+    db.put_many({"a/1": "v", "b/1": "v"})
+    page = open_page(console.url, viewport={"width": 950, "height": 768})
+    page.evaluate(NOTEBOOK)
+    button(page.locator(".compact"), "Changes and undo").click()
+    expect(page.locator(".bursts button")).to_have_count(2)
+    assert (chart := page.locator(".activity").bounding_box())
+    page.mouse.move(chart["x"] + 100, chart["y"] + 20)
+    page.mouse.down()
+    page.mouse.move(chart["x"] + chart["width"] - 5, chart["y"] + 20, steps=3)
+    page.mouse.up()
+    button(page, "Undo 2 changes").click()
+    expect(page.locator(".plan")).to_contain_text("Undone: 2 keys")
+    assert db.count() == 0 and "#" not in page.url
 
 
 @pytest.mark.parametrize("cluster", [1], indirect=True)  # a new leader would cause a scan
@@ -605,14 +706,18 @@ def luminance(colour: str) -> float:
     return 0.2126 * parts[0] + 0.7152 * parts[1] + 0.0722 * parts[2]
 
 
+def assert_readable(page: Page) -> None:
+    for text, colour, background in page.evaluate(COLOURS):
+        low, high = sorted([luminance(colour), luminance(background)])
+        assert (high + 0.05) / (low + 0.05) >= 4.5, f"{text}: {colour} on {background}"
+
+
 def test_colours_are_readable(cluster: Cluster, console: Console, open_page: OpenPage) -> None:
     cluster.command("fault", "kill", 2)
     for scheme in ("light", "dark"):
         page = open_page(console.url, color_scheme=scheme)
         expect(node(page, 2)).to_contain_text("Killed")
-        for text, colour, background in page.evaluate(COLOURS):
-            low, high = sorted([luminance(colour), luminance(background)])
-            assert (high + 0.05) / (low + 0.05) >= 4.5, f"{text}: {colour} on {background}"
+        assert_readable(page)
         assert (luminance(page.evaluate(COLOURS)[0][2]) > 0.5) == (scheme == "light")
 
 
