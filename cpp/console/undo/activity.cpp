@@ -15,6 +15,7 @@
 #include "base/try.hpp"
 #include "client/keys/activity.hpp"
 #include "console/undo/kubernetes_prefixes.hpp"
+#include "kube/store.hpp"
 
 namespace paxledger::console {
 namespace {
@@ -25,8 +26,9 @@ constexpr std::size_t kBurstsShown = 200;
 constexpr std::uint64_t kSpanMsMax = std::uint64_t{366} * 24 * 3600 * 1000;
 constexpr std::uint64_t kTimeMsMax = std::uint64_t{1} << 48;
 constexpr auto kActivityTimeMax = std::chrono::seconds(10);
-// The controller that empties a namespace pauses for some seconds.
-constexpr std::uint64_t kObjectGapSeconds = 15;
+// These pauses end a burst of Kubernetes. A deleted namespace waits for its Pods, by default 30 s.
+constexpr std::uint64_t kWriteGapSeconds = 15;
+constexpr std::uint64_t kDeletionGapSeconds = 45;
 // Among many bursts, a deletion counts as much as this many writes.
 constexpr std::uint64_t kDeletionWeight = 100;
 
@@ -115,7 +117,7 @@ class ActivityReport {
   // Returns whether the tally is one of plain keys.
   Result<bool> add(const kv::Tally& tally) {
     if (kv::second_of(tally.from) < oldest_ms_ / 1000) {
-      close_groups_after(kv::second_of(tally.to) + kObjectGapSeconds);
+      close_groups_after(kv::second_of(tally.to));
     }
     oldest_ms_ = std::min(oldest_ms_, milliseconds_of(tally.from));
     ASSIGN_OR_RETURN(kinds, prefixes_.find(tally.prefix.substr(0, tally.prefix.rfind('/') + 1)));
@@ -126,16 +128,49 @@ class ActivityReport {
     if (kinds->prefix() != kube::kDefaultPrefix) has_other_prefix_ = true;
     if (is_noise(*kinds, tally.prefix)) return false;
     add_to_bar(tally);
-    ObjectGroup group = group_of(*kinds, tally);
+    const std::string namespaces = kinds->key_of(kube::kNamespaces, {}, {});
+    if (tally.count() > 1 && tally.prefix.starts_with(namespaces)) {
+      RETURN_IF_ERROR(add_each_change(*kinds, tally));
+    } else {
+      add_objects(*kinds, tally);
+    }
+    return false;
+  }
+
+  // The Namespace objects share one folder, and so one tally. Each belongs to its own burst.
+  Result<void> add_each_change(const kube::Kinds& kinds, const kv::Tally& tally) {
+    const auto add_change = [&](const kv::PastChange& change) {
+      if (change.user != tally.user) return;
+      kv::Tally one{.prefix = std::string(change.key.view()),
+                    .user = change.user,
+                    .since = Revision(change.revision.value() - 1),
+                    .until = change.revision,
+                    .from = change.time,
+                    .to = change.time};
+      if (!change.value) {
+        one.deleted = 1;
+      } else if (change.version == 1) {
+        one.created = 1;
+      } else {
+        one.changed = 1;
+      }
+      add_objects(kinds, one);
+    };
+    const auto range = kv::KeyRange::of_prefix(tally.prefix);
+    return kube::store_of(db_)->each_change(range, tally.since, tally.until, add_change);
+  }
+
+  void add_objects(const kube::Kinds& kinds, const kv::Tally& tally) {
+    ObjectGroup group = group_of(kinds, tally);
     kv::Tally writes = tally;
     writes.deleted = 0;
     join(group, writes);
+
     kv::Tally deletions = tally;
     deletions.created = 0;
     deletions.changed = 0;
     group.deletes = true;
     join(group, deletions);
-    return false;
   }
 
   // The leader's clock may be ahead of this machine's.
@@ -153,25 +188,14 @@ class ActivityReport {
   }
 
   // The prefix of a tally may end anywhere in the name of an object, or just before it.
-  ObjectGroup group_of(const kube::Kinds& kinds, const kv::Tally& tally) {
+  static ObjectGroup group_of(const kube::Kinds& kinds, const kv::Tally& tally) {
     ObjectGroup group{kinds.prefix()};
     const auto name =
         kinds.name_of(tally.prefix.ends_with('/') ? tally.prefix + "x" : tally.prefix);
     if (!name) return group;
-    group.space = name->is(kube::kNamespaces) && names_a_key(tally) ? name->name : name->space;
+    group.space = name->is(kube::kNamespaces) ? name->name : name->space;
     if (group.space.empty()) group.kind = name->kind.text();
     return group;
-  }
-
-  // Tells whether all changes of the tally are of the key that is its prefix.
-  bool names_a_key(const kv::Tally& tally) {
-    if (tally.count() == 1) return true;
-    const kv::PastQuery query{.range = kv::KeyRange::of_key(tally.prefix),
-                              .from = kv::PastPlace{tally.until, {}},
-                              .after = tally.since};
-    const auto reply = client::await<Result<wire::HistoryReply>>(
-        [&](const auto& done) { db_.history(query, {}, done); });
-    return reply && reply->page.changes.size() >= tally.count();
   }
 
   void join(const ObjectGroup& group, const kv::Tally& tally) {
@@ -180,11 +204,12 @@ class ActivityReport {
     if (!is_new) open->second.add(tally);
   }
 
-  // Ends the bursts of Kubernetes that began after this second.
+  // Ends the bursts of Kubernetes that began too long after this second to include it.
   void close_groups_after(std::uint64_t second) {
     std::erase_if(groups_, [&](const auto& open) {
       const auto& [group, burst] = open;
-      if (kv::second_of(burst.from) <= second) return false;
+      const std::uint64_t gap = group.deletes ? kDeletionGapSeconds : kWriteGapSeconds;
+      if (kv::second_of(burst.from) <= second + gap) return false;
       Json json = burst_json(burst);
       json["prefix"] = to_hex(group.prefix);
       json["kubernetes"] = group.deletes ? "undelete" : "undo";

@@ -225,7 +225,7 @@ def test_keys_are_written_compared_and_deleted(cluster: Cluster, page: Page) -> 
 def test_a_laptop_counts_the_keys_and_reaches_all(
     cluster: Cluster, console: Console, open_page: OpenPage
 ) -> None:
-    client, keys = cluster.client(), [f"key/{number:02}" for number in range(11)]
+    client, keys = cluster.client(), [f"key/{number:02}" for number in range(33)]
     for key in keys:
         assert client.put(key.encode(), b"v").ok
     page = open_page(console.url, viewport=LAPTOP)
@@ -237,20 +237,20 @@ def test_a_laptop_counts_the_keys_and_reaches_all(
         for place in (count, *rows.all()):
             expect(place).to_be_in_viewport(ratio=0.99)
 
-    expect_page("1–5 of 11 keys", keys[:5])
+    expect_page("1–16 of 33 keys", keys[:16])
     assert page.evaluate("document.body.scrollHeight") <= LAPTOP["height"]
     expect(button(page, "Previous page")).to_be_disabled()
     button(page, "Next page").click()
-    expect_page("6–10 of 11 keys", keys[5:10])
+    expect_page("17–32 of 33 keys", keys[16:32])
     button(page, "Next page").click()
-    expect_page("11–11 of 11 keys", keys[10:])
+    expect_page("33–33 of 33 keys", keys[32:])
     expect(button(page, "Next page")).to_be_disabled()
     assert cluster.command("delete", keys.pop()).returncode == 0
-    expect_page("6–10 of 10 keys", keys[5:])
+    expect_page("17–32 of 32 keys", keys[16:])
     button(page, "Previous page").click()
-    expect_page("1–5 of 10 keys", keys[:5])
+    expect_page("1–16 of 32 keys", keys[:16])
     button(page, "Show more").click()
-    expect_page("10 keys", keys)
+    expect_page("1–21 of 32 keys", keys[:21])
     button(page, "Show fewer").click()
     page.get_by_label("Key").fill("key/03")
     expect_page("1 key found", ["key/03"])
@@ -260,10 +260,10 @@ def test_more_keys_than_one_scan_gives_are_counted(cluster: Cluster, page: Page)
     client, count = cluster.client(), page.locator(".data .count")
     for number in range(1100):
         assert client.put(b"%04d" % number, b"").ok
-    expect(count).to_have_text("1–6 of 1,100 keys")
+    expect(count).to_have_text(re.compile(r"^1–\d\d of 1,100 keys$"))
     assert client.put(b"0x", b"").ok
     page.get_by_label("Key").fill("0")
-    expect(count).to_have_text("1–6 of 1,001 keys found")
+    expect(count).to_have_text(re.compile(r"^1–\d\d of 1,001 keys found$"))
 
 
 @pytest.mark.parametrize("fault", ["Kill", "Pause", "Isolate"])

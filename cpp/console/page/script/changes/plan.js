@@ -4,11 +4,12 @@
 // Answers may arrive out of order: each is dropped unless its plan, row or ticks are still those on the page.
 import {diffLine, h} from "../elements.js";
 import {keyText} from "../formats/bytes.js";
-import {capitalize, count, format, moment} from "../words.js";
+import {count, format, moment} from "../words.js";
 import {placeOf} from "./bursts.js";
 import {canBeTicked, nameOf, PlanRows} from "./plan_rows.js";
 
 const UNDO_RETRY_MS = 2000;
+const CHANGE_WORDS = {created: "New, and last written", changed: "Last changed", deleted: "Deleted"};
 
 // Returns a sentence such as "The undo brings back 2 keys and deletes 1 key."
 function describeUndo(rows, noun) {
@@ -80,7 +81,7 @@ export class PlanView {
 
   async #showDifference(row) {
     this.#opened = row;
-    const story = [capitalize(row.change), row.user && `by ${row.user}`, row.time && `at ${moment(row.time)}`];
+    const story = [CHANGE_WORDS[row.change], row.user && `by ${row.user}`, row.time && `at ${moment(row.time)}`];
     const revision = row.revision ? `, revision ${format(row.revision)}` : "";
     const article = h("article", {tabindex: 0});
     this.#difference.replaceChildren(h("h3", {}, nameOf(row)), h("p", {}, story.filter(Boolean).join(" ") + revision), article);

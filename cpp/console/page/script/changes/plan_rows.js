@@ -13,6 +13,7 @@ export class PlanRows {
   #rows;
   #ticked;
   #boxes = new Map();        // each checkbox → the rows that it stands for
+  #numbers = new Map();      // the same for each number above the list
   #drawn = 0;
   #isLocked = false;
   #more = h("li", {class: "more"}, h("button", {onclick: () => this.#drawMore()}));
@@ -29,7 +30,7 @@ export class PlanRows {
       const all = rows.filter(row => row.effect === effect);
       if (!all.length) continue;
       const box = canBeTicked({effect}) ? this.#boxOf(all, `All to ${label}`) : "";
-      this.totals.append(h("label", {class: effect}, box, `${label} ${format(all.length)}`));
+      this.totals.append(h("label", {class: effect}, box, label, this.#numberOf(all)));
     }
     this.#drawMore();
   }
@@ -55,6 +56,14 @@ export class PlanRows {
     return box;
   }
 
+  #numberOf(rows) {
+    const number = h("b", {}, format(rows.length));
+    if (canBeTicked(rows[0])) this.#numbers.set(number, rows);
+    return number;
+  }
+
+  #countTicked(rows) { return rows.filter(row => this.#ticked.has(row)).length; }
+
   #tick(rows, isOn) {
     for (const row of rows) {
       if (isOn) this.#ticked.add(row);
@@ -66,10 +75,13 @@ export class PlanRows {
 
   #updateBoxes() {
     for (const [box, rows] of this.#boxes) {
-      const ticked = rows.filter(row => this.#ticked.has(row)).length;
+      const ticked = this.#countTicked(rows);
       box.checked = ticked > 0 && ticked === rows.length;
       box.indeterminate = ticked > 0 && ticked < rows.length;
       box.disabled = this.#isLocked || !rows.length;
+    }
+    for (const [number, rows] of this.#numbers) {
+      number.textContent = `${format(this.#countTicked(rows))} of ${format(rows.length)}`;
     }
   }
 

@@ -25,7 +25,7 @@ export class KeyPager {
       const size = Math.floor(contentRect.height / ROW_HEIGHT);
       if (!size || size === this.#size) return;
       this.#size = size;
-      if (!this.view.hidden) this.#turn(this.#pages.slice(0, 1));
+      if (!this.view.hidden) this.#turn(this.#pages);
     }).observe(list);
   }
 
@@ -68,5 +68,6 @@ export class KeyPager {
     const isLarge = this.#enlarge.ariaExpanded !== "true";
     this.#enlarge.ariaExpanded = isLarge;
     this.#enlarge.textContent = isLarge ? "Show fewer" : "Show more";
+    this.#turn(this.#pages.slice(0, 1));
   }
 }
