@@ -17,6 +17,7 @@ import time
 import pytest
 
 from cluster import COMMAND, ROOT
+from console import Console
 from control_plane import ControlPlane
 from etcd_stores import REAL_ETCD
 from outside import background
@@ -176,6 +177,19 @@ def test_the_example_of_the_readme(plane):
         scene.check_writes(re.search(r"undeleted: .*revisions? (.*)\)", said)[1].split(","))
         scene.wait_until_open()
         assert base64.b64decode(scene.read("secrets/db")["data"]["password"]) == b"example"
+
+
+def test_the_console_finds_a_deleted_namespace_and_brings_it_back(plane):
+    with contextlib.closing(Console(plane.cluster)) as console:
+        for scene in scenes(plane, "clicked"):
+            scene.open_shop()
+            scene.kubectl(f"delete namespace {scene.name}")
+            bursts = console.order("activity", span_ms=600_000)["bursts"]
+            own = [each for each in bursts if each.get("namespace") == scene.name.encode().hex()]
+            plan = console.order("plan", **max(own, key=lambda burst: burst["deleted"]))
+            rows = [row["row"] for row in plan["rows"] if row["effect"] == "restore"]
+            assert "error" not in console.undo(plan["plan"], rows)
+            scene.wait_until_open()
 
 
 def test_objects_return_with_their_last_change(plane):

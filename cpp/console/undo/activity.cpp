@@ -15,6 +15,7 @@
 #include "base/try.hpp"
 #include "client/keys/activity.hpp"
 #include "console/undo/kubernetes_prefixes.hpp"
+#include "kube/object.hpp"
 #include "kube/store.hpp"
 
 namespace paxledger::console {
@@ -34,6 +35,11 @@ constexpr std::uint64_t kDeletionWeight = 100;
 
 std::uint64_t milliseconds_of(Timestamp time) {
   return time.microseconds() / 1000;
+}
+
+std::uint64_t wall_ms() {
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  return static_cast<std::uint64_t>(now / std::chrono::milliseconds(1));
 }
 
 // What the changes of a burst of Kubernetes have in common.
@@ -129,7 +135,7 @@ class ActivityReport {
     if (is_noise(*kinds, tally.prefix)) return false;
     add_to_bar(tally);
     const std::string namespaces = kinds->key_of(kube::kNamespaces, {}, {});
-    if (tally.count() > 1 && tally.prefix.starts_with(namespaces)) {
+    if (tally.prefix.starts_with(namespaces)) {
       RETURN_IF_ERROR(add_each_change(*kinds, tally));
     } else {
       add_objects(*kinds, tally);
@@ -154,7 +160,10 @@ class ActivityReport {
       } else {
         one.changed = 1;
       }
-      add_objects(kinds, one);
+      // The deletion of a namespace begins with the write that marks it.
+      ObjectGroup group = group_of(kinds, one);
+      group.deletes = !change.value || kube::Object(change.value->view()).is_terminating();
+      join(group, one);
     };
     const auto range = kv::KeyRange::of_prefix(tally.prefix);
     return kube::store_of(db_)->each_change(range, tally.since, tally.until, add_change);
@@ -215,6 +224,7 @@ class ActivityReport {
       json["kubernetes"] = group.deletes ? "undelete" : "undo";
       json["namespace"] = to_hex(group.space);
       json["kind"] = to_hex(group.kind);
+      json["may_continue"] = group.deletes && milliseconds_of(burst.to) + 1000 * gap > wall_ms();
       keep(burst, std::move(json));
       return true;
     });
@@ -245,8 +255,7 @@ class ActivityReport {
 
 Result<Json> activity_json(client::Client& db, const std::string& prefix,
                            const ActivityPeriod& period) {
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  const std::uint64_t to_ms = period.to_ms.value_or(now / std::chrono::milliseconds(1));
+  const std::uint64_t to_ms = period.to_ms.value_or(wall_ms());
   if (period.span_ms < 1000 || period.span_ms > kSpanMsMax) {
     return Error{ErrorCode::bad_request, "invalid span_ms: must be between a second and a year"};
   }

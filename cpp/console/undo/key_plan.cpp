@@ -155,10 +155,13 @@ class KeyPlan final : public Plan {
   const std::shared_ptr<const client::Undo> undo_;
 };
 
-// Reads the differences without keeping them. Fails if the plan would be too large, and returns the
-// prefixes of Kubernetes among them.
-Result<std::set<std::string>> survey(client::Client& db, const PlanQuery& query,
-                                     KubernetesPrefixes& prefixes) {
+struct Survey {
+  Revision until;
+  std::set<std::string> kubernetes_prefixes;  // that have differences
+};
+
+// Reads the differences without keeping them. Fails if the plan would be too large.
+Result<Survey> survey(client::Client& db, const PlanQuery& query, KubernetesPrefixes& prefixes) {
   const auto diff = std::make_shared<client::Diff>(kv::DiffQuery{
       kv::KeyRange::of_prefix(query.prefix), {query.since}, {query.until}, query.user});
   std::set<std::string> found;
@@ -180,28 +183,28 @@ Result<std::set<std::string>> survey(client::Client& db, const PlanQuery& query,
     }
     RETURN_IF_ERROR(check_plan_size(rows, bytes));
   }
-  return found;
+  return Survey{diff->until(), std::move(found)};
 }
 
 }  // namespace
 
 Result<SharedPlan> plan_keys(client::Client& db, const PlanQuery& query,
                              KubernetesPrefixes& prefixes) {
-  ASSIGN_OR_RETURN(left_out, survey(db, query, prefixes));
+  ASSIGN_OR_RETURN(found, survey(db, query, prefixes));
   client::UndoQuery question{.prefix = query.prefix,
                              .since = kv::Moment{query.since},
-                             .until = {query.until},
+                             .until = {found.until},
                              .user = query.user,
                              .takes_all_keys = true,
                              .skips_conflicts = true};
-  for (const std::string& prefix : left_out) {
+  for (const std::string& prefix : found.kubernetes_prefixes) {
     question.exclude.push_back(client::KeyPattern::quote(prefix) + "*");
   }
   ASSIGN_OR_RETURN(undo, client::await<Result<std::shared_ptr<const client::Undo>>>(
                              [&](const auto& done) { client::plan_undo(db, question, {}, done); }));
   const auto plan = std::make_shared<KeyPlan>(db, query, undo);
   plan->notes = undo->warnings;
-  plan->kubernetes_prefixes = std::move(left_out);
+  plan->kubernetes_prefixes = std::move(found.kubernetes_prefixes);
   return SharedPlan(plan);
 }
 

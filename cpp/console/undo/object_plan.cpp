@@ -157,7 +157,9 @@ class ObjectPlan final : public Plan {
       command.add("-n", selection.space);
     }
     command.add("--since", std::to_string(plan_.request.since->revision->value()));
-    command.add("--until", std::to_string(plan_.request.until.revision->value()));
+    // With a fixed end, the command selects the same objects later.
+    const Revision until = plan_.request.until.revision.value_or(plan_.revision);
+    command.add("--until", std::to_string(until.value()));
     for (const std::string& object : selection.excluded) command.add("--exclude", object);
     if (selection.prefix != kube::kDefaultPrefix) command.add("--etcd-prefix", selection.prefix);
     command.add("-f", file);

@@ -5,7 +5,6 @@
 #include <array>
 
 #include "base/try.hpp"
-#include "client/keys/diff.hpp"
 
 namespace paxledger::console {
 
@@ -46,12 +45,6 @@ Result<void> check_plan_size(std::size_t rows, std::size_t bytes) {
 }
 
 Result<SharedPlan> make_plan(client::Client& db, PlanQuery query, const std::stop_token& stop) {
-  // With a fixed end, a copied command selects the same changes later.
-  if (!query.until) {
-    ASSIGN_OR_RETURN(now, client::await<Result<Revision>>(
-                              [&](const auto& done) { client::find_revision(db, {}, {}, done); }));
-    query.until = now;
-  }
   KubernetesPrefixes prefixes(db);
   ASSIGN_OR_RETURN(kinds, prefixes.find(query.prefix));
   if (kinds == nullptr) return plan_keys(db, query, prefixes);

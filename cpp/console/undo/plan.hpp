@@ -21,7 +21,7 @@ namespace paxledger::console {
 struct PlanQuery {
   std::string prefix;
   Revision since;
-  std::optional<Revision> until;
+  std::optional<Revision> until;    // nothing: now
   std::optional<std::string> user;  // only for plain keys
 
   // These apply if the prefix belongs to Kubernetes. An empty name selects all.
@@ -84,7 +84,7 @@ using SharedPlan = std::shared_ptr<const Plan>;
 [[nodiscard]] Result<SharedPlan> make_plan(client::Client& db, PlanQuery query,
                                            const std::stop_token& stop);
 
-// The two cases of make_plan(). Precondition: the query has `until`.
+// The two cases of make_plan().
 [[nodiscard]] Result<SharedPlan> plan_keys(client::Client& db, const PlanQuery& query,
                                            KubernetesPrefixes& prefixes);
 [[nodiscard]] Result<SharedPlan> plan_objects(client::Client& db, const PlanQuery& query,

@@ -12,9 +12,9 @@ export function placeOf({prefix, kubernetes, namespace, kind}) {
   return kind ? keyText(kind) : "all namespaces";
 }
 
-// The fields of the command "plan" that select a burst.
-export const questionOf = ({prefix, user, since, until, kubernetes, namespace, kind}) =>
-  ({prefix, user, since, until, kubernetes, namespace, kind});
+// The fields of the command "plan" that select a burst. While Kubernetes may still be deleting, the plan finds the end.
+export const questionOf = ({prefix, user, since, until, kubernetes, namespace, kind, may_continue}) =>
+  ({prefix, user, since, until: may_continue ? undefined : until, kubernetes, namespace, kind});
 
 // It stays the same while a burst grows.
 const identityOf = burst => JSON.stringify({...questionOf(burst), until: 0});
