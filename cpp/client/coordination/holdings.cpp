@@ -159,6 +159,8 @@ void Holdings::settle(const Messages& messages, const Verdict& verdict, Client::
   if (std::ranges::any_of(messages,
                           [this](const auto& each) { return each->holdings_.get() != this; }))
     return done(Outcome::of({ErrorCode::bad_request, "a message is of another subscription"}));
+  invariant(verdict.is_final || verdict.kind == Verdict::Kind::done,
+            "only an acknowledgement may be other than final");
   const bool must_hold = needs_held_message(verdict.kind);
   const JoinedOutcome joined([done = std::move(done), must_hold, messages](const Outcome& outcome) {
     if (!outcome.ok() || outcome.count == 0 || !must_hold) return done(outcome);

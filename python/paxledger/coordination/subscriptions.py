@@ -197,7 +197,8 @@ class BaseSubscription(Readable, Generic[M]):
         if holds and isinstance(self._source, BaseWatch):
             raise BadRequest(f"{what}: a message is of another subscription; pass it to that one")
         if not isinstance(self._source, BaseWatch):
-            send = partial(self._source.settle, holds, verdict, False)
+            is_final = verdict != Verdict.DONE  # The caller may repeat an ack that has failed.
+            send = partial(self._source.settle, holds, verdict, is_final)
             yield self._client._write_call(what, self._topic, send, succeeded)
 
 
