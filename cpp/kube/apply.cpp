@@ -73,7 +73,10 @@ class Applier {
   }
 
  private:
-  using State = std::map<std::string, std::optional<Version>>;
+  struct State {
+    std::map<std::string, std::optional<Version>> versions;
+    std::set<std::string> alive;
+  };
 
   Result<void> wait(int pauses, const char* reason) {
     pace_.on_wait(reason);
@@ -153,7 +156,10 @@ class Applier {
     ASSIGN_OR_RETURN(versions, store_.get_many({keys.begin(), keys.end()}));
     State state;
     auto next = versions.begin();
-    for (const std::string& key : keys) state[key] = *next++;
+    for (const std::string& key : keys) {
+      if (is_alive(*next)) state.alive.insert(key);
+      state.versions[key] = *next++;
+    }
     return state;
   }
 
@@ -172,7 +178,7 @@ class Applier {
     if (row.action != Row::Action::restore) return;
     std::string lost;
     for (const std::string& key : prerequisites_of(row, kinds_)) {
-      if (!is_alive(state.at(key))) lost = key;
+      if (!state.alive.contains(key)) lost = key;
     }
     for (const std::string& key : row.needs) {
       if (std::ranges::count(row.owners, key) > 0 && !rows_.at(key).writes()) lost = key;
@@ -193,7 +199,7 @@ class Applier {
     for (Row* row : rows) {
       check_needs(*row, state);
       if (!row->writes()) continue;
-      std::optional<Version>& present = state.at(row->key);
+      const std::optional<Version>& present = state.versions.at(row->key);
       if (row->action == Row::Action::revert) {
         if (auto value = reverted(*row, present))
           writes.push_back({row->key, present->revision, std::move(value)});
@@ -201,7 +207,7 @@ class Applier {
         check_identity(*row, *present);
       } else {
         writes.push_back({row->key, Revision(0), row->old->value});
-        present = row->old;  // Later rows of this step may need it.
+        state.alive.insert(row->key);  // Later rows of this step may need it.
       }
     }
     // Nothing must be reserved for a Service that has just been given up.
@@ -251,12 +257,12 @@ class Applier {
     for (Row* row : order_) {
       check_needs(*row, state);
       if (!row->writes()) continue;
-      const std::optional<Version>& present = state.at(row->key);
+      const std::optional<Version>& present = state.versions.at(row->key);
       const std::string_view old = row->old->value.view();
       const bool is_restored = row->action == Row::Action::restore;
       if (!present && is_restored && (is_encrypted(old) || !Object(old).owners().empty())) {
         collected.push_back(row);
-      } else if (!is_alive(present)) {
+      } else if (!state.alive.contains(row->key)) {
         row->decide(Row::Action::blocked, "it was deleted after it went back");
       } else if (is_restored) {
         ASSIGN_OR_RETURN(is_own, is_own_update(*row, *present));
@@ -281,7 +287,6 @@ class Applier {
     if (spaces.empty()) return {};
     Request request{.selection = plan_.request.selection, .since = kv::Moment{plan_.revision, {}}};
     request.selection.objects.clear();
-    request.selection.key_prefix.clear();
     request.selection.space = *spaces.begin();
     request.selection.all_namespaces = spaces.size() > 1 || spaces.contains("");
     // An excluded kind may be unknown by now, so the exclusions are resolved as in the plan.

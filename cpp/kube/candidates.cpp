@@ -34,7 +34,6 @@ class Finder {
       return rows;
     }
     RETURN_IF_ERROR(find(selector_, selector_.ranges(), rows));
-    if (rows.empty()) RETURN_IF_ERROR(selector_.check_place(store_));
     RETURN_IF_ERROR(mark_named(rows));
     if (request_.takes_deleted && !selector_.has_all_kinds()) RETURN_IF_ERROR(add_dependents(rows));
     std::erase_if(rows, [this](const auto& entry) {
@@ -220,6 +219,7 @@ class Finder {
         if (request_.backup)
           return Error{ErrorCode::not_found, name.text() + " is not in the backup"};
         if (!present) {
+          RETURN_IF_ERROR(selector_.check_place(store_));
           const bool is_undo = request_.verb == Request::Verb::undo;
           return Error{
               ErrorCode::not_found,

@@ -53,6 +53,7 @@ Result<Plan> plan_at_once(Store& store, const Request& request, Revision since) 
     }
   }
   ASSIGN_OR_RETURN(rows, find_candidates(store, request, selector, since, until));
+  if (rows.empty()) RETURN_IF_ERROR(selector.check_place(store));
   RETURN_IF_ERROR(judge(store, request, selector, rows));
   Plan plan{request, since, now, in_order(std::move(rows))};
   // A Service that cannot return must not take a port from another one.

@@ -74,7 +74,6 @@ Result<Selector> Selector::of(const Selection& selection, Kinds kinds) {
   Selector selector(std::move(kinds));
   if (!selection.all_namespaces)
     selector.space_ = selection.space.empty() ? "default" : selection.space;
-  selector.key_prefix_ = selection.key_prefix;
   RETURN_IF_ERROR(selector.add_objects(selection.objects));
   for (const std::string& word : selection.excluded) RETURN_IF_ERROR(selector.add_exclusion(word));
   return selector;
@@ -139,7 +138,7 @@ bool Selector::excludes(const ObjectName& name) const {
 
 std::optional<ObjectName> Selector::select(std::string_view key) const {
   std::optional<ObjectName> name = kinds_.name_of(key);
-  if (!name || !key.starts_with(key_prefix_) || excludes(*name)) return {};
+  if (!name || excludes(*name)) return {};
   if (terms_.empty()) {
     const std::string& place = name->is(kNamespaces) ? name->name : name->space;
     if (name->kind.is_noise() || (!space_.empty() && place != space_)) return {};
@@ -195,8 +194,6 @@ std::vector<kv::KeyRange> Selector::ranges() const {
     const std::string key = key_of(term);
     found.push_back(term.name.empty() ? kv::KeyRange::of_prefix(key) : kv::KeyRange::of_key(key));
   }
-  for (kv::KeyRange& range : found)
-    range = range.intersection(kv::KeyRange::of_prefix(key_prefix_));
   return joined(std::move(found));
 }
 

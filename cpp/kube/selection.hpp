@@ -17,7 +17,6 @@ struct Selection {
   // {"deploy/web", "cm/a"}, {"configmaps,secrets"} or {"cm", "a", "b"}. Empty selects all kinds.
   std::vector<std::string> objects;
   std::vector<std::string> excluded;  // each is KIND or [NAMESPACE/]KIND/NAME, with * and ?
-  std::string key_prefix;             // only objects whose keys begin with this
 };
 
 // Returns the built-in kinds, and those that are defined now or were defined after `since`.
@@ -39,7 +38,7 @@ class Selector {
   [[nodiscard]] std::vector<kv::KeyRange> ranges() const;
   // Returns the keys of the objects that are selected by name.
   [[nodiscard]] std::vector<std::string> named_keys() const;
-  [[nodiscard]] bool has_all_kinds() const { return terms_.empty() && key_prefix_.empty(); }
+  [[nodiscard]] bool has_all_kinds() const { return terms_.empty(); }
   [[nodiscard]] const Kinds& kinds() const { return kinds_; }
 
   // Explains an empty result. Errors: not_found, if the prefix or the namespace is unknown.
@@ -60,7 +59,6 @@ class Selector {
 
   Kinds kinds_;
   std::string space_;  // empty: all namespaces
-  std::string key_prefix_;
   std::vector<Term> terms_;
   std::vector<Term> excluded_;
 };

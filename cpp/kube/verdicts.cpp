@@ -116,6 +116,12 @@ class Surroundings {
     Revision newest_other;  // the last write with another key
   };
 
+  // A definition can have a megabyte, so it is parsed only once for all its objects.
+  struct Needed {
+    bool is_alive = false;
+    std::vector<std::string> versions;
+  };
+
   Result<std::optional<Version>> present(const std::string& key) {
     if (const auto row = rows_.find(key); row != rows_.end()) return row->second.present;
     if (!present_.contains(key)) {
@@ -152,16 +158,19 @@ class Surroundings {
   Result<void> check_prerequisite(Row& row, const Object& object, const std::string& key) {
     const ObjectName name = *kinds_.name_of(key);
     ASSIGN_OR_RETURN(version, present(key));
+    if (version && !needed_.contains(key)) {
+      needed_[key] = {is_alive(version), versions_of(Object(version->value.view()))};
+    }
     if (!version && rows_.contains(key)) {
       row.needs.push_back(key);
     } else if (!version) {
       report_absent(row, name);
-    } else if (!is_alive(version)) {
+    } else if (!needed_[key].is_alive) {
       await_deletion(row, name.text(), *version);
     } else if (name.is(kVolumes)) {
       check_volume(row, object, name, Object(version->value.view()));
     } else if (name.is(kDefinitions) && object.is_readable()) {
-      const std::vector<std::string> defined = versions_of(Object(version->value.view()));
+      const std::vector<std::string>& defined = needed_[key].versions;
       const std::string stored = usage::split(object.api_version(), '/').back();
       if (!defined.empty() && std::ranges::count(defined, stored) == 0) {
         row.decide(Row::Action::blocked, "its definition no longer has the version " + stored);
@@ -267,6 +276,7 @@ class Surroundings {
   const Kinds& kinds_;
   const RowsByKey& rows_;
   std::map<std::string, std::optional<Version>> present_;
+  std::map<std::string, Needed> needed_;
   std::map<std::pair<std::string, std::string>, KeyUse> key_uses_;  // by folder and key
 };
 

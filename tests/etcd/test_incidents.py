@@ -354,9 +354,8 @@ def test_kubectl_applies_what_get_prints(plane):
     then = plane.revision()
     for form in ("table", "json"):
         scene.kubectl("delete cm/odd job/once")
-        plane.shell(
-            f"paxledger kube get cm/odd job/once -n printed --at {then} -o {form} | kubectl apply -f -"
-        )
+        get = f"paxledger kube get cm/odd job/once -n printed --at {then} -o {form}"
+        plane.shell(f"{get} | kubectl apply -f -")
         again = scene.read("configmaps/odd")
         assert (again["data"], again["binaryData"]) == (data, {"bytes": "AP8="})
 

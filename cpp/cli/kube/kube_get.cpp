@@ -133,6 +133,16 @@ void add_kube_get_command(CommandLine& line) {
   arguments->backup.add_to(command);
   command.option("--full", arguments->full, "Also the status, the UID and all other metadata");
   command.option("--show-secrets", arguments->show_secrets, "Show the data of Secrets");
+  // Users of kubectl type `-o yaml`, which is the default here.
+  std::string& output = *std::get<std::string*>(line.program.option_named("--output").target);
+  const auto yaml_is_text = [](std::string& form) {
+    if (form == "yaml") form = "table";
+    return std::string();
+  };
+  command.option("-o,--output", output, "Output format")
+      .one_of({"yaml", "table", "json", "jsonl"})
+      .check(yaml_is_text)
+      .hidden();
   command.example("Print a Deployment; add --at '1h ago' for the past",
                   "paxledger kube get deployment/web -n shop");
 }

@@ -79,7 +79,7 @@ def test_changes_leave_out_leases_and_status(shop):
 
 
 def test_secrets_are_hidden_and_encrypted_values_are_named(shop):
-    for line in ("history -n shop", "get -n shop --at 7", "get -n shop --at 7 -o json"):
+    for line in ("history -n shop", "get -n shop --at 7 -o yaml", "get -n shop --at 7 -o json"):
         said = kube(shop, line)
         assert "aHVudGVyMg" not in said and "\x1b" not in said
         assert "aHVudGVyMg" in kube(shop, f"{line} --show-secrets")
@@ -90,7 +90,8 @@ def test_secrets_are_hidden_and_encrypted_values_are_named(shop):
 
 def test_bad_input_is_named_and_changes_nothing(shop):
     shop.json("put", "/registry/configmaps/shop/broken", "{")
-    last = shop.json("delete", "/registry/configmaps/shop/broken")["revision"]
+    shop.json("delete", "/registry/configmaps/shop/broken")
+    last = shop.json("scan", "--count")["revision"]
     for line, code, message in (
         ("undelete secrts -n shop --since 4", 2, "Did you mean 'secrets'"),
         ("undelete -n shpo --since 4", 1, "unknown namespace 'shpo'"),
