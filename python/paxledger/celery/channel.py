@@ -34,7 +34,7 @@ def reports_outages(method: Callable[P, T]) -> Callable[P, T]:
     return wrapper
 
 
-class Message(virtual.Message):  # type: ignore[misc]
+class ReceivedMessage(virtual.Message):
     """A message as kombu's consumers get it.
 
     Attributes:
@@ -43,28 +43,28 @@ class Message(virtual.Message):  # type: ignore[misc]
     """
 
     def __init__(self, delivery: Delivery, channel: Channel) -> None:
-        super().__init__(delivery.envelope, channel=channel)
+        super().__init__(delivery.envelope, channel=channel)  # type: ignore[no-untyped-call]
         self.held = delivery.held
         self.defect: BaseException | None = self.errors[0][1] if self.errors else None
 
     def _decode(self) -> Any:
         try:
-            return super()._decode()
+            return super()._decode()  # type: ignore[no-untyped-call]
         except Exception as error:
             self.defect = error
             raise
 
 
-class Channel(virtual.Channel):  # type: ignore[misc]
+class Channel(virtual.Channel):
     """A channel of a `Transport`. Any thread may acknowledge or reject its messages."""
 
-    Message = Message
+    Message: Any = ReceivedMessage
 
     def __init__(self, connection: Any, **options: Any) -> None:
-        super().__init__(connection, **options)
+        super().__init__(connection, **options)  # type: ignore[no-untyped-call]
         self._store: Store = connection.store
         self._receiver: Receiver = connection.receiver
-        self._unacked: dict[int, Message] = {}
+        self._unacked: dict[int, ReceivedMessage] = {}
         self._tags = itertools.count(1)
 
     # ---- queues and exchanges
@@ -83,7 +83,12 @@ class Channel(virtual.Channel):  # type: ignore[misc]
 
     @reports_outages
     def queue_bind(
-        self, queue: str, exchange: str | None = None, routing_key: str = "", **options: Any
+        self,
+        queue: str,
+        exchange: str | None = None,
+        routing_key: str = "",
+        arguments: Any = None,
+        **options: Any,
     ) -> None:
         """Route the matching messages of an exchange to a queue."""
         binding = self._binding(queue, exchange, routing_key)
@@ -99,7 +104,12 @@ class Channel(virtual.Channel):  # type: ignore[misc]
 
     @reports_outages
     def queue_unbind(
-        self, queue: str, exchange: str | None = None, routing_key: str = "", **options: Any
+        self,
+        queue: str,
+        exchange: str | None = None,
+        routing_key: str = "",
+        arguments: Any = None,
+        **options: Any,
     ) -> None:
         """Undo `queue_bind`."""
         binding = self._binding(queue, exchange, routing_key)
@@ -192,7 +202,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         # When kombu repeats a publish, it passes the same properties. The id of the task would not
         # do, because `retry` sends a new message with that id.
         identity = message["properties"].setdefault("delivery_tag", secrets.token_urlsafe(12))
-        priority = self._get_message_priority(message)
+        priority = self._get_message_priority(message)  # type: ignore[no-untyped-call]
         publish_or_collect(Queue(self._store, queue).publication(message, priority), identity)
 
     # ---- receiving
@@ -202,7 +212,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         self,
         queue: str,
         no_ack: bool,
-        callback: Callable[[Message], object],
+        callback: Callable[[ReceivedMessage], object],
         consumer_tag: str,
         **options: Any,
     ) -> None:
@@ -216,10 +226,10 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         """End a consumer. Its messages can still be acknowledged."""
         if consumer_tag in self._consumers and not self.connection.is_inherited:
             self._receiver.stop(self._tag_to_queue[consumer_tag])
-        super().basic_cancel(consumer_tag)
+        super().basic_cancel(consumer_tag)  # type: ignore[no-untyped-call]
 
     @reports_outages
-    def basic_get(self, queue: str, no_ack: bool = False, **options: Any) -> Message | None:
+    def basic_get(self, queue: str, no_ack: bool = False, **options: Any) -> ReceivedMessage | None:
         """Return the next message of a queue, or None if it is empty."""
         delivery = self._receiver.take(queue)
         return None if delivery is None else self._accept(delivery, no_ack)
@@ -234,10 +244,10 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         """Return a body as it is, because `pack` has not encoded it."""
         return body
 
-    def _accept(self, delivery: Delivery, no_ack: bool) -> Message:
+    def _accept(self, delivery: Delivery, no_ack: bool) -> ReceivedMessage:
         tag = next(self._tags)
         delivery.envelope["properties"]["delivery_tag"] = tag
-        message = Message(delivery, self)
+        message = ReceivedMessage(delivery, self)
         if message.held is not None:
             self._unacked[tag] = message
         if no_ack:
@@ -280,6 +290,6 @@ class Channel(virtual.Channel):  # type: ignore[misc]
     def close(self) -> None:
         """End the consumers, and give their messages back."""
         is_ours = not self.closed and not self.connection.is_inherited
-        super().close()
+        super().close()  # type: ignore[no-untyped-call]
         if is_ours:
             self.basic_recover()

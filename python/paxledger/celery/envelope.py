@@ -21,14 +21,14 @@ def pack(envelope: Envelope) -> bytes:
     body = head.pop("body")
     if isinstance(body, str):
         body = body.encode()
-    return b"\n".join([json.dumps(head, separators=(",", ":")).encode(), body or b""])
+    return b"\n".join([json.dumps(head, separators=(",", ":")).encode(), body or b""])  # type: ignore[no-untyped-call]
 
 
 def unpack(data: bytes) -> Envelope:
     """Return the message that `pack` has encoded. Raises ValueError."""
     head, _, body = data.partition(b"\n")
     try:
-        envelope = json.loads(head)
+        envelope = json.loads(head)  # type: ignore[no-untyped-call]
     except Exception as error:  # kombu decodes types of its own, which may raise anything.
         raise ValueError("not a message of Celery: its first line is not valid JSON") from error
     _object_in(envelope, "headers")

@@ -17,9 +17,10 @@ from paxledger.errors import ConfigurationError, NotFound, Pruned
 from paxledger.transport.waits import Deadline
 
 
-class Transport(virtual.Transport):  # type: ignore[misc]
+class Transport(virtual.Transport):
     """The broker for `paxledger://`. Celery creates it from the URL."""
 
+    client: Any
     Channel = Channel
     can_parse_url = True
     driver_type = driver_name = "paxledger"
@@ -31,7 +32,7 @@ class Transport(virtual.Transport):  # type: ignore[misc]
     )
 
     def __init__(self, client: Any, **options: Any) -> None:
-        super().__init__(client, **options)
+        super().__init__(client, **options)  # type: ignore[no-untyped-call]
         if len(client.alt) > 1:
             raise ConfigurationError(
                 "invalid URL: name all nodes in one URL, as in paxledger://host:port,host:port"
@@ -61,11 +62,11 @@ class Transport(virtual.Transport):  # type: ignore[misc]
         """Check that the cluster answers."""
         self._process = os.getpid()  # A daemon forks between creating and using its connection.
         self.store.check_access(self.client.connect_timeout or None)
-        return super().establish_connection()
+        return super().establish_connection()  # type: ignore[no-untyped-call]
 
     def close_connection(self, connection: Any) -> None:
         """Give back all messages that are not acknowledged."""
-        super().close_connection(connection)
+        super().close_connection(connection)  # type: ignore[no-untyped-call]
         if not self.is_inherited:
             self.unregister_from_event_loop(connection, self._loop)
             self.receiver.close()
@@ -82,7 +83,7 @@ class Transport(virtual.Transport):  # type: ignore[misc]
             self._loop.remove(self.receiver.inbox.fileno())
         self._loop = None
 
-    def drain_events(self, connection: Any, timeout: float | None = None) -> None:
+    def drain_events(self, connection: Any, timeout: float | None = None, **options: Any) -> None:
         """Deliver one message to its consumer. Raises TimeoutError."""
         deadline = Deadline(None if timeout is None else max(timeout, 0))
         while not self._deliver_next(deadline.left):

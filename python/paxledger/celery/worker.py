@@ -13,7 +13,7 @@ from typing import Any
 
 from celery import bootsteps, signals
 
-from paxledger.celery.channel import Message
+from paxledger.celery.channel import ReceivedMessage
 from paxledger.celery.envelope import Envelope
 from paxledger.celery.gate import Gate
 from paxledger.celery.queues import Queue
@@ -56,7 +56,7 @@ class Guards(bootsteps.Step):  # type: ignore[misc]
             consumer.on_task_request = Gate(consumer).submit
 
 
-def _handle(handler: Callable[[Message], object], message: Message) -> None:
+def _handle(handler: Callable[[ReceivedMessage], object], message: ReceivedMessage) -> None:
     """Make a malformed task a dead letter. It would otherwise end one worker after another."""
     try:
         _check_time_limits(message.headers.get("timelimit"))
@@ -65,7 +65,7 @@ def _handle(handler: Callable[[Message], object], message: Message) -> None:
         log.exception("a malformed task is a dead letter: %.200r", message.headers)
         if not message.acknowledged:
             message.defect = error
-            message.reject()
+            message.reject()  # type: ignore[no-untyped-call]
 
 
 def _check_time_limits(limits: Any) -> None:
