@@ -23,6 +23,7 @@ def test_a_burst_gives_the_revision_to_undo_from(make_cluster: MakeCluster, sett
     credentials = cluster.root / "deploy.yaml"
     added = cluster.command("user", "add", "deploy", "--role", "write", "--prefix", "config/")
     credentials.write_text(added.stdout)
+    credentials.chmod(0o600)
     with paxledger.Client(cluster.config) as db, paxledger.Client(credentials) as deploy:
         db.put_many({f"config/app/{number}": "good" for number in range(1200)})
         db.put("/registry/secrets/shop/db", "")

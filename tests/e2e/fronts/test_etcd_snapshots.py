@@ -75,6 +75,35 @@ def test_the_history_begins_with_what_etcd_had(make_cluster):
     assert cluster.command("verify").returncode == 0
 
 
+def test_an_undo_takes_a_key_from_the_snapshot_and_never_deletes_a_moved_one(make_cluster):
+    cluster = make_cluster(1)
+    file = file_of(cluster, SNAPSHOT)
+    cluster.json("restore", file)
+    old = max((each for each in KEYS if "lease" not in each), key=lambda each: each["version"])
+    with paxledger.Client(cluster.config) as db:
+        with pytest.raises(paxledger.Pruned):
+            db.undo(key=old["key"], since=0)
+        db.delete(old["key"])
+        cluster.json("undo", "--key", old["key"].decode(), "--backup", file, "--yes")
+        assert db[old["key"]] == old["value"]
+
+
+def test_an_undo_tells_new_keys_from_restored_ones_after_a_compaction(make_cluster, make_front):
+    old, cluster = make_cluster(1).start(), make_cluster(1)
+    make_front(old).call("kv/put", key=b"restored", value=b"v")
+    assert len(old.json("diff", "--since", "1h")["changes"]) == 1  # A front's start is no restore.
+    old.json("backup", old.root / "saved")
+    cluster.json("restore", old.root / "saved")
+    with paxledger.Client(cluster.config) as db:
+        db.put("busy", "1")
+        db.put("busy", "2")
+        make_front(cluster).call("kv/compaction", revision=db.put("new", ""))
+        with pytest.raises(paxledger.Pruned):
+            db.undo(key="restored")
+        db.undo(key="new")
+        assert [entry.key for entry in db.scan()] == ["busy", "restored"]
+
+
 def test_moved_keys_are_audited_backed_up_and_pruned_as_any(make_cluster, make_front):
     cluster = make_cluster(1)
     cluster.json("restore", file_of(cluster, SNAPSHOT))
