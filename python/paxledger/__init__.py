@@ -6,6 +6,8 @@
 The package is a thin layer over the C++ client in `_core`, which does all I/O, retries and
 renewals. To see how a request passes through it, read `transport/calls.py` and then
 `transport/styles.py`.
+
+The word PYTEST_DONT_REWRITE keeps pytest from warning that the package was imported before it.
 """
 
 from paxledger import _core, op

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 def pytest_configure(config: pytest.Config) -> None:
     """Register the mark `paxledger`."""
     config.addinivalue_line(
-        "markers", "paxledger(nodes=3, codec='bytes'): set up paxledger_cluster and paxledger_db"
+        "markers", "paxledger(nodes=3, codec='bytes'): set up the fixtures of Paxledger"
     )
 
 
@@ -44,3 +44,20 @@ def paxledger_cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
 def paxledger_db(paxledger_cluster: Cluster, request: pytest.FixtureRequest) -> Client:
     """A client of `paxledger_cluster`."""
     return paxledger_cluster.client(codec=_settings(request)[1])
+
+
+@pytest.fixture(scope="module")
+def paxledger_module_cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
+    """One running cluster for all tests of a module. Its data and faults outlast each test."""
+    from paxledger import Cluster
+
+    with Cluster(nodes=_settings(request)[0]) as cluster:
+        yield cluster
+
+
+@pytest.fixture(scope="module")
+def paxledger_module_db(
+    paxledger_module_cluster: Cluster, request: pytest.FixtureRequest
+) -> Client:
+    """A client of `paxledger_module_cluster`."""
+    return paxledger_module_cluster.client(codec=_settings(request)[1])

@@ -24,6 +24,20 @@ def test_defaults(paxledger_db, paxledger_cluster):
     assert paxledger_db.put("k", "v") == 1 and paxledger_db.get("k") == b"v"
     assert len(paxledger_cluster.ids) == 3
 """
+SHARES = """
+import pytest
+
+pytestmark = pytest.mark.paxledger(nodes=1, codec="json")
+
+@pytest.fixture(scope="module")
+def filled(paxledger_module_db):
+    paxledger_module_db.put("n", 10)
+    return paxledger_module_db
+
+@pytest.mark.parametrize("expected", [11, 12])
+def test_all_share_one_cluster(filled, paxledger_module_cluster, expected):
+    assert filled.increment("n") == expected and paxledger_module_cluster.ids == (1,)
+"""
 DOES_NOT_USE = """
 import sys
 
@@ -49,3 +63,16 @@ def test_the_fixtures_need_no_set_up_and_work_with_xdist(tmp_path: Path) -> None
 
 def test_a_project_that_does_not_use_them_does_not_import_the_package(tmp_path: Path) -> None:
     assert "1 passed" in pytest_of(tmp_path, DOES_NOT_USE)
+
+
+def test_the_tests_of_a_module_can_share_a_cluster(tmp_path: Path) -> None:
+    (tmp_path / "test_other.py").write_text(SHARES, encoding="utf-8")
+    assert "4 passed" in pytest_of(tmp_path, SHARES)
+
+
+def test_pytest_does_not_warn_that_the_package_is_imported_already(tmp_path: Path) -> None:
+    # This is what pytest does with each package of an installed plugin's wheel.
+    (tmp_path / "conftest.py").write_text(
+        "import paxledger, pytest; pytest.register_assert_rewrite('paxledger')", encoding="utf-8"
+    )
+    assert "PytestAssertRewriteWarning" not in pytest_of(tmp_path, "def test_it(): pass")
