@@ -26,7 +26,7 @@ def measure(name: str, seeds: range, duration: float, reports: list[lab.Report])
         for repaired in (False, True)
     ]
     reports += runs[0] + runs[1]
-    times = [each.duration for each in runs[0] if each.verdict == "failed"]
+    times = [each.duration for each in runs[0] if PAIRS[name].is_found_by(each)]
     passed = [each for each in runs[1] if each.ok]
     after = f"{statistics.median(times):.2f} s" if times else "-"
     revisions = statistics.median(each.revisions for each in runs[1])

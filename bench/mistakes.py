@@ -1,7 +1,12 @@
-"""Eight classic mistakes, and the repaired twin of each, for bench/checks.py and the tests."""
+"""Classic mistakes, and the repaired twin of each, for bench/checks.py and the tests."""
 
 from __future__ import annotations
 
+import asyncio
+import contextlib
+import random
+import shlex
+import threading
 import time
 import uuid
 from collections.abc import Callable, Mapping
@@ -10,18 +15,28 @@ from functools import partial
 from typing import Any
 
 import paxledger
-from paxledger import Change, Client, Transaction, lab
+from paxledger import Change, Client, Transaction, lab, op
+from paxledger.programs import find_program
 
 State = Mapping[str, Any]
 
 
 @dataclass(frozen=True)
 class Pair:
-    """Two programs that differ in one mistake, and what both are checked for."""
+    """Two programs that differ in one mistake, and what both are checked for.
+
+    Attributes:
+        cause: The `Report.cause` of the mistake, unless that is its one invariant.
+    """
 
     mistake: Any
     twin: Any
     settings: dict[str, Any] = field(default_factory=dict)
+    cause: str = ""
+
+    def is_found_by(self, report: lab.Report) -> bool:
+        """Return whether a check of the mistake has failed for the right reason."""
+        return report.cause == self.cause if self.cause else report.cause in self.settings
 
     def check(self, *, repaired: bool, **options: Any) -> lab.Report:
         """Check one of the two."""
@@ -162,6 +177,112 @@ def _never_falls(state: State, changes: list[Change]) -> None:
         assert change.previous is None or change.value >= change.previous.value
 
 
+def _pay_in_with_own_lock(db: Client, *, fenced: bool) -> None:
+    taken = db.commit(when=[op.missing("busy")], then=[op.put("busy", True, ttl=0.5)])
+    if taken:
+        is_mine = [op.revision("busy") == taken.revision] if fenced else []
+        balance = db.get("balance")
+        db.commit(when=is_mine, then=[op.put("balance", balance + 1), op.delete("busy")])
+    time.sleep(0.01)
+
+
+def _balance_rises(state: State, changes: list[Change]) -> None:
+    _rises_by_one(state, [each for each in changes if each.key == "balance"])
+
+
+def _admit(db: Client, *, fails_closed: bool) -> None:
+    try:
+        is_banned = db.get("banned")
+    except paxledger.NoQuorum:
+        is_banned = fails_closed
+    if is_banned:
+        db.increment("refused")
+        return
+    while True:
+        with contextlib.suppress(paxledger.NoQuorum, paxledger.Timeout):
+            db.put("admitted", True)
+            return
+
+
+def _read_back(db: Client, *, linearizable: bool) -> None:
+    mine = db.increment("tickets")
+    seen = db.get("tickets", consistency="linearizable" if linearizable else "local")
+    assert seen >= mine, "the ticket is missing"
+
+
+def _slow_script(*counters: str) -> list[str]:
+    program = shlex.quote(str(find_program("paxledger")))
+    steps = [f"{program} increment {each} --endpoints $PAXLEDGER_ENDPOINT" for each in counters]
+    return ["sh", "-c", " && ".join(["sleep 1", *steps])]
+
+
+def _lock_both(db: Client, *, in_order: bool) -> None:
+    names = random.sample(["alice", "bob"], 2)
+    first, second = sorted(names) if in_order else names
+    with db.lock(first), db.lock(second):
+        db.increment("transfers")
+
+
+def _report_in_thread(db: Client, *, has_default: bool) -> None:
+    def report() -> None:
+        db.put("errors per hour", db.get("errors", 0 if has_default else None) / 24)
+
+    thread = threading.Thread(target=report)
+    thread.start()
+    db.increment("requests")
+    thread.join()
+
+
+async def _report_in_task(db: paxledger.AsyncClient, *, has_default: bool) -> None:
+    async def report() -> None:
+        await db.put("errors per hour", await db.get("errors", 0 if has_default else None) / 24)
+
+    await db.increment("requests")
+    await asyncio.wait([asyncio.create_task(report())])
+
+
+def _send_mail(db: Client) -> None:
+    db.topic("mail").publish({"to": "alice"} if db.increment("mails") % 4 else {})
+    time.sleep(0.05)
+
+
+def _deliver(db: Client, *, validates: bool) -> None:
+    def handle(job: paxledger.Message) -> None:
+        if validates and "to" not in job.value:
+            job.reject("no recipient")
+        else:
+            db.put("last", job.value["to"])
+
+    db.topic("mail").work(handle, "senders", max_attempts=3, backoff=0.2)
+
+
+def _deliver_to_busy_server(db: Client, *, retries: bool) -> None:
+    def handle(job: paxledger.Message) -> None:
+        if job.attempt == 1:
+            raise ConnectionRefusedError("try again later")
+
+    db.topic("mail").work(handle, "senders", max_attempts=5 if retries else 1, backoff=0.2)
+
+
+def _order_for_later(db: Client) -> None:
+    name = uuid.uuid4().hex
+    db.topic("jobs").publish(name, delay=random.choice([0, 0, 0, 4]))
+    db.put(f"ordered/{name}", 1)
+    time.sleep(0.01)
+
+
+def _with_delays(handle: Callable[[Client, paxledger.Message], object]) -> dict[str, lab.Role]:
+    return {**_queue(handle), "producer": lab.Role(_order_for_later, workers=1)}
+
+
+def _both(function: Callable[..., Any], repair: str, **others: lab.Role) -> tuple[Any, Any]:
+    """Return the roles with the argument `repair` of a function false, and with it true."""
+    wrong, right = (partial(function, **{repair: value}) for value in (False, True))
+    return {"worker": wrong, **others}, {"worker": right, **others}
+
+
+_MAILER = lab.Role(_send_mail, workers=1)
+
 PAIRS = {
     "lost-update": Pair(
         _count, _count_in_transaction, {"data": {"visits": 0}, "at_end": _all_counted}
@@ -182,11 +303,42 @@ PAIRS = {
     ),
     "retry-after-unknown": Pair(_retry, _retry_if_missing, {"always": _charged_once}),
     "read-then-watch": Pair(
-        _following(from_the_read=False), _following(from_the_read=True), {"data": {"version": 0}}
+        _following(from_the_read=False),
+        _following(from_the_read=True),
+        {"data": {"version": 0}},
+        "AssertionError",
     ),
     "leader-after-lease": Pair(
         {"lead": partial(_lead, guarded=False)},
         {"lead": partial(_lead, guarded=True)},
         {"always": _never_falls},
+    ),
+    "own-lock-with-ttl": Pair(
+        *_both(_pay_in_with_own_lock, "fenced"), {"data": {"balance": 0}, "always": _balance_rises}
+    ),
+    "fail-open-in-outage": Pair(
+        *_both(_admit, "fails_closed"),
+        {"data": {"banned": True}, "always": lambda state: "admitted" not in state},
+    ),
+    "local-read-of-own-write": Pair(
+        *_both(_read_back, "linearizable"), {"data": {"tickets": 0}}, "AssertionError"
+    ),
+    "slow-script-in-wrong-order": Pair(
+        _slow_script("shipped", "billed"),
+        _slow_script("billed", "shipped"),
+        {
+            "data": {"shipped": 0, "billed": 0},
+            "at_end": lambda state, calls: state["shipped"] <= state["billed"],
+        },
+    ),
+    "locks-in-any-order": Pair(*_both(_lock_both, "in_order"), cause="deadlock"),
+    "error-in-thread": Pair(*_both(_report_in_thread, "has_default"), cause="TypeError"),
+    "error-in-task": Pair(*_both(_report_in_task, "has_default"), cause="TypeError"),
+    "job-not-validated": Pair(*_both(_deliver, "validates", producer=_MAILER), cause="KeyError"),
+    "job-without-retry": Pair(
+        *_both(_deliver_to_busy_server, "retries", producer=_MAILER), cause="ConnectionRefusedError"
+    ),
+    "ack-before-delayed-work": Pair(
+        _with_delays(_ack_then_work), _with_delays(_work_then_ack), {"at_end": _all_done}
     ),
 }

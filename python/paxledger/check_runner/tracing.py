@@ -25,18 +25,21 @@ from pathlib import Path
 from types import FrameType
 from typing import Any
 
-from paxledger import _core
+from paxledger import _core, op
 from paxledger.aio import AsyncClient
-from paxledger.check_runner.strikes import Strikes, Traced
+from paxledger.check_runner.conditions import Conditions
+from paxledger.check_runner.strikes import SHORT_TTL_S, Strikes, Traced
 from paxledger.client import transactions
 from paxledger.client.blocking import Client
 from paxledger.client.futures import PendingFutures
-from paxledger.coordination import leases, locks, messages, subscriptions, topics, watches
-from paxledger.coordination.holds import Held
-from paxledger.errors import Error, NotFound, Timeout
+from paxledger.coordination import inboxes, leases, locks, messages, subscriptions, topics, watches
+from paxledger.coordination.holds import Held, ttl_ms
+from paxledger.errors import BadRequest, Error, NotFound, ProcessError, Timeout
+from paxledger.keys.commits import Commit
 from paxledger.keys.entries import Change, Entry
 from paxledger.keys.pages import Pages
 from paxledger.transport.calls import Call, Outcome, as_outcome
+from paxledger.transport.connection import Connection
 
 PACKAGE = f"{Path(__file__).parents[1]}{os.sep}"
 
@@ -49,15 +52,19 @@ _CLASSES: dict[str, tuple[type, ...]] = {
     "topic.": (topics.Topic, topics.AsyncTopic),
     "subscription.": (subscriptions.Subscription, subscriptions.AsyncSubscription),
     "message.": (messages.Message, messages.AsyncMessage),
+    "inbox.": (inboxes.Inbox, inboxes.AsyncInbox),
     "watch.": (watches.Watch, watches.AsyncWatch),
 }
 _NO_REQUEST = {"lock", "topic", "election", "election.lead", "watch.close", "message.extend"}
+_NO_REQUEST |= {"inbox", "inbox.fileno"}
 _PRIVATE = {"_enter": "acquire", "_leave": "release", "__next__": "next"}
 _WAITS = {"next", "next_batch", "fetch", "work", "wait_lost", "observe", "batches"}
 _LOST = Outcome(_core.ErrorCode.timeout.value, message="the check lost the reply", unknown=True)
 _ENTRIES_SHOWN = 3
+_OUTAGE_TIMEOUT_S = 0.15
 
 _current: ContextVar[Traced | None] = ContextVar("paxledger call", default=None)
+current_call = _current.get
 
 
 class _Short(reprlib.Repr):
@@ -88,9 +95,12 @@ class Tracer:
     Attributes:
         count: The number of calls that have begun.
         last_start: When the last one began.
+        conditions: The faults of the cluster that change how requests are sent.
     """
 
-    def __init__(self, tell: Callable[..., None], strikes: Strikes) -> None:
+    def __init__(self, tell: Callable[..., None], strikes: Strikes, endpoints: list[str]) -> None:
+        self._endpoints = endpoints
+        self.conditions = Conditions()
         self._tell = tell
         self._strikes = strikes
         self._open: dict[int, Traced] = {}
@@ -111,11 +121,11 @@ class Tracer:
                     shown = prefix + _PRIVATE.get(name, name)
                     if (name in _PRIVATE or name[0] != "_") and shown not in _NO_REQUEST:
                         setattr(owner, name, self._traced(method, shown, _awaits(owner, method)))
-        _wrap(Call, "start", self._around_start)
-        _wrap(Call, "result", self._around_result)
-        _wrap(Pages, "entries", self._around_entries)
-        _wrap(Held, "_take", self._around_take)
-        _wrap(messages.BaseMessage, "_adopt", self._around_take)
+        wrap(Call, "start", self._around_start)
+        wrap(Call, "result", self._around_result)
+        wrap(Pages, "entries", self._around_entries)
+        wrap(Held, "_take", self._around_take)
+        wrap(messages.BaseMessage, "_adopt", self._around_take)
 
     # --- calls of the program
 
@@ -133,6 +143,12 @@ class Tracer:
             place = frame.f_code.co_filename, frame.f_lineno
             kind = name.rpartition(".")[2] in _WAITS, isinstance(this, PendingFutures)
             call = Traced(next(self._numbers), 0.0, text, *place, *kind)
+            if ttl := _short_ttl(name, kwargs):
+                # The write of a transaction takes effect with the call of `transact`.
+                writer = (_current.get() or call) if name.startswith("txn.") else call
+                writer.ttl = max(writer.ttl, ttl)
+            if kwargs.get("consistency") == "local" and not name.startswith("txn."):
+                self._ask_lagging_node(this._connection, kwargs)
             if is_async:
                 return self._await(call, functools.partial(method, this, *args, **kwargs))
             with self._running(call):
@@ -148,6 +164,13 @@ class Tracer:
             return result
 
         return traced
+
+    def _ask_lagging_node(self, connection: Connection, kwargs: dict[str, Any]) -> None:
+        lagging = self.conditions.lagging
+        if lagging is not None and kwargs.get("node") is None:
+            for node, index in connection._nodes.items():
+                if connection.endpoints[index] == self._endpoints[lagging]:
+                    kwargs["node"] = node
 
     async def _await(self, call: Traced, begin: Callable[[], Awaitable[Any]]) -> Any:
         with self._running(call):
@@ -193,6 +216,8 @@ class Tracer:
         self._open.pop(call.number, None)
         if call.text.startswith("grant(") and isinstance(result, int):
             self._strikes.granted.append(result)
+        if call.ttl and (not isinstance(result, Commit) or result.succeeded):
+            self._strikes.note_ttl(call.ttl)
         is_plain = result is not None or call.text.startswith(("get(", "txn.get("))
         shown = (
             short(result) if is_plain and not isinstance(result, Iterator | AsyncIterator) else ""
@@ -223,6 +248,8 @@ class Tracer:
             call.is_cut_off = False
             text = f"{request.what}: the check has cut this client off"
             raise Timeout(text, outcome_unknown=request.is_write)
+        if self.conditions.is_outage and not 0 <= request.timeout < _OUTAGE_TIMEOUT_S:
+            request.timeout = _OUTAGE_TIMEOUT_S
         request.send = _SentBy(request.send, call)
         started = start(request, *queue)
         self._strikes.at_call(call, inside=True)
@@ -236,7 +263,11 @@ class Tracer:
             call.revision = ended.revision
             if self._strikes.loses_reply(call):
                 outcome = _LOST
-        return result(request, outcome)
+        try:
+            return result(request, outcome)
+        except ProcessError as failure:  # A request for one node fails so if that node is down.
+            vars(failure)["_lacks_node"] = request.endpoint >= 0
+            raise
 
     def _around_take(self, take: Callable[..., Any], held: Held, *args: Any, **kwargs: Any) -> Any:
         self._strikes.note(held)
@@ -260,13 +291,29 @@ class _SentBy:
         return self._send(how)
 
 
+def _short_ttl(name: str, kwargs: dict[str, Any]) -> float:
+    """Return the longest short time to live that a call sets and no client renews, or 0."""
+    verb = name.rpartition(".")[2]
+    milliseconds = []
+    try:
+        if verb in ("put", "increment") and kwargs.get("ttl") is not None:
+            milliseconds = [ttl_ms(kwargs["ttl"])]
+        elif verb == "publish" and kwargs.get("id") and "id_ttl" in kwargs:
+            milliseconds = [ttl_ms(kwargs["id_ttl"])]
+        elif verb == "commit" and isinstance(steps := kwargs.get("then"), (list, tuple)):
+            milliseconds = [each.ttl_ms for each in steps if isinstance(each, op.Operation)]
+    except (TypeError, BadRequest):  # The call itself will refuse the argument.
+        return 0.0
+    return max((each / 1000 for each in milliseconds if each <= SHORT_TTL_S * 1000), default=0.0)
+
+
 def _awaits(owner: type, method: Callable[..., Any]) -> bool:
     """Return whether a method returns a coroutine. That of an `operation` is a plain function."""
     is_operation = owner is AsyncClient and method.__qualname__.startswith("Operations.")
     return is_operation or inspect.iscoroutinefunction(method)
 
 
-def _wrap(owner: type, name: str, around: Callable[..., Any]) -> None:
+def wrap(owner: object, name: str, around: Callable[..., Any]) -> None:
     """Replace a method by `around`, which gets the original as its first argument."""
     method = getattr(owner, name)
     setattr(owner, name, lambda *args, **kwargs: around(method, *args, **kwargs))

@@ -2,7 +2,7 @@
 
 A *round* is one call of that function. Each line of the channel is a JSON list:
 
-    in:   ["arm", fault]; ["go"]; ["stop"]
+    in:   ["arm", fault]; ["disarm"]; ["go"]; ["conditions", …]; ["stop"]
     out:  [event, time, …], for `Worker._on_EVENT` in lab/checks/workers.py
 """
 
@@ -13,7 +13,6 @@ import inspect
 import json
 import os
 import select
-import selectors
 import signal
 import socket
 import subprocess
@@ -21,14 +20,15 @@ import sys
 import threading
 import time
 import traceback
-from collections.abc import Callable, Iterable
-from types import FrameType
+from collections.abc import Callable
 from typing import Any, NoReturn
 
-from paxledger import errors
 from paxledger.aio import AsyncClient
+from paxledger.check_runner.conditions import Conditions
+from paxledger.check_runner.failures import CommandFailed, Failures, chain_of, excuse_of, frames_of
+from paxledger.check_runner.lock_waits import LockWaits
 from paxledger.check_runner.strikes import Strikes
-from paxledger.check_runner.tracing import PACKAGE, Tracer
+from paxledger.check_runner.tracing import Tracer
 from paxledger.client.blocking import Client
 from paxledger.codecs import Codec
 from paxledger.transport import connection
@@ -38,24 +38,6 @@ Program = Callable[[Any], Any] | list[str]
 _POLL_S = 0.02
 _IDLE_S = 0.002  # Without this pause, rounds that make no call would flood the check.
 _LAST_ROUND_S = 1.0  # After "stop", a round that may never end gets this much time.
-_TEXT_MAX = 2000
-_FRAMES_MAX = 20
-# A fault can cause these errors in a correct program.
-_EXCUSABLE = (
-    TimeoutError,
-    asyncio.TimeoutError,
-    errors.NoQuorum,
-    errors.LockLost,
-    errors.Conflict,
-    errors.SessionExpired,
-    errors.ShuttingDown,
-    errors.Overloaded,
-    errors.Repairing,
-)
-
-
-class CommandFailed(Exception):
-    """A command has ended with another exit code than 0."""
 
 
 def main(
@@ -84,8 +66,9 @@ class _Worker:
         self._settings = settings
         self._options = {"codec": codec, "timeout": settings["timeout"]}
         self._sending = threading.RLock()
-        self._strikes = Strikes(self._tell, is_command=isinstance(program, list))
-        self._tracer = Tracer(self._tell, self._strikes)
+        self._strikes = Strikes(self._tell)
+        self._tracer = Tracer(self._tell, self._strikes, list(settings["routes"].values()))
+        self._tracer.conditions = Conditions(*settings["conditions"])
         self._stopped_at: float | None = None
         self._is_last = False
         self._has_returned: bool = settings["has_returned"]
@@ -93,6 +76,8 @@ class _Worker:
 
     def run(self) -> NoReturn:
         self._tracer.install()
+        Failures(self._tell).install()
+        LockWaits(self._tell).install()
         threading.Thread(target=self._read_orders, name="paxledger worker", daemon=True).start()
         self._tell("ready")
         if isinstance(self._program, list):
@@ -133,6 +118,7 @@ class _Worker:
 
     def _begin_round(self) -> int:
         self._is_last = self._stopped_at is not None
+        self._strikes.begin_round()
         self._tell("round")
         return self._tracer.count
 
@@ -140,9 +126,10 @@ class _Worker:
         """Report how it ended, and return the seconds until the next one."""
         if failure is None:
             self._has_returned = True
+            self._strikes.end_round()
             self._tell("returned")
             return _IDLE_S if self._tracer.count == calls_before else 0
-        self._tell("raised", type(failure).__name__, _is_excusable(failure), chain_of(failure))
+        self._tell("raised", type(failure).__name__, excuse_of(failure), chain_of(failure))
         return _IDLE_S
 
     def _tell(self, event: str, *fields: Any) -> None:
@@ -169,6 +156,8 @@ class _Worker:
                 for order, *arguments in map(json.loads, lines):
                     if order == "stop":
                         self._stopped_at = time.monotonic()
+                    elif order == "conditions":
+                        self._tracer.conditions = Conditions(*arguments)
                     else:
                         getattr(self._strikes, order)(*arguments)
             self._strikes.strike_if_late(self._tracer.open_call())
@@ -192,7 +181,7 @@ class _Worker:
     def _stack(self) -> list[Any]:
         top = sys._current_frames().get(threading.main_thread().ident or 0)
         # Skip the outermost frame, which only starts the fork server.
-        frames = _frames(list(traceback.walk_stack(top))[-2::-1])
+        frames = frames_of(list(traceback.walk_stack(top))[-2::-1])
         if self._task is None or frames:
             return frames
         awaited: Any = self._task.get_coro()
@@ -200,40 +189,9 @@ class _Worker:
         while frame := getattr(awaited, "cr_frame", None):
             suspended.append((frame, frame.f_lineno))
             awaited = getattr(awaited, "cr_await", None)
-        return _frames(suspended)
+        return frames_of(suspended)
 
 
 def _run_command(command: list[str]) -> None:
     if code := subprocess.run(command, check=False).returncode:
         raise CommandFailed(f"exit code {code}" if code > 0 else f"signal {-code}")
-
-
-def _is_excusable(failure: BaseException, depth: int = 0) -> bool:
-    if isinstance(failure, (*_EXCUSABLE, CommandFailed)) or vars(failure).get("_lacks_lease"):
-        return True
-    # An exception group is excusable if all of its members are.
-    causes = getattr(failure, "exceptions", None) or [failure.__cause__]
-    return depth < 5 and all(each and _is_excusable(each, depth + 1) for each in causes)
-
-
-def chain_of(failure: BaseException) -> list[Any]:
-    """Return an exception and those before it, the oldest first: [(frames, message)].
-
-    Frames lack their source, because only the process of the check has that of a notebook.
-    """
-    chain: list[Any] = []
-    each: BaseException | None = failure
-    while each is not None and len(chain) < 5:
-        message = "".join(traceback.format_exception_only(each)).strip()
-        message = message.removeprefix(f"{__name__}.")[:_TEXT_MAX]
-        chain.insert(0, (_frames(traceback.walk_tb(each.__traceback__)), message))
-        member = next(iter(getattr(each, "exceptions", ())), None)
-        each = member or each.__cause__ or (None if each.__suppress_context__ else each.__context__)
-    return chain
-
-
-def _frames(stack: Iterable[tuple[FrameType, int]]) -> list[Any]:
-    """Return (file, line, function) of the frames of the program."""
-    frames = [(frame.f_code.co_filename, line, frame.f_code.co_name) for frame, line in stack]
-    ours = (PACKAGE, *asyncio.__path__, selectors.__file__)
-    return [each for each in frames if not each[0].startswith(ours)][-_FRAMES_MAX:]

@@ -7,15 +7,20 @@ That works in any language, and for a client that died before it got the answer.
 from __future__ import annotations
 
 import contextlib
+import time
 from collections.abc import Iterable
 from datetime import datetime
 from typing import NamedTuple
 
 from paxledger.client.blocking import Client
+from paxledger.coordination.leases import LeaseStatus
 from paxledger.errors import Error, NotFound
 from paxledger.lab.gate import Gate
 
 _COMMAND_BYTES = 96  # This much of a command identifies it by session and sequence number.
+_HEADER_BYTES = 40
+_EXPIRY_LATE_S = 3.0
+_POLL_S = 0.1
 
 
 class Command(NamedTuple):
@@ -58,11 +63,36 @@ def end_leases(db: Client, gate: Gate, known: Iterable[int] | None, *, searches:
     with contextlib.suppress(Error):  # After an error, the leases expire by themselves.
         ended += sum(each.result() for each in [db.futures.revoke(n) for n in known or ()])
         for lease in db.leases() if searches else ():
-            is_owned = known is None and lease.id.to_bytes(8, "little") in gate.sent
-            if not is_owned and lease.keys and is_internal(lease.keys[0]):
-                with contextlib.suppress(NotFound):
-                    created = db.entry(lease.keys[0], codec="bytes").created
-                    is_owned = command_of(db, created or 0).has_passed(gate)
-            if is_owned and db.revoke(lease.id):
-                ended += 1
+            with contextlib.suppress(NotFound):  # Its key is gone.
+                if _is_renewed_by(db, gate, lease, by_name=known is None) and db.revoke(lease.id):
+                    ended += 1
     return ended
+
+
+def _is_renewed_by(db: Client, gate: Gate, lease: LeaseStatus, *, by_name: bool) -> bool:
+    """A time to live does not depend on its client: that of a put, a message's id or a timer."""
+    number = lease.id.to_bytes(8, "little")
+    if not lease.keys:
+        return by_name and number in gate.sent
+    key = lease.keys[0]
+    if "#lock/" in key or (is_internal(key) and "#held/" in key):
+        return command_of(db, db.entry(key, codec="bytes").created or 0).has_passed(gate)
+    if is_internal(key) or not by_name or number not in gate.sent:
+        return False
+    # The same bytes may have been another number, so look at the command that wrote the key.
+    command = command_of(db, db.entry(key, codec="bytes").revision)
+    return number in command.encoded[_HEADER_BYTES:] and command.has_passed(gate)
+
+
+def await_expiry(db: Client, ttl: float) -> None:
+    """Wait for `ttl` seconds, and until the present leases with that time to live have ended.
+
+    An election delays their end. The wait for it is limited, because a client may renew one.
+    """
+    due = time.monotonic() + ttl
+    with contextlib.suppress(Error):
+        leases = {each.id for each in db.leases() if each.ttl == ttl and each.key_count}
+        while time.monotonic() < due and not db.closed:
+            time.sleep(_POLL_S)
+        while time.monotonic() < due + _EXPIRY_LATE_S and any(e.id in leases for e in db.leases()):
+            time.sleep(_POLL_S)

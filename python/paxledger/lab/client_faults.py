@@ -8,15 +8,21 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from random import Random
 from typing import Any, NamedTuple
 
+from paxledger.check_runner.strikes import STALL
 from paxledger.lab.schedule import CLIENT_FAULTS, Action, at, parse
 
 # The names of faults of nodes, with their actions.
 NODE_FAULTS = {"kill_node": "kill", "pause_node": "pause", "partition": "isolate"}
 KINDS = (*CLIENT_FAULTS, *NODE_FAULTS)
+# The names of faults of the whole cluster, with their seconds.
+CLUSTER_FAULTS = {"lag_follower": 0.4, "lose_majority": 0.8}
+# By default these are tried too, but a check can be ok without them.
+OPTIONAL_KINDS = (STALL, *CLUSTER_FAULTS)
 
 _DURATION_S = 0.3
 _WORKER_FAULTS_PER_S = 2.5  # This rate applies to each worker.
 _NODE_FAULT_EVERY_S = 2.5
+_CLUSTER_FAULT_EVERY_S = {"lag_follower": 5.0, "lose_majority": 10.0}
 _CALLS_MAX = 12
 
 
@@ -28,6 +34,7 @@ class ClientFault(NamedTuple):
         call: It strikes at this call from its time on, counted from 1.
         line: Only calls in this line of the source count; 0 for all.
         inside: It strikes when the request is sent, and not before the call.
+        request: It strikes at this request of a run of a command, counted from 1; 0 for any.
     """
 
     kind: str
@@ -36,6 +43,7 @@ class ClientFault(NamedTuple):
     call: int = 1
     line: int = 0
     inside: bool = False
+    request: int = 0
 
     @classmethod
     def of(cls, action: Action, known: Collection[str] | None = None) -> ClientFault | None:
@@ -43,13 +51,12 @@ class ClientFault(NamedTuple):
         if not isinstance(action.action, str):
             return None
         kind, names, options = parse(action.action)
-        if kind not in CLIENT_FAULTS:
+        if kind not in (*CLIENT_FAULTS, STALL):
             return None
-        types = {"call": int, "line": int, "inside": bool}
+        types = {"call": int, "line": int, "inside": bool, "request": int}
         if len(names) > 1 or any(type(v) is not types.get(k) for k, v in options.items()):
-            raise ValueError(
-                f"{action.action!r}: use {kind} [WHO] [--call=N] [--line=N] [--inside]"
-            )
+            usage = "[WHO] [--call=N] [--line=N] [--request=N] [--inside]"
+            raise ValueError(f"{action.action!r}: use {kind} {usage}")
         if names and known is not None and names[0] not in known:
             raise ValueError(f"{action.action!r}: there is no {names[0]!r}, only {sorted(known)}")
         return cls(kind, "".join(names), action.duration or _DURATION_S, **options)
@@ -63,11 +70,25 @@ class ClientFault(NamedTuple):
             words.append(f"--call={self.call}")
         if self.line:
             words.append(f"--line={self.line}")
+        if self.request:
+            words.append(f"--request={self.request}")
         if self.inside:
             words.append("--inside")
         text = " ".join(words)
         duration = None if self.kind == "lose_reply" else self.duration
         return at(round(time, 3), text, duration=duration)
+
+
+def cluster_fault_of(action: Action) -> str | None:
+    """Return the name of a fault of the whole cluster, or else None. Raises ValueError."""
+    if not isinstance(action.action, str):
+        return None
+    kind, arguments, options = parse(action.action)
+    if kind not in CLUSTER_FAULTS:
+        return None
+    if arguments or options:
+        raise ValueError(f"{action.action!r}: {kind} takes no arguments")
+    return kind
 
 
 class Planned(NamedTuple):
@@ -87,12 +108,14 @@ def split(faults: Any, possible: Sequence[str]) -> tuple[list[str], list[Action]
         raise TypeError(f"faults must be names or a schedule, not {faults!r:.60}; [] is none")
     listed = list(faults)
     names = [each for each in listed if not isinstance(each, Action)]
-    for name in names:
-        if name not in KINDS:
-            raise ValueError(f"unknown fault: {name!r}; use {', '.join(KINDS)}, or lab.at(…)")
+    known = (*KINDS, *OPTIONAL_KINDS)
+    actions = [each for each in listed if isinstance(each, Action)]
+    for name in (*names, *filter(None, map(cluster_fault_of, actions))):
+        if name not in known:
+            raise ValueError(f"unknown fault: {name!r}; use {', '.join(known)}, or lab.at(…)")
         if name not in possible:
             raise ValueError(f"this cluster cannot have {name!r}, only {', '.join(possible)}")
-    return list(dict.fromkeys(names)), [each for each in listed if isinstance(each, Action)]
+    return list(dict.fromkeys(names)), actions
 
 
 def plan(
@@ -102,6 +125,7 @@ def plan(
     planned = [
         *_draw_client_faults([n for n in names if n in CLIENT_FAULTS], workers, duration, seed),
         *_draw_node_faults([n for n in names if n in NODE_FAULTS], duration, seed),
+        *_draw_cluster_faults([n for n in names if n in CLUSTER_FAULTS], duration, seed),
     ]
     for action in actions:
         times = itertools.count(action.time, action.interval) if action.interval else [action.time]
@@ -142,3 +166,14 @@ def _draw_node_faults(kinds: list[str], duration: float, seed: int) -> Iterator[
         time = round((number + random.uniform(0.3, 0.6)) * share, 3)
         text = f"{NODE_FAULTS[kind]} {random.choice(['leader', 'leader', 'follower'])}"
         yield Planned(at(time, text, duration=max(0.001, round(min(0.7, share * 0.4), 3))), kind)
+
+
+def _draw_cluster_faults(kinds: list[str], duration: float, seed: int) -> Iterator[Planned]:
+    """Yield each kind at least once. A lag comes early, while all clients use the first node."""
+    random = Random(f"{seed}/cluster")
+    for kind in kinds:
+        count = max(1, int(duration / _CLUSTER_FAULT_EVERY_S[kind]))
+        phase = (0.03, 0.06) if kind == "lag_follower" else (0.2, 0.3)
+        for number in range(count):
+            time = round((number + random.uniform(*phase)) * duration / count, 3)
+            yield Planned(at(time, kind, duration=CLUSTER_FAULTS[kind]), kind)

@@ -10,6 +10,7 @@ from __future__ import annotations
 import contextlib
 import socket
 import threading
+from collections.abc import Callable
 
 from paxledger.lab.threads import in_thread
 
@@ -26,16 +27,22 @@ class Gate:
             its own, in whichever language it is written.
         is_used: Whether it has sent any on a route that is `faulty`.
         replies_to_pass: One reply is lost after so many; None once that has happened.
+        holds_reply: Whether a cut holds back bytes of a server.
+        observer: Makes a function for each connection of a `faulty` route. That function sees the
+            client's bytes before they pass, so it can `cut` in time.
     """
 
     def __init__(self) -> None:
         self.sent = bytearray()
         self.is_used = False
         self.replies_to_pass: int | None = None
-        self._open = threading.Event()
-        self._open.set()
+        self.holds_reply = False
+        self.observer: Callable[[], Callable[[bytes], None]] | None = None
+        self._passes_requests = threading.Event()
+        self._passes_replies = threading.Event()
+        self.mend()
         self._lock = threading.Lock()  # It guards the next two, and `replies_to_pass`.
-        self._sockets: set[socket.socket] = set()
+        self._sockets: dict[socket.socket, bool] = {}  # The value tells whether faults affect it.
         self._is_closed = False
 
     def route(self, endpoint: str, *, faulty: bool = True) -> str:
@@ -46,7 +53,7 @@ class Gate:
         scheme, _, address = endpoint.partition("://")
         host, _, port = address.rpartition(":")
         listener = socket.create_server(("127.0.0.1", 0))
-        self._keep(listener)
+        self._keep(listener, faulty=False)
 
         def accept() -> None:
             with contextlib.suppress(OSError):  # The gate was closed.
@@ -57,13 +64,29 @@ class Gate:
         in_thread(accept)
         return address
 
-    def cut(self) -> None:
+    @property
+    def is_cut(self) -> bool:
+        """Whether it holds bytes back in any direction."""
+        return not self._passes_replies.is_set()
+
+    def cut(self, *, replies_only: bool = False) -> None:
         """Hold all bytes back, as TCP does while a network is down."""
-        self._open.clear()
+        self._passes_replies.clear()
+        if not replies_only:
+            self._passes_requests.clear()
 
     def mend(self) -> None:
         """End a cut, and deliver the bytes that were held back."""
-        self._open.set()
+        self._passes_requests.set()
+        self._passes_replies.set()
+        self.holds_reply = False
+
+    def reset(self) -> None:
+        """End a cut by closing the client's connections, which loses the bytes held back."""
+        with self._lock:
+            sockets = [each for each, is_faulty in self._sockets.items() if is_faulty]
+        self._drop(*sockets)
+        self.mend()
 
     def close(self) -> None:
         """End all connections and threads."""
@@ -74,10 +97,10 @@ class Gate:
         self.mend()
 
     def _relay(self, client: socket.socket, target: tuple[str, int], faulty: bool) -> None:
-        self._keep(client)
+        self._keep(client, faulty)
         try:
             server = socket.create_connection(target, _CONNECT_S)
-            self._keep(server)
+            self._keep(server, faulty)
             for each in (client, server):
                 each.settimeout(None)
                 each.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -90,6 +113,8 @@ class Gate:
     def _pump(
         self, source: socket.socket, sink: socket.socket, faulty: bool, *, is_reply: bool
     ) -> None:
+        passes = self._passes_replies if is_reply else self._passes_requests
+        observe = self.observer() if self.observer and faulty and not is_reply else None
         with contextlib.suppress(OSError):
             while chunk := source.recv(_CHUNK):
                 if not is_reply:
@@ -99,8 +124,12 @@ class Gate:
                         del self.sent[: _SENT_MAX // 2]
                 elif faulty and self.replies_to_pass is not None and self._loses_reply():
                     break
-                if faulty and not self._open.is_set():
-                    self._open.wait()
+                if observe is not None:
+                    observe(chunk)
+                if faulty and not passes.is_set():
+                    if is_reply:
+                        self.holds_reply = True
+                    passes.wait()
                 sink.sendall(chunk)
         self._drop(source, sink)
 
@@ -110,12 +139,12 @@ class Gate:
             self.replies_to_pass = passing - 1 if passing else None
             return passing == 0
 
-    def _keep(self, connection: socket.socket) -> None:
+    def _keep(self, connection: socket.socket, faulty: bool) -> None:
         with self._lock:
             if self._is_closed:
                 connection.close()
             else:
-                self._sockets.add(connection)
+                self._sockets[connection] = faulty
 
     def _drop(self, *connections: socket.socket) -> None:
         for each in connections:
@@ -123,4 +152,5 @@ class Gate:
                 each.shutdown(socket.SHUT_RDWR)  # Unlike close(), this wakes the threads.
             each.close()
         with self._lock:
-            self._sockets.difference_update(connections)
+            for each in connections:
+                self._sockets.pop(each, None)

@@ -26,7 +26,8 @@ FAULTS = "kill pause cut partition isolate drop delay duplicate reorder crash".s
 ACTIONS = [*FAULTS, *"stop start restart resume wipe reconnect heal".split()]
 ACTIONS += ["disk_fault", "clock_fault"]  # Only simulated clusters have these.
 CLIENT_FAULTS = ("kill_client", "pause_client", "cut_client", "lose_reply")
-ACTIONS += CLIENT_FAULTS
+CHECK_FAULTS = ("stall_client", "lose_majority", "lag_follower")  # Only `check` has these.
+ACTIONS += [*CLIENT_FAULTS, *CHECK_FAULTS]
 _NODE_PARAMETERS = ("node", "a", "b", "groups")
 _ROLES = ("leader", "follower", "random")
 
@@ -46,7 +47,7 @@ class Action(BaseModel):
     def _check(self) -> Action:
         if isinstance(self.action, str):
             name, _, _ = parse(self.action)
-            lasting = [*FAULTS, *(each for each in CLIENT_FAULTS if each != "lose_reply")]
+            lasting = [n for n in (*FAULTS, *CLIENT_FAULTS, *CHECK_FAULTS) if n != "lose_reply"]
             if self.duration is not None and name not in lasting:
                 raise ValueError(f"{name!r} has no duration; only {', '.join(lasting)} have one")
         return self
@@ -69,6 +70,7 @@ def at(time: float, action: str | Callable[[Any], Any], *, duration: float | Non
             an id, "leader", "follower" or "random". Or a function that takes the cluster.
             Or a fault of a client: "kill_client", "pause_client", "cut_client" or "lose_reply",
             with the name of a workload, a role or a worker, or else for a random one.
+            `check` also takes "stall_client", "lose_majority" and "lag_follower".
         duration: Seconds after which the fault is undone.
 
     Example:
@@ -122,7 +124,7 @@ def parse(text: str) -> tuple[str, list[Any], dict[str, Any]]:
             name, _, value = word[2:].partition("=")
             options[name.replace("-", "_")] = _value(value) if value else True
         else:
-            arguments.append(word if words[0] in CLIENT_FAULTS else _value(word))
+            arguments.append(word if words[0] in CLIENT_FAULTS + CHECK_FAULTS else _value(word))
     if words[0] == "partition":
         groups = itertools.groupby(arguments, lambda word: word == "|")
         arguments = [list(group) for separator, group in groups if not separator]
@@ -229,6 +231,8 @@ class Player:
 
     def _bind(self, text: str) -> tuple[Callable[..., Any], inspect.BoundArguments]:
         name, arguments, options = parse(text)
+        if name in CHECK_FAULTS:
+            raise ValueError(f"{text!r}: only lab.check has this fault")
         method = getattr(self._cluster, name, None)
         if method is None:
             raise ValueError(f"{text!r}: this cluster has no {name!r}")

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import asyncio
 import base64
-import inspect
 import os
 import re
 import shlex
@@ -19,38 +18,19 @@ from typing import Any
 from xml.etree import ElementTree
 
 import pytest
+from small_checks import LONG, PAIRS, check, count, line_of
 
 import paxledger
-from cluster import ROOT
 from paxledger import lab
 from paxledger.lab import client_faults
 from paxledger.programs import find_program
 
-sys.path.append(str(ROOT / "bench"))
-
-from mistakes import PAIRS  # noqa: E402
-
-LONG = 120
 IN_CI = ("lock-without-guard", "retry-after-unknown")
-
-
-def check(program: Any, **options: Any) -> lab.Report:
-    cheap = {"nodes": 1, "workers": 1, "faults": [], "duration": LONG, "patience": 60}
-    return lab.check(program, **{**cheap, "codec": "json", "timeout": 60, **options})
-
-
-def line_of(function: Any, text: str) -> int:
-    lines, first = inspect.getsourcelines(function)
-    return first + next(number for number, line in enumerate(lines) if text in line)
 
 
 def transfer(db: paxledger.Client) -> None:
     db.put("alice", db.get("alice") - 1)
     db.put("bob", db.get("bob") + 1)
-
-
-def count(db: paxledger.Client) -> None:
-    db.increment("n")
 
 
 @pytest.mark.parametrize(
@@ -59,13 +39,12 @@ def count(db: paxledger.Client) -> None:
 def test_a_classic_mistake_is_found_and_its_twin_passes(name: str) -> None:
     pair = PAIRS[name]
     found = pair.check(repaired=False, seed=1, duration=20 if "at_end" in pair.settings else LONG)
-    assert found.verdict == "failed", str(found)
-    assert found.cause == next(
-        (n for n in ("always", "at_end") if n in pair.settings), "AssertionError"
-    )
+    assert found.verdict == "failed" and pair.is_found_by(found), str(found)
     twin = pair.check(repaired=True, seed=1, duration=2, patience=60)
     assert twin.ok, str(twin)
-    assert {each.kind for each in twin.faults} == set(client_faults.KINDS)
+    struck = {each.kind for each in twin.faults}
+    assert struck >= set(client_faults.KINDS)
+    assert twin.untried.keys() == set(client_faults.OPTIONAL_KINDS) - struck
 
 
 def test_the_report_names_the_first_bad_revision_its_writer_and_its_line() -> None:
@@ -236,7 +215,10 @@ def test_a_run_without_progress_or_without_a_requested_fault_is_inconclusive() -
         spared.shrink()
 
 
-def test_a_command_gets_the_nodes_and_an_etcd_front_and_is_named_as_the_writer() -> None:
+def test_a_command_gets_the_nodes_and_an_etcd_front_and_is_named_as_the_writer(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setenv("ETCD_CERT_FILE", "/no/such/file")  # The fronts must not read it.
     put = (
         "import json, os, urllib.request as u; "
         "u.build_opener(u.ProxyHandler({})).open(os.environ['ETCD_ENDPOINTS'] + '/v3/kv/put', "

@@ -87,6 +87,8 @@ async def lazy(state: Any) -> bool:
         (put, {"cluster": "cluster.yaml"}, TypeError, "must be a paxledger.Cluster"),
         (put, {"faults": ["flood"]}, ValueError, "unknown fault: 'flood'; use kill_client"),
         (put, {"faults": "partition"}, ValueError, "this cluster cannot have 'partition'"),
+        (put, {"faults": lab.at(1, "lose_majority")}, ValueError, "cannot have 'lose_majority'"),
+        (put, {"faults": lab.at(1, "lag_follower 2")}, ValueError, "takes no arguments"),
         (put, {"faults": lab.at(1, "kill_client x")}, ValueError, "there is no 'x'"),
         (put, {"faults": lab.at(1, "cut_client --soon")}, ValueError, r"use cut_client \[WHO\]"),
         (put, {"always": lambda state: state["n"]}, ValueError, "(?s)false before any.*KeyError"),

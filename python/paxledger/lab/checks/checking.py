@@ -12,11 +12,13 @@ from typing import Any
 from paxledger.cluster.local import Cluster
 from paxledger.codecs import Codec, find_codec
 from paxledger.lab.checks.findings import Calls
+from paxledger.lab.checks.invariants import SavedInvariants
 from paxledger.lab.checks.oracle import check_invariant
 from paxledger.lab.checks.report import Report
 from paxledger.lab.checks.roles import pickled, roles_of
+from paxledger.lab.checks.setup import Setup
 from paxledger.lab.checks.shrinking import shrink
-from paxledger.lab.checks.trial import Setup, Trial
+from paxledger.lab.checks.trial import Trial
 from paxledger.lab.checks.verdict import report_of
 from paxledger.lab.schedule import Action
 from paxledger.transport.arguments import encode_value
@@ -56,8 +58,8 @@ def check(
         duration: Seconds of faults.
         seed: Determines the faults, but not the timing; None for a random one.
         faults: Names, or actions of `at` and `every`; by default all kinds. The names are
-            "kill_client", "pause_client", "cut_client", "lose_reply", "kill_node", "pause_node"
-            and "partition".
+            "kill_client", "pause_client", "stall_client", "cut_client", "lose_reply", "kill_node",
+            "pause_node", "partition", "lose_majority" and "lag_follower".
         cluster: Use this one, and heal it at the end. By default a temporary one.
         nodes: The number of nodes of the temporary cluster.
         timeout: The timeout of the clients, in seconds.
@@ -108,10 +110,10 @@ def check(
         timeout=timeout,
         patience=patience,
     )
-    return _run(setup)
+    return _run(setup, SavedInvariants(setup))
 
 
-def _run(setup: Setup) -> Report:
+def _run(setup: Setup, invariants: SavedInvariants) -> Report:
     begun = time.monotonic()
     try:
         with contextlib.ExitStack() as stack:
@@ -124,5 +126,14 @@ def _run(setup: Setup) -> Report:
             )
     except KeyboardInterrupt:
         raise KeyboardInterrupt("the check was interrupted; its processes have ended") from None
-    report._shrink = lambda timeout: shrink(report, again, _run, timeout)
+    opening = trial.oracle.opening
+
+    def run_again(smaller: Setup) -> Report:
+        return _run(invariants.restored(smaller), invariants)
+
+    def shrink_report(timeout: float) -> Report:
+        invariants.require_no_memory(opening)
+        return shrink(report, again, run_again, timeout)
+
+    report._shrink = shrink_report
     return report

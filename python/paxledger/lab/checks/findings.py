@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
+from paxledger.check_runner.failures import Excuse
 from paxledger.lab.checks import sources
 from paxledger.lab.schedule import Action
+from paxledger.transport.arguments import key_like
 
 
 @dataclass(frozen=True)
@@ -79,6 +81,61 @@ class Call:
 
 
 @dataclass
+class Trouble:
+    """An exception of a worker, or its end.
+
+    Attributes:
+        since: When the call, the command or the job began that failed.
+        victim: The thread, task or job that it has killed; empty if the function raised it.
+    """
+
+    worker: str
+    name: str
+    text: str
+    time: float
+    since: float
+    excuse: int = Excuse.NONE
+    victim: str = ""
+
+
+@dataclass
+class Attempt:
+    """An attempt at a job that raised an exception; without `trouble`, one that was rejected.
+
+    Attributes:
+        key: The key that exists while the job is open.
+        token: The revision at which the worker got the job.
+    """
+
+    key: str
+    token: int
+    trouble: Trouble | None = None
+
+
+@dataclass(eq=False)
+class LockWait:
+    """A thread, a task or a command that waits for the lock `name`.
+
+    Attributes:
+        held: The names of the locks that it holds, each with its key.
+        is_final: Whether nothing else in its process could end the wait or release these locks.
+    """
+
+    start: float
+    worker: str
+    name: bytes
+    held: dict[bytes, bytes]
+    is_final: bool = False
+    file: str = ""
+    line: int = 0
+
+    def __str__(self) -> str:
+        held = ", ".join(repr(key_like("", name)) for name in self.held)
+        place = f" at {sources.place(self.file, self.line)}" if self.file else ""
+        return f"{self.worker} holds {held}, and waits for {key_like('', self.name)!r}{place}"
+
+
+@dataclass
 class Span:
     """A bar of the timeline: "calls", "leader", or the kind of a fault."""
 
@@ -116,6 +173,7 @@ class Strike(Span):
 _VERBS = {
     "kill_client": "killed",
     "pause_client": "paused",
+    "stall_client": "paused beyond its time to live",
     "cut_client": "cut off",
     "lose_reply": "lost a reply",
 }

@@ -7,7 +7,7 @@ import os
 import socket
 import subprocess
 import time
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 
 from paxledger.cluster.ports import PortBlock
 from paxledger.errors import ProcessError
@@ -17,8 +17,14 @@ from paxledger.programs import find_program
 _START_S = 30.0
 
 
+def rotated(endpoints: Sequence[str], number: int) -> list[str]:
+    """Let each command begin with another node, so that one of them meets a follower that lags."""
+    first = -number % len(endpoints)
+    return [*endpoints[first:], *endpoints[:first]]
+
+
 def start_fronts(
-    gates: Sequence[Gate], endpoints: Iterable[str], stack: contextlib.ExitStack
+    gates: Sequence[Gate], endpoints: Sequence[str], stack: contextlib.ExitStack
 ) -> list[str]:
     """Return a URL for each gate; none if the package was built without the front.
 
@@ -30,10 +36,10 @@ def start_fronts(
         return []
     ports = stack.enter_context(contextlib.closing(PortBlock()))
     started = []
-    for gate in gates:
+    for number, gate in enumerate(gates):
         port = ports.take()
         url = gate.route(f"http://127.0.0.1:{port}")
-        nodes = ",".join(gate.route(each, faulty=False) for each in endpoints)
+        nodes = ",".join(gate.route(each, faulty=False) for each in rotated(endpoints, number))
         options = ["--listen", f"127.0.0.1:{port}", "--advertise-client-urls", url]
         options += ["--endpoints", nodes, "--die-with-parent", str(os.getpid())]
         options.append("--ignore-environment")

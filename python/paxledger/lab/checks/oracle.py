@@ -8,16 +8,18 @@ from collections.abc import Callable
 from types import MappingProxyType
 from typing import Any
 
-from paxledger.check_runner.worker import chain_of
+from paxledger.check_runner.failures import chain_of
 from paxledger.client.blocking import Client
 from paxledger.codecs import Codec, Lenient
 from paxledger.errors import Timeout
 from paxledger.keys.entries import Change
 from paxledger.lab.authors import is_internal
 from paxledger.lab.checks import sources
+from paxledger.lab.checks.jobs import Jobs
 from paxledger.lab.checks.roles import takes
 
 _SILENCE_MAX_S = 30.0
+_OPENING_CHANGES_MAX = 100
 
 
 def complaint_of(invariant: Callable[..., Any], *arguments: Any) -> str | None:
@@ -46,6 +48,39 @@ def check_invariant(invariant: Any, name: str, counts: tuple[int, ...], argument
         raise TypeError(f"{name} must be a plain function of {arguments}, not {invariant!r:.60}")
 
 
+def _apply(changes: list[Change], state: dict[str, Any]) -> None:
+    for change in changes:
+        if change.deleted:
+            state.pop(change.key, None)
+        else:
+            state[change.key] = change.value
+
+
+class Opening:
+    """The initial state of a run, and the first revisions that its invariant accepted."""
+
+    def __init__(self, state: dict[str, Any]) -> None:
+        self._state = dict(state)
+        self._revisions: list[list[Change]] = [[]]
+        self._room = _OPENING_CHANGES_MAX
+
+    def add(self, changes: list[Change]) -> None:
+        """Keep the changes of the next revision, if there is room."""
+        if self._room > 0:
+            self._revisions.append(changes)
+            self._room -= max(1, len(changes))
+
+    def complaint_of(self, always: Callable[..., Any]) -> str | None:
+        """Judge them again, and return why the invariant does not hold, or None."""
+        state = dict(self._state)
+        for changes in self._revisions:
+            _apply(changes, state)
+            further = [] if takes(always, 1) else [changes]
+            if complaint := complaint_of(always, MappingProxyType(state), *further):
+                return complaint
+        return None
+
+
 class Oracle:
     """Follows all keys, from the present revision up to the first that breaks the invariant.
 
@@ -53,6 +88,10 @@ class Oracle:
         state: The keys and their decoded values, without the keys of locks and topics.
         initial: The stored values at the start, of all keys without a lease.
         held: The keys of messages that a consumer has.
+        delayed: The keys of messages and retries that are not due yet.
+        locks: The keys of those who hold a lock or wait for one.
+        jobs: What has become of the messages of groups.
+        opening: The beginning of the run.
         revision: The revision of `state`.
         count: The number of revisions that were judged.
         changes: The changes that `revision` made.
@@ -71,6 +110,10 @@ class Oracle:
         self._state = {e.key: reader.decode(e.value) for e in entries if not is_internal(e.key)}
         self.state = MappingProxyType(self._state)
         self.held: set[str] = set()
+        self.delayed: set[str] = set()
+        self.locks: set[str] = set()
+        self.jobs = Jobs()
+        self.opening = Opening(self._state)
         self.count = 0
         self.seconds = 0.0
         self.changes: list[Change] = []
@@ -100,22 +143,29 @@ class Oracle:
             return False
         self.revision = batch[0].revision
         self.count = self.count + 1
-        self.changes = []
-        for change in batch:
-            if not is_internal(change.key):
-                self.changes.append(change)
-                if change.deleted:
-                    self._state.pop(change.key, None)
-                else:
-                    self._state[change.key] = change.value
-            elif "#held/" in change.key:
-                if change.deleted:
-                    self.held.discard(change.key)
-                else:
-                    self.held.add(change.key)
+        self.changes = [each for each in batch if not is_internal(each.key)]
+        _apply(self.changes, self._state)
+        if len(self.changes) < len(batch):
+            self._follow_internal([each for each in batch if is_internal(each.key)])
         self.complaint = self._ask()
+        if self.complaint is None:
+            self.opening.add(self.changes)
         self.seconds += time.monotonic() - start
         return True
+
+    def _follow_internal(self, changes: list[Change]) -> None:
+        self.jobs.apply(changes)
+        for part, keys in (
+            ("#held/", self.held),
+            ("#delayed/", self.delayed),
+            ("#topic/delayed/", self.delayed),
+            ("#lock/", self.locks),
+        ):
+            for change in (each for each in changes if part in each.key):
+                if change.deleted:
+                    keys.discard(change.key)
+                else:
+                    keys.add(change.key)
 
     def _ask(self) -> str | None:
         if self._always is None:

@@ -39,7 +39,7 @@ class Report:
     Attributes:
         verdict: "ok", "failed" or "inconclusive".
         reason: Why, in one line.
-        cause: What failed: "always", "at_end", "exit", or the name of an exception.
+        cause: What failed: "always", "at_end", "exit", "deadlock", or the name of an exception.
         revision: The first revision that broke `always`.
         changes: The changes of that revision.
         writer: The worker that wrote it, or that raised the exception.
@@ -60,6 +60,8 @@ class Report:
         duration: The seconds until the workers stopped, or until something failed.
         started_in: Seconds from the call of `check` until the workers began.
         judged_in: Seconds spent on replaying revisions and asking the invariants.
+        untried: The default faults that could not strike, each with the reason.
+        dead_jobs: How many messages became dead letters, also by `reject` or by faults.
     """
 
     seed: int
@@ -86,6 +88,8 @@ class Report:
     faults: list[Strike] = field(default_factory=list)
     lanes: dict[str, list[Span]] = field(default_factory=dict)
     _shrink: Callable[[float], Report] | None = None
+    untried: dict[str, str] = field(default_factory=dict)
+    dead_jobs: int = 0
 
     @property
     def ok(self) -> bool:
@@ -101,13 +105,14 @@ class Report:
         """Look for the fewest faults and workers that fail in the same way, and return that report.
 
         Each attempt is a short check on a new cluster. Timing differs between runs, so the result
-        is small, but may not be the smallest.
+        is small, but may not be the smallest. Each gets a copy of the invariants as they were
+        before the check.
 
         Args:
             timeout: Seconds after which it starts no further attempt.
 
         Raises:
-            ValueError: The check has not failed.
+            ValueError: The check has not failed, or `always` has a memory that cannot be copied.
         """
         if self.verdict != "failed" or self._shrink is None:
             raise ValueError(f"only a failed check can be shrunk; this one is {self.verdict}")
@@ -201,10 +206,15 @@ class Report:
         roles = ", ".join(f"{count} × {name}" for name, count in self.workers.items())
         excused = ", ".join(f"{count:,} {name}" for name, count in self.excused.items())
         ended = f"{self.calls.done:,} returned, {self.calls.unknown:,} cut short"
+        dead = f", {plural(self.dead_jobs, 'dead job')}" if self.dead_jobs else ""
+        untried: dict[str, list[str]] = {}
+        for kind, reason in self.untried.items():
+            untried.setdefault(reason, []).append(kind)
         return [
             ["workers", f"{roles}, for {self.duration:.2f} s"],
             ["calls", ended + (f" ({excused} after faults)" if excused else "")],
-            ["judged", plural(self.revisions, "revision")],
+            ["judged", plural(self.revisions, "revision") + dead],
             ["faults", ", ".join(f"{n} {kind}" for kind, n in sorted(kinds.items())) or "none"],
+            *(["not tried", f"{', '.join(names)}: {why}"] for why, names in untried.items()),
             ["seed", f"{self.seed}; it repeats the faults, but not the timing"],
         ]

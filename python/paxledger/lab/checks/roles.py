@@ -118,17 +118,40 @@ def pickled(roles: Mapping[str, Role], codec: str | Codec) -> bytes:
     Functions of the modules that call `check` are copied, as those of a notebook are. To import a
     test or a script again would be slow, may be impossible, and would run its check once more.
     """
+    names = {module_of(each) for each in (*(role.program for role in roles.values()), codec)}
+    names &= {frame.f_globals.get("__name__") for frame, _ in traceback.walk_stack(None)}
+    programs = {name: each.program for name, each in roles.items()}
+    try:
+        return pickle_by_value((programs, codec), names)
+    except ImportError:
+        raise
+    except Exception as error:
+        raise TypeError(
+            f"cannot send {', '.join(roles)} to worker processes: {error}. Use the client that the "
+            "function gets, and open files, locks and connections inside of it"
+        ) from error
+
+
+def module_of(function: Any) -> str | None:
+    """Return the name of the module that defines a function, also within a `partial`."""
+    return getattr(getattr(function, "func", function), "__module__", None)
+
+
+def pickle_by_value(
+    content: Any, names: set[str | None], share: Callable[[Any], Any] | None = None
+) -> bytes:
+    """Pickle with copies of the functions of the named modules. `share` is `persistent_id`."""
     try:
         import cloudpickle
     except ImportError as error:
         raise ImportError(f"lab.check: {error}; run `pip install cloudpickle`") from error
-    functions = [getattr(role.program, "func", role.program) for role in roles.values()]
-    names = {getattr(each, "__module__", None) for each in (*functions, codec)}
-    names &= {frame.f_globals.get("__name__") for frame, _ in traceback.walk_stack(None)}
-    names -= set(cloudpickle.list_registry_pickle_by_value())
+    names = names - set(cloudpickle.list_registry_pickle_by_value())
     modules = [module for name, module in list(sys.modules.items()) if name in names]
 
     class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
+        def persistent_id(self, value: Any) -> Any:
+            return None if share is None else share(value)
+
         def reducer_override(self, value: Any) -> Any:
             if isinstance(value, CodeType):  # cloudpickle may leave out the name of its file
                 return marshal.loads, (marshal.dumps(value),)
@@ -138,13 +161,8 @@ def pickled(roles: Mapping[str, Role], codec: str | Codec) -> bytes:
     for module in modules:
         cloudpickle.register_pickle_by_value(module)
     try:
-        Pickler(file).dump(({name: each.program for name, each in roles.items()}, codec))
+        Pickler(file).dump(content)
         return file.getvalue()
-    except Exception as error:
-        raise TypeError(
-            f"cannot send {', '.join(roles)} to worker processes: {error}. Use the client that the "
-            "function gets, and open files, locks and connections inside of it"
-        ) from error
     finally:
         for module in modules:
             cloudpickle.unregister_pickle_by_value(module)

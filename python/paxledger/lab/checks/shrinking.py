@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from paxledger.lab.checks.findings import Strike
 from paxledger.lab.checks.report import Report
-from paxledger.lab.checks.trial import Setup
+from paxledger.lab.checks.setup import Setup
 from paxledger.lab.schedule import at
 
 _LEAD_S = 0.2  # A run lasts this long before its first fault.

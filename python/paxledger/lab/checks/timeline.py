@@ -28,8 +28,10 @@ _LOOKS = {
     "kill_node": _KILLED,
     "pause_client": _PAUSED,
     "pause_node": _PAUSED,
+    "stall_client": _PAUSED,
     "cut_client": _CUT,
     "partition": _CUT,
+    "lag_follower": _Look("B", "#CC79A7", "behind"),
     "lose_reply": _Look("L", "#009E73", "reply lost"),
 }
 _COLUMNS = 72

@@ -2,7 +2,7 @@
 
 1. Start the cluster, store the initial data, and start the workers.
 2. Inject the planned faults. After `duration`, retry each requested kind that has not struck yet.
-3. Heal the cluster.
+3. Heal the cluster, and wait for the retries of jobs that have failed.
 4. Stop the workers. Roles that drain stop last, when nothing is written any more.
 5. Judge the remaining revisions.
 
@@ -10,62 +10,42 @@ Throughout, the calling thread polls the workers, arms their faults and feeds th
 nodes can block for seconds, so they have a thread of their own. Another one samples the leader.
 
 A correct program may see errors such as Timeout during a fault. So such an exception is *excused*
-if a fault was in effect shortly before. Any other one ends the trial as a failure.
+if a fault was in effect shortly before. Any other one ends the trial as a failure; in a job, only
+if the job dies of it.
 """
 
 from __future__ import annotations
 
 import contextlib
+import math
 import threading
 import time
-from collections import Counter, deque
-from collections.abc import Callable, Mapping
+from collections import Counter
+from collections.abc import Callable
 from concurrent.futures import wait
-from dataclasses import dataclass
-from random import Random
-from typing import Any
 
 from paxledger import _core
+from paxledger.check_runner.failures import Excuse
 from paxledger.cluster.local import Cluster
-from paxledger.codecs import Codec
 from paxledger.errors import Error, ProcessError
-from paxledger.lab import client_faults
-from paxledger.lab.checks.findings import Span
-from paxledger.lab.checks.fronts import start_fronts
+from paxledger.lab.checks.deadlocks import Deadlocks, cycle_of_commands
+from paxledger.lab.checks.findings import Span, Trouble, plural
+from paxledger.lab.checks.forks import ForkServer
+from paxledger.lab.checks.fronts import rotated, start_fronts
+from paxledger.lab.checks.injector import Injector
 from paxledger.lab.checks.oracle import Oracle
-from paxledger.lab.checks.roles import Role
-from paxledger.lab.checks.workers import ForkServer, Trouble, Worker
-from paxledger.lab.client_faults import KINDS, NODE_FAULTS, ClientFault, Planned
-from paxledger.lab.schedule import CLIENT_FAULTS, Player
+from paxledger.lab.checks.setup import Setup
+from paxledger.lab.checks.workers import Worker
 from paxledger.lab.threads import in_thread
 
 _TICK_S = 0.005
 _START_S = 60.0
 _AFTERMATH_S = 2.0  # A fault still excuses errors for this long after its end.
-_OVERDUE_S = 1.0
-_STALE_S = 1.0  # A fault is dropped if no worker is free for it within this time.
 _QUIET_S = 2.0  # This is longer than a member of a group may take to fetch a waiting message.
 _DRAIN_S = 30.0
+_SETTLE_S = 1.0  # Commands get this much time without faults to run into a deadlock.
+_LOCKS_MAX = 256
 _SAMPLE_S = 0.1
-
-
-@dataclass(frozen=True)
-class Setup:
-    """The arguments of `check`, validated."""
-
-    roles: Mapping[str, Role]
-    programs: bytes
-    data: Mapping[Any, bytes]
-    always: Callable[..., Any] | None
-    at_end: Callable[..., Any] | None
-    codec: str | Codec
-    duration: float
-    seed: int
-    faults: Any
-    cluster: Cluster | None
-    nodes: int
-    timeout: float
-    patience: float
 
 
 class Trial:
@@ -74,8 +54,8 @@ class Trial:
     Attributes:
         zero: The `time.monotonic()` at which the workers began.
         ended_at: The seconds after which they stopped, or something had failed.
-        requests: The names and actions of the faults that were asked for.
-        trouble: The first exception or exit that no fault explains, with its worker.
+        trouble: The first exception or exit that no fault explains.
+        undecided: An unexplained exception of a job that neither succeeded nor died afterwards.
         excused: The exceptions that faults explain, by their names.
         doubts: Why the run proves nothing.
     """
@@ -97,9 +77,10 @@ class Trial:
         ]
         # A secured cluster ties the key of each node to its address, so no relay can be in between.
         self._has_gates = not _core.has_keys(self.cluster.file)
-        self._random = Random(f"{setup.seed}/workers")
-        self._plan()
-        self.trouble: tuple[Worker, Trouble] | None = None
+        self.injector = Injector(setup, self.cluster, self.workers, self.now)
+        self.deadlocks = Deadlocks(self.workers, self.db, setup.patience)
+        self.trouble: Trouble | None = None
+        self.undecided: Trouble | None = None
         self.excused: Counter[str] = Counter()
         self.doubts: list[str] = []
         self.leaders: list[tuple[int, Span]] = []
@@ -122,18 +103,22 @@ class Trial:
         self._stack.callback(self._ended.set)
         self._threads = [in_thread(self._break_nodes), in_thread(self._follow_leader)]
         try:
-            self._poll_until(self._has_struck_all, self.setup.duration + self.setup.patience)
+            self._poll_until(self._has_struck_all, math.inf)
         except BaseException:
             self._healing.set()
             if self.setup.cluster is not None:
                 self._heal()
             raise
         self.ended_at = self.now()
+        for worker in self.workers:
+            worker.disarm()
         healing = in_thread(self._heal)
         self._poll_until(healing.done, 2 * _START_S)
         healing.result()
         self._poll()
         if not self.has_failed:
+            self._await_retries()
+            self._find_deadlock_of_commands()
             self._stop_workers()
             self.ended_at = self.now()
         self._ended.set()
@@ -142,6 +127,7 @@ class Trial:
             self.oracle.catch_up()
         except Error as error:
             self.doubts.append(f"the last revisions could not be read: {error}")
+        self._judge_troubles()
 
     def now(self) -> float:
         """Return the seconds since the workers began."""
@@ -150,17 +136,7 @@ class Trial:
     @property
     def has_failed(self) -> bool:
         """Whether the verdict is certain."""
-        return self.trouble is not None or self.oracle.complaint is not None
-
-    def performed(self) -> list[Planned]:
-        """Return the faults of nodes that struck."""
-        return [each for each in self._node_faults if id(each.action) in self.player.performed]
-
-    def missing(self) -> list[str]:
-        """Return the requested faults that have not struck."""
-        struck = {each.request for each in self.performed()}
-        struck.update(each.request for worker in self.workers for each in worker.strikes)
-        return [request for request in self.requests if request not in struck]
+        return bool(self.trouble or self.deadlocks.confirmed) or self.oracle.complaint is not None
 
     # --- before the run
 
@@ -168,36 +144,6 @@ class Trial:
         cluster = Cluster(nodes=self.setup.nodes, directory=self._fork_server.folder / "cluster")
         self._stack.callback(cluster._close, kill=True)
         return cluster
-
-    def _plan(self) -> None:
-        impossible = set() if self._has_gates else {"cut_client"}
-        if len(self.cluster.ids) < 3:
-            impossible.update(NODE_FAULTS)
-        if not _core.read_configuration(self.cluster.file)["fault_injection"]:
-            impossible.add("partition")
-        possible = [kind for kind in KINDS if kind not in impossible]
-        names, actions = client_faults.split(self.setup.faults, possible)
-        workers = [each.name for each in self.workers]
-        faults = [ClientFault.of(each, {*workers, *self.setup.roles}) for each in actions]
-        needs_gates = any(each and each.kind == "cut_client" for each in faults)
-        if not self._has_gates and (needs_gates or any(w.role.is_command for w in self.workers)):
-            raise ValueError(
-                "commands and cut_client do not work on a secured cluster; "
-                "leave out cluster= to get a temporary one"
-            )
-        self.requests = list(dict.fromkeys([*names, *map(str, actions)]))
-        planned = client_faults.plan(names, actions, workers, self.setup.duration, self.setup.seed)
-        self._node_faults = [each for each in planned if not ClientFault.of(each.action)]
-        self._client_faults = deque(each for each in planned if ClientFault.of(each.action))
-        # These faults are due, and wait for a free worker.
-        self._due_faults: list[tuple[ClientFault, str, float]] = []
-        # These faults are tried again after the duration, if they have not struck by then.
-        self._retries = {each.request: ClientFault.of(each.action) for each in self._client_faults}
-        self._retries.update({name: ClientFault(name) for name in names if name in CLIENT_FAULTS})
-        self.player = Player(self.cluster, Random(f"{self.setup.seed}/schedule"), self.now)
-        self.player.add(
-            each.action for each in self._node_faults if each.request not in NODE_FAULTS
-        )
 
     def _start_workers(self) -> None:
         endpoints = self.db.endpoints
@@ -217,10 +163,10 @@ class Trial:
             raise ProcessError(f"worker processes cannot load the program: {details[0]}")
         for worker in self.workers:
             routes = {e: worker.gate.route(e) if self._has_gates else e for e in endpoints}
-            names = {
-                "PAXLEDGER_ENDPOINT": ",".join(routes.values()),
-                "PAXLEDGER_WORKER": worker.name,
-            }
+            addresses = list(routes.values())
+            if worker in commands:
+                addresses = rotated(addresses, commands.index(worker))
+            names = {"PAXLEDGER_ENDPOINT": ",".join(addresses), "PAXLEDGER_WORKER": worker.name}
             if worker in fronts:
                 names.update(ETCD_ENDPOINTS=fronts[worker], ETCDCTL_ENDPOINTS=fronts[worker])
             limits = {"timeout": self.setup.timeout, "patience": self.setup.patience}
@@ -248,72 +194,48 @@ class Trial:
         self.oracle.judge(_TICK_S)
         ended = {name: code for _, name, code in self._fork_server.news()}
         for worker in self.workers:
+            worker.inform(self.injector.nodes.conditions)
             worker.poll()
             if worker.name in ended:
                 worker.on_ended(ended[worker.name])
-        for worker in self.workers:
-            for trouble in worker.troubles:
-                if self._is_explained(worker, trouble):
-                    self.excused[trouble.name] += 1
-                elif self.trouble is None:
-                    self.trouble = worker, trouble
-            worker.troubles.clear()
+        self._judge_troubles()
+        self.deadlocks.poll()
 
-    def _is_explained(self, worker: Worker, trouble: Trouble) -> bool:
+    def _judge_troubles(self) -> None:
+        unexplained = []
+        for worker in self.workers:
+            unexplained += [each for each in worker.troubles if not self._excuse(worker, each)]
+            worker.troubles.clear()
+            for attempt in worker.attempts:
+                if attempt.trouble is None or not self._excuse(worker, attempt.trouble):
+                    self.oracle.jobs.note(attempt)
+            worker.attempts.clear()
+        unexplained += self.oracle.jobs.killed()
+        if unexplained and self.trouble is None:
+            self.trouble = unexplained[0]
+
+    def _excuse(self, worker: Worker, trouble: Trouble) -> bool:
+        """Return whether a fault explains an exception, and count it if so."""
         # An exit code does not tell what went wrong, so the faults of others do not excuse it.
         others = [worker] if worker.role.is_command else self.workers
         ends = [strike.end for each in others for strike in each.strikes[-2:]]
         ends += [each.end or trouble.time for each in self.cluster._fault_history[-8:]]
-        is_losing = worker.role.is_command and not worker.is_healthy
+        ends.append(self.injector.nodes.conditions.outage_until)
         since = max(trouble.since - _AFTERMATH_S, self.zero)
-        return trouble.is_excusable and (is_losing or any(end >= since for end in ends))
-
-    def _arm_due_faults(self) -> bool:
-        """Arm the faults of clients that are due. Return whether none is left."""
-        now = self.now()
-        while self._client_faults and self._client_faults[0].action.time <= now:
-            action, request = self._client_faults.popleft()
-            if fault := ClientFault.of(action):
-                self._due_faults.append((fault, request, now))
-        for entry in list(self._due_faults):
-            fault, request, since = entry
-            named = [w for w in self.workers if fault.who in ("", w.name, w.role_name)]
-            if free := [each for each in named if each.is_healthy]:
-                self._random.choice(free).arm(fault, request)
-            if free or now > since + _STALE_S:
-                self._due_faults.remove(entry)
-        return not self._due_faults and all(each.is_healthy for each in self.workers)
+        is_explained = trouble.excuse != Excuse.NONE and (worker.gate.is_cut or max(ends) >= since)
+        if is_explained:
+            self.excused[trouble.name] += 1
+        return is_explained
 
     def _has_struck_all(self) -> bool:
         """Past the duration, it still waits for each requested fault and for a first write."""
-        is_calm = self._arm_due_faults()
-        if self.now() < self.setup.duration:
-            return False
-        missing = self.missing()
-        retries = [(fault, each) for each in missing if (fault := self._retries.get(each))]
-        if is_calm:
-            self._due_faults += [(fault, request, self.now()) for fault, request in retries]
-            # Some programs write only when they start.
-            is_overdue = self.now() > self.setup.duration + _OVERDUE_S
-            if is_overdue and "lose_reply" in missing and "kill_client" in self.requests:
-                self._random.choice(self.workers).lose_first_reply()
-        nodes_are_due = any(each.request in missing for each in self._node_faults)
-        return not retries and not nodes_are_due and self.oracle.count > 0
+        # A cycle that the program may end itself must not keep the last faults from striking.
+        spares = self.deadlocks.is_final or self.now() < self.setup.duration
+        is_done = self.injector.poll({each.worker for each in self.deadlocks.suspected if spares})
+        return (is_done and self.oracle.count > 0) or self.now() > self.injector.deadline
 
     def _break_nodes(self) -> None:
-        """However late it gets, a drawn fault waits until the one before is undone."""
-        drawn = deque(each.action for each in self._node_faults if each.request in NODE_FAULTS)
-        calm_from = 0.0
-        while not self._healing.wait(_TICK_S):
-            now = self.now()
-            if self.player.due() <= now:
-                self.player.perform_next()
-            elif drawn and max(drawn[0].time, calm_from) <= now:
-                self.player.add(drawn[0])
-                self.player.perform_next()
-                calm_from = self.now() + (drawn[0].duration or 0)
-                if id(drawn[0]) in self.player.performed:
-                    drawn.popleft()
+        self.injector.nodes.run(self._healing)
 
     def _follow_leader(self) -> None:
         last = None
@@ -340,9 +262,69 @@ class Trial:
         except Error as error:
             self.doubts.append(f"the cluster did not heal: {error}")
 
+    def _await_retries(self) -> None:
+        """Let the jobs that have failed so far succeed or die."""
+        jobs = self.oracle.jobs
+        failed = jobs.undecided()
+        limit = _DRAIN_S + self.setup.patience
+        if self._poll_until(lambda: not any(map(jobs.is_open, failed)), limit):
+            self._poll_until(lambda: not jobs.groups_without_success(), self.setup.patience)
+        elif left := [trouble for job, trouble in failed.items() if jobs.is_open(job)]:
+            self.undecided = left[0]
+            self.doubts.append(
+                f"{plural(len(left), 'job')} raised an error that no fault explains, "
+                f"and no retry succeeded within {limit:g} s"
+            )
+
+    def _find_deadlock_of_commands(self) -> None:
+        """Look at their locks once nothing is written, before the end of one frees the others."""
+        commands = [each for each in self.workers if each.role.is_command]
+        if len(commands) < 2 or not self.oracle.locks:
+            return
+        self._poll_until(lambda: all(each.is_healthy for each in commands), self.setup.patience)
+        self._poll_until(lambda: not self.oracle.locks, _SETTLE_S)
+        count = self.oracle.count
+        try:
+            cycle = cycle_of_commands(self.db, commands, sorted(self.oracle.locks)[:_LOCKS_MAX])
+        except Error as error:
+            self.doubts.append(f"the locks of the commands could not be read: {error}")
+            return
+        if not cycle or self._poll_until(lambda: self.oracle.count > count, self.setup.patience):
+            return
+        names = {each.worker for each in cycle}
+        if any(each.counts.done for each in commands if each.name in names):
+            self.deadlocks.confirmed = cycle
+        else:  # A command that never exits may lead in one election, and wait in another.
+            self.doubts.append(f"possible deadlock: {'; '.join(map(str, cycle))}")
+
     def _stop_workers(self) -> None:
         self._stop([each for each in self.workers if not each.role.drain])
-        draining = [each for each in self.workers if each.role.drain]
+        if draining := [each for each in self.workers if each.role.drain]:
+            self._drain(draining)
+            self._stop(draining)
+
+    def _drain(self, draining: list[Worker]) -> None:
+        """Wait until nothing is written, and no delayed message will be due within the limit."""
+        limit = max(_DRAIN_S, self.setup.duration) + self.setup.patience
+        end = time.monotonic() + limit
+        is_quiet = self._await_quiet(draining, limit)
+        while is_quiet and self.oracle.delayed and time.monotonic() + self._next_due() < end:
+            is_quiet = self._await_quiet(draining, limit)
+        if not is_quiet:
+            self.doubts.append(
+                f"the roles that drain still wrote or held messages after {limit:g} s"
+            )
+
+    def _next_due(self) -> float:
+        """Return the seconds until the timer of a topic runs out; 0 if that is unknown."""
+        try:
+            leases = self.db.leases()
+        except Error:
+            return 0.0
+        timers = [each for each in leases if each.keys and each.keys[0].endswith("#topic/timer")]
+        return min((each.remaining for each in timers), default=0.0)
+
+    def _await_quiet(self, draining: list[Worker], limit: float) -> bool:
         quiet_ticks = 0
         count = 0
 
@@ -354,12 +336,7 @@ class Trial:
             count = self.oracle.count
             return quiet_ticks * _TICK_S >= _QUIET_S
 
-        limit = max(_DRAIN_S, self.setup.duration) + self.setup.patience
-        if draining and not self._poll_until(is_quiet, limit):
-            self.doubts.append(
-                f"the roles that drain still wrote or held messages after {limit:g} s"
-            )
-        self._stop(draining)
+        return self._poll_until(is_quiet, limit)
 
     def _stop(self, workers: list[Worker]) -> None:
         def have_ended() -> bool:

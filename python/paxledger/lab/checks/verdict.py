@@ -12,7 +12,7 @@ from paxledger.errors import Error
 from paxledger.keys.entries import Change
 from paxledger.lab.authors import command_of
 from paxledger.lab.checks import sources
-from paxledger.lab.checks.findings import Call, Calls, Span, Strike
+from paxledger.lab.checks.findings import Call, Calls, LockWait, Span, Strike, Trouble, plural
 from paxledger.lab.checks.oracle import complaint_of
 from paxledger.lab.checks.report import Report
 from paxledger.lab.checks.trial import Trial
@@ -40,8 +40,11 @@ def report_of(trial: Trial, begun: float) -> Report:
         output={w.name: w.output.decode(errors="replace") for w in workers if w.output},
         duration=trial.ended_at,
         started_in=zero - begun,
+        dead_jobs=trial.oracle.jobs.dead,
     )
     _judge(trial, report)
+    if report.verdict != "failed":
+        report.untried = trial.injector.untried()
     report.judged_in = trial.oracle.seconds
     moment = zero + (report.duration if report.time is None else report.time)
     for worker in workers:
@@ -73,31 +76,57 @@ def _judge(trial: Trial, report: Report) -> None:
             report.details.append("…")
         _find_writer(trial, report)
     elif trial.trouble is not None:
-        worker, trouble = trial.trouble
-        report.verdict = "failed"
-        report.cause = trouble.name
-        report.traceback = trouble.text
-        report.writer = worker.name
-        report.time = trouble.time - trial.zero
-        ended = trouble.name in ("exit", "SystemExit", "CommandFailed")
-        what = "exited" if ended else f"raised {trouble.name}"
-        report.reason = f"{worker.name} {what}, and no fault explains that"
+        _blame_trouble(trial.trouble, trial.zero, report)
+    elif trial.deadlocks.confirmed:
+        _blame_deadlock(trial.deadlocks.confirmed, trial.zero, report)
     elif unfinished := _unfinished(trial, report):
         report.verdict = "inconclusive"
         report.reason = "; ".join(unfinished)
     elif at_end is not None and (complaint := _timed(trial, at_end, report.calls)):
-        report.verdict = "failed"
-        report.cause = "at_end"
         report.traceback = complaint
         report.reason = f"`at_end` is false after healing, at revision {oracle.revision}"
         report.details = [f"state: {short(dict(oracle.state))}", f"calls: {report.calls}"]
-    elif untried := _faults_that_never_struck(trial):
+        if oracle.delayed and any(role.drain for role in trial.setup.roles.values()):
+            report.verdict = "inconclusive"
+            report.reason += f", with {plural(len(oracle.delayed), 'message')} not due yet"
+        else:
+            report.verdict = "failed"
+            report.cause = "at_end"
+    elif untried := [*_groups_without_success(trial), *_faults_that_never_struck(trial)]:
         report.verdict = "inconclusive"
         report.reason = "; ".join(untried)
     else:
         asked = {"`always` held": trial.setup.always, "`at_end` held": at_end}
         held = [text for text, invariant in asked.items() if invariant is not None]
         report.reason = ", ".join([*held, "no exception without a fault"])
+
+
+def _blame_trouble(trouble: Trouble, zero: float, report: Report) -> None:
+    report.verdict = "failed"
+    report.cause = trouble.name
+    report.traceback = trouble.text
+    report.writer = trouble.worker
+    report.time = trouble.time - zero
+    if trouble.victim:
+        what = f"raised {trouble.name}, which killed {trouble.victim}"
+    elif trouble.name in ("exit", "SystemExit", "CommandFailed"):
+        what = "exited"
+    else:
+        what = f"raised {trouble.name}"
+    report.reason = f"{trouble.worker} {what}, and no fault explains that"
+
+
+def _blame_deadlock(cycle: list[LockWait], zero: float, report: Report) -> None:
+    last = cycle[-1]
+    report.verdict = "failed"
+    report.cause = "deadlock"
+    report.reason = f"deadlock of {' and '.join(sorted({each.worker for each in cycle}))}"
+    report.details = [str(each) for each in cycle]
+    report.writer = last.worker
+    report.time = last.start - zero
+    if last.file:
+        report.source = sources.place(last.file, last.line)
+        report.code = sources.code(last.file, last.line)
 
 
 def _timed(trial: Trial, at_end: Any, calls: Calls) -> str | None:
@@ -110,6 +139,8 @@ def _timed(trial: Trial, at_end: Any, calls: Calls) -> str | None:
 def _unfinished(trial: Trial, report: Report) -> list[str]:
     """Return why the last state is not one that `at_end` may be asked about."""
     reasons = list(trial.doubts)
+    if trial.undecided is not None:
+        report.traceback = trial.undecided.text
     if stuck := [each for each in trial.workers if each.stack is not None]:
         names = ", ".join(each.name for each in stuck)
         report.traceback = stuck[0].stack or ""
@@ -127,11 +158,18 @@ def _has_worked(worker: Worker) -> bool:
     return worker.counts.done > 0 or (worker.was_cut_short and has_asked and worker.stack is None)
 
 
+def _groups_without_success(trial: Trial) -> list[str]:
+    return [
+        f"no progress: every job of {topic!r} failed in the group {group!r}"
+        for topic, group in trial.oracle.jobs.groups_without_success()
+    ]
+
+
 def _faults_that_never_struck(trial: Trial) -> list[str]:
-    missing = [f"{each} never struck" for each in trial.missing()]
+    missing = [f"{each} never struck" for each in trial.injector.missing()]
     if not missing:
         return []
-    return missing + trial.player.failures[:1]
+    return missing + trial.injector.nodes.player.failures[:1]
 
 
 def _described(change: Change) -> str:
@@ -184,11 +222,14 @@ def _add_nodes(trial: Trial, report: Report, moment: float) -> None:
             # A fault of all links of one node has the other nodes too.
             nodes = [int(fault.text.split()[1])] if fault.kind == "isolate" else fault.nodes
             kind = {"kill": "kill_node", "stop": "kill_node", "pause": "pause_node"}.get(fault.kind)
+            if follower := trial.injector.nodes.lagging.get(fault):
+                nodes = [follower]
+                kind = "lag_follower"
             for node in nodes:
                 span = Span(fault.start - trial.zero, end, kind or "partition")
                 report.lanes[f"node {node}"].append(span)
-    for action, request in trial.performed():
-        if (start := trial.player.performed[id(action)]) <= moment - trial.zero:
+    for action, request in trial.injector.nodes.performed():
+        if (start := trial.injector.nodes.player.performed[id(action)]) <= moment - trial.zero:
             text = action.model_dump()["action"]
             end = start + (action.duration or 0)
             kind = request if request in NODE_FAULTS else text.split()[0]

@@ -3,12 +3,14 @@
 A `Worker` exchanges lines of JSON with its process (check_runner/worker.py), and each event calls
 the method `_on_EVENT`. A fault passes through three states:
 
-1. *Armed:* `arm` has sent it to the process, which waits for the right call.
+1. *Armed:* `arm` has sent it to the process, which waits for the right call. For a command,
+   `CommandStrikes` waits for the right request.
 2. *In effect:* the process has reported "struck", and is killed, paused or cut off. Its leases are
    revoked, as if they had expired.
 3. *Undone:* after the fault's duration, `poll` restarts, resumes or reconnects the process.
 
-A lost reply has no duration, so it ends as soon as it strikes.
+A lost reply has no duration, so it ends as soon as it strikes. The duration of a stall begins when
+the time to live has run out.
 """
 
 from __future__ import annotations
@@ -16,108 +18,40 @@ from __future__ import annotations
 import contextlib
 import json
 import os
-import shutil
 import signal
 import socket
-import subprocess
-import sys
-import tempfile
 import time
 from collections import deque
 from collections.abc import Callable
 from concurrent.futures import Future
-from dataclasses import dataclass
-from pathlib import Path
 from typing import Any, NamedTuple
 
-from paxledger.check_runner import fork_server
+from paxledger.check_runner.conditions import Conditions
+from paxledger.check_runner.failures import Excuse
+from paxledger.check_runner.strikes import SHORT_TTL_S, STALL
 from paxledger.client.blocking import Client
-from paxledger.errors import ProcessError
 from paxledger.lab import authors
 from paxledger.lab.checks import sources
-from paxledger.lab.checks.findings import Call, Calls, Span, Strike
+from paxledger.lab.checks.command_strikes import CommandStrikes
+from paxledger.lab.checks.findings import Attempt, Call, Calls, LockWait, Span, Strike, Trouble
+from paxledger.lab.checks.forks import ForkServer
 from paxledger.lab.checks.roles import Role
 from paxledger.lab.client_faults import ClientFault
 from paxledger.lab.gate import Gate
 from paxledger.lab.threads import in_thread
 
-_START = (
-    "import json, sys; path, *arguments = json.loads(sys.argv.pop()); sys.path[:] = path; "
-    "from paxledger.check_runner.fork_server import main; main(*arguments)"
-)
 _CALLS_MAX = 50_000  # So many calls of each worker are kept.
 _OUTPUT_MAX = 2000
 _READ_MAX = 1 << 18  # One poll reads this much; a worker that sends more has to wait.
 _IDLE_S = 0.05  # The timeline shows a longer pause between two calls as a gap.
-_REPLY_LATE_S = 0.5
-
-
-class ForkServer:
-    """The process of check_runner/fork_server.py, and the temporary folder that it removes."""
-
-    def __init__(self, programs: bytes) -> None:
-        self.folder = Path(tempfile.mkdtemp(prefix="paxledger-check-"))
-        self._control, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
-        try:
-            (self.folder / fork_server.PROGRAM_FILE).write_bytes(programs)
-            arguments = [list(map(str, sys.path)), str(self.folder), theirs.fileno(), os.getpid()]
-            self._process = subprocess.Popen(
-                [sys.executable, "-u", "-c", _START, json.dumps(arguments)],
-                stdin=subprocess.DEVNULL,
-                stdout=subprocess.DEVNULL,
-                stderr=subprocess.DEVNULL,
-                pass_fds=[theirs.fileno()],
-                start_new_session=True,  # Ctrl-C must reach only the process of the check.
-            )
-        except BaseException:
-            self._control.close()
-            shutil.rmtree(self.folder)
-            raise
-        finally:
-            theirs.close()
-
-    def order(self, *message: Any, descriptors: tuple[int, ...] = ()) -> None:
-        """Send it a packet."""
-        socket.send_fds(self._control, [json.dumps(message).encode()], descriptors)
-
-    def news(self) -> list[Any]:
-        """Return its packets, without waiting. Raises ProcessError."""
-        packets = []
-        with contextlib.suppress(BlockingIOError):
-            with contextlib.suppress(ConnectionError):
-                while packet := self._control.recv(fork_server.PACKET_MAX, socket.MSG_DONTWAIT):
-                    packets.append(json.loads(packet))
-            raise ProcessError("the parent of the workers has ended; did the program end it?")
-        return packets
-
-    def close(self) -> None:
-        """Kill all workers with what they have started, and remove the folder."""
-        self._process.terminate()
-        self._control.close()
-        try:
-            with contextlib.suppress(subprocess.TimeoutExpired):
-                self._process.wait(10)
-        finally:
-            self._process.kill()
-            self._process.wait()
-            shutil.rmtree(self.folder, ignore_errors=True)
-
-
-@dataclass
-class Trouble:
-    """An exception of a worker, or its end. `since` is when its last call or command began."""
-
-    name: str
-    text: str
-    time: float
-    since: float
-    is_excusable: bool = False
+_STALL_LATE_S = 1.0  # A stall waits for its place this much longer than the time to live.
 
 
 class _ArmedFault(NamedTuple):
     fault: ClientFault
     request: str
-    armed_at: float
+    at: float
+    is_withdrawn: bool = False
 
 
 class Worker:
@@ -127,6 +61,9 @@ class Worker:
 
     Attributes:
         troubles: The exceptions and exits that the trial has not judged yet.
+        attempts: The failed and rejected attempts at jobs that the trial has not judged yet.
+        lock_waits: Where it waits for a lock while it holds others.
+        ttl: The seconds of the last short time to live that it has set, at the time `ttl_at`.
         stack: Where it hung at the end, if it did.
     """
 
@@ -139,11 +76,16 @@ class Worker:
         self._fork_server = parent
         self._db = db
         self.gate = Gate()
-        self.settings: dict[str, Any] = {"role": role_name}
+        self.settings: dict[str, Any] = {"role": role_name, "conditions": Conditions()}
         self.calls: deque[Call] = deque(maxlen=_CALLS_MAX)
         self.activity: list[Span] = []
         self.strikes: list[Strike] = []
         self.troubles: list[Trouble] = []
+        self.attempts: list[Attempt] = []
+        self.lock_waits: dict[int, LockWait] = {}
+        self.ttl = self.ttl_at = self._started_at = 0.0
+        self._command = CommandStrikes(self.gate, self._on_ttl) if role.is_command else None
+        self._kinds_at_work: set[str] = set()
         self.output = b""
         self.stack: str | None = None
         self.is_ready = self.is_stopping = self.has_finished = False
@@ -154,7 +96,7 @@ class Worker:
         self._channel: socket.socket | None = None
         self._output_pipe: int | None = None
         self._unread = b""
-        self._armed: _ArmedFault | None = None
+        self.armed: _ArmedFault | None = None
         self._undo: tuple[Strike, Future[int], Callable[[], None]] | None = None
         self._expects_end = self._loses_first_reply = False
         self._leases: Future[int] | None = None  # It revokes the leases of a finished worker.
@@ -167,12 +109,30 @@ class Worker:
     @property
     def is_healthy(self) -> bool:
         """Whether it runs, and no fault is armed or in effect."""
-        return self.is_ready and self._armed is None and self._undo is None
+        return self.is_ready and self.armed is None and self._undo is None
 
     @property
     def has_ended(self) -> bool:
         """Whether it has stopped for good, and its leases have ended."""
         return self.has_finished and (self._leases is None or self._leases.done())
+
+    @property
+    def is_stalled(self) -> bool:
+        """Whether a stall is in effect."""
+        return self._undo is not None and self._undo[0].kind == STALL
+
+    @property
+    def kinds_tried(self) -> set[str]:
+        """The kinds of faults that struck it, but not just before the first call of a process."""
+        is_invisible = self._done > 0 and not self.last_call_at
+        return {each.kind for each in self.strikes} if is_invisible else self._kinds_at_work
+
+    @property
+    def last_call_at(self) -> float:
+        """When its last call or request began; 0 before the first."""
+        if self._command is not None:
+            return self._command.last_request_at
+        return self.calls[-1].start if self.calls else 0.0
 
     # --- orders
 
@@ -183,6 +143,10 @@ class Worker:
         os.set_blocking(self._output_pipe, False)
         self._unread = b""
         self._expects_end = False
+        self._started_at = time.monotonic()
+        if self._command is not None:
+            self.gate.reset()  # The request at which it was killed must not arrive.
+            self._command.begin_round(self._started_at)
         settings = {**self.settings, "has_returned": self._done > 0}
         try:
             self._fork_server.order(
@@ -193,20 +157,34 @@ class Worker:
             os.close(output)
         if self._loses_first_reply:
             self._loses_first_reply = False
-            self.arm(ClientFault("lose_reply"), "lose_reply")
+            self.arm(ClientFault("lose_reply"), "lose_reply", is_aimed=True)
 
     def lose_first_reply(self) -> None:
         """Kill it, and lose the reply to its first write after that. Precondition: `is_healthy`."""
         self._loses_first_reply = True
         self.arm(ClientFault("kill_client"), "kill_client")
 
-    def arm(self, fault: ClientFault, request: str) -> None:
-        """Let a fault strike. Precondition: `is_healthy`."""
-        self._armed = _ArmedFault(fault, request, time.monotonic())
-        if self._loses_at_gate:
-            self.gate.replies_to_pass = fault.call - 1
+    def arm(self, fault: ClientFault, request: str, *, is_aimed: bool = False) -> None:
+        """Let a fault strike; if it is aimed, not in a slow start. Precondition: `is_healthy`."""
+        self.armed = _ArmedFault(fault, request, time.monotonic())
+        if self._command is not None:
+            self._command.arm(fault, is_aimed=is_aimed)
         else:
-            self._send_order("arm", fault._asdict())
+            self._send_order("arm", {**fault._asdict(), "is_aimed": is_aimed})
+
+    def disarm(self) -> None:
+        """Take back the armed fault, unless it is striking."""
+        if self._command is not None:
+            self._command.disarm()
+        elif self.armed is not None and not self.armed.is_withdrawn:
+            self.armed = self.armed._replace(is_withdrawn=True)
+            self._send_order("disarm")
+
+    def inform(self, conditions: Conditions) -> None:
+        """Tell it of the faults of the cluster."""
+        if conditions != self.settings["conditions"]:
+            self.settings["conditions"] = conditions
+            self._send_order("conditions", *conditions)
 
     def stop(self) -> None:
         """Let it end its round, and then its process. Precondition: `is_healthy`."""
@@ -217,7 +195,7 @@ class Worker:
         """Kill a worker that does not obey."""
         self.stack = self.stack or ""
         self.is_stopping = self._expects_end = True
-        self._armed = self._undo = None
+        self.armed = self._undo = None
         self.has_finished = self._channel is None
         self._fork_server.order("signal", self.name, signal.SIGKILL)
 
@@ -231,21 +209,20 @@ class Worker:
             with contextlib.suppress(OSError):  # the fork server will report its end
                 self._channel.sendall(json.dumps(order).encode() + b"\n")
 
-    @property
-    def _loses_at_gate(self) -> bool:
-        return self.role.is_command and bool(self._armed and self._armed.fault.kind == "lose_reply")
-
     # --- what happens
 
     def poll(self) -> None:
         """Take its events and its output, and undo a fault whose time is up."""
         self._read()
         now = time.monotonic()
-        if self._armed and self._loses_at_gate:
-            if self.gate.replies_to_pass is None:
-                self._on_struck(now, None, [])
-            elif now > self._armed.armed_at + _REPLY_LATE_S:
-                self.gate.replies_to_pass = self._armed = None
+        if self.armed is not None and self._command is not None:
+            if hit := self._command.take_hit():
+                self._strike(now, hit.detail, hit.again, [])
+            elif not self._command.is_armed:
+                self.armed = None
+        stall_wait = (self.ttl or SHORT_TTL_S) + _STALL_LATE_S
+        if self.armed and self.armed.fault.kind == STALL and now > self.armed.at + stall_wait:
+            self.disarm()
         if self._undo is not None:
             strike, leases, undo = self._undo
             is_dying = self._expects_end and self._channel is not None
@@ -266,13 +243,17 @@ class Worker:
         for call in self._open.values():
             call.outcome = "unknown"
         self._open.clear()
+        self.lock_waits.clear()
+        self.ttl_at = 0.0
         self._unknown = self.counts.unknown
         self._round = None
         self.has_finished = self.is_stopping or not self._expects_end
         if not self._expects_end:
             how = f"exit code {code}" if code >= 0 else f"signal {-code}: {signal.strsignal(-code)}"
             now = time.monotonic()
-            self.troubles.append(Trouble("exit", f"its process ended with {how}", now, now))
+            self.troubles.append(
+                Trouble(self.name, "exit", f"its process ended with {how}", now, now)
+            )
 
     def _read(self) -> bool:
         if self._channel is None or self._output_pipe is None:
@@ -299,18 +280,48 @@ class Worker:
 
     def _on_round(self, now: float) -> None:
         self._round = now
+        if self._command is not None:
+            self._command.begin_round(now)
 
     def _on_returned(self, now: float) -> None:
-        if self.role.is_command:
+        if self._command is not None:
+            self._command.end_round(now)
             self._note_activity(self._round or now, now)
         self._done = self._done + 1
         self._round = None
 
-    def _on_raised(self, now: float, name: str, is_excusable: bool, chain: list[Any]) -> None:
-        since = max(self._round or now, self.calls[-1].start if self.calls else 0)
-        self.troubles.append(Trouble(name, sources.traceback_of(chain), now, since, is_excusable))
+    def _on_raised(self, now: float, name: str, excuse: int, chain: list[Any]) -> None:
+        since = self._round or now
+        if self.calls and excuse != Excuse.EARLIER:
+            since = max(since, self.calls[-1].start)
+        self.troubles.append(self._trouble(now, since, name, excuse, chain))
         self._unknown = self._unknown + 1
         self._round = None
+
+    def _on_crashed(self, now: float, victim: str, *failure: Any) -> None:
+        # Python reports a task only when it is collected, so the time of its error is unknown.
+        self.troubles.append(self._trouble(now, self._started_at, *failure))
+        self.troubles[-1].victim = victim
+
+    def _on_job_failed(self, now: float, key: str, token: int, since: float, *failure: Any) -> None:
+        self.attempts.append(Attempt(key, token, self._trouble(now, since, *failure)))
+
+    def _on_rejected(self, _: float, key: str, token: int) -> None:
+        self.attempts.append(Attempt(key, token))
+
+    def _trouble(self, now: float, since: float, name: str, excuse: int, chain: Any) -> Trouble:
+        return Trouble(self.name, name, sources.traceback_of(chain), now, since, excuse)
+
+    def _on_waits(self, now: float, number: int, name: str, held: list[Any], *rest: Any) -> None:
+        keys = {bytes.fromhex(lock): bytes.fromhex(key) for lock, key in held}
+        self.lock_waits[number] = LockWait(now, self.name, bytes.fromhex(name), keys, *rest)
+
+    def _on_waited(self, _: float, number: int) -> None:
+        self.lock_waits.pop(number, None)
+
+    def _on_ttl(self, now: float, ttl: float) -> None:
+        self.ttl = ttl
+        self.ttl_at = now
 
     def _on_begin(self, now: float, number: int, text: str, file: str, line: int) -> None:
         self._open[number] = Call(now, text, file, line)
@@ -334,36 +345,48 @@ class Worker:
             self.calls[-1].result = f"{self.calls[-1].result} {entry}".strip()
 
     def _on_missed(self, _: float) -> None:
-        self._armed = None
+        self.armed = None
 
     def _on_struck(self, now: float, where: list[Any] | None, leases: list[int]) -> None:
-        if self._armed is None:  # The worker was aborted meanwhile.
+        if self.armed is None:  # The worker was aborted meanwhile.
             return
-        fault, request, _ = self._armed
-        self._armed = None
+        fault = self.armed.fault
         place, text, file, line = where or ("", "", "", 0)
-        again = fault._replace(who=self.role_name, call=1, line=line, inside=place == "inside")
+        again = fault._replace(call=1, line=line, inside=place == "inside")
         if place == "during":  # It struck by time, and so must its repetition.
             again = again._replace(line=0)
         elif fault.kind == "lose_reply":
             again = again._replace(inside=False)
         detail = f"{place} {text}, {sources.place(file, line)}" if where else ""
-        strike = Strike(now, now, fault.kind, self.name, detail, again.at(0), request)
+        self._strike(now, detail, again, leases)
+
+    def _strike(self, now: float, detail: str, fault: ClientFault, leases: list[int]) -> None:
+        """Put the armed fault into effect. `fault` aims at the place where it has struck."""
+        assert self.armed is not None
+        action = fault._replace(who=self.role_name).at(0)
+        strike = Strike(now, now, fault.kind, self.name, detail, action, self.armed.request)
+        self.armed = None
         self.strikes.append(strike)
+        if detail or self.last_call_at > self._started_at:
+            self._kinds_at_work.add(fault.kind)
         if fault.kind == "lose_reply":
+            if self.role.is_command:
+                self.gate.reset()
             return
         strike.end = now + fault.duration
         self._expects_end = fault.kind == "kill_client"
         if fault.kind == "kill_client":
-            undo = self.start  # The process kills itself.
-        elif fault.kind == "pause_client":
-            self._fork_server.order("signal", self.name, signal.SIGSTOP)
-            undo = self._resume
-        else:
+            if self.role.is_command:  # A function's process kills itself.
+                self._fork_server.order("signal", self.name, signal.SIGKILL)
+            undo = self.start
+        elif fault.kind == "cut_client":
             self.gate.cut()
             self._send_order("go")
             undo = self.gate.mend
-        self._undo = strike, self._end_leases(leases), undo
+        else:
+            self._fork_server.order("signal", self.name, signal.SIGSTOP)
+            undo = self._resume
+        self._undo = strike, self._end_leases(leases, self.ttl if fault.kind == STALL else 0), undo
 
     def _on_stuck(self, _: float, frames: list[Any]) -> None:
         self.stack = sources.stack_of(frames)
@@ -375,13 +398,22 @@ class Worker:
 
     def _resume(self) -> None:
         self._fork_server.order("signal", self.name, signal.SIGCONT)
+        self.gate.mend()
         self._send_order("go")
 
-    def _end_leases(self, leases: list[int]) -> Future[int]:
+    def _end_leases(self, leases: list[int], ttl: float = 0.0) -> Future[int]:
+        """Revoke its leases in the background, and let those of `ttl` seconds expire."""
         known = None if self.role.is_command else leases
         # A killed worker may have asked for a lease that it never learned of.
         searches = self.role.is_command or self._expects_end
-        return in_thread(lambda: authors.end_leases(self._db, self.gate, known, searches=searches))
+
+        def end_leases() -> int:
+            ended = authors.end_leases(self._db, self.gate, known, searches=searches)
+            if ttl:
+                authors.await_expiry(self._db, ttl)
+            return ended
+
+        return in_thread(end_leases)
 
     def _note_activity(self, start: float, end: float) -> None:
         if self.activity and start - self.activity[-1].end < _IDLE_S:

@@ -20,7 +20,7 @@ from paxledger.lab import authors
 from paxledger.lab.client_faults import ClientFault
 from paxledger.lab.experiments.workload import Workload
 from paxledger.lab.gate import Gate
-from paxledger.lab.schedule import Action
+from paxledger.lab.schedule import CLIENT_FAULTS, Action
 from paxledger.lab.threads import in_thread
 
 _POLL_S = 0.005
@@ -57,14 +57,16 @@ class LoadFaults:
     def takes(self, action: Action) -> bool:
         """Return whether it is a fault of a client. Raises ValueError."""
         fault = ClientFault.of(action, {each.workload.name for each in self._targets.values()})
-        if fault is not None and not self.is_used:
+        if fault is None or fault.kind not in CLIENT_FAULTS:
+            return False
+        if not self.is_used:
             if _core.has_keys(self._cluster.file):
                 raise ValueError(
                     f"{action}: faults of workloads do not work on a secured cluster; "
                     "use a temporary paxledger.Cluster()"
                 )
             self.is_used = True
-        return fault is not None
+        return True
 
     def strike(self, action: Action) -> tuple[float, Callable[[], None]]:
         """Inject a fault. Return its duration, and what undoes it."""

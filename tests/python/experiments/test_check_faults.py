@@ -1,0 +1,166 @@
+"""`lab.check`: stalls, outages, followers that lag, and faults at the requests of commands."""
+
+from __future__ import annotations
+
+import random
+import time
+from typing import Any
+
+import pytest
+from small_checks import PAIRS, check, count
+
+import paxledger
+from paxledger import lab
+from paxledger.lab import client_faults
+from paxledger.lab.checks.requests import RequestReader
+from paxledger.programs import find_program
+
+GREETING = b"\xff" + bytes(63) + b"\x04\x06\x05READY"
+GET_ALICE = bytes.fromhex("93 02 00 91 95 02 07 cd 03 e8 00 c4 05") + b"alice"
+OPEN_SESSION = bytes.fromhex("93 02 00 91 94 01 01 00 c4 28 02 01") + bytes(38)
+
+
+def script(text: str) -> list[str]:
+    """Return a command in which `$P` is the command line with the worker's nodes."""
+    options = "--endpoints $PAXLEDGER_ENDPOINT --timeout 60s"
+    return ["sh", "-ec", f'P="{find_program("paxledger")} {options}"; {text}']
+
+
+@pytest.mark.parametrize(
+    ("name", "kind", "options"),
+    [
+        ("own-lock-with-ttl", "stall_client", {"workers": 2}),
+        ("fail-open-in-outage", "lose_majority", {"nodes": 3}),
+        ("local-read-of-own-write", "lag_follower", {"nodes": 3}),
+    ],
+)
+def test_one_fault_alone_shows_its_mistake(name: str, kind: str, options: Any) -> None:
+    pair = PAIRS[name]
+    faults = kind if kind == "stall_client" else lab.every(3, kind, start=0)
+    report = check(pair.mistake, faults=faults, **pair.settings, **options)
+    assert pair.is_found_by(report), str(report)
+    assert {each.kind for each in report.faults} <= {kind}
+
+
+def test_a_default_fault_that_cannot_strike_is_listed_but_a_named_one_is_demanded() -> None:
+    def keep_for_an_hour(db: paxledger.Client) -> None:
+        db.put("k", 1, ttl=3600)
+        time.sleep(0.01)
+
+    report = check(keep_for_an_hour, faults=None, duration=0.1)
+    assert report.ok and report.untried["lose_majority"] == "fewer than three nodes"
+    assert "stall_client: no write has a time to live of at most 5 s" in str(report)
+    named = check(keep_for_an_hour, faults="stall_client", duration=0.1, patience=0.5)
+    assert named.verdict == "inconclusive"
+
+
+def test_a_kill_does_not_end_the_id_or_the_delay_of_a_message() -> None:
+    def remind(db: paxledger.Client) -> None:
+        db.put(f"sent/{db.topic('t').publish(1, id='once', id_ttl=3600, delay=3600)}", 1)
+        time.sleep(0.01)
+
+    kill = lab.at(0, "kill_client --call=3")
+    report = check(remind, faults=kill, duration=0.1, always=lambda state: len(state) <= 1)
+    assert report.ok and not any(each.leases for each in report.faults), str(report)
+
+
+def test_the_optional_faults_leave_the_others_of_a_seed_as_they_are() -> None:
+    def drawn(*kinds: str) -> list[Any]:
+        return client_faults.plan([*client_faults.KINDS, *kinds], [], ["a-1"], 10, 1)
+
+    more = drawn(*client_faults.OPTIONAL_KINDS)
+    assert [each for each in more if each.request in client_faults.KINDS] == drawn() != more
+
+
+def test_a_kill_strikes_a_command_at_a_request_which_then_never_arrives() -> None:
+    command = script("sleep 0.3; $P increment a; $P increment b; $P increment c")
+    kill = lab.at(0, "kill_client sh --request=3")
+    report = check(command, faults=kill, always=lambda s: s.get("a", 0) <= s.get("c", 0) + 1)
+    (strike,) = report.faults
+    assert report.cause == "always" and str(strike) == "killed before request 3, increment 'c'"
+    assert strike.action.action == kill.action
+
+
+@pytest.mark.long
+def test_a_scheduled_kill_of_a_starting_command_strikes_on_time_and_does_not_count() -> None:
+    report = check(script("sleep 3; $P increment n"), faults=lab.at(0, "kill_client"), duration=1)
+    assert [str(each) for each in report.faults] == [
+        "killed",
+        "killed inside request 1, increment 'n'",
+    ]
+
+
+@pytest.mark.long
+def test_a_kill_waits_for_a_function_that_starts_slowly() -> None:
+    def slow(db: paxledger.Client) -> None:
+        time.sleep(1)
+        db.increment("a")
+        db.increment("b")
+
+    report = check(slow, faults="kill_client", always=lambda s: s.get("a", 0) <= s.get("b", 0) + 1)
+    assert report.cause == "always"
+
+
+@pytest.mark.long
+def test_a_command_is_stalled_until_its_key_has_expired() -> None:
+    command = script("$P put session 1 --ttl 3s; $P get session || $P put expired 1")
+    report = check(command, faults="stall_client", always=lambda state: "expired" not in state)
+    assert report.cause == "always" and "before request 2" in str(report.faults[-1])
+    assert not any(each.leases for each in report.faults), "the key must expire by itself"
+
+
+@pytest.mark.long
+def test_commands_that_wait_for_each_other_are_not_ok() -> None:
+    roles = {
+        outer: script(f'$P lock {outer} -- sh -c "sleep 0.5; $P lock {inner} -- true"')
+        for outer, inner in ("ab", "ba")
+    }
+    report = check(roles, duration=5, patience=2)
+    assert not report.ok and "a-1 holds 'a', and waits for 'b'" in str(report)
+
+
+@pytest.mark.long
+def test_the_schedule_of_a_report_replays_every_kind_of_fault() -> None:
+    def visit(db: paxledger.Client) -> None:
+        db.put("seen", 1, ttl=1)
+        count(db)
+        time.sleep(0.01)
+
+    kinds = {*client_faults.KINDS, *client_faults.OPTIONAL_KINDS}
+    first = check(visit, faults=sorted(kinds), nodes=3, workers=2, duration=2)
+    again = check(visit, faults=first.schedule, nodes=3, workers=2, duration=first.duration)
+    assert again.ok and {each.action for each in again.schedule} >= set(
+        client_faults.CLUSTER_FAULTS
+    )
+    assert {each.kind for each in first.faults} == kinds
+
+
+@pytest.mark.parametrize(
+    ("sent", "texts"),
+    [
+        (GREETING + b"\0\x32" + OPEN_SESSION + b"\0\x12" + GET_ALICE, ["get 'alice'"]),
+        (GREETING + b"\2" + (18).to_bytes(8, "big") + GET_ALICE, ["get 'alice'"]),
+        (b"POST /v3/kv/put HTTP/1.1\r\nHost: a\r\n\r\n{}" * 2, ["POST /v3/kv/put"] * 2),
+        (
+            b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
+            + bytes.fromhex("000000 04 00 00000000  000001 01 04 00000001 83")  # settings, headers
+            + bytes.fromhex("000005 00 00 00000001 0000000000  000000 00 01 00000001"),  # data, end
+            ["gRPC"],
+        ),
+    ],
+    ids=["zeromq", "long-frame", "http1", "http2"],
+)
+@pytest.mark.parametrize("size", [1, 1000])
+def test_requests_are_recognized_in_chunks_of_any_size(sent: bytes, texts: Any, size: int) -> None:
+    reader = RequestReader()
+    chunks = [sent[start : start + size] for start in range(0, len(sent), size)]
+    assert [request.text for chunk in chunks for request in reader.feed(chunk)] == texts
+
+
+def test_a_damaged_packet_does_not_hide_the_next_request() -> None:
+    draw = random.Random(1)
+    for _ in range(3000):
+        packet = bytearray(draw.choice([GET_ALICE, OPEN_SESSION]))
+        packet[draw.randrange(14)] = draw.randrange(256)
+        sent = GREETING + bytes([0, len(packet)]) + packet + b"\0\x12" + GET_ALICE
+        assert RequestReader().feed(sent)[-1].text == "get 'alice'"
