@@ -308,6 +308,11 @@ def test_ports_and_addresses_belong_to_one_service(plane):
 def test_a_bad_apply(plane):
     for scene in scenes(plane, "applied"):
         scene.open_shop()
+        # A Deployment removes its bad Pods only while the good ones are ready.
+        ready = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
+        for pod in scene.read("pods")["items"]:
+            path = f"{scene.path}/pods/{pod['metadata']['name']}/status"
+            plane.call("PUT", path, {**pod, "status": {**pod["status"], **ready}})
         good = scene.get("deployment web")
         where = f"deploy/web -n {scene.name}"
         plane.shell(f"paxledger kube get {where} | sed s/web:1/web:bad/ | kubectl apply -f -")

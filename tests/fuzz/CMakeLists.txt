@@ -48,8 +48,8 @@ fuzz_unit(files wire/log/* storage/* storage/disk/* storage/log/log_format* stor
 fuzz_unit(proofs backup/files/* client/proofs/answer client/proofs/receipt client/proofs/trust client/transport/files)
 fuzz_unit(configuration config/* config/compat/* net/* net/addresses/address net/polling/descriptors net/peers/link_filter
           net/sockets/curve net/sockets/frame_meter etcd/program/option_file etcd/program/option_table etcd/program/option_values)
-fuzz_unit(text json/* terminal/* importer/* readable/* usage/words kube/fields kube/kinds kube/manifest kube/object
-          kube/rules kube/services)
+fuzz_unit(text json/* terminal/* importer/* readable/*)
+fuzz_unit(kube usage/words kube/fields kube/kinds kube/manifest kube/object kube/rules kube/services)
 fuzz_unit(commands cli/history/export_file cli/history/block_view cli/keys/transaction_json cli/members/nodes
           node/*/admin node/*/prove_argument
           compat/old_block compat/old_directory compat/old_export compat/old_log compat/old_packets compat/sim_case)
