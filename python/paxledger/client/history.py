@@ -216,10 +216,9 @@ class HistoryCalls(Operations):
         keys = _text_of(key), _text_of(prefix)
         # The C++ client refuses a start in the future.
         start = None if since is None else moment_of(since, "since", warn=False)
-        choice = _user_of(user), *_filter_of(only, exclude)
-        send = partial(
-            self._core.plan_undo, revision_of(revision), *keys, start, _until(until), *choice
-        )
+        kinds, patterns = _filter_of(only, exclude)
+        query = revision_of(revision), *keys, start, _until(until), _user_of(user), kinds, patterns
+        send = partial(self._core.plan_undo, *query)
         named = key or prefix
         core = yield self._read_call("undo", named, send, _its_value, timeout)
         return UndoPlan(core, named or "", self._choose(codec))
