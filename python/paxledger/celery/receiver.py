@@ -74,9 +74,10 @@ class Receiver:
 
     def start(self, name: str, has_topics: bool) -> None:
         """Begin to receive the messages of a queue."""
-        if has_topics and name not in self._subscriptions:
-            queue = Queue(self._store, name)
+        queue = Queue(self._store, name)
+        if has_topics:
             queue.create()
+        if has_topics and name not in self._subscriptions:
             self._subscriptions[name] = [queue.subscribe(each, self._ttl) for each in queue.topics]
         for rank, subscription in enumerate(self._subscriptions.get(name, ())):
             self._add(subscription, name, priority=-rank)

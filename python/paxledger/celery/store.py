@@ -22,6 +22,8 @@ from collections.abc import Callable
 from typing import ClassVar
 from urllib.parse import quote
 
+from celery import current_task
+
 from paxledger import errors
 from paxledger.celery.url import Url, parse_url
 from paxledger.client.blocking import Client
@@ -66,7 +68,8 @@ class Store:
 
     def check_access(self, timeout: float | None) -> None:
         """Raise unless the cluster lets this user read. A worker checks only when it starts."""
-        if self.is_worker and self._was_reached:
+        # The processes of a pool were forked before their worker reached the cluster.
+        if self.is_worker and (self._was_reached or current_task):
             return
         try:
             self.db.get(self.root, timeout=timeout)

@@ -62,7 +62,7 @@ def _handle(handler: Callable[[ReceivedMessage], object], message: ReceivedMessa
         _check_time_limits(message.headers.get("timelimit"))
         handler(message)
     except (LookupError, TypeError, ValueError, AttributeError) as error:
-        log.exception("a malformed task is a dead letter: %.200r", message.headers)
+        log.exception("a task cannot be accepted, and is a dead letter: %.200r", message.headers)
         if not message.acknowledged:
             message.defect = error
             message.reject()  # type: ignore[no-untyped-call]

@@ -180,6 +180,8 @@ def test_an_outage_beyond_the_ttl_starts_no_task_and_repeats_none(make_cluster, 
     (shop.folder / "during").touch()
     shop.wait_for_log(worker, "waits until the cluster confirms")
     assert "timed" not in shop.starts()
+    shop.wait_for_log(worker, "waiting for the cluster")
+    assert "OperationalError" not in shop.log(worker)  # Celery would give the chain up soon.
     restart(cluster, cluster.nodes)
     assert (timed.get(SOON), chained.get(SOON)) == (1, 2)
     (shop.folder / "after").touch()
