@@ -6,6 +6,9 @@
 The tests come from the source package of the installed Celery, which pip downloads into
 build/celery. Each job runs its share in a network namespace that has only loopback, with three
 nodes of its own. It also has a Redis, because the tasks of the tests report through one.
+
+Some tests assume an idle machine, and Celery repeats many up to five times. Here, those that have
+failed run once more at the end, in a single job.
 """
 
 from __future__ import annotations
@@ -20,12 +23,15 @@ import sys
 import tempfile
 from pathlib import Path
 
+from selection import SOME_FAILED
+
 import paxledger
 
 HERE = Path(__file__).resolve().parent
 FOLDER = HERE.parents[1] / "build/celery"
 VERSION = importlib.metadata.version("celery")
 SOURCE = FOLDER / f"celery-{VERSION}"
+FAILURES = FOLDER / "failures.txt"
 # The other tests use no broker, or test the inside of one particular broker or backend.
 TESTS = [
     "test_beat.py",
@@ -72,6 +78,7 @@ def run_share(share: str, options: list[str]) -> int:
             "WORKER_LOGLEVEL": "INFO",
             "PYTHONPATH": f"{HERE}:{folder}",
             "SUITE_SHARE": share,
+            "SUITE_FAILURES": str(FAILURES),
         }
         pytest = [sys.executable, "-m", "pytest", "-v", "--timeout=300", "--tb=short"]
         plugins = ["-pselection", "-pcelery.contrib.pytest", "-pno:cacheprovider"]
@@ -83,21 +90,32 @@ def has_address(interface: str) -> bool:
     return bool(subprocess.check_output(["ip", "-oneline", "address", "show", "dev", interface]))
 
 
-def run_all(count: int, options: list[str]) -> int:
-    download()
+def run_jobs(name: str, count: int, options: list[str]) -> set[int]:
+    """Returns their exit codes."""
     jobs = {}
     for number in range(count):
-        log = FOLDER / f"job-{number}.log"
+        log = FOLDER / f"{name}-{number}.log"
         # With a namespace for processes too, nothing that a job starts can outlive it.
         unshare = "unshare --map-root-user --net --pid --mount-proc --kill-child".split()
         command = [*unshare, sys.executable, __file__, f"--share={number}/{count}", *options]
         with log.open("w") as output:
             jobs[log] = subprocess.Popen(command, stdout=output, stderr=output)
-    print(f"The tests of Celery {VERSION} write to {FOLDER}/job-*.log", flush=True)
+    print(f"The tests of Celery {VERSION} write to {FOLDER}/{name}-*.log", flush=True)
     for log, job in jobs.items():
         shown = 200 if job.wait() else 1
         print(*log.read_text().splitlines()[-shown:], sep="\n", flush=True)
-    return int(any(job.returncode for job in jobs.values()))
+    return {job.returncode for job in jobs.values()}
+
+
+def run_all(count: int, options: list[str]) -> int:
+    download()
+    FAILURES.write_text("")
+    codes = run_jobs("job", count, options)
+    if codes - {0} == {SOME_FAILED}:
+        failed = sorted(set(FAILURES.read_text().split()))
+        print("Once more:", *failed)
+        codes = run_jobs("again", 1, [*options, "-k", " or ".join(failed)])
+    return int(codes != {0})
 
 
 def main() -> int:
