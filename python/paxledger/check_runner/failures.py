@@ -90,7 +90,9 @@ class Failures:
         *args: Any,
         **kwargs: Any,
     ) -> Any:
-        if verdict in (Verdict.FAILED, Verdict.DEAD) and message._is_active:
+        if verdict == Verdict.DONE:
+            self._tell("job_done")
+        elif verdict in (Verdict.FAILED, Verdict.DEAD) and message._is_active:
             attempt = key_like("", message._claim.open_key), message._claim.token
             if verdict == Verdict.DEAD:
                 self._tell("rejected", *attempt)

@@ -23,6 +23,7 @@ _DURATION_S = 0.3
 _WORKER_FAULTS_PER_S = 2.5  # This rate applies to each worker.
 _NODE_FAULT_EVERY_S = 2.5
 _CLUSTER_FAULT_EVERY_S = {"lag_follower": 5.0, "lose_majority": 10.0}
+_SHORT_CHECK_S = 5.0  # A shorter check has shorter faults of the cluster, so that it stays short.
 _CALLS_MAX = 12
 
 
@@ -171,9 +172,10 @@ def _draw_node_faults(kinds: list[str], duration: float, seed: int) -> Iterator[
 def _draw_cluster_faults(kinds: list[str], duration: float, seed: int) -> Iterator[Planned]:
     """Yield each kind at least once. A lag comes early, while all clients use the first node."""
     random = Random(f"{seed}/cluster")
+    scale = min(1.0, max(0.4, duration / _SHORT_CHECK_S))
     for kind in kinds:
         count = max(1, int(duration / _CLUSTER_FAULT_EVERY_S[kind]))
         phase = (0.03, 0.06) if kind == "lag_follower" else (0.2, 0.3)
         for number in range(count):
             time = round((number + random.uniform(*phase)) * duration / count, 3)
-            yield Planned(at(time, kind, duration=CLUSTER_FAULTS[kind]), kind)
+            yield Planned(at(time, kind, duration=round(CLUSTER_FAULTS[kind] * scale, 3)), kind)

@@ -30,7 +30,7 @@ def script(text: str) -> list[str]:
     ("name", "kind", "options"),
     [
         ("own-lock-with-ttl", "stall_client", {"workers": 2}),
-        ("fail-open-in-outage", "lose_majority", {"nodes": 3}),
+        pytest.param("fail-open-in-outage", "lose_majority", {"nodes": 3}, marks=pytest.mark.long),
         ("local-read-of-own-write", "lag_follower", {"nodes": 3}),
     ],
 )
@@ -42,6 +42,7 @@ def test_one_fault_alone_shows_its_mistake(name: str, kind: str, options: Any) -
     assert {each.kind for each in report.faults} <= {kind}
 
 
+@pytest.mark.long
 def test_a_default_fault_that_cannot_strike_is_listed_but_a_named_one_is_demanded() -> None:
     def keep_for_an_hour(db: paxledger.Client) -> None:
         db.put("k", 1, ttl=3600)
@@ -54,6 +55,7 @@ def test_a_default_fault_that_cannot_strike_is_listed_but_a_named_one_is_demande
     assert named.verdict == "inconclusive"
 
 
+@pytest.mark.long
 def test_a_kill_does_not_end_the_id_or_the_delay_of_a_message() -> None:
     def remind(db: paxledger.Client) -> None:
         db.put(f"sent/{db.topic('t').publish(1, id='once', id_ttl=3600, delay=3600)}", 1)

@@ -28,13 +28,14 @@ def queue(handler: Any, **options: Any) -> dict[str, Any]:
     return {"p": publish, "c": lambda db: db.topic("jobs").work(handler, "g", **options)}
 
 
-@pytest.mark.parametrize("victim", ["thread", "task"])
+@pytest.mark.parametrize("victim", ["thread", pytest.param("task", marks=pytest.mark.long)])
 def test_an_error_that_kills_a_thread_or_a_task_fails(victim: str) -> None:
     report = check(PAIRS[f"error-in-{victim}"].mistake)
     assert report.cause == "TypeError" and f"killed a {victim}" in report.reason
     assert "errors per hour" in report.traceback
 
 
+@pytest.mark.long
 def test_a_fault_excuses_the_end_of_a_thread() -> None:
     def count_in_thread(db: paxledger.Client) -> None:
         thread = threading.Thread(target=db.increment, args=["n"])
@@ -77,6 +78,13 @@ def test_a_rejection_and_a_retry_that_succeeds_are_ok() -> None:
 
 
 @pytest.mark.long
+def test_a_handler_that_makes_no_calls_makes_progress() -> None:
+    roles = queue(lambda job: None)
+    report = check({**roles, "c": lab.Role(roles["c"], drain=True)}, duration=0.1)
+    assert report.ok, str(report)
+
+
+@pytest.mark.long
 def test_jobs_that_never_succeed_are_inconclusive(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(trial, "_DRAIN_S", 0.0)
     late = check(queue(lambda job: 1 / 0, backoff=3600), duration=3, patience=3)
@@ -103,6 +111,7 @@ def test_faults_do_not_hide_a_deadlock() -> None:
     assert "holds 'alice', and waits for 'bob' at mistakes.py:" in str(report)
 
 
+@pytest.mark.long
 def test_a_task_that_waits_for_its_own_lock_is_a_deadlock() -> None:
     async def twice(db: paxledger.AsyncClient) -> None:
         async with db.lock("a"):
@@ -112,6 +121,7 @@ def test_a_task_that_waits_for_its_own_lock_is_a_deadlock() -> None:
     assert report.cause == "deadlock" and report.source.endswith(f":{line_of(twice, 'acquire')}")
 
 
+@pytest.mark.long
 def test_waits_that_the_program_ends_are_no_deadlock() -> None:
     def give_up(db: paxledger.Client) -> None:
         if db.increment("rounds") == 2:
@@ -140,6 +150,7 @@ def test_a_lock_that_a_fault_ended_long_ago_explains_lock_lost() -> None:
     assert report.ok and report.excused == {"LockLost": 1}, str(report)
 
 
+@pytest.mark.long
 def test_shrinking_gives_each_run_an_invariant_without_memory() -> None:
     def draw(db: paxledger.Client) -> None:
         db.put("ticket", db.get("ticket", 0) + 1)
@@ -155,6 +166,7 @@ def test_shrinking_gives_each_run_an_invariant_without_memory() -> None:
     assert report.shrink().workers == {"draw": 2}
 
 
+@pytest.mark.long
 def test_shrinking_refuses_a_memory_that_it_cannot_copy() -> None:
     class Highest:
         value = 0

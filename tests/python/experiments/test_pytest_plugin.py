@@ -70,6 +70,7 @@ def test_the_tests_of_a_module_can_share_a_cluster(tmp_path: Path) -> None:
     assert "4 passed" in pytest_of(tmp_path, SHARES)
 
 
+@pytest.mark.long
 def test_pytest_does_not_warn_that_the_package_is_imported_already(tmp_path: Path) -> None:
     # This is what pytest does with each package of an installed plugin's wheel.
     (tmp_path / "conftest.py").write_text(

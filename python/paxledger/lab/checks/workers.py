@@ -303,6 +303,9 @@ class Worker:
         self.troubles.append(self._trouble(now, self._started_at, *failure))
         self.troubles[-1].victim = victim
 
+    def _on_job_done(self, now: float) -> None:
+        self._note_activity(now, now)  # A handler need not make any call.
+
     def _on_job_failed(self, now: float, key: str, token: int, since: float, *failure: Any) -> None:
         self.attempts.append(Attempt(key, token, self._trouble(now, since, *failure)))
 
