@@ -34,6 +34,7 @@ def play_incident(db: paxledger.Client) -> None:
     for objects in (SYSTEM, shop, *map(application, teams)):
         db.put_many(under(REGISTRY, objects))
     choices = random.Random(1)
+    began = time.monotonic()
     for second in range(310):
         team = teams[second // 35 % len(teams)]
         for number in range(choices.randrange(9 if second % 35 < 8 else 3)):
@@ -45,9 +46,9 @@ def play_incident(db: paxledger.Client) -> None:
             )
         if second % 100 == 52:
             db.delete("config/pool")
-        if second == 238:
+        if second == 262:
             db.commit(then=[op.delete(key) for key in under(REGISTRY, shop)])
-        time.sleep(1)
+        time.sleep(max(0, began + second + 1 - time.monotonic()))
 
 
 def picture_undo(page: Page, console: Console) -> None:
@@ -69,7 +70,7 @@ def picture_failover(page: Page, console: Console) -> None:
     page.wait_for_timeout(22_000)
     console.order("kill", node=int(page.locator(".leader").get_attribute("data-id") or 0))
     page.wait_for_timeout(8000)
-    page.screenshot(path=ROOT / "docs/console.png")
+    page.screenshot(path=ROOT / "docs/console.png", animations="disabled")
 
 
 def main() -> None:
