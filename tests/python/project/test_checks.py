@@ -13,6 +13,7 @@ import pytest
 
 import check_includes
 import check_purity
+import lint_run
 import lint_units
 
 pytestmark = pytest.mark.slow  # it compiles, and only who changes the checks needs it
@@ -231,6 +232,22 @@ def test_clang_tidy_reads_each_changed_file_in_as_few_units_as_it_needs(tmp_path
     assert chosen() == []
     assert chosen("kv/tree/tree.cpp") == chosen("kv/tree/tree.hpp") == [kv]
     assert chosen("kv/for_others.hpp") == chosen("kv/tree/tree.hpp", "node/node.cpp") == [node]
+
+
+def test_a_unit_is_read_again_unless_it_has_passed_as_it_is(tmp_path: Path) -> None:
+    def passes(linter: str, version: str = "1") -> bool:
+        stamp = tmp_path / lint_run.fingerprint(entry, version, tmp_path)
+        return lint_run.lint(entry, [linter], stamp)
+
+    inputs = [write(tmp_path / name) for name in ("cpp/a.hpp", *lint_run.RULES)]
+    entry = {"file": str(write(tmp_path / "cpp/a.cpp", '#include "a.hpp"\n')), "command": "c++"}
+    for file in inputs:
+        write(file, "changed")
+        assert not passes("false")
+        assert not passes("false"), "a failure leaves no stamp"
+        assert passes("true")
+        assert passes("false"), "the linter does not run again"
+    assert not passes("false", version="2")
 
 
 def copy_checks(folder: Path) -> Path:
