@@ -21,7 +21,7 @@ plugins:
         python:
           paths: [python]
           options:
-            extensions: [scripts/docs_hooks.py:Examples]
+            extensions: [scripts/internal/docs_hooks.py:Examples]
             docstring_style: google
             filters: public
             heading_level: 2
@@ -34,7 +34,7 @@ plugins:
             show_signature_annotations: true
             show_source: false
             show_submodules: false
-hooks: [scripts/docs_hooks.py]
+hooks: [scripts/internal/docs_hooks.py]
 markdown_extensions:
   - pymdownx.highlight
   - pymdownx.superfences

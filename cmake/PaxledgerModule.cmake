@@ -26,7 +26,7 @@ endfunction()
 #
 # One folder = one module = one static library `paxledger_NAME` with the alias `paxledger::NAME`,
 # made of every .cpp file of the folder and FOLDERS but main.cpp. DEPS are the modules that it may include
-# (scripts/check_includes.py checks them against its table). A PART has only the files of FOLDERS.
+# (scripts/internal/check_includes.py checks them against its table). A PART has only the files of FOLDERS.
 # A QUICK module is optimised less, to build it sooner (Optimisation.cmake).
 function(paxledger_module name)
   cmake_parse_arguments(ARG "PART;QUICK" "" "FOLDERS;DEPS;LIBS;PRIVATE_LIBS" ${ARGN})

@@ -1,2 +1,2 @@
 paxledger_module(base)
-set_target_properties(paxledger_base PROPERTIES UNITY_BUILD OFF)  # scripts/check_purity.py knows one by name
+set_target_properties(paxledger_base PROPERTIES UNITY_BUILD OFF)  # scripts/internal/check_purity.py knows one by name

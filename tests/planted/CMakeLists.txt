@@ -1,5 +1,5 @@
 # The simulator over generated copies of the sources, which can have any one of the bugs of bugs.json
-# (scripts/plant.py): as the program planted_sim, and as the Python module paxledger._planted. Nothing links them.
+# (scripts/internal/plant.py): as the program planted_sim, and as the Python module paxledger._planted. Nothing links them.
 #
 # The library `planted` comes first when they are linked, so the ordinary libraries after it use its copies of the core.
 # Only planted_sim has a copy of the client. The Python module takes the ordinary one, which a package has built anyway.
@@ -12,7 +12,7 @@ foreach(module base ledger paxos kv recipes engine wire storage history upkeep c
 endforeach()
 set(copies ${originals})
 list(TRANSFORM copies REPLACE "^${PROJECT_SOURCE_DIR}/cpp/" "${generated}/")
-set(plant ${PROJECT_SOURCE_DIR}/scripts/plant.py)
+set(plant ${PROJECT_SOURCE_DIR}/scripts/internal/plant.py)
 add_custom_command(OUTPUT ${copies}
                    COMMAND Python3::Interpreter ${plant} ${PROJECT_SOURCE_DIR} ${generated}
                    DEPENDS ${originals} ${plant} ${CMAKE_CURRENT_SOURCE_DIR}/bugs.json

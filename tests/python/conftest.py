@@ -5,7 +5,7 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "scripts"), str(ROOT / "tests/e2e")]
+sys.path[:0] = [str(ROOT / "scripts"), str(ROOT / "scripts/internal"), str(ROOT / "tests/e2e")]
 
 # A runner in the background of a shell ignores Ctrl-C, and so would every process that it starts.
 signal.signal(signal.SIGINT, signal.default_int_handler)

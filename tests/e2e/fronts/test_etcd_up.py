@@ -247,10 +247,10 @@ def test_wrong_settings_are_refused_with_their_place(tmp_path, address, settings
     ],
 )
 def test_make_up_builds_the_front_only_if_it_is_named(tmp_path, line, is_built):
-    (tmp_path / "scripts").mkdir()
+    (tmp_path / "scripts/internal").mkdir(parents=True)
     shutil.copy(ROOT / "scripts/up", tmp_path / "scripts")
     (tmp_path / "cluster.yaml").write_text(f"{(ROOT / 'cluster.yaml').read_text()}{line}\n")
-    step = tmp_path / "scripts/step"  # tells what would be done, and ends before the start
+    step = tmp_path / "scripts/internal/step"  # tells what would be done, and ends before the start
     step.write_text('#!/bin/sh\nshift\necho "$@"\n[ "$2" != up ]\n')
     step.chmod(0o755)
     install, build, _ = shell(tmp_path, "scripts/up", 1).stdout.splitlines()

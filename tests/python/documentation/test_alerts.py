@@ -36,4 +36,4 @@ def test_each_alert_has_a_paragraph_and_a_test() -> None:
 @pytest.mark.slow  # it downloads promtool
 def test_the_alerts_that_take_days_fire_when_they_should() -> None:
     rules = ROOT / "deploy/prometheus/alerts_days_test.yml"
-    subprocess.run([ROOT / "scripts/promtool", "test", "rules", rules], check=True)
+    subprocess.run([ROOT / "scripts/internal/promtool", "test", "rules", rules], check=True)

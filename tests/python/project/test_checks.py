@@ -254,7 +254,7 @@ def copy_checks(folder: Path) -> Path:
     """Makes a repository with scripts that install nothing. Returns its scripts/check."""
     shutil.copytree(ROOT / "scripts", folder / "scripts")
     shutil.copy(ROOT / ".gitignore", folder)
-    for installer in ("install-deps", "venv"):
+    for installer in ("install-deps", "internal/venv"):
         write(folder / "scripts" / installer, "#!/bin/sh\n")
     subprocess.run(["git", "init", "--quiet", folder], check=True)
     write(folder / "go.mod", "module example\n")
@@ -333,7 +333,7 @@ def test_a_new_file_is_linted_unless_it_is_exempt(tmp_path, check, name, text, f
 
 
 def test_every_planted_bug_fits_the_sources(tmp_path: Path) -> None:
-    subprocess.run([sys.executable, ROOT / "scripts/plant.py", ROOT, tmp_path], check=True)
+    subprocess.run([sys.executable, ROOT / "scripts/internal/plant.py", ROOT, tmp_path], check=True)
 
 
 # ---- what installs
@@ -455,7 +455,7 @@ def test_configuring_again_changes_no_command_of_the_compiler(tmp_path: Path) ->
 # ---- all scripts
 
 SHELL_SCRIPTS = [
-    path for path in (ROOT / "scripts").iterdir() if path.is_file() and path.suffix == ""
+    path for path in sorted((ROOT / "scripts").rglob("*")) if path.is_file() and path.suffix == ""
 ]
 
 
@@ -469,11 +469,17 @@ def test_a_script_that_is_asked_for_help_does_nothing_else(script: Path) -> None
     assert run.stdout.splitlines()[0] == head.removeprefix("# ")
 
 
+def test_the_index_names_every_script() -> None:
+    index = (ROOT / "scripts/README.md").read_text(encoding="utf-8")
+    scripts = [*ROOT.glob("scripts/[a-z]*"), *ROOT.glob("scripts/internal/[a-z]*")]
+    assert [path.name for path in scripts if f"`{path.name}`" not in index] == []
+
+
 def test_a_step_prints_one_line_and_the_end_of_the_output_if_it_fails(tmp_path: Path) -> None:
     for name in ("good", "bad"):
         write(tmp_path / name, f"#!/bin/sh\nseq 1000\nexit $((1 - {int(name == 'good')}))\n")
         (tmp_path / name).chmod(0o755)
-    step = ROOT / "scripts/step"
+    step = ROOT / "scripts/internal/step"
     good, bad = (
         subprocess.run([step, "Count", tmp_path / name], capture_output=True, text=True)
         for name in ("good", "bad")
@@ -493,7 +499,7 @@ def test_a_step_shows_how_far_a_build_is(tmp_path: Path, is_terminal: bool) -> N
     build.chmod(0o755)
     reader, writer = os.openpty() if is_terminal else os.pipe()
     shown = b""
-    with subprocess.Popen([ROOT / "scripts/step", "Build", build], stdout=writer) as step:
+    with subprocess.Popen([ROOT / "scripts/internal/step", "Build", build], stdout=writer) as step:
         os.close(writer)
         while b"step 30 of 60" not in shown and (more := os.read(reader, 1000)):
             shown += more

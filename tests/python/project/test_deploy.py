@@ -79,7 +79,7 @@ esac
 @pytest.mark.slow  # it downloads promtool
 def test_each_alert_fires_when_it_should() -> None:
     rules = DEPLOY / "prometheus/alerts_test.yml"
-    subprocess.run([ROOT / "scripts/promtool", "test", "rules", rules], check=True)
+    subprocess.run([ROOT / "scripts/internal/promtool", "test", "rules", rules], check=True)
 
 
 @pytest.mark.slow  # it needs the packages that scripts/package installs

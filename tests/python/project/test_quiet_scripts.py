@@ -15,7 +15,7 @@ from cluster import ROOT
 def test_make_test_shows_the_output_of_apt_only_if_it_fails(tmp_path, code):
     scripts = shutil.copytree(ROOT / "scripts", tmp_path / "scripts")
     (scripts / "install-deps").write_text(f"#!/bin/sh\nseq 500\nexit {code}\n")
-    (scripts / "venv").write_text("#!/bin/sh\n")
+    (scripts / "internal/venv").write_text("#!/bin/sh\n")
     run = subprocess.run([scripts / "test", "deps"], capture_output=True, text=True)
     assert run.returncode == code
     assert re.fullmatch(r"== .*\nInstall packages +0m \d\ds\n(-- deps took \d+s\n)?", run.stdout)
@@ -24,6 +24,6 @@ def test_make_test_shows_the_output_of_apt_only_if_it_fails(tmp_path, code):
 
 
 def test_every_script_installs_packages_as_a_quiet_step():
-    scripts = [path for path in (ROOT / "scripts").iterdir() if path.is_file()]
+    scripts = [path for path in (ROOT / "scripts").rglob("*") if path.is_file() and not path.suffix]
     loud = [path for path in scripts if re.search(r"(?m)^ *scripts/install-deps", path.read_text())]
     assert not loud

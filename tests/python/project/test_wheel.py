@@ -219,7 +219,7 @@ def test_the_source_distribution_holds_the_sources_and_nothing_that_was_built(
     with tarfile.open(file) as archive:
         names = {each.name.partition("/")[2] for each in archive.getmembers()}
     sources = "cpp bindings cmake python CMakeLists.txt LICENSE"
-    course = "examples docs tests/planted scripts/plant.py"
+    course = "examples docs tests/planted scripts/internal/plant.py"
     wanted = subprocess.run(
         ["git", "ls-files", *sources.split(), *course.split()],
         capture_output=True,

@@ -8,7 +8,7 @@ from typing import Any
 
 import griffe
 
-ROOT = Path(__file__).parent.parent
+ROOT = Path(__file__).parents[2]
 SECTIONS = ["Paxledger", "Guide", "Python", "Reference", "Internals", "Decisions"]
 
 

@@ -96,7 +96,7 @@ COMPAT_HOOKS = {
 PURE = frozenset({"base", "ledger", "paxos", "kv", "recipes", "engine"})
 
 # Headers that a pure module has no use for: clocks, threads, files, sockets, randomness. The
-# header <chrono> is allowed for its durations; scripts/check_purity.py sees the call of a clock.
+# header <chrono> is allowed for its durations; check_purity.py sees the call of a clock.
 IMPURE_HEADERS = frozenset(
     "thread mutex shared_mutex condition_variable future semaphore latch barrier stop_token "
     "fstream iostream filesystem random ctime time.h sys/time.h unistd.h fcntl.h pthread.h "
@@ -217,7 +217,7 @@ def check(root: Path) -> list[str]:
 
 def main(arguments: list[str]) -> int:
     """Prints the faults; returns the exit code."""
-    root = Path(arguments[0]) if arguments else Path(__file__).resolve().parent.parent
+    root = Path(arguments[0]) if arguments else Path(__file__).resolve().parents[2]
     faults = check(root)
     for fault in faults:
         print(fault)

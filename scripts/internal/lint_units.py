@@ -17,7 +17,7 @@ import os
 import re
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[1]
+ROOT = Path(__file__).resolve().parents[2]
 Entry = dict[str, str]
 
 # Clang cannot read the precompiled headers of GCC, and does not know its parameters.
