@@ -30,10 +30,11 @@ def script(text: str) -> list[str]:
     ("name", "kind", "options"),
     [
         ("own-lock-with-ttl", "stall_client", {"workers": 2}),
-        pytest.param("fail-open-in-outage", "lose_majority", {"nodes": 3}, marks=pytest.mark.long),
+        ("fail-open-in-outage", "lose_majority", {"nodes": 3}),
         ("local-read-of-own-write", "lag_follower", {"nodes": 3}),
     ],
 )
+@pytest.mark.long
 def test_one_fault_alone_shows_its_mistake(name: str, kind: str, options: Any) -> None:
     pair = PAIRS[name]
     faults = kind if kind == "stall_client" else lab.every(3, kind, start=0)

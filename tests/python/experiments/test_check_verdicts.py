@@ -93,9 +93,8 @@ def test_jobs_that_never_succeed_are_inconclusive(monkeypatch: pytest.MonkeyPatc
     assert silent.verdict == "inconclusive" and "every job of 'jobs' failed" in silent.reason
 
 
-@pytest.mark.parametrize(
-    ("delay", "verdict"), [pytest.param(6, "ok", marks=pytest.mark.long), (3600, "inconclusive")]
-)
+@pytest.mark.parametrize(("delay", "verdict"), [(6, "ok"), (3600, "inconclusive")])
+@pytest.mark.long
 def test_a_job_that_is_not_due_is_not_lost(delay: int, verdict: str) -> None:
     def remind(db: paxledger.Client) -> None:
         db.topic("jobs").publish(1, delay=delay)
@@ -105,6 +104,7 @@ def test_a_job_that_is_not_due_is_not_lost(delay: int, verdict: str) -> None:
     assert report.verdict == verdict, str(report)
 
 
+@pytest.mark.long
 def test_faults_do_not_hide_a_deadlock() -> None:
     report = check(PAIRS["locks-in-any-order"].mistake, workers=2, faults=None)
     assert (report.cause, report.reason) == ("deadlock", "deadlock of worker-1 and worker-2")
