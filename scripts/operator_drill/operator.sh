@@ -311,7 +311,7 @@ until_full() {
 
 # publish_jobs COUNT BATCH: each job is its number in 1000 digits. From a file, they share one command.
 publish_jobs() {
-  seq -f %01000g $(($1 * $2)) $(($1 * $2 + $1 - 1)) >batch && app publish full --lines <batch
+  seq -f %01000g $(($1 * $2)) $(($1 * $2 + $1 - 1)) >jobs.txt && app publish full --lines <jobs.txt
 }
 
 put_ballast() {
