@@ -175,8 +175,8 @@ class Finder {
     if (!present) {
       RETURN_IF_ERROR(selector_.check_place(store_));
       return Error{ErrorCode::not_found,
-                   fmt::format("{} does not exist; if it was deleted, use `kube undelete`",
-                               row.name.text())};
+                   fmt::format("{} does not exist{}; if it was deleted, use `kube undelete`",
+                               row.name.text(), row.name.place_text())};
     }
     while (row.old && has_same_content(row.old->value.view(), present->value.view())) {
       ASSIGN_OR_RETURN(earlier, store_.get_at(key, Revision(row.old->revision.value() - 1)));
@@ -223,7 +223,8 @@ class Finder {
           const bool is_undo = request_.verb == Request::Verb::undo;
           return Error{
               ErrorCode::not_found,
-              fmt::format("{} does not exist, and {}; see `kube history`", name.text(),
+              fmt::format("{} does not exist{}, and {}; see `kube history`", name.text(),
+                          name.place_text(),
                           is_undo ? "did not exist then" : "was not deleted in that time")};
         }
         rows[key] = {.key = key, .name = name, .old = present, .present = present};

@@ -50,6 +50,10 @@ struct ObjectName {
 
   // Returns "deployment.apps/web".
   [[nodiscard]] std::string text() const { return kind.text() + "/" + name; }
+  // Returns " in namespace 'shop'", or an empty text.
+  [[nodiscard]] std::string place_text() const {
+    return space.empty() ? "" : " in namespace '" + space + "'";
+  }
   [[nodiscard]] bool is(std::string_view folder) const { return kind.folder == folder; }
 };
 

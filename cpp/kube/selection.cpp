@@ -74,7 +74,15 @@ Result<Selector> Selector::of(const Selection& selection, Kinds kinds) {
   Selector selector(std::move(kinds));
   if (!selection.all_namespaces)
     selector.space_ = selection.space.empty() ? "default" : selection.space;
-  RETURN_IF_ERROR(selector.add_objects(selection.objects));
+  if (const auto added = selector.add_objects(selection.objects); !added) {
+    Error error = added.error();
+    const std::string& word = selection.objects.front();
+    if (selection.space.empty() && selection.objects.size() == 1 &&
+        word.find_first_of("/,.") == std::string::npos) {
+      error.message += fmt::format(" (for a namespace, use -n {})", word);
+    }
+    return error;
+  }
   for (const std::string& word : selection.excluded) RETURN_IF_ERROR(selector.add_exclusion(word));
   return selector;
 }

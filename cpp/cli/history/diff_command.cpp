@@ -3,6 +3,7 @@
 
 #include "base/try.hpp"
 #include "cli/history/difference_list.hpp"
+#include "cli/history/empty_hints.hpp"
 #include "cli/history/past_options.hpp"
 #include "cli/recovery/backup_commands.hpp"
 #include "client/keys/diff.hpp"
@@ -87,7 +88,10 @@ Result<ExitCode> show_diff(const CommonOptions& options, const DiffArguments& ar
     count += page->size();
   } while (!arguments.verification.verify && diff->has_more());
   listing.close(members);
-  if (count == 0) listing.add_text("no differences\n");
+  if (count == 0) {
+    listing.add_text("no differences\n");
+    hint_at_unused_prefix(*connection.client, call, arguments.prefix);
+  }
   return listing.finish();
 }
 

@@ -56,7 +56,8 @@ Result<void> check_is_past(Connection& connection, const kv::Moment& moment) {
 struct Horizon {
   Height first;  // This is the first block to keep, or 0 if nothing is old enough.
   bool is_now = false;
-  std::string time{};  // as in kv::Prune
+  std::string time{};              // as in kv::Prune
+  std::optional<Timestamp> end{};  // the same time, for the user
 };
 
 Height first_above_holes(const NodeReport& node) {
@@ -77,7 +78,7 @@ Result<Horizon> horizon_at(client::Client& client, const client::CallOptions& ca
   };
   const Height last(first.value() - 1);
   if (!time) RETURN_IF_ERROR(client::read_blocks(client, call, last, last, note_time));
-  Horizon horizon{first};
+  Horizon horizon{.first = first, .end = time};
   append_le(horizon.time, time->microseconds());
   return horizon;
 }
@@ -300,6 +301,11 @@ Result<ExitCode> prune(const CommonOptions& options, const PruneArguments& argum
       "{} goes for good: no earlier moment can be read or restored. Present values stay.",
       horizon.is_now ? "All history"
                      : fmt::format("The history before block {}", horizon.first.value()));
+  if (horizon.end && !options.json() && !arguments.yes) {
+    say(fmt::format("nothing after {}{} is pruned",
+                    moment.revision ? fmt::format("revision {} or ", moment.revision->value()) : "",
+                    moment_text({{}, horizon.end}, {})));
+  }
   if (arguments.dry_run) {
     return print(options, {{"ok", true}, {"first_block", horizon.first.value()}}, summary);
   }

@@ -6,6 +6,7 @@
 #include "backup/replay/backup_keys.hpp"
 #include "base/try.hpp"
 #include "cli/history/difference_list.hpp"
+#include "cli/history/empty_hints.hpp"
 #include "cli/history/past_options.hpp"
 #include "cli/recovery/backup_commands.hpp"
 #include "client/keys/undo.hpp"
@@ -102,8 +103,11 @@ Result<std::shared_ptr<const client::Undo>> plan_key_undo(client::Client& client
                                                           const UndoArguments& arguments,
                                                           const client::UndoQuery& query) {
   if (arguments.backup.empty()) {
-    return client::await<Result<std::shared_ptr<const client::Undo>>>(
+    auto planned = client::await<Result<std::shared_ptr<const client::Undo>>>(
         [&](const auto& done) { client::plan_undo(client, query, {}, done); });
+    if (!planned && planned.error().code == ErrorCode::pruned)
+      say("a backup may still have the keys: `paxledger undo --prefix P --backup FILE`");
+    return planned;
   }
   ASSIGN_OR_RETURN(range, client::selected_range(query));
   const backup::KeysQuery wanted{arguments.backup, arguments.keys,
@@ -127,6 +131,10 @@ Result<ExitCode> undo(const CommonOptions& options, const UndoArguments& argumen
   // The warnings come after the rows, so that a long plan does not push them off the screen.
   if (!options.json()) listing.finish();
   for (const std::string& warning : planned->warnings) say("warning: " + warning);
+  if (plan.changes.empty() && plan.left_alone.empty()) {
+    if (query.prefix) hint_at_unused_prefix(client, {}, *query.prefix);
+    if (query.since && arguments.backup.empty()) hint_at_short_lived_keys(client, query, *planned);
+  }
   const std::string summary = summary_of(arguments, query, *planned);
   const bool writes = !plan.changes.empty() && !arguments.dry_run;
   if (!writes || arguments.yes) listing.add_text(summary + "\n");
@@ -161,7 +169,12 @@ Result<ExitCode> undo(const CommonOptions& options, const UndoArguments& argumen
 void add_undo_command(CommandLine& line) {
   const auto arguments = std::make_shared<UndoArguments>();
   Command& command = line.add("undo", "Take changes back, with a new write", undo, arguments);
-  command.option("revision", arguments->revision, "This revision: all of its keys, or none");
+  const auto is_no_key = [](const std::string& text) {
+    if (text.find_first_not_of("0123456789+- ") == std::string::npos) return std::string();
+    return fmt::format("found '{}', expected a number; for keys, use --prefix or --key", text);
+  };
+  command.option("revision", arguments->revision, "This revision: all of its keys, or none")
+      .check(is_no_key);
   command.option("--key", arguments->query.key,
                  "Only this key; without a revision or --since, its last change");
   command.option("--prefix", arguments->query.prefix, kPrefixHelp)

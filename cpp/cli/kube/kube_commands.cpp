@@ -1,9 +1,27 @@
 #include "cli/kube/kube_commands.hpp"
 
+#include <filesystem>
+
 #include "backup/replay/backup_keys.hpp"
 #include "cli/recovery/backup_commands.hpp"
 
 namespace paxledger::cli {
+namespace {
+
+constexpr const char* kNoKubeconfig =
+    "this command talks to Paxledger, and reads no kubeconfig; it needs -f FILE or --endpoint "
+    "HOST:PORT";
+
+}  // namespace
+
+Result<Connection> connect_for_kube(const CommonOptions& options) {
+  if (options.file.empty() && options.endpoints.empty() &&
+      !std::filesystem::exists("cluster.yaml")) {
+    return Error{ErrorCode::configuration,
+                 std::string("no cluster.yaml in this directory: ") + kNoKubeconfig};
+  }
+  return connect(options);
+}
 
 void add_selection_options(Command& command, kube::Selection& selection) {
   command.option("objects", selection.objects,
@@ -16,6 +34,12 @@ void add_selection_options(Command& command, kube::Selection& selection) {
   command.option("--exclude", selection.excluded,
                  "Not this KIND or [NAMESPACE/]KIND/NAME; names may have * and ?; repeatable");
   command.option("--etcd-prefix", selection.prefix, "The option of that name of kube-apiserver");
+  static std::string never_set;
+  for (const char* name : {"--context", "--kubeconfig"}) {
+    command.option(name, never_set, "An option of kubectl, which is refused")
+        .check([](const std::string& /*value*/) { return std::string(kNoKubeconfig); })
+        .hidden();
+  }
 }
 
 void KubeBackupArguments::add_to(Command& command) {

@@ -8,6 +8,9 @@
 
 namespace paxledger::cli {
 
+// Connects as other commands do, but has advice for users of kubectl if no cluster is named.
+[[nodiscard]] Result<Connection> connect_for_kube(const CommonOptions& options);
+
 // Adds the objects as arguments, -n, -A, --exclude and --etcd-prefix.
 void add_selection_options(Command& command, kube::Selection& selection);
 

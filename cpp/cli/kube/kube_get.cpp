@@ -6,6 +6,7 @@
 
 #include "cli/history/past_options.hpp"
 #include "cli/kube/kube_commands.hpp"
+#include "cli/kube/kube_mistakes.hpp"
 #include "kube/manifest.hpp"
 #include "kube/object.hpp"
 
@@ -61,6 +62,15 @@ class ManifestPrinter {
 
   [[nodiscard]] bool has_found_any() const { return printed_ + unreadable_ > 0; }
 
+  void hint_at_deletion(kube::Store& store) const {
+    if (unseen_.empty()) return;
+    const std::string& key = *unseen_.begin();
+    if (const auto deletion = find_kube_deletion(store, key)) {
+      say(fmt::format("{} was deleted at {}; --at {} shows it", selector_.select(key)->text(),
+                      moment_text({{}, deletion->time}, {}), deletion->last_whole.value()));
+    }
+  }
+
   // Once objects are printed, an error goes to standard error, where kubectl does not read it.
   [[nodiscard]] Result<ExitCode> finish(const Result<void>& read = {}) const {
     if (printed_ > 0 && options_.output == "json") std::cout << "]}\n";
@@ -73,8 +83,9 @@ class ManifestPrinter {
  private:
   Result<void> check_complete() const {
     if (!unseen_.empty()) {
+      const kube::ObjectName name = *selector_.select(*unseen_.begin());
       return Error{ErrorCode::not_found,
-                   selector_.select(*unseen_.begin())->text() + " did not exist at that moment"};
+                   name.text() + " did not exist at that moment" + name.place_text()};
     }
     if (!has_found_any())
       return Error{ErrorCode::not_found, "no such objects existed at that moment"};
@@ -105,7 +116,7 @@ Result<ExitCode> get_objects_of_backup(const CommonOptions& options,
 Result<ExitCode> get_objects(const CommonOptions& options, const KubeGetArguments& arguments) {
   ASSIGN_OR_RETURN(at, moment_of("--at", arguments.at));
   if (!arguments.backup.file.empty()) return get_objects_of_backup(options, arguments, at);
-  ASSIGN_OR_RETURN(connection, connect(options));
+  ASSIGN_OR_RETURN(connection, connect_for_kube(options));
   const auto store = kube::store_of(*connection.client);
   ASSIGN_OR_RETURN(revision, store->revision_at(at));
   ASSIGN_OR_RETURN(kinds, kube::read_kinds(*store, arguments.selection.prefix, revision));
@@ -119,6 +130,7 @@ Result<ExitCode> get_objects(const CommonOptions& options, const KubeGetArgument
     if (!read) return printer.finish(read);
   }
   if (!printer.has_found_any()) RETURN_IF_ERROR(selector.check_place(*store));
+  printer.hint_at_deletion(*store);
   return printer.finish();
 }
 

@@ -82,8 +82,9 @@ Result<void> check_objects_known(kube::Store& store, const kube::Selector& selec
   for (const std::string& key : selector.named_keys()) {
     ASSIGN_OR_RETURN(present, store.get(key));
     if (present) continue;
-    return Error{ErrorCode::not_found,
-                 selector.select(key)->text() + " does not exist, and has no such changes"};
+    const kube::ObjectName name = *selector.select(key);
+    return Error{ErrorCode::not_found, fmt::format("{} does not exist{}, and has no such changes",
+                                                   name.text(), name.place_text())};
   }
   return {};
 }
@@ -92,7 +93,7 @@ Result<ExitCode> show_kube_changes(const CommonOptions& options,
                                    const KubeHistoryArguments& arguments) {
   ASSIGN_OR_RETURN(first, moment_of("--since", arguments.since));
   ASSIGN_OR_RETURN(last, moment_of("--until", arguments.until));
-  ASSIGN_OR_RETURN(connection, connect(options));
+  ASSIGN_OR_RETURN(connection, connect_for_kube(options));
   const auto store = kube::store_of(*connection.client);
   ASSIGN_OR_RETURN(since, arguments.since ? store->revision_at(first) : Revision(0));
   ASSIGN_OR_RETURN(until, store->revision_at(last));

@@ -5,7 +5,9 @@
 #include <iostream>
 
 #include "cli/history/past_options.hpp"
+#include "cli/kube/interruption.hpp"
 #include "cli/kube/kube_commands.hpp"
+#include "cli/kube/kube_mistakes.hpp"
 #include "client/keys/undo_start.hpp"
 #include "kube/object.hpp"
 #include "kube/plan.hpp"
@@ -186,17 +188,33 @@ ExitCode report_applied(const CommonOptions& options, const KubeUndoArguments& a
   return applied.is_complete() ? printed : ExitCode::compare_failed;
 }
 
+std::string kube_interruption_text(const kube::Plan& plan, const kube::Applied& applied) {
+  std::string text = "interrupted before any write was confirmed";
+  if (!applied.revisions.empty()) {
+    text =
+        fmt::format("interrupted: objects were written up to revision {}, but some may be missing",
+                    applied.revisions.back().value());
+  }
+  if (plan.request.backup) return text + ". To continue, run the command again";
+  // Without a moment, a second run would undo the first.
+  if (!plan.request.since) return text + ". See `kube history` before you run it again";
+  return fmt::format("{}. To continue, run it again with --since {}", text, plan.since.value());
+}
+
 Result<ExitCode> take_objects_back(const CommonOptions& options,
                                    const KubeUndoArguments& arguments) {
   if (options.json() && !arguments.yes && !arguments.dry_run) {
     return Error{ErrorCode::configuration, "with JSON output, add --yes or --dry-run"};
   }
   ASSIGN_OR_RETURN(since, parse_moment_option("--since", arguments.since));
-  ASSIGN_OR_RETURN(connection, connect(options));
+  ASSIGN_OR_RETURN(connection, connect_for_kube(options));
   ASSIGN_OR_RETURN(request, kube_request_of(*connection.client, arguments, since));
-  const auto store = kube::store_of(*connection.client);
+  std::stop_source stop;
+  const auto store = kube::store_of(*connection.client, stop.get_token());
   const kube::Pace pace = kube_pace_of(arguments);
   ASSIGN_OR_RETURN(plan, kube::make_plan(*store, request, pace));
+  if (plan.rows.empty()) RETURN_IF_ERROR(explain_empty_kube_plan(*store, plan));
+  RETURN_IF_ERROR(check_kube_exclusions(*store, plan, arguments.yes));
 
   std::string summary = plan.summary();
   if (request.since) summary = fmt::format("Since {}: {}", moment_text(since, plan.since), summary);
@@ -214,7 +232,13 @@ Result<ExitCode> take_objects_back(const CommonOptions& options,
     if (!std::cout) return Error{ErrorCode::io, "cannot print the plan; nothing was written"};
     if (!arguments.yes) RETURN_IF_ERROR(confirm(summary));
   }
-  return report_applied(options, arguments, kube::apply_plan(*store, plan, pace), std::move(json));
+  const StopOnInterrupt interrupt(stop);
+  const kube::Applied applied = kube::apply_plan(*store, plan, pace);
+  if (applied.error && stop.stop_requested()) {
+    say(kube_interruption_text(plan, applied));
+    std::raise(SIGINT);  // A shell ends its script only if the step died of the signal.
+  }
+  return report_applied(options, arguments, applied, std::move(json));
 }
 
 void add_kube_plan_options(Command& command, KubeUndoArguments& arguments, const char* since_help) {

@@ -163,7 +163,11 @@ Result<backup::RestoreSource> open_backup(net::InputFile& file, backup::FileKind
 Result<ExitCode> run_restore(const CommonOptions& options, const BackupArguments& arguments) {
   ASSIGN_OR_RETURN(cluster, local_cluster(options));
   const config::Configuration& configuration = cluster->configuration();
-  RETURN_IF_ERROR(backup::check_unused(*cluster));
+  if (const auto unused = backup::check_unused(*cluster); !unused) {
+    if (unused.error().code == ErrorCode::bad_request)
+      say("to bring keys back into a running cluster: `paxledger undo --prefix P --backup FILE`");
+    return unused.error();
+  }
   ASSIGN_OR_RETURN(file, net::InputFile::open(arguments.file));
   RETURN_IF_ERROR(file.keep());
   ASSIGN_OR_RETURN(start, file.peek(backup::kFileStartBytes));

@@ -1,5 +1,6 @@
 """The commands below `kube`, without Kubernetes. tests/etcd/test_incidents.py has the real one."""
 
+import signal
 import subprocess
 
 import pytest
@@ -102,11 +103,40 @@ def test_bad_input_is_named_and_changes_nothing(shop):
         ("undelete -n shop --since 2999-01-01", 6, "in the future"),
         ("undelete -n shop", 2, "--since"),
         ("undelete --since 4", 2, "select objects"),
+        ("undelete -n shop --since 4 --no-wait --exclude secret/bd", 2, "excludes nothing"),
+        ("undelete shop --since 4", 2, "use -n shop"),
+        ("undelete -n shop --context live", 2, "reads no kubeconfig"),
+        ("undelete -n shop --kubeconfig live", 2, "reads no kubeconfig"),
         ("undo -n shop", 2, "name an object"),
         ("undo secret/db -n shop", 1, "kube undelete"),
     ):
         assert message in kube(shop, f"{line} --yes", code), line
     assert shop.json("diff", "--since", last)["changes"] == []
+
+
+def test_an_empty_answer_says_where_to_look(shop):
+    assert "--at 7 shows it" in kube(shop, "get secret/db -n shop", 1)
+    shop.json("put", *stored("Namespace", "default"))
+    assert "'default'" in kube(shop, "undelete cm --since 10m")
+    assert "in namespace 'default'" in kube(shop, "history deploy/web", 1)
+    shop.json("delete", "/registry/namespaces/shop")
+    assert "use --since 9" in kube(shop, "undelete -n shop --since 10", 1)
+    lost = subprocess.run(
+        [COMMAND, "kube", "changes"], cwd=shop.root / "data", capture_output=True, check=False
+    )
+    assert b"reads no kubeconfig" in lost.stderr
+
+
+def test_an_interrupted_undelete_says_how_to_continue(shop):
+    line = "undelete -A --since 4 --exclude secret/leaked --no-wait --yes"
+    command = ["env", "--default-signal=INT", COMMAND, "kube", *line.split(), "--settle", "30s"]
+    with subprocess.Popen(command, cwd=shop.root, stderr=subprocess.PIPE, text=True) as process:
+        assert any("watching" in each for each in process.stderr)
+        process.send_signal(signal.SIGINT)
+        said = process.stderr.read()
+    assert process.returncode == -signal.SIGINT
+    assert "up to revision 9" in said and "again with --since 4" in said
+    assert "Nothing to undelete" in kube(shop, line)
 
 
 def test_a_backup_has_what_is_pruned(shop, tmp_path):

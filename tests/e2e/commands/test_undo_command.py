@@ -73,6 +73,19 @@ def test_undo_shows_its_plan_and_writes_only_after_a_yes(cluster: Cluster) -> No
     assert (again["revision"], again["written"], values(cluster)) == (7, 3, broken)
 
 
+def test_a_command_that_does_nothing_says_what_would_work(cluster: Cluster) -> None:
+    for line, hint in (
+        ("undo --prefix config/ --only deleted --since 1h", "existed at --since 3"),
+        ("undo --prefix config/* --since 2", "drop the star"),
+        ("diff confg/ --since 2", "no key begins with 'confg/'"),
+        ("undo config/ --since 2", "use --prefix"),
+        ("prune --before 3 --dry-run", "nothing after revision 3 or "),
+        ("restore monday.backup", "--backup FILE"),
+    ):
+        assert hint in cluster.command(*line.split()).stderr, line
+    assert "no key" not in cluster.command("diff", "config/", "--since", 5).stderr
+
+
 def test_secrets_are_hidden_in_every_form_of_output(cluster: Cluster) -> None:
     secret = json.dumps({"kind": "Secret", "stringData": {"password": "hunter2"}})
     assert cluster.client().put(b"db", secret.encode()).ok
@@ -168,6 +181,7 @@ def test_every_time_after_a_prune_can_be_undone_to(cluster: Cluster, by_time: bo
     cluster.json("prune", "--before", horizon if by_time else 5, "--yes")
     undo = ("undo", "--prefix", "config/", "--yes", "--since")
     assert cluster.json(*undo, "1h ago", code=REFUSED)["error"] == "pruned"
+    assert "--backup FILE" in cluster.command(*undo, "1h ago").stderr
     kept = cluster.json("activity")
     assert (kept["complete"], [each["since"] for each in kept["bursts"]]) == (False, [5])
     cluster.json(*undo, later)
