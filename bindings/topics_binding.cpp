@@ -142,6 +142,13 @@ void define_member(py::module_& module, py::class_<HeldMessage>& hold) {
       .def("stop", [](Member& self) { self->stop(); })
       .def("is_idle", [](Member& self) { return self->is_idle(); })
       .def("note_busy", [](Member& self) { self->note_busy(); })
+      .def("take_warnings",
+           [](Member& self) {
+             py::list warnings;
+             for (const std::string& each : self->take_warnings())
+               warnings.append(text_for_people(each));
+             return warnings;
+           })
       .def("obstacle", [](Member& self) { return text_for_people(self->obstacle().value_or("")); });
   define_call(member, "fetch", fetch_messages, "fetch", "patience");
   define_call(member, "cancel", cancel_fetch, "fetch");

@@ -275,7 +275,9 @@ class Assessment {
     const std::uint32_t node = answer.data_limit_node.value_or(witness_);
     const std::string size = fmt::format("{:.0f} MiB", limit / (1 << 20));
     if (answer.data_full) {
-      add("data_full", node, "data at the limit of " + size + ", delete keys or add memory");
+      add("data_full", node,
+          "data at the limit of " + size +
+              ", delete keys or add memory (`paxledger topic` shows messages and dead letters)");
     } else if (limit > 0 && used > kDataNearLimit * limit) {
       std::string text =
           fmt::format("data at {:.0f} % of the limit of {}", 100 * used / limit, size);

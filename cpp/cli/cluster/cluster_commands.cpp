@@ -86,7 +86,8 @@ Result<ExitCode> up(const CommonOptions& options, const UpArguments& arguments) 
 Result<ExitCode> down(const CommonOptions& options) {
   ASSIGN_OR_RETURN(cluster, local_cluster(options));
   ASSIGN_OR_RETURN(stopped, cluster->down());
-  return print(options, {{"stopped", stopped}}, fmt::format("stopped {} nodes", stopped));
+  return print(options, {{"stopped", stopped}},
+               fmt::format("stopped {} node{}", stopped, stopped == 1 ? "" : "s"));
 }
 
 Result<ExitCode> restart(const CommonOptions& options, Duration wait) {

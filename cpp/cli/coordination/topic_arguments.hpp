@@ -22,6 +22,24 @@ struct TopicArguments {
   return connect(options);
 }
 
+[[nodiscard]] inline std::string missing_topic_text(const std::string& name) {
+  return "there is no topic " + shorten(name) + "; `paxledger topic` lists all";
+}
+
+// Errors: not_found, and those of a read.
+[[nodiscard]] inline Result<kv::TopicStatus> find_topic(client::Client& client,
+                                                        const std::string& name,
+                                                        const client::CallOptions& call = {}) {
+  const auto list = [&](const auto& done) {
+    client::list_topics(client, kv::TopicKeys(name).prefix, call, done);
+  };
+  ASSIGN_OR_RETURN(page, client::await<Result<kv::TopicPage>>(list));
+  if (page.topics.empty()) {
+    return Error{ErrorCode::not_found, missing_topic_text(name)};
+  }
+  return std::move(page.topics.front());
+}
+
 // Adds --group, which it returns, --new and --ttl.
 inline Option& add_member_options(Command& command, TopicArguments& arguments) {
   Option& group = command.option("--group", arguments.group,

@@ -5,6 +5,7 @@
 
 #include "base/try.hpp"
 #include "cli/coordination/topic_arguments.hpp"
+#include "cli/history/past_options.hpp"
 #include "config/quantities.hpp"
 
 namespace paxledger::cli {
@@ -20,8 +21,18 @@ struct TopicEdits : TopicArguments {
   bool lists_dead = false;
   bool lists_delayed = false;
   bool purges = false;
+  bool yes = false;
+  bool dry_run = false;
   std::optional<std::uint64_t> cancelled;
 };
+
+void note_on_topic(const CommonOptions& options, const std::string& text) {
+  if (!options.json()) std::cerr << "paxledger: " << text << '\n';
+}
+
+std::string topic_count_text(std::uint64_t count, std::string_view noun) {
+  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+}
 
 Json topic_json(const kv::TopicStatus& topic) {
   Json json;
@@ -125,6 +136,7 @@ Result<ExitCode> print_dead(const CommonOptions& options, client::Client& client
 
 Result<ExitCode> print_delayed(const CommonOptions& options, client::Client& client,
                                const TopicEdits& arguments) {
+  RETURN_IF_ERROR(find_topic(client, arguments.name));
   Rows rows{{"MESSAGE", "DUE IN", "VALUE"}};
   std::vector<std::size_t> widths;
   std::size_t left = arguments.limit.value_or(SIZE_MAX);
@@ -165,16 +177,37 @@ Result<ExitCode> cancel_message(const CommonOptions& options, client::Client& cl
   return print(options, {{"cancelled", number}}, fmt::format("cancelled message {}", number));
 }
 
-ExitCode purge_topic(const CommonOptions& options, client::Client& client,
-                     const TopicEdits& arguments) {
+Result<ExitCode> purge_topic(const CommonOptions& options, client::Client& client,
+                             const TopicEdits& arguments) {
+  if (options.json() && !arguments.yes && !arguments.dry_run)
+    return Error{ErrorCode::configuration, "with JSON output, add --yes or --dry-run"};
+  ASSIGN_OR_RETURN(topic, find_topic(client, arguments.name));
+  std::uint64_t kept = 0;  // This is an estimate, because groups may keep different messages.
+  for (const kv::GroupStatus& group : topic.groups) {
+    kept = std::max(kept, group.held + group.dead);
+    if (group.dead == 0) continue;
+    note_on_topic(
+        options,
+        fmt::format(
+            "a purge leaves {} of the group {}; use --retry-dead GROUP or --drop-dead GROUP",
+            topic_count_text(group.dead, "dead letter"), shorten(group.name)));
+  }
+  const std::uint64_t count = topic.messages - std::min(kept, topic.messages) + topic.delayed;
+  const std::string summary =
+      fmt::format("A purge of {} deletes all messages that are neither held nor dead: about {}.",
+                  shorten(topic.name), count);
+  if (arguments.dry_run) return print(options, {{"would_purge", count}}, summary);
+  if (!arguments.yes) RETURN_IF_ERROR(confirm(summary));
+
   const client::Outcome outcome =
       client::await([&](const auto& done) { client::Topic(arguments.name).purge(client, done); });
   if (!outcome.ok()) return report(options, outcome.error(), outcome.outcome_unknown);
   return print(options, {{"purged", outcome.count}},
-               fmt::format("purged {} message{}", outcome.count, outcome.count == 1 ? "" : "s"));
+               "purged " + topic_count_text(outcome.count, "message"));
 }
 
-client::Outcome edit_topic(client::Client& client, const TopicEdits& arguments) {
+client::Outcome edit_topic(const CommonOptions& options, client::Client& client,
+                           const TopicEdits& arguments) {
   const client::Topic topic(arguments.name);
   client::Outcome outcome;
   if (arguments.action) {
@@ -187,6 +220,8 @@ client::Outcome edit_topic(client::Client& client, const TopicEdits& arguments) 
     if (outcome.ok() && outcome.count == 0 &&
         arguments.action == client::Topic::Action::delete_group)
       return client::Outcome::of(kv::Refusal{Reason::no_group, {}, *arguments.group}.error());
+    if (outcome.ok() && arguments.action == client::Topic::Action::drop_dead)
+      note_on_topic(options, "dropped " + topic_count_text(outcome.count, "dead letter"));
   }
   const auto [keep, keep_for_ms, until_acked] = arguments.retention;
   if (!outcome.ok() || (keep == 0 && keep_for_ms == 0 && !until_acked && !arguments.keeps_all))
@@ -198,7 +233,7 @@ Result<ExitCode> show_topic(const CommonOptions& options, const TopicEdits& argu
   const bool lists = arguments.name.empty();
   ASSIGN_OR_RETURN(connection, lists ? connect(options) : connect_to_topic(options, arguments));
   client::Client& client = *connection.client;
-  if (const auto edited = edit_topic(client, arguments); !edited.ok())
+  if (const auto edited = edit_topic(options, client, arguments); !edited.ok())
     return report(options, edited.error(), edited.outcome_unknown);
   if (arguments.lists_dead) return print_dead(options, client, arguments);
   if (arguments.lists_delayed) return print_delayed(options, client, arguments);
@@ -212,6 +247,8 @@ Result<ExitCode> show_topic(const CommonOptions& options, const TopicEdits& argu
   if (arguments.limit && page.topics.size() > *arguments.limit)
     page.topics.resize(*arguments.limit);
   if (lists) return print_topics(options, page.topics);
+  if (page.topics.empty() && !arguments.action && !arguments.keeps_all)
+    note_on_topic(options, missing_topic_text(arguments.name));
   return print_topic(options,
                      page.topics.empty() ? kv::TopicStatus{arguments.name} : page.topics.front());
 }
@@ -231,6 +268,10 @@ void add_delay_and_purge_options(Command& command, TopicEdits& topic, usage::Wor
   command.option("--purge", topic.purges, "Delete all messages that are neither held nor dead")
       .needs("topic")
       .excluded = others;
+  command.option("-y,--yes", topic.yes, "Do not ask").needs("--purge");
+  command.option("--dry-run", topic.dry_run, "Only say what would be deleted")
+      .needs("--purge")
+      .excludes({"--yes"});
 }
 
 }  // namespace

@@ -1,5 +1,8 @@
 // work: runs a command for each message of a group.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <atomic>
 
 #include "base/try.hpp"
 #include "cli/coordination/job.hpp"
@@ -20,12 +23,29 @@ void print_worker_warning(const std::string& text) {
   std::ignore = net::write_fully(STDERR_FILENO, "paxledger: " + text + "\n");
 }
 
+// A mistyped group would run every job a second time. Errors are left to the member.
+void note_new_group(client::Client& client, const WorkArguments& arguments) {
+  constexpr std::size_t kNamedMax = 10;
+  const auto topic = find_topic(client, arguments.name);
+  if (!topic || topic->groups.empty()) return;
+  std::vector<std::string> others;
+  for (const kv::GroupStatus& group : topic->groups) {
+    if (group.name == *arguments.group) return;
+    if (others.size() < kNamedMax) others.push_back(shorten(group.name));
+  }
+  if (topic->groups.size() > kNamedMax) others.emplace_back("and more");
+  print_worker_warning(
+      fmt::format("the group {} is new, and gets its own copy of each message; {} already has: {}",
+                  shorten(*arguments.group), shorten(arguments.name), fmt::join(others, ", ")));
+}
+
 Result<ExitCode> work_on_topic(const CommonOptions& options, const WorkArguments& arguments) {
   // Check the command first, or a typing error would make every message a dead letter.
   RETURN_IF_ERROR(find_command(arguments.command.front()));
   std::ignore = std::signal(SIGCHLD, SIG_DFL);  // if it is ignored, exit codes are lost
   EndSignals signals{SIGINT, SIGTERM, SIGHUP};
   ASSIGN_OR_RETURN(connection, connect_to_topic(options, arguments));
+  note_new_group(*connection.client, arguments);
   client::MemberSettings settings = arguments.member;
   settings.backoff_ms_max = std::max(settings.backoff_ms, settings.backoff_ms_max);
   if (arguments.idle > Duration::zero()) {
@@ -34,6 +54,7 @@ Result<ExitCode> work_on_topic(const CommonOptions& options, const WorkArguments
   const auto member =
       client::Member::open(*connection.client, arguments.name, *arguments.group, settings);
   client::Work work{settings.concurrency};
+  std::atomic<int> received = 0;  // signals
   using Failure = std::optional<client::JobFailure>;
   work.handle = [&](const std::shared_ptr<client::Message>& message) -> Failure {
     const auto error = run_job(arguments.command, *message);
@@ -41,9 +62,10 @@ Result<ExitCode> work_on_topic(const CommonOptions& options, const WorkArguments
     const recipes::Claim claim = message->claim();
     print_worker_warning(fmt::format("message {} failed in attempt {}: {}", claim.message.value(),
                                      claim.attempt, escape(*error)));
+    if (message->ending() && !message->is_overdue() && !settings.keeps_in_outage && received < 2)
+      print_worker_warning("with --keep-in-outage, commands run on while no node answers");
     return client::JobFailure{*error};
   };
-  int received = 0;
   work.must_stop = [&] {
     if (signals.take() != 0 && ++received == 2)
       member->close([](const auto&) {});  // which kills the commands

@@ -9,6 +9,9 @@ namespace paxledger::client {
 namespace {
 
 constexpr Duration kHoldingsTick = std::chrono::milliseconds(50);
+constexpr std::size_t kHoldingsWarningsMax = 1000;
+constexpr const char* kMemberLostLease =
+    "its lease ran out in an outage or a pause, or was revoked";
 
 // Returns a JSON string with as much of the error as a dead letter can store.
 std::string error_as_json(std::string error) {
@@ -197,9 +200,12 @@ void Holdings::settle(const Messages& messages, const Verdict& verdict, Client::
 
 void Holdings::end_with_verdict(Message& message, const Verdict& verdict) {
   message.pending_verdict_ = encode_verdict(message, verdict);
+  if (verdict.kind == Verdict::Kind::failed &&
+      message.pending_verdict_[0] == static_cast<char>(Verdict::Kind::dead))
+    warn(message, "has failed in its last attempt, and becomes a dead letter");
   if (message.has_timed_out_) return message.end(verdict.error, {});
   if (verdict.kind == Verdict::Kind::dropped)
-    return message.end("its member lost or gave up its lease", {});
+    return message.end(is_closed_ ? "its member was closed" : kMemberLostLease, {});
   message.is_settled_by_program_ = true;
   message.end("it was settled", {});
 }
@@ -255,6 +261,7 @@ void Holdings::on_verdicts_answered(const Messages& messages, const Outcome& out
   --settles_under_way_;
   for (const auto& message : messages) {
     --message->verdicts_under_way_;
+    warn_of_answer(*message, outcome);
     if (outcome.ok()) {
       const bool is_acknowledged = message->pending_verdict_.empty() && outcome.value.empty();
       if (is_acknowledged) message->is_settled_by_program_ = true;
@@ -283,6 +290,40 @@ void Holdings::remove(const Message& message) {
   if (lease != leases_.end()) lease->second.messages.erase(message.serial_);
 }
 
+// --- warnings ------------------------------------------------------------------------------------
+
+void Holdings::warn(const Message& message, const std::string& text) {
+  const bool is_job = settings.concurrency > 0 && message.is_seen_;
+  if (!is_job || warnings_.size() == kHoldingsWarningsMax) return;
+  warnings_.push_back("message " + std::to_string(message.claim_.message.value()) + " " + text);
+}
+
+// Warns once that the verdict on a job has not arrived.
+void Holdings::warn_of_verdict(Message& message, const std::string& cause) {
+  const bool has_verdict = message.is_settled_by_program_ || message.has_timed_out_;
+  if (!has_verdict || std::exchange(message.has_warned_of_verdict_, true)) return;
+  warn(message, "may run again, because the end of its job is not confirmed: " + cause);
+}
+
+void Holdings::warn_of_answer(Message& message, const Outcome& outcome) {
+  if (message.state() != Message::State::settling) return;
+  if (!outcome.ok()) return warn_of_verdict(message, outcome.error().message);
+  if (!outcome.value.empty())
+    return warn_of_verdict(message, "the cluster has taken messages back from this worker");
+  if (message.has_warned_of_verdict_)
+    warn(message, "is settled: a node has confirmed the end of its job");
+}
+
+void Holdings::warn_of_doubts() {
+  for (const auto& [id, lease] : leases_) {
+    if (!background_->renewals().is_in_doubt(id)) continue;
+    for (const auto& [serial, message] : lease.messages) {
+      if (!std::exchange(message->has_warned_of_doubt_, true))
+        warn(*message, "is in doubt until the cluster answers: " + std::string(kNotRenewed));
+    }
+  }
+}
+
 // --- the ends of leases -------------------------------------------------------------------------
 
 void Holdings::retire() {
@@ -305,7 +346,10 @@ void Holdings::drop_messages(LeaseId id) {
   if (id == current_) current_ = kNoLease;
   Messages messages;
   messages.reserve(lease->second.messages.size());
-  for (const auto& [serial, message] : lease->second.messages) messages.push_back(message);
+  for (const auto& [serial, message] : lease->second.messages) {
+    if (!is_closed_) warn_of_verdict(*message, kMemberLostLease);
+    messages.push_back(message);
+  }
   settle(messages, {Verdict::Kind::dropped}, ignore_outcome);
   end_retired_leases();
 }
@@ -355,6 +399,7 @@ void Holdings::after_request(bool has_failed) {
 }
 
 void Holdings::close(const Client::Callback& done) {
+  is_closed_ = true;
   const JoinedOutcome joined([done](const Outcome&) { done({}); });
   close_waiters_.add([own = joined.part()] { own({}); });
   for (const auto& each : std::exchange(with_own_lease_, {})) {
@@ -372,6 +417,7 @@ Detached Holdings::run_timer() {
   while (background_->client() != nullptr && !leases_.empty()) {
     check_invariants();
     tick();
+    warn_of_doubts();
     on_change();
     co_await calls_.sleep(kHoldingsTick);
   }

@@ -91,6 +91,7 @@ class Holdings : public std::enable_shared_from_this<Holdings> {
   [[nodiscard]] bool holds_suspect() const;
   // Returns whether messages may be on their way back, which a take would overtake.
   [[nodiscard]] bool is_giving_back() const;
+  [[nodiscard]] std::vector<std::string> take_warnings() { return std::exchange(warnings_, {}); }
 
   const kv::GroupKeys group;
   const MemberSettings settings;
@@ -113,6 +114,11 @@ class Holdings : public std::enable_shared_from_this<Holdings> {
   void on_verdicts_answered(const Messages& messages, const Outcome& outcome);
   void send_batched_verdicts();
   void remove(const Message& message);
+
+  void warn(const Message& message, const std::string& text);
+  void warn_of_verdict(Message& message, const std::string& cause);
+  void warn_of_answer(Message& message, const Outcome& outcome);
+  void warn_of_doubts();
 
   void on_lease_lost(LeaseId id, const std::string& reason);
   void drop_messages(LeaseId id);
@@ -137,7 +143,9 @@ class Holdings : public std::enable_shared_from_this<Holdings> {
   Messages batched_;  // Their verdicts wait for the answer to one of those requests.
   std::vector<std::weak_ptr<Message>> with_own_lease_;
   bool is_timer_running_ = false;
+  bool is_closed_ = false;
   Waiters close_waiters_;
+  std::vector<std::string> warnings_;  // See Member::take_warnings().
 };
 
 }  // namespace paxledger::client

@@ -159,6 +159,11 @@ std::optional<std::string> Member::obstacle() const {
   return obstacle_;
 }
 
+std::vector<std::string> Member::take_warnings() {
+  const auto held = background_->lock();
+  return holdings_->take_warnings();
+}
+
 // --- the loop -----------------------------------------------------------------------------------
 
 void Member::wake() {

@@ -69,6 +69,9 @@ class Member : public std::enable_shared_from_this<Member> {
   void note_busy();
   // Returns why the member gets no messages, if it waits for the end of an outage or for room.
   [[nodiscard]] std::optional<std::string> obstacle() const;
+  // Returns new sentences for the log of a worker: on messages that are lost, in doubt or dead, and
+  // on verdicts that no node has confirmed.
+  [[nodiscard]] std::vector<std::string> take_warnings();
 
   // Only open() calls this.
   Member(Client& client, kv::GroupKeys group, const MemberSettings& settings);

@@ -43,6 +43,7 @@ void Message::settle(const Verdict& verdict, Client::Callback done) {
 
 Attempt::Part Message::acknowledgement() {
   const auto held = background_->lock();
+  is_in_transaction_ = true;
   kv::TransactionWriter writer;
   recipes::add_acknowledgement(writer, claim_);
   return {guard_of(claim_), writer.encode(),
@@ -72,6 +73,12 @@ void Message::on_ended() {
   if (!shares_lease()) return;
   invariant(holdings_->held_count_ > 0, "a message that ends was counted as held");
   --holdings_->held_count_;
+  // The program's own acknowledgement may have deleted the key. If not, that fails with an error.
+  const bool may_be_acknowledged =
+      state() == State::finished && (is_in_transaction_ || verdicts_under_way_ > 0);
+  if (!is_settled_by_program_ && !has_timed_out_ && !may_be_acknowledged)
+    holdings_->warn(*this,
+                    "was lost while its job ran, and may run again: " + ending().value_or(""));
   if (state() == State::finished) holdings_->remove(*this);
 }
 

@@ -65,6 +65,9 @@ class Message final : public Hold {
   std::atomic<bool> is_seen_ = false;
   bool has_timed_out_ = false;  // The visibility timeout has ended it.
   bool is_settled_by_program_ = false;
+  bool is_in_transaction_ = false;  // The program has asked for acknowledgement().
+  bool has_warned_of_doubt_ = false;
+  bool has_warned_of_verdict_ = false;
   std::optional<Clock::time_point> ack_deadline_;
   std::string pending_verdict_;  // While it is settling, this is its encoded kv::Settlement.
   int verdicts_under_way_ = 0;

@@ -154,10 +154,14 @@ Result<void> work(Member& member, const Work& work) {
   constexpr auto kPause = std::chrono::milliseconds(20);
   HandlerThreads threads(member, work);
   ObstacleLog obstacles;
+  const auto report_jobs = [&] {
+    for (const std::string& hang : threads.new_hangs()) work.warn(hang);
+    for (const std::string& warning : member.take_warnings()) work.warn(warning);
+  };
   Result<bool> is_needed = true;
   while (is_needed && *is_needed && !work.must_stop()) {
     is_needed = threads.replenish();
-    for (const std::string& hang : threads.new_hangs()) work.warn(hang);
+    report_jobs();
     obstacles.note(threads.obstacle(), work);
     std::this_thread::sleep_for(kPause);
   }
@@ -165,10 +169,11 @@ Result<void> work(Member& member, const Work& work) {
   member.stop();
   while (!threads.have_all_exited()) {
     work.must_stop();  // The caller may react to a second signal here.
-    for (const std::string& hang : threads.new_hangs()) work.warn(hang);
+    report_jobs();
     std::this_thread::sleep_for(kPause);
   }
   await([&](const auto& done) { member.close(done); });
+  report_jobs();
   if (!is_needed) return is_needed.error();
   return {};
 }

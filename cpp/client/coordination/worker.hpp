@@ -22,7 +22,8 @@ struct Work {
   std::function<std::optional<JobFailure>(const std::shared_ptr<Message>&)> handle;
   // The calling thread asks this often, also while it waits for the last handlers.
   std::function<bool()> must_stop;
-  // The calling thread passes a sentence when a handler hangs, or the worker cannot work.
+  // The calling thread passes a sentence when a job hangs, dies or may run again, or the worker
+  // cannot work.
   std::function<void(const std::string&)> warn;
 };
 

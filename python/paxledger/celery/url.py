@@ -64,7 +64,13 @@ def _nodes(place: str) -> Path | str:
             raise ValueError(f"addresses take no path; to keep apps apart, use ?prefix={path}/")
         return hosts
     if names_file(place):
-        return typed_path(place, "the file").absolute()
+        file = typed_path(place, "the file").absolute()
+        if hosts and not file.exists() and Path("/", hosts).is_dir() and hosts not in (".", ".."):
+            raise ValueError(
+                f"there is no file {file}; "
+                f"an absolute path needs three slashes, as in paxledger:///{place}"
+            )
+        return file
     raise ValueError(f"expected {_FORMS}")
 
 

@@ -148,6 +148,7 @@ class Worker:
     def close(self) -> None:
         """Close the subscription, which gives back the messages that are still held."""
         run_blocking(self._client, BaseSubscription.close(self._subscription))
+        self._report_messages()
 
     def _serve(self, runner: _Runner) -> None:
         runner.thread = threading.get_ident()
@@ -182,12 +183,13 @@ class Worker:
                     runner.task = asyncio.create_task(self._serve_async(runner))
                 await asyncio.sleep(_POLL_S)
                 overdue = [runner for runner in self._runners if runner.is_overdue]
-                self._report_hangs()
+                self._report_jobs()
                 self._cancel(overdue)
         finally:
             self._is_stopping = True
             self._cancel(self._runners)
             await run_async(self._client, BaseSubscription.close(self._subscription))
+            self._report_messages()
 
     async def _serve_async(self, runner: _Runner) -> None:
         with self._runner_scope(runner):
@@ -235,7 +237,7 @@ class Worker:
         if self._must_stop():
             return False
         active = self._active_runners()
-        self._report_hangs()
+        self._report_jobs()
         self._obstacles.note(self._obstacle(len(active)))
         if not active or any(runner.message for runner in active):
             self._member.note_busy()
@@ -251,7 +253,7 @@ class Worker:
             return "jobs cannot write, because the data is at its limit"
         return self._member.obstacle()
 
-    def _report_hangs(self) -> None:
+    def _report_jobs(self) -> None:
         for runner in self._runners:
             message = runner.message
             if message is None or message is runner.reported or message._hold is None:
@@ -260,13 +262,19 @@ class Worker:
                 runner.reported = message
                 text = "the handler of %r has exceeded ack_within in attempt %d%s"
                 _log.warning(text, message, message.attempt, runner.place())
+        self._report_messages()
+
+    def _report_messages(self) -> None:
+        """Log the messages that are lost, in doubt or dead, or whose verdict is not confirmed."""
+        for warning in self._member.take_warnings():
+            _log.warning("the worker of %s: %s", named(self._subscription._topic), warning)
 
     def _drain(self) -> bool:
         """Stop fetching messages, and return whether handlers still run."""
         self._is_stopping = True
         self._member.stop()
         active = self._active_runners()
-        self._report_hangs()
+        self._report_jobs()
         return bool(active)
 
     def _next_message(self, runner: _Runner) -> Steps[Any]:

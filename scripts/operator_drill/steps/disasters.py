@@ -126,6 +126,8 @@ def recover(drill: Drill) -> None:
 
 def _check_delays(drill: Drill, machine: str) -> None:
     """In a cluster that has just begun, no message waits for longer than its delay of a day."""
+    if json.loads(drill.shell.run(f"on {machine} topic later -o json"))["delayed"] == 0:
+        return  # The topic may not exist, and then --delayed fails.
     for line in drill.shell.run(f"on {machine} topic later --delayed -o json").splitlines():
         hours = json.loads(line)["due_in_ms"] / 3_600_000
         expect(23 < hours <= 24, f"a message with a delay of a day is now {line}")

@@ -40,7 +40,7 @@ def full_queue(drill: Drill) -> None:
     (listed,) = shell.run("app topic full --delayed").splitlines()
     expect(json.loads(listed)["revision"] == delayed, f"another message is delayed: {listed}")
     shell.run("cancel_first_delayed full")
-    purged = json.loads(shell.run("app topic full --purge"))["purged"]
+    purged = json.loads(shell.run("app topic full --purge --yes"))["purged"]
     expect(purged == (0 if they_die else failing), f"the purge has deleted {purged} jobs")
     shell.run("app delete --prefix full")
     _restart_with(drill, machine, f"s/{LIMIT}//")

@@ -265,6 +265,12 @@ def test_work_retries_and_sets_aside(one, start):
     assert "\033" not in one.command("topic", "t", "--dead", "g").stdout
     one.json("topic", "t", "--retry-dead", "g", "--message", dead[0]["revision"])
     assert lines(one, "paxledger topic")[1].split()[:7] == ["t", "2", "g", "1", "0", "0", "1"]
+    unanswered = start(one, "topic", "t", "--purge").stderr.read()
+    assert "leaves 1 dead letter of the group g" in unanswered and "add --yes" in unanswered
+    assert "dropped 1 dead letter\n" in one.command("topic", "t", "--drop-dead", "g").stderr
+    typo = one.command("work", "t", "--group", "h", "--idle", "100ms", "--", "true").stderr
+    assert "the group h is new" in typo and "already has: g" in typo
+    one.json("topic", "t", "--delete-group", "h")
     assert one.json("topic", "t", "--delete-group", "g")["groups"] == []
     assert one.command("topic", "t", "--rewind", "g").returncode == NOT_FOUND
     assert "edit t, group g: delete_group" in one.command("log").stdout
@@ -277,13 +283,23 @@ def test_work_can_keep_its_command_through_an_outage_which_is_not_idleness(one, 
     worker = start(one, "work", "t", "--group", "g", *options, "--", "sh", "-c", script)
     assert worker.stdout.readline() == "1 1\n"
     one.kill()
-    assert "the worker is held up" in worker.stderr.readline()
+    warnings = worker.stderr.readline() + worker.stderr.readline()
+    assert "the worker is held up" in warnings and "is in doubt" in warnings
     (one.root / "go").touch()
     with pytest.raises(subprocess.TimeoutExpired):
         worker.wait(0.5)
     one.start()
     assert worker.stdout.read() == "2 1\n" and worker.wait() == 0
-    assert worker.stderr.read() == "paxledger: the worker continues\n"
+    assert "paxledger: the worker continues\n" in worker.stderr.read()
+
+
+def test_work_says_that_an_outage_has_stopped_its_command(one, start):
+    one.json("publish", "t", "job")
+    command = "sh", "-c", "echo begun; exec sleep 600"
+    worker = start(one, "work", "t", "--group", "g", "--ttl", SHORT, "--", *command)
+    assert worker.stdout.readline() == "begun\n"
+    one.kill()
+    assert any("--keep-in-outage" in line for line in worker.stderr)
 
 
 def test_work_finishes_its_command_after_sigterm(one, start):

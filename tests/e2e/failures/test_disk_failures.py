@@ -223,7 +223,7 @@ def test_up_restart_and_down_manage_a_node_on_a_full_disk(
     assert process() == first
     said("restart")
     assert process()[0] == "running" and process() != first
-    assert said("down") == "stopped 1 nodes\n"
+    assert said("down") == "stopped 1 node\n"
     assert process() == ("stopped", None)
 
 

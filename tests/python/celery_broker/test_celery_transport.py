@@ -216,6 +216,7 @@ def test_what_is_not_a_message_becomes_a_dead_letter(shop, connection):
         ("127.0.0.1:7101?password=secret", "unknown option 'password'"),
         ("127.0.0.1:7101?ttl=nan", "ttl must be 0.1 to"),
         ("127.0.0.1:7101?prefix=a%23", "must not contain #"),
+        ("etc/shop/cluster.yaml", "needs three slashes"),
         ("/no/such/cluster.yaml", "/no/such/cluster.yaml"),
     ],
 )

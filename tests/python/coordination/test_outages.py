@@ -1,5 +1,6 @@
 """Members and workers while no node answers, or the cluster is full."""
 
+import asyncio
 import contextlib
 import itertools
 import threading
@@ -108,6 +109,28 @@ def test_a_worker_whose_threads_all_hang_says_so(db, caplog, monkeypatch):
         wait_until("it warns", lambda: "2 handlers hang, and 0 are left" in caplog.text)
         released.set()
         wait_until("it continues", lambda: "continues" in caplog.text)
+
+
+@pytest.mark.parametrize("style", ["threads", "tasks"])
+def test_a_busy_worker_names_the_jobs_that_may_run_again(one, caplog, style):
+    begun, released = threading.Event(), threading.Event()
+
+    def handle(message):
+        if message.value == b"runs on":
+            begun.set()
+            released.wait(2 * SOON)
+        elif not released.is_set():
+            begun.wait(SOON)
+            one.kill()
+
+    handler = handle if style == "threads" else lambda message: asyncio.to_thread(handle, message)
+    with connect(one) as db:
+        db.topic("jobs").publish_many(["runs on", "ends"])
+        with working(db, handler, style, concurrency=2, ttl=TTL):
+            for text in ("was lost while its job ran", "the end of its job is not confirmed"):
+                wait_until(text, lambda text=text: text in caplog.text)
+            released.set()
+            one.start()
 
 
 def test_an_outage_is_logged_and_is_not_idleness(one, caplog):

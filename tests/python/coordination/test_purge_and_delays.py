@@ -1,6 +1,5 @@
 """Purging a topic, and listing, cancelling and restoring its delayed messages."""
 
-
 import pytest
 from coordination_fixtures import SOON, as_user, connect, with_async
 
@@ -62,8 +61,13 @@ def test_the_command_line_lists_cancels_and_purges(db, serving):
     assert serving.json("topic", "mail", "--cancel", first) == {"cancelled": first}
     assert "no delayed message" in serving.command("topic", "mail", "--cancel", first).stderr
     for narrowing in (["--delayed"], ["--limit", 1], ["--message", 1], ["--dead", "workers"]):
-        assert serving.command("topic", "mail", "--purge", *narrowing).returncode == 2
-    assert serving.json("topic", "mail", "--purge") == {"purged": 1}
+        assert serving.command("topic", "mail", "--purge", "--yes", *narrowing).returncode == 2
+    assert serving.command("topic", "mail", "--purge", "-o", "json").returncode == 2
+    assert serving.json("topic", "mail", "--purge", "--dry-run") == {"would_purge": 1}
+    for options in ([], ["--delayed"], ["--purge", "--yes"]):
+        typo = serving.command("topic", "mial", *options)
+        assert "there is no topic mial" in typo.stderr and bool(typo.returncode) == bool(options)
+    assert serving.json("topic", "mail", "--purge", "--yes") == {"purged": 1}
     assert "edit mail: purge" in serving.command("log").stdout
 
 

@@ -158,6 +158,7 @@ def test_sys_exit_in_a_handler_fails_its_job_and_is_logged(db, caplog, style):
             work(db)
     assert [each.error for each in jobs.dead("g")] == ["SystemExit: 3"] and left(jobs) == 1
     assert "the worker stops, because the handler" in caplog.text
+    assert "becomes a dead letter" in caplog.text
 
 
 def test_a_job_that_kills_its_worker_takes_no_neighbour_with_it(db, tmp_path):
