@@ -51,6 +51,18 @@ struct Upkeep::Chores {
     return pruned;
   }
 
+  // Tells whether the reader has only met a gap that nothing will fill. A node that was away for
+  // longer than it keeps history has one, until it can prune what it had before.
+  [[nodiscard]] bool has_met_old_gap(const history::Reader& reader) const {
+    const auto is_old_gap = [this](const auto& damaged) {
+      const history::SegmentHeader& header = context.history.header(damaged.first);
+      return header.state == history::SegmentHeader::State::missing &&
+             header.span.last < context.first_to_keep();
+    };
+    const auto& parts = reader.damaged_parts();
+    return !parts.empty() && std::ranges::all_of(parts, is_old_gap);
+  }
+
   static Error refusal_for(const Hole& hole) {
     const std::string name = name_of(hole.part, {hole.first, hole.last});
     if (hole.state == Hole::State::lost) {
@@ -222,6 +234,10 @@ Result<void> Upkeep::read_history(Revision revision,
   const Error& error = done.error();
   if (error.code == ErrorCode::pruned) return chores_->unless_in_hole(error);
   if (error.code != ErrorCode::damaged && error.code != ErrorCode::io) return done;
+  if (error.code == ErrorCode::damaged && chores_->has_met_old_gap(reader)) {
+    return chores_->unless_in_hole(
+        {ErrorCode::pruned, error.message + ", which are older than the history that it keeps"});
+  }
   context.run_chores();
   return Error{ErrorCode::repairing, error.message};
 }

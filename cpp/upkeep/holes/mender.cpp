@@ -171,8 +171,8 @@ void Mender::log_news(const std::vector<Need>& needs) {
   }
   logged_ = std::move(texts);
   if (needs.empty() && std::exchange(has_filled_, false)) {
-    context_.info("has the history of all blocks from height " +
-                  std::to_string(context_.history.first().value()));
+    const Height first = std::max(context_.history.first(), context_.first_to_keep());
+    context_.info("has the history of all blocks from height " + std::to_string(first.value()));
   }
 }
 
