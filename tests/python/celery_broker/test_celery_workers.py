@@ -228,6 +228,31 @@ def test_a_new_worker_drains_a_full_cluster(make_cluster, make_shop):
     assert shop.app.ResultSet(results).get(SOON) == [1] * len(results)
 
 
+@long
+def test_a_task_leaves_no_key_behind_once_its_result_has_expired(make_shop, serving):
+    shop = make_shop(url_of(serving.config, "timeout=2"), result_expires=1)
+    shop.worker("--without-heartbeat", *QUICK_START)
+    lasting = shop.db.count(shop.store.root) + 1  # A topic keeps the time of its last message.
+    chord([shop.s("add", n, n) for n in range(100)], shop.s("total"))()
+    shop.wait_for_start("total")
+    wait_until("the keys are gone", lambda: shop.db.count(shop.store.root) == lasting, 60, 0.5)
+
+
+@long
+@each_pool
+def test_an_idle_worker_can_be_stopped_in_an_outage(make_cluster, make_shop, pool):
+    cluster = make_cluster(1).start()
+    wait_for_version_4(cluster)
+    shop = make_shop(url_of(cluster.config, "ttl=4&timeout=2"))
+    worker = shop.worker("-P", pool)
+    shop.wait_for_log(worker, shop.s("note", "timed", countdown=10).delay().id)
+    cluster.kill()
+    shop.wait_for_log(worker, "waits until the cluster confirms")
+    worker.terminate()
+    assert worker.wait(SOON) == 0
+    assert not shop.starts()
+
+
 def run_10000_tasks(shop, strike):
     """Calls `strike` with 1 to 9 while tasks run. Returns how often each has started."""
     results = []
