@@ -249,7 +249,7 @@ def test_work_retries_and_sets_aside(one, start):
     one.json("topic", "t", "--add-group", "g", "--until-acked")
     for _ in range(2):
         one.json("publish", "t", "later", "--delay", "200ms", "--id", "x")
-    assert one.command("work", "t", "--group", "g", "--", "./missing").returncode == USAGE
+    shell(one.root, "paxledger work t --group g -- ./missing", USAGE)
     limits = "--max-attempts", 2, "--backoff", "100ms", "--ack-within", f"{scaled(1500):.0f}ms"
     command = "sh", "-c", JOB, scaled(0.25)
     worker = start(one, "work", "t", "--group", "g", "--concurrency", 2, *limits, "--", *command)
@@ -268,7 +268,7 @@ def test_work_retries_and_sets_aside(one, start):
     unanswered = start(one, "topic", "t", "--purge").stderr.read()
     assert "leaves 1 dead letter of the group g" in unanswered and "add --yes" in unanswered
     assert "dropped 1 dead letter\n" in one.command("topic", "t", "--drop-dead", "g").stderr
-    typo = one.command("work", "t", "--group", "h", "--idle", "100ms", "--", "true").stderr
+    typo = shell(one.root, "paxledger work t --group h --idle 100ms -- true").stderr
     assert "the group h is new" in typo and "already has: g" in typo
     one.json("topic", "t", "--delete-group", "h")
     assert one.json("topic", "t", "--delete-group", "g")["groups"] == []

@@ -13,6 +13,7 @@ import pytest
 
 from cluster import COMMAND, ROOT
 from etcd_front import require_front
+from kube_objects import stored
 from typed_input import all_options, environment, shell
 
 AUDIT = f"PYTHONPATH={ROOT}/python/paxledger python -c 'import audit, sys; sys.exit(audit.main())'"
@@ -25,6 +26,8 @@ SAVED_AS = {
     "blank lines": lambda text: f"\n{text}\n".replace("\n", "\n\n").encode(),
     "no last newline": lambda text: text.rstrip().encode(),
 }
+ROLE_KEY, ROLE = stored("ClusterRole", "reader", rules=["old"])
+FROM_PIPES = "--backup - --keys <(cat pub)"
 # Each line uses a pipe for these files, and prints the text.
 PIPES = [
     ({"--file"}, "cat app | paxledger get k -f - && paxledger get k -f <(cat app)", "v\nv\n"),
@@ -75,6 +78,30 @@ PIPES = [
     ),
     (set(), "mkfifo fifo; paxledger backup fifo & paxledger verify fifo && wait $!", "complete"),
     (set(), f"paxledger backup - | zstd -d | {AUDIT} - --keys pub", "a complete backup"),
+    (
+        {"kube get --backup", "kube get --keys"},
+        f"paxledger put {ROLE_KEY} '{ROLE}' && paxledger backup roles && "
+        f"cat roles | paxledger kube get clusterrole/reader {FROM_PIPES}",
+        "name: reader",
+    ),
+    (
+        {"kube undo --backup", "kube undo --keys"},
+        f"paxledger put {ROLE_KEY} '{ROLE.replace('old', 'new')}' && "
+        f"cat roles | paxledger kube undo clusterrole/reader {FROM_PIPES} --settle 1ms --yes",
+        "undone: 1 object",
+    ),
+    (
+        {"kube undelete --backup", "kube undelete --keys"},
+        f"paxledger delete {ROLE_KEY} && "
+        f"cat roles | paxledger kube undelete clusterrole/reader {FROM_PIPES} --settle 1ms --yes",
+        "undeleted: 1 object",
+    ),
+    (
+        {"undo --backup", "undo --keys"},
+        f"paxledger delete k && cat backup | paxledger undo --prefix k {FROM_PIPES} --yes && "
+        "paxledger get k",
+        "\nv\n",
+    ),
 ]
 
 
