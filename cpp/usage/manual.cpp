@@ -31,6 +31,11 @@ std::string roff_line(std::string_view text) {
         line += each;
     }
   }
+  // Without a converter before it, groff cannot read UTF-8.
+  constexpr std::string_view kEllipsis = "…";
+  for (auto at = line.find(kEllipsis); at != std::string::npos; at = line.find(kEllipsis)) {
+    line.replace(at, kEllipsis.size(), "\\&...");
+  }
   return line + "\n";
 }
 
