@@ -171,7 +171,12 @@ def check_restored(folder, expected):
     if "ttl_ms" in expected:  # keys with a time to live of their own get it again
         leases = folder.json("lease", "list", "--full")["leases"]
         found = {key["key"]: lease["ttl_ms"] for lease in leases for key in lease["keys"]}
-        assert found == expected["ttl_ms"]
+        assert found.keys() == expected["ttl_ms"].keys()
+        for key, ttl_ms in expected["ttl_ms"].items():
+            if key.endswith("#topic/timer"):  # It gets the time that was left at the backup.
+                assert ttl_ms - 60_000 < found[key] < ttl_ms
+            else:
+                assert found[key] == ttl_ms, key
     if "accounts" in expected:
         folder.json("up")  # This starts the front.
         sample_etcd.check_accounts(folder, expected["accounts"])
