@@ -26,7 +26,7 @@ def on_page_markdown(markdown: str, page: Any, **_: object) -> str:
             return link[0]
         return f"{link[1]} (`{target.relative_to(ROOT)}`)"
 
-    return re.sub(r"\[([^\]]+)\]\(((?:\.\./)+[^)#]+)\)", path_if_outside, markdown)
+    return re.sub(r"\[([^\]]+)\]\(((?:\.\./)+[^)#]+)(?:#[^)]*)?\)", path_if_outside, markdown)
 
 
 class Examples(griffe.Extension):
