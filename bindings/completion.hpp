@@ -50,8 +50,8 @@ using Completion =
     std::variant<Revision, client::Outcome, Result<client::Scanned>, ChainPage,
                  Result<client::Entries>, Result<client::History::Page>, client::ReceiptOutcome,
                  Result<kv::LeasePage>, Result<client::Diff::Page>, Result<client::VerifiedDiff>,
-                 Result<std::shared_ptr<const client::Undo>>, Result<kv::TopicPage>, Result<client::DelayedPage>,
-                 Result<client::DeadPage>>;
+                 Result<std::shared_ptr<const client::Undo>>, Result<kv::TopicPage>,
+                 Result<client::DelayedPage>, Result<client::DeadPage>>;
 
 // A revision, or the fields of `Outcome` in python/paxledger/transport/calls.py. Needs the GIL.
 using PythonOutcome = pybind11::object;

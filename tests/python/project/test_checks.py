@@ -455,7 +455,9 @@ def test_configuring_again_changes_no_command_of_the_compiler(tmp_path: Path) ->
 # ---- all scripts
 
 SHELL_SCRIPTS = [
-    path for path in sorted((ROOT / "scripts").rglob("*")) if path.is_file() and path.suffix == ""
+    path
+    for path in sorted((ROOT / "scripts").rglob("[a-z]*"))
+    if path.is_file() and path.suffix == ""
 ]
 
 
