@@ -292,7 +292,7 @@ def test_only_a_commit_that_passed_the_slow_linters_is_recorded(tmp_path: Path) 
         return git("rev-parse", "HEAD")
 
     def recorded_after(*arguments: str) -> str:
-        subprocess.run([check, *arguments], env={**os.environ, "CI": ""})
+        subprocess.run([check, *arguments])
         return (tmp_path / ".ci/linted").read_text().strip()
 
     check, linters = copy_checks(tmp_path), ("lint", "go", "workflows")
