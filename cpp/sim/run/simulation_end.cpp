@@ -191,11 +191,23 @@ void Simulation::await_recovery() {
 
 // Clients whose request went down with a node notice it only when it times out.
 void Simulation::await_clients() {
-  wait_for("long after everything was healed", kClientsSettle, [this](auto* why) {
+  const auto have_finished = [this](std::string* why) {
     if (programs_) *why = programs_->finish();
     if (why->empty()) *why = clients_.unfinished();
     return why->empty();
+  };
+  // A watch waits at history that faults have destroyed, because an operator may put it back.
+  // Ours accepts the loss after a while, and that must end the watch.
+  const Duration operator_comes = now() + kClientsSettle / 2;
+  bool accepts_loss = false;
+  wait_for("long after everything was healed", kClientsSettle, [&](auto* why) {
+    if (have_finished(why)) return true;
+    accepts_loss = programs_ && world_->is_loss_excused() && now() >= operator_comes;
+    return accepts_loss;
   });
+  if (failed() || !accepts_loss) return;
+  await_prune(Height(UINT64_MAX));
+  if (!failed()) wait_for("long after the lost history was pruned", kClientsSettle, have_finished);
 }
 
 void Simulation::await_checkpoint() {
