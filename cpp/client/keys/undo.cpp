@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "base/invariant.hpp"
 #include "base/try.hpp"
 #include "client/keys/cluster_marks.hpp"
 #include "client/keys/diff.hpp"
@@ -258,8 +259,11 @@ Outcome with_undo_progress(Outcome failed, const recipes::UndoPlan& plan, std::s
 Async<Outcome> run_undo_steps(Client& client, std::shared_ptr<const Undo> undo, CallOptions call) {
   const AsyncCalls calls(client);
   const recipes::UndoPlan& plan = undo->plan;
+  invariant(plan.begin_of(plan.steps.size()) == plan.changes.size(),
+            "the steps of an undo cover all its keys");
   Revision revision;
   for (std::size_t step = 0; step < plan.steps.size(); ++step) {
+    invariant(plan.begin_of(step) < plan.steps[step], "each step of an undo has a key");
     std::string bytes;
     const kv::Operation command = plan.command(step, bytes);
     const Outcome outcome = co_await calls.execute(command, call);

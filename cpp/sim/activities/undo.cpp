@@ -1,10 +1,12 @@
 // All programs change a few keys, and undo each other's changes. The rule:
 //  - undo: a plan has exactly the keys that differ between its two revisions. If it succeeds, its
 //    revision gives these keys their old values, and overwrites no later change. It reports a
-//    conflict only if there is one.
+//    conflict only if there is one. An undo in several steps has restored the keys that it counts,
+//    also if it stops half way.
 #include "client/keys/undo.hpp"
 
 #include <algorithm>
+#include <numeric>
 
 #include "sim/activities/activities.hpp"
 
@@ -82,6 +84,39 @@ bool has_conflict(const Model& model, const OldValues& wanted, Revision until) {
   });
 }
 
+bool was_restored(const Model& model, const OldValues::value_type& wanted, Revision until) {
+  return std::ranges::any_of(model.changes(), [&](const Model::Change& change) {
+    if (change.revision <= until.value() || change.key != wanted.first) return false;
+    if (change.previous && change.previous->revision > until.value()) return false;
+    return change.item ? change.item->value == wanted.second : !wanted.second;
+  });
+}
+
+// Only megabytes need several steps, so this gives each key of a small plan a step of its own.
+client::Async<void> undo_in_steps(Program& program, const client::Undo& whole) {
+  const auto undo = std::make_shared<client::Undo>(whole);
+  recipes::UndoPlan& plan = undo->plan;
+  plan.steps.resize(plan.changes.size());
+  std::iota(plan.steps.begin(), plan.steps.end(), 1);
+  const auto apply = [&](const auto& done) { client::undo(program.client(), undo, {}, done); };
+  const client::Outcome outcome = co_await program.call(apply);
+  if (program.record("undo", outcome) != (outcome.count == plan.changes.size())) {
+    program.report("undo: its count of keys contradicts its outcome");
+  }
+
+  const OldValues wanted = planned_values(whole);
+  for (std::size_t step = 0; step < plan.steps.size(); ++step) {
+    const auto& key = *wanted.find(std::string(plan.changes[step].last.key.view()));
+    if (step < outcome.count && !was_restored(program.model(), key, undo->until)) {
+      program.report("undo: it counts " + key.first + ", but has not restored it");
+    }
+    const bool is_blamed = step == outcome.count && outcome.code == ErrorCode::compare_failed;
+    if (is_blamed && !has_conflict(program.model(), {key}, undo->until)) {
+      program.report("undo: it stops at " + key.first + ", which has not changed");
+    }
+  }
+}
+
 }  // namespace
 
 client::Async<void> change_or_undo(Program& program) {
@@ -103,6 +138,10 @@ client::Async<void> change_or_undo(Program& program) {
   if (wanted.empty()) co_return;
 
   co_await program.think();  // Others may write while a person reads the plan.
+  if (wanted.size() > 1 && program.prng().chance(1, 2)) {
+    co_await undo_in_steps(program, undo);
+    co_return;
+  }
   const auto apply = [&](const auto& done) { client::undo(program.client(), *planned, {}, done); };
   const client::Outcome outcome = co_await program.call(apply);
   if (program.record("undo", outcome)) {
