@@ -411,6 +411,8 @@ Result<kv::PastPage> Reader::look_up(const kv::KeyRange& key, Revision at, Revis
   }
   if (floor == Revision(0)) return kv::PastPage();
   // The key has not changed between the floor and `at`. Its next change tells whether it existed.
+  // This search has no place to continue from, so it ignores the budget. It looks up one key in
+  // each later part.
   std::optional<KeyChange> next;
   for (Revision through = at; !next && through < present.revision;) {
     const auto keep_first = [&next](const KeyChange& change) {

@@ -11,15 +11,16 @@
 // What happens to a held message when the member loses its connection:
 //  1. At first, nothing. A lease does not belong to a connection, and Renewals tries all nodes
 //     (client/transport/renewals.hpp). If a renewal is confirmed in time, the message stays held.
-//     A final verdict that found no node is sent again by tick().
+//     A final verdict that found no node is sent again by tick(). All verdicts of work() are final.
 //  2. Nine tenths of `ttl_ms` after it sent the last confirmed renewal, the client counts the lease
 //     as lost, tries to revoke it, and drop_messages() ends its messages. The handler is not
 //     interrupted. But Message::ending() tells it, upon which `paxledger work` kills its command.
 //     An acknowledgement now fails with Reason::lock_lost.
 //  3. Unless the revocation arrives first, the cluster expires the lease, no earlier than the full
 //     `ttl_ms` after that renewal. That deletes `held/N`. The cluster cannot tell this from a
-//     crash: the attempt counts, and the next take of any member gets the message. After too many
-//     attempts, it becomes a dead letter instead.
+//     crash: the attempt counts, and the message is now a *suspect*, which may have killed its
+//     worker. A later take gets it without other messages. If its attempts are used up, and it
+//     was handed out alone the last time, it becomes a dead letter instead.
 //  4. When the connection returns, the member sends its pending verdicts, and ends the old lease.
 //     A verdict counts if `held/N` is still the member's, and is ignored otherwise. The member then
 //     gets a new lease, and takes messages again. Its fetches have waited, and see no error.

@@ -22,7 +22,7 @@ constexpr std::uint64_t kMicrosecondsOfSecond = 1'000'000;
 // raise that mark, though. Below it, any change that a restore cannot have made shows that it had
 // ended.
 
-// The history names a node that has left by its public key, and nobody in a cluster without keys.
+// The history names a node that has left by its public key, and nobody in an unsecured cluster.
 bool may_be_a_node(std::string_view user) {
   constexpr std::size_t kPublicKeySize = 40;
   return user.empty() || user.starts_with("node ") || user.size() == kPublicKeySize;

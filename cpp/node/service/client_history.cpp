@@ -150,7 +150,9 @@ wire::ClientReply ClientService::reply_of(std::uint64_t id, Height height, Histo
       change.user = configuration_->user_name(change.user);
     const auto origin = kv::Origin::of(replica_->applied().store().tree());
     if (past->next && past->next->key.empty() && origin.has_older_keys) {
-      past->next->key.assign(1, '\0');  // This is the same place, but Origin::check() allows it.
+      // Keys from etcd have revisions below the origin. Only a continued page may go there, and
+      // Origin::check() knows one by its key. No key comes before this one, so none is skipped.
+      past->next->key.assign(1, '\0');
     }
     return wire::HistoryReply{id, height, std::move(*past)};
   }
