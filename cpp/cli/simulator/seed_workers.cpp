@@ -14,6 +14,7 @@
 #include <system_error>
 #include <vector>
 
+#include "base/try.hpp"
 #include "cli/terminal.hpp"
 #include "net/input_file.hpp"
 #include "sim/plan/plan_json.hpp"
@@ -56,7 +57,7 @@ class Workers {
   Result<void> run() {
     for (std::uint64_t i = 0; i < jobs_; ++i) {
       workers_[i].next = range_.first + i;
-      if (auto begun = begin(workers_[i]); !begun) return begun;
+      RETURN_IF_ERROR(begin(workers_[i]));
     }
     while (!stopped_) {
       std::vector<pollfd> waiting;
@@ -73,7 +74,7 @@ class Workers {
           return entry.fd == worker.descriptor && entry.revents != 0;
         });
         if (!ready || stopped_) continue;
-        if (auto heard = hear(worker); !heard) return heard;
+        RETURN_IF_ERROR(hear(worker));
       }
     }
     return {};

@@ -17,6 +17,7 @@
 
 #include "base/text.hpp"
 #include "base/time.hpp"
+#include "base/try.hpp"
 #include "cli/commands.hpp"
 #include "cli/simulator/played_world.hpp"
 #include "cli/simulator/seed_workers.hpp"
@@ -212,7 +213,7 @@ Result<ExitCode> run_one(const CommonOptions& options, const SimArguments& argum
                          const sim::Plan& plan) {
   for (const auto& [what, path] :
        {std::pair{"trace", &arguments.trace_file}, std::pair{"case", &arguments.save_file}}) {
-    if (const auto writable = check_writable(what, *path); !writable) return writable.error();
+    RETURN_IF_ERROR(check_writable(what, *path));
   }
   TraceWriter trace(arguments.trace_file);
   const auto watched = [&] {
@@ -379,7 +380,8 @@ Result<sim::Plan> read_case(const std::string& path) {
   const auto bytes = net::read_whole_file(path);
   if (!bytes) return wrong("--case: " + bytes.error().message);
   const auto read = compat::plan_of_case(decode_text(*bytes));
-  auto plan = read ? sim::parse_plan(read->plan) : read.error();
+  if (!read) return wrong(path + ": " + read.error().message);
+  auto plan = sim::parse_plan(read->plan);
   if (!plan) return wrong(path + ": " + plan.error().message);
   for (const std::string& each : read->left_out) {
     std::cerr << "warning: the case is of an older release, and runs without " << each << "\n";

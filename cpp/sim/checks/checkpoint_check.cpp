@@ -48,7 +48,8 @@ std::string CheckpointCheck::proves(const engine::Prove& asked, Height floor,
   if (result.code != ErrorCode::ok) return {};
   const std::string what = "proof: at checkpoint " + std::to_string(reply.height.value()) + ": ";
   const auto proof = kv::decode_proof(result.value.view());
-  const auto checkpoint = proof ? ledger::parse_note(proof->note) : proof.error();
+  if (!proof) return what + proof.error().message;
+  const auto checkpoint = ledger::parse_note(proof->note);
   if (!checkpoint) return what + checkpoint.error().message;
   if (checkpoint->height != reply.height || reply.height > logged_ ||
       !compare(*checkpoint).empty()) {

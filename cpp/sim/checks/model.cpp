@@ -254,8 +254,12 @@ Model::Answer Model::run(std::string_view command) {
     answer = {ErrorCode::compare_failed, present.revision, {}, {key}};
   } else {
     State next = state_;
-    kind == remove ? void(next.erase(key))
-                   : put_item(next, key, value, answer.revision = revision_ + 1);
+    if (kind == remove) {
+      next.erase(key);
+    } else {
+      answer.revision = revision_ + 1;
+      put_item(next, key, value, answer.revision);
+    }
     commit(std::move(next));
   }
   return answers_[id] = answer;
@@ -265,9 +269,11 @@ Model::Answer Model::adopt(std::string_view command, const Adopted& adopted) {
   State next = state_;
   for (const auto& [key, order] : adopted.orders) {
     const auto put = adopted.puts.find(key);
-    put == adopted.puts.end()
-        ? void(next.erase(key))
-        : put_item(next, key, put->second.value, adopted.revision, put->second.lease);
+    if (put == adopted.puts.end()) {
+      next.erase(key);
+    } else {
+      put_item(next, key, put->second.value, adopted.revision, put->second.lease);
+    }
     revision_ = std::max(revision_, adopted.revision - 1);
   }
   leases_ = adopted.leases;
@@ -367,7 +373,11 @@ Model::State Model::state_at(std::uint64_t revision) const {
   State state;
   for (const Change& change : changes_) {
     if (change.revision > revision) break;
-    change.item ? void(state[change.key] = *change.item) : void(state.erase(change.key));
+    if (change.item) {
+      state[change.key] = *change.item;
+    } else {
+      state.erase(change.key);
+    }
   }
   return state;
 }

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/try.hpp"
 #include "engine/checkpoints/snapshot.hpp"
 #include "sim/disk/node_disk.hpp"
 #include "storage/disk/height_files.hpp"
@@ -12,11 +13,10 @@ namespace paxledger::sim {
 storage::SnapshotLoader NodeDisk::loader(engine::AppliedState& state) const {
   return [this, &state](storage::SnapshotReader& reader) -> Result<storage::ChainHead> {
     engine::SnapshotDecoder decoder(cluster_);
-    const auto read =
-        reader.read_all([&](const SharedBytes& piece) { return decoder.add(piece.view()); });
-    auto restored = read ? decoder.finish() : read.error();
-    if (!restored) return restored.error();
-    state = std::move(*restored);
+    const auto decode = [&](const SharedBytes& piece) { return decoder.add(piece.view()); };
+    RETURN_IF_ERROR(reader.read_all(decode));
+    ASSIGN_OR_RETURN(restored, decoder.finish());
+    state = std::move(restored);
     return storage::ChainHead{state.height(), state.head().hash};
   };
 }
