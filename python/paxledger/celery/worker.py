@@ -8,10 +8,12 @@ programs that only send tasks do not need them.
 from __future__ import annotations
 
 import functools
+import uuid
 from collections.abc import Callable, Iterator
 from typing import Any
 
 from celery import bootsteps, signals
+from kombu.exceptions import KombuError
 
 from paxledger.celery.channel import ReceivedMessage
 from paxledger.celery.envelope import Envelope
@@ -59,7 +61,8 @@ class Guards(bootsteps.Step):  # type: ignore[misc]
 def _handle(handler: Callable[[ReceivedMessage], object], message: ReceivedMessage) -> None:
     """Make a malformed task a dead letter. It would otherwise end one worker after another."""
     try:
-        _check_time_limits(message.headers.get("timelimit"))
+        _check_headers(message.headers)
+        _check_body(message)
         handler(message)
     except (LookupError, TypeError, ValueError, AttributeError) as error:
         log.exception("a task cannot be accepted, and is a dead letter: %.200r", message.headers)
@@ -68,10 +71,33 @@ def _handle(handler: Callable[[ReceivedMessage], object], message: ReceivedMessa
             message.reject()  # type: ignore[no-untyped-call]
 
 
-def _check_time_limits(limits: Any) -> None:
-    """Check the one header that Celery reads only when the task starts."""
+def _check_headers(headers: dict[str, Any]) -> None:
+    """Check the headers that Celery reads only when the task starts, and has a place in the pool."""
+    if "id" in headers and not isinstance(headers["id"], str | uuid.UUID):
+        raise ValueError(f"id must be a text, not {headers['id']!r:.60}")
+    names = headers.get("stamped_headers") or []
+    if not isinstance(names, list | tuple) or not all(isinstance(name, str) for name in names):
+        raise ValueError(f"stamped_headers must be a list of names, not {names!r:.60}")
+    if not isinstance(headers.get("stamps") or {}, dict):
+        raise ValueError(f"stamps must be a dictionary, not {headers['stamps']!r:.60}")
+    limits = headers.get("timelimit")
     if limits and (len(limits) != 2 or not all(isinstance(x, int | float | None) for x in limits)):
         raise ValueError(f"timelimit must be two numbers, not {limits!r:.60}")
+
+
+def _check_body(message: ReceivedMessage) -> None:
+    """Check the shape of the arguments, which Celery uses only after it has acknowledged them."""
+    try:
+        body = message.payload
+    except KombuError:
+        return  # Celery reports a body that it cannot decode, or may not accept.
+    match body:
+        case dict():
+            pass  # Celery checks a message of its first protocol when it converts it.
+        case [list() | tuple(), dict(), dict() | None]:
+            pass
+        case _:
+            raise ValueError("the body must be a list of arguments, keywords and callbacks")
 
 
 def _scheduled(state: Any, **options: Any) -> list[dict[str, Any]]:

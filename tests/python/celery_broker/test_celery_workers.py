@@ -113,6 +113,13 @@ def test_malformed_tasks_become_dead_letters_and_the_worker_goes_on(shop):
         (good, {**task, "task": []}),
         (good, {**task, "task": "unknown"}),
         (good, {**task, "timelimit": 5}),
+        (good, {**task, "stamped_headers": 5}),
+        (good, {**task, "stamped_headers": [[]]}),
+        (good, {**task, "stamped_headers": ["a"], "stamps": 5}),
+        (good, {**task, "id": 7}),
+        (good, {**task, "id": None}),
+        ("[1, 2, 3]", task),
+        ("[[1], {}, 3]", task),
         (good, {**task, "compression": "application/x-gzip"}),
     ]
     shop.topic().publish("hello")
