@@ -39,6 +39,7 @@ TESTS = [
     "test_group_chains.py",
     "test_inspect.py",
     "test_loader.py",
+    "test_redis_backend.py::test_concurrent_result_gets_on_shared_pubsub",
     "test_security.py",
     "test_serialization.py",
     "test_tasks.py",
