@@ -79,6 +79,10 @@ bool fuzz_forged_chain(std::string_view input) {
   cli::write_export_header(file, "forged", Height(1), Height(1));
   cli::write_export_block(file, applied.block, *outcomes);
   const auto summary = cli::verify_export(file);
+  if (state.store().version() > kv::kVersionMax) {
+    invariant(!summary, "a newer cluster version is refused");
+    return false;
+  }
   invariant(summary && summary->problem.empty(), "the export of any commands can be verified");
   return !applied.commands.empty();
 }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "backup/concat.hpp"
+#include "backup/files/cluster_versions.hpp"
 #include "backup/files/file_kind.hpp"
 #include "base/byte_reader.hpp"
 #include "base/try.hpp"
@@ -281,6 +282,7 @@ Result<void> HistoryBackupWriter::write_blocks() {
 }
 
 Result<void> HistoryBackupWriter::add_block(const ledger::Block& block) {
+  if (version_ < 2 && exceeds_cluster_version_3(block)) require_version_2();
   append_sized(blocks_, ledger::encode_block(block));
   if (blocks_.size() < kBlocksRecordBytes) return {};
   return write_blocks();

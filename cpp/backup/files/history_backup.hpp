@@ -1,7 +1,7 @@
 // The file of `backup --history` (docs/reference/proof-format.md#backups-with-history).
 //
 //   file   := "paxledger/history/1\n" length:u64 crc:u32 page* { blocks* seal }+
-//           | "paxledger/history/2\n" length:u64 crc:u32 page+ stretch* { blocks* seal }+
+//           | "paxledger/history/2\n" length:u64 crc:u32 [ page+ stretch* ] { blocks* seal }+
 //   page   := record of kind 1        a proof, as in a backup: the state before the first block
 //   blocks := record of kind 2        { length:u32 block }+
 //   seal   := record of kind 3        a proof of the head of the chain, at a signed checkpoint

@@ -6,8 +6,10 @@
 
 #include "backup/concat.hpp"
 #include "backup/files/backup_rows.hpp"
+#include "backup/files/cluster_versions.hpp"
 #include "backup/files/file_kind.hpp"
 #include "backup/replay/accounts_at.hpp"
+#include "base/byte_reader.hpp"
 #include "base/try.hpp"
 #include "config/configuration.hpp"
 #include "engine/state/applied_state.hpp"
@@ -173,6 +175,8 @@ class BackupReplay {
 
   Result<void> begin() {
     if (state_) return {};
+    const kv::Entry version = tree.find(kv::kVersionKey).value_or(kv::Entry());
+    RETURN_IF_ERROR(check_cluster_version(ByteReader(version.value).id<Version>()));
     auto first = backup.start ? engine::AppliedState::restore({{*backup.start, {}}, tree})
                               : engine::AppliedState(backup.end.checkpoint.cluster);
     if (!first) return invalid_backup(first.error().message);
@@ -201,6 +205,7 @@ class BackupReplay {
     if (!had_begun) tree = since.asked.revision ? state_->store().tree() : kv::Tree();
     auto applied = state_->apply_block(block);
     if (!applied) return invalid_backup(applied.error().message);
+    RETURN_IF_ERROR(check_cluster_version(state_->store().version()));
     state_->drop_trees_below(Height(UINT64_MAX));
     if (accounts_) RETURN_IF_ERROR(accounts_->follow(block, applied->record.outcomes));
     if (until_tree_) return {};

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "backup/concat.hpp"
+#include "backup/files/cluster_versions.hpp"
 #include "backup/save/kept_history.hpp"
 #include "base/byte_reader.hpp"
 #include "base/try.hpp"
@@ -28,6 +29,19 @@ int unlock_and_close(std::FILE* file) {
   return std::fclose(file);
 }
 
+// The result has the version that the file needs. Release 0.3.0 writes version 1 for any blocks.
+Result<HistoryBackup> read_to_continue(const std::string& path, const Observer& observer) {
+  bool needs_version_2 = false;
+  const auto note = [&](const ledger::Block& block) {
+    needs_version_2 = needs_version_2 || exceeds_cluster_version_3(block);
+    return Result<void>();
+  };
+  ASSIGN_OR_RETURN(file, net::InputFile::open(path));
+  ASSIGN_OR_RETURN(backup, read_history_backup(file, std::nullopt, observer, {.block = note}));
+  if (needs_version_2) backup.version = 2;
+  return backup;
+}
+
 // One attempt to write to one file.
 class Continuation {
  public:
@@ -41,7 +55,7 @@ class Continuation {
     if (::flock(::fileno(lock.get()), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
       return Error{ErrorCode::io, "another process continues " + path};
     }
-    ASSIGN_OR_RETURN(backup, read_history_file(path, source_.observer()));
+    ASSIGN_OR_RETURN(backup, read_to_continue(path, source_.observer()));
     ASSIGN_OR_RETURN(file, disk_.open(path, storage::Disk::Access::write));
     RETURN_IF_ERROR(begin_at(backup.end.checkpoint, backup.end.head));
     if (!backup.is_start_logged) unlogged_start_ = backup.start;

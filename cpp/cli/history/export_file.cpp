@@ -124,6 +124,7 @@ Result<ExportSummary> verify_export(std::istream& in) {
     const auto size = is_old ? compat::append_old_export_line(old, line)
                              : append_line(chain, can_check ? &check : nullptr, summary, line);
     if (!size) {
+      if (size.error().code == ErrorCode::configuration) return size.error();
       summary.problem = fmt::format("line {}: {}", number, size.error().message);
       break;
     }

@@ -41,7 +41,7 @@ struct ExportSummary {
   std::string problem;  // "line 4: …" if not the whole file is intact
 };
 // Checks every block, its link to the previous one, and its outcomes. Errors: io, configuration
-// (newer version).
+// (a newer version of the file or of the cluster).
 [[nodiscard]] Result<ExportSummary> verify_export(std::istream& in);
 
 }  // namespace paxledger::cli

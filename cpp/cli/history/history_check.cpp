@@ -13,6 +13,7 @@
 #include <set>
 #include <utility>
 
+#include "backup/files/cluster_versions.hpp"
 #include "base/try.hpp"
 #include "client/keys/block_reader.hpp"
 #include "engine/state/applied_state.hpp"
@@ -165,6 +166,7 @@ class HistoryCheck {
       history::Table table({block.header.height, state.height(), state.store().revision(),
                             state.store().revision()});
       ASSIGN_OR_RETURN(applied, state.apply_block(block));
+      RETURN_IF_ERROR(backup::check_cluster_version(state.store().version()));
       state.drop_trees_below(Height(UINT64_MAX));
       table.add(std::move(applied.record));
       history::add_to_digest(digest, table, first, last);

@@ -1,6 +1,7 @@
 // Checks outcomes against the blocks, by applying the blocks to an empty state.
 #pragma once
 
+#include "backup/files/cluster_versions.hpp"
 #include "base/result.hpp"
 #include "base/try.hpp"
 #include "client/keys/block_reader.hpp"
@@ -13,9 +14,11 @@ class OutcomeCheck {
  public:
   explicit OutcomeCheck(ClusterId cluster) : state_(cluster) { state_.keep_recent_changes(0); }
 
-  // Returns the outcomes of the next block; begin with block 1. Errors: damaged (it does not link).
+  // Returns the outcomes of the next block; begin with block 1. Errors: damaged (it does not link),
+  // configuration (a newer cluster version).
   Result<client::Outcomes> derive(const ledger::Block& block) {
     ASSIGN_OR_RETURN(applied, state_.apply_block(block));
+    RETURN_IF_ERROR(backup::check_cluster_version(state_.store().version()));
     state_.drop_trees_below(Height(UINT64_MAX));
     ASSIGN_OR_RETURN(outcomes, kv::decode_outcomes(applied.record.outcomes));
     return client::Outcomes(std::move(outcomes));

@@ -63,6 +63,8 @@ class TestLedger {
     return state_.store().revision();
   }
 
+  void raise_version(Version version) { apply({kv::leader_command(kv::RaiseVersion{version})}); }
+
   // Adds two blocks. The first begins the checkpoint, and the second logs it.
   void take_checkpoint() {
     apply({kv::leader_command(kv::BeginCheckpoint{})});

@@ -47,6 +47,17 @@ TEST_F(Replay, StopsAtARevisionWithinABlock) {
   EXPECT_EQ(*values_at({}), (Values{{"a", "2"}, {"b", "2"}}));
 }
 
+TEST_F(Replay, RefusesANewerClusterVersionInTheBlocksAndInTheFirstState) {
+  ledger_.raise_version(kv::kVersionMax.next());
+  for (const Beginning& beginning : {Beginning(), begin_here()}) {
+    ledger_.put({{"a", "1"}});
+    write_history(beginning);
+    const auto values = values_at({});
+    EXPECT_EQ(code_of(values), ErrorCode::configuration);
+    EXPECT_THAT(message_of(values), testing::HasSubstr("the ledger has cluster version"));
+  }
+}
+
 TEST_F(Replay, StopsAtTheLastBlockThatIsNotYoungerThanATime) {
   ledger_.put({{"a", "1"}});
   ledger_.put({{"a", "2"}});

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/state/applied_state.hpp"
 #include "ledger/chain.hpp"
 
 namespace paxledger::cli {
@@ -36,6 +37,18 @@ TEST(Export, IsVerifiedUpToItsHead) {
   const ExportSummary summary = verify(l[0] + l[1] + l[2] + l[3]);
   EXPECT_EQ(summary.problem, "");
   EXPECT_EQ(summary.height, Height(3));
+}
+
+TEST(Export, OfANewerClusterVersionIsRefusedAndNotCalledDamaged) {
+  const std::vector<SharedBytes> commands{kv::leader_command(kv::RaiseVersion{kv::kVersionMax.next()})};
+  const auto batch = engine::decode_batch(engine::encode_batch({}, 0, commands));
+  engine::AppliedState state(ledger::cluster_id("demo"));
+  std::stringstream file;
+  write_export_header(file, "demo", Height(1), Height(1));
+  write_export_block(file, state.apply_batch(*batch).block);
+  const auto summary = verify_export(file);
+  ASSERT_FALSE(summary.ok());
+  EXPECT_EQ(summary.error().code, ErrorCode::configuration);
 }
 
 TEST(Export, ThatWasInterruptedIsRefused) {
