@@ -101,7 +101,7 @@ def test_an_export_of_a7a69db_cannot_pass_for_an_older_one(folder):
 
 def test_a_newer_receipt_and_backup(folder, capsys):
     file, keys = sample(folder, "a7a69db/receipt"), folder.path / "cluster.pub"
-    replace(file, b"receipt/1\n", b"receipt/3\n")
+    replace(file, b"receipt/1\n", b"receipt/4\n")
     check_refused(folder, USAGE, "verify", file, "--keys", keys)
     check_not_audited(capsys, file, "--keys", keys)
     file.write_bytes(b"paxledger/backup/2\nwhatever comes then")

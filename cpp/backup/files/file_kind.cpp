@@ -7,6 +7,7 @@
 #include "backup/files/backup_file.hpp"
 #include "base/text.hpp"
 #include "client/proofs/answer.hpp"
+#include "client/proofs/increment_receipt.hpp"
 #include "client/proofs/receipt.hpp"
 #include "etcd/store/bolt_reader.hpp"
 
@@ -18,7 +19,8 @@ FileKind kind_of_file(std::string_view start) {
   if (etcd::BoltReader::is_bolt(start)) return FileKind::etcd_snapshot;
   if (start.starts_with("paxledger/history/")) return FileKind::history_backup;
   if (start.starts_with(client::kReceiptMagic) ||
-      start.starts_with(client::kTransactionReceiptMagic))
+      start.starts_with(client::kTransactionReceiptMagic) ||
+      start.starts_with(client::kIncrementReceiptMagic))
     return FileKind::receipt;
   if (start.starts_with(client::kAnswerMagic)) return FileKind::answer;
   if (start.starts_with("paxledger/backup/")) return FileKind::decompressed_backup;

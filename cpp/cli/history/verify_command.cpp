@@ -26,6 +26,7 @@
 #include "cli/recovery/backup_commands.hpp"
 #include "cli/terminal.hpp"
 #include "client/keys/block_reader.hpp"
+#include "client/proofs/increment_receipt.hpp"
 #include "client/proofs/receipt.hpp"
 #include "compat/old_directory.hpp"
 #include "engine/checkpoints/snapshot.hpp"
@@ -344,7 +345,7 @@ Result<ExitCode> verify_file(const CommonOptions& options, const VerifyArguments
   }
   ASSIGN_OR_RETURN(file, net::InputFile::open(is_history ? arguments.history : arguments.file));
   ASSIGN_OR_RETURN(start, file.peek(backup::kFileStartBytes));
-  for (const std::string_view magic : {client::kTransactionReceiptMagic, client::kAnswerMagic}) {
+  for (const std::string_view magic : {client::kIncrementReceiptMagic, client::kAnswerMagic}) {
     RETURN_IF_ERROR(backup::check_version(start, magic));
   }
   using backup::FileKind;

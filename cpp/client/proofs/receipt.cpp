@@ -7,6 +7,7 @@
 
 #include "base/byte_reader.hpp"
 #include "base/try.hpp"
+#include "client/proofs/increment_receipt.hpp"
 #include "client/transport/async_calls.hpp"
 #include "client/transport/files.hpp"
 #include "client/transport/request.hpp"
@@ -30,6 +31,14 @@ bool changes_keys(const kv::StepResult& result) {
   if (result.step.kind == kv::Step::Kind::remove) return result.count > 0;
   return result.step.kind == kv::Step::Kind::put ||
          std::ranges::any_of(result.results, changes_keys);
+}
+
+// Returns the first line of the receipt for the writes of a transaction.
+std::string_view receipt_magic_for(std::string_view writes) {
+  for (ByteReader in(writes); !in.empty();) {
+    if (kv::read_step(in).increments) return kIncrementReceiptMagic;
+  }
+  return kTransactionReceiptMagic;
 }
 
 // A write whose receipt is wanted.
@@ -61,7 +70,7 @@ struct WantedReceipt {
     }
     auto proof = *kv::decode_proof(proven->page.proof.view());
     proof.consistency = {};
-    std::string receipt(is_transaction() ? kTransactionReceiptMagic : kReceiptMagic);
+    std::string receipt(is_transaction() ? receipt_magic_for(value) : kReceiptMagic);
     append_sized(receipt, value);
     receipt += kv::encode_proof(proof);
     ASSIGN_OR_RETURN(write, verify_receipt(receipt, *verifier->trust().keys));
@@ -117,7 +126,8 @@ Result<ProvenWrite> verify_receipt(std::string_view receipt, const ledger::Clust
   const auto invalid = [](const std::string& why) {
     return Error{ErrorCode::unverified, "invalid receipt: " + why};
   };
-  const bool is_transaction = receipt.starts_with(kTransactionReceiptMagic);
+  const bool is_transaction =
+      receipt.starts_with(kTransactionReceiptMagic) || receipt.starts_with(kIncrementReceiptMagic);
   if (!is_transaction && !receipt.starts_with(kReceiptMagic))
     return invalid("expected a file of `put --receipt`");
   ByteReader in(receipt.substr(kReceiptMagic.size()));
@@ -138,6 +148,9 @@ Result<ProvenWrite> verify_receipt(std::string_view receipt, const ledger::Clust
   ByteReader writes(is_transaction ? value : "");
   while (!writes.empty()) kv::read_step(writes);
   if (writes.failed()) return invalid("its writes are malformed");
+  if (is_transaction && !receipt.starts_with(receipt_magic_for(value))) {
+    return invalid("its version does not match its writes");
+  }
   return ProvenWrite{is_transaction ? "" : fields->key,
                      std::string(value),
                      Revision(kv::number_of(key)),

@@ -82,7 +82,7 @@ def _audit_file(path: Path, keys: ClusterKeys) -> int:
             return 0
         data = start + file.read()
     if named := re.match(rb"paxledger/(answer|backup|receipt)/(\d{1,9})\n", data):
-        known = 2 if named[1] == b"receipt" else 1
+        known = 3 if named[1] == b"receipt" else 1
         if int(named[2]) > known:
             raise OtherFormat.of(f"{path}: the {named[1].decode()}", int(named[2]), known)
     if data.startswith(ANSWER_MAGIC):

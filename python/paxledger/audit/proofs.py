@@ -8,10 +8,12 @@ from typing import BinaryIO
 
 from .checkpoints import Checkpoint, ClusterKeys
 from .reader import Damage, Reader
+from .transactions import read_steps
 from .tree import STATE_PREFIX, SYSTEM_PREFIX, Entry, KeyRange, verify_range
 
 RECEIPT_MAGIC = b"paxledger/receipt/1\n"
 TRANSACTION_RECEIPT_MAGIC = b"paxledger/receipt/2\n"  # its value is the writes, its key empty
+INCREMENT_RECEIPT_MAGIC = b"paxledger/receipt/3\n"  # the same, if a write is an increment
 BACKUP_MAGIC = b"paxledger/backup/1\n"
 RECEIPT_PREFIX = STATE_PREFIX + b"receipt/"
 PAGE_BYTES_MAX = 1 << 26
@@ -52,8 +54,8 @@ class Receipt:
 
 def verify_receipt(data: bytes, keys: ClusterKeys) -> Receipt:
     """Return the write that the bytes of a receipt file prove. Raises Damage."""
-    if not data.startswith((RECEIPT_MAGIC, TRANSACTION_RECEIPT_MAGIC)):
-        raise Damage("not a receipt of version 1 or 2")
+    if not data.startswith((RECEIPT_MAGIC, TRANSACTION_RECEIPT_MAGIC, INCREMENT_RECEIPT_MAGIC)):
+        raise Damage("not a receipt of version 1, 2 or 3")
     reader = Reader(data[len(RECEIPT_MAGIC) :])
     value, proof = reader.string(), Proof.decode(reader.take(reader.left))
     signers = proof.checkpoint.verify(keys)
@@ -66,9 +68,12 @@ def verify_receipt(data: bytes, keys: ClusterKeys) -> Receipt:
     if record.take(32) != sha256(value).digest():
         raise Damage("the value is not the one that was written")
     key, revision = record.take(record.left), int.from_bytes(name[-8:], "big")
-    is_transaction = data.startswith(TRANSACTION_RECEIPT_MAGIC)
+    is_transaction = not data.startswith(RECEIPT_MAGIC)
     if key.startswith(STATE_PREFIX + b"transaction/") != is_transaction:
         raise Damage("the receipt is of another kind of write")
+    increments = is_transaction and any(step.increments for step in read_steps(value))
+    if data.startswith(INCREMENT_RECEIPT_MAGIC) != increments:
+        raise Damage("the version of the receipt does not match its writes")
     return Receipt(
         b"" if is_transaction else key,
         value,
