@@ -62,7 +62,7 @@ def test_exports_have_version_2_and_trust_files_stay_readable_for_older_programs
     folder.json("up")
     folder.json("export", "export")
     assert folder.json("verify", "export")["ok"]
-    replace(folder.path / "export", b'{"paxledger_chain":2,', b'{"paxledger_chain":3,')
+    replace(folder.path / "export", b'{"paxledger_chain":2,', b'{"paxledger_chain":4,')
     check_refused(folder, USAGE, "verify", "export")
 
     folder.json("get", "counter", "--verify")

@@ -17,7 +17,7 @@
 namespace paxledger::cli {
 namespace {
 
-constexpr int kFormatVersion = 2;
+constexpr int kFormatVersion = static_cast<int>(ExportVersion::new_commands);  // the newest
 
 // Reads the next line that is not blank. `number` counts the blank ones too.
 bool next_line(std::istream& in, std::string& line, std::uint64_t& number) {
@@ -71,9 +71,11 @@ Result<std::uint64_t> append_line(ledger::Chain& chain, OutcomeCheck* check, Exp
 
 }  // namespace
 
-void write_export_header(std::ostream& out, std::string_view cluster, Height first, Height last) {
-  Json header{
-      {"paxledger_chain", kFormatVersion}, {"cluster", cluster}, {"last_block", last.value()}};
+void write_export_header(std::ostream& out, std::string_view cluster, Height first, Height last,
+                         ExportVersion version) {
+  Json header{{"paxledger_chain", static_cast<int>(version)},
+              {"cluster", cluster},
+              {"last_block", last.value()}};
   if (first > Height(1)) header["first_block"] = first.value();
   out << dump(header) << "\n";
 }

@@ -1,12 +1,13 @@
 // The file that `paxledger export` writes (docs/reference/export-format.md):
 //
 //   file   := header LF { block LF }*
-//   header := {"paxledger_chain": 2, "cluster": name, "last_block": n [, "first_block": n]}
+//   header := {"paxledger_chain": 2 | 3, "cluster": name, "last_block": n [, "first_block": n]}
 //   block  := {as `paxledger log -o json`, "bytes": hex}
 //
 // Only `bytes` (ledger/block.hpp) is hashed. All other fields must follow from it, and the outcomes
 // from all blocks since the first. A file of version 1 has the same form if its header has
-// `last_block`, and otherwise that of compat/old_export.hpp.
+// `last_block`, and otherwise that of compat/old_export.hpp. Version 3 differs from 2 only in
+// that it has commands of cluster version 4.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +23,10 @@
 
 namespace paxledger::cli {
 
-void write_export_header(std::ostream& out, std::string_view cluster, Height first, Height last);
+enum class ExportVersion : std::uint8_t { old_commands = 2, new_commands = 3 };
+
+void write_export_header(std::ostream& out, std::string_view cluster, Height first, Height last,
+                         ExportVersion version = ExportVersion::old_commands);
 void write_export_block(std::ostream& out, const ledger::Block& block,
                         const client::Outcomes& outcomes = {});
 

@@ -7,6 +7,7 @@
 #include <iostream>
 #include <memory>
 
+#include "backup/files/cluster_versions.hpp"
 #include "base/try.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
@@ -156,6 +157,33 @@ Result<ExitCode> show_log(const CommonOptions& options, const LogArguments& argu
   return listing.finish();
 }
 
+Result<Height> first_to_export(client::Client& client, const client::CallOptions& call,
+                               Height head) {
+  ASSIGN_OR_RETURN(first, read_first_height(client, call));
+  if (first <= std::max(head, Height(1))) return first;
+  return Error{ErrorCode::pruned,
+               "the node has only a snapshot yet; choose another one with --node"};
+}
+
+// The version is in the first line, and the output may be a pipe. So this reads the blocks ahead.
+Result<ExportVersion> find_export_version(client::Client& client, const client::CallOptions& call,
+                                          Height first, Height last, bool shows_progress) {
+  bool has_new_command = false;
+  const auto inspect = [&](const ledger::Block& block, const auto& /*outcomes*/) -> Result<void> {
+    if (shows_progress) {
+      show_progress(
+          fmt::format("reading block {} of {}", block.header.height.value(), last.value()));
+    }
+    has_new_command = backup::exceeds_cluster_version_3(block);
+    if (has_new_command) return Error{ErrorCode::shutting_down, "no further block is needed"};
+    return {};
+  };
+  const auto read = read_blocks(client, call, first, last, inspect);
+  if (has_new_command) return ExportVersion::new_commands;
+  if (!read) return read.error();
+  return ExportVersion::old_commands;
+}
+
 Result<ExitCode> export_chain(const CommonOptions& options, const std::string& file,
                               const std::optional<std::uint32_t>& node) {
   ASSIGN_OR_RETURN(connection, connect(options));
@@ -174,15 +202,16 @@ Result<ExitCode> export_chain(const CommonOptions& options, const std::string& f
                                      endpoints[static_cast<std::size_t>(found - answers.begin())]};
   const std::string cluster = status_in(*found).cluster;
   ASSIGN_OR_RETURN(head, read_height(*connection.client, call));
-  ASSIGN_OR_RETURN(first, read_first_height(*connection.client, call));
-  if (first > std::max(head, Height(1)))
-    return Error{ErrorCode::pruned,
-                 "the node has only a snapshot yet; choose another one with --node"};
+  ASSIGN_OR_RETURN(oldest, first_to_export(*connection.client, call, head));
 
   ASSIGN_OR_RETURN(output, Output::open(file));
-  write_export_header(output.stream(), cluster, first, head);
-  ledger::Chain chain(ledger::cluster_id(cluster));
   const bool fills_terminal = options.is_output_taken && ::isatty(STDOUT_FILENO) == 1;
+  ASSIGN_OR_RETURN(version,
+                   find_export_version(*connection.client, call, oldest, head, !fills_terminal));
+  // The node may have pruned meanwhile.
+  ASSIGN_OR_RETURN(first, first_to_export(*connection.client, call, head));
+  write_export_header(output.stream(), cluster, first, head, version);
+  ledger::Chain chain(ledger::cluster_id(cluster));
   const auto write = [&](const ledger::Block& block,
                          const client::Outcomes& outcomes) -> Result<void> {
     RETURN_IF_ERROR(link_exported(chain, first, block));
