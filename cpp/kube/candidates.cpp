@@ -35,6 +35,7 @@ class Finder {
     }
     RETURN_IF_ERROR(find(selector_, selector_.ranges(), rows));
     RETURN_IF_ERROR(mark_named(rows));
+    RETURN_IF_ERROR(add_terminating_namespace(rows));
     if (request_.takes_deleted && !selector_.has_all_kinds()) RETURN_IF_ERROR(add_dependents(rows));
     std::erase_if(rows, [this](const auto& entry) {
       const Row& row = entry.second;
@@ -143,6 +144,7 @@ class Finder {
       if (row.old) {
         ASSIGN_OR_RETURN(is_late, was_terminating(row));
         if (!is_late) return {};
+        row.was_marked_earlier = row.old->revision <= since_;
       }
       ASSIGN_OR_RETURN(
           earlier,
@@ -234,12 +236,23 @@ class Finder {
     return {};
   }
 
+  // A namespace that hangs in its deletion may have no change after `since`.
+  Result<void> add_terminating_namespace(RowsByKey& rows) {
+    if (request_.selection.space.empty()) return {};
+    const std::string key = selector_.kinds().key_of(kNamespaces, "", request_.selection.space);
+    const auto name = selector_.select(key);
+    if (!name || rows.contains(key)) return {};
+    ASSIGN_OR_RETURN(present, store_.get(key));
+    if (present && !is_alive(present))
+      rows[key] = {.key = key, .name = *name, .old = present, .present = present};
+    return {};
+  }
+
   // Returns the other deleted objects in the namespaces where the rows can have dependents.
   Result<RowsByKey> find_neighbours(const RowsByKey& rows) {
     std::set<std::string> spaces;
     for (const auto& [key, row] : rows) {
-      if (leads_to_dependents(row))
-        spaces.insert(row.name.is(kNamespaces) ? row.name.name : row.name.space);
+      if (leads_to_dependents(row)) spaces.insert(space_of_dependents(row));
     }
     RowsByKey others;
     if (spaces.empty()) return others;
@@ -263,9 +276,7 @@ class Finder {
     // An owner is known by its UID; a namespace and a definition are known by their keys.
     std::map<std::string, std::vector<std::string>> children;
     for (const auto& [key, row] : others) {
-      for (const Owner& owner : Object(row.old->value.view()).owners())
-        children[owner.uid].push_back(key);
-      for (const std::string& parent : prerequisites_of(row, selector_.kinds()))
+      for (const std::string& parent : parents_of(row, selector_.kinds()))
         children[parent].push_back(key);
     }
     std::vector<Row> waiting;
@@ -340,6 +351,16 @@ std::vector<std::string> prerequisites_of(const Row& row, const Kinds& kinds) {
     if (kinds.name_of(volume)) keys.push_back(volume);
   }
   return keys;
+}
+
+std::vector<std::string> parents_of(const Row& row, const Kinds& kinds) {
+  std::vector<std::string> parents = prerequisites_of(row, kinds);
+  for (const Owner& owner : Object(row.old->value.view()).owners()) parents.push_back(owner.uid);
+  return parents;
+}
+
+const std::string& space_of_dependents(const Row& row) {
+  return row.name.is(kNamespaces) ? row.name.name : row.name.space;
 }
 
 bool is_alive(const std::optional<Version>& version) {

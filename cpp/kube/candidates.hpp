@@ -25,6 +25,12 @@ using RowsByKey = std::map<std::string, Row>;
 // Returns the keys of its namespace, its definition and its volume. Precondition: it has `old`.
 [[nodiscard]] std::vector<std::string> prerequisites_of(const Row& row, const Kinds& kinds);
 
+// Returns the keys of its prerequisites, and the UIDs of its owners. Precondition: it has `old`.
+[[nodiscard]] std::vector<std::string> parents_of(const Row& row, const Kinds& kinds);
+
+// Returns the namespace in which it can have dependents, or an empty text for all namespaces.
+[[nodiscard]] const std::string& space_of_dependents(const Row& row);
+
 // Tells whether the object exists, and is not being deleted.
 [[nodiscard]] bool is_alive(const std::optional<Version>& version);
 

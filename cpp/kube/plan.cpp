@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/try.hpp"
+#include "kube/early_deletions.hpp"
 #include "kube/object.hpp"
 #include "kube/order.hpp"
 #include "kube/services.hpp"
@@ -55,6 +56,7 @@ Result<Plan> plan_at_once(Store& store, const Request& request, Revision since) 
   ASSIGN_OR_RETURN(rows, find_candidates(store, request, selector, since, until));
   if (rows.empty()) RETURN_IF_ERROR(selector.check_place(store));
   RETURN_IF_ERROR(judge(store, request, selector, rows));
+  RETURN_IF_ERROR(block_early_deletions(store, request, selector, since, rows));
   Plan plan{request, since, now, in_order(std::move(rows))};
   // A Service that cannot return must not take a port from another one.
   stop_dependents(plan.rows);

@@ -68,6 +68,7 @@ struct Row {
   Revision deleted;  // 0 if it was not deleted, or if that is unknown
   Timestamp deleted_at;
   bool is_named = false;
+  bool was_marked_earlier = false;  // `undelete` has found it terminating at `since`.
   bool awaits_deletion = false;     // It is blocked by a deletion that is under way.
   std::vector<std::string> owners;  // the keys of the rows that own it
   std::vector<std::string> needs;   // the keys of the rows without which it cannot return

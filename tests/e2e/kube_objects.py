@@ -16,3 +16,14 @@ def stored(
     version = "apps/v1" if kind == "Deployment" else "v1"
     key = "/".join(filter(None, [prefix, f"{kind.lower()}s", namespace, name]))
     return key, json.dumps({"apiVersion": version, "kind": kind, "metadata": metadata, **fields})
+
+
+def with_metadata(entry: tuple[str, str], **fields: Any) -> tuple[str, str]:
+    """Adds fields to the metadata of a stored object."""
+    document = json.loads(entry[1])
+    document["metadata"].update(fields)
+    return entry[0], json.dumps(document)
+
+
+def terminating(entry: tuple[str, str]) -> tuple[str, str]:
+    return with_metadata(entry, deletionTimestamp="2026-01-01T00:00:00Z")

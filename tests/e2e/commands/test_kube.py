@@ -6,7 +6,7 @@ import subprocess
 import pytest
 
 from cluster import COMMAND
-from kube_objects import stored
+from kube_objects import stored, terminating
 
 QUICKLY = ("--settle", "1ms")
 SETTINGS = "/registry/configmaps/shop/settings"
@@ -161,3 +161,16 @@ def test_the_plugin_finds_an_object_outside_namespaces_under_another_prefix(shop
     line = "undelete clusterroles --since 1h --etcd-prefix /clusters/b --yes".split()
     subprocess.run([plugin, *line, *QUICKLY], cwd=shop.root, check=True)
     assert shop.json("get", key)["value"] == value
+
+
+def test_a_moment_within_a_deletion_is_not_a_success(shop, tmp_path):
+    file = tmp_path / "backup"
+    shop.json("put", *terminating(stored("Namespace", "shop")))
+    shop.json("delete", SETTINGS)
+    shop.json("backup", file)
+    shop.json("delete", "/registry/namespaces/shop")
+    for verb in ("undelete", "undo"):
+        line = f"{verb} -n shop --settle 1ms --yes"
+        assert "began earlier; use --since 8" in kube(shop, f"{line} --since 10", 3)
+        assert "a backup from before that" in kube(shop, f"{line} --backup {file}", 3)
+    assert "2 objects are back" in kube(shop, "undelete -n shop --since 8 --settle 1ms --yes")

@@ -237,5 +237,41 @@ TEST_F(KubePlan, UndoDeletesNothingAndKeepsWhatIsBound) {
             "back\nleft new\n");
 }
 
+TEST_F(KubePlan, AMomentWithinTheDeletionOfANamespaceBlocksOnlyThatNamespace) {
+  for (const char* path : {"namespaces/team", "secrets/team/c", "secrets/shop/a", "secrets/shop/b"})
+    put(path);
+  put("namespaces/shop", kMarked);
+  remove("secrets/shop/a");
+  put("namespaces/shop", kMarked, R"(,"status":1)");
+  request.since->revision = store.newest;
+  EXPECT_EQ(text(plan().rows), "blocked shop: it is still being deleted\n");
+
+  for (const char* path : {"secrets/shop/b", "namespaces/shop", "secrets/team/c"}) remove(path);
+  request.selection = {.all_namespaces = true};
+  for (const auto verb : {Request::Verb::undelete, Request::Verb::undo}) {
+    request.verb = verb;
+    EXPECT_EQ(text(plan().rows),
+              "blocked b: it needs namespace/shop, which does not return\nrestore c\n"
+              "blocked shop: its deletion began earlier; use --since 5\n");
+  }
+  request.since->revision = Revision(5);
+  EXPECT_EQ(run().back, 4);
+}
+
+TEST_F(KubePlan, AMomentWithinTheDeletionOfAnOwnerBlocksIt) {
+  put("configmaps/shop/owner");
+  put("secrets/shop/part", owned_by("owner"));
+  put("configmaps/shop/owner", kMarked);
+  remove("secrets/shop/part");
+  remove("configmaps/shop/owner");
+  const std::string blocked = "blocked owner: its deletion began earlier; use --since 3\n";
+  request.since->revision = Revision(5);
+  EXPECT_EQ(text(plan().rows), blocked);
+  request.since->revision = Revision(4);
+  EXPECT_EQ(text(plan().rows), "restore owner\nrestore part\n");
+  request.verb = Request::Verb::undo;
+  EXPECT_THAT(text(plan().rows), HasSubstr(blocked));
+}
+
 }  // namespace
 }  // namespace paxledger::kube
