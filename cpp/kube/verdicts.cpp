@@ -34,12 +34,22 @@ bool erases_its_data(const Object& volume) {
   return (policy == "Delete" || policy == "Recycle") && volume.spec().has("claimRef");
 }
 
+// People set the policy Retain to rescue a disk. The phase does not matter, because a volume that
+// is bound now may be released before the write. An encrypted value can have any policy.
+bool may_start_erasing(const Object& old, const Object& present) {
+  return (!old.is_readable() || erases_its_data(old)) && !erases_its_data(present);
+}
+
 void judge_revert(Row& row, const Object& old) {
   const std::string_view before = row.old->value.view();
   const std::string_view now = row.present->value.view();
   if (has_same_content(before, now)) return row.decide(Row::Action::back);
   if (is_undecodable(*row.old) || is_undecodable(*row.present)) {
     return row.decide(Row::Action::blocked, "its value cannot be decoded");
+  }
+  if (row.name.is(kVolumes) && may_start_erasing(old, Object(now))) {
+    return row.decide(Row::Action::blocked,
+                      "its old reclaim policy could erase its data; edit it with kubectl");
   }
   if (is_encrypted(before) || is_encrypted(now)) {
     return row.decide(Row::Action::revert, "the whole object goes back, with its status and UID");
@@ -84,6 +94,8 @@ void judge_alone(Row& row, Request::Verb verb) {
     return skip(row, Row::Action::remade, "it had finished, and has a time to live");
   if (row.name.is(kVolumes) && erases_its_data(object)) {
     row.decide(Row::Action::blocked, "its reclaim policy has deleted the data on it");
+  } else if (row.name.is(kVolumes) && !object.is_readable()) {
+    row.warn("its reclaim policy cannot be checked, and could erase its data");
   }
 }
 

@@ -273,5 +273,19 @@ TEST_F(KubePlan, AMomentWithinTheDeletionOfAnOwnerBlocksIt) {
   EXPECT_THAT(text(plan().rows), HasSubstr(blocked));
 }
 
+TEST_F(KubePlan, UndoNeverErasesARescuedVolume) {
+  const std::string disk = "persistentvolumes/disk";
+  const std::string erasing = R"(,"spec":{"persistentVolumeReclaimPolicy":"Delete","claimRef":{}})";
+  request = {.verb = Request::Verb::undo, .selection = {.objects = {"pv/disk"}}};
+  put(disk, "", erasing);
+  put(disk, "", R"(,"spec":{"persistentVolumeReclaimPolicy":"Retain","claimRef":{}})");
+  EXPECT_THAT(text(plan().rows), HasSubstr("blocked disk: its old reclaim policy could erase"));
+  put(disk, "", erasing);
+  EXPECT_EQ(text(plan().rows), "revert disk\n");
+  store.put("/registry/" + disk, "k8s:enc:aescbc:v1:one:x");
+  store.put("/registry/" + disk, "k8s:enc:aescbc:v1:one:y");
+  EXPECT_THAT(text(plan().rows), HasSubstr("blocked disk: its old reclaim policy could erase"));
+}
+
 }  // namespace
 }  // namespace paxledger::kube
