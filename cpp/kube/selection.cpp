@@ -121,11 +121,12 @@ Result<void> Selector::add_exclusion(const std::string& word) {
         ErrorCode::configuration,
         fmt::format("invalid --exclude '{}': expected KIND or [NAMESPACE/]KIND/NAME", word)};
   }
+  const bool has_content = parts.size() == 2;
   if (parts.size() < 3) parts.insert(parts.begin(), "");
   parts.resize(3);
   for (const std::string& each : usage::split(parts[1], ',')) {
     ASSIGN_OR_RETURN(found, kinds_.resolve(each));
-    for (const Kind& kind : found) excluded_.push_back({kind, parts[2], parts[0]});
+    for (const Kind& kind : found) excluded_.push_back({kind, parts[2], parts[0], has_content});
   }
   return {};
 }
@@ -139,6 +140,10 @@ Selector Selector::widened(const std::string& space) const {
 
 bool Selector::excludes(const ObjectName& name) const {
   return std::ranges::any_of(excluded_, [&name](const Term& term) {
+    if (term.has_content && term.kind.folder == kNamespaces && !name.space.empty())
+      return matches_pattern(term.name, name.space);
+    if (term.has_content && term.kind.folder == kDefinitions && name.kind.is_custom)
+      return matches_pattern(term.name, name.kind.plural + "." + name.kind.group);
     return name.is(term.kind.folder) && matches_pattern(term.space, name.space) &&
            matches_pattern(term.name, name.name);
   });

@@ -47,8 +47,9 @@ class Selector {
  private:
   struct Term {
     Kind kind;
-    std::string name;   // empty: all of the kind
-    std::string space;  // of an exclusion; empty: any
+    std::string name;          // empty: all of the kind
+    std::string space;         // of an exclusion; empty: any
+    bool has_content = false;  // It also excludes the objects of a namespace or a definition.
   };
 
   explicit Selector(Kinds kinds) : kinds_(std::move(kinds)) {}

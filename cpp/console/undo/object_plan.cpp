@@ -133,7 +133,10 @@ class ObjectPlan final : public Plan {
     for (const kube::Row& row : plan_.rows) {
       const bool may_write = row.writes() || row.action == ObjectAction::blocked;
       if (!may_write || ticked.contains(row.key)) continue;
-      const bool needs_space = !row.name.space.empty() && row.name.space != selection.space;
+      // With its empty namespace in front, as in /namespace/shop, the content stays selected.
+      const bool has_content = row.name.is(kube::kNamespaces) || row.name.is(kube::kDefinitions);
+      const bool needs_space =
+          has_content || (!row.name.space.empty() && row.name.space != selection.space);
       selection.excluded.push_back(
           exact_pattern((needs_space ? row.name.space + "/" : "") + row.name.text()));
     }

@@ -18,6 +18,8 @@ from stored_objects import PASSWORD, SYSTEM, application, data, stored, under
 from waiting import scaled
 
 HOUR_MS = 3_600_000
+REGISTRY = b"/registry/".hex()
+SETTINGS = "/registry/configmaps/shop/settings"
 
 
 @pytest.fixture
@@ -182,3 +184,18 @@ def test_only_the_ticked_objects_go_back(db: paxledger.Client, console: Console,
         run_copied(console.order("plan_command", **choice)["command"])
     assert db[ticked[0]] == objects[ticked[0]] and b"EUR" in db[ticked[1]]
     assert unticked not in db and "/k8s/configmaps/blog/new" in db
+
+
+def test_an_unticked_namespace_does_not_exclude_its_ticked_objects(
+    db: paxledger.Client, console: Console
+) -> None:
+    objects = under("/registry/", SYSTEM | application("shop"))
+    since = db.commit(then=[op.put(*item) for item in objects.items()]).revision
+    db.put_many(under("/registry/", stored("Namespace", "", "shop", data("new", ""))))
+    changed = db["/registry/namespaces/shop"]
+    db.put_many(under("/registry/", stored("ConfigMap", "shop", "settings")))
+    plan = console.order("plan", prefix=REGISTRY, since=since)
+    command = console.order("plan_command", **tick(plan, [SETTINGS]))["command"]
+    run_copied(f"{command} --settle 1ms")
+    assert b"EUR" in db[SETTINGS] and db["/registry/namespaces/shop"] == changed
+    assert "--exclude /namespace/shop" in command

@@ -287,5 +287,18 @@ TEST_F(KubePlan, UndoNeverErasesARescuedVolume) {
   EXPECT_THAT(text(plan().rows), HasSubstr("blocked disk: its old reclaim policy could erase"));
 }
 
+TEST_F(KubePlan, AnExcludedNamespaceOrDefinitionProtectsItsObjects) {
+  put("namespaces/team");
+  put(std::string(kDefinitions) + "/widgets.example.com");
+  lose("configmaps/team/a");
+  lose("example.com/widgets/shop/w");
+  request.selection = {.all_namespaces = true, .excluded = {"ns/te*"}};
+  EXPECT_EQ(text(plan().rows), "restore w\n");
+  request.selection.excluded = {"crd/widgets.example.com"};
+  EXPECT_EQ(text(plan().rows), "restore a\n");
+  request.selection.excluded = {"/ns/team", "crd"};
+  EXPECT_EQ(text(plan().rows), "restore a\nrestore w\n");
+}
+
 }  // namespace
 }  // namespace paxledger::kube
