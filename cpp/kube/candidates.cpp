@@ -181,7 +181,9 @@ class Finder {
                                row.name.text(), row.name.place_text())};
     }
     while (row.old && has_same_content(row.old->value.view(), present->value.view())) {
-      ASSIGN_OR_RETURN(earlier, store_.get_at(key, Revision(row.old->revision.value() - 1)));
+      const Revision before(row.old->revision.value() - 1);
+      ASSIGN_OR_RETURN(earlier, store_.get_at(key, before));
+      if (!earlier) RETURN_IF_ERROR(store_.check_known(kv::KeyRange::of_key(key), before));
       row.old = std::move(earlier);
     }
     if (!row.old)

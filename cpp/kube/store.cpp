@@ -6,6 +6,7 @@
 #include "base/try.hpp"
 #include "client/keys/diff.hpp"
 #include "client/keys/reads.hpp"
+#include "client/keys/undo_start.hpp"
 #include "kv/transactions/transaction_results.hpp"
 
 namespace paxledger::kube {
@@ -19,6 +20,13 @@ class ClusterStore final : public Store {
   Result<Revision> revision_at(const kv::Moment& moment) override {
     return client::await<Result<Revision>>(
         [&](const auto& done) { client::find_revision(client_, moment, call_, done); });
+  }
+
+  Result<void> check_known(const kv::KeyRange& range, Revision revision) override {
+    RETURN_IF_ERROR(client::await<Result<client::UndoStart>>([&](const auto& done) {
+      client::find_undo_start(client_, {.range = range, .since = {revision, {}}}, call_, done);
+    }));
+    return {};
   }
 
   Result<std::vector<std::optional<Version>>> get_many(std::vector<std::string> keys) override {

@@ -43,6 +43,8 @@ class Store {
   virtual ~Store() = default;
 
   virtual Result<Revision> revision_at(const kv::Moment& moment) = 0;
+  // Errors: pruned, if a restore was still copying these keys, so that some only seem to be absent.
+  virtual Result<void> check_known(const kv::KeyRange& range, Revision revision) = 0;
   // Reads the present versions from one state.
   virtual Result<std::vector<std::optional<Version>>> get_many(std::vector<std::string> keys) = 0;
   virtual Result<std::optional<Version>> get_at(const std::string& key, Revision revision) = 0;

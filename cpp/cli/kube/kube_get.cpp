@@ -120,6 +120,8 @@ Result<ExitCode> get_objects(const CommonOptions& options, const KubeGetArgument
   const auto store = kube::store_of(*connection.client);
   ASSIGN_OR_RETURN(revision, store->revision_at(at));
   ASSIGN_OR_RETURN(kinds, kube::read_kinds(*store, arguments.selection.prefix, revision));
+  if (arguments.at)
+    RETURN_IF_ERROR(store->check_known(kv::KeyRange::of_prefix(kinds.prefix()), revision));
   ASSIGN_OR_RETURN(selector, kube::Selector::of(arguments.selection, std::move(kinds)));
   ManifestPrinter printer(options, arguments, selector);
   for (const kv::KeyRange& range : selector.ranges()) {

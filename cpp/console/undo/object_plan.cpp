@@ -188,6 +188,7 @@ Result<SharedPlan> plan_objects(client::Client& db, const PlanQuery& query,
   request.until = {query.until};
 
   auto store = kube::store_of(db, stop);
+  RETURN_IF_ERROR(store->check_known(kv::KeyRange::of_prefix(query.prefix), query.since));
   ASSIGN_OR_RETURN(objects, kube::make_plan(*store, request, {.wait_max = kDeletionWaitMax}));
   ASSIGN_OR_RETURN(kinds, kube::read_kinds(*store, query.prefix, query.since));
   SharedPlan plan =

@@ -174,3 +174,20 @@ def test_a_moment_within_a_deletion_is_not_a_success(shop, tmp_path):
         assert "began earlier; use --since 8" in kube(shop, f"{line} --since 10", 3)
         assert "a backup from before that" in kube(shop, f"{line} --backup {file}", 3)
     assert "2 objects are back" in kube(shop, "undelete -n shop --since 8 --settle 1ms --yes")
+
+
+def test_the_past_before_a_restore_is_unknown(shop, make_cluster, tmp_path):
+    shop.json("backup", tmp_path / "backup")
+    restored = make_cluster(1)
+    restored.json("restore", tmp_path / "backup")
+    end = restored.json("put", *stored("ConfigMap", "new", "shop"))["revision"] - 1
+    for line in (
+        f"get --at {end - 1}",
+        f"get ns/shop --at {end - 1}",
+        f"undo --since {end - 1}",
+        f"undelete --since {end - 1}",
+        "undo cm/settings",
+    ):
+        assert "a restore wrote them later" in kube(restored, f"{line} -n shop", 6), line
+    assert "name: settings" in kube(restored, f"get -n shop --at {end}")
+    assert "since it was created" in kube(restored, "undo cm/new -n shop", 3)

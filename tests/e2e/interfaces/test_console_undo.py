@@ -199,3 +199,25 @@ def test_an_unticked_namespace_does_not_exclude_its_ticked_objects(
     run_copied(f"{command} --settle 1ms")
     assert b"EUR" in db[SETTINGS] and db["/registry/namespaces/shop"] == changed
     assert "--exclude /namespace/shop" in command
+
+
+def test_no_objects_are_planned_from_a_pruned_or_restored_past(
+    cluster: Cluster, db: paxledger.Client, make_cluster: MakeCluster, open_console: OpenConsole
+) -> None:
+    db.put_many(under("/registry/", SYSTEM | application("shop")))
+    db.delete(SETTINGS)
+    cluster.json("backup", cluster.root / "backup")
+    cluster.json("prune", "--before", "now", "--yes")
+    console = open_console(cluster)
+    for verb in ("undo", "undelete"):
+        assert "pruned" in console.order("plan", prefix=REGISTRY, kubernetes=verb, since=1)["error"]
+
+    restored = make_cluster(1)
+    restored.json("restore", cluster.root / "backup")
+    end = restored.json("scan", "--count")["revision"]
+    console = open_console(restored)
+    assert console.order("plan", prefix=REGISTRY, since=end)["rows"] == []
+    bursts = console.order("activity", span_ms=HOUR_MS)["bursts"]
+    assert bursts
+    for burst in bursts:
+        assert "a restore wrote them later" in console.order("plan", **burst)["error"]

@@ -21,6 +21,9 @@ class MemoryStore : public Store {
   Result<Revision> revision_at(const kv::Moment& moment) override {
     return moment.revision.value_or(newest);
   }
+  Result<void> check_known(const kv::KeyRange& /*range*/, Revision /*revision*/) override {
+    return {};
+  }
   Result<std::vector<std::optional<Version>>> get_many(std::vector<std::string> keys) override {
     std::vector<std::optional<Version>> versions;
     versions.reserve(keys.size());
