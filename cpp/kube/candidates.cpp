@@ -6,6 +6,7 @@
 
 #include "base/try.hpp"
 #include "kube/object.hpp"
+#include "kube/rules.hpp"
 
 namespace paxledger::kube {
 namespace {
@@ -36,7 +37,7 @@ class Finder {
     RETURN_IF_ERROR(find(selector_, selector_.ranges(), rows));
     RETURN_IF_ERROR(mark_named(rows));
     RETURN_IF_ERROR(add_terminating_namespace(rows));
-    if (request_.takes_deleted && !selector_.has_all_kinds()) RETURN_IF_ERROR(add_dependents(rows));
+    if (request_.takes_deleted) RETURN_IF_ERROR(add_dependents(rows));
     std::erase_if(rows, [this](const auto& entry) {
       const Row& row = entry.second;
       return is_alive(row.present) ? !request_.takes_changed : !request_.takes_deleted;
@@ -273,8 +274,33 @@ class Finder {
            (row.old && (request_.backup || (row.is_named && request_.verb == Request::Verb::undo)));
   }
 
+  // The garbage collector deletes dependents after their owner, and so perhaps after `until`.
+  Result<RowsByKey> find_late_neighbours(const RowsByKey& rows) {
+    if (request_.until.is_present()) return RowsByKey();
+    ASSIGN_OR_RETURN(now, store_.revision_at({}));
+    Request up_to_now = request_;
+    up_to_now.until = {};
+    ASSIGN_OR_RETURN(late, Finder(store_, up_to_now, selector_, since_, now).find_neighbours(rows));
+    std::erase_if(late, [this](const auto& each) { return each.second.deleted <= until_; });
+    return late;
+  }
+
+  // A deletion after `until` has another cause if the child is newer, or the parent was back.
+  Result<bool> was_deleted_with(const Row& parent, const Row& child) {
+    if (child.deleted <= until_) return true;
+    if (child.old->revision > until_) {
+      ASSIGN_OR_RETURN(at_end, store_.get_at(child.key, until_));
+      if (!at_end) return false;
+    }
+    ASSIGN_OR_RETURN(then, store_.get_at(parent.key, child.deleted));
+    return !is_alive(then) || !is_same_object(then->value.view(), parent.old->value.view());
+  }
+
   Result<void> add_dependents(RowsByKey& rows) {
-    ASSIGN_OR_RETURN(others, find_neighbours(rows));
+    ASSIGN_OR_RETURN(others, selector_.has_all_kinds() ? RowsByKey() : find_neighbours(rows));
+    ASSIGN_OR_RETURN(late, find_late_neighbours(rows));
+    others.merge(late);
+    if (others.empty()) return {};
     // An owner is known by its UID; a namespace and a definition are known by their keys.
     std::map<std::string, std::vector<std::string>> children;
     for (const auto& [key, row] : others) {
@@ -289,22 +315,23 @@ class Finder {
     while (!waiting.empty()) {
       const Row row = std::move(waiting.back());
       waiting.pop_back();
-      if (was_lost(row)) {
-        rows.emplace(row.key, row);
-        spaces.insert(row.name.space);
-      }
+      if (was_lost(row)) rows.emplace(row.key, row);
       if (row.name.is(kVolumes)) continue;  // Its claim was not deleted with it.
+      if (was_lost(row)) spaces.insert(space_of_dependents(row));
       for (const std::string& parent : {row.key, Object(row.old->value.view()).uid()}) {
         for (const std::string& key : children[parent]) {
-          if (auto child = others.extract(key)) waiting.push_back(std::move(child.mapped()));
+          if (!others.contains(key)) continue;
+          ASSIGN_OR_RETURN(follows, was_deleted_with(row, others.at(key)));
+          if (follows) waiting.push_back(std::move(others.extract(key).mapped()));
         }
       }
     }
     for (auto& [key, row] : others) {
-      if (row.present || !is_encrypted(row.old->value.view()) || !spaces.contains(row.name.space))
-        continue;
+      if (row.present || !is_encrypted(row.old->value.view())) continue;
+      if (!spaces.contains(row.name.space) && !spaces.contains("")) continue;
       row.decide(Row::Action::left,
-                 "deleted too, but its owners are encrypted; select it to bring it back");
+                 fmt::format("deleted {}, but its owners are encrypted; select it to bring it back",
+                             row.deleted > until_ ? "after --until" : "too"));
       rows[key] = row;
     }
     return {};

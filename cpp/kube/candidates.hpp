@@ -3,7 +3,7 @@
 // The old version comes from one of four sources: the history of deletions, a diff, the last change
 // of an object, or a backup. Two steps then widen the selection, with deleted objects only:
 //  1. Downwards, to what was deleted with an object: its dependents, the content of a namespace,
-//     and the objects of a definition.
+//     and the objects of a definition. Kubernetes may have deleted these after `until`.
 //  2. Upwards, to what an object needs: its namespace, its definition, and the volume of a claim.
 #pragma once
 

@@ -135,7 +135,8 @@ class ActivityReport {
     if (is_noise(*kinds, tally.prefix)) return false;
     add_to_bar(tally);
     const std::string namespaces = kinds->key_of(kube::kNamespaces, {}, {});
-    if (tally.prefix.starts_with(namespaces)) {
+    const std::string definitions = kinds->key_of(kube::kDefinitions, {}, {});
+    if (tally.prefix.starts_with(namespaces) || tally.prefix.starts_with(definitions)) {
       RETURN_IF_ERROR(add_each_change(*kinds, tally));
     } else {
       add_objects(*kinds, tally);
@@ -160,7 +161,7 @@ class ActivityReport {
       } else {
         one.changed = 1;
       }
-      // The deletion of a namespace begins with the write that marks it.
+      // The deletion of a namespace or a definition begins with the write that marks it.
       ObjectGroup group = group_of(kinds, one);
       group.deletes = !change.value || kube::Object(change.value->view()).is_terminating();
       join(group, one);

@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+import kube_objects
 import paxledger
 from cluster import Cluster
 from cluster_fixtures import MakeCluster
@@ -221,3 +222,31 @@ def test_no_objects_are_planned_from_a_pruned_or_restored_past(
     assert bursts
     for burst in bursts:
         assert "a restore wrote them later" in console.order("plan", **burst)["error"]
+
+
+def test_an_owner_outside_namespaces_brings_the_dependents_of_later_bursts(
+    cluster: Cluster, db: paxledger.Client, console: Console
+) -> None:
+    owner = kube_objects.stored("ClusterRole", "boss")
+    reference = {"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole"}
+    part = kube_objects.with_metadata(
+        kube_objects.stored("ConfigMap", "part", "shop"),
+        ownerReferences=[reference | json.loads(owner[1])["metadata"]],
+    )
+    secret = ("/registry/secrets/blog/hidden", "k8s:enc:aescbc:v1:first:bytes")
+    db.put_many(under("/registry/", SYSTEM | application("shop")))
+    for entry in (owner, part, secret):
+        cluster.json("put", *entry)
+    for key in (owner[0], part[0], secret[0], SETTINGS):
+        db.delete(key)
+    bursts = console.order("activity", span_ms=HOUR_MS)["bursts"]
+    [burst] = [each for each in bursts if each["deleted"] and each["kind"]]
+    plan = console.order("plan", **burst)
+    assert {row["object"]["name"]: row["effect"] for row in plan["rows"]} == {
+        "boss": "restore",
+        "part": "restore",
+        "hidden": "none",
+    }
+    command = console.order("plan_command", **tick(plan, [owner[0], part[0]]))["command"]
+    run_copied(f"{command} --settle 1ms")
+    assert part[0] in db and SETTINGS not in db

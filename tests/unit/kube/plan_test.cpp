@@ -300,5 +300,25 @@ TEST_F(KubePlan, AnExcludedNamespaceOrDefinitionProtectsItsObjects) {
   EXPECT_EQ(text(plan().rows), "restore a\nrestore w\n");
 }
 
+TEST_F(KubePlan, AnOwnerBringsWhatWasCollectedAfterTheEnd) {
+  put("configmaps/shop/a");
+  put("configmaps/shop/b", owned_by("a"));
+  put("secrets/shop/c", owned_by("b"));
+  put("secrets/shop/survivor", owned_by("a"));
+  put("secrets/shop/unrelated");
+  request.since->revision = store.newest;
+  remove("configmaps/shop/a");
+  request.until.revision = store.newest;
+  for (const char* path : {"configmaps/shop/b", "secrets/shop/c", "secrets/shop/unrelated"})
+    remove(path);
+  for (const auto verb : {Request::Verb::undo, Request::Verb::undelete}) {
+    request.verb = verb;
+    EXPECT_EQ(text(plan().rows), "restore a\nrestore b\nrestore c\n");
+  }
+  EXPECT_TRUE(run().is_complete());
+  remove("secrets/shop/survivor");
+  EXPECT_EQ(text(plan().rows), "back a\nback b\nback c\n");
+}
+
 }  // namespace
 }  // namespace paxledger::kube
