@@ -244,6 +244,15 @@ class Cluster:
             servers[node.endpoint] = run.stdout.strip()
         return Keys(Path(f"{self.nodes[0].directory}.key").read_bytes().strip(), servers)
 
+    def add_user(self, name: str, *options: str) -> Path:
+        """Adds a user, and returns the file with the credentials."""
+        added = self.command("user", "add", name, *options)
+        assert added.returncode == 0, added.stderr
+        file = self.root / f"{name}.credentials"
+        file.touch(0o600)
+        file.write_text(added.stdout, encoding="utf-8")
+        return file
+
     def add_node(self) -> Node:
         """Adds a node to cluster.yaml. Others know it after their next start."""
         self.nodes.append(Node(len(self.nodes) + 1, self, self._ports))

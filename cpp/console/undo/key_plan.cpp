@@ -11,6 +11,7 @@
 #include "base/try.hpp"
 #include "client/keys/diff.hpp"
 #include "client/keys/diff_filter.hpp"
+#include "client/keys/kubernetes_keys.hpp"
 #include "client/keys/undo.hpp"
 #include "console/undo/plan.hpp"
 #include "console/undo/shell_command.hpp"
@@ -155,6 +156,15 @@ class KeyPlan final : public Plan {
   const std::shared_ptr<const client::Undo> undo_;
 };
 
+// Other programs also have keys such as /services/web, so the value decides.
+Result<void> check_plain_value(std::string_view key, std::string_view value) {
+  if (!client::read_kubernetes_meta(key, value)) return {};
+  return Error{ErrorCode::unauthorized,
+               fmt::format("'{}' is an object of Kubernetes; to plan its undo, the console needs "
+                           "credentials for the whole --etcd-prefix",
+                           printable(key))};
+}
+
 struct Survey {
   Revision until;
   std::set<std::string> kubernetes_prefixes;  // that have differences
@@ -175,6 +185,10 @@ Result<Survey> survey(client::Client& db, const PlanQuery& query, KubernetesPref
       if (kinds != nullptr) {
         found.insert(kinds->prefix());
         continue;
+      }
+      if (prefixes.was_denied()) {
+        if (before) RETURN_IF_ERROR(check_plain_value(last.key.view(), before->value.view()));
+        if (last.value) RETURN_IF_ERROR(check_plain_value(last.key.view(), last.value->view()));
       }
       ++rows;
       bytes += last.key.size();

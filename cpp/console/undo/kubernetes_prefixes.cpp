@@ -37,9 +37,11 @@ Result<const kube::Kinds*> KubernetesPrefixes::find(std::string_view key) {
     const client::Outcome outcome =
         client::await([&](const auto& done) { client::read_key(db_, {.key = marker}, {}, done); });
     if (outcome.ok()) return &found_.try_emplace(prefix, prefix).first->second;
-    const bool is_absent =
-        outcome.code == ErrorCode::not_found || outcome.code == ErrorCode::unauthorized;
-    if (!is_absent) return outcome.error();
+    if (outcome.code == ErrorCode::unauthorized) {
+      was_denied_ = true;
+    } else if (outcome.code != ErrorCode::not_found) {
+      return outcome.error();
+    }
     rejected_.insert(prefix);
   }
   return nullptr;

@@ -19,6 +19,8 @@ class KubernetesPrefixes {
 
   // Returns the kinds of the Kubernetes that has this key, or this beginning of keys; or null.
   [[nodiscard]] Result<const kube::Kinds*> find(std::string_view key);
+  // Tells whether the credentials could not read such a key, so that find() may have missed one.
+  [[nodiscard]] bool was_denied() const { return was_denied_; }
 
  private:
   [[nodiscard]] bool may_follow_prefix(std::string_view rest) const;
@@ -27,6 +29,7 @@ class KubernetesPrefixes {
   const kube::Kinds built_in_;
   std::map<std::string, kube::Kinds> found_;
   std::set<std::string> rejected_;
+  bool was_denied_ = false;
 };
 
 }  // namespace paxledger::console

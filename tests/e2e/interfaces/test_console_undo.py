@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import copy
 import json
 from collections.abc import Iterator
 from typing import Any
@@ -250,3 +251,20 @@ def test_an_owner_outside_namespaces_brings_the_dependents_of_later_bursts(
     command = console.order("plan_command", **tick(plan, [owner[0], part[0]]))["command"]
     run_copied(f"{command} --settle 1ms")
     assert part[0] in db and SETTINGS not in db
+
+
+def test_credentials_for_a_part_of_kubernetes_plan_no_objects(
+    make_cluster: MakeCluster, open_console: OpenConsole
+) -> None:
+    cluster = make_cluster(1, with_keys=True).start()
+    with paxledger.Client(cluster.config, codec="bytes") as db:
+        db.put_many(under("/registry/", SYSTEM | application("shop")) | {"/services/web": b"up"})
+
+    def plan_as(user: str, prefix: str) -> Any:
+        limited = copy.copy(cluster)
+        limited.config = cluster.add_user(user, "--role", "write", "--prefix", prefix)
+        return open_console(limited).order("plan", prefix=prefix.encode().hex(), since=0)
+
+    assert effects(plan_as("other", "/services/")) == {b"/services/web": "delete"}
+    assert set(effects(plan_as("whole", "/registry/")).values()) == {"none"}
+    assert "the whole --etcd-prefix" in plan_as("part", "/registry/configmaps/")["error"]
