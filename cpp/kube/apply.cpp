@@ -63,7 +63,7 @@ class Applier {
   }
 
   Applied run() {
-    if (const auto ended = write_and_watch(); !ended) applied_.error = ended.error();
+    if (const auto ended = write_and_watch(); !ended) stop_with(ended.error());
     for (const Row* row : order_) {
       if (row->action == Row::Action::blocked) applied_.missing.push_back(*row);
       if (row->action == Row::Action::remade) ++applied_.remade;
@@ -77,6 +77,14 @@ class Applier {
     std::map<std::string, std::optional<Version>> versions;
     std::set<std::string> alive;
   };
+
+  // The client's message speaks only of its last request.
+  void stop_with(Error error) {
+    constexpr std::string_view kNoWrite = "; nothing was written";
+    if (!applied_.revisions.empty() && error.message.ends_with(kNoWrite))
+      error.message.resize(error.message.size() - kNoWrite.size());
+    applied_.error = std::move(error);
+  }
 
   Result<void> wait(int pauses, const char* reason) {
     pace_.on_wait(reason);

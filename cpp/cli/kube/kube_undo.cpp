@@ -168,8 +168,12 @@ ExitCode report_applied(const CommonOptions& options, const KubeUndoArguments& a
   if (applied.error) {
     Error error = *applied.error;
     const bool is_unknown = error.code == ErrorCode::timeout;
-    error.message +=
-        "; some objects may have gone back. Run the command again with the same moment";
+    if (is_unknown || !applied.revisions.empty()) {
+      const bool can_repeat = arguments.since || !arguments.backup.file.empty();
+      error.message += "; some objects may have gone back. ";
+      error.message += can_repeat ? "Run the command again with the same moment"
+                                  : "See `kube history` before you run it again";
+    }
     if (!options.json()) return report(options, error, is_unknown);
     json.update(error_json(error, is_unknown));
     print(options, json, "");

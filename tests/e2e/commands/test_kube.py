@@ -191,3 +191,25 @@ def test_the_past_before_a_restore_is_unknown(shop, make_cluster, tmp_path):
         assert "a restore wrote them later" in kube(restored, f"{line} -n shop", 6), line
     assert "name: settings" in kube(restored, f"get -n shop --at {end}")
     assert "since it was created" in kube(restored, "undo cm/new -n shop", 3)
+
+
+def test_a_reader_can_plan_and_only_a_writer_can_undelete(make_cluster):
+    cluster = make_cluster(1, with_keys=True).start()
+    cluster.json("put", *stored("Namespace", "shop"))
+    cluster.json("put", *stored("ConfigMap", "settings", "shop"))
+    cluster.json("delete", SETTINGS)
+
+    def undelete_as(user, role, prefix):
+        file = cluster.add_user(user, "--role", role, "--prefix", prefix)
+        line = "kube undelete -n shop --since 1h --settle 1ms --yes".split()
+        return subprocess.run(
+            [COMMAND, "-f", file, *line], capture_output=True, text=True, check=False
+        )
+
+    part = undelete_as("part", "write", "/registry/configmaps/")
+    reader = undelete_as("reader", "read", "/registry/")
+    writer = undelete_as("writer", "write", "/registry/")
+    assert part.returncode == reader.returncode != 0
+    assert not part.stdout and "+ configmap/settings" in reader.stdout
+    assert writer.returncode == 0 and "1 object is back" in writer.stdout
+    assert "nothing was written" in reader.stderr and "gone back" not in reader.stderr
