@@ -57,6 +57,10 @@ def claim(name, storage_class, owner=None):
     )
 
 
+def revisions_in(said):
+    return re.search(r"undeleted: .*revisions? (.*)\)", said)[1].split(",")
+
+
 class Scene:
     """The namespace of one incident."""
 
@@ -174,7 +178,7 @@ def test_the_example_of_the_readme(plane):
         said = plane.shell("\n".join(lines).replace("shop", scene.name), stdin="y\n")
         planned = re.findall(r"^\+ (\w+)[\w.]*(/\S+)", said, re.M)
         assert set(map("".join, planned)) == set(scene.uids), said
-        scene.check_writes(re.search(r"undeleted: .*revisions? (.*)\)", said)[1].split(","))
+        scene.check_writes(revisions_in(said))
         scene.wait_until_open()
         assert base64.b64decode(scene.read("secrets/db")["data"]["password"]) == b"example"
 
@@ -188,7 +192,16 @@ def test_the_console_finds_a_deleted_namespace_and_brings_it_back(plane):
             own = [each for each in bursts if each.get("namespace") == scene.name.encode().hex()]
             plan = console.order("plan", **max(own, key=lambda burst: burst["deleted"]))
             rows = [row["row"] for row in plan["rows"] if row["effect"] == "restore"]
-            assert "error" not in console.undo(plan["plan"], rows)
+            before = plane.revision()
+            result = console.undo(plan["plan"], rows)
+            assert "error" not in result
+            # The console names only its last revision. The others created the objects of the plan.
+            revisions = {result["revision"]}
+            for row in rows:
+                key = bytes.fromhex(plan["rows"][row]["key"]).decode()
+                changes = plane.cluster.json("history", key, "--since", before)["changes"]
+                revisions.add(min(each["revision"] for each in changes))
+            scene.check_writes(revisions)
             scene.wait_until_open()
 
 
@@ -215,8 +228,9 @@ def test_a_namespace_that_is_still_terminating(plane):
         ) as undelete:
             assert f"waiting for namespace/{scene.name}" in undelete.line()
             scene.kubectl("""patch secret db -p '{"metadata": {"finalizers": null}}'""")
-            said = undelete.rest(timeout=200)
+            said = "\n".join(undelete.rest(timeout=200))
             assert undelete.process.wait() == 0, said
+        scene.check_writes(revisions_in(said))
 
 
 def test_an_owner_whose_200_dependents_are_being_collected(plane):
