@@ -81,19 +81,22 @@ class ActivityReport {
     client::ActivityQuery query{.prefix = prefix, .since = just_before(from_ms_), .depth = depth};
     if (!ends_now) query.until = just_before(to_ms_);
     const auto deadline = std::chrono::steady_clock::now() + kActivityTimeMax;
-    Result<bool> added = true;
+    std::optional<Error> failure;  // A visitor cannot return an error.
     bool is_late = false;
     const auto on_tally = [&](const kv::Tally& tally) {
-      if (added) added = add(tally);
-      return added && *added;
+      if (failure) return false;
+      const Result<bool> is_plain = add(tally);
+      if (is_plain) return *is_plain;
+      failure = is_plain.error();
+      return false;
     };
     const auto on_burst = [this](const kv::Tally& burst) { keep(burst, burst_json(burst)); };
     const auto on_progress = [&](const client::ActivityProgress& progress) {
       is_late = progress.reached > progress.since && std::chrono::steady_clock::now() > deadline;
-      return added && !is_late && (depth != 0 || !has_other_prefix_);
+      return !failure && !is_late && (depth != 0 || !has_other_prefix_);
     };
     ASSIGN_OR_RETURN(end, client::read_activity(db_, query, {on_tally, on_burst, on_progress}));
-    if (!added) return added.error();
+    if (failure) return *failure;
     close_groups_after(0);
 
     Json json{{"from", from_ms_},
