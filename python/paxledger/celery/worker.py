@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import functools
 import uuid
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from celery import bootsteps, signals
@@ -72,7 +72,7 @@ def _handle(handler: Callable[[ReceivedMessage], object], message: ReceivedMessa
 
 
 def _check_headers(headers: dict[str, Any]) -> None:
-    """Check the headers that Celery reads only when the task starts, and has a place in the pool."""
+    """Check the headers that Celery reads only when the task starts."""
     if "id" in headers and not isinstance(headers["id"], str | uuid.UUID):
         raise ValueError(f"id must be a text, not {headers['id']!r:.60}")
     names = headers.get("stamped_headers") or []
@@ -94,8 +94,8 @@ def _check_body(message: ReceivedMessage) -> None:
     match body:
         case dict():
             pass  # Celery checks a message of its first protocol when it converts it.
-        case [list() | tuple(), dict(), dict() | None]:
-            pass
+        case [list() | tuple(), Mapping(), Mapping() | None | []]:
+            pass  # PHP writes an empty dictionary as a list.
         case _:
             raise ValueError("the body must be a list of arguments, keywords and callbacks")
 
