@@ -5,7 +5,9 @@
 #include <fstream>
 #include <iterator>
 #include <nlohmann/json.hpp>
+#include <stdexcept>
 
+#include "json/numbers.hpp"
 #include "json/text.hpp"
 #include "net/replace_file.hpp"
 
@@ -23,10 +25,16 @@ Json link_json(const LinkFaultSetting& fault) {
           {"duplicate", fault.duplicate}, {"reorder", fault.reorder}};
 }
 
+NodeId recorded_node(const Json& value) {
+  const auto id = json::to_unsigned<std::uint32_t>(value);
+  if (!id) throw std::invalid_argument("a node must be a number from 0 to 2^32 - 1");
+  return NodeId(*id);
+}
+
 LinkFaultSetting link_of(const Json& json) {
   LinkFaultSetting fault;
-  fault.from = NodeId(json.at("from").get<std::uint32_t>());
-  fault.to = NodeId(json.at("to").get<std::uint32_t>());
+  fault.from = recorded_node(json.at("from"));
+  fault.to = recorded_node(json.at("to"));
   fault.block = json.at("block").get<bool>();
   fault.drop = json.at("drop").get<double>();
   fault.delay_ms = json.at("delay_ms").get<double>();
@@ -115,13 +123,13 @@ Result<FaultRecord> read_fault_record(const std::filesystem::path& file) {
   FaultRecord record;
   std::ifstream in(file, std::ios::binary);
   if (!in) return record;
-  // The library throws if a member is missing or has another type.
+  // This throws if the file cannot be read, or if a member is missing or wrong.
   try {
     const Json json =
         json::parse_or_throw<Json>(std::string(std::istreambuf_iterator<char>(in), {}));
     for (const Json& link : json.at("links")) record.set_link(link_of(link));
-    for (const Json& id : json.at("killed")) record.killed.insert(NodeId(id.get<std::uint32_t>()));
-  } catch (const Json::exception& error) {
+    for (const Json& id : json.at("killed")) record.killed.insert(recorded_node(id));
+  } catch (const std::exception& error) {
     return Error{ErrorCode::damaged, fmt::format("invalid {}: {}", file.string(), error.what())};
   }
   return record;

@@ -4,13 +4,14 @@
 #include <nlohmann/json.hpp>
 #include <type_traits>
 
+#include "json/numbers.hpp"
 #include "json/text.hpp"
 
 namespace paxledger::client {
 namespace {
 
 // Reads one JSON value. Each read() returns false, and leaves `out` alone, if the value has
-// another type.
+// another type or is out of range.
 class StatusReader {
  public:
   explicit StatusReader(const nlohmann::json& value) : value_(value) {}
@@ -20,7 +21,11 @@ class StatusReader {
     if constexpr (std::is_same_v<Value, bool>) {
       if (!value_.is_boolean()) return false;
       out = value_.get<bool>();
-    } else if constexpr (std::is_arithmetic_v<Value>) {
+    } else if constexpr (std::is_integral_v<Value>) {
+      const auto number = json::to_unsigned<Value>(value_);
+      if (!number) return false;
+      out = *number;
+    } else if constexpr (std::is_floating_point_v<Value>) {
       if (!value_.is_number()) return false;
       out = value_.get<Value>();
     } else if constexpr (std::is_same_v<Value, std::string>) {

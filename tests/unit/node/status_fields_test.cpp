@@ -50,6 +50,15 @@ TEST(StatusFields, AClientReadsWhatTheNodeSaysOfItsDisk) {
   EXPECT_EQ(status.scrub.error, "unreadable");
 }
 
+TEST(StatusFields, ANumberOutOfRangeIsUnknown) {
+  const auto status = NodeStatus::parse(
+      R"({"node": 4294967297, "first_block": 1e30, "keys": -1, "height": 18446744073709551615})");
+  EXPECT_EQ(status.node, 0U);
+  EXPECT_FALSE(status.first_block.has_value());
+  EXPECT_EQ(status.keys, 0U);
+  EXPECT_EQ(status.height, UINT64_MAX);
+}
+
 TEST(StatusFields, AMissingOrMalformedFieldIsUnknown) {
   const auto status = NodeStatus::parse(R"({"node": 1, "ready": "yes", "peers": [7], "scrub": 1})");
   EXPECT_EQ(status.node, 1U);
