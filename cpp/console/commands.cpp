@@ -1,24 +1,18 @@
 #include "console/commands.hpp"
 
-#include <fmt/format.h>
-
-#include <algorithm>
-#include <charconv>
 #include <chrono>
-#include <functional>
-#include <limits>
 #include <map>
 #include <memory>
 #include <optional>
 #include <stdexcept>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "base/try.hpp"
 #include "client/keys/block_reader.hpp"
 #include "client/keys/reads.hpp"
 #include "client/proofs/verifier.hpp"
+#include "console/command_fields.hpp"
 #include "console/coordination.hpp"
 #include "console/key_list.hpp"
 #include "console/past.hpp"
@@ -56,41 +50,12 @@ struct Context {
   }
 };
 
-// Throws std::invalid_argument, as the access to a missing field throws Json::exception.
-std::string bytes_of(const Json& command, const char* name) {
-  const std::string hex = command.value(name, "");
-  std::string bytes;
-  for (std::size_t i = 0; i < hex.size(); i += 2) {
-    unsigned byte = 0;
-    const char* const end = hex.data() + std::min(i + 2, hex.size());
-    if (hex.size() % 2 != 0 || std::from_chars(hex.data() + i, end, byte, 16).ptr != end) {
-      throw std::invalid_argument(fmt::format("{} is not hexadecimal", name));
-    }
-    bytes.push_back(static_cast<char>(byte));
-  }
-  return bytes;
-}
-
-std::optional<Revision> revision_in(const Json& command, const char* name = "revision") {
-  if (!command.contains(name)) return std::nullopt;
-  return Revision(command.at(name).get<std::uint64_t>());
-}
-
 // --- Nodes and links ----------------------------------------------------------------------------
 
 // The answer of a command that gives nothing back.
 Result<Json> done(const Result<void>& result) {
   if (!result) return result.error();
   return Json::object();
-}
-
-NodeId to_node(std::uint64_t id) {
-  if (id > std::numeric_limits<std::uint32_t>::max()) throw std::invalid_argument("unknown node");
-  return NodeId(static_cast<std::uint32_t>(id));
-}
-
-NodeId node_of(const Json& command) {
-  return to_node(command.at("node").get<std::uint64_t>());
 }
 
 using NodeAction = Result<void> (control::LocalCluster::*)(NodeId);
@@ -110,17 +75,7 @@ Result<Json> set_vote(const Context& context) {
 }
 
 Result<Json> set_links(const Context& context) {
-  const Json& fault = context.command.at("fault");
-  std::vector<control::LinkFaultSetting> settings;
-  using Links = std::vector<std::pair<std::uint64_t, std::uint64_t>>;
-  const auto links = context.command.at("links").get<Links>();
-  for (const auto& [from, to] : links) {
-    settings.push_back({to_node(from), to_node(to), fault.value("block", false),
-                        fault.value("drop", 0.0), fault.value("delay_ms", 0.0),
-                        fault.value("jitter_ms", 0.0), fault.value("duplicate", 0.0),
-                        fault.value("reorder", 0.0)});
-  }
-  return done(context.cluster().inject(settings));
+  return done(context.cluster().inject(link_faults_of(context.command)));
 }
 
 // Starts what was stopped, too.
@@ -155,30 +110,16 @@ Result<Json> put(const Context& context) {
 
 Result<Json> remove(const Context& context) {
   const std::string key = bytes_of(context.command, "key");
-  return write(context,
-               kv::Remove{key, Revision(context.command.value("revision", std::uint64_t{0}))});
+  return write(context, kv::Remove{key, revision_in(context.command).value_or(Revision(0))});
 }
 
-// Each write may name the revision that its key must have.
 Result<Json> commit(const Context& context) {
-  kv::TransactionWriter writer;
-  Json answer;
-  for (const Json& write : context.command.at("writes")) {
-    const std::string key = bytes_of(write, write.contains("prefix") ? "prefix" : "key");
-    const auto range = kv::KeyRange::of_prefix(key);
-    if (key.empty() && !write.value("all", false))
-      answer["warning"] = R"(an empty prefix deletes all keys; add "all": true if you mean that)";
-    if (write.contains("revision"))
-      writer.when({.keys = {key}, .number = write.at("revision").get<std::uint64_t>()});
-    if (write.contains("value")) {
-      writer.then({kv::Step::Kind::put, {key}, bytes_of(write, "value")});
-    } else {
-      writer.then(
-          {kv::Step::Kind::remove, write.contains("prefix") ? kv::Keys::of(range) : kv::Keys{key}});
-    }
-  }
-  const client::Outcome outcome = context.db.commit(writer.encode()).get();
+  const CommandWrites writes = writes_of(context.command);
+  const client::Outcome outcome = context.db.commit(writes.transaction).get();
   if (!outcome.ok()) return outcome.error();
+  Json answer;
+  if (writes.has_unconfirmed_empty_key)
+    answer["warning"] = R"(an empty prefix deletes all keys; add "all": true if you mean that)";
   answer["succeeded"] = kv::choices_of(outcome.value.view()).empty();
   answer["revision"] = outcome.revision.value();
   return answer;
@@ -210,12 +151,7 @@ Result<Json> verify(const Context& context) {
 }
 
 Result<Json> scan(const Context& context) {
-  const Json& command = context.command;
-  const std::string after = bytes_of(command, "after");
-  return list_keys(context.db, {bytes_of(command, "prefix"),
-                                after.empty() ? bytes_of(command, "from") : after + '\0',
-                                command.value("limit", std::size_t{20}), revision_in(command),
-                                command.value("count", false), command.value("fold", false)});
+  return list_keys(context.db, key_list_query(context.command));
 }
 
 // --- The past -----------------------------------------------------------------------------------
@@ -225,16 +161,7 @@ Result<Json> kept_time(const Context& context) {
 }
 
 Result<Json> moment(const Context& context) {
-  return revision_json(context.db, context.command.at("time").get<std::uint64_t>());
-}
-
-client::UndoQuery undo_query(const Json& command) {
-  client::UndoQuery query{
-      .since = kv::Moment{Revision(command.at("since").get<std::uint64_t>()), {}},
-      .until = {revision_in(command, "until"), {}}};
-  query.prefix = bytes_of(command, "prefix");
-  query.takes_all_keys = command.value("all", false);
-  return query;
+  return revision_json(context.db, number_of(context.command, "time"));
 }
 
 Result<Json> diff(const Context& context) {
@@ -250,7 +177,7 @@ Result<Json> undo(const Context& context) {
 Result<Json> history(const Context& context) {
   kv::PastQuery query{.range = kv::KeyRange::of_key(bytes_of(context.command, "key")),
                       .count_max = kChangesAtOnce + 1};
-  const auto below = context.command.value("below", std::uint64_t{0});
+  const auto below = number_in(context.command, "below").value_or(0);
   if (const auto newest = revision_in(context.command)) query.from = {*newest, {}};
   Json changes = Json::array();
 
@@ -298,7 +225,7 @@ Json describe(std::string_view bytes, const kv::Outcome& outcome, const Context&
 }
 
 Result<Json> block(const Context& context) {
-  const Height height(context.command.at("height").get<std::uint64_t>());
+  const Height height(number_of(context.command, "height"));
   Json answer;
   const auto add = [&](const ledger::Block& block,
                        const client::Outcomes& outcomes) -> Result<void> {
@@ -326,43 +253,21 @@ Result<Json> block(const Context& context) {
 
 Result<Json> activity(const Context& context) {
   const Json& command = context.command;
-  ActivityPeriod period{command.at("span_ms").get<std::uint64_t>()};
-  if (command.contains("to")) period.to_ms = command.at("to").get<std::uint64_t>();
+  const ActivityPeriod period{number_of(command, "span_ms"), number_in(command, "to")};
   return activity_json(context.db, bytes_of(command, "prefix"), period);
 }
 
 Result<Json> open_plan(const Context& context) {
-  const Json& command = context.command;
-  const std::string verb = command.value("kubernetes", "undo");
-  if (verb != "undo" && verb != "undelete") {
-    throw std::invalid_argument("kubernetes must be undo or undelete");
-  }
-  PlanQuery query;
-  query.prefix = bytes_of(command, "prefix");
-  query.since = Revision(command.at("since").get<std::uint64_t>());
-  query.until = revision_in(command, "until");
-  if (std::string user = bytes_of(command, "user"); !user.empty()) query.user = std::move(user);
-  query.only_undeletes = verb == "undelete";
-  query.space = bytes_of(command, "namespace");
-  query.kind = bytes_of(command, "kind");
-  return context.plans.open(query);
+  return context.plans.open(plan_query(context.command));
 }
 
 std::string plan_id_in(const Json& command) {
   return command.at("plan").get<std::string>();
 }
 
-OpenPlans::Rows rows_in(const Json& command) {
-  const Json& rows = command.at("rows");
-  if (!std::all_of(rows.begin(), rows.end(), std::mem_fn(&Json::is_number_unsigned))) {
-    throw std::invalid_argument("rows must be a list of row numbers");
-  }
-  return rows.get<OpenPlans::Rows>();
-}
-
 Result<Json> plan_row(const Context& context) {
   const Json& command = context.command;
-  return context.plans.difference(plan_id_in(command), command.at("row").get<std::size_t>());
+  return context.plans.difference(plan_id_in(command), number_of(command, "row"));
 }
 
 Result<Json> plan_command(const Context& context) {
@@ -390,7 +295,7 @@ Result<Json> coordination(const Context& context) {
 }
 
 Result<Json> revoke(const Context& context) {
-  return write(context, kv::RevokeLease(LeaseId(context.command.at("lease").get<std::uint64_t>())));
+  return write(context, kv::RevokeLease(LeaseId(number_of(context.command, "lease"))));
 }
 
 // --- All commands -------------------------------------------------------------------------------

@@ -76,6 +76,7 @@ def test_each_command_does_what_it_says(
     events.wait("links", lambda event: event["links"] == [])
     assert "not running" not in str(order("restart", node=2))
     assert order("kill", node=2**32 + 1)["error"] == "unknown node"
+    assert order("delete", key="61", revision=1e30)["error"].startswith("invalid revision")
     assert cluster.command("down").returncode == 0
     assert order("heal") == {}, "it starts what was stopped, too"
     assert order("workload", on=True) == {}
