@@ -39,6 +39,9 @@ def _directory_version(root: Path) -> int | None:
         return None
     if b"\nstate upgrading\n" in data:
         raise OtherFormat(f"{root}: its upgrade was interrupted; `paxledger upgrade` completes it")
+    if len(found[2]) > 20:  # int() refuses thousands of digits
+        version = f"{found[2][:20].decode()}..."
+        raise OtherFormat.of(f"{root}: the directory", version, DIRECTORY_VERSIONS[-1])
     return int(found[2])
 
 

@@ -134,7 +134,10 @@ def _audit_file(
     audit: NodeAudit, files: NodeFiles, path: Path, head: Head | None, is_last: bool
 ) -> Head | None:
     """Check one block file that should continue `head`, which is None after a problem."""
-    with as_plain(files.take(path)) as file:
+    stored = files.take(path)
+    with as_plain(stored) as file:
+        # A node never appends to a compressed file, so no write to one can be interrupted.
+        is_last = is_last and file is stored
         try:
             header = read_file_header(file)
             if audit.cluster is None:

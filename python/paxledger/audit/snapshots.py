@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import struct
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -31,6 +32,8 @@ class Snapshot:
 
 
 def _pieces(file: BinaryIO, height: int) -> Iterator[bytes]:
+    start, size = file.tell(), file.seek(0, os.SEEK_END)
+    file.seek(start)
     while True:
         offset, header = file.tell(), file.read(SNAPSHOT_FRAME.size)
         if len(header) < SNAPSHOT_FRAME.size:
@@ -38,7 +41,7 @@ def _pieces(file: BinaryIO, height: int) -> Iterator[bytes]:
         *place, length, piece_crc, header_crc = SNAPSHOT_FRAME.unpack(header)
         if place != [b"PXLS", 1, height, offset] or header_crc != crc32c(header[:-4]):
             raise Damage("the header of a frame is wrong", offset)
-        piece = file.read(length)
+        piece = file.read(min(length, size))  # read() allocates all that it is asked for
         if len(piece) < length or piece_crc != crc32c(piece):
             raise Damage("the checksum of a piece is wrong", offset)
         if not piece:
