@@ -51,8 +51,9 @@ fuzz_unit(configuration config/* config/compat/* net/* net/addresses/address net
 fuzz_unit(text json/* terminal/* importer/* readable/*)
 fuzz_unit(kube usage/words kube/fields kube/kinds kube/manifest kube/object kube/rules kube/services)
 fuzz_unit(commands cli/history/export_file cli/history/block_view cli/keys/transaction_json cli/members/nodes
-          node/*/admin node/*/prove_argument
+          node/*/admin node/*/prove_argument usage/option client/keys/diff_filter client/transport/node_status
+          console/command_fields control/fault_record control/process
           compat/old_block compat/old_directory compat/old_export compat/old_log compat/old_packets compat/sim_case)
 fuzz_unit(etcd etcd/api/* etcd/server/*)
-fuzz_unit(etcd_store etcd/store/*)
+fuzz_unit(etcd_store etcd/store/* etcd/auth/tokens)
 fuzz_unit(simulator sim/checks/model* sim/disk/simulated_disk* sim/plan/plan_json sim/faults/fault sim/plan/profile)

@@ -3,6 +3,7 @@
 
 #include "base/invariant.hpp"
 #include "cli/members/nodes.hpp"
+#include "client/keys/diff_filter.hpp"
 #include "config/address_book.hpp"
 #include "config/configuration.hpp"
 #include "config/moments.hpp"
@@ -12,6 +13,7 @@
 #include "fuzz/memory_files.hpp"
 #include "fuzz/samples.hpp"
 #include "fuzz/target.hpp"
+#include "usage/option.hpp"
 
 namespace paxledger::fuzz {
 namespace {
@@ -110,6 +112,41 @@ Seeds join_token_seeds() {
   return {"pax.2.demo." + std::string(128, 'a'), "'demo/2/" + std::string(80, 'a') + "'"};
 }
 
+bool fuzz_option_value(std::string_view input) {
+  std::uint16_t port = 0;
+  std::int64_t amount = 0;
+  double share = 0;
+  std::uint64_t size = 0;
+  std::string choice;
+  const auto accepts = [input](usage::Option option) {
+    return option.accept(std::string(input)).empty();
+  };
+  const bool is_port = accepts(usage::Option("--port", &port, "").positive());
+  const bool is_amount = accepts(usage::Option("--amount", &amount, ""));
+  const bool is_share = accepts(usage::Option("--share", &share, "").between(0, 1));
+  const bool is_size = accepts(usage::Option("--size", &size, "").in_bytes());
+  const bool is_choice = accepts(usage::Option("--format", &choice, "").one_of({"json", "yaml"}));
+  invariant(!is_port || (port > 0 && port == amount), "a number does not wrap around");
+  invariant(!is_share || (share >= 0 && share <= 1), "a number is within its bounds");
+  return is_port || is_amount || is_share || is_size || is_choice;
+}
+
+Seeds option_value_seeds() {
+  return {"+7101", "0xff", "-9223372036854775808", "2.5e-1", "4KiB", "json"};
+}
+
+bool fuzz_key_pattern(std::string_view input) {
+  const auto literal = client::KeyPattern::parse(client::KeyPattern::quote(input));
+  invariant(input.empty() || (literal && literal->matches(input)), "a quoted key matches itself");
+  const auto pattern = client::KeyPattern::parse(input);
+  if (pattern) (void)pattern->matches(input);
+  return pattern.ok();
+}
+
+Seeds key_pattern_seeds() {
+  return {"jobs/*/?", R"([!a-z\x00]\*\n)"};
+}
+
 }  // namespace
 
 Targets configuration_targets() {
@@ -119,7 +156,9 @@ Targets configuration_targets() {
           {"moment", fuzz_moment, moment_seeds},
           {"quantity", fuzz_quantity, quantity_seeds},
           {"address", fuzz_address, address_seeds},
-          {"join_token", fuzz_join_token, join_token_seeds}};
+          {"join_token", fuzz_join_token, join_token_seeds},
+          {"option_value", fuzz_option_value, option_value_seeds},
+          {"key_pattern", fuzz_key_pattern, key_pattern_seeds}};
 }
 
 }  // namespace paxledger::fuzz

@@ -2,6 +2,7 @@
 // much to cut off. Whatever the reader accepts, nodes must accept too.
 #include <fuzzer/FuzzedDataProvider.h>
 
+#include "etcd/auth/tokens.hpp"
 #include "etcd/store/snapshot.hpp"
 #include "fuzz/target.hpp"
 #include "kv/commands/adopt.hpp"
@@ -85,6 +86,25 @@ fuzz::Seeds settings_seeds() {
   return {settings.encode()};
 }
 
+// It is fixed, because a new token has the time in it, and the quick run must repeat itself.
+constexpr std::string_view kIssuedToken = "e7b334c2b65c37d2ebb3c3e96d2609d7.1769947200.726f6f74";
+
+bool fuzz_token(std::string_view input) {
+  Settings settings;
+  settings.users["root"].password_hash = "hash";
+  settings.users["roo"].password_hash = "hash";
+  settings.users["ro"].no_password = true;
+  const Rules rules("key", 1, std::move(settings), "");
+  Tokens tokens("secret", std::chrono::minutes(5));
+  const auto user = tokens.user_of(rules, input, Instant(), /*may_be_old=*/true);
+  invariant(!user || (input == kIssuedToken && *user == "root"), "only the issued token is valid");
+  return user.has_value();
+}
+
+fuzz::Seeds token_seeds() {
+  return {std::string(kIssuedToken)};
+}
+
 }  // namespace
 }  // namespace paxledger::etcd
 
@@ -92,7 +112,8 @@ namespace paxledger::fuzz {
 
 Targets etcd_snapshot_targets() {
   return {{"etcd_snapshot", etcd::fuzz_snapshot, etcd::snapshot_seeds},
-          {"etcd_settings", etcd::fuzz_settings, etcd::settings_seeds}};
+          {"etcd_settings", etcd::fuzz_settings, etcd::settings_seeds},
+          {"etcd_token", etcd::fuzz_token, etcd::token_seeds}};
 }
 
 }  // namespace paxledger::fuzz

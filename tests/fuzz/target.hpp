@@ -27,6 +27,7 @@ using Targets = std::vector<Target>;
 Targets backup_targets();
 Targets command_targets();
 Targets configuration_targets();
+Targets control_targets();
 Targets etcd_codec_targets();
 Targets etcd_connection_targets();
 Targets etcd_snapshot_targets();
