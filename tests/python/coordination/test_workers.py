@@ -210,7 +210,8 @@ def test_a_counter_is_exact_while_workers_and_leaders_are_killed(make_cluster, t
                 break
             workers.pop(0).kill()
             if turn % 2 == 0:
-                (leader := cluster.leader()).kill()
+                # The node that was killed last may still replay tens of thousands of blocks.
+                (leader := cluster.leader(timeout=90)).kill()
                 leader.start()
         sums = [sum(each) for each in zip(*(e.value for e in db.scan("count/")), strict=True)]
         assert sums == [count, sum(range(count))] and left(jobs) == 0
