@@ -6,6 +6,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include "json/numbers.hpp"
 #include "json/text.hpp"
 #include "ledger/block.hpp"
 #include "sim/plan/plan_json.hpp"
@@ -47,6 +48,13 @@ std::string shorten(std::string text) {
   if (text.size() <= kTextBytesMax) return text;
   text.resize(kTextBytesMax);
   return text + "…";
+}
+
+template <class Number, class Object>
+Number unsigned_field(const Object& command, const std::string& name) {
+  const auto number = json::to_unsigned<Number>(command.at(name));
+  if (!number) throw std::invalid_argument("invalid command: " + name + " is out of range");
+  return *number;
 }
 
 }  // namespace
@@ -136,7 +144,7 @@ LiveView::Json LiveView::run(const Json& command) {
 
 LiveView::Json LiveView::carry_out(const Json& command) {
   const auto action = command.at("action").get<std::string>();
-  if (action == "block") return block(Height(command.at("height").get<std::uint64_t>()));
+  if (action == "block") return block(Height(unsigned_field<std::uint64_t>(command, "height")));
   if (action == "plan") return {{"plan", plan()}, {"lacks_writes", has_written_}};
   if (!failed_assertion_.empty()) throw std::invalid_argument("the simulation has ended");
   if (action == "time") {
@@ -150,7 +158,7 @@ LiveView::Json LiveView::carry_out(const Json& command) {
   } else if (action == "links") {
     set_links(command);
   } else if (action == "add_voter" || action == "remove_voter") {
-    set_vote(NodeId(command.at("node").get<std::uint32_t>()), action == "add_voter");
+    set_vote(NodeId(unsigned_field<std::uint32_t>(command, "node")), action == "add_voter");
   } else if (action == "restart") {
     apply({{"kind", "kill"}, {"node", command.at("node")}});
     apply({{"kind", "start"}, {"node", command.at("node")}});
