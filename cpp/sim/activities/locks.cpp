@@ -5,6 +5,8 @@
 //  - lock: a holder is the first in the queue of the lock, also when its guarded write is applied.
 #include "client/coordination/locks.hpp"
 
+#include <algorithm>
+
 #include "sim/activities/activities.hpp"
 
 namespace paxledger::sim {
@@ -104,17 +106,21 @@ client::Async<void> hold_the_lock(Program& program) {
 }
 
 client::Async<void> outlive_a_lease(Program& program) {
-  constexpr std::uint64_t kTtlMs = 150;
+  // Where the window has only a few bytes, many writes wait for a resend, even without faults.
+  // The shortest lease cannot last there, so each further attempt takes a longer one.
+  constexpr std::uint64_t kTtlMsMax = 1200;
+  std::uint64_t ttl_ms = 150;
   for (bool has_lasted = false; !has_lasted;) {
     co_await program.think();
     const auto hold = std::make_shared<client::Hold>(program.client());
-    const auto grant = [&](const auto& done) { hold->grant(kTtlMs, {}, done); };
+    const auto grant = [&](const auto& done) { hold->grant(ttl_ms, {}, done); };
     const client::Outcome outcome = co_await program.call(grant);
     if (outcome.reason == Reason::data_limit) co_return;
     if (!program.record("lease", outcome)) continue;
-    co_await keep_holding(program, *hold, kTtlMs);
+    co_await keep_holding(program, *hold, ttl_ms);
     has_lasted = !hold->ending();
     co_await release_hold(program, *hold);
+    ttl_ms = std::min(2 * ttl_ms, kTtlMsMax);
   }
 }
 
