@@ -40,7 +40,8 @@ TEST(Export, IsVerifiedUpToItsHead) {
 }
 
 TEST(Export, OfANewerClusterVersionIsRefusedAndNotCalledDamaged) {
-  const std::vector<SharedBytes> commands{kv::leader_command(kv::RaiseVersion{kv::kVersionMax.next()})};
+  const std::vector<SharedBytes> commands{
+      kv::leader_command(kv::RaiseVersion{kv::kVersionMax.next()})};
   const auto batch = engine::decode_batch(engine::encode_batch({}, 0, commands));
   engine::AppliedState state(ledger::cluster_id("demo"));
   std::stringstream file;

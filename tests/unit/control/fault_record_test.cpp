@@ -33,9 +33,9 @@ TEST_F(FaultRecordTest, IsReadAsItWasWritten) {
 }
 
 TEST_F(FaultRecordTest, RefusesAnInvalidFile) {
-  for (const char* text : {"", "[]", "{}", R"({"links": [{}], "killed": []})",
-                           R"({"links": [], "killed": [1e30]})",
-                           R"({"links": [], "killed": [4294967297]})"}) {
+  for (const char* text :
+       {"", "[]", "{}", R"({"links": [{}], "killed": []})", R"({"links": [], "killed": [1e30]})",
+        R"({"links": [], "killed": [4294967297]})"}) {
     std::ofstream(file_) << text;
     EXPECT_EQ(read_fault_record(file_).error().code, ErrorCode::damaged) << text;
   }
