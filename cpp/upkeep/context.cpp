@@ -60,11 +60,17 @@ Duration Context::repair_pause(Instant began) const {
   return std::min(kRestPerWork * (now - began), options.tick / 8);
 }
 
-history::Reader Context::reader() {
-  const auto read_block = [this](Height height) -> Result<SharedBytes> {
-    ASSIGN_OR_RETURN(found, blocks.read(height, 0));
-    if (found.empty()) return Error{ErrorCode::repairing, "this node fetches its blocks again"};
-    return found.front();
+history::Reader Context::reader(std::optional<Height>* unreadable) {
+  const auto read_block = [this, unreadable](Height height) -> Result<SharedBytes> {
+    const auto found = blocks.read(height, 0);
+    if (!found) {
+      if (unreadable != nullptr && found.error().code == ErrorCode::damaged) {
+        *unreadable = std::max(height, unreadable->value_or(height));
+      }
+      return found.error();
+    }
+    if (found->empty()) return Error{ErrorCode::repairing, "this node fetches its blocks again"};
+    return found->front();
   };
   return {history, {blocks.first(), read_block, open_blocks_, situation.mark}};
 }

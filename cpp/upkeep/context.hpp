@@ -109,7 +109,8 @@ class Context {
   // --- reading the history
 
   // The reader must not outlast a co_await.
-  [[nodiscard]] history::Reader reader();
+  // If `unreadable` is given, it gets the height of the newest block that is damaged or missing.
+  [[nodiscard]] history::Reader reader(std::optional<Height>* unreadable = nullptr);
   // Marks the segments in which the reader has met damage, and bounds the cache of blocks.
   void finish(const history::Reader& reader);
   void close_blocks() { *open_blocks_ = {}; }

@@ -51,16 +51,29 @@ struct Upkeep::Chores {
     return pruned;
   }
 
-  // Tells whether the reader has only met a gap that nothing will fill. A node that was away for
-  // longer than it keeps history has one, until it can prune what it had before.
-  [[nodiscard]] bool has_met_old_gap(const history::Reader& reader) const {
+  // Returns null if the node is not trying to get this block.
+  [[nodiscard]] const Hole* hole_at(Height block) const {
+    for (const Hole& hole : context.status.holes) {
+      if (hole.part == Hole::Part::blocks && hole.first <= block && block <= hole.last)
+        return &hole;
+    }
+    return nullptr;
+  }
+
+  // A node that was away for longer than it keeps history has a gap that nothing will fill, until
+  // it can prune what it had before. This tells whether an unreadable block lies in such a gap.
+  [[nodiscard]] bool is_given_up(Height block) const {
+    return block < context.first_to_keep() && hole_at(block) == nullptr;
+  }
+
+  // Tells whether all parts of the index that the reader could not read lie in such a gap.
+  [[nodiscard]] bool has_only_old_gaps(const history::Reader& reader) const {
     const auto is_old_gap = [this](const auto& damaged) {
       const history::SegmentHeader& header = context.history.header(damaged.first);
       return header.state == history::SegmentHeader::State::missing &&
              header.span.last < context.first_to_keep();
     };
-    const auto& parts = reader.damaged_parts();
-    return !parts.empty() && std::ranges::all_of(parts, is_old_gap);
+    return std::ranges::all_of(reader.damaged_parts(), is_old_gap);
   }
 
   static Error refusal_for(const Hole& hole) {
@@ -172,11 +185,7 @@ Result<std::vector<SharedBytes>> Upkeep::read_blocks(Height first, std::size_t b
   auto blocks = context.blocks.read(first, bytes_max);
   if (context.blocks.damage_found() != damage_before) context.run_chores();
   if (blocks) return blocks;
-  for (const Hole& hole : context.status.holes) {
-    const bool has_it =
-        hole.part == Hole::Part::blocks && hole.first <= first && first <= hole.last;
-    if (has_it) return Chores::refusal_for(hole);
-  }
+  if (const Hole* const hole = chores_->hole_at(first)) return Chores::refusal_for(*hole);
   if (blocks.error().code != ErrorCode::damaged) return blocks;
   const bool is_kept = first >= context.first_to_keep();
   return Error{is_kept ? ErrorCode::repairing : ErrorCode::pruned, blocks.error().message};
@@ -225,7 +234,8 @@ Result<void> Upkeep::read_history(Revision revision,
   if (context.history.table().span().revision < revision) {
     return Error{ErrorCode::repairing, "the newest blocks of this node wait for room on its disk"};
   }
-  history::Reader reader = context.reader();
+  std::optional<Height> unreadable;
+  history::Reader reader = context.reader(&unreadable);
   auto done = work(reader);
   context.finish(reader);
   if (done) return done;
@@ -234,11 +244,14 @@ Result<void> Upkeep::read_history(Revision revision,
   const Error& error = done.error();
   if (error.code == ErrorCode::pruned) return chores_->unless_in_hole(error);
   if (error.code != ErrorCode::damaged && error.code != ErrorCode::io) return done;
-  if (error.code == ErrorCode::damaged && chores_->has_met_old_gap(reader)) {
+  const bool has_old_parts = chores_->has_only_old_gaps(reader);
+  context.run_chores();  // This makes a hole of any new damage.
+  const bool is_old_gap =
+      unreadable ? chores_->is_given_up(*unreadable) : !reader.damaged_parts().empty();
+  if (error.code == ErrorCode::damaged && has_old_parts && is_old_gap) {
     return chores_->unless_in_hole(
         {ErrorCode::pruned, error.message + ", which are older than the history that it keeps"});
   }
-  context.run_chores();
   return Error{ErrorCode::repairing, error.message};
 }
 
