@@ -6,6 +6,7 @@
 #include <charconv>
 
 #include "base/bytes.hpp"
+#include "base/invariant.hpp"
 #include "ledger/sha256.hpp"
 
 namespace paxledger::etcd {
