@@ -57,6 +57,10 @@ bool has_other_copies(const Inventory& before, const Inventory& after,
   for (const Height height : before.blocks) {
     const bool with_index = height <= std::max(snapshot, before.snapshot);
     if (!after.blocks.contains(height) && !has_copy(height, with_index)) return false;
+    // A node deletes a detached block once it has stored it. The next fault would count on that
+    // copy.
+    const bool is_unstored = before.stored.contains(height) && !after.stored.contains(height);
+    if (is_unstored && after.blocks.contains(height)) return false;
   }
   for (const Height height : before.index) {
     const bool is_lost =
