@@ -411,8 +411,8 @@ def effective(lines):
     [
         ("signal=KILL", 41),
         ("error=ENOSPC", 17),
-        pytest.param("signal=KILL", 1, marks=pytest.mark.long),
-        pytest.param("error=ENOSPC", 1, marks=pytest.mark.long),
+        pytest.param("signal=KILL", 1, marks=[pytest.mark.long, pytest.mark.timeout(1200)]),
+        pytest.param("error=ENOSPC", 1, marks=[pytest.mark.long, pytest.mark.timeout(1200)]),
     ],
 )
 def test_an_interruption_at_any_system_call_loses_nothing(folder, fault, stride):
