@@ -18,14 +18,18 @@ Plan plan_with_programs(std::uint64_t seed) {
 // A run in which every call failed would pass most rules.
 TEST(SimulatedPrograms, SendEveryCommandAndCompleteEveryOperation) {
   std::set<kv::CommandKind> commands;
-  std::set<std::string> completed;
+  std::set<std::string> missing{"write",       "get",        "transaction",   "watched change",
+                                "lease",       "lock",       "guarded write", "publish",
+                                "acknowledge", "fail a job", "keep a job",    "inbox",
+                                "old scan",    "old get",    "history",       "undo"};
   std::uint64_t disk_reads = 0;
-  for (std::uint64_t seed = 1; seed <= 80; ++seed) {
+  // Some operations are rare, such as keeping a job through an outage.
+  for (std::uint64_t seed = 1; seed <= 80 || (!missing.empty() && seed <= 500); ++seed) {
     Simulation simulation(plan_with_programs(seed));
     simulation.run_until(simulation.plan().profile.safety_phase);
     ASSERT_EQ(simulation.finish().failure, "") << "seed " << seed;
     const Programs& programs = *simulation.programs();
-    for (const auto& [name, count] : programs.observations().successes) completed.insert(name);
+    for (const auto& [name, count] : programs.observations().successes) missing.erase(name);
     for (const NodeServer& server : programs.servers()) {
       commands.insert(server.commands().begin(), server.commands().end());
       disk_reads += server.disk_reads();
@@ -38,11 +42,7 @@ TEST(SimulatedPrograms, SendEveryCommandAndCompleteEveryOperation) {
                    raise_ids, limit_results, tend_topic});
   // kv::Put has two kinds.
   EXPECT_EQ(commands.size(), std::variant_size_v<kv::Operation> + 1);
-  for (const char* name : {"write", "get", "transaction", "watched change", "lease", "lock",
-                           "guarded write", "publish", "acknowledge", "fail a job", "keep a job",
-                           "inbox", "old scan", "old get", "history", "undo"}) {
-    EXPECT_TRUE(completed.contains(name)) << name;
-  }
+  EXPECT_EQ(missing, std::set<std::string>());
   EXPECT_GT(disk_reads, 0U);
 }
 
