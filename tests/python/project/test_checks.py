@@ -310,6 +310,11 @@ def test_only_a_commit_that_passed_the_slow_linters_is_recorded(tmp_path: Path) 
     assert recorded_after("--since", first, *linters) == mended
     commit("good again")
     assert recorded_after(*linters) == mended, "the record alone needs no new record"
+    commit_meanwhile = "git -c user.name=test -c user.email=test@example.org commit -am late"
+    late_lint = f"echo bad >code.cpp; {commit_meanwhile}"
+    write(check, check.read_text().replace("grep -q good code.cpp", late_lint))
+    commit("good at the start")
+    assert recorded_after(*linters) == mended
 
 
 @pytest.mark.parametrize(
