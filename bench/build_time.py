@@ -31,7 +31,9 @@ def processor_seconds(tree: Path, *command: str) -> float:
     process.returncode = os.waitstatus_to_exitcode(status)
     if process.returncode != 0:
         raise SystemExit(f"{' '.join(command)} failed; see {log}")
-    return usage.ru_utime + usage.ru_stime
+    seconds = usage.ru_utime + usage.ru_stime
+    print(f"{tree.name}: {seconds:.0f} s for {' '.join(command)}", file=sys.stderr, flush=True)
+    return seconds
 
 
 def build(tree: Path, options: list[str], *targets: str) -> float:
