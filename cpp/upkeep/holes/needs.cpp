@@ -101,10 +101,14 @@ class NeedFinder {
   }
 
   // Nothing fills a gap that is due for pruning, but the history after it needs values from it.
+  // The gaps of a flawed file count too. Its repair is tried first, but all peers may have pruned.
   [[nodiscard]] Height first_after_old_gaps() const {
     Height first = context_.blocks.first();
     for (const auto& [heights, damage] : context_.blocks.defects()) {
-      if (!damage.is_flawed && heights.last < first_to_keep_) first = heights.last.next();
+      const bool lacks_all = !damage.is_flawed || damage.untrusted_through > Height(0);
+      for (const HeightRange& gap : lacks_all ? std::vector{heights} : damage.gaps) {
+        if (gap.last < first_to_keep_) first = std::max(first, gap.last.next());
+      }
     }
     for (const history::SegmentHeader& segment : history_.segments()) {
       const bool is_gap = segment.state == history::SegmentHeader::State::missing;

@@ -115,6 +115,26 @@ TEST(Repair, ABlockThatNobodyHasIsReportedAndBothSidesServe) {
   cluster.expect_whole();
 }
 
+TEST(Repair, TheKeptHistoryOutlastsDamageToBlocksThatAllPeersHavePruned) {
+  SmallCluster cluster;
+  SmallNode& late = cluster.nodes[0];
+  SmallNode& peer = cluster.nodes[1];
+  late.prunable_through = Height(0);
+  for (SmallNode& node : cluster.nodes) {
+    node.policy.bytes_max = 7000;
+    node.start();
+  }
+  cluster.pass(4);
+  const Height first = peer.blocks().first();
+  ASSERT_GT(first, late.blocks().first());
+
+  for (std::uint64_t height = 1; height < first.value(); ++height) late.damage_block(height);
+  cluster.verify();
+  const auto past = late.past(first);
+  EXPECT_EQ(past ? *past : past.error().message, *peer.past(first));
+  EXPECT_TRUE(late.status.holes.empty());
+}
+
 TEST(Repair, LosesNoLastCopyInAnyCrash) {
   bool has_crashed = true;
   for (std::uint64_t operation = 0; has_crashed && !HasFailure(); ++operation) {

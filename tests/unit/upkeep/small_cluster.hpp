@@ -57,7 +57,7 @@ class SmallNode final : public Host {
                                            .node = id,
                                            .fresh_incarnation = Incarnation(9),
                                            .log = {8192},
-                                           .blocks = {.file_bytes = 5000}};
+                                           .blocks = {.file_bytes = 5000, .history = policy}};
     storage = *storage::recover_storage(*disk, settings, apply, {}, {load, {}});
     history::Store history = *recovery.finish(state);
     while (state.height() < Surroundings::kHeight) {
@@ -166,6 +166,8 @@ class SmallNode final : public Host {
 
   const NodeId id;
   Options options{.message_bytes = 48};
+  storage::HistoryPolicy policy;  // for the next start()
+  Height prunable_through = Surroundings::kHeight;
   std::uint64_t free = 1'000'000;
   std::function<void(Message&)> forge;  // It changes what the node sends.
 
@@ -216,7 +218,7 @@ class SmallCluster : public Surroundings {
     const auto wall = static_cast<std::uint64_t>(now.since_origin().count() / 1000);
     for (SmallNode& node : nodes) {
       Situation situation{.wall = Timestamp(wall),
-                          .retention = {kHeight},
+                          .retention = {node.prunable_through},
                           .mark = mark,
                           .quorum = 2,
                           .is_catching_up = false};
