@@ -129,11 +129,14 @@ Result<void> LocalCluster::check_identity(NodeId node) const {
 
 Result<ControlLock> LocalCluster::lock(const char* file, bool wait) const {
   if (configuration_.nodes_here().empty()) {
-    return Error{ErrorCode::configuration,
-                 fmt::format("no node of {} is on this machine; for node N, `paxledger keygen "
-                             "{}` makes its secret key",
-                             configuration_.file.string(),
-                             shell_word((configuration_.data_dir / "node-N.key").string()))};
+    return Error{
+        ErrorCode::configuration,
+        fmt::format(
+            "no node of {} is on this machine: the secret keys {} are missing. Put them back. If "
+            "they are lost, run `paxledger member replace N` on a machine that still serves, or "
+            "`paxledger restore FILE` for a backup. For a new node, `paxledger keygen` makes a key",
+            configuration_.file.string(),
+            shell_word((configuration_.data_dir / "node-N.key").string()))};
   }
   std::error_code error;
   std::filesystem::create_directories(configuration_.data_dir, error);

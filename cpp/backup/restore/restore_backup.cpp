@@ -26,9 +26,15 @@ bool is_restored(const kv::Entry& entry) {
 Result<void> check_unused(const control::LocalCluster& cluster) {
   const config::Configuration& configuration = cluster.configuration();
   if (configuration.nodes_here().empty()) {
-    return Error{ErrorCode::configuration,
-                 configuration.file.string() +
-                     " has no node on this machine; `paxledger init --no-start` prepares one"};
+    return Error{
+        ErrorCode::configuration,
+        concat(configuration.file.string(), " has no node on this machine: the secret keys ",
+               configuration.data_dir.string(),
+               "/node-N.key are missing. Put them back, or prepare new nodes in an empty folder "
+               "and restore there.\n"
+               "For one machine: `mkdir restored && cd restored && paxledger up --nodes 3 --secure "
+               "&& paxledger down && rm -r data/node-[123]`\n"
+               "For several machines: `paxledger init --no-start`")};
   }
   for (const control::NodeData& each : control::inspect_data(configuration, {})) {
     if (!each.has_data && cluster.process(each.node).pid == 0) continue;

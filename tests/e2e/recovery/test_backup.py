@@ -233,9 +233,16 @@ def test_users_are_restored_but_not_nodes_or_invitations(make_cluster: MakeClust
         return subprocess.run(command, cwd=old.root, capture_output=True, check=False)
 
     assert as_reader("backup", "stolen").returncode == REFUSED
-    new.json("restore", back_up(old))
+    file = back_up(old)
+    new.json("restore", file)
     assert new.json("user", "list") == users
     assert len(new.json("member", "list")["members"]) == 1
     secret = credentials.read_text().partition("cluster:")[0]
     credentials.write_text(secret + (new.data_dir / "nodes.yaml").read_text())
     assert as_reader("get", "alice").stdout == b"555-0100\n"
+
+    new.json("down")
+    new.data_dir.rename(new.root / "lost")
+    for refused in (new.command("restore", file), new.command("up")):
+        assert refused.returncode == USAGE and "node-N.key are missing" in refused.stderr
+    (new.root / "lost").rename(new.data_dir)
