@@ -136,7 +136,10 @@ Result<ExitCode> add_user(const CommonOptions& options, const kv::User& user) {
   });
   if (is_taken) {
     return Error{ErrorCode::bad_request,
-                 fmt::format("there is a user {} already; choose another name", user.name)};
+                 fmt::format("there is a user {0} already; choose another name. Its credentials "
+                             "cannot be printed again: for new ones, run `paxledger user remove "
+                             "{0}`, which revokes the old ones, and repeat this command",
+                             user.name)};
   }
   const net::KeyPair keys = net::draw_key_pair();
   const std::string key = std::string(kv::kUserPrefix) + keys.public_key;

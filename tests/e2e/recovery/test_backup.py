@@ -224,6 +224,7 @@ def test_users_are_restored_but_not_nodes_or_invitations(make_cluster: MakeClust
     credentials = old.root / "reader.credentials"
     credentials.touch(0o600)
     credentials.write_text(old.command("user", "add", "reader").stdout)
+    assert "`paxledger user remove reader`" in old.command("user", "add", "reader").stderr
     users = old.json("user", "list")
     old.json("put", "alice", "555-0100")
     old.json("member", "add")
