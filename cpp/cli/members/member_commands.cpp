@@ -103,7 +103,8 @@ Result<Connection> connect_to_secured(const CommonOptions& options) {
   ASSIGN_OR_RETURN(connection, connect(options));
   if (connection.configuration && connection.configuration->has_keys()) return connection;
   return Error{ErrorCode::configuration,
-               "machines can join only a secured cluster; docs/guide/machines.md says how"};
+               "machines can join only a secured cluster; create one with `paxledger init` in an "
+               "empty folder, as docs/guide/machines.md shows"};
 }
 
 Result<ExitCode> print_invitation(const CommonOptions& options, const Connection& connection,

@@ -128,7 +128,8 @@ Result<ExitCode> add_user(const CommonOptions& options, const kv::User& user) {
   ASSIGN_OR_RETURN(connection, connect(options));
   if (!connection.configuration || !connection.configuration->has_keys()) {
     return Error{ErrorCode::configuration,
-                 "users need a secured cluster; docs/guide/machines.md says how"};
+                 "users need a secured cluster; create one with `paxledger up --nodes 3 --secure` "
+                 "in an empty folder. For several machines, see docs/guide/machines.md"};
   }
   ASSIGN_OR_RETURN(users, read_users(*connection.client));
   const bool is_taken = std::any_of(users.begin(), users.end(), [&](const KnownUser& each) {

@@ -168,6 +168,7 @@ def test_up_writes_a_configuration_and_finds_free_ports(tmp_path):
         shell(second, "paxledger get greeting", 1)
         shell(first, "paxledger up --nodes 3")
         assert "has 3 nodes, not 5" in shell(first, "paxledger up --nodes 5", USAGE).stderr
+        assert "up --nodes 3 --secure" in shell(first, "paxledger user add deploy", USAGE).stderr
         assert "not secured" in shell(first, "paxledger up --nodes 3 --secure", USAGE).stderr
         assert (first / "cluster.yaml").read_text() == written
     finally:
