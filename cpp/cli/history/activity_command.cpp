@@ -9,6 +9,10 @@
 #include "client/keys/activity.hpp"
 
 namespace paxledger::cli {
+
+// Defined in empty_hints.cpp.
+void hint_at_unknown_user(const Connection& connection, const std::string& name);
+
 namespace {
 
 struct ActivityArguments {
@@ -103,6 +107,7 @@ Result<ExitCode> list_bursts(const CommonOptions& options, const ActivityArgumen
                  {"until", read->until.value()},
                  {"complete", !read->is_cut && !is_limited}});
   if (count == 0) listing.add_text(read->changes == 0 ? "no changes\n" : "no burst is as large\n");
+  if (count == 0 && query.user) hint_at_unknown_user(connection, *query.user);
   return listing.finish();
 }
 

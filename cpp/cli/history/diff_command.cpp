@@ -9,6 +9,10 @@
 #include "client/keys/diff.hpp"
 
 namespace paxledger::cli {
+
+// Defined in empty_hints.cpp.
+void hint_at_unknown_user(const Connection& connection, const std::string& name);
+
 namespace {
 
 struct DiffArguments {
@@ -49,6 +53,10 @@ Result<ExitCode> show_backup_diff(const CommonOptions& options, const DiffArgume
   }
   listing.close({{"since", answer.since.value()}, {"until", answer.until.value()}});
   if (answer.rows.empty()) listing.add_text("no differences\n");
+  if (answer.rows.empty() && arguments.user) {
+    say("the name '" + *arguments.user +
+        "' is not checked in a backup; leave out --user to see who changed keys");
+  }
   return listing.finish();
 }
 
@@ -91,6 +99,7 @@ Result<ExitCode> show_diff(const CommonOptions& options, const DiffArguments& ar
   if (count == 0) {
     listing.add_text("no differences\n");
     hint_at_unused_prefix(*connection.client, call, arguments.prefix);
+    if (arguments.user) hint_at_unknown_user(connection, *arguments.user);
   }
   return listing.finish();
 }

@@ -5,11 +5,52 @@
 #include <algorithm>
 #include <set>
 
+#include "base/try.hpp"
 #include "cli/commands.hpp"
+#include "cli/connection.hpp"
 #include "client/keys/diff_filter.hpp"
 #include "client/keys/reads.hpp"
+#include "client/keys/scan.hpp"
+#include "kv/user.hpp"
 
 namespace paxledger::cli {
+namespace {
+
+// Tells whether a node or a user has this name now. Only administrators may read the users.
+Result<bool> is_present_user(const Connection& connection, std::string_view name) {
+  if (connection.configuration && connection.configuration->has_keys()) {
+    for (const NodeId node : connection.configuration->node_ids()) {
+      if (name == fmt::format("node {}", node.value())) return true;
+    }
+  }
+  const client::Query users{.prefix = std::string(kv::kUserPrefix)};
+  const client::CallOptions call{.deadline = connection.status_timeout};
+  ASSIGN_OR_RETURN(scanned, client::scan(*connection.client, users, call));
+  bool is_found = false;
+  RETURN_IF_ERROR(scanned.pages->drain([&](const kv::ScanItem& item) {
+    const auto user = kv::parse_user(item.value.view());
+    if (user && user->name == name) is_found = true;
+  }));
+  return is_found;
+}
+
+}  // namespace
+
+// An unknown name is no error, because removed users and those of etcd fronts have a history too.
+void hint_at_unknown_user(const Connection& connection, const std::string& name) {
+  const auto is_present = is_present_user(connection, name);
+  if (!is_present) {
+    say(
+        fmt::format("the name '{}' was not checked, because the list of users cannot be read; "
+                    "leave out --user to see who changed keys",
+                    name));
+  } else if (!*is_present) {
+    say(
+        fmt::format("warning: the cluster has no user '{}' now. Unless you mean a removed user or "
+                    "one of an etcd front, check the name with `paxledger user list`",
+                    name));
+  }
+}
 
 void hint_at_unused_prefix(client::Client& client, const client::CallOptions& call,
                            const std::string& prefix) {

@@ -12,6 +12,10 @@
 #include "client/keys/undo.hpp"
 
 namespace paxledger::cli {
+
+// Defined in empty_hints.cpp.
+void hint_at_unknown_user(const Connection& connection, const std::string& name);
+
 namespace {
 
 struct UndoArguments {
@@ -133,6 +137,7 @@ Result<ExitCode> undo(const CommonOptions& options, const UndoArguments& argumen
   for (const std::string& warning : planned->warnings) say("warning: " + warning);
   if (plan.changes.empty() && plan.left_alone.empty()) {
     if (query.prefix) hint_at_unused_prefix(client, {}, *query.prefix);
+    if (query.user) hint_at_unknown_user(connection, *query.user);
     if (query.since && arguments.backup.empty()) hint_at_short_lived_keys(client, query, *planned);
   }
   const std::string summary = summary_of(arguments, query, *planned);

@@ -233,6 +233,8 @@ def test_users_are_restored_but_not_nodes_or_invitations(make_cluster: MakeClust
         command = [str(COMMAND), *arguments, "-f", str(credentials)]
         return subprocess.run(command, cwd=old.root, capture_output=True, check=False)
 
+    empty = as_reader("diff", "--since", "1h", "--user", "raeder")
+    assert empty.returncode == 0 and b"was not checked" in empty.stderr
     assert as_reader("backup", "stolen").returncode == REFUSED
     file = back_up(old)
     new.json("restore", file)
