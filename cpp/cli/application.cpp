@@ -71,6 +71,14 @@ bool prints_items(const Command& command) {
       name);
 }
 
+// Follows the exit code for "no quorum". `lock` and `elect` pass on the code of another program,
+// and `up`, `upgrade` and `verify` also use it for the state of files.
+void hint_at_status(const Command& command) {
+  const std::set<std::string> exempt{"status", "lock", "elect", "up", "upgrade", "verify"};
+  if (exempt.contains(command.path().at(1))) return;
+  say("`paxledger status` shows which nodes need attention");
+}
+
 void add_all_commands(CommandLine& line) {
   add_cluster_commands(line);
   add_join_commands(line);
@@ -142,7 +150,9 @@ int parse_and_run(const std::vector<std::string>& arguments) {
   };
   try {
     const auto code = line.actions.at(&command)(common);
-    return static_cast<int>(code ? *code : fail(code.error()));
+    const ExitCode ended = code ? *code : fail(code.error());
+    if (ended == ExitCode::no_quorum && !common.json()) hint_at_status(command);
+    return static_cast<int>(ended);
   } catch (const std::filesystem::filesystem_error& error) {  // a folder that may not be read
     return static_cast<int>(fail({ErrorCode::io, error.what()}));
   }

@@ -144,6 +144,18 @@ void mark_locked_fronts(const Connection& connection, std::vector<NodeReport>& n
   for (NodeReport& node : nodes) node.is_front_locked = has_front(node);
 }
 
+// A node that runs as a service has no pid file, so it counts as stopped even while it answers.
+void hint_at_halted_nodes(const std::vector<NodeReport>& nodes) {
+  const auto any_is = [&nodes](std::string_view state) {
+    return std::ranges::any_of(nodes, [state](const NodeReport& node) {
+      return !node.is_reachable && node.process == state;
+    });
+  };
+  if (any_is("stopped"))
+    say("To start stopped nodes, run `paxledger up`, or start their service if they have one.");
+  if (any_is("paused")) say("To resume paused nodes, run `paxledger fault heal`.");
+}
+
 Result<ExitCode> show_status(const CommonOptions& options, Connection& connection) {
   auto nodes = node_status(connection);
   mark_locked_fronts(connection, nodes);
@@ -167,6 +179,10 @@ Result<ExitCode> show_status(const CommonOptions& options, Connection& connectio
   print(options, json,
         status_table(connection, nodes, health) + "\n" + upkeep_text(health.upkeep) +
             disk_text(nodes) + version + escape_message(health.summary()));
+  if (!options.json()) {
+    std::cout.flush();
+    hint_at_halted_nodes(nodes);
+  }
   return std::ranges::any_of(nodes, &NodeReport::is_ready) ? ExitCode::ok : ExitCode::no_quorum;
 }
 

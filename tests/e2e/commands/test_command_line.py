@@ -167,9 +167,11 @@ def test_without_a_majority_a_write_says_who_answered_what(lab: Cluster) -> None
     put = lab.command("put", "k", "w", "--timeout", "1s")
     assert put.returncode == NO_QUORUM, put
     assert "cannot connect to " in put.stderr and "no quorum" in put.stderr
-    assert put.stderr.endswith("nothing was written\n"), put.stderr
+    assert "nothing was written\n`paxledger status` shows" in put.stderr, put.stderr
     assert lab.json("get", "k", "--timeout", "1s", code=NO_QUORUM)["error"] == "no quorum"
-    assert lab.command("status").returncode == NO_QUORUM
+    shown = lab.command("status")
+    assert shown.returncode == NO_QUORUM
+    assert "`paxledger up`" in shown.stderr and "`paxledger status`" not in shown.stderr
     lab.json("fault", "heal")
     assert lab.json("get", "k")["value"] == "v"
 
