@@ -196,7 +196,10 @@ void mention_accounts(const config::Configuration& configuration, Json& json, st
     if (!matters) continue;
     json["etcd"].push_back(owner.json());
     if (owner.key == caller && owner.authentication == Authentication::off) {
-      text += "\nIf you serve etcd's clients: a front without a prefix has authentication off";
+      text +=
+          "\nThis matters only if you serve etcd's clients, now or later: an etcd front whose user "
+          "has no prefix has authentication off, so it asks for no password. docs/guide/etcd.md "
+          "says how to turn it on";
     } else {
       text += "\n" + owner.text();
     }
@@ -204,7 +207,7 @@ void mention_accounts(const config::Configuration& configuration, Json& json, st
   if (!users.empty() && configuration.has_keys()) {
     text += fmt::format(
         "\nThese users can connect, even if you had removed them later: {}. In their credentials, "
-        "keep the line `secret:`, and replace the rest by {}",
+        "keep the line `secret:`, and replace the rest with the contents of {}",
         fmt::join(users, ", "), escape_message(configuration.nodes_file().string()));
   }
   if ((has_passwords || !users.empty()) && !configuration.has_keys()) {

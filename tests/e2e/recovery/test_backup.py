@@ -237,7 +237,9 @@ def test_users_are_restored_but_not_nodes_or_invitations(make_cluster: MakeClust
     assert empty.returncode == 0 and b"was not checked" in empty.stderr
     assert as_reader("backup", "stolen").returncode == REFUSED
     file = back_up(old)
-    new.json("restore", file)
+    restored = new.command("restore", file)
+    assert restored.returncode == 0, restored
+    assert "only if you serve etcd" in restored.stdout and "the contents of" in restored.stdout
     assert new.json("user", "list") == users
     assert len(new.json("member", "list")["members"]) == 1
     secret = credentials.read_text().partition("cluster:")[0]
