@@ -234,6 +234,10 @@ void Dispatcher::refused_by_other_cluster(std::size_t endpoint, const wire::Repl
     std::string message = options_.endpoints[endpoint] + " is node " +
                           std::to_string(packet.node.value()) + " of another cluster than " + meant;
     if (value != nullptr && !value->message.empty()) message += ": " + value->message;
+    message += options_.secret_key.empty()
+                   ? ". Check the address, or use the cluster.yaml of that cluster"
+                   : ". After a restore, keep the line `secret:` of the credentials, and replace "
+                     "the rest with the contents of the new data/nodes.yaml";
     found_other_cluster(endpoint, wire::id_of(reply), message, now);
   }
 }

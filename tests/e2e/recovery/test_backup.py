@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import re
 import struct
 import subprocess
 import sys
@@ -245,6 +246,9 @@ def test_users_are_restored_but_not_nodes_or_invitations(make_cluster: MakeClust
     secret = credentials.read_text().partition("cluster:")[0]
     credentials.write_text(secret + (new.data_dir / "nodes.yaml").read_text())
     assert as_reader("get", "alice").stdout == b"555-0100\n"
+    nodes = (new.data_dir / "nodes.yaml").read_text()
+    credentials.write_text(secret + re.sub(r"(?m)^cluster: .*", "cluster: earlier", nodes))
+    assert b"keep the line `secret:`" in as_reader("get", "alice").stderr
 
     new.json("down")
     new.data_dir.rename(new.root / "lost")
