@@ -164,9 +164,14 @@ Result<ExitCode> run_restore(const CommonOptions& options, const BackupArguments
   ASSIGN_OR_RETURN(cluster, local_cluster(options));
   const config::Configuration& configuration = cluster->configuration();
   if (const auto unused = backup::check_unused(*cluster); !unused) {
-    if (unused.error().code == ErrorCode::bad_request)
-      say("to bring keys back into a running cluster: `paxledger undo --prefix P --backup FILE`");
-    return unused.error();
+    const ExitCode code = report(options, unused.error());
+    if (unused.error().code == ErrorCode::bad_request) {
+      say(
+          fmt::format("To keep this cluster instead, and bring back only some keys, {}run "
+                      "`paxledger undo --prefix P --backup FILE`",
+                      cluster->is_running() ? "" : "start it if it is stopped, and "));
+    }
+    return code;
   }
   ASSIGN_OR_RETURN(file, net::InputFile::open(arguments.file));
   RETURN_IF_ERROR(file.keep());

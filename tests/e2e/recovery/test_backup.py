@@ -152,6 +152,7 @@ def test_a_restored_cluster_has_the_data_and_higher_revisions(
     assert new.command("down").returncode == 0
     again = new.command("restore", file)
     assert again.returncode == REFUSED and "never overwrites" in again.stderr
+    assert "start it if it is stopped" in again.stderr.splitlines()[-1]
 
     second = make_cluster(1, settings="archive_dir: old\n")
     (second.root / "old/node-1/1.blocks").mkdir(parents=True)
