@@ -5,14 +5,11 @@
 
 #include "base/try.hpp"
 #include "cli/history/difference_list.hpp"
+#include "cli/history/empty_hints.hpp"
 #include "cli/history/past_options.hpp"
 #include "client/keys/activity.hpp"
 
 namespace paxledger::cli {
-
-// Defined in empty_hints.cpp.
-void hint_at_unknown_user(const Connection& connection, const std::string& name);
-
 namespace {
 
 struct ActivityArguments {

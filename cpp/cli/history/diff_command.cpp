@@ -9,10 +9,6 @@
 #include "client/keys/diff.hpp"
 
 namespace paxledger::cli {
-
-// Defined in empty_hints.cpp.
-void hint_at_unknown_user(const Connection& connection, const std::string& name);
-
 namespace {
 
 struct DiffArguments {

@@ -36,7 +36,6 @@ Result<bool> is_present_user(const Connection& connection, std::string_view name
 
 }  // namespace
 
-// An unknown name is no error, because removed users and those of etcd fronts have a history too.
 void hint_at_unknown_user(const Connection& connection, const std::string& name) {
   const auto is_present = is_present_user(connection, name);
   if (!is_present) {
