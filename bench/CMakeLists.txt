@@ -13,3 +13,9 @@ add_executable(paxledger_coordination EXCLUDE_FROM_ALL coordination.cpp)
 target_link_libraries(paxledger_coordination PRIVATE paxledger_options paxledger::client)
 set_target_properties(paxledger_coordination PROPERTIES RUNTIME_OUTPUT_DIRECTORY
                       ${PROJECT_BINARY_DIR}/bench)
+
+# For bench/clients.py.
+add_executable(paxledger_echo EXCLUDE_FROM_ALL echo.cpp)
+target_link_libraries(paxledger_echo PRIVATE paxledger_options paxledger::zmq)
+set_target_properties(paxledger_echo PROPERTIES RUNTIME_OUTPUT_DIRECTORY
+                      ${PROJECT_BINARY_DIR}/bench)

@@ -9,6 +9,7 @@ import statistics
 import subprocess
 import time
 from collections.abc import Mapping, Sequence
+from pathlib import Path
 from typing import Any
 
 from clusters import ROOT
@@ -40,6 +41,14 @@ def spread(values: Sequence[float]) -> str:
     return middle if len(values) == 1 else f"{middle} [{low} … {high}]"
 
 
+def save_json(name: str, found: Mapping[str, Any]) -> Path:
+    """Write a JSON file, and return its path."""
+    FOLDER.mkdir(parents=True, exist_ok=True)
+    path = FOLDER / f"{name}-{time.strftime('%Y%m%d-%H%M%S')}.json"
+    path.write_text(json.dumps(found, indent=1) + "\n", encoding="utf-8")
+    return path
+
+
 def save(name: str, found: Mapping[str, Any], curves: Mapping[str, Curves]) -> None:
     """Write a JSON file, and a plot with two panels for each title of `curves`."""
     import matplotlib
@@ -47,9 +56,7 @@ def save(name: str, found: Mapping[str, Any], curves: Mapping[str, Curves]) -> N
     matplotlib.use("Agg")
     from matplotlib import pyplot
 
-    FOLDER.mkdir(parents=True, exist_ok=True)
-    path = FOLDER / f"{name}-{time.strftime('%Y%m%d-%H%M%S')}.json"
-    path.write_text(json.dumps(found, indent=1) + "\n", encoding="utf-8")
+    path = save_json(name, found)
 
     size = (9, 3 * len(curves))
     figure, rows = pyplot.subplots(

@@ -17,6 +17,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -27,7 +28,7 @@ import (
 var (
 	endpoints   = flag.String("endpoints", "127.0.0.1:2379", "addresses, separated by commas")
 	user        = flag.String("user", "", "to log in as, with the password \"secret\"")
-	workload    = flag.String("workload", "put", "put, get, mixed (half of each), txn, update or range; fill only writes each key once")
+	workload    = flag.String("workload", "put", "put, get, mixed (half of each), txn, update or range; fill only writes each key once; idle only holds leases and watches")
 	connections = flag.Int("connections", 16, "number of connections")
 	outstanding = flag.Int("outstanding", 64, "requests that are pending at any time")
 	valueBytes  = flag.Int("value-bytes", 256, "size of a value")
@@ -36,6 +37,7 @@ var (
 	duration    = flag.Duration("duration", 10*time.Second, "time of the measurement")
 	timeout     = flag.Duration("timeout", 30*time.Second, "time for a request and its repetitions")
 	attempt     = flag.Duration("attempt", time.Minute, "time until a request is repeated")
+	progress    = flag.Bool("progress", false, "report the completed requests every second")
 )
 
 func check(err error) {
@@ -172,6 +174,10 @@ func main() {
 		fill()
 		return
 	}
+	if *workload == "idle" {
+		idle()
+		return
+	}
 	clients := make([]*clientv3.Client, *connections)
 	for i := range clients {
 		clients[i] = connect()
@@ -196,6 +202,10 @@ func main() {
 	}
 
 	fmt.Fprintf(os.Stderr, "%6.1f s  the load begins\n", 0.0)
+	var unreported atomic.Int64
+	if *progress {
+		go reportEverySecond(&unreported)
+	}
 	begin := time.Now().Add(*warmUp)
 	end := begin.Add(*duration)
 	processorAtBegin := make(chan float64, 1)
@@ -217,6 +227,9 @@ func main() {
 				check(many(client, random.Intn(*keys), value))
 			} else {
 				check(request(client, key(random.Intn(*keys)), what))
+			}
+			if *progress {
+				unreported.Add(1)
 			}
 			now := time.Now()
 			if now.Before(begin) {
