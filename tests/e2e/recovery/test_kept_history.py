@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import struct
-import subprocess
+import tarfile
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -97,7 +97,9 @@ def test_the_stored_sample_answers_and_an_edited_one_is_not_believed(
     make_cluster: MakeCluster, tmp_path: Path
 ) -> None:
     sample = ROOT / "tests/releases/history-2/backup-kept-history.tar.xz"
-    subprocess.run(["tar", "-xf", sample, "-C", tmp_path], check=True)
+    with tarfile.open(sample) as archive:
+        archive.extraction_filter = getattr(tarfile, "data_filter", None)
+        archive.extractall(tmp_path)
     tool, file = make_cluster(1), tmp_path / "data.backup"
     keys = ["--keys", tmp_path / "cluster.pub"]
     history = ["history", "owner", "--after", 1, "--backup", file, *keys]
