@@ -44,6 +44,7 @@ from clients_window import (
 from clusters import ROOT, Load, Paxledger, System
 
 THREADS_PER_IDLE_CLIENT = 5  # A client with a lease and a watch can have so many.
+FAILURES = "FAILURES"  # The title of a table of failed systems begins with this.
 
 Options = argparse.Namespace
 Measurements = Iterator[tuple[str, Candidate, Figures]]  # The text names the load.
@@ -207,7 +208,7 @@ def idle(candidates: list[Candidate], options: Options) -> Measurements:
     if failed:
         for database, rounds in completed.items():
             figures: Figures = {f"completed rounds of {options.rounds}": rounds}
-            yield f"FAILURES with {options.idle_clients:,} idle clients", database, figures
+            yield f"{FAILURES} with {options.idle_clients:,} idle clients", database, figures
 
 
 def upkeep(candidates: list[Candidate], options: Options) -> Measurements:
@@ -344,6 +345,8 @@ def measure_parts(candidates: list[Candidate], options: Options) -> None:
             print(f"\nWritten to {results.save_json('clients', found).relative_to(ROOT)}")
     if not tables:
         sys.exit("none of these parts applies to these systems")
+    if any(title.startswith(FAILURES) for title in tables):
+        sys.exit(f"a system has failed; see the table {FAILURES}")
 
 
 def main() -> None:

@@ -11,7 +11,7 @@ import pytest
 from cluster import ROOT
 
 sys.path.insert(0, str(ROOT / "bench"))
-from clients import idle, markdown, shares  # noqa: E402
+from clients import PARTS, Options, idle, markdown, measure_parts, shares  # noqa: E402
 from clients_systems import Build, slow_build_reason, slow_symbols_reason  # noqa: E402
 from clients_window import Report, Usage, completed_at, reported_count, running  # noqa: E402
 
@@ -94,3 +94,13 @@ def test_a_failed_generator_shows_its_output_and_ends_the_others():
     with pytest.raises(RuntimeError, match="\nno leader"), running(commands):
         pass
     assert set(psutil.Process().children()) <= before
+
+
+def test_a_failed_system_fails_the_run_after_its_tables(monkeypatch, capsys, tmp_path):
+    failure = ("FAILURES with 9 idle clients", Options(name="weak"), {"completed rounds of 1": 0})
+    monkeypatch.setitem(PARTS, "idle", lambda *_: [failure])
+    monkeypatch.setattr("results.FOLDER", tmp_path)
+    monkeypatch.setattr("clients.ROOT", tmp_path)
+    with pytest.raises(SystemExit, match="a system has failed"):
+        measure_parts([], Options(parts=["idle"]))
+    assert "weak" in capsys.readouterr().out
