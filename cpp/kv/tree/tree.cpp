@@ -261,6 +261,8 @@ Tree::Cursor Tree::seek(std::string_view from) const {
 
 std::optional<Entry> Tree::Cursor::next() {
   if (subtrees_.empty()) return std::nullopt;
+  // A null is an inner node that walk() did not have to make. A subtree always follows it.
+  for (; subtrees_.back() == nullptr; subtrees_.pop_back()) ++steps_;
   const TreeNode* at = subtrees_.back();
   subtrees_.pop_back();
   for (; !at->is_leaf(); at = at->child(first_side_).get()) {
@@ -269,7 +271,8 @@ std::optional<Entry> Tree::Cursor::next() {
     ++steps_;
   }
   // What was prefetched some steps ago has arrived, and names what to load next.
-  if (const TreeNode* later = subtrees_.size() < 2 ? at : subtrees_.end()[-2]; !later->is_leaf()) {
+  const TreeNode* const later = subtrees_.size() < 2 ? nullptr : subtrees_.end()[-2];
+  if (later != nullptr && !later->is_leaf()) {
     later->child(0)->prefetch();
     later->child(1)->prefetch();
   }

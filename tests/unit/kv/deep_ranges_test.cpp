@@ -32,6 +32,54 @@ TEST_F(DeepRanges, EndAViewSoonAfterTheLimit) {
   }
 }
 
+// Released cluster versions refuse commands by these counts, so they must never change.
+TEST_F(DeepRanges, CountTheWorkOfReleasedVersions) {
+  struct Case {
+    Keys range;
+    bool reverse;
+    std::uint64_t levels;
+    std::uint64_t steps;
+  };
+  const std::vector<Case> cases{
+      {{"d/", keys.back()}, false, 1071, 3},
+      {{"d/", keys.back()}, true, 2139, 1198},
+      {{"d", "e"}, true, 2140, 1199},
+      {{keys[300], keys[900]}, false, 946, 3},
+      {{keys[300], keys[900]}, true, 1415, 599},
+      {{keys[700], ""}, true, 3084, 499},
+      {{"", keys[500]}, true, 742, 499},
+      {{"e", "f"}, false, 2142, 0},
+  };
+  Tree tree;
+  for (const std::string& key : keys) tree.put({key, ""});
+  for (const Case& each : cases) {
+    const Step step{.keys = each.range, .reverse = each.reverse, .count = true, .limit = 2};
+    const ReadWork work = evaluate(times(1, step).encode(), tree, 0).work;
+    EXPECT_EQ(work.levels, each.levels);
+    EXPECT_EQ(work.steps, each.steps);
+  }
+
+  EXPECT_EQ(evaluate(times(233, counting).encode(), tree, 0).result.code, ErrorCode::ok);
+  const Viewed refused = evaluate(times(234, counting).encode(), tree, 0);
+  EXPECT_EQ(refused.result.code, ErrorCode::too_large);
+  EXPECT_EQ(refused.work.levels, 250'614U);
+}
+
+TEST(RangeCursor, CountsTheStepsOfReleasedVersions) {
+  using Counts = std::vector<std::size_t>;
+  Tree tree;
+  for (int i = 0; i < 100; ++i) tree.put({std::to_string(i), ""});
+  const auto steps_at_each_key = [&tree](bool reverse) {
+    Counts steps;
+    for (auto cursor = tree.walk({"23", "36"}, reverse); cursor.next();) {
+      steps.push_back(cursor.steps());
+    }
+    return steps;
+  };
+  EXPECT_EQ(steps_at_each_key(false), (Counts{3, 5, 5, 6, 6, 7, 7, 8, 11, 11, 12, 12, 13, 13}));
+  EXPECT_EQ(steps_at_each_key(true), (Counts{4, 4, 6, 6, 7, 7, 7, 9, 9, 12, 12, 13, 13, 13}));
+}
+
 TEST_F(DeepRanges, AreRefusedInCommandsFromVersion3On) {
   EXPECT_EQ(machine.run(times(300, counting).then(marking)).code, ErrorCode::ok);
   machine.apply({RaiseVersion{Version(3)}});
