@@ -15,8 +15,6 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-constexpr std::uint64_t kBytesPerRelease = std::uint64_t{64} << 20;
-
 }  // namespace
 
 BlockThread::BlockThread(Disk& disk, std::unique_ptr<BlockStore> store, BlockThreadOptions options,
@@ -160,21 +158,13 @@ void BlockThread::run() {
   ::pthread_setname_np(::pthread_self(), "blocks");
   while (wait_for_tasks()) {
     run_tasks();
+    // In a node without writes, the ticks of the upkeep lead here.
+    if (memory_release_.take_if_due(Clock::now(), counters_.bytes)) ::malloc_trim(0);
     if (!dirty_) continue;
-    const bool quiet = Clock::now() >= dirty_since_ + options_.sync_interval;
-    if (quiet || store_->unsynced_bytes() >= options_.sync_bytes) sync_store();
-    if (quiet) release_memory();
+    const bool is_old = Clock::now() >= dirty_since_ + options_.sync_interval;
+    if (is_old || store_->unsynced_bytes() >= options_.sync_bytes) sync_store();
   }
   if (!has_failed() && dirty_) sync_store();
-}
-
-// Returns free memory of the allocator to the system, which matters after catching up. This takes
-// milliseconds, so do it when there is little to do.
-void BlockThread::release_memory() {
-  const std::uint64_t written = counters_.bytes;
-  if (written - released_at_ < kBytesPerRelease) return;
-  released_at_ = written;
-  ::malloc_trim(0);
 }
 
 bool BlockThread::run_task(Append& task) {

@@ -19,6 +19,7 @@
 #include "base/time.hpp"
 #include "ledger/block.hpp"
 #include "storage/blocks/block_store.hpp"
+#include "storage/blocks/memory_release.hpp"
 #include "storage/disk/fatal.hpp"
 #include "storage/disk/sync_counters.hpp"
 
@@ -106,7 +107,6 @@ class BlockThread {
   bool run_task(Sync& task);
   bool run_task(Quarantine& task);
   void sync_store();
-  void release_memory();
   [[nodiscard]] bool has_failed();
   void fail(const Error& error);
 
@@ -130,7 +130,7 @@ class BlockThread {
   bool failed_ = false;
   bool dirty_ = false;  // used by the writer only
   std::chrono::steady_clock::time_point dirty_since_;
-  std::uint64_t released_at_ = 0;  // of counters_.bytes; used by the writer only
+  MemoryRelease memory_release_;
 
   std::thread writer_;
 };
