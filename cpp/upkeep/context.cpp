@@ -34,6 +34,18 @@ Height Context::first_to_keep() const {
   return std::max({situation.mark.first, pruned_below, first_by_policy_});
 }
 
+bool Context::is_urgent() const {
+  // The next snapshot and the next base must fit.
+  const std::uint64_t room = options.reserve_bytes + 2 * situation.data_bytes;
+  const bool lacks_room = situation.is_disk_full || status.free_bytes < room;
+  const bool is_asked_to_prune = situation.mark.asked_at > status.pruned;
+  // A snapshot that has only failed leaves the earlier ones as they were.
+  const bool has_loss = snapshot_wanted_above && status.snapshot_error.empty();
+  // Neither a start nor a peer could use a snapshot whose next block is pruned.
+  const bool lacks_snapshot = has_loss || snapshots.newest().next() < blocks.first();
+  return lacks_room || is_asked_to_prune || lacks_snapshot || situation.is_catching_up;
+}
+
 void Context::run_chores() {
   has_news_ = true;
   while (blocks.failure() == nullptr && std::exchange(has_news_, false)) {

@@ -6,7 +6,6 @@
 //   while (!condition) co_await context.next_event();
 #pragma once
 
-#include <atomic>
 #include <functional>
 #include <type_traits>
 #include <vector>
@@ -16,6 +15,7 @@
 #include "storage/blocks/detached_blocks.hpp"
 #include "upkeep/host.hpp"
 #include "upkeep/inputs.hpp"
+#include "upkeep/pace.hpp"
 #include "upkeep/task.hpp"
 
 namespace paxledger::upkeep {
@@ -44,8 +44,8 @@ class Context {
 
   Situation situation;
   std::uint64_t ticks = 0;
-  Status status;                                  // Each chore keeps its own fields up to date.
-  std::atomic<std::uint64_t> appended_bytes = 0;  // Jobs read it to set their pace.
+  Status status;    // Each chore keeps its own fields up to date.
+  SharedPace pace;  // Jobs use it too.
   std::optional<Instant> appended_at;
   std::optional<history::State> offered_state;
 
@@ -53,6 +53,7 @@ class Context {
   Height first_wanted;     // Pruning waits for the base before this block.
   Height pruned_below{1};  // What was pruned below it is not copied again.
   bool writes_base = false;
+  Duration base_waited{0};          // The last attempt to write one waited so long for the pace.
   std::optional<Error> base_error;  // of the last attempt to write one
   // Pruning removes the files below the first block, and a copy adds some. They take turns.
   bool is_changing_old_files = false;
@@ -63,6 +64,8 @@ class Context {
   [[nodiscard]] Height first_to_keep() const;
   // Call it when the time or the block files have changed.
   void apply_policy() { first_by_policy_ = blocks.first_by_policy(situation.wall); }
+  // Tells whether the disk, an operator or a peer cannot wait for paced chores.
+  [[nodiscard]] bool is_urgent() const;
 
   // --- waiting
 

@@ -37,7 +37,7 @@ class Host {
   virtual Result<void> pause(Lane lane, Duration time) = 0;
   // Lets other threads use the processor.
   virtual void yield() = 0;
-  // Whether the node hashes its state just now, which is more urgent than a snapshot.
+  // Whether the node hashes its state just now, which is more urgent than the chores.
   [[nodiscard]] virtual bool is_signer_busy() const = 0;
 
   virtual void run(Job job) = 0;

@@ -1,5 +1,7 @@
 #include "upkeep/inputs.hpp"
 
+#include <algorithm>
+
 namespace paxledger::upkeep {
 
 Situation Situation::of(const engine::Replica& replica, Instant now, Timestamp wall) {
@@ -10,7 +12,14 @@ Situation Situation::of(const engine::Replica& replica, Instant now, Timestamp w
                       .mark = kv::PruneMark::of(state.tree()),
                       .quorum = replica.membership().quorum_size(),
                       .is_catching_up = status.repairing,
-                      .is_disk_full = status.disk_full};
+                      .is_disk_full = status.disk_full,
+                      .taken_at = now,
+                      .voters = status.voters.size(),
+                      .data_bytes = status.data_bytes};
+  if (std::ranges::count(status.voters, status.self) > 0) {
+    const auto is_lower = [&status](NodeId voter) { return voter < status.self; };
+    situation.rank = static_cast<std::size_t>(std::ranges::count_if(status.voters, is_lower));
+  }
   // Programs of earlier versions cannot read compressed files, and refuse the directory by now.
   situation.may_compress = state.version() >= Version(3) && !status.disk_full;
   for (const engine::PeerStatus& peer : status.peers) {

@@ -58,6 +58,10 @@ struct Situation {
   bool is_catching_up = true;  // The replica lacks recent blocks, or does not vote yet.
   bool is_disk_full = false;
   bool may_compress = false;
+  Instant taken_at;  // The wall clock showed `wall` then.
+  std::size_t voters = 0;
+  std::optional<std::size_t> rank;  // So many voters have a lower id. Only a voter has a rank.
+  std::uint64_t data_bytes = 0;     // The keys and values take so much memory.
 
   [[nodiscard]] static Situation of(const engine::Replica& replica, Instant now, Timestamp wall);
 };

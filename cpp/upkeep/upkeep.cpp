@@ -120,6 +120,7 @@ void Upkeep::tick(Situation situation) {
   chores_->peers.follow_situation();
   chores_->answerer.drop_unused();
   chores_->snapshotter.ask_if_needed();
+  context.pace.follow(context.situation, context.is_urgent());
   chores_->scrubber.renew_log_if_due();
   if (chores_->tasks.empty()) chores_->start();
   context.run_chores();
@@ -131,8 +132,8 @@ Result<void> Upkeep::add(kv::BlockRecord record) {
   auto added = context.history.add(std::move(record));
   if (!added && added.error().code != ErrorCode::disk_full) return added;
   if (context.history.last() < context.blocks.height()) return {};
-  context.appended_bytes = context.blocks.appended_bytes();
   context.appended_at = context.host.now();
+  context.pace.note_write(*context.appended_at, context.blocks.appended_bytes());
   if (!context.detached.entries().empty()) context.run_chores();
   return {};
 }

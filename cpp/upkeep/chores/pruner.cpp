@@ -4,7 +4,6 @@
 #include "storage/blocks/pruning.hpp"
 #include "storage/disk/height_files.hpp"
 #include "storage/recovery/quarantine.hpp"
-#include "upkeep/chores/snapshotter.hpp"
 
 namespace paxledger::upkeep {
 namespace {
@@ -28,8 +27,10 @@ Pruner::Pruner(Context& context)
 // A step costs about as much as a piece of a snapshot. Later steps do not count, so that a large
 // backlog is pruned without pauses: the next snapshot waits for it.
 storage::Pace Pruner::pace() const {
-  return [pacer = SnapshotPacer(context_), steps = std::uint64_t{0}]() mutable {
-    return pacer.pause(std::min<std::uint64_t>(++steps, 1024) * storage::kSnapshotPieceBytes);
+  constexpr std::uint64_t kCountedStepsMax = 1024;
+  Pacer pacer(context_.host, context_.pace, Lane::snapshots);
+  return [pacer, steps = std::uint64_t{0}]() mutable {
+    return pacer.step(++steps <= kCountedStepsMax ? storage::kSnapshotPieceBytes : 0);
   };
 }
 

@@ -71,13 +71,26 @@ void Scrubber::set_pace() {
   bytes_per_second_ = std::max(kBytesPerSecondMin, bytes / seconds);
 }
 
-// Runs in jobs. It sleeps in slices, so that a request to verify does not wait for a scrub.
+// Runs in jobs. The scrub has a schedule of its own, which is far slower than that of a Pacer.
 Result<void> Scrubber::pause_for(std::uint64_t bytes) {
-  constexpr Duration kSlice = std::chrono::milliseconds(100);
+  constexpr Duration kLagMax = std::chrono::seconds(1);
   bytes_read_ += bytes;
   const std::chrono::duration<double> time(static_cast<double>(bytes) / bytes_per_second_);
-  for (auto left = std::chrono::duration_cast<Duration>(time); left > Duration(0) && !hurries_;
-       left -= kSlice) {
+  const auto rest = std::chrono::duration_cast<Duration>(time);
+  const Duration made_up = std::min(rest, lag_);
+  lag_ -= made_up;
+  context_.pace.note_step(context_.host.now(), Duration(0), bytes);
+  RETURN_IF_ERROR(sleep(rest - made_up));
+  if (hurries_ || lag_ >= kLagMax) return {};
+  const Duration wait = context_.pace.time_to_turn(context_.host.now());
+  lag_ += wait;
+  return sleep(wait);
+}
+
+// It sleeps in slices, so that a request to verify does not wait for a scrub.
+Result<void> Scrubber::sleep(Duration time) {
+  constexpr Duration kSlice = std::chrono::milliseconds(100);
+  for (Duration left = time; left > Duration(0) && !hurries_; left -= kSlice) {
     RETURN_IF_ERROR(context_.host.pause(Lane::scrub, std::min(left, kSlice)));
   }
   return context_.host.pause(Lane::scrub, Duration(0));

@@ -28,6 +28,7 @@ class Scrubber {
   [[nodiscard]] bool is_mending() const;
   Task<bool> check_all(FileChecks& checks, bool is_scrub);
   Result<void> pause_for(std::uint64_t bytes);
+  Result<void> sleep(Duration time);
   void set_pace();
   void add_holes(storage::VerifyReport& report) const;
 
@@ -44,6 +45,7 @@ class Scrubber {
   std::atomic<bool> hurries_ = false;
   std::atomic<std::uint64_t> bytes_read_;
   double bytes_per_second_ = 1;
+  Duration lag_{0};  // Waits for a turn have cost so much, which shorter pauses make up for.
 };
 
 }  // namespace paxledger::upkeep

@@ -2,22 +2,8 @@
 
 #include "engine/checkpoints/snapshot.hpp"
 #include "storage/recovery/quarantine.hpp"
-#include "upkeep/chores/snapshot_pace.hpp"
 
 namespace paxledger::upkeep {
-
-Result<void> SnapshotPacer::pause(std::uint64_t bytes_done) {
-  Host& host = context_.host;
-  const auto elapsed_us = (host.now() - began_) / std::chrono::microseconds(1);
-  const auto time = snapshot_pause(bytes_done, context_.appended_bytes - appended_,
-                                   static_cast<std::uint64_t>(elapsed_us), host.is_signer_busy());
-  hurries_ = time.count() == 0;
-  return host.pause(Lane::snapshots, time);
-}
-
-void SnapshotPacer::yield() {
-  if (!hurries_) context_.host.yield();
-}
 
 void Snapshotter::ask_if_needed() {
   // A prune is carried out once both snapshots are newer than its command.
@@ -40,16 +26,16 @@ void Snapshotter::ask_if_needed() {
 Result<std::uint64_t> Snapshotter::write(engine::StateCopy copy) {
   const Height height = copy.height();
   engine::SnapshotEncoder encoder(std::move(copy), context_.options.snapshot_piece_bytes);
-  SnapshotPacer pacer(context_);
-  std::uint64_t written = 0;
+  Pacer pacer(context_.host, context_.pace, Lane::snapshots);
+  std::uint64_t piece_bytes = 0;
   const auto next = [&] {
     auto piece = encoder.next([&pacer] { pacer.yield(); });
-    if (piece) written += piece->size();
+    if (piece) piece_bytes = piece->size();
     return piece;
   };
   const auto pace = [&]() -> Result<void> {
     if (!encoder.is_intact()) return Error{ErrorCode::damaged, "the memory is corrupt"};
-    return pacer.pause(written);
+    return pacer.step(piece_bytes);
   };
   return context_.snapshots.write(height, next, pace);
 }

@@ -24,22 +24,4 @@ class Snapshotter {
   std::optional<Instant> failed_at_;
 };
 
-// Paces work in the lane of snapshots that begins now (upkeep/chores/snapshot_pace.hpp).
-class SnapshotPacer {
- public:
-  explicit SnapshotPacer(Context& context)
-      : context_(context), began_(context.host.now()), appended_(context.appended_bytes) {}
-
-  // Errors: shutting_down.
-  Result<void> pause(std::uint64_t bytes_done);
-  // Linux lets a running thread keep its processor for milliseconds, whatever its priority.
-  void yield();
-
- private:
-  Context& context_;
-  Instant began_;
-  std::uint64_t appended_;
-  bool hurries_ = false;
-};
-
 }  // namespace paxledger::upkeep

@@ -19,7 +19,10 @@ class BaseBuilder {
         height_(height),
         source_(height),
         writer_(context.disk, history_.directory(), height),
-        nodes_(peers.reachable()) {}
+        nodes_(peers.reachable()),
+        pacer_(context.host, context.pace, Lane::repair) {}
+
+  [[nodiscard]] Duration waited() const { return pacer_.waited(); }
 
   Task<Outcome> run() {
     if (height_ > Height(0)) {
@@ -29,7 +32,9 @@ class BaseBuilder {
     }
     const bool was_damaged = history_.is_base_damaged();
     CO_RETURN_IF_ERROR(history_.use_base(height_));
-    const auto remove = [this] { return remove_other_bases(); };
+    storage::Pace pace;
+    if (may_wait()) pace = [this] { return pacer_.step(storage::kSnapshotPieceBytes); };
+    const auto remove = [&] { return remove_other_bases(pace); };
     CO_RETURN_IF_ERROR(co_await context_.run(Lane::repair, remove));
     CO_RETURN_IF_ERROR(history_.set_base_doubts(doubts_));
 
@@ -43,6 +48,13 @@ class BaseBuilder {
   using Item = history::BaseSource::Item;
   using State = OldValues::State;
   using Votes = std::map<NodeId, OldValues::Value>;
+
+  // A repair must not wait, whether it is this base or the next work of the mender.
+  [[nodiscard]] bool may_wait() const {
+    return std::ranges::none_of(context_.status.holes, [](const Hole& hole) {
+      return hole.part == Hole::Part::base || hole.state == Hole::State::filling;
+    });
+  }
 
   Task<> write() {
     const auto begin = [this] { return writer_.begin(); };
@@ -101,7 +113,14 @@ class BaseBuilder {
       std::string entries;
       for (Item& item : rest.first(count)) entries += std::exchange(item.entry, std::string());
       rest = rest.subspan(count);
-      const auto add = [&] { return writer_.add(entries); };
+      const bool waits = rest.empty() && may_wait();
+      // While a copy of the state exists, each write must copy its path in the tree.
+      if (waits && context_.pace.time_to_turn(context_.host.now()) > Duration(0)) state_.reset();
+      // The step includes the reading in the thread of the Upkeep, which must not sleep.
+      const auto add = [&]() -> Result<void> {
+        RETURN_IF_ERROR(writer_.add(entries));
+        return waits ? pacer_.timed_step() : Result<void>();
+      };
       CO_RETURN_IF_ERROR(co_await context_.run(Lane::repair, add));
     } while (!rest.empty());
     co_return {};
@@ -206,14 +225,14 @@ class BaseBuilder {
   }
 
   // Runs as a job.
-  Result<void> remove_other_bases() const {
+  Result<void> remove_other_bases(const storage::Pace& pace) const {
     const std::string directory = context_.paths.history();
     ASSIGN_OR_RETURN(heights,
                      storage::list_heights(context_.disk, directory, history::kBaseSuffix));
     for (const Height other : heights) {
       if (other == height_) continue;
       RETURN_IF_ERROR(
-          storage::remove_steadily(context_.disk, history::base_path(directory, other), {}));
+          storage::remove_steadily(context_.disk, history::base_path(directory, other), pace));
     }
     return {};
   }
@@ -228,6 +247,7 @@ class BaseBuilder {
   std::vector<NodeId> nodes_;   // that still answer
   std::optional<history::State> state_;
   Instant state_time_;
+  Pacer pacer_;
 };
 
 }  // namespace
@@ -237,6 +257,7 @@ Task<Outcome> build_base(Context& context, Peers& peers, Height height) {
   context.writes_base = true;
   auto outcome = co_await builder.run();
   context.writes_base = false;
+  context.base_waited = builder.waited();
   context.base_error = outcome ? std::nullopt : std::optional(outcome.error());
   co_return outcome;
 }

@@ -37,7 +37,11 @@ Task<> Mender::run() {
     const auto outcome = co_await attempt(*need);
 
     const Instant now = context_.host.now();
-    if (need->cause == Need::Cause::pruning) next_base_at_ = now + kRestPerAttempt * (now - began);
+    if (need->cause == Need::Cause::pruning) {
+      // Waiting for the pace counts as rest, or it would make pruning rarer.
+      const Duration worked = now - began - context_.base_waited;
+      next_base_at_ = began + (1 + kRestPerAttempt) * worked;
+    }
     const bool is_progress = outcome && *outcome == Outcome::progress;
     if (is_progress) {
       ++steps_;
@@ -135,7 +139,8 @@ void Mender::note_setback(const Need& need, const Result<Outcome>& outcome, Inst
 
   // An attempt for a base writes all of it. So it rests for much longer than it took.
   const Instant now = context_.host.now();
-  const Duration took = need.part == Hole::Part::base ? now - began : Duration(0);
+  const Duration took =
+      need.part == Hole::Part::base ? now - began - context_.base_waited : Duration(0);
   const int factor = 1 << std::min(setback.count++, kPauseDoublingsMax);
   setback.changes = changes;
   setback.not_before = now + took;
