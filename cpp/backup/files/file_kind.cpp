@@ -7,7 +7,6 @@
 #include "backup/files/backup_file.hpp"
 #include "base/text.hpp"
 #include "client/proofs/answer.hpp"
-#include "client/proofs/increment_receipt.hpp"
 #include "client/proofs/receipt.hpp"
 #include "etcd/store/bolt_reader.hpp"
 

@@ -26,7 +26,6 @@
 #include "cli/recovery/backup_commands.hpp"
 #include "cli/terminal.hpp"
 #include "client/keys/block_reader.hpp"
-#include "client/proofs/increment_receipt.hpp"
 #include "client/proofs/receipt.hpp"
 #include "compat/old_directory.hpp"
 #include "engine/checkpoints/snapshot.hpp"

@@ -7,7 +7,6 @@
 
 #include "base/byte_reader.hpp"
 #include "base/try.hpp"
-#include "client/proofs/increment_receipt.hpp"
 #include "client/transport/async_calls.hpp"
 #include "client/transport/files.hpp"
 #include "client/transport/request.hpp"

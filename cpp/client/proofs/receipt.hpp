@@ -21,6 +21,10 @@ inline constexpr std::string_view kReceiptMagic = "paxledger/receipt/1\n";
 
 inline constexpr std::string_view kTransactionReceiptMagic = "paxledger/receipt/2\n";
 
+// The receipt of a transaction has version 3 if one of its writes is an increment, because readers
+// of version 2 take that step for damage.
+inline constexpr std::string_view kIncrementReceiptMagic = "paxledger/receipt/3\n";
+
 struct ProvenWrite {
   std::string key;    // empty for a transaction
   std::string value;  // of a transaction: its writes, which are well-formed
