@@ -11,7 +11,7 @@
 #include "base/try.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
-#include "cli/keys/load.hpp"
+#include "cli/load/load.hpp"
 #include "cli/terminal.hpp"
 #include "control/voters.hpp"
 

@@ -1,4 +1,4 @@
-#include "cli/keys/load.hpp"
+#include "cli/load/load.hpp"
 #include "client/keys/put_batch.hpp"
 #include "client/keys/reads.hpp"
 #include "kv/transactions/transaction_results.hpp"

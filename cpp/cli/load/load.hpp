@@ -15,7 +15,7 @@
 #include "base/prng.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
-#include "cli/keys/load_tally.hpp"
+#include "cli/load/load_tally.hpp"
 #include "client/transport/client.hpp"
 
 namespace paxledger::cli {

@@ -1,4 +1,4 @@
-#include "cli/keys/load_tally.hpp"
+#include "cli/load/load_tally.hpp"
 
 #include <algorithm>
 #include <chrono>
