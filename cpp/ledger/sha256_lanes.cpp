@@ -76,7 +76,9 @@ class Lane {
  public:
   [[nodiscard]] bool is_busy() const { return digest_ != nullptr; }
 
-  void begin(Lanes& lanes, std::size_t lane, std::string_view input, Digest& digest) {
+  void begin(Lanes& lanes, std::size_t lane, std::string_view domain, std::string_view input,
+             Digest& digest) {
+    domain_ = domain;
     input_ = input;
     digest_ = &digest;
     at_ = 0;
@@ -84,17 +86,18 @@ class Lane {
   }
 
   // Loads the next block of: domain, input, 0x80, zeros, and the length in bits (§5.1.1).
-  void load(Lanes& lanes, std::size_t lane, char domain) {
+  void load(Lanes& lanes, std::size_t lane) {
     std::array<char, kShaBlockBytes> padded;
     const char* block = padded.data();
-    const std::size_t length = 1 + input_.size();
-    if (at_ > 0 && at_ + kShaBlockBytes <= length) {
-      block = input_.data() + at_ - 1;
+    const std::size_t skip = domain_.size();
+    const std::size_t length = skip + input_.size();
+    if (at_ >= skip && at_ + kShaBlockBytes <= length) {
+      block = input_.data() + at_ - skip;
     } else {
       padded.fill('\0');
-      if (at_ == 0) padded[0] = domain;
-      if (at_ == 0) input_.copy(&padded[1], kShaBlockBytes - 1);
-      if (at_ > 0 && at_ < length) input_.copy(padded.data(), kShaBlockBytes, at_ - 1);
+      if (at_ < skip) padded[0] = domain_[0];
+      if (at_ == 0) input_.copy(&padded[skip], kShaBlockBytes - skip);
+      if (at_ > 0 && at_ < length) input_.copy(padded.data(), kShaBlockBytes, at_ - skip);
       if (at_ <= length && length < at_ + kShaBlockBytes) padded[length - at_] = '\x80';
       const std::uint64_t bits = __builtin_bswap64(8 * length);
       if (is_in_last_block())
@@ -122,25 +125,27 @@ class Lane {
 
  private:
   [[nodiscard]] bool is_in_last_block() const {
-    return 1 + input_.size() + 1 + sizeof(std::uint64_t) <= at_ + kShaBlockBytes;
+    return domain_.size() + input_.size() + 1 + sizeof(std::uint64_t) <= at_ + kShaBlockBytes;
   }
 
+  std::string_view domain_;  // at most one byte
   std::string_view input_;
   Digest* digest_ = nullptr;
   std::size_t at_ = 0;
 };
 
 // Leaves out the inputs of more than `bytes_max`.
-void hash_in_lanes(char domain, std::span<const std::string_view> inputs, std::span<Digest> digests,
-                   std::size_t bytes_max) {
+void hash_in_lanes(std::string_view domain, std::span<const std::string_view> inputs,
+                   std::span<Digest> digests, std::size_t bytes_max) {
   Lanes lanes{};
   std::array<Lane, kLanes> all;
   for (std::size_t next = 0;;) {
     for (std::size_t i = 0; i < kLanes; ++i) {
       for (; !all[i].is_busy() && next < inputs.size(); ++next) {
-        if (inputs[next].size() <= bytes_max) all[i].begin(lanes, i, inputs[next], digests[next]);
+        if (inputs[next].size() <= bytes_max)
+          all[i].begin(lanes, i, domain, inputs[next], digests[next]);
       }
-      if (all[i].is_busy()) all[i].load(lanes, i, domain);
+      if (all[i].is_busy()) all[i].load(lanes, i);
     }
     if (std::ranges::none_of(all, &Lane::is_busy)) return;
     compress(lanes);
@@ -166,8 +171,9 @@ bool supports_lanes() {
 #endif
 }
 
-void hash_each(char domain, std::span<const std::string_view> inputs, std::span<Digest> digests,
-               [[maybe_unused]] UseLanes use_lanes) {
+void hash_each(std::optional<char> domain, std::span<const std::string_view> inputs,
+               std::span<Digest> digests, [[maybe_unused]] UseLanes use_lanes) {
+  const std::string_view prefix = domain ? std::string_view(&*domain, 1) : "";
   std::size_t alone_from = 0;  // inputs of this size are hashed one by one
 #ifdef __x86_64__
   static const bool are_faster = are_lanes_faster();
@@ -175,12 +181,12 @@ void hash_each(char domain, std::span<const std::string_view> inputs, std::span<
     // A larger one would leave the other lanes idle for most of its time.
     std::size_t bytes = 0;
     for (const std::string_view input : inputs) bytes += input.size();
-    hash_in_lanes(domain, inputs, digests, bytes / 2);
+    hash_in_lanes(prefix, inputs, digests, bytes / 2);
     alone_from = bytes / 2 + 1;
   }
 #endif
   for (std::size_t i = 0; i < inputs.size(); ++i) {
-    if (inputs[i].size() >= alone_from) digests[i] = sha256({{&domain, 1}, inputs[i]});
+    if (inputs[i].size() >= alone_from) digests[i] = sha256({prefix, inputs[i]});
   }
 }
 

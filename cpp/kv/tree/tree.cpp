@@ -6,6 +6,7 @@
 
 #include "base/invariant.hpp"
 #include "kv/commands/command.hpp"
+#include "kv/tree/node_digests.hpp"
 
 namespace paxledger::kv {
 namespace {
@@ -55,6 +56,15 @@ void load_children(const auto& nodes) {
   each_child([](const TreeNode* child) {
     if (child->is_leaf()) child->prefetch(kLeafBytes);
   });
+}
+
+void store_digests(const Nodes& nodes) {
+  const std::vector<Digest> digests = compute_digests(nodes);
+  for (std::size_t i = 0; i < nodes.size(); ++i) nodes[i]->store_digest(digests[i]);
+}
+
+bool have_right_digests(const Nodes& nodes) {
+  return std::ranges::equal(nodes, compute_digests(nodes), {}, &TreeNode::digest);
 }
 
 }  // namespace
@@ -291,7 +301,7 @@ Digest Tree::digest(const Pause& pause) const {
   if (root_->needs_hashing()) path.push_back({{}, {root()}});
   for (std::size_t groups = 0; !path.empty();) {
     if (path.back().children.empty()) {
-      for (const TreeNode* node : path.back().nodes) node->store_digest();
+      store_digests(path.back().nodes);
       path.pop_back();
       if (pause && ++groups % 8 == 0) pause();
       continue;
@@ -338,14 +348,17 @@ std::optional<Entry> Tree::CheckingCursor::next() {
 void Tree::CheckingCursor::descend() {
   std::vector<NodePointer> nodes = take_last(subtrees_);
   load_children(nodes);
+  Nodes inner_nodes;
+  inner_nodes.reserve(nodes.size());
   for (NodePointer& node : nodes) {
     if (node->is_leaf()) {
       subtrees_.push_back(std::move(node));
       continue;
     }
-    if (!node->has_right_digest()) is_intact_ = false;
+    inner_nodes.push_back(node.get());
     for (const std::size_t side : {1U, 0U}) subtrees_.push_back(node->child(side));
   }
+  if (!have_right_digests(inner_nodes)) is_intact_ = false;
 }
 
 }  // namespace paxledger::kv

@@ -93,7 +93,7 @@ class Tree {
     NodePointer top_;  // of walk()
     std::size_t first_side_ = 0;
     std::size_t steps_ = 0;
-    std::vector<const TreeNode*> subtrees_;  // the next one last
+    std::vector<const TreeNode*> subtrees_;  // the next one last; a null only counts as a step
   };
   // Starts at the first key that is not below `from`.
   [[nodiscard]] Cursor seek(std::string_view from) const;

@@ -51,13 +51,13 @@ Digest value_digest(const Entry& entry) {
 
 Digest leaf_digest(const Entry& entry, const Digest& value) {
   thread_local std::string bytes;  // saves an allocation
-  bytes.assign(1, '\x02');
+  bytes.assign(1, kLeafDomain);
   append_entry_head(bytes, entry);
   return ledger::sha256({bytes, value.view()});
 }
 
 Digest inner_digest(std::uint16_t position, const Digest& left, const Digest& right) {
-  std::string head(1, '\x03');
+  std::string head(1, kInnerDomain);
   append_le(head, position);
   return ledger::sha256({head, left.view(), right.view()});
 }
@@ -170,8 +170,8 @@ Digest TreeNode::compute_digest() const {
   return inner_digest(position_, child(0)->digest(), child(1)->digest());
 }
 
-void TreeNode::store_digest() const {
-  stored_digest() = compute_digest();
+void TreeNode::store_digest(const Digest& computed) const {
+  stored_digest() = computed;
   if (!is_leaf()) store_totals();
   needs_hashing_ = false;
 }

@@ -18,6 +18,8 @@
 
 namespace paxledger::kv {
 
+inline constexpr char kLeafDomain = '\x02';
+inline constexpr char kInnerDomain = '\x03';
 inline constexpr unsigned kBitsPerKeyByte = 9;
 
 [[nodiscard]] inline std::size_t bit_of(std::string_view key, unsigned position) {
@@ -79,8 +81,9 @@ class TreeNode {
   // Inner nodes store their digest, and so do leaves with a large key or value.
   [[nodiscard]] bool stores_digest() const { return stores_digest_; }
   [[nodiscard]] bool needs_hashing() const { return needs_hashing_; }
-  // Precondition of both: stores_digest(), and no child needs hashing.
-  void store_digest() const;
+  // Precondition: no child needs hashing. The next two also need stores_digest().
+  [[nodiscard]] Digest compute_digest() const;
+  void store_digest(const Digest& computed) const;
   [[nodiscard]] bool has_right_digest() const;
   // Precondition: !needs_hashing().
   [[nodiscard]] Digest digest() const;
@@ -95,7 +98,6 @@ class TreeNode {
   static void release(TreeNode* node);
   [[nodiscard]] Totals stored_totals() const;  // no keys: unknown
   void store_totals() const;
-  [[nodiscard]] Digest compute_digest() const;
   [[nodiscard]] Digest& stored_digest() const;
 
   std::atomic<std::uint32_t> references_ = 1;

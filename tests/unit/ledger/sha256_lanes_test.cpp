@@ -28,10 +28,13 @@ TEST(HashEach, LanesAgreeWithOpenSslForEveryPadding) {
   for (const auto& sizes : {every, {}, {5}, {0, 0, 0}, {9, 100'000, 70}, {4096, 500, 4096, 4097}}) {
     const std::vector<std::string> inputs = random_inputs(sizes);
     std::vector<Digest> digests(inputs.size());
-    hash_each('\xf1', std::vector<std::string_view>(inputs.begin(), inputs.end()), digests,
-              UseLanes::always);
+    std::vector<Digest> without_domain(inputs.size());
+    const std::vector<std::string_view> views(inputs.begin(), inputs.end());
+    hash_each('\xf1', views, digests, UseLanes::always);
+    hash_each(std::nullopt, views, without_domain, UseLanes::always);
     for (std::size_t i = 0; i < inputs.size(); ++i) {
       EXPECT_EQ(digests[i], sha256({"\xf1", inputs[i]})) << sizes[i] << " bytes";
+      EXPECT_EQ(without_domain[i], sha256({inputs[i]})) << sizes[i] << " bytes";
     }
   }
 }
