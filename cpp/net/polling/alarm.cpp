@@ -1,6 +1,5 @@
 #include "net/polling/alarm.hpp"
 
-#include <sys/epoll.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 
@@ -11,27 +10,19 @@
 #include "base/try.hpp"
 
 namespace paxledger::net {
-namespace {
-
-Error alarm_error() {
-  return Error{ErrorCode::io, "cannot watch a connection: " +
-                                  std::error_code(errno, std::generic_category()).message()};
-}
-
-}  // namespace
 
 Result<Alarm> Alarm::create() {
-  Alarm alarm;
-  alarm.epoll_ = ::epoll_create1(EPOLL_CLOEXEC);
-  if (alarm.epoll_ < 0) return alarm_error();
-  alarm.timer_ = ::timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
-  if (alarm.timer_ < 0) return alarm_error();
-  RETURN_IF_ERROR(alarm.watch(alarm.timer_));
+  ASSIGN_OR_RETURN(selector, Selector::create());
+  const int timer = ::timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
+  if (timer < 0) {
+    return Error{ErrorCode::io, "cannot create a timer: " + std::generic_category().message(errno)};
+  }
+  Alarm alarm(std::move(selector), timer);
+  RETURN_IF_ERROR(alarm.watch(timer));
   return alarm;
 }
 
 Alarm::~Alarm() {
-  if (epoll_ >= 0) ::close(epoll_);
   if (timer_ >= 0) ::close(timer_);
 }
 
@@ -44,15 +35,9 @@ void Alarm::set(Duration after) const {
   ::timerfd_settime(timer_, 0, &time, nullptr);
 }
 
-Result<void> Alarm::watch(int descriptor) const {
-  epoll_event event{};
-  event.events = EPOLLIN;
-  if (::epoll_ctl(epoll_, EPOLL_CTL_ADD, descriptor, &event) != 0) return alarm_error();
-  return {};
-}
-
-void Alarm::forget(int descriptor) const {
-  ::epoll_ctl(epoll_, EPOLL_CTL_DEL, descriptor, nullptr);
+void Alarm::cancel() const {
+  const itimerspec never{};
+  ::timerfd_settime(timer_, 0, &never, nullptr);
 }
 
 }  // namespace paxledger::net

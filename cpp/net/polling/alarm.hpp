@@ -5,6 +5,7 @@
 
 #include "base/result.hpp"
 #include "base/time.hpp"
+#include "net/polling/selector.hpp"
 
 namespace paxledger::net {
 
@@ -16,9 +17,9 @@ class Alarm {
   static Result<Alarm> create();
 
   Alarm(Alarm&& other) noexcept
-      : epoll_(std::exchange(other.epoll_, -1)), timer_(std::exchange(other.timer_, -1)) {}
+      : selector_(std::move(other.selector_)), timer_(std::exchange(other.timer_, -1)) {}
   Alarm& operator=(Alarm&& other) noexcept {
-    std::swap(epoll_, other.epoll_);
+    std::swap(selector_, other.selector_);
     std::swap(timer_, other.timer_);
     return *this;
   }
@@ -26,20 +27,23 @@ class Alarm {
   Alarm& operator=(const Alarm&) = delete;
   ~Alarm();
 
-  // Replaces the earlier time, also if that is up.
+  // Both replace the earlier time, also if that is up.
   void set(Duration after) const;
+  void cancel() const;
 
   // Errors: io.
-  Result<void> watch(int descriptor) const;
-  void forget(int descriptor) const;
+  Result<void> watch(int descriptor) const { return selector_.add(descriptor, 0); }
+  void forget(int descriptor) const { selector_.remove(descriptor); }
 
-  [[nodiscard]] int descriptor() const { return epoll_; }
+  [[nodiscard]] int descriptor() const { return selector_.descriptor(); }
+  // Blocks until descriptor() is readable, or a signal arrives.
+  void wait() { selector_.wait(std::nullopt); }
 
  private:
-  Alarm() = default;
+  Alarm(Selector selector, int timer) : selector_(std::move(selector)), timer_(timer) {}
 
-  int epoll_ = -1;
-  int timer_ = -1;
+  Selector selector_;
+  int timer_;
 };
 
 }  // namespace paxledger::net

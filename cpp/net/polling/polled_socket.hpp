@@ -2,7 +2,6 @@
 #pragma once
 
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -47,12 +46,13 @@ class PolledSocket {
   [[nodiscard]] const zmq::socket_t& raw() const { return socket_; }
 
  private:
-  // ZMQ_EVENTS; nothing if a signal interrupted the call.
-  std::optional<int> poll_events();
+  // Asks for ZMQ_EVENTS, which takes system calls.
+  void poll_events();
 
   zmq::socket_t socket_;
   int descriptor_;
   bool idle_ = false;
+  bool has_room_ = false;  // ZMQ_EVENTS has said so, and nothing was sent since.
 };
 
 }  // namespace paxledger::net

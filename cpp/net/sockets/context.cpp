@@ -68,14 +68,15 @@ Result<void> bind_to(zmq::socket_t& socket, const std::string& endpoint, const s
 
 }  // namespace
 
-Result<Context> Context::create(int io_threads) {
+Result<Context> Context::create(int sockets_max) {
+  constexpr int kIoThreads = 1;
   // libzmq starts its threads with the first socket, and aborts the process if a thread gets no
   // descriptors (epoll.cpp). So check for free descriptors and start the threads here.
-  if (!has_descriptors(2 * (io_threads + 1) + 4)) {
+  if (!has_descriptors(2 * (kIoThreads + 1) + 4)) {
     return Error{ErrorCode::io, "cannot start ZeroMQ: too many open files (see ulimit -n)"};
   }
   try {
-    zmq::context_t context(io_threads);
+    zmq::context_t context(kIoThreads, sockets_max);
     // Else a received frame of a few bytes may keep a buffer of 18 KiB alive, which no bound
     // counts.
     constexpr int kZeroCopyReceive = 10;  // ZMQ_ZERO_COPY_RECV, which only the draft API names

@@ -29,8 +29,11 @@ struct SocketBounds {
 // Owns libzmq's I/O thread. Must outlive every socket that it opened. Thread-safe.
 class Context {
  public:
+  // libzmq allows no more sockets than this. An outgoing connection takes three.
+  static constexpr int kSocketsMax = 65'535;
+
   // Errors: io.
-  static Result<Context> create(int io_threads = 1);
+  static Result<Context> create(int sockets_max = ZMQ_MAX_SOCKETS_DFLT);
 
   // A socket with IMMEDIATE, LINGER 0, reconnection after 20 … 500 ms and TCP keepalive. Routers
   // have ROUTER_MANDATORY, so that sending to a closed connection fails. Errors: io.

@@ -82,6 +82,9 @@ Result<Dialer> Dialer::open(Context& context, DialerSettings settings) {
 
 Sent Dialer::send(std::string payload, std::shared_ptr<QueuedBytes> queued) {
   if (!is_up()) return Sent::not_connected;
+  if (const auto now = Clock::now(); due_ - now > OutageDetector::kInterval) {
+    wake_after(now, OutageDetector::kInterval);
+  }
   return attempt_->dealer.send({}, std::move(payload), std::move(queued));
 }
 
@@ -260,7 +263,11 @@ std::optional<DialEvent> Dialer::check_connection(Clock::time_point now) {
   if (!is_up() && now - since_ >= settings_.handshake_timeout) {
     return fail(DialEvent::Kind::handshake_slow, now);
   }
-  wake_after(now, OutageDetector::kInterval);
+  constexpr Duration kInterval = OutageDetector::kInterval;
+  const Duration pause = state && is_up() ? attempt_->outage.pause_after(*state) : kInterval;
+  // Idle connections are checked at the same moments, so that their process wakes up only once.
+  const bool is_idle = pause >= 2 * kInterval;
+  wake_after(now, is_idle ? pause - (now + pause).time_since_epoch() % kInterval : kInterval);
   return std::nullopt;
 }
 

@@ -54,4 +54,11 @@ bool OutageDetector::is_outage(const TcpState& state, Instant now) {
   return std::exchange(suspected_, suspected) && suspected;
 }
 
+Duration OutageDetector::pause_after(const TcpState& state) {
+  const Duration until_suspect = kSilenceMax - state.silence;
+  if (state.unacknowledged_bytes > 0 || until_suspect <= kInterval) return kInterval;
+  heard_.reset();  // The pause is no gap between segments.
+  return until_suspect;
+}
+
 }  // namespace paxledger::net

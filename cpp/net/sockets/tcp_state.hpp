@@ -29,8 +29,10 @@ class OutageDetector {
   // With the kInterval that confirms it, long enough for two keepalives.
   static constexpr Duration kSilenceMax = std::chrono::milliseconds(2250);
 
-  // Call every kInterval.
   [[nodiscard]] bool is_outage(const TcpState& state, Instant now);
+  // Returns the time until the next call of is_outage(). It is longer than kInterval only while the
+  // connection has nothing to send, so ask again within kInterval after sending.
+  [[nodiscard]] Duration pause_after(const TcpState& state);
 
  private:
   std::uint32_t segments_ = 0;

@@ -35,6 +35,13 @@ TEST(OutageDetector, GivesUpWithinThreeSecondsOfSilence) {
   EXPECT_EQ(given_up_after({.window_closed = true}, until_a_minute), 63s);
 }
 
+TEST(OutageDetector, PausesUntilTheSilenceOfAnIdleConnectionCouldMatter) {
+  OutageDetector detector;
+  EXPECT_EQ(detector.pause_after({.silence = 500ms}), 1750ms);
+  EXPECT_EQ(detector.pause_after({.silence = 2100ms}), OutageDetector::kInterval);
+  EXPECT_EQ(detector.pause_after({.unacknowledged_bytes = 1}), OutageDetector::kInterval);
+}
+
 TEST(OutageDetector, BearsALostKeepaliveAndALongRoundTrip) {
   EXPECT_FALSE(given_up_after({}, [](Duration now) { return now % 2s == 0s; }));
   EXPECT_FALSE(given_up_after({.round_trip = 1s}, [](Duration now) { return now % 4s == 0s; }));
