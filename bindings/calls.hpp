@@ -1,4 +1,4 @@
-// Turns a call of the client into a method that starts it and does not wait.
+// Turns a call of the client into a method that starts it.
 #pragma once
 
 #include "completion.hpp"
@@ -32,19 +32,23 @@ struct Call : client::CallOptions {
   return call;
 }
 
-// The method takes the arguments of `start`, and then (queue, timeout, endpoint). It
-// returns a token of the queue; without one, an Operation to wait for.
+// The method takes the arguments of `start`, and then (queue, timeout, endpoint, blocks). It
+// returns a token of the queue; without one, an Operation to wait for. With `blocks`, the caller is
+// about to wait, so its thread does the I/O (client/transport/blocking_call.hpp).
 template <class Class, class Self, class... Arguments, class... Names>
 void define_call(Class& type, const char* name, void (*start)(Self&, const Call&, Arguments...),
                  Names... names) {
-  using How = std::tuple<std::optional<std::shared_ptr<CompletionQueue>>, double, int>;
+  using How = std::tuple<std::optional<std::shared_ptr<CompletionQueue>>, double, int, bool>;
   const auto method = [start](Self& self, Arguments... arguments, const How& how) {
-    const auto& [queue, timeout_s, endpoint] = how;
+    const auto& [queue, timeout_s, endpoint, blocks] = how;
     enter();
     Call call{options_of(timeout_s, endpoint), {}};
     call.done = queue ? Done{*queue, (*queue)->next_token()}
                       : Done{.operation = std::make_shared<Operation>()};
+    std::optional<client::BlockingCall> blocking;
+    if (blocks && !queue) blocking.emplace();
     start(self, call, arguments...);
+    if (blocking) call.done.operation->serve(*blocking);
     return queue ? pybind11::cast(call.done.token) : pybind11::cast(call.done.operation);
   };
   type.def(name, method, pybind11::arg(names)..., pybind11::arg("how"));

@@ -182,9 +182,22 @@ void Operation::complete(Completion completion) {
   changed_->notify_all();
 }
 
+bool Operation::has_ended() const {
+  const std::lock_guard lock(mutex_);
+  return completion_.has_value();
+}
+
+void Operation::serve(client::BlockingCall& call) const {
+  if (!call.has_borrowed()) return;
+  const Waiter counted;
+  const py::gil_scoped_release released;
+  call.serve_until([this] { return has_ended(); });
+}
+
 PythonOutcome Operation::result(std::optional<Duration> timeout) {
   enter();
   if (is_forked()) refuse_in_fork();
+  if (has_ended()) return to_python(*completion_);
   const auto until = timeout ? Clock::now() + *timeout : Clock::time_point::max();
   if (!wait_for(mutex_, *changed_, until, [this] { return completion_.has_value(); }))
     return py::none();

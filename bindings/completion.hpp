@@ -77,10 +77,12 @@ class Operation {
 
   void complete(Completion completion);  // by the I/O thread, or by who starts the call
 
-  // With the GIL, which it gives up while it waits. None if the time is up first.
+  // These two need the GIL, and give it up while they wait. The result is None if the time is up.
+  void serve(client::BlockingCall& call) const;
   [[nodiscard]] PythonOutcome result(std::optional<Duration> timeout);
 
  private:
+  [[nodiscard]] bool has_ended() const;
   [[nodiscard]] bool is_forked() const { return generation_ != client::fork_generation(); }
 
   const unsigned generation_ = client::fork_generation();

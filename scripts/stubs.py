@@ -23,12 +23,12 @@ from paxledger import _core
 
 STUB = Path(__file__).resolve().parents[1] / "python/paxledger/_core.pyi"
 HEAD = "# Made by scripts/stubs.py from the module; do not edit.\n"
-TAIL = "_How: typing.TypeAlias = tuple[CompletionQueue | None, float, int]\n"
+TAIL = "_How: typing.TypeAlias = tuple[CompletionQueue | None, float, int, bool]\n"
 
 _SIMPLER = (
     (r"typing\.SupportsInt \| typing\.SupportsIndex", "int"),
     (r"typing\.SupportsFloat \| typing\.SupportsIndex", "float"),
-    (r"tuple\[(?:[\w.]+\.)?CompletionQueue \| None, float, int\]", "_How"),
+    (r"tuple\[(?:[\w.]+\.)?CompletionQueue \| None, float, int, bool\]", "_How"),
     (r"os\.PathLike(?! *\[)", "os.PathLike[str]"),
     (r"\bdict(?=[:\n,)])", "dict[str, typing.Any]"),
     (r"\blist(?=[:\n,)])", "list[typing.Any]"),

@@ -103,28 +103,30 @@ std::future<Commit> Futures::commit(const op::Branches& transaction, const CallO
 
 std::uint64_t Client::put(std::string_view key, std::string_view value,
                           const WriteOptions& options) {
-  return futures().put(key, value, options).get();
+  return client::block_on([&] { return futures().put(key, value, options); });
 }
 
 bool Client::remove(std::string_view key, const WriteOptions& options) {
-  return futures().remove(key, options).get();
+  return client::block_on([&] { return futures().remove(key, options); });
 }
 
 std::optional<std::string> Client::get(std::string_view key, const ReadOptions& options) {
-  return futures().get(key, options).get();
+  return client::block_on([&] { return futures().get(key, options); });
 }
 
 Entry Client::entry(std::string_view key, const ReadOptions& options) {
-  return futures().entry(key, options).get();
+  return client::block_on([&] { return futures().entry(key, options); });
 }
 
 Commit Client::commit(const op::Branches& transaction, const CallOptions& options) {
-  return futures().commit(transaction, options).get();
+  return client::block_on([&] { return futures().commit(transaction, options); });
 }
 
 std::int64_t Client::increment(std::string_view key, std::int64_t amount,
                                const CallOptions& options) {
-  const auto sum = state()->core().execute(kv::Increment{key, amount}, call_of(options)).get();
+  const auto sum = client::block_on([&] {
+    return state()->core().execute(kv::Increment{key, amount}, call_of(options));
+  });
   check(sum, context_of("increment", key));
   return std::stoll(std::string(sum.value.view()));
 }

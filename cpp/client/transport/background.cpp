@@ -3,7 +3,7 @@
 namespace paxledger::client {
 
 void Background::after(Duration delay, std::function<void()> task) {
-  if (!timers_) timers_ = host_->start_tasks("client timers");
+  if (!timers_) timers_ = host_->start_timers();
   timers_->post(
       [this, task = std::move(task)] {
         const auto held = lock();
@@ -18,7 +18,7 @@ std::vector<LeaseId> Background::begin_close() {
   return renewals_.close();
 }
 
-// After begin_close() nobody starts the thread.
+// After begin_close() nobody starts the timers.
 void Background::stop() {
   if (timers_) timers_->stop();
 }

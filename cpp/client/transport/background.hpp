@@ -60,7 +60,7 @@ class Background : public std::enable_shared_from_this<Background> {
   std::recursive_mutex mutex_;
   Client* client_;
   Renewals renewals_{*this};
-  std::unique_ptr<TaskQueue> timers_;  // a thread of their own, which no file can hold up
+  std::unique_ptr<TaskQueue> timers_;  // No file can hold these up.
 };
 
 [[nodiscard]] inline Error client_was_closed() {

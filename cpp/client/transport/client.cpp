@@ -5,8 +5,8 @@
 
 #include "base/try.hpp"
 #include "client/transport/background.hpp"
-#include "client/transport/io_loop.hpp"
 #include "client/transport/request.hpp"
+#include "client/transport/socket_driver.hpp"
 #include "kv/commands/command.hpp"
 #include "wire/client/client_codec.hpp"
 
@@ -120,15 +120,15 @@ std::uint64_t protocol_version() {
 
 Result<std::unique_ptr<Client>> Client::connect(Options options) {
   RETURN_IF_ERROR(check(options));
-  ASSIGN_OR_RETURN(loop, IoLoop::start(options));
-  return std::make_unique<Client>(std::move(options), Host::real(), std::move(loop));
+  ASSIGN_OR_RETURN(driver, SocketDriver::start(options));
+  return std::make_unique<Client>(std::move(options), Host::real(), std::move(driver));
 }
 
 Client::Client(Options options, Host& host, std::unique_ptr<Driver> driver)
     : options_(std::move(options)),
       host_(&host),
       driver_(std::move(driver)),
-      files_(host.start_tasks("client files")),
+      files_(host.start_file_tasks()),
       background_(std::make_shared<Background>(*this)) {}
 
 Client::~Client() {

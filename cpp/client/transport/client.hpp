@@ -7,10 +7,11 @@
 // A call becomes a Request (request.hpp), which the Driver (driver.hpp) hands to the Dispatcher
 // (dispatcher.hpp). Read that one first: it chooses nodes, retries, and keeps the session.
 //
-// Threads: any number of threads may use a Client at once. Its I/O thread serves the connections
-// and runs the callbacks; calls that use files continue, and call back, on its file thread. A
-// callback must return soon, may make further asynchronous calls, and must not make a blocking call
-// on, close or destroy the same Client.
+// Threads: any number of threads may use a Client at once. The I/O thread of the process
+// (io_loop.hpp) serves the connections and runs the callbacks. A thread that is blocked in a call
+// may take its place for this client (blocking_call.hpp). Calls that use files continue, and call
+// back, on the client's file thread. A callback must return soon, may make further asynchronous
+// calls, and must not make a blocking call on, close or destroy the same Client.
 //
 // Deadlines: each call ends within its deadline, counted from the call, plus at most 20 ms.
 #pragma once
@@ -34,6 +35,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
+#include "client/transport/blocking_call.hpp"
 #include "client/transport/cluster_tie.hpp"
 #include "client/transport/host.hpp"
 #include "kv/commands/command.hpp"
@@ -160,7 +162,7 @@ std::future<Value> as_future(const Start& start) {
 // Calls `start` with a callback, and blocks until that has got its value.
 template <class Value = Outcome, class Start>
 Value await(const Start& start) {
-  return as_future<Value>(start).get();
+  return block_on([&start] { return as_future<Value>(start); });
 }
 
 // Invariants:

@@ -32,6 +32,7 @@
 
 #include "base/prng.hpp"
 #include "client/transport/client.hpp"
+#include "client/transport/node_checks.hpp"
 #include "client/transport/request.hpp"
 #include "client/transport/session.hpp"
 #include "net/sockets/dialer.hpp"
@@ -42,10 +43,8 @@ namespace paxledger::client {
 // One node gets about this many bytes of unanswered commands. An overloaded node counts the time of
 // a request from its arrival, so requests must not wait in buffers instead.
 inline constexpr std::size_t kLinkBytesMax = std::size_t{4} << 20;
-// How often tick() wants to be called while there are requests.
+// The shortest time between two calls of tick().
 inline constexpr auto kTickInterval = std::chrono::milliseconds(10);
-// The same while there are only polls, which wait at their nodes.
-inline constexpr auto kPollTickInterval = 10 * kTickInterval;
 // A node that answers other requests gets this many times as long.
 inline constexpr int kBusyNodeFactor = 4;
 // How long close() waits for the cluster to close the session.
@@ -65,6 +64,9 @@ class Dispatcher {
  public:
   // `public_key` belongs to Options::secret_key. The host draws the numbers that open sessions.
   Dispatcher(const Options& options, std::string public_key, Seed seed, Host& host = Host::real());
+
+  // From now on, a check of a node by another dispatcher counts for this one, too.
+  void share_checks(NodeChecks& checks) { shared_checks_ = &checks; }
 
   void submit(Request request, Clock::time_point now);
 
@@ -103,11 +105,13 @@ class Dispatcher {
 
   // Handles deadlines, silent nodes and the end of Phase::backing_off.
   void tick(Clock::time_point now);
+  // Returns when tick() is needed, unless something else happens before.
+  [[nodiscard]] Clock::time_point next_tick() const;
 
   // Ends every request as Client::close() says, then revokes the leases and closes the session;
   // done when idle().
   void close(Clock::time_point now, const std::vector<LeaseId>& leases = {});
-  // Polls that wait at their nodes do not count for idle(). They need a tick() only now and then.
+  // Polls that wait at their nodes do not count for idle().
   [[nodiscard]] bool has_polls() const;
   [[nodiscard]] bool idle() const { return requests_.empty(); }
 
@@ -152,6 +156,8 @@ class Dispatcher {
     Clock::time_point last_probe_reply;
     // dispatcher_polls.cpp
     std::unordered_map<std::uint64_t, Request> polls;  // in Phase::sent, but not counted in `sent`
+    std::optional<std::pair<ClusterId, NodeId>> sender;  // of the replies on this connection
+    Clock::time_point check_began;
     Clock::time_point check_at;
     bool is_checking = false;
     bool received_during_check = false;  // bytes of any reply
@@ -193,6 +199,10 @@ class Dispatcher {
   std::vector<std::uint64_t> unpark_all(std::size_t endpoint,
                                         Clock::time_point due_by = Clock::time_point::max());
   void tend_polls(std::size_t endpoint, Clock::time_point now);
+  void begin_check(std::size_t endpoint, Clock::time_point now);
+  void end_check(std::size_t endpoint, const wire::ClientReply& reply);
+  // Returns nothing if the checks are not shared, or the node has not answered yet.
+  [[nodiscard]] std::optional<NodeChecks::Subject> subject_of(std::size_t endpoint) const;
 
   // Clusters that replace each other (dispatcher_clusters.cpp).
   [[nodiscard]] static Match match(const KnownCluster* wanted, const Link& link);
@@ -259,7 +269,9 @@ class Dispatcher {
   Options options_;
   const std::string public_key_;
   Host* host_;
+  NodeChecks* shared_checks_ = nullptr;
   Prng prng_;
+  Clock::time_point ticked_at_;
   std::vector<Link> links_;    // by endpoint
   std::size_t preferred_ = 0;  // the endpoint that new requests begin with
   std::unordered_map<std::uint64_t, Request> requests_;

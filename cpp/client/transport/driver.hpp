@@ -1,6 +1,6 @@
 // A driver connects the Dispatcher of a client to a network, and calls it as time passes.
 //
-// There are two. IoLoop (io_loop.hpp) has a thread and sockets. The simulator has one that runs in
+// There are two. SocketDriver (socket_driver.hpp) has sockets. The simulator has one that runs in
 // virtual time. Neither decides anything about a request: that is the job of the Dispatcher.
 #pragma once
 

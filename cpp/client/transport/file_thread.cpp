@@ -14,6 +14,8 @@ void FileThread::post(std::function<void()> task, Duration delay) {
     lock.unlock();
     return task();
   }
+  if (!started_) thread_ = std::thread([this] { run(); });
+  started_ = true;
   tasks_.emplace(std::chrono::steady_clock::now() + delay, std::move(task));
   changed_.notify_one();
 }
@@ -22,6 +24,7 @@ void FileThread::stop() {
   {
     const std::lock_guard lock(mutex_);
     stopping_ = true;
+    if (!started_) stopped_ = true;
     changed_.notify_one();
   }
   const std::lock_guard lock(join_mutex_);
@@ -31,8 +34,8 @@ void FileThread::stop() {
   thread_.join();
 }
 
-void FileThread::run(const char* name) {
-  ::pthread_setname_np(::pthread_self(), name);
+void FileThread::run() {
+  ::pthread_setname_np(::pthread_self(), name_);
   std::unique_lock lock(mutex_);
   while (!stopping_ || !tasks_.empty()) {
     if (tasks_.empty()) {

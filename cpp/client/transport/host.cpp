@@ -8,6 +8,7 @@
 #include "base/bytes.hpp"
 #include "client/transport/file_thread.hpp"
 #include "client/transport/session.hpp"
+#include "client/transport/timers.hpp"
 
 namespace paxledger::client {
 namespace {
@@ -31,8 +32,13 @@ class RealHost final : public Host {
     return printable(name.data()) + ":" + std::to_string(::getpid());
   }
 
-  [[nodiscard]] std::unique_ptr<TaskQueue> start_tasks(const char* name) override {
-    return std::make_unique<FileThread>(name);
+  [[nodiscard]] std::unique_ptr<TaskQueue> start_file_tasks() override {
+    return std::make_unique<FileThread>();
+  }
+
+  // An open client keeps the loop running, so asking for it cannot fail.
+  [[nodiscard]] std::unique_ptr<TaskQueue> start_timers() override {
+    return std::make_unique<Timers>(*IoLoop::of_process());
   }
 };
 

@@ -16,6 +16,7 @@ namespace paxledger::client {
 
 // Deadlines and timers use this clock. It stands still while the machine is suspended.
 using Clock = std::chrono::steady_clock;
+inline constexpr Clock::time_point kNever = Clock::time_point::max();
 
 // A holder measures its leases by this clock. Like that of the cluster, it keeps running while the
 // machine is suspended.
@@ -35,8 +36,10 @@ class Host {
   [[nodiscard]] virtual std::uint64_t random() = 0;
   // Returns "host:pid", which tells people who holds a lock or a message.
   [[nodiscard]] virtual std::string process_name() const = 0;
-  // The real host starts a thread with this name.
-  [[nodiscard]] virtual std::unique_ptr<TaskQueue> start_tasks(const char* name) = 0;
+  // The tasks of this queue may wait for a disk.
+  [[nodiscard]] virtual std::unique_ptr<TaskQueue> start_file_tasks() = 0;
+  // The tasks of this one must return soon. Precondition: the client is open.
+  [[nodiscard]] virtual std::unique_ptr<TaskQueue> start_timers() = 0;
 
  protected:
   ~Host() = default;

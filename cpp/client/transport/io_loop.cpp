@@ -3,238 +3,261 @@
 #include <pthread.h>
 
 #include <algorithm>
-#include <cstdint>
-#include <utility>
+#include <atomic>
+#include <system_error>
 
 #include "base/invariant.hpp"
 #include "base/try.hpp"
-#include "wire/client/client_codec.hpp"
+#include "client/transport/own_process.hpp"
 
 namespace paxledger::client {
 namespace {
 
-// Packets are many requests each, so these are far above what is ever under way.
-net::SocketBounds bounds() {
-  net::SocketBounds bounds;
-  bounds.messages_to_send_max = 10'000;
-  bounds.messages_received_max = 10'000;
-  bounds.frame_bytes_max = std::int64_t{16} << 20;
-  return bounds;
+struct ProcessLoop {
+  const unsigned generation = fork_generation();
+  std::mutex mutex;
+  std::weak_ptr<IoLoop> loop;
+};
+
+// The record is never freed. A fork abandons that of its parent, whose mutex may be locked.
+ProcessLoop& process_loop() {
+  static std::atomic<ProcessLoop*> newest = nullptr;
+  ProcessLoop* found = newest;
+  if (found != nullptr && found->generation == fork_generation()) return *found;
+  auto own = std::make_unique<ProcessLoop>();
+  const bool is_first = newest.compare_exchange_strong(found, own.get());
+  return is_first ? *own.release() : *found;
 }
 
 }  // namespace
 
-Result<std::unique_ptr<IoLoop>> IoLoop::start(const Options& options) {
-  std::optional<net::KeyPair> keys;
-  if (!options.secret_key.empty()) {
-    ASSIGN_OR_RETURN(own, net::key_pair_of(options.secret_key));
-    keys = std::move(own);
-  }
-  ASSIGN_OR_RETURN(context, net::Context::create());
+// --- start and stop -----------------------------------------------------------------------------
+
+Result<std::shared_ptr<IoLoop>> IoLoop::of_process() {
+  ProcessLoop& process = process_loop();
+  const std::lock_guard lock(process.mutex);
+  if (auto running = process.loop.lock()) return running;
+  ASSIGN_OR_RETURN(started, start());
+  process.loop = started;
+  return started;
+}
+
+Result<std::shared_ptr<IoLoop>> IoLoop::start() {
+  ASSIGN_OR_RETURN(context, net::Context::create(net::Context::kSocketsMax));
+  ASSIGN_OR_RETURN(selector, net::Selector::create());
   ASSIGN_OR_RETURN(wakeup, net::Wakeup::create());
-  std::unique_ptr<IoLoop> loop(
-      new IoLoop(options, std::move(keys), std::move(context), std::move(wakeup)));
-  loop->thread_ = std::thread([raw = loop.get()] { raw->run(); });
+  ASSIGN_OR_RETURN(watchdog_alarm, net::Alarm::create());
+  RETURN_IF_ERROR(selector.add(wakeup.fd(), kWakeupTag));
+  std::shared_ptr<IoLoop> loop(new IoLoop(std::move(context), std::move(selector),
+                                          std::move(wakeup), std::move(watchdog_alarm)));
+  const std::lock_guard lock(loop->mutex_);
+  RETURN_IF_ERROR(loop->replace_loop_thread());
+  RETURN_IF_ERROR(loop->start_thread([raw = loop.get()] { raw->run_watchdog(); }));
   return loop;
 }
 
-IoLoop::IoLoop(const Options& options, std::optional<net::KeyPair> keys, net::Context context,
-               net::Wakeup wakeup)
-    : options_(options),
-      keys_(std::move(keys)),
-      context_(std::move(context)),
+IoLoop::IoLoop(net::Context context, net::Selector selector, net::Wakeup wakeup,
+               net::Alarm watchdog_alarm)
+    : context_(std::move(context)),
+      selector_(std::move(selector)),
       wakeup_(std::move(wakeup)),
-      dispatcher_(options, keys_ ? keys_->public_key : "", Seed{draw_random()}),
-      writer_(options.cluster.value_or(wire::kAnyCluster)),
-      connections_(options.endpoints.size()) {}
+      watchdog_alarm_(std::move(watchdog_alarm)) {}
 
 IoLoop::~IoLoop() {
-  close();
+  {
+    const std::lock_guard lock(mutex_);
+    invariant(jobs_.empty(), "the loop outlives its jobs");
+    is_stopping_ = true;
+    wakeup_.wake();
+    watchdog_alarm_.set(Duration::zero());
+  }
+  for (const std::future<void>& thread : threads_) thread.wait();
 }
 
-bool IoLoop::submit(Request& request) {
+Result<void> IoLoop::start_thread(std::function<void()> work) {
+  std::erase_if(threads_, [](const std::future<void>& thread) {
+    return thread.wait_for(Duration::zero()) == std::future_status::ready;
+  });
+  try {
+    // Without noexcept, the future would swallow an exception, and all clients would hang.
+    threads_.push_back(
+        std::async(std::launch::async, [work = std::move(work)]() noexcept { work(); }));
+  } catch (const std::system_error& error) {
+    return Error{ErrorCode::io, std::string("cannot start a thread: ") + error.what()};
+  }
+  return {};
+}
+
+Result<void> IoLoop::replace_loop_thread() {
+  const std::uint64_t number = loop_thread_ + 1;
+  RETURN_IF_ERROR(start_thread([this, number] { run(number); }));
+  loop_thread_ = number;
+  turn_began_.reset();
+  return {};
+}
+
+// --- jobs ---------------------------------------------------------------------------------------
+
+IoLoop::JobId IoLoop::add(Turn turn) {
   const std::lock_guard lock(mutex_);
-  if (close_requested_) return false;
-  submitted_.push_back(std::move(request));
-  if (!is_gathering_ && std::exchange(asleep_, false)) wakeup_.wake();
+  const JobId id = ++last_id_;
+  jobs_.emplace(id, Job{.id = id, .turn = std::move(turn)});
+  // Nobody has watched the turn of a job that was the only one.
+  if (jobs_.size() == 2 && turn_began_) watchdog_alarm_.set(Duration::zero());
+  return id;
+}
+
+Result<void> IoLoop::watch(JobId id, int descriptor) {
+  const std::lock_guard lock(mutex_);
+  RETURN_IF_ERROR(selector_.add(descriptor, id));
+  jobs_.at(id).descriptor = descriptor;
+  return {};
+}
+
+void IoLoop::run_by(JobId id, Clock::time_point time) {
+  const std::lock_guard lock(mutex_);
+  schedule(jobs_.at(id), time);
+  wake_if_late();
+}
+
+void IoLoop::remove(JobId id) {
+  Lock lock(mutex_);
+  Job& job = jobs_.at(id);
+  job.is_removed = true;
+  turn_ended_.wait(lock, [&job] { return !job.runner; });
+  if (job.descriptor >= 0) selector_.remove(job.descriptor);
+  timetable_.erase({job.due, id});
+  jobs_.erase(id);
+}
+
+bool IoLoop::is_run_by_caller(JobId id) {
+  const std::lock_guard lock(mutex_);
+  return jobs_.at(id).runner == std::this_thread::get_id();
+}
+
+bool IoLoop::borrow(JobId id) {
+  const std::lock_guard lock(mutex_);
+  Job& job = jobs_.at(id);
+  if (job.runner) return false;
+  begin_turn(job);
+  set_muted(job, true);
   return true;
 }
 
-void IoLoop::begin_close(bool abandon_session, const std::vector<LeaseId>& revoked) {
+void IoLoop::give_back(JobId id, Clock::time_point next_turn) {
   const std::lock_guard lock(mutex_);
-  revoked_.insert(revoked_.end(), revoked.begin(), revoked.end());
-  close_requested_ = true;
-  session_abandoned_ |= abandon_session;
+  end_turn(jobs_.at(id), next_turn);
+  wake_if_late();
+}
+
+void IoLoop::begin_turn(Job& job) {
+  timetable_.erase({job.due, job.id});
+  job.due = kNever;
+  job.runner = std::this_thread::get_id();
+}
+
+void IoLoop::end_turn(Job& job, Clock::time_point next_turn) {
+  job.runner.reset();
+  set_muted(job, false);
+  const Clock::time_point asked_meanwhile = std::exchange(job.due, kNever);
+  // A job that is due again queues up behind those that are waiting.
+  schedule(job, std::max(std::min(next_turn, asked_meanwhile), Clock::now()));
+  if (job.is_removed) turn_ended_.notify_all();
+}
+
+void IoLoop::schedule(Job& job, Clock::time_point time) {
+  if (time >= job.due || job.is_removed) return;
+  timetable_.erase({job.due, job.id});
+  job.due = time;
+  if (!job.runner) timetable_.emplace(time, job.id);
+}
+
+void IoLoop::set_muted(Job& job, bool is_muted) {
+  if (job.descriptor < 0 || job.is_muted == is_muted) return;
+  job.is_muted = is_muted;
+  selector_.set_muted(job.descriptor, job.id, is_muted);
+}
+
+void IoLoop::wake_if_late() {
+  if (!sleeps_until_ || *sleeps_until_ <= first_due()) return;
+  sleeps_until_.reset();
   wakeup_.wake();
 }
 
-bool IoLoop::wait_closed(Clock::time_point until) {
-  std::unique_lock lock(mutex_);
-  return has_ended_.wait_until(lock, until, [this] { return ended_; });
-}
+// --- the threads --------------------------------------------------------------------------------
 
-void IoLoop::close() {
-  begin_close(false, {});
-  const std::lock_guard lock(join_mutex_);
-  if (!thread_.joinable()) return;
-  invariant(thread_.get_id() != std::this_thread::get_id(),
-            "a client is not closed from one of its callbacks");
-  thread_.join();
-}
-
-void IoLoop::run() {
+void IoLoop::run(std::uint64_t thread_number) {
   ::pthread_setname_np(::pthread_self(), "client loop");
-  while (take_submitted()) {
-    flush();
-    poll();
-    if (const auto now = Clock::now(); now >= next_tick_) tick(now);
+  Lock lock(mutex_);
+  while (loop_thread_ == thread_number && !is_stopping_) {
+    wait_for_work(lock);
+    take_due_turns(lock, thread_number);
   }
-  connections_.clear();
-  const std::lock_guard lock(mutex_);
-  ended_ = true;
-  has_ended_.notify_all();
+  wake_if_late();  // The successor must learn when the job of the last turn is due.
 }
 
-void IoLoop::prefer(std::size_t endpoint) {
-  const std::lock_guard lock(mutex_);
-  preferred_ = endpoint;
-}
-
-void IoLoop::set_gathering(bool is_on) {
-  std::unique_lock lock(mutex_);
-  is_gathering_ = is_on;
-  if (is_on || submitted_.empty() || !std::exchange(asleep_, false)) return;
-  lock.unlock();  // the thread may take this one's processor at once
-  wakeup_.wake();
-}
-
-bool IoLoop::take_submitted() {
-  std::vector<Request> taken;
-  bool close_requested = false;
-  bool session_abandoned = false;
-  std::vector<LeaseId> revoked;
-  {
-    const std::lock_guard lock(mutex_);
-    taken.swap(submitted_);
-    close_requested = close_requested_;
-    session_abandoned = session_abandoned_;
-    revoked.swap(revoked_);
-    if (preferred_) dispatcher_.prefer(*std::exchange(preferred_, std::nullopt));
-  }
-  const auto now = Clock::now();
-  for (Request& request : taken) dispatcher_.submit(std::move(request), now);
-  if (close_requested && !closing_) {
-    closing_ = true;
-    dispatcher_.close(now, revoked);
-  }
-  // Once it closes, the dispatcher has only the request that closes the session.
-  return !(closing_ && (session_abandoned || dispatcher_.idle()));
-}
-
-void IoLoop::flush() {
-  for (std::size_t endpoint = 0; endpoint < connections_.size(); ++endpoint) {
-    auto& dialer = connections_[endpoint].dialer;
-    if (dispatcher_.take_dial_wish(endpoint) && dialer) dialer->hurry();
-    if (!dispatcher_.has_queued(endpoint)) continue;
-    if (!dialer) open(endpoint);
-    while (dispatcher_.has_queued(endpoint) && is_writable(endpoint)) {
-      dispatcher_.fill_packet(endpoint, writer_, Clock::now());
-      if (writer_.empty()) break;
-      // What cannot be sent now counts as sent and not answered, and is tried elsewhere.
-      static_cast<void>(dialer->send(writer_.finish()));
-    }
-  }
-}
-
-bool IoLoop::is_writable(std::size_t endpoint) {
-  auto& dialer = connections_[endpoint].dialer;
-  return dialer && dialer->is_up() && dialer->socket()->is_writable();
-}
-
-void IoLoop::open(std::size_t endpoint) {
-  const std::string& address = options_.endpoints[endpoint];
-  auto dialer =
-      net::Dialer::open(context_, {.endpoint = address,
-                                   .keys = keys_,
-                                   .server_key = keys_ ? options_.server_keys.at(address) : "",
-                                   .bounds = bounds()});
-  if (!dialer) {
-    const net::DialEvent failed{net::DialEvent::Kind::local_failure, dialer.error().message};
-    return dispatcher_.dialled(endpoint, failed, Clock::now());
-  }
-  connections_[endpoint].dialer = std::move(*dialer);
-  open_.push_back(endpoint);
-  take_dial_events(endpoint);
-}
-
-void IoLoop::tick(Clock::time_point now) {
-  for (const std::size_t endpoint : open_) {
-    if (!dispatcher_.awaits(endpoint, now)) continue;
-    const auto tcp = connections_[endpoint].dialer->tcp();
-    if (tcp) dispatcher_.measured(endpoint, *tcp, now);
-  }
-  dispatcher_.tick(now);
-  next_tick_ = now + kTickInterval;
-}
-
-void IoLoop::poll() {
+void IoLoop::wait_for_work(Lock& lock) {
   std::optional<Duration> timeout;
-  if (dispatcher_.has_polls()) timeout = kPollTickInterval;
-  if (!dispatcher_.idle()) timeout = next_tick_ - Clock::now();
-  poller_.clear();
-  poller_.add(wakeup_.fd());
-  for (const std::size_t endpoint : open_) {
-    // flush() left what a connection did not take. If it takes more by now, do not
-    // sleep; else its descriptor will tell.
-    if (dispatcher_.has_queued(endpoint) && is_writable(endpoint)) timeout = Duration::zero();
-    net::Dialer& dialer = *connections_[endpoint].dialer;
-    if (dialer.is_up()) {
-      poller_.add(*dialer.socket());
+  if (first_due() != kNever) timeout = first_due() - Clock::now();
+  sleeps_until_ = first_due();
+  lock.unlock();
+  const std::vector<JobId>& readable = selector_.wait(timeout);
+  lock.lock();
+  sleeps_until_.reset();
+
+  const Clock::time_point now = Clock::now();
+  for (const JobId id : readable) {
+    if (id == kWakeupTag) wakeup_.clear();
+    const auto found = jobs_.find(id);
+    if (found == jobs_.end()) continue;
+    Job& job = found->second;
+    if (job.runner || job.is_removed) {
+      set_muted(job, true);
     } else {
-      poller_.add(-1);  // keeps the place
+      schedule(job, now);
     }
-    poller_.add(dialer.descriptor());
-  }
-  {
-    const std::lock_guard lock(mutex_);
-    if (!submitted_.empty()) timeout = Duration::zero();
-    asleep_ = !timeout || *timeout > Duration::zero();
-  }
-  poller_.wait(timeout);
-  {
-    // From here on submitters, especially callbacks, see the loop as busy.
-    const std::lock_guard lock(mutex_);
-    asleep_ = false;
-  }
-  if (poller_.readable(0)) wakeup_.clear();
-  for (std::size_t i = 0; i < open_.size(); ++i) {
-    if (poller_.readable(1 + 2 * i)) receive(open_[i]);
-    if (poller_.readable(2 + 2 * i)) take_dial_events(open_[i]);
   }
 }
 
-bool IoLoop::receive(std::size_t endpoint) {
-  // The number is bounded, so that one flooding node does not keep the others waiting.
-  constexpr int kPacketsMax = 64;
-  Connection& connection = connections_[endpoint];
-  net::PolledSocket* const socket = connection.dialer->socket();
-  if (socket == nullptr) return false;
-  for (int packets = 0; packets < kPacketsMax; ++packets) {
-    using Got = net::FrameReader::Got;
-    const Got got = socket->read(connection.replies);
-    if (got == Got::nothing || got == Got::failed) return false;
-    if (got != Got::message || connection.replies.count() != 1) continue;
-    dispatcher_.received(endpoint, net::to_shared_bytes(connection.replies.frame(0)), Clock::now());
+void IoLoop::take_due_turns(Lock& lock, std::uint64_t thread_number) {
+  const Clock::time_point now = Clock::now();
+  while (first_due() <= now) {
+    Job& job = jobs_.at(timetable_.begin()->second);
+    begin_turn(job);
+    turn_began_ = Clock::now();
+    if (jobs_.size() > 1) postpone_watchdog(*turn_began_);
+    lock.unlock();
+    const Clock::time_point next_turn = job.turn();
+    lock.lock();
+    end_turn(job, next_turn);
+    if (loop_thread_ != thread_number) return;
   }
-  return true;
+  turn_began_.reset();
 }
 
-void IoLoop::take_dial_events(std::size_t endpoint) {
-  while (const auto event = connections_[endpoint].dialer->next_event()) {
-    // A broken connection may still hold replies. Read them before their requests are retried.
-    while (event->is_down() && receive(endpoint)) {
+// Setting the alarm is a system call, so a busy loop does it only now and then.
+void IoLoop::postpone_watchdog(Clock::time_point now) {
+  if (now - watchdog_set_at_ < kTurnTimeMax / 2) return;
+  watchdog_set_at_ = now;
+  watchdog_alarm_.set(kTurnTimeMax);
+}
+
+// It wakes up when the loop stops postponing it: the loop is then either idle or stuck.
+void IoLoop::run_watchdog() {
+  ::pthread_setname_np(::pthread_self(), "client watchdog");
+  while (true) {
+    watchdog_alarm_.wait();
+    const std::lock_guard lock(mutex_);
+    if (is_stopping_) return;
+    watchdog_alarm_.cancel();
+    watchdog_set_at_ = {};
+    if (!turn_began_) continue;
+    const Duration left = *turn_began_ + kTurnTimeMax - Clock::now();
+    if (left > Duration::zero()) {
+      watchdog_alarm_.set(left);
+    } else if (!replace_loop_thread()) {
+      watchdog_alarm_.set(kTurnTimeMax);  // The system has no thread to spare, so try again later.
     }
-    dispatcher_.dialled(endpoint, *event, Clock::now());
   }
 }
 

@@ -1,93 +1,123 @@
-// The thread that owns a client's sockets.
+// The I/O thread and the ZeroMQ context that all clients of a process share
+// (docs/decisions/0085-share-one-loop-among-the-clients-of-a-process.md).
+//
+// The loop knows only jobs. A job is a function that gets a turn when its descriptor is readable,
+// or when its time has come. A client has one job for its sockets (socket_driver.hpp), and one for
+// its timers (timers.hpp).
 #pragma once
 
 #include <condition_variable>
-#include <cstddef>
+#include <functional>
+#include <future>
 #include <memory>
 #include <mutex>
 #include <optional>
-#include <string>
+#include <set>
 #include <thread>
+#include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "base/result.hpp"
-#include "client/transport/client.hpp"
-#include "client/transport/dispatcher.hpp"
-#include "client/transport/driver.hpp"
-#include "net/polling/poller.hpp"
+#include "client/transport/host.hpp"
+#include "client/transport/node_checks.hpp"
+#include "net/polling/alarm.hpp"
+#include "net/polling/selector.hpp"
 #include "net/polling/wakeup.hpp"
 #include "net/sockets/context.hpp"
-#include "net/sockets/curve.hpp"
-#include "net/sockets/dialer.hpp"
-#include "net/sockets/frames.hpp"
-#include "wire/client/client_codec.hpp"
 
 namespace paxledger::client {
 
-// Any thread may call the public functions, except that the loop's own must not call close(). They
-// only leave notes under a mutex. Each turn of the loop passes those to the dispatcher, sends what
-// that has queued, and waits for a socket, a new note or the next tick.
-class IoLoop final : public Driver {
+// Any thread may call any function.
+//
+// Invariants:
+//  1. A job has at most one runner at a time: a thread of the loop, or one that has borrowed it.
+//  2. A job is in the timetable exactly if it has no runner and wants a turn at some time.
+//  3. A turn delays other jobs by at most kTurnTimeMax. Then a new thread takes over the loop, and
+//     the old one ends after that turn.
+class IoLoop {
  public:
-  // Errors: io.
-  static Result<std::unique_ptr<IoLoop>> start(const Options& options);
-  ~IoLoop() override;
+  using JobId = net::Selector::Tag;
+  // Does the work of a job, and returns when it wants its next turn.
+  using Turn = std::function<Clock::time_point()>;
 
-  [[nodiscard]] bool submit(Request& request) override;
-  void begin_close(bool abandon_session, const std::vector<LeaseId>& revoked) override;
-  [[nodiscard]] bool wait_closed(Clock::time_point until) override;
-  void close() override;
-  void prefer(std::size_t endpoint) override;
-  void set_gathering(bool is_on) override;
-  [[nodiscard]] const Counters& counters() override { return dispatcher_.counters(); }
+  static constexpr Duration kTurnTimeMax = std::chrono::milliseconds(50);
+
+  // Returns the loop of this process, and starts it if nobody has it. A fork gets one of its own.
+  // Errors: io.
+  static Result<std::shared_ptr<IoLoop>> of_process();
+  // Precondition: all jobs are removed.
+  ~IoLoop();
+
+  [[nodiscard]] JobId add(Turn turn);
+  // Gives the job a turn whenever the descriptor is readable. Call it at most once. Errors: io.
+  Result<void> watch(JobId id, int descriptor);
+  // Gives the job a turn at this time, unless it has another one before.
+  void run_by(JobId id, Clock::time_point time);
+  // Waits until the job has no runner, and forgets it. Precondition: !is_run_by_caller(id).
+  void remove(JobId id);
+  [[nodiscard]] bool is_run_by_caller(JobId id);
+
+  // Makes the calling thread the runner of the job, unless it has one. Until give_back(), the
+  // descriptor of the job does not wake the loop.
+  [[nodiscard]] bool borrow(JobId id);
+  void give_back(JobId id, Clock::time_point next_turn);
+
+  [[nodiscard]] net::Context& context() { return context_; }
+  [[nodiscard]] NodeChecks& node_checks() { return node_checks_; }
 
  private:
-  struct Connection {
-    std::optional<net::Dialer> dialer;  // from when it is first needed
-    net::FrameReader replies;
+  struct Job {
+    JobId id = 0;
+    Turn turn;
+    int descriptor = -1;
+    bool is_muted = false;
+    Clock::time_point due = kNever;
+    std::optional<std::thread::id> runner;
+    bool is_removed = false;  // It gets no further turn.
   };
+  using Lock = std::unique_lock<std::mutex>;
+  static constexpr JobId kWakeupTag = 0;
 
-  IoLoop(const Options& options, std::optional<net::KeyPair> keys, net::Context context,
-         net::Wakeup wakeup);
+  IoLoop(net::Context context, net::Selector selector, net::Wakeup wakeup,
+         net::Alarm watchdog_alarm);
+  static Result<std::shared_ptr<IoLoop>> start();
 
-  void run();
-  // Takes over what was submitted. Returns whether to go on.
-  bool take_submitted();
-  void flush();
-  void poll();
-  void tick(Clock::time_point now);
-  [[nodiscard]] bool is_writable(std::size_t endpoint);
-  // Returns whether there may be more.
-  bool receive(std::size_t endpoint);
-  void take_dial_events(std::size_t endpoint);
-  void open(std::size_t endpoint);
+  void run(std::uint64_t thread_number);
+  void run_watchdog();
 
-  const Options options_;
-  const std::optional<net::KeyPair> keys_;
+  // The following functions need the mutex.
+  Result<void> start_thread(std::function<void()> work);
+  Result<void> replace_loop_thread();
+  void wait_for_work(Lock& lock);
+  void take_due_turns(Lock& lock, std::uint64_t thread_number);
+  void begin_turn(Job& job);
+  void end_turn(Job& job, Clock::time_point next_turn);
+  void schedule(Job& job, Clock::time_point time);
+  void set_muted(Job& job, bool is_muted);
+  void wake_if_late();
+  void postpone_watchdog(Clock::time_point now);
+  [[nodiscard]] Clock::time_point first_due() const {
+    return timetable_.empty() ? kNever : timetable_.begin()->first;
+  }
+
   net::Context context_;
+  NodeChecks node_checks_;
+  net::Selector selector_;
   net::Wakeup wakeup_;
-  Dispatcher dispatcher_;                // the loop's thread
-  wire::RequestWriter writer_;           // the loop's thread
-  std::vector<Connection> connections_;  // the loop's thread; by endpoint
-  net::Poller poller_;                   // the loop's thread; wakeup_, then each open connection's
-                                         // socket and dialer
-  std::vector<std::size_t> open_;        // the loop's thread; endpoints in the order of poller_
-  Clock::time_point next_tick_;          // the loop's thread
-  bool closing_ = false;                 // the loop's thread
+  net::Alarm watchdog_alarm_;
 
-  std::mutex mutex_;
-  std::vector<Request> submitted_;  // under mutex_, as is what follows
-  bool asleep_ = false;
-  bool is_gathering_ = false;
-  bool close_requested_ = false;
-  bool session_abandoned_ = false;
-  std::vector<LeaseId> revoked_;
-  std::optional<std::size_t> preferred_;
-  bool ended_ = false;  // the thread has nothing left to do but to end
-  std::condition_variable has_ended_;
-
-  std::mutex join_mutex_;
-  std::thread thread_;  // joined under join_mutex_
+  std::mutex mutex_;  // It guards what follows, and is not held during a turn.
+  std::condition_variable turn_ended_;
+  std::unordered_map<JobId, Job> jobs_;
+  JobId last_id_ = kWakeupTag;
+  std::set<std::pair<Clock::time_point, JobId>> timetable_;
+  std::optional<Clock::time_point> sleeps_until_;
+  Clock::time_point watchdog_set_at_;
+  std::uint64_t loop_thread_ = 0;                // the number of the thread that runs the loop
+  std::optional<Clock::time_point> turn_began_;  // of that thread
+  bool is_stopping_ = false;
+  std::vector<std::future<void>> threads_;
 };
 
 }  // namespace paxledger::client

@@ -114,11 +114,13 @@ void Renewals::schedule(LeaseId id, State& state, LeaseClock::time_point at) {
 
 void Renewals::arm() {
   if (by_time_.empty()) return;
-  const LeaseClock::time_point at =
-      std::min(by_time_.begin()->first, background_->lease_now() + kLeaseSleepMax);
+  // All clients look at the clock at the same moments, so that their process wakes up only once.
+  const LeaseClock::time_point now = background_->lease_now();
+  const auto next_look = now - now.time_since_epoch() % kLeaseSleepMax + kLeaseSleepMax;
+  const LeaseClock::time_point at = std::min(by_time_.begin()->first, next_look);
   if (!armed_.empty() && *armed_.begin() <= at) return;
   armed_.insert(at);
-  background_->after(at - background_->lease_now(), [this, at] {
+  background_->after(at - now, [this, at] {
     armed_.erase(at);
     tick();
   });

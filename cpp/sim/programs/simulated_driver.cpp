@@ -48,11 +48,8 @@ void SimulatedDriver::wake_at(client::Clock::time_point due) {
 
 void SimulatedDriver::take_turn() {
   if (state_ == State::closed) return;
+  if (host_.now() >= dispatcher_.next_tick()) dispatcher_.tick(host_.now());
   take_submitted();
-  if (host_.now() >= next_tick_) {
-    dispatcher_.tick(host_.now());
-    next_tick_ = host_.now() + client::kTickInterval;
-  }
   if (state_ == State::closing && (is_session_abandoned_ || dispatcher_.idle())) {
     state_ = State::closed;
     for (Connection& connection : connections_) connection.requests.close();
@@ -61,11 +58,7 @@ void SimulatedDriver::take_turn() {
 
   for (std::size_t endpoint = 0; endpoint < routes_.size(); ++endpoint) flush(endpoint);
   dispatcher_.check_invariants();
-  if (!dispatcher_.idle()) {
-    wake_at(next_tick_);
-  } else if (dispatcher_.has_polls()) {
-    wake_at(host_.now() + client::kPollTickInterval);
-  }
+  wake_at(dispatcher_.next_tick());
 }
 
 void SimulatedDriver::take_submitted() {

@@ -1,4 +1,4 @@
-// Moves the real client::Dispatcher in virtual time, as client::IoLoop does with a thread.
+// Moves the real client::Dispatcher in virtual time, as client::SocketDriver does with sockets.
 #pragma once
 
 #include <deque>
@@ -69,7 +69,6 @@ class SimulatedDriver final : public client::Driver {
   std::vector<LeaseId> revoked_;
   State state_ = State::open;
   bool is_session_abandoned_ = false;
-  client::Clock::time_point next_tick_;
   client::Clock::time_point next_turn_ = client::Clock::time_point::max();
 };
 

@@ -13,7 +13,11 @@ client::LeaseClock::time_point SimulatedHost::lease_now() const {
   return client::LeaseClock::time_point(environment_.world.now().since_origin());
 }
 
-std::unique_ptr<client::TaskQueue> SimulatedHost::start_tasks(const char* /*name*/) {
+std::unique_ptr<client::TaskQueue> SimulatedHost::start_file_tasks() {
+  return std::make_unique<SimulatedTasks>(*this);
+}
+
+std::unique_ptr<client::TaskQueue> SimulatedHost::start_timers() {
   return std::make_unique<SimulatedTasks>(*this);
 }
 

@@ -19,7 +19,8 @@ class SimulatedHost final : public client::Host {
   [[nodiscard]] client::LeaseClock::time_point lease_now() const override;
   [[nodiscard]] std::uint64_t random() override { return environment_.prng.between(1, UINT64_MAX); }
   [[nodiscard]] std::string process_name() const override { return name_; }
-  [[nodiscard]] std::unique_ptr<client::TaskQueue> start_tasks(const char* name) override;
+  [[nodiscard]] std::unique_ptr<client::TaskQueue> start_file_tasks() override;
+  [[nodiscard]] std::unique_ptr<client::TaskQueue> start_timers() override;
 
   // Runs the event once now() has reached `due`, and the process is not paused.
   void at(client::Clock::time_point due, std::function<void()> event);

@@ -240,7 +240,10 @@ class Tracer:
 
     # --- their requests
 
-    def _around_start(self, start: Callable[..., Any], request: Call[Any], *queue: Any) -> Any:
+    def _around_start(
+        self, start: Callable[..., Any], request: Call[Any], *queue: Any, blocks: bool = False
+    ) -> Any:
+        """Start a request without `blocks`, so that a fault can strike while it is under way."""
         if (call := _current.get()) is None or os.getpid() != self.process:
             return start(request, *queue)
         # Raise the timeout at once, because waiting for it would take too long.

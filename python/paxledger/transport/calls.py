@@ -3,7 +3,7 @@
 An operation such as `get` does no I/O itself. It checks its arguments and returns a `Call`, which
 describes one request. The client then runs the call in three steps:
 
-1. `Call.start` passes the request to the I/O thread of the C++ client, which also retries it.
+1. `Call.start` passes the request to the C++ client, which also retries it.
 2. The client waits for the outcome: by blocking, with a future, or in an event loop.
 3. `Call.result` turns the outcome into the return value, or raises the matching exception.
 
@@ -105,9 +105,12 @@ class Call(Generic[T]):
     endpoint: int = -1
     handles: Container[int] = ()
 
-    def start(self, queue: _core.CompletionQueue | None = None) -> Any:
-        """Send the request. Return its token in `queue`, or else an operation to wait for."""
-        return self.send((queue, self.timeout, self.endpoint))
+    def start(self, queue: _core.CompletionQueue | None = None, blocks: bool = False) -> Any:
+        """Send the request. Return its token in `queue`, or else an operation to wait for.
+
+        With `blocks`, this thread does the I/O, and the operation has usually ended on return.
+        """
+        return self.send((queue, self.timeout, self.endpoint, blocks))
 
     def result(self, outcome: RawOutcome) -> T:
         """Return the result of an outcome of the C++ client, or raise its exception."""

@@ -111,7 +111,7 @@ class Connection:
         try:
             for spool in list(self.spools):
                 if not spool.forked:
-                    spool.when_ready(True, (None, -1, -1)).result()
+                    spool.when_ready(True, (None, -1, -1, False)).result()
         finally:
             self.core.close()
 

@@ -76,7 +76,7 @@ def _hub() -> Any:
 def wait_for(start: Callable[..., Any], seconds: float | None = None) -> Any:
     """Call the `start` of a `Call` or a `Wait`. Return its raw outcome, or None after `seconds`."""
     if "gevent" not in sys.modules or (hub := _hub()) is None:
-        return start().result(seconds)
+        return start(blocks=seconds is None).result(seconds)
     if hub not in _bridges:
         _bridges[hub] = _HubBridge(hub)
     return _bridges[hub].wait(start, seconds)

@@ -40,9 +40,9 @@ class Wait(NamedTuple):
     seconds: float | None = None
     timeout: float = -1
 
-    def start(self, queue: _core.CompletionQueue | None = None) -> Any:
-        """Start the step. Return its token in `queue`, or else an operation to wait for."""
-        return self.send((queue, self.timeout, -1))
+    def start(self, queue: _core.CompletionQueue | None = None, blocks: bool = False) -> Any:
+        """Start the step, as `Call.start` does."""
+        return self.send((queue, self.timeout, -1, blocks))
 
 
 @dataclass

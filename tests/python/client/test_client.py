@@ -164,7 +164,7 @@ def test_a_damaged_chain_is_refused(
 ) -> None:
     for number in range(3):
         db.put("k", str(number))
-    blocks = damage(db._core.chain(1, False, (None, -1, -1)).result()[1][1])
+    blocks = damage(db._core.chain(1, False, (None, -1, -1, False)).result()[1][1])
     genesis = audit.genesis(audit.cluster_id("e2e"))
     with pytest.raises(paxledger.CorruptionError, match=complaint):
         BlockReader(first, None, genesis).take(ChainPage(first + len(blocks), blocks))

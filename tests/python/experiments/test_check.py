@@ -115,7 +115,9 @@ def test_a_kill_strikes_between_two_calls_and_the_worker_starts_again() -> None:
 def test_the_writer_is_found_although_its_program_never_learned_the_revision() -> None:
     def write_unseen(db: paxledger.Client) -> None:
         with paxledger.Client(db.endpoints) as other:
-            other._core.put(b"k", b"1", (None, -1, -1)).result()  # the tracer does not see it
+            other._core.put(
+                b"k", b"1", (None, -1, -1, False)
+            ).result()  # the tracer does not see it
         time.sleep(3600)
 
     roles = {"idle": lambda db: db.get("k") and time.sleep(1), "silent": write_unseen}
