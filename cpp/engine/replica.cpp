@@ -79,6 +79,9 @@ std::vector<QueuedItem> Replica::queue(std::size_t count_max) const {
 const AppliedState& Replica::applied() const {
   return impl_->applied();
 }
+bool Replica::may_hash_slowly(Instant now) const {
+  return impl_->checkpoints().may_hash_slowly(applied(), now);
+}
 Retention Replica::retention(Instant now) const {
   return impl_->retention(now);
 }
@@ -235,6 +238,7 @@ void Replica::Impl::on(TimerFired& input) {
     catch_up(false);
     if (leader_ && !is_changing_voters()) change_.replace_lost_members(gate_, this_step());
     tell_leader_of_checkpoint();
+    if (const auto urge = checkpoints_.urge(applied_)) send_to_voters(*urge);
     applied_.sweep_leases();
     data_limit_.report(voters_, this_step());
     if (data_limit_.lowest(voters_).bytes != 0) {
@@ -265,7 +269,7 @@ void Replica::Impl::resend_unanswered() {
   forward_waiting();
   if (reads_.round() && now_ - reads_.round()->sent_at >= settings_.timing.resend_interval) {
     if (reads_.round()->is_probe) {
-      send_to_voters(paxos::ReadProbe{leader_->ballot(), reads_.round()->id});
+      send_probe();
       reads_.mark_sent(now_);
     } else {
       reads_.abandon_round();

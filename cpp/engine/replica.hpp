@@ -79,6 +79,8 @@ class Replica {
   [[nodiscard]] const paxos::Membership& membership() const;
   [[nodiscard]] std::vector<QueuedItem> queue(std::size_t count_max) const;
   [[nodiscard]] const AppliedState& applied() const;
+  // Whether the work of Output::hash may make way for writes, because nobody waits for it.
+  [[nodiscard]] bool may_hash_slowly(Instant now) const;
   [[nodiscard]] Retention retention(Instant now) const;
   // To be stored now and then, for Recovered::sightings.
   [[nodiscard]] const std::map<NodeId, paxos::Sighting>& sightings() const;

@@ -54,6 +54,7 @@ class Replica::Impl {
     return applied_.membership().epoch() == Epoch(0) ? first_ : applied_.membership();
   }
   [[nodiscard]] const AppliedState& applied() const { return applied_; }
+  [[nodiscard]] const Checkpoints& checkpoints() const { return checkpoints_; }
   [[nodiscard]] Retention retention(Instant now) const;
   [[nodiscard]] const Sightings& sightings() const { return sightings_; }
   void check_invariants() const;
@@ -195,6 +196,7 @@ class Replica::Impl {
   void route_read(ClientRead&& read, bool needs_round);
   void refuse_read(const Reader& reader, ErrorCode code, std::string message);
   void drive_reads();
+  void send_probe();
   void confirm_reads(Slot index);
   // Those that new blocks have woken. A leader lets its followers answer theirs.
   void answer_watches();

@@ -22,6 +22,8 @@ constexpr Duration kReopeningPoll = milliseconds(20);
 constexpr Duration kStopTimeout = milliseconds(500);
 // This exceeds a peer's longest pause between two attempts to connect (net/sockets/dialer.cpp).
 constexpr Duration kReconnectTime = milliseconds(1000);
+// After this time without a block, hashing has no writes to make way for.
+constexpr Duration kIdleTime = milliseconds(200);
 constexpr Duration kSightingsInterval = milliseconds(100);
 static_assert(storage::kDirectoryVersionMax == kv::kVersionMax);
 static_assert(wire::peer_protocol_of(kv::kVersionMax) == wire::kPeerProtocolVersion);
@@ -318,6 +320,7 @@ void Node::carry_out(engine::Output& out) {
   }
   // The block thread works in order, so these reads see the blocks that were just appended.
   for (ClientBlockRead& read : service_->take_history_reads()) read_from_disk(std::move(read));
+  signer_->set_slow(now_ - applied_at_ < kIdleTime && replica_->may_hash_slowly(now_));
   if (out.hash) sign(std::move(*out.hash));
   signer_->release(std::move(out.released));
   if (out.sync_blocks) storage_->sync_blocks(height() >= replica_->status(now_).repair_through);

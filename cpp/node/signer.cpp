@@ -1,10 +1,24 @@
 #include "node/signer.hpp"
 
+#include <ctime>
+
 #include "ledger/sha256.hpp"
 #include "ledger/signed_note.hpp"
 #include "net/key_file.hpp"
 
 namespace paxledger::node {
+namespace {
+
+// With pauses, scans could leave trees behind faster than they are freed.
+constexpr std::size_t kUnreleasedTreesMax = 4;
+
+std::chrono::microseconds processor_time_of_thread() {
+  timespec time{};
+  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+  return std::chrono::seconds(time.tv_sec) + std::chrono::microseconds(time.tv_nsec / 1000);
+}
+
+}  // namespace
 
 Result<std::unique_ptr<Signer>> Signer::start(const config::Configuration& configuration,
                                               NodeId self) {
@@ -26,8 +40,23 @@ void Signer::sign(engine::StateCopy copy, std::function<void(engine::StateHashed
   thread_.run([this, copy = std::move(copy), done = std::move(done)] {
     --waiting_;
     ledger::Checkpoint checkpoint = copy.record.checkpoint;
-    checkpoint.state = copy.tree.digest(std::this_thread::yield);
+    checkpoint.state = hash(copy.tree);
     done({checkpoint, ledger::sign(checkpoint, self_, secret_)});
+  });
+}
+
+Digest Signer::hash(const kv::Tree& tree) {
+  static constexpr int kRestPerWork = 4;
+  static constexpr std::chrono::microseconds kRestMax = std::chrono::milliseconds(20);
+  auto step_began = processor_time_of_thread();
+  return tree.digest([this, &step_began] {
+    const auto worked = processor_time_of_thread() - step_began;
+    step_began += worked;
+    if (is_slow_ && unreleased_ <= kUnreleasedTreesMax) {
+      (void)thread_.sleep(std::min(kRestPerWork * worked, kRestMax));
+    } else {
+      std::this_thread::yield();
+    }
   });
 }
 
@@ -36,14 +65,12 @@ std::string Signer::sign_answer(ClusterId cluster, const Digest& digest) const {
 }
 
 void Signer::release(std::vector<kv::Tree> trees) {
-  // With pauses, scans could leave trees behind faster than they are freed.
-  constexpr std::size_t kBacklogMax = 4;
   if (trees.empty()) return;
   unreleased_ += trees.size();
   thread_.run([this, trees = std::move(trees)]() mutable {
     for (kv::Tree& tree : trees) {
       tree.clear([this] {
-        if (waiting_ > 0 || unreleased_ > kBacklogMax) return;
+        if (waiting_ > 0 || unreleased_ > kUnreleasedTreesMax) return;
         (void)thread_.sleep(std::chrono::milliseconds(1));
       });
       --unreleased_;

@@ -30,12 +30,17 @@ class Signer {
   [[nodiscard]] std::string sign_answer(ClusterId cluster, const Digest& digest) const;
   // Frees the trees in the signer's thread, because a large one would stall the event loop.
   void release(std::vector<kv::Tree> trees);
-  [[nodiscard]] bool is_busy() const { return thread_.is_busy(); }
+  // While this is on, hashing takes a fifth of a processor, and the signer does not count as busy.
+  void set_slow(bool is_on) { is_slow_ = is_on; }
+  [[nodiscard]] bool is_busy() const { return thread_.is_busy() && !is_slow_; }
 
  private:
+  Digest hash(const kv::Tree& tree);
+
   const NodeId self_;
   const Digest secret_;
   const std::string verifier_key_;
+  std::atomic<bool> is_slow_ = false;
   std::atomic<int> waiting_ = 0;  // While calls of sign() wait, release() makes no pauses.
   std::atomic<std::size_t> unreleased_ = 0;     // It counts the trees that wait to be freed.
   storage::BackgroundThread thread_{"signer"};  // Proofs wait for it, so it has normal priority.

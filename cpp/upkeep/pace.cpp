@@ -109,7 +109,7 @@ Result<void> Pacer::step(std::uint64_t bytes) {
   done_bytes_ += bytes;
   pace_.note_step(ended, ended - step_began_, bytes);
 
-  // The signer cannot take turns, and together they would delay requests the most.
+  // Together with a signer that hurries, the chores would delay requests the most.
   while (host_.is_signer_busy() && may_wait(kLateBytes)) {
     RETURN_IF_ERROR(host_.pause(lane_, kSlice));
   }

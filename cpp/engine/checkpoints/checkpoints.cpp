@@ -112,6 +112,19 @@ void Checkpoints::drop_unused_tree(AppliedState& applied, Output& out) {
   out.released.push_back(std::exchange(verified_->tree, {}));
 }
 
+// --- the pace of hashing ---------------------------------------------------------------------
+
+bool Checkpoints::may_hash_slowly(const AppliedState& applied, Instant now) const {
+  if (!hashing_ || !is_large(applied)) return false;
+  if (wanted_ > verified_height() || now < hurries_until_) return false;
+  return applied.history_bytes() - hashing_->history_bytes < interval_bytes_ / 4 * 3;
+}
+
+std::optional<paxos::CheckpointWanted> Checkpoints::urge(const AppliedState& applied) const {
+  if (wrong_at_ || wanted_ <= verified_height() || !is_large(applied)) return std::nullopt;
+  return paxos::CheckpointWanted{wanted_};
+}
+
 // --- without the log -------------------------------------------------------------------------
 
 void Checkpoints::hash_unlogged(const AppliedState& applied, Output& out) {
@@ -178,7 +191,8 @@ std::optional<SharedBytes> Checkpoints::propose(const AppliedState& applied,
   return kv::leader_command(kv::BeginCheckpoint{});
 }
 
-// Nothing that an exploration does makes a state wrong, or asks for an unlogged one.
+// Nothing that an exploration does makes a state wrong, or asks for an unlogged one. The pace of
+// hashing changes no step.
 void Checkpoints::hash_into(StateHasher& hasher) const {
   hasher.add(hashing_, hashed_height(), verified_, has_tree(), wanted_, announce_key_after_,
              wrong_at_, pause_until_, votes_.size());

@@ -61,6 +61,15 @@ class Checkpoints {
 
   void drop_unused_tree(AppliedState& applied, Output& out);
 
+  // --- the pace of hashing ---
+
+  // All nodes hash at the same moment, which delays writes if the state is large. So they take
+  // their time, unless a node waits for the checkpoint, or the next one is almost due.
+  [[nodiscard]] bool may_hash_slowly(const AppliedState& applied, Instant now) const;
+  // Returns what the other voters must hear, so that they hurry for this node.
+  [[nodiscard]] std::optional<paxos::CheckpointWanted> urge(const AppliedState& applied) const;
+  void on_urged(Instant now) { hurries_until_ = now + timing_.election_timeout; }
+
   // --- without the log ---
 
   // Hands out a copy of the applied state, unless another copy is being hashed.
@@ -85,6 +94,9 @@ class Checkpoints {
   [[nodiscard]] Height hashed_height() const {
     return hashed_ ? hashed_->checkpoint.height : Height(0);
   }
+  [[nodiscard]] bool is_large(const AppliedState& applied) const {
+    return applied.store().memory_bytes() / 2 >= interval_bytes_;
+  }
   [[nodiscard]] Finding verify(const StateCopy& logged, Output& out);
   [[nodiscard]] std::optional<ledger::SignedCheckpoint> count_votes(
       Height height, const paxos::Membership& membership, const paxos::Election& election,
@@ -100,6 +112,7 @@ class Checkpoints {
   std::optional<StateHashed> hashed_;  // the newest result
   std::optional<StateCopy> verified_;
   Height wanted_;
+  Instant hurries_until_;
   Instant announce_key_after_;
   std::optional<Height> wrong_at_;
   Instant rebuild_after_;

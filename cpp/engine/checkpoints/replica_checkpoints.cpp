@@ -56,6 +56,7 @@ void Replica::Impl::tell_leader_of_checkpoint() {
 }
 
 void Replica::Impl::on(NodeId /*from*/, const paxos::CheckpointWanted& message) {
+  checkpoints_.on_urged(now_);
   if (leader_) want_checkpoint(std::min(message.at_least, applied_.height().next()));
 }
 

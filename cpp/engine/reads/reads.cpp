@@ -74,6 +74,24 @@ const Reads::Round& Reads::begin(Round round) {
   return round_.emplace(std::move(round));
 }
 
+const Reads::Round& Reads::begin_probe(Slot index, Instant now) {
+  Round probe{.is_probe = true, .index = index, .sent_at = now};
+  if (fastest_.is_known(now)) probe.widens_at = now + fastest_.patience();
+  return begin(std::move(probe));
+}
+
+bool Reads::awaits(NodeId voter) const {
+  if (round_->votes.contains(voter)) return false;
+  return round_->widens_at == Instant::never() || fastest_.voters().contains(voter);
+}
+
+bool Reads::widen_if_late(Instant now) {
+  if (!round_ || now < round_->widens_at) return false;
+  round_->widens_at = Instant::never();
+  round_->sent_at = now;
+  return true;
+}
+
 bool Reads::on_ack(std::uint64_t id, NodeId from, const paxos::Membership& membership) {
   if (!round_ || !round_->is_probe || round_->id != id) return false;
   round_->votes.insert(from);
@@ -82,6 +100,9 @@ bool Reads::on_ack(std::uint64_t id, NodeId from, const paxos::Membership& membe
 
 std::vector<RemoteOrigin> Reads::finish_round(Slot index, Instant now) {
   wait_.on_answered(round_->readers.size(), now);
+  if (round_->is_probe && round_->widens_at == Instant::never()) {
+    fastest_.remember(round_->votes, now - round_->sent_at, now);
+  }
   std::vector<RemoteOrigin> remote;
   for (auto& reader : round_->readers) {
     if (const auto* origin = std::get_if<RemoteOrigin>(&reader.who)) {
@@ -96,6 +117,7 @@ std::vector<RemoteOrigin> Reads::finish_round(Slot index, Instant now) {
 }
 
 void Reads::abandon_round() {
+  fastest_.forget();  // The leader or the voters may have changed.
   if (!round_) return;
   waiting_.insert(waiting_.begin(), std::make_move_iterator(round_->readers.begin()),
                   std::make_move_iterator(round_->readers.end()));
@@ -168,12 +190,12 @@ void Reads::describe(std::vector<QueuedItem>& items, std::size_t count_max) cons
 void Reads::hash_into(StateHasher& hasher) const {
   // The limits are those of the settings, and the count is that of what is indexed.
   const auto& [limits, next_round, waiting, round, indexed, indexed_count, no_expiry_before, wait,
-               begins_at, ask_at] = *this;
-  hasher.add(next_round, round.has_value(), waiting, indexed, next_expiry(), wait, begins_at,
-             ask_at);
+               fastest, begins_at, ask_at] = *this;
+  hasher.add(next_round, round.has_value(), waiting, indexed, next_expiry(), wait, fastest,
+             begins_at, ask_at);
   if (!round) return;
-  const auto& [id, is_probe, asked, index, sent_at, votes, readers] = *round;
-  hasher.add(id, is_probe, asked, index, sent_at, votes, readers);
+  const auto& [id, is_probe, asked, index, sent_at, widens_at, votes, readers] = *round;
+  hasher.add(id, is_probe, asked, index, sent_at, widens_at, votes, readers);
 }
 
 }  // namespace paxledger::engine

@@ -14,6 +14,7 @@
 #include "base/state_hasher.hpp"
 #include "base/time.hpp"
 #include "engine/io.hpp"
+#include "engine/reads/fast_majority.hpp"
 #include "engine/writes/batch_wait.hpp"
 #include "engine/writes/requests.hpp"
 #include "paxos/membership.hpp"
@@ -37,7 +38,10 @@ class Reads {
  public:
   // `first_round` is random, so that a late reply to a round of an earlier start matches none here.
   Reads(const Settings& settings, std::uint64_t first_round)
-      : limits_(settings.limits), next_round_(first_round), wait_(settings.timing.batch_wait_max) {}
+      : limits_(settings.limits),
+        next_round_(first_round),
+        wait_(settings.timing.batch_wait_max),
+        fastest_(settings.timing) {}
 
   [[nodiscard]] bool is_full() const { return size() >= limits_.pending_requests_max; }
   [[nodiscard]] bool empty() const { return size() == 0; }
@@ -53,6 +57,8 @@ class Reads {
     NodeId asked;
     Slot index;  // probe: the newest slot that was applied when it began
     Instant sent_at;
+    // If a probe went only to the fastest majority, the other voters get it at this time.
+    Instant widens_at = Instant::never();
     std::set<NodeId> votes;
     std::vector<Reader> readers;
   };
@@ -63,13 +69,15 @@ class Reads {
   // does. If one of these returns true, begin it. Precondition: needs_round().
   [[nodiscard]] bool is_due(Instant now);
   [[nodiscard]] bool may_ask(Instant now) { return now >= ask_again_at_ && is_due(now); }
-  const Round& begin_probe(Slot index, Instant now) {
-    return begin({.is_probe = true, .index = index, .sent_at = now});
-  }
+  const Round& begin_probe(Slot index, Instant now);
   const Round& begin_question(NodeId asked, Instant now) {
     return begin({.asked = asked, .sent_at = now});
   }
 
+  // Returns whether the running probe is meant for this voter, and lacks its answer.
+  [[nodiscard]] bool awaits(NodeId voter) const;
+  // Makes a probe that is late one for all voters. Returns whether it did.
+  [[nodiscard]] bool widen_if_late(Instant now);
   // Counts an acknowledgement of the probe; true once a quorum confirmed.
   bool on_ack(std::uint64_t id, NodeId from, const paxos::Membership& membership);
   void mark_sent(Instant now) { round_->sent_at = now; }
@@ -92,7 +100,9 @@ class Reads {
     return empty() ? Instant::never() : no_expiry_before_;
   }
   std::vector<Reader> take_expired(Instant now);
-  [[nodiscard]] Instant next_deadline() const { return std::min(begins_at_, next_expiry()); }
+  [[nodiscard]] Instant next_deadline() const {
+    return std::min({begins_at_, next_expiry(), round_ ? round_->widens_at : Instant::never()});
+  }
 
   void describe(std::vector<QueuedItem>& items, std::size_t count_max) const;
 
@@ -109,6 +119,7 @@ class Reads {
   std::size_t indexed_count_ = 0;
   Instant no_expiry_before_ = Instant::never();
   BatchWait wait_;
+  FastMajority fastest_;
   Instant begins_at_ = Instant::never();  // of a round that waits for more reads
   Instant ask_again_at_;                  // no question before
 };

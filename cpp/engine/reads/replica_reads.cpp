@@ -56,6 +56,7 @@ void Replica::Impl::drive_reads() {
       await_checkpoint(read, *missing);
     }
   }
+  if (leader_ && reads_.widen_if_late(now_)) send_probe();
   if (!reads_.needs_round(leader_.has_value())) return;
   if (leader_) {
     // Until the barrier is applied, this node may lack writes that earlier leaders answered. Once a
@@ -63,13 +64,20 @@ void Replica::Impl::drive_reads() {
     if (applied_slot() < leader_->barrier() || leader_->is_ending()) return;
     if (!reads_.is_due(now_)) return;
     const auto& round = reads_.begin_probe(applied_slot(), now_);
-    send_to_voters(paxos::ReadProbe{leader_->ballot(), round.id});
+    send_probe();
     if (reads_.on_ack(round.id, settings_.self, membership())) confirm_reads(round.index);
     return;
   }
   if (!election_.hears_healthy_leader(now_) || !reads_.may_ask(now_)) return;
   const auto& round = reads_.begin_question(election_.leader(), now_);
   send(round.asked, paxos::ReadIndexRequest{round.id});
+}
+
+void Replica::Impl::send_probe() {
+  const paxos::ReadProbe probe{leader_->ballot(), reads_.round()->id};
+  for (const NodeId voter : voters_) {
+    if (reads_.awaits(voter)) send(voter, probe);
+  }
 }
 
 void Replica::Impl::confirm_reads(Slot index) {
