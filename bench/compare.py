@@ -3,8 +3,9 @@
 
     .venv/bin/python bench/compare.py [OPTION…] [SYSTEM…]
 
-A SYSTEM is `etcd` or a folder with the programs of Paxledger; the default is `build/bin etcd`. To
-see what a change does to speed, copy build/bin before it, and compare `build/bin build/before`.
+A SYSTEM is `etcd`, the release `85e0529`, or a folder with the programs of Paxledger; the default
+is `build/bin etcd 85e0529`. To see what a change does to speed, copy build/bin before it, and
+compare `build/bin build/before`.
 
 Each round puts every load on each system in turn, so other work on the machine affects all of them.
 Ratios are taken within a round. `make bench` builds what is needed.
@@ -13,6 +14,7 @@ Ratios are taken within a round. `make bench` builds what is needed.
 from __future__ import annotations
 
 import argparse
+import itertools
 import statistics
 import sys
 import tempfile
@@ -24,7 +26,9 @@ from pathlib import Path
 from typing import Any
 
 import results
+from clients_systems import RELEASE
 from clusters import ROOT, Etcd, Load, Paxledger, System
+from turns import in_turn, release_build
 
 OUTSTANDING = (1, 4, 16, 64, 256, 1000)
 
@@ -57,6 +61,8 @@ class Table:
 
 def new_system(name: str, folder: Path) -> System:
     """The system of this name, not started yet."""
+    if name == RELEASE:
+        return Paxledger(folder, programs=release_build().folder)
     return Etcd(folder) if name == "etcd" else Paxledger(folder, programs=Path(name))
 
 
@@ -101,8 +107,12 @@ def measure_round(systems: dict[str, System], seconds: float, table: Table) -> d
 
 def measure_with_many_keys(options: argparse.Namespace, folder: Path, table: Table) -> None:
     """Measure memory and restarts of clusters that hold many keys."""
-    for name in options.systems:
-        with new_system(name, folder / f"large-{name.replace('/', '-')}") as system:
+    turns = (in_turn(options.systems, number) for number in range(options.key_rounds))
+    for name in itertools.chain.from_iterable(turns):
+        with (
+            tempfile.TemporaryDirectory(dir=folder) as data,
+            new_system(name, Path(data) / "large") as system,
+        ):
             # Before a load of gets, the generator writes every key.
             system.run(Load(workload="get", keys=options.keys, seconds=1, warm_up=0))
             table.add(
@@ -116,12 +126,15 @@ def measure_with_many_keys(options: argparse.Namespace, folder: Path, table: Tab
 def options_of() -> argparse.Namespace:
     """Parse the command line."""
     parser = argparse.ArgumentParser(description="Compare Paxledger with etcd or another build.")
-    parser.add_argument("systems", nargs="*", default=["build/bin", "etcd"], metavar="SYSTEM")
+    parser.add_argument(
+        "systems", nargs="*", default=["build/bin", "etcd", RELEASE], metavar="SYSTEM"
+    )
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=4, help="of each load")
     parser.add_argument("--failovers", type=int, default=10, help="number of leaders to kill")
     parser.add_argument("--restarts", type=int, default=3, help="number of restarts")
     parser.add_argument("--keys", type=int, default=1_000_000, help="for restarts and memory")
+    parser.add_argument("--key-rounds", type=int, default=1, help="rounds of restarts and memory")
     parser.add_argument("--quick", action="store_true", help="one short round, as a test")
     options = parser.parse_args()
     if options.quick:
@@ -135,6 +148,7 @@ def main() -> None:
     options = options_of()
     found: dict[str, Any] = {"machine": results.machine(), "options": vars(options)}
     table = Table()
+    curves: dict[str, Any] = {}
     with tempfile.TemporaryDirectory(prefix="bench-", dir=ROOT / "build") as name:
         folder = Path(name)
         with ExitStack() as stack:
@@ -144,9 +158,11 @@ def main() -> None:
             }
             for number in range(options.rounds):
                 print(f"round {number + 1} of {options.rounds}", file=sys.stderr)
-                curves = measure_round(systems, options.seconds, table)
-            for _ in range(options.failovers):
-                for name, system in systems.items():
+                curves = measure_round(
+                    dict(in_turn(systems.items(), number)), options.seconds, table
+                )
+            for number in range(options.failovers):
+                for name, system in in_turn(systems.items(), number):
                     row = "longest write while the leader is killed, ms"
                     table.add(row, name, system.failover_ms())
         measure_with_many_keys(options, folder, table)

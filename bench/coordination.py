@@ -3,15 +3,15 @@
 
     .venv/bin/python bench/coordination.py [OPTION…] [PART…]
 
-Each figure is a ratio within a round: to etcd, or to Paxledger itself. `make bench` builds what is
-needed.
+Each figure is a ratio within a round: to etcd, or to Paxledger itself. The last release runs every
+part too (turns.py). `make bench` builds what is needed.
 """
 
 from __future__ import annotations
 
 import argparse
 import contextlib
-import itertools
+import shutil
 import subprocess
 import time
 from collections.abc import Iterator
@@ -20,13 +20,11 @@ from pathlib import Path
 
 import features
 import paxledger
-from clusters import ROOT, Etcd, Load, Paxledger, System, http_answer, wait_for
-from features import Figures, address, wait_for_transactions
+import turns
+from clusters import ROOT, Load, Paxledger, System, http_answer, wait_for
+from features import address, etcd_beside, nodes_of, wait_for_transactions
+from turns import Rounds
 
-PROGRAMS = {
-    Paxledger: ROOT / "build/release/bench/paxledger_coordination",
-    Etcd: ROOT / "build/bench/etcd_coordination",
-}
 AGAINST_ETCD = {
     "events": "events per second to 100 watchers of one prefix, 64 puts outstanding",
     "many-events": "the same with 1,000 puts outstanding",
@@ -39,21 +37,29 @@ AGAINST_ETCD = {
 
 
 def measure(system: System, what: str, seconds: float) -> float:
-    """Run one load of `PROGRAMS`."""
+    """Run one load with the system's own client."""
+    if isinstance(system, Paxledger):
+        program = system.programs.parent / "release/bench/paxledger_coordination"
+    else:
+        program = ROOT / "build/bench/etcd_coordination"
     watched = system.follower() if what == "lone-delay" else system.leader()
     nodes = (f"127.0.0.1:{system.ports[node]}" for node in (system.leader(), watched))
-    return float(subprocess.check_output([PROGRAMS[type(system)], what, *nodes, str(seconds)]))
+    return float(subprocess.check_output([program, what, *nodes, str(seconds)]))
 
 
-def against_etcd(folder: Path, options: argparse.Namespace) -> Figures:
+def against_etcd(folder: Path, options: argparse.Namespace) -> Rounds:
     """Each load on new clusters, so that none pays for what another has left."""
-    for what, row in AGAINST_ETCD.items():
-        with Paxledger(folder / f"own-{what}") as own, Etcd(folder / f"etcd-{what}") as etcd:
+    for what in options.load or AGAINST_ETCD:
+        with (
+            nodes_of(folder / f"own-{what}", options) as own,
+            etcd_beside(folder / f"etcd-{what}", options) as etcd,
+        ):
             wait_for_transactions(own)
             for _ in range(options.rounds):
-                found = (measure(system, what, options.seconds) for system in (own, etcd))
-                yield f"{row}; etcd", next(found), next(found)
+                value = measure(own, what, options.seconds)
+                other = measure(etcd, what, options.seconds) if etcd else 0
                 time.sleep(3 * (what == "hand-overs"))  # the last holders' leases expire
+                yield [(f"{AGAINST_ETCD[what]}; etcd", value, other)]
 
 
 def metric(system: Paxledger, name: str, node: int | None = None) -> float:
@@ -79,21 +85,21 @@ def idle_prefixes(count: int) -> list[str]:
     return [f"bench/{number % 10_000:08}/{number}" for number in range(count)]
 
 
-def beside_watchers(folder: Path, options: argparse.Namespace) -> Figures:
+def beside_watchers(folder: Path, options: argparse.Namespace) -> Rounds:
     """What watchers that get nothing, or read nothing, cost a put."""
     load = Load(seconds=options.seconds, warm_up=options.seconds / 4)
     cases = {"10,000 idle watchers": idle_prefixes(10_000), "one that never reads": ["bench/"]}
-    with Paxledger(folder / "own") as system:
+    with nodes_of(folder / "own", options) as system:
         wait_for_transactions(system)
-        for _, (case, prefixes) in itertools.product(range(options.rounds), cases.items()):
-            wait_for(lambda: metric(system, "watches") == 0, "the last watches to end")
-            without = system.run(load)["per_second"]
-            with watching(system, prefixes):
-                yield (
-                    f"puts per second with {case}; without",
-                    system.run(load)["per_second"],
-                    without,
-                )
+        for _ in range(options.rounds):
+            figures = []
+            for case, prefixes in cases.items():
+                without = system.run(load)["per_second"]
+                with watching(system, prefixes):
+                    value = system.run(load)["per_second"]
+                wait_for(lambda: metric(system, "watches") == 0, "the last watches to end")
+                figures.append((f"puts per second with {case}; without", value, without))
+            yield figures
 
 
 def put_expiring(system: Paxledger, count: int, end: float) -> None:
@@ -105,14 +111,14 @@ def put_expiring(system: Paxledger, count: int, end: float) -> None:
                 put.result()
 
 
-def mass_expiry(folder: Path, options: argparse.Namespace) -> Figures:
+def mass_expiry(folder: Path, options: argparse.Namespace) -> Rounds:
     """100,000 leases expire at once during 1,000 puts per second; none may fail."""
 
     def elections() -> float:
         return sum(metric(system, "elections_total", node) for node in system.ports)
 
     load = Load(rate=1000, seconds=4, warm_up=0)
-    with Paxledger(folder / "own") as system:
+    with nodes_of(folder / "own", options) as system:
         wait_for_transactions(system)
         for _ in range(options.rounds):
             before, end = elections(), time.monotonic() + 12
@@ -124,16 +130,13 @@ def mass_expiry(folder: Path, options: argparse.Namespace) -> Figures:
             problems = elections() - before, found["failed"], metric(system, "leases")
             if leases != 100_000 or any(problems):
                 raise RuntimeError(f"{leases} leases; elections, failed, left: {problems}")
-            yield (
-                "slowest put while 100,000 leases expire, ms; before",
-                found["latency_ms"]["max"],
-                quiet["latency_ms"]["max"],
-            )
+            row = "slowest put while 100,000 leases expire, ms; before"
+            yield [(row, found["latency_ms"]["max"], quiet["latency_ms"]["max"])]
 
 
-def bytes_each(folder: Path, what: str, count: int) -> float:
+def bytes_each(folder: Path, what: str, count: int, options: argparse.Namespace) -> float:
     """By how much the memory of a new leader grows for each watcher or lease."""
-    with Paxledger(folder) as system:
+    with nodes_of(folder, options) as system:
         wait_for_transactions(system)
         leader = system.processes[system.leader()]
         before = leader.memory_info().rss
@@ -143,15 +146,26 @@ def bytes_each(folder: Path, what: str, count: int) -> float:
             return float(leader.memory_info().rss - before) / count
 
 
-def memory(folder: Path, options: argparse.Namespace) -> Figures:
+def memory(folder: Path, options: argparse.Namespace) -> Rounds:
     """It must grow no faster than watchers and leases."""
     for what, count in (("watches", 10_000), ("leases", 100_000)):
-        many, few = (bytes_each(folder / f"{what}-{n}", what, n) for n in (10 * count, count))
-        yield f"bytes of memory for each of {10 * count:,} {what}; of a tenth", many, few
+        for _ in range(options.rounds):
+            many = bytes_each(folder / what / "many", what, 10 * count, options)
+            few = bytes_each(folder / what / "few", what, count, options)
+            shutil.rmtree(folder / what)
+            yield [(f"bytes of memory for each of {10 * count:,} {what}; of a tenth", many, few)]
 
+
+PARTS: dict[str, turns.Part] = {
+    "etcd": against_etcd,
+    "idle": beside_watchers,
+    "expiry": mass_expiry,
+    "memory": memory,
+}
 
 if __name__ == "__main__":
-    features.main(
-        {"etcd": against_etcd, "idle": beside_watchers, "expiry": mass_expiry, "memory": memory},
-        "Measure watches, leases and locks.",
+    parser = argparse.ArgumentParser(description="Measure watches, leases and locks.")
+    parser.add_argument(
+        "--load", action="append", choices=AGAINST_ETCD, help="of the part etcd; can be repeated"
     )
+    turns.measure_parts(PARTS, features.options_of(PARTS, parser))

@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
 """Compare three nodes behind the etcd front with three members of etcd, through the same clients.
 
-    scripts/bench --etcd-front [OPTION…]
+    scripts/bench --etcd-front [OPTION…] [PART…]
 
 etcd's Go client sends puts and transactions; kube-apiserver updates ConfigMaps. Both talk to one
 endpoint: the front, or etcd's leader. Each round starts each system anew and alone, in changing
-order. Ratios are taken within a round.
+order. Ratios are taken within a round. The last release takes part with its own nodes and front.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ from pathlib import Path
 from typing import Any
 
 import results
+from clients_systems import RELEASE
 from clusters import (
     ETCD_LOAD,
     ROOT,
@@ -36,8 +37,10 @@ from clusters import (
 )
 from compare import Table
 from kube_apiserver import ApiServer
+from turns import in_turn, release_build
 
 FRONT = 0  # its place among the processes of the nodes
+PARTS = ("load", "kubernetes")
 WORKLOADS = {"put": "puts", "update": "Kubernetes-style transactions"}
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
 CONFIG_MAP_BYTES = 1024
@@ -119,17 +122,22 @@ def measure(name: str, folder: Path, options: argparse.Namespace, table: Table) 
     """Run one round on one system. Return all that was measured."""
 
     def new_system(part: str) -> System:
+        if name == RELEASE:
+            return WithFront(folder / part, release_build().folder)
         return Etcd(folder / part) if name == "etcd" else WithFront(folder / part, options.programs)
 
     found: dict[str, Any] = {"system": name}
-    with new_system("load") as system:
-        for workload, title in WORKLOADS.items():
-            load = Load(workload, connections=options.connections, seconds=options.seconds)
-            run = found[workload] = system.run(load)
-            table.add(f"{title} per second, 64 outstanding", name, run["per_second"])
-            table.add(f"{title}: 99th percentile, ms", name, run["latency_ms"]["p99"])
-            row = f"{title}: load generator, % of all processors"
-            table.add(row, name, 100 * run["generator_share"])
+    if "load" in options.parts:
+        with new_system("load") as system:
+            for workload, title in WORKLOADS.items():
+                load = Load(workload, connections=options.connections, seconds=options.seconds)
+                run = found[workload] = system.run(load)
+                table.add(f"{title} per second, 64 outstanding", name, run["per_second"])
+                table.add(f"{title}: 99th percentile, ms", name, run["latency_ms"]["p99"])
+                row = f"{title}: load generator, % of all processors"
+                table.add(row, name, 100 * run["generator_share"])
+    if "kubernetes" not in options.parts:
+        return found
     with new_system("kubernetes") as system:
         seconds = found["processor_seconds"] = measure_kubernetes(system, options)
     table.add(
@@ -143,6 +151,7 @@ def measure(name: str, folder: Path, options: argparse.Namespace, table: Table) 
 def options_of() -> argparse.Namespace:
     """Parse the command line."""
     parser = argparse.ArgumentParser(description="Compare the etcd front with etcd.")
+    parser.add_argument("parts", nargs="*", default=PARTS, metavar="PART", help=", ".join(PARTS))
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=4, help="of each load")
     parser.add_argument("--connections", type=int, default=16, help="of the load generator")
@@ -150,6 +159,8 @@ def options_of() -> argparse.Namespace:
     parser.add_argument("--writers", type=int, default=16, help="ConfigMaps updated at a time")
     parser.add_argument("--programs", type=Path, default=ROOT / "build/bin", help="of Paxledger")
     options = parser.parse_args()
+    if unknown := set(options.parts) - set(PARTS):
+        parser.error(f"unknown part: {unknown.pop()}")
     if min(options.rounds, options.connections, options.writers) < 1 or options.seconds <= 0:
         parser.error("rounds, seconds, connections and writers must be positive")
     if options.updates < options.writers:
@@ -160,13 +171,13 @@ def options_of() -> argparse.Namespace:
 def main() -> None:
     """Run the program."""
     options = options_of()
-    systems = ["Paxledger", "etcd"]
+    systems = ["Paxledger", "etcd", RELEASE]
     settings = {**vars(options), "programs": str(options.programs)}
     found: dict[str, Any] = {"machine": results.machine(), "options": settings, "rounds": []}
     table = Table()
     for number in range(options.rounds):
         print(f"round {number + 1} of {options.rounds}", file=sys.stderr)
-        for name in reversed(systems) if number % 2 else systems:
+        for name in in_turn(systems, number):
             with tempfile.TemporaryDirectory(prefix="bench-", dir=ROOT / "build") as folder:
                 found["rounds"].append(measure(name, Path(folder), options, table))
     print(table.markdown(systems))
