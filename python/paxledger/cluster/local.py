@@ -335,7 +335,7 @@ class Cluster(BaseCluster):
             core = db._connection.core
             endpoint_of = db._connection.endpoint_of
             calls: dict[int, Any] = {
-                node: core.admin("status", b"", (None, _STATUS_TIMEOUT_S, endpoint_of(node)))
+                node: core.admin("status", b"", (None, _STATUS_TIMEOUT_S, endpoint_of(node), False))
                 for node, report in reports.items()
                 if report["state"] != "paused"
             }
