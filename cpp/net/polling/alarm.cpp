@@ -5,18 +5,16 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <system_error>
 
 #include "base/try.hpp"
+#include "net/polling/descriptors.hpp"
 
 namespace paxledger::net {
 
 Result<Alarm> Alarm::create() {
   ASSIGN_OR_RETURN(selector, Selector::create());
   const int timer = ::timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
-  if (timer < 0) {
-    return Error{ErrorCode::io, "cannot create a timer: " + std::generic_category().message(errno)};
-  }
+  if (timer < 0) return descriptor_error("cannot create a timer", errno);
   Alarm alarm(std::move(selector), timer);
   RETURN_IF_ERROR(alarm.watch(timer));
   return alarm;

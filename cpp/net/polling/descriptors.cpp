@@ -3,7 +3,9 @@
 #include <sys/resource.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <string>
+#include <system_error>
 
 namespace paxledger::net {
 
@@ -23,6 +25,12 @@ int descriptor_limit() {
   rlimit limit{};
   ::getrlimit(RLIMIT_NOFILE, &limit);
   return static_cast<int>(std::min<rlim_t>(limit.rlim_cur, kDescriptorsMax));
+}
+
+Error descriptor_error(std::string_view what, int number) {
+  const std::string reason = std::generic_category().message(number);
+  const char* const advice = number == EMFILE ? " (see ulimit -n)" : "";
+  return {ErrorCode::io, std::string(what) + ": " + reason + advice};
 }
 
 }  // namespace paxledger::net

@@ -1,6 +1,8 @@
 // The process's limit of file descriptors.
 #pragma once
 
+#include <string_view>
+
 #include "base/result.hpp"
 
 namespace paxledger::net {
@@ -15,5 +17,8 @@ Result<void> raise_descriptor_limit();
 
 // The limit of the process (`ulimit -n`), at most kDescriptorsMax.
 [[nodiscard]] int descriptor_limit();
+
+// Returns the error for a descriptor that could not be made. `number` is the errno.
+[[nodiscard]] Error descriptor_error(std::string_view what, int number);
 
 }  // namespace paxledger::net

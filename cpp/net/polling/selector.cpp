@@ -7,15 +7,15 @@
 #include <array>
 #include <cerrno>
 #include <climits>
-#include <system_error>
 
 #include "base/invariant.hpp"
+#include "net/polling/descriptors.hpp"
 
 namespace paxledger::net {
 namespace {
 
 Error selector_error() {
-  return {ErrorCode::io, "cannot watch a connection: " + std::generic_category().message(errno)};
+  return descriptor_error("cannot wait for connections", errno);
 }
 
 int epoll_timeout(std::optional<Duration> timeout) {

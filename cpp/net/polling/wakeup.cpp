@@ -5,16 +5,14 @@
 
 #include <cerrno>
 #include <cstdint>
-#include <system_error>
+
+#include "net/polling/descriptors.hpp"
 
 namespace paxledger::net {
 
 Result<Wakeup> Wakeup::create() {
   const int fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  if (fd < 0) {
-    return Error{ErrorCode::io, "cannot create an eventfd: " +
-                                    std::error_code(errno, std::generic_category()).message()};
-  }
+  if (fd < 0) return descriptor_error("cannot create an eventfd", errno);
   return Wakeup(fd);
 }
 

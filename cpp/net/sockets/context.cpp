@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/try.hpp"
+#include "net/polling/descriptors.hpp"
 #include "wire/unpack.hpp"
 
 namespace paxledger::net {
@@ -25,14 +26,17 @@ constexpr int kKeepaliveIdleSeconds = 1;
 constexpr int kKeepaliveIntervalSeconds = 1;
 constexpr int kKeepaliveProbes = 10;
 
-// Converts cppzmq's exceptions to errors.
+// Converts cppzmq's exceptions to errors, and repeats the action after a signal.
 template <class Action>
 Result<void> guarded(const std::string& what, Action action) {
-  try {
-    action();
-    return {};
-  } catch (const zmq::error_t& error) {
-    return Error{ErrorCode::io, what + ": " + error.what()};
+  while (true) {
+    try {
+      action();
+      return {};
+    } catch (const zmq::error_t& error) {
+      if (error.num() == EMFILE) return descriptor_error(what, error.num());
+      if (error.num() != EINTR) return Error{ErrorCode::io, what + ": " + error.what()};
+    }
   }
 }
 

@@ -21,6 +21,17 @@ One read_one(zmq::socket_t& socket, zmq::message_t& frame) {
   }
 }
 
+// Repeats after a signal, which would otherwise drop the packet.
+bool send_one(zmq::socket_t& socket, zmq::message_t& frame, zmq::send_flags flags) {
+  while (true) {
+    try {
+      return socket.send(frame, flags | zmq::send_flags::dontwait).has_value();
+    } catch (const zmq::error_t& error) {
+      if (error.num() != EINTR) throw;
+    }
+  }
+}
+
 // Smaller payloads are copied into the message, larger ones moved.
 constexpr std::size_t kCopyBytesMax = 1024;
 
@@ -96,13 +107,11 @@ Sent send_packet(zmq::socket_t& socket, std::string_view routing_id, std::string
   try {
     if (!routing_id.empty()) {
       zmq::message_t envelope(routing_id.data(), routing_id.size());
-      const auto flags = zmq::send_flags::dontwait | zmq::send_flags::sndmore;
-      if (!socket.send(std::move(envelope), flags)) return Sent::queue_full;
+      if (!send_one(socket, envelope, zmq::send_flags::sndmore)) return Sent::queue_full;
     }
     // A ROUTER that took the first frame takes the others; a DEALER may still refuse here.
     zmq::message_t message = message_of(std::move(payload), std::move(queued));
-    return socket.send(std::move(message), zmq::send_flags::dontwait) ? Sent::yes
-                                                                      : Sent::queue_full;
+    return send_one(socket, message, zmq::send_flags::none) ? Sent::yes : Sent::queue_full;
   } catch (const zmq::error_t&) {
     return Sent::not_connected;  // EHOSTUNREACH of a ROUTER, or a context that was shut down
   }

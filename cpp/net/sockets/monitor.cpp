@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/try.hpp"
+#include "net/polling/descriptors.hpp"
 
 namespace paxledger::net {
 
@@ -14,8 +15,8 @@ Result<Monitor> Monitor::open(Context& context, zmq::socket_t& socket, int kinds
   // Unbounded, so that libzmq's I/O thread never waits for the reader.
   ASSIGN_OR_RETURN(pair, context.open(zmq::socket_type::pair, {.messages_received_max = 0}));
   const std::string address = "inproc://monitor-" + std::to_string(++count);
-  if (zmq_socket_monitor(socket.handle(), address.c_str(), kinds) != 0) {
-    return Error{ErrorCode::io, std::string("cannot watch a connection: ") + zmq_strerror(errno)};
+  while (zmq_socket_monitor(socket.handle(), address.c_str(), kinds) != 0) {
+    if (errno != EINTR) return descriptor_error("cannot open a socket", errno);
   }
   RETURN_IF_ERROR(connect(pair, address));
   return Monitor(std::move(pair));

@@ -185,7 +185,7 @@ def test_too_few_descriptors_are_an_error_and_not_the_end(
     silent: str, tmp_path: Path, left: int
 ) -> None:
     process = start_script(tmp_path, EXHAUSTED, silent, str(left))
-    assert "oo many open files" in finish_script(process)
+    assert "oo many open files (see ulimit -n)" in finish_script(process)
 
 
 # ---- the end of the interpreter

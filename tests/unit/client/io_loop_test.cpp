@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <csignal>
 #include <filesystem>
 #include <future>
 #include <thread>
@@ -135,6 +136,25 @@ TEST_F(SharedLoop, FinishesABlockingCallThatTakesLong) {
   const auto db = client_of(silent);
   const auto get = [&] { return db->get("k", kv::Consistency::local, {.deadline = 100ms}); };
   EXPECT_EQ(block_on(get).code, ErrorCode::timeout);
+}
+
+TEST_F(SharedLoop, ABlockingCallLosesNoPacketToASignal) {
+  const auto db = client_of(node_);
+  const auto before = std::signal(SIGURG, [](int) {});
+  {
+    const std::jthread signaller([caller = ::pthread_self()](const std::stop_token& stop) {
+      while (!stop.stop_requested()) {
+        ::pthread_kill(caller, SIGURG);
+        std::this_thread::sleep_for(10us);
+      }
+    });
+    // A request for one node is never sent again.
+    const auto get = [&] {
+      return db->get("k", kv::Consistency::local, {.deadline = 10s, .endpoint = 0});
+    };
+    for (int call = 0; call < 5000; ++call) ASSERT_TRUE(block_on(get).ok());
+  }
+  std::signal(SIGURG, before);
 }
 
 TEST_F(SharedLoop, SendsTheRequestOfABlockingCallThatIsAbandoned) {
