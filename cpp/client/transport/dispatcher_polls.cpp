@@ -3,7 +3,7 @@
 // They are kept apart, so that thousands of them cost the other requests nothing. Their silence
 // says nothing about the node. So each second one small linearizable request checks it for all, and
 // if that fails, they go to the next node. Among the clients of a process, one such check is
-// enough.
+// enough. But a proxy can stall a single connection, so each client checks its own now and then.
 #include <algorithm>
 
 #include "client/transport/dispatcher.hpp"
@@ -14,6 +14,7 @@ namespace {
 constexpr auto kCheckInterval = std::chrono::seconds(1);
 // The other clients give the one that checks this much time for its answer.
 constexpr auto kSharedCheckGrace = std::chrono::milliseconds(250);
+constexpr auto kOwnCheckInterval = std::chrono::seconds(5);
 constexpr int kCheckAttemptTimeouts = 3;
 
 }  // namespace
@@ -58,7 +59,10 @@ void Dispatcher::tend_polls(std::size_t endpoint, Clock::time_point now) {
   const auto subject = subject_of(endpoint);
   const auto passed = subject ? shared_checks_->last_passed(*subject) : std::nullopt;
   const bool is_checked_by_another = passed && *passed > link.check_began;
-  if (is_checked_by_another) link.check_at = *passed + kCheckInterval + kSharedCheckGrace;
+  if (is_checked_by_another) {
+    link.check_at = std::min(*passed + kCheckInterval + kSharedCheckGrace,
+                             link.check_began + kOwnCheckInterval);
+  }
   if (now >= link.check_at) begin_check(endpoint, now);
   unpark_all(endpoint, now);  // tick() then ends those whose deadline has passed.
 }

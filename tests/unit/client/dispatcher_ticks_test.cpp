@@ -23,6 +23,19 @@ class DispatcherTicks : public DispatcherTest {
     submit(poll, 25s, std::nullopt);
     ASSERT_EQ(ids(0).size(), 1U);
   }
+  void pass_the_first_check() {
+    park_a_poll();
+    pass(1s);
+    dispatcher_->replied(0, wire::ChangesReply{.id = ids(0).at(0)}, now_);
+    pass(10ms);
+  }
+  void let_others_check(int seconds) {
+    for (int second = 0; second < seconds; ++second) {
+      EXPECT_FALSE(dispatcher_->has_queued(0));
+      checks_.note_passed(subject_, now_);
+      pass(1s);
+    }
+  }
 
   NodeChecks checks_;
   const NodeChecks::Subject subject_{"", "tcp://a:1", ClusterId(1), NodeId(1)};
@@ -64,20 +77,24 @@ TEST_F(DispatcherTicks, TellsOtherClientsOnlyOfACheckThatTheNodeHasPassed) {
 }
 
 TEST_F(DispatcherTicks, ChecksTheNodeOnceTheOtherClientsHaveStopped) {
-  park_a_poll();
-  for (int second = 0; second < 5; ++second) {
-    checks_.note_passed(subject_, now_);
-    pass(1s);
-    EXPECT_FALSE(dispatcher_->has_queued(0));
-  }
+  pass_the_first_check();
+  let_others_check(3);
   pass(250ms);
   EXPECT_EQ(ids(0).size(), 1U);
   pass(1600ms);
   EXPECT_EQ(ids(1).size(), 1U) << "the poll leaves the silent node";
 }
 
+TEST_F(DispatcherTicks, LeavesAStalledConnectionToANodeThatAnswersOtherClients) {
+  pass_the_first_check();
+  let_others_check(5);
+  EXPECT_EQ(ids(0).size(), 1U);
+  let_others_check(2);
+  EXPECT_EQ(ids(1).size(), 1U);
+}
+
 TEST_F(DispatcherTicks, IgnoresTheChecksOfOtherUsersAndNodes) {
-  park_a_poll();
+  pass_the_first_check();
   checks_.note_passed({"another key", "tcp://a:1", ClusterId(1), NodeId(1)}, now_);
   checks_.note_passed({"", "tcp://a:1", ClusterId(1), NodeId(2)}, now_);
   checks_.note_passed({"", "tcp://a:1", ClusterId(2), NodeId(1)}, now_);
