@@ -260,7 +260,6 @@ void Dispatcher::disconnected(std::size_t endpoint, Clock::time_point now) {
   link.tcp.reset();
   link.probe.reset();
   link.probe_id = 0;
-  link.sender.reset();
   link.cluster = std::make_shared<KnownCluster>();
   link.question.reset();
   link.inquiry = {};

@@ -32,7 +32,6 @@
 
 #include "base/prng.hpp"
 #include "client/transport/client.hpp"
-#include "client/transport/node_checks.hpp"
 #include "client/transport/request.hpp"
 #include "client/transport/session.hpp"
 #include "net/sockets/dialer.hpp"
@@ -64,9 +63,6 @@ class Dispatcher {
  public:
   // `public_key` belongs to Options::secret_key. The host draws the numbers that open sessions.
   Dispatcher(const Options& options, std::string public_key, Seed seed, Host& host = Host::real());
-
-  // From now on, a check of a node by another dispatcher counts for this one, too.
-  void share_checks(NodeChecks& checks) { shared_checks_ = &checks; }
 
   void submit(Request request, Clock::time_point now);
 
@@ -156,8 +152,6 @@ class Dispatcher {
     Clock::time_point last_probe_reply;
     // dispatcher_polls.cpp
     std::unordered_map<std::uint64_t, Request> polls;  // in Phase::sent, but not counted in `sent`
-    std::optional<std::pair<ClusterId, NodeId>> sender;  // of the replies on this connection
-    Clock::time_point check_began;
     Clock::time_point check_at;
     bool is_checking = false;
     bool received_during_check = false;  // bytes of any reply
@@ -199,10 +193,6 @@ class Dispatcher {
   std::vector<std::uint64_t> unpark_all(std::size_t endpoint,
                                         Clock::time_point due_by = Clock::time_point::max());
   void tend_polls(std::size_t endpoint, Clock::time_point now);
-  void begin_check(std::size_t endpoint, Clock::time_point now);
-  void end_check(std::size_t endpoint, const wire::ClientReply& reply);
-  // Returns nothing if the checks are not shared, or the node has not answered yet.
-  [[nodiscard]] std::optional<NodeChecks::Subject> subject_of(std::size_t endpoint) const;
 
   // Clusters that replace each other (dispatcher_clusters.cpp).
   [[nodiscard]] static Match match(const KnownCluster* wanted, const Link& link);
@@ -269,7 +259,6 @@ class Dispatcher {
   Options options_;
   const std::string public_key_;
   Host* host_;
-  NodeChecks* shared_checks_ = nullptr;
   Prng prng_;
   Clock::time_point ticked_at_;
   std::vector<Link> links_;    // by endpoint

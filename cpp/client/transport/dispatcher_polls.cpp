@@ -2,8 +2,7 @@
 //
 // They are kept apart, so that thousands of them cost the other requests nothing. Their silence
 // says nothing about the node. So each second one small linearizable request checks it for all, and
-// if that fails, they go to the next node. Among the clients of a process, one such check is
-// enough. But a proxy can stall a single connection, so each client checks its own now and then.
+// if that fails, they go to the next node.
 #include <algorithm>
 
 #include "client/transport/dispatcher.hpp"
@@ -12,9 +11,6 @@ namespace paxledger::client {
 namespace {
 
 constexpr auto kCheckInterval = std::chrono::seconds(1);
-// The other clients give the one that checks this much time for its answer.
-constexpr auto kSharedCheckGrace = std::chrono::milliseconds(250);
-constexpr auto kOwnCheckInterval = std::chrono::seconds(5);
 constexpr int kCheckAttemptTimeouts = 3;
 
 }  // namespace
@@ -56,23 +52,8 @@ void Dispatcher::tend_polls(std::size_t endpoint, Clock::time_point now) {
     }
   }
   if (link.polls.empty() || link.is_checking || now < link.check_at) return;
-  const auto subject = subject_of(endpoint);
-  const auto passed = subject ? shared_checks_->last_passed(*subject) : std::nullopt;
-  const bool is_checked_by_another = passed && *passed > link.check_began;
-  if (is_checked_by_another) {
-    link.check_at = std::min(*passed + kCheckInterval + kSharedCheckGrace,
-                             link.check_began + kOwnCheckInterval);
-  }
-  if (now >= link.check_at) begin_check(endpoint, now);
-  unpark_all(endpoint, now);  // tick() then ends those whose deadline has passed.
-}
-
-void Dispatcher::begin_check(std::size_t endpoint, Clock::time_point now) {
-  Link& link = links_[endpoint];
-  link.check_began = now;
   link.check_at = now + kCheckInterval;
   link.is_checking = true;
-  link.received_during_check = false;
   // The check uses the range of any poll, because the user has the right to watch that. If the user
   // was removed, the check fails, and the watches end too.
   const kv::KeyRange& range =
@@ -81,26 +62,16 @@ void Dispatcher::begin_check(std::size_t endpoint, Clock::time_point now) {
   check.body = wire::WatchRequest{.query = {range}};
   check.only_endpoint = endpoint;
   check.deadline = now + kCheckAttemptTimeouts * options_.attempt_timeout;
-  check.done = [this, endpoint](const Ended& ended) { end_check(endpoint, ended.reply); };
-  submit(std::move(check), now);
-}
-
-void Dispatcher::end_check(std::size_t endpoint, const wire::ClientReply& reply) {
-  Link& link = links_[endpoint];
-  link.is_checking = false;
-  if (const auto* const failed = std::get_if<wire::ValueReply>(&reply)) {
+  check.done = [&link](const Ended& ended) {
+    const auto* const failed = std::get_if<wire::ValueReply>(&ended.reply);
     // A reply that is still arriving, or a busy node, is no reason to leave.
-    link.check_failed = failed->code != ErrorCode::overloaded &&
+    link.check_failed = failed != nullptr && failed->code != ErrorCode::overloaded &&
                         (failed->code != ErrorCode::timeout || !link.received_during_check);
-  } else if (const auto subject = subject_of(endpoint)) {
-    shared_checks_->note_passed(*subject, link.check_began);
-  }
-}
-
-std::optional<NodeChecks::Subject> Dispatcher::subject_of(std::size_t endpoint) const {
-  if (shared_checks_ == nullptr || !links_[endpoint].sender) return std::nullopt;
-  const auto [cluster, node] = *links_[endpoint].sender;
-  return NodeChecks::Subject{public_key_, options_.endpoints[endpoint], cluster, node};
+    link.is_checking = false;
+  };
+  link.received_during_check = false;
+  unpark_all(endpoint, now);  // tick() then ends those whose deadline has passed.
+  submit(std::move(check), now);
 }
 
 }  // namespace paxledger::client

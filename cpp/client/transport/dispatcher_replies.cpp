@@ -62,7 +62,6 @@ void Dispatcher::received(std::size_t endpoint, const SharedBytes& frame, Clock:
     return;
   }
   heard_from(endpoint, packet->cluster);
-  links_[endpoint].sender = {packet->cluster, packet->node};
   if (options_.cluster && packet->cluster != *options_.cluster) {
     return refused_by_other_cluster(endpoint, *packet, now);
   }

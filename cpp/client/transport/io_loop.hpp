@@ -20,7 +20,6 @@
 
 #include "base/result.hpp"
 #include "client/transport/host.hpp"
-#include "client/transport/node_checks.hpp"
 #include "net/polling/alarm.hpp"
 #include "net/polling/selector.hpp"
 #include "net/polling/wakeup.hpp"
@@ -64,7 +63,6 @@ class IoLoop {
   void give_back(JobId id, Clock::time_point next_turn);
 
   [[nodiscard]] net::Context& context() { return context_; }
-  [[nodiscard]] NodeChecks& node_checks() { return node_checks_; }
 
  private:
   struct Job {
@@ -102,7 +100,6 @@ class IoLoop {
   }
 
   net::Context context_;
-  NodeChecks node_checks_;
   net::Selector selector_;
   net::Wakeup wakeup_;
   net::Alarm watchdog_alarm_;

@@ -51,9 +51,7 @@ SocketDriver::SocketDriver(const Options& options, std::optional<net::KeyPair> k
       selector_(std::move(selector)),
       dispatcher_(options, keys_ ? keys_->public_key : "", Seed{draw_random()}),
       writer_(options.cluster.value_or(wire::kAnyCluster)),
-      connections_(options.endpoints.size()) {
-  dispatcher_.share_checks(loop_->node_checks());
-}
+      connections_(options.endpoints.size()) {}
 
 SocketDriver::~SocketDriver() {
   close();
