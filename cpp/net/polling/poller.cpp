@@ -29,11 +29,6 @@ void Poller::add(int descriptor) {
   polled_.push_back({descriptor, POLLIN, 0});
 }
 
-void Poller::clear() {
-  items_.clear();
-  polled_.clear();
-}
-
 void Poller::wait(std::optional<Duration> timeout) {
   for (Item& item : items_) {
     item.unread = item.socket != nullptr && !item.socket->settle();

@@ -19,7 +19,6 @@ class Poller {
   // The first item has index 0, the next one 1, …
   void add(PolledSocket& socket);
   void add(int descriptor);
-  void clear();
 
   // Returns when an item is readable, after `timeout` (nothing: never), or after a signal.
   void wait(std::optional<Duration> timeout);

@@ -127,7 +127,7 @@ TEST_F(Polling, WakesWhenASocketCanSendAtLast) {
   zmq::socket_t dealer = *context_.open(zmq::socket_type::dealer, {});
   ASSERT_TRUE(connect(dealer, bound_endpoint(socket_.raw())).ok());
   PolledSocket sender(std::move(dealer));
-  poller_.clear();
+  poller_ = Poller();
   poller_.add(sender);
   // The connection is made in the background, so it may also be there by now.
   while (!sender.is_writable()) {
@@ -143,7 +143,7 @@ TEST_F(Polling, ReturnsAfterASignalWithNothingReadable) {
   struct sigaction before {};
   ASSERT_EQ(::sigaction(SIGUSR1, &ignore, &before), 0);
   const Wakeup wakeup = *Wakeup::create();
-  poller_.clear();
+  poller_ = Poller();
   poller_.add(wakeup.fd());
   wakeup.wake();
   poller_.wait(std::nullopt);
