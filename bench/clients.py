@@ -33,6 +33,7 @@ from typing import TypeVar
 import results
 from clients_systems import RELEASE, Build, Candidate, Database, candidate_named, check_optimised
 from clients_window import (
+    OTHER_PROCESSES,
     PATIENCE_SECONDS,
     Figures,
     measure_window,
@@ -264,6 +265,8 @@ def markdown(title: str, rows: Rows) -> str:
     lines = [heads, ["---"] * len(heads)]
     for figure, values in rows.items():
         ratios = [ratio_text(values[first], values[other]) for other in others]
+        if figure == OTHER_PROCESSES:  # It is near zero, so its ratios mean nothing.
+            ratios = [""] * len(others)
         lines.append([figure, *map(results.spread, values.values()), *ratios])
     return "\n".join(f"| {' | '.join(line)} |" for line in lines)
 

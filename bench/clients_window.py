@@ -25,6 +25,7 @@ import psutil  # type: ignore[import-untyped]
 
 from clusters import System
 
+OTHER_PROCESSES = "other processes, % of a core"
 PATIENCE_SECONDS = 600  # Thousands of clients need minutes to start on a small machine.
 Figures = dict[str, float]
 
@@ -135,7 +136,7 @@ class Usage(NamedTuple):
             "clients, µs per request": 1e6 * self.client_seconds / requests,
             "TCP segments per request": self.segments / requests,
             "context switches per request": self.switches / requests,
-            "other processes, % of a core": 100 * other_seconds / self.seconds,
+            OTHER_PROCESSES: 100 * other_seconds / self.seconds,
         }
 
     def per_second(self) -> Figures:
