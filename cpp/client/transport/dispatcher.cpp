@@ -322,24 +322,6 @@ bool Dispatcher::may_copy(const Request& request, Clock::time_point now) {
   return true;
 }
 
-// Most requests are answered long before anything could be done about them, and need no tick.
-Clock::time_point Dispatcher::next_tick() const {
-  constexpr std::size_t kRequestsToLookAt = 16;
-  const Clock::time_point soon = ticked_at_ + kTickInterval;
-  if (requests_.size() > kRequestsToLookAt) return soon;
-  Clock::time_point due = kNever;
-  for (const auto& [id, request] : requests_) {
-    if (request.phase != Phase::sent) return soon;
-    // This leaves time to measure the connection before the node counts as silent.
-    due = std::min({due, request.deadline, request.since + request.attempt_timeout / 8});
-  }
-  for (const Link& link : links_) {
-    if (link.check_failed) return soon;
-    if (!link.polls.empty() && !link.is_checking) due = std::min(due, link.check_at);
-  }
-  return std::max(due, soon);
-}
-
 void Dispatcher::tick(Clock::time_point now) {
   ticked_at_ = now;
   for (std::size_t endpoint = 0; endpoint < links_.size(); ++endpoint) tend_polls(endpoint, now);

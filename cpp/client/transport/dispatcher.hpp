@@ -183,6 +183,11 @@ class Dispatcher {
     return (endpoint + 1) % links_.size();
   }
 
+  // The time of the next tick (dispatcher_ticks.cpp).
+  [[nodiscard]] Clock::time_point next_tick_for(const Request& request) const;
+  // Returns the first of start + step, start + 2 * step, … that the last tick has not passed.
+  [[nodiscard]] Clock::time_point next_in_series(Clock::time_point start, Duration step) const;
+
   // Large requests and replies (dispatcher_transfers.cpp).
   void probe_if_silent(const Request& request, Clock::time_point now);
   [[nodiscard]] bool is_on_its_way(const Request& request, Clock::time_point now) const;

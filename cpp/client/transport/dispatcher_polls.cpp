@@ -13,6 +13,12 @@ namespace {
 constexpr auto kCheckInterval = std::chrono::seconds(1);
 constexpr int kCheckAttemptTimeouts = 3;
 
+// The time is rounded down, so that one wake-up serves many clients of a process.
+Clock::time_point time_of_next_check(Clock::time_point now) {
+  constexpr auto kRounding = std::chrono::milliseconds(20);
+  return now + kCheckInterval - now.time_since_epoch() % kRounding;
+}
+
 }  // namespace
 
 void Dispatcher::park(std::size_t endpoint, std::uint64_t id, Clock::time_point now) {
@@ -52,7 +58,7 @@ void Dispatcher::tend_polls(std::size_t endpoint, Clock::time_point now) {
     }
   }
   if (link.polls.empty() || link.is_checking || now < link.check_at) return;
-  link.check_at = now + kCheckInterval;
+  link.check_at = time_of_next_check(now);
   link.is_checking = true;
   // The check uses the range of any poll, because the user has the right to watch that. If the user
   // was removed, the check fails, and the watches end too.

@@ -13,6 +13,17 @@ class DispatcherTicks : public DispatcherTest {
     ASSERT_TRUE(writer.add(wire::ValueReply{.id = id}));
     dispatcher_->received(0, SharedBytes(writer.finish()), now_);
   }
+  // Ticks only when the dispatcher asks for it, each time a little late, and counts the ticks.
+  int ticks_in(Duration time) {
+    const Clock::time_point end = now_ + time;
+    int ticks = 0;
+    for (; dispatcher_->next_tick() < end; ++ticks) {
+      now_ = std::max(now_, dispatcher_->next_tick()) + 1us;
+      dispatcher_->tick(now_);
+    }
+    now_ = end;
+    return ticks;
+  }
   void park_a_poll() {
     dispatcher_->connected(0, now_);
     get("k");
@@ -28,13 +39,37 @@ TEST_F(DispatcherTicks, NeedsNoneForARequestThatIsAnsweredSoon) {
   pass(10ms);
   EXPECT_EQ(dispatcher_->next_tick(), kNever);
   get("k");
-  EXPECT_EQ(dispatcher_->next_tick(), now_ + kTickInterval);
   const std::uint64_t id = ids(0).at(0);
   EXPECT_EQ(dispatcher_->next_tick(), now_ + 62'500us);
   pass(70ms);
-  EXPECT_EQ(dispatcher_->next_tick(), now_ + kTickInterval);
+  EXPECT_EQ(dispatcher_->next_tick(), now_ + 55ms);
   answer(id);
   EXPECT_EQ(dispatcher_->next_tick(), kNever);
+}
+
+TEST_F(DispatcherTicks, NeedsFewToLeaveASilentNodeInTime) {
+  get("k");
+  ASSERT_EQ(ids(0).size(), 1U);
+  EXPECT_EQ(ticks_in(501ms), 8);
+  EXPECT_EQ(ids(1).size(), 1U);
+}
+
+TEST_F(DispatcherTicks, LeavesANodeInTimeThatFallsSilentLater) {
+  get("a");
+  get("b");
+  const std::uint64_t first = ids(0).at(0);
+  ticks_in(20ms);
+  answer(first);
+  ticks_in(499ms);
+  EXPECT_FALSE(dispatcher_->has_queued(1));
+  ticks_in(2ms);
+  EXPECT_EQ(ids(1).size(), 1U);
+}
+
+TEST_F(DispatcherTicks, NeedsOneToLeaveANodeThatDoesNotConnect) {
+  get("k");
+  EXPECT_EQ(ticks_in(501ms), 1);
+  EXPECT_EQ(ids(1).size(), 1U);
 }
 
 TEST_F(DispatcherTicks, KeepsTheDeadlineOfARequestThatIsSentLate) {
@@ -54,11 +89,19 @@ TEST_F(DispatcherTicks, WakesEachSecondToCheckTheNodeOfAPoll) {
   EXPECT_EQ(dispatcher_->next_tick(), now_ + 900ms);
 }
 
+TEST_F(DispatcherTicks, RoundsTheTimeOfACheckDown) {
+  now_ += 7ms;
+  park_a_poll();
+  pass(1s);
+  dispatcher_->replied(0, wire::ChangesReply{.id = ids(0).at(0)}, now_);
+  EXPECT_EQ(dispatcher_->next_tick(), now_ + 993ms);
+}
+
 TEST_F(DispatcherTicks, MovesAPollOffAStalledConnectionAfterOneCheck) {
   park_a_poll();
   pass(1s);
   EXPECT_EQ(ids(0).size(), 1U);
-  pass(1600ms);
+  EXPECT_EQ(ticks_in(1520ms), 5);
   EXPECT_EQ(ids(1).size(), 1U);
 }
 
