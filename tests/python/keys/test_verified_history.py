@@ -132,6 +132,8 @@ def test_a_pruned_history_is_compared_between_the_nodes(make_cluster):
         assert next(db.diff("replaced", since=since, verify=True)).before == b"good value"
 
         def is_settled():
+            if any(len(node.files("blocks/*.blocks")) > 4 for node in cluster.nodes):
+                return False  # Another pruning is due.
             bases = [node.files("history/*.base*") for node in cluster.nodes]
             firsts = [node.status()["first_block"] for node in cluster.nodes]
             names = [[f"{first - 1:020}.base"] for first in firsts]
