@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import queue
 import subprocess
@@ -116,5 +117,6 @@ def open_console() -> Iterator[OpenConsole]:
         return consoles[-1]
 
     yield open_one
-    for console in consoles:
-        console.close()
+    with contextlib.ExitStack() as stack:  # One that fails must not leave the others running.
+        for console in consoles:
+            stack.callback(console.close)
