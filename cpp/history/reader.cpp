@@ -334,6 +334,7 @@ Result<kv::PastChange> Reader::describe_previous(const KeyChange& change) {
                           .version = change.version,
                           .lease = found->lease};
   }
+  has_missed_value_ = true;
   if (hole) return *hole;
   return Error{ErrorCode::pruned, "the value that \"" + printable(change.key) +
                                       "\" got at revision " +

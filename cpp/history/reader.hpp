@@ -136,6 +136,8 @@ class Reader {
   // Tells whether it has used an index or a value that less than a majority has confirmed.
   [[nodiscard]] bool has_used_unconfirmed() const { return has_used_unconfirmed_; }
   void forget_unconfirmed() { has_used_unconfirmed_ = false; }
+  // Tells whether it has looked in vain for a value in the base.
+  [[nodiscard]] bool has_missed_value() const { return has_missed_value_; }
   // Returns the segments in which it has met damage, with the errors.
   [[nodiscard]] const std::map<std::size_t, std::string>& damaged_parts() const {
     return damaged_parts_;
@@ -231,6 +233,7 @@ class Reader {
   std::size_t parts_scanned_ = 0;
   bool has_read_whole_segment_ = false;
   bool has_used_unconfirmed_ = false;
+  bool has_missed_value_ = false;
   std::map<std::size_t, std::string> damaged_parts_;
 };
 

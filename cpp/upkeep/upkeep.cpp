@@ -42,11 +42,14 @@ struct Upkeep::Chores {
   }
 
   // The reader says `pruned` of all that is older than what the node holds.
-  [[nodiscard]] Error unless_in_hole(Error pruned) const {
+  [[nodiscard]] Error unless_in_hole(const history::Reader& reader, Error pruned) const {
     const Height first = std::max(context.blocks.first(), context.history.first());
     for (const Hole& hole : context.status.holes) {
       if (hole.state == Hole::State::unconfirmed) continue;
-      if (hole.part == Hole::Part::base || hole.first < first) return refusal_for(hole);
+      // A repaired base brings back values, but no changes.
+      const bool matters =
+          hole.part == Hole::Part::base ? reader.has_missed_value() : hole.first < first;
+      if (matters) return refusal_for(hole);
     }
     return pruned;
   }
@@ -243,7 +246,7 @@ Result<void> Upkeep::read_history(Revision revision,
 
   context.close_blocks();
   const Error& error = done.error();
-  if (error.code == ErrorCode::pruned) return chores_->unless_in_hole(error);
+  if (error.code == ErrorCode::pruned) return chores_->unless_in_hole(reader, error);
   if (error.code != ErrorCode::damaged && error.code != ErrorCode::io) return done;
   const bool has_old_parts = chores_->has_only_old_gaps(reader);
   context.run_chores();  // This makes a hole of any new damage.
@@ -251,6 +254,7 @@ Result<void> Upkeep::read_history(Revision revision,
       unreadable ? chores_->is_given_up(*unreadable) : !reader.damaged_parts().empty();
   if (error.code == ErrorCode::damaged && has_old_parts && is_old_gap) {
     return chores_->unless_in_hole(
+        reader,
         {ErrorCode::pruned, error.message + ", which are older than the history that it keeps"});
   }
   return Error{ErrorCode::repairing, error.message};
