@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/try.hpp"
+#include "ledger/block.hpp"
 #include "storage/blocks/block_file.hpp"
 #include "storage/recovery/quarantine.hpp"
 
@@ -11,15 +12,26 @@ namespace {
 
 using DetachedFile = storage::DetachedBlocks::Entry;
 
+// Whether detached blocks above the store may belong to its chain. The replica's repair ends at the
+// last height that its log knows of, and a peer may need the blocks beyond that.
+bool may_continue_chain(Context& context) {
+  if (context.situation.is_catching_up) return true;
+  const Height height = context.blocks.height();
+  const auto next = context.detached.read(height.next(), 0);
+  if (next.empty()) return false;
+  const auto block = ledger::decode_block(next.front());
+  const auto hash = context.blocks.trusted_hash(height);
+  return block && hash && *hash == block->header.previous;
+}
+
 // Whether the file may have a block that the node should keep, and does not have on disk otherwise.
-bool is_needed(const Context& context, const storage::BlockFile& file) {
+bool is_needed(Context& context, const storage::BlockFile& file) {
   std::vector<HeightRange> lacking{{Height(1), height_below(context.blocks.first())}};
   for (const auto& defect : context.blocks.defects()) {
     lacking.push_back({defect.heights.first, defect.damage.untrusted_through});
     lacking.insert(lacking.end(), defect.damage.gaps.begin(), defect.damage.gaps.end());
   }
-  // Once the replica has all that it ever had, what is left above is not of its chain.
-  const Height end = context.situation.is_catching_up ? kHeightMax : context.blocks.height();
+  const Height end = may_continue_chain(context) ? kHeightMax : context.blocks.height();
   lacking.push_back({context.blocks.synced().next(), end});
 
   const bool is_known = file.indexed && !(file.damage && file.damage->has_bad_sector);

@@ -65,8 +65,8 @@ class NeedFinder {
     Height lowest = lowest_of_peers(&Holdings::first_block);
     for (const auto& entry : context_.detached.entries())
       lowest = std::min(lowest, entry.file.first);
-    add(Part::blocks, Cause::copy,
-        {std::max(lowest, first_to_keep_), height_below(context_.blocks.first())});
+    uncopied_ = {std::max(lowest, first_to_keep_), height_below(context_.blocks.first())};
+    add(Part::blocks, Cause::copy, uncopied_);
   }
 
   void find_index() {
@@ -119,6 +119,14 @@ class NeedFinder {
     return first;
   }
 
+  // A node that has lost its blocks may still have the last copy of the base before them. A newer
+  // base would replace it.
+  [[nodiscard]] bool awaits_blocks_of_base() const {
+    const Height base = history_.base_height();
+    if (base == Height(0) || history_.is_base_damaged()) return false;
+    return uncopied_.first <= base.next() && base < uncopied_.last;
+  }
+
   void find_base() {
     const auto add_base = [this](Cause cause, Height first) {
       add(Part::base, cause, {height_below(first), height_below(first)});
@@ -131,6 +139,7 @@ class NeedFinder {
       add_base(Cause::pruning, std::max(context_.first_wanted, first));
     }
     if (has < first) {
+      if (awaits_blocks_of_base()) return;
       add_base(Cause::copy, std::max(first, context_.first_wanted));
     } else if (has > std::max({first, first_to_keep_, context_.first_wanted})) {
       add_base(Cause::copy, std::max(first, first_to_keep_));
@@ -145,7 +154,8 @@ class NeedFinder {
   const Peers& peers_;
   const history::Store& history_;
   const Height first_to_keep_;
-  Height index_first_;  // where the index will begin once its holes are filled
+  HeightRange uncopied_;  // the blocks below the first one that the node should have
+  Height index_first_;    // where the index will begin once its holes are filled
   std::vector<Need> needs_;
 };
 

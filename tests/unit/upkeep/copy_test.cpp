@@ -62,6 +62,26 @@ TEST(Copy, ReportsWhatItsLastHolderLosesMeanwhile) {
   EXPECT_EQ(node.past(cluster.first).error().code, ErrorCode::repairing);
 }
 
+TEST(Copy, KeepsTheLastBaseWhileItWaitsForTheBlocksAfterIt) {
+  SmallCluster cluster(20);
+  SmallNode& node = cluster.nodes[0];
+  for (const std::size_t peer : {1U, 2U}) {
+    cluster.nodes[peer].stop();
+    cluster.nodes[peer].disk->lose(cluster.nodes[peer].files(".base").at(0));
+  }
+  node.receive_snapshot_without({".blocks", ".first", ".snapshot"});
+  cluster.pass(5);
+  EXPECT_EQ(node.upkeep->history().base_height(), Height(19));
+
+  cluster.nodes[1].start();
+  cluster.nodes[2].start();
+  cluster.pass(10);
+  for (SmallNode& each : cluster.nodes) {
+    const auto past = each.past(cluster.first);
+    EXPECT_EQ(past ? *past : past.error().message, cluster.expected) << each.said;
+  }
+}
+
 TEST(Copy, WaitsForRoom) {
   SmallCluster cluster(20);
   SmallNode& node = cluster.nodes[0];

@@ -135,6 +135,41 @@ TEST(Repair, TheKeptHistoryOutlastsDamageToBlocksThatAllPeersHavePruned) {
   EXPECT_TRUE(late.status.holes.empty());
 }
 
+TEST(Repair, AHoleInTheBaseDoesNotHideThatOlderChangesArePruned) {
+  SmallCluster cluster(20);
+  SmallNode& node = cluster.nodes[0];
+  cluster.nodes[1].stop();
+  cluster.nodes[2].stop();
+  node.disk->lose(node.files(".base").at(0));
+  node.start();
+  cluster.pass(4);
+  ASSERT_EQ(node.status.holes.at(0).part, Hole::Part::base);
+  EXPECT_EQ(node.past(Height(20)).error().code, ErrorCode::repairing);
+  EXPECT_EQ(node.past(Height(5)).error().code, ErrorCode::pruned);
+}
+
+TEST(Repair, KeepsDetachedBlocksThatContinueTheChain) {
+  SmallCluster cluster;
+  SmallNode& node = cluster.nodes[0];
+  SmallNode& peer = cluster.nodes[1];
+  const kv::BlockRecord record = cluster.ledger.grow();
+  const ledger::Block& next = cluster.ledger.blocks.back();
+  ASSERT_TRUE(peer.blocks().append({&next, 1}) && peer.blocks().sync());
+  peer.stop();
+
+  const std::string source = peer.files(".blocks").back();
+  const std::string detached = "d/detached" + source.substr(source.rfind('/'));
+  ASSERT_TRUE(node.disk->make_directories("d/detached"));
+  node.disk->overwrite(detached, peer.disk->content(source));
+  node.start();
+  cluster.pass(3);
+  EXPECT_THAT(node.files(".blocks"), testing::Contains(detached));
+
+  ASSERT_TRUE(node.blocks().append({&next, 1}) && node.upkeep->add(record));
+  cluster.pass(3);
+  EXPECT_THAT(node.files(".blocks"), testing::Not(testing::Contains(detached)));
+}
+
 TEST(Repair, LosesNoLastCopyInAnyCrash) {
   bool has_crashed = true;
   for (std::uint64_t operation = 0; has_crashed && !HasFailure(); ++operation) {

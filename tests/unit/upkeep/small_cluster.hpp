@@ -82,11 +82,15 @@ class SmallNode final : public Host {
 
   // Leaves it as a new node is once it has received a snapshot.
   void replace_disk() {
+    receive_snapshot_without({".blocks", ".first", ".history", ".base", ".snapshot", ".pruned"});
+  }
+
+  void receive_snapshot_without(std::initializer_list<const char*> lost_suffixes) {
     const Height height(Surroundings::kHeight.value() - 1);
     const std::string stem = "d/snapshots/" + storage::height_name(height, "");
     stop();
     EXPECT_TRUE(disk->rename(stem + ".snapshot", stem + ".received"));
-    for (const char* suffix : {".blocks", ".first", ".history", ".base", ".snapshot", ".pruned"}) {
+    for (const char* suffix : lost_suffixes) {
       for (const std::string& path : files(suffix)) disk->lose(path);
     }
     start();
