@@ -133,6 +133,11 @@ Result<RecoveredStorage> recover_storage(Disk& disk, const StorageOptions& optio
     recovered.repair_through = blocks.report.known_through;
   }
   add_damage(recovered, blocks.report.damage);
+  // Just after a node has installed the snapshot of a peer, nothing else shows how far it was.
+  if (recovered.damage.empty() && height < snapshots.newest) {
+    recovered.damage = "the snapshot of height " + std::to_string(snapshots.newest.value()) +
+                       " is unusable, and the blocks end at " + std::to_string(height.value());
+  }
   recovered.log_complete_above = report.complete_above;
   recovered.durable = std::move(report.state);
   recovered.durable.trim(slot_of(height));

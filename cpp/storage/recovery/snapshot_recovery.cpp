@@ -42,6 +42,7 @@ class SnapshotRecovery {
       ASSIGN_OR_RETURN(heights, list_heights(disk_, paths_.snapshots(), suffix));
       for (const Height height : heights) {
         if (height.next() >= first_) candidates_.emplace(height, suffix);
+        if (suffix == kSnapshotSuffix) result_.newest = std::max(result_.newest, height);
       }
     }
     return {};

@@ -29,6 +29,7 @@ struct RecoveredSnapshots {
   bool is_received = false;  // start.snapshot is
   std::set<Height> heights;  // that count
   Height pruned_through;     // rule 4: these blocks were durable
+  Height newest;             // of its own snapshots, usable or not
   std::string damage;        // if blocks above the snapshot may be lost
   std::vector<Notice> notices;
 };
