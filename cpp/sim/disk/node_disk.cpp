@@ -31,6 +31,17 @@ bool has_zero_sector(std::string_view file) {
   return false;
 }
 
+// A start replaces a damaged block file by a copy of its beginning. It does not check the blocks
+// below its snapshot, so their flipped bits are in the copy too.
+void follow_copied_flips(SimulatedDisk& disk, const std::vector<SimulatedDisk::Flip>& before,
+                         const std::string& blocks) {
+  for (const SimulatedDisk::Flip& flip : before) {
+    if (!flip.path.starts_with(blocks + "/")) continue;
+    const bool exists = std::ranges::count(disk.paths(), flip.path) > 0;
+    if (exists && flip.offset < disk.content(flip.path).size()) disk.note_copied(flip);
+  }
+}
+
 }  // namespace
 
 NodeDisk::NodeDisk(std::string cluster_name, ClusterId cluster, NodeId node,
@@ -95,7 +106,9 @@ Result<engine::Recovered> NodeDisk::start() {
     const auto report = storage::verify_directory(*disk_, root_, {});
     verified_intact = report.ok() && report->intact();
   }
+  const auto flips = disk_->flips();
   auto found = recover(recovered.applied);
+  follow_copied_flips(*disk_, flips, paths().blocks());
   if (!found) {
     torn_ = true;  // a file that was cut off may be long again, with old blocks behind new ones
     disk_->restart();

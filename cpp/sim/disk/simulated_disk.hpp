@@ -87,6 +87,8 @@ class SimulatedDisk final : public storage::Disk {
     unsigned char mask = 0;
   };
   [[nodiscard]] std::vector<Flip> flips() const;
+  // Lists a flip that a process has copied into this file, and synced.
+  void note_copied(const Flip& flip);
   // Reads of this byte fail with Reason::bad_sector, until it is written again.
   void break_sector(const std::string& path, std::uint64_t offset);
   // Removes a file, or a directory with all that it holds, durably.

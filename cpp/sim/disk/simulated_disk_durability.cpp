@@ -154,6 +154,13 @@ std::vector<SimulatedDisk::Flip> SimulatedDisk::flips() const {
   return flips;
 }
 
+void SimulatedDisk::note_copied(const Flip& flip) {
+  const std::lock_guard lock(mutex_);
+  Inode& inode = *seen_.at(flip.path);
+  inode.flips.try_emplace(flip.offset,
+                          Inode::Flipped{flip.mask, flip.offset < inode.durable.size()});
+}
+
 void SimulatedDisk::break_sector(const std::string& path, std::uint64_t offset) {
   const std::lock_guard lock(mutex_);
   seen_.at(path)->unreadable.insert(offset);
