@@ -155,6 +155,11 @@ void World::UpkeepHost::tell_replica(engine::Input input) {
     engine::Input oldest = std::move(for_replica_.front());
     for_replica_.pop_front();
     if (std::holds_alternative<engine::SnapshotsChanged>(oldest)) next_tick_ = now();
+    // The upkeep passes on more once these are stored. On a real node they fill a batch of the
+    // block thread, which does not wait for the next write to the log.
+    if (std::holds_alternative<engine::OwnBlocksFound>(oldest)) {
+      later([this] { (void)node_.disk.flush_blocks(); });
+    }
     return oldest;
   });
 }
