@@ -136,7 +136,14 @@ Result<void> BlockStore::open_head() {
   RETURN_IF_ERROR(index_file(files_.size() - 1));
   // Nothing is appended to a damaged file, but its newest blocks may still need a sync.
   const BlockFile& last = files_.back();
-  if (last.damage && (last.compressed_bytes > 0 || last.run_from(height_).empty())) return {};
+  if (last.damage && last.compressed_bytes > 0) return {};
+  if (last.damage && last.run_from(height_).empty()) {
+    if (last.damage->is_flawed) return {};
+    // The snapshot of a peer has left it behind, perhaps before the last process had synced it.
+    ASSIGN_OR_RETURN(closed, disk_.open(path_of(last.first), Disk::Access::write));
+    RETURN_IF_ERROR(closed->sync());
+    return disk_.sync_directory(place_.directory);
+  }
   ASSIGN_OR_RETURN(file, open_to_write(last.first));
   head_ = std::move(file);
   writeback_end_ = files_.back().end;
