@@ -38,6 +38,10 @@ class InventoryReader {
     const auto height = storage::parse_height_name(path.substr(dot - kDigits), suffix);
     if (!height) return;
 
+    // A start removes a replacement that has not taken over yet, so it is no copy.
+    if (suffix == ".repaired" && std::ranges::binary_search(firsts_, *height)) return;
+    if (suffix == ".cut" && *height != found_.first_block) return;
+
     if (suffix == ".blocks" || suffix == ".repaired" || suffix == ".cut") {
       read_blocks(path, *height);
     } else if (suffix == history::kSegmentSuffix) {
