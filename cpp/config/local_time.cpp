@@ -6,7 +6,6 @@
 #include <clocale>
 #include <ctime>
 #include <memory>
-#include <mutex>
 #include <set>
 #include <string>
 #include <type_traits>
@@ -19,9 +18,6 @@ namespace {
 constexpr std::time_t kSecondsPerDay = 86'400;
 
 std::tm local_fields(std::time_t time) {
-  // The C library has a lock for tzset() too, but ThreadSanitizer cannot see that one.
-  static std::mutex mutex;
-  const std::lock_guard lock(mutex);
   std::tm fields{};
   ::tzset();
   ::localtime_r(&time, &fields);
