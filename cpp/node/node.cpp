@@ -143,10 +143,7 @@ std::optional<StartFailure> Node::open(storage::OpenMode mode) {
 void Node::start_replica(NodeStorage::Opened opened) {
   for (const storage::Notice& notice : opened.notices) log_notice(notice);
   repairs_.damage = opened.recovered.damage;
-  if (!repairs_.damage.empty()) {
-    ++counters_.repairs;
-    logging::warn("serves no reads until the missing blocks are restored from peers");
-  }
+  if (!repairs_.damage.empty()) ++counters_.repairs;
   storage_ = std::move(opened.node_storage);
   log_writes_ = LogWrites();
   sightings_.on_disk = opened.recovered.sightings;
@@ -168,6 +165,9 @@ void Node::start_replica(NodeStorage::Opened opened) {
   replica_.emplace(founds ? paxos::Membership(identity.founders)
                           : paxos::Membership::unknown(configuration_.node_ids()),
                    settings, std::move(opened.recovered), Seed{random_number()}, monotonic_now());
+  if (!repairs_.damage.empty() && replica_->status(monotonic_now()).repairing) {
+    logging::warn("serves no reads until the missing blocks are restored from peers");
+  }
   // No read may reach the upkeep before its first tick, which finds the holes.
   upkeep_link_ = {};
   now_ = monotonic_now();
