@@ -45,6 +45,8 @@ bool is_needed(Context& context, const storage::BlockFile& file) {
 bool is_evidence(Context& context, const storage::BlockFile& file) {
   const HeightRange run = file.last_run_in({file.first, kHeightMax});
   if (!file.indexed || run.empty() || (file.damage && file.damage->is_flawed)) return true;
+  // The chain may only seem to end below this file, because another one cannot be read.
+  if (run.last > context.blocks.height()) return true;
   const auto stored = context.blocks.read(run.last, 0);
   return stored && *stored != context.detached.read(run.last, 0);
 }

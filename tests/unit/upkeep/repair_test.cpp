@@ -170,6 +170,37 @@ TEST(Repair, KeepsDetachedBlocksThatContinueTheChain) {
   EXPECT_THAT(node.files(".blocks"), testing::Not(testing::Contains(detached)));
 }
 
+TEST(Repair, DeletesNoDetachedBlocksBehindAFileThatCannotBeRead) {
+  SmallCluster cluster;
+  SmallNode& node = cluster.nodes[0];
+  SmallNode& peer = cluster.nodes[1];
+  const std::size_t shared_files = peer.files(".blocks").size();
+  while (peer.files(".blocks").size() < shared_files + 2) {
+    (void)cluster.ledger.grow();
+    ASSERT_TRUE(peer.blocks().append({&cluster.ledger.blocks.back(), 1}) && peer.blocks().sync());
+  }
+  peer.stop();
+
+  const std::vector<std::string> sources = peer.files(".blocks");
+  const auto detached = [](const std::string& path) {
+    return "d/detached" + path.substr(path.rfind('/'));
+  };
+  ASSERT_TRUE(node.disk->make_directories("d/detached"));
+  for (const std::string& path : sources) {
+    node.disk->overwrite(detached(path), peer.disk->content(path));
+  }
+  node.start();
+  cluster.pass(3);
+  const auto kept = node.disk->list("d/detached");
+  ASSERT_GE(kept->size(), 2U);
+
+  node.disk->fail_reads_of("d/detached/" + std::ranges::min(*kept));
+  cluster.pass(3);
+  EXPECT_TRUE(std::ranges::any_of(node.disk->paths(), [&](const std::string& path) {
+    return node.disk->content(path) == peer.disk->content(sources.back());
+  }));
+}
+
 TEST(Repair, LosesNoLastCopyInAnyCrash) {
   bool has_crashed = true;
   for (std::uint64_t operation = 0; has_crashed && !HasFailure(); ++operation) {
