@@ -7,7 +7,10 @@ demand, and ends after a second without work. A forked process gets a queue and 
 
 from __future__ import annotations
 
+import concurrent.futures
+import contextlib
 import logging
+import math
 import select
 import threading
 import time
@@ -24,6 +27,7 @@ from paxledger.codecs import Codec
 from paxledger.coordination.holds import Held
 from paxledger.transport.calls import Call, Caller, RawOutcome, T
 from paxledger.transport.connection import Connection
+from paxledger.transport.signal_ticker import TICK_S
 from paxledger.transport.styles import Pending
 from paxledger.transport.turns import NO_TURN, Progress
 
@@ -66,7 +70,12 @@ class _LazyFuture(Future[T]):
         if self._state is FINISHED and self._exception is None:
             result: T = self._result
             return result
-        return super().result(timeout)
+        # One long sleep could miss Ctrl-C, as `signal_ticker` explains.
+        until = math.inf if timeout is None else time.monotonic() + timeout
+        while not self.done() and (left := until - time.monotonic()) > 0:
+            with contextlib.suppress(concurrent.futures.TimeoutError):
+                self.exception(min(left, TICK_S))
+        return super().result(0)
 
     def set_result(self, result: T) -> None:
         with self._lock:

@@ -19,6 +19,7 @@ from typing import Any
 
 from paxledger import _core
 from paxledger.errors import ForkedError
+from paxledger.transport.signal_ticker import TICK_S
 
 _READABLE = 1  # gevent's number for this event
 
@@ -27,11 +28,13 @@ class _HubBridge:
     """Completes the calls of all clients in one hub, which is the event loop of one thread.
 
     The hub watches the queue only while calls are pending, so that `gevent.wait()` can return.
+    During that time it also wakes regularly, for the reason that `signal_ticker` gives.
     """
 
     def __init__(self, hub: Any) -> None:
         self._queue = _core.CompletionQueue()
         self._watcher = hub.loop.io(self._queue.fileno(), _READABLE)
+        self._ticker = hub.loop.timer(TICK_S, TICK_S)
         self._new_result = importlib.import_module("gevent.event").AsyncResult
         self._pending: dict[int, Any] = {}  # an AsyncResult for each token
 
@@ -41,18 +44,23 @@ class _HubBridge:
         try:
             if not self._watcher.active:
                 self._watcher.start(self._complete)
+                self._ticker.start(lambda: None)
             outcome.wait(seconds)
             return outcome.get() if outcome.ready() else None
         finally:
             del self._pending[token]
             if not self._pending:
-                self._watcher.stop()
+                self._stop_watching()
+
+    def _stop_watching(self) -> None:
+        self._watcher.stop()
+        self._ticker.stop()
 
     def _complete(self) -> None:
         try:
             ended = self._queue.drain()
         except ForkedError:  # Unlike threads, greenlets live on in a fork. Their calls do not.
-            self._watcher.stop()
+            self._stop_watching()
             return
         for token, outcome in ended:
             if token in self._pending:

@@ -17,6 +17,7 @@ from collections import deque
 from paxledger import _core
 from paxledger.transport.calls import Call, Outcome, RawOutcome, T, as_outcome
 from paxledger.transport.connection import Connection
+from paxledger.transport.signal_ticker import ticker_of
 from paxledger.transport.turns import NO_TURN, Progress
 from paxledger.transport.waits import Wait
 
@@ -43,7 +44,13 @@ class LoopBridge:
         self._wait_tokens: set[int] = set()  # These pending calls occupy no slot.
         self._is_reading = True
         self._progress = Progress()
+        self._ticker = ticker_of(loop)
+        self._ticker.bridges.add(self)
         loop.add_reader(self._queue.fileno(), self.complete)
+
+    def has_pending_calls(self) -> bool:
+        """Return whether the outcome of a call or of a `Wait` is still expected."""
+        return bool(self._pending)
 
     async def run(self, call: Call[T]) -> T:
         """Start a call when it is its turn, and wait for the result."""
@@ -58,6 +65,7 @@ class LoopBridge:
                 self._release_slots(1)
                 raise
             future = self._pending[token] = self._loop.create_future()
+            self._ticker.start()
             result = call.result(await future)
             if not isinstance(result, Call):
                 return result
@@ -68,6 +76,7 @@ class LoopBridge:
         token = wait.start(self._queue)
         self._wait_tokens.add(token)
         future = self._pending[token] = self._loop.create_future()
+        self._ticker.start()
         if not self._is_reading:  # `complete` stopped reading when the client closed.
             self._is_reading = True
             self._loop.add_reader(self._queue.fileno(), self.complete)

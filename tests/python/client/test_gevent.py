@@ -63,3 +63,28 @@ def test_calls_and_waits_yield_to_other_greenlets(db, tmp_path):
     flags = ("-W", "ignore::DeprecationWarning")  # of os.fork
     with start_script(tmp_path, PROGRAM, ",".join(db.endpoints), flags=flags) as process:
         assert finish_script(process, 60) == "done\n"
+
+
+INTERRUPTED = """
+from gevent import monkey
+monkey.patch_all()
+import signal, sys, gevent, paxledger
+
+def interrupt():
+    monkey.get_original("time", "sleep")(0.5)  # The hub falls asleep meanwhile.
+    signal.raise_signal(signal.SIGINT)
+
+gevent.get_hub().exception_stream = None
+db = paxledger.Client(sys.argv[1], timeout=3600)
+try:
+    gevent.spawn(monkey.get_original("_thread", "start_new_thread"), interrupt, ())
+    db.put("k", "v")
+except KeyboardInterrupt:
+    print("interrupted")
+gevent.wait()  # It returns only if no timer is left.
+"""
+
+
+def test_ctrl_c_ends_a_wait_although_another_thread_receives_it(silent, tmp_path):
+    with start_script(tmp_path, INTERRUPTED, silent, flags=()) as process:
+        assert finish_script(process) == "interrupted\n"

@@ -129,6 +129,38 @@ def test_ctrl_c_ends_every_wait(silent: str, tmp_path: Path, wait: str) -> None:
     assert finish_script(process).split()[0] == "interrupted"
 
 
+# This has the same effect as a signal that comes just before the main thread falls asleep.
+SIGNAL_TO_ANOTHER_THREAD = """
+import signal, threading, time
+
+def interrupt():
+    sys.stdin.readline()
+    time.sleep(0.5)  # The main thread falls asleep meanwhile.
+    signal.raise_signal(signal.SIGINT)
+
+threading.Thread(target=interrupt).start()
+"""
+
+LONG_WAITS = {
+    **WAITS,
+    "lock in asyncio": (
+        'asyncio.run(paxledger.AsyncClient(sys.argv[1], timeout=60).lock("name").acquire())'
+    ),
+}
+
+
+@pytest.mark.parametrize("wait", LONG_WAITS)
+def test_ctrl_c_ends_a_wait_whose_sleep_it_does_not_interrupt(
+    silent: str, tmp_path: Path, wait: str
+) -> None:
+    script = PREPARE + SIGNAL_TO_ANOTHER_THREAD + INTERRUPTED.format(wait=LONG_WAITS[wait])
+    process = start_script(tmp_path, script, silent)
+    assert process.stdout is not None
+    assert process.stdout.readline() == "waiting\n"
+    # Closing the standard input raises the signal.
+    assert finish_script(process).split()[0] == "interrupted"
+
+
 def _state(process: int) -> str:
     """Of its main thread: S while it waits for something."""
     return Path(f"/proc/{process}/stat").read_text(encoding="utf-8").rpartition(")")[2].split()[0]
