@@ -29,6 +29,7 @@ CLIENT_FAULTS = ("kill_client", "pause_client", "cut_client", "lose_reply")
 CHECK_FAULTS = ("stall_client", "lose_majority", "lag_follower")  # Only `check` has these.
 ACTIONS += [*CLIENT_FAULTS, *CHECK_FAULTS]
 _NODE_PARAMETERS = ("node", "a", "b", "groups")
+LEADER_WAIT_S = 5.0  # An action that needs the leader waits this long for one.
 _ROLES = ("leader", "follower", "random")
 
 
@@ -164,8 +165,14 @@ class Player:
     """
 
     def __init__(
-        self, cluster: Any, random: Random, now: Callable[[], float], clients: Clients | None = None
+        self,
+        cluster: Any,
+        random: Random,
+        now: Callable[[], float],
+        clients: Clients | None = None,
+        find_leader: Callable[[], int] | None = None,
     ) -> None:
+        self._find_leader = find_leader or (lambda: cluster.wait_for_leader(LEADER_WAIT_S))
         self._cluster = cluster
         self._clients = clients
         self._random = random
@@ -263,7 +270,7 @@ class Player:
             return type(node)(self._resolve(each, taken) for each in node)
         if node not in _ROLES:
             return node
-        chosen: int = 0 if node == "random" else self._cluster.wait_for_leader(5.0)
+        chosen: int = 0 if node == "random" else self._find_leader()
         if node != "leader":
             others = [each for each in self._cluster.ids if each not in {*taken, chosen}]
             running = [each for each in others if self._cluster.node(each).state == "running"]

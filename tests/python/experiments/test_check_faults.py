@@ -138,6 +138,14 @@ def test_the_schedule_of_a_report_replays_every_kind_of_fault() -> None:
     assert {each.kind for each in first.faults} == kinds
 
 
+@pytest.mark.long
+@pytest.mark.parametrize("fault", ["isolate leader", "lag_follower"])
+def test_a_fault_that_needs_the_leader_waits_for_the_end_of_an_outage(fault: str) -> None:
+    faults = [lab.at(0.2, "lose_majority", duration=2), lab.at(2, fault, duration=0.2)]
+    report = check(count, faults=faults, nodes=3, workers=1, duration=3)
+    assert report.ok, report
+
+
 @pytest.mark.parametrize(
     ("sent", "texts"),
     [
