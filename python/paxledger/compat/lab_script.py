@@ -45,6 +45,7 @@ class Script:
             self._player._at(time, partial(self._perform, time, step))
 
     def _perform(self, due: float, step: Step) -> None:
+        place = len(self.rows)  # Other rows may follow while this step waits for a leader.
         with self._row(due, step.action, target=", ".join(map(_words, step.arguments))) as row:
             arguments = step.arguments if step.action == "call" else self._resolve(step)
             nodes = Step(0, "", arguments).nodes()
@@ -54,13 +55,13 @@ class Script:
         if row["error"]:
             return
         if step.action in _REQUESTS:
-            self.rows.pop()
+            del self.rows[place]
         elif isinstance(fault, Fault) and step.action != "call":
             row["breaks"] = True
             self._broken.append((row, fault))
             if step.lasting is not None:
                 end = row["end"] + step.lasting
-                self._player._at(end, partial(self._undo, end, row, fault))
+                self._player._at(end, partial(self._undo, end, row, fault), ends_fault=True)
 
     def _undo(self, due: float, broken: Row, fault: Fault) -> None:
         if fault.end is not None:
@@ -103,7 +104,7 @@ class Script:
         named = set(step.nodes())
         states = _STATES.get(step.action, ("running",))
         needs_leader = "leader" in named or ("follower" in named and "running" in states)
-        leader = self._cluster.wait_for_leader(5.0) if needs_leader else None
+        leader = self._player.wait_for_leader() if needs_leader else None
         if "leader" in named and leader in named:
             raise ValueError(f"the leader is node {leader}, which this action already uses")
         taken = {leader if node == "leader" else node for node in named}

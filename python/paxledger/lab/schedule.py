@@ -2,7 +2,8 @@
 
 An `Action` is data: a time, and a text such as "kill leader" or a function. The `Player` turns the
 text into a call of the cluster's method of that name. It resolves roles such as "leader" only when
-the action is due. It never sleeps, so it serves both real and simulated time.
+the action is due. It leaves all waiting to its caller and the cluster, so it serves both real and
+simulated time.
 """
 
 from __future__ import annotations
@@ -15,11 +16,12 @@ import re
 import shlex
 from collections.abc import Callable, Iterable
 from random import Random
-from typing import Any, Protocol
+from typing import Any, NamedTuple, Protocol
 
 from pydantic import BaseModel, ConfigDict, Field, field_serializer, model_validator
 
 from paxledger import _core
+from paxledger.errors import NoQuorum
 
 # Methods of a cluster that a schedule may call. Those of the first line can be undone.
 FAULTS = "kill pause cut partition isolate drop delay duplicate reorder crash".split()
@@ -29,8 +31,8 @@ CLIENT_FAULTS = ("kill_client", "pause_client", "cut_client", "lose_reply")
 CHECK_FAULTS = ("stall_client", "lose_majority", "lag_follower")  # Only `check` has these.
 ACTIONS += [*CLIENT_FAULTS, *CHECK_FAULTS]
 _NODE_PARAMETERS = ("node", "a", "b", "groups")
-LEADER_WAIT_S = 5.0  # An action that needs the leader waits this long for one.
 _ROLES = ("leader", "follower", "random")
+_LEADER_WAIT_S = 5.0
 
 
 class Action(BaseModel):
@@ -154,6 +156,13 @@ class Clients(Protocol):
         """Inject such a fault. Return its duration, and what undoes it."""
 
 
+class _Entry(NamedTuple):
+    time: float
+    number: int  # keeps entries of the same time in order
+    perform: Callable[[], None]
+    ends_fault: bool
+
+
 class Player:
     """Performs the actions of a schedule on a live or simulated cluster.
 
@@ -165,19 +174,13 @@ class Player:
     """
 
     def __init__(
-        self,
-        cluster: Any,
-        random: Random,
-        now: Callable[[], float],
-        clients: Clients | None = None,
-        find_leader: Callable[[], int] | None = None,
+        self, cluster: Any, random: Random, now: Callable[[], float], clients: Clients | None = None
     ) -> None:
-        self._find_leader = find_leader or (lambda: cluster.wait_for_leader(LEADER_WAIT_S))
         self._cluster = cluster
         self._clients = clients
         self._random = random
         self._now = now
-        self._agenda: list[tuple[float, int, Callable[[], None]]] = []
+        self._agenda: list[_Entry] = []
         self._numbers = itertools.count()
         self.failures: list[str] = []
         self.performed: dict[int, float] = {}
@@ -201,15 +204,35 @@ class Player:
 
     def due(self) -> float:
         """Return the time of the next action, or infinity."""
-        return self._agenda[0][0] if self._agenda else math.inf
+        return self._agenda[0].time if self._agenda else math.inf
 
     def perform_next(self) -> None:
         """Perform the next action."""
-        _time, _number, perform = heapq.heappop(self._agenda)
-        perform()
+        heapq.heappop(self._agenda).perform()
 
-    def _at(self, time: float, perform: Callable[[], None]) -> None:
-        heapq.heappush(self._agenda, (time, next(self._numbers), perform))
+    def wait_for_leader(self) -> int:
+        """Return the leader, for an action that needs it.
+
+        Later actions wait meanwhile. But faults still end on time, because one of them may be the
+        reason why there is no leader.
+
+        Raises:
+            NoQuorum: There is no leader in time.
+        """
+        limit = self._now() + _LEADER_WAIT_S
+        for end in sorted(each for each in self._agenda if each.ends_fault and each.time <= limit):
+            try:
+                return int(self._cluster.wait_for_leader(max(end.time - self._now(), 0)))
+            except NoQuorum:
+                if self._now() + 1e-9 < end.time:  # A simulation has ended before that time.
+                    raise
+            self._agenda.remove(end)
+            heapq.heapify(self._agenda)
+            end.perform()
+        return int(self._cluster.wait_for_leader(_LEADER_WAIT_S))
+
+    def _at(self, time: float, perform: Callable[[], None], *, ends_fault: bool = False) -> None:
+        heapq.heappush(self._agenda, _Entry(time, next(self._numbers), perform, ends_fault))
 
     def _plan(self, time: float, action: Action) -> None:
         def perform() -> None:
@@ -222,10 +245,13 @@ class Player:
     def _perform(self, action: Action) -> None:
         if self._clients is not None and self._clients.takes(action):
             duration, undo = self._clients.strike(action)
-            self._at(self._now() + duration, lambda: self._try(action, undo))
+            self._end_after(duration, action, undo)
         elif (fault := self._call(action.action)) is not None and action.duration is not None:
-            self._at(self._now() + action.duration, lambda: self._try(action, lambda: fault.undo()))
+            self._end_after(action.duration, action, lambda: fault.undo())
         self.performed[id(action)] = self._now()
+
+    def _end_after(self, duration: float, action: Action, undo: Callable[[], None]) -> None:
+        self._at(self._now() + duration, lambda: self._try(action, undo), ends_fault=True)
 
     def _try(self, action: Action, perform: Callable[[], Any]) -> Any:
         try:
@@ -270,7 +296,7 @@ class Player:
             return type(node)(self._resolve(each, taken) for each in node)
         if node not in _ROLES:
             return node
-        chosen: int = 0 if node == "random" else self._find_leader()
+        chosen: int = 0 if node == "random" else self.wait_for_leader()
         if node != "leader":
             others = [each for each in self._cluster.ids if each not in {*taken, chosen}]
             running = [each for each in others if self._cluster.node(each).state == "running"]

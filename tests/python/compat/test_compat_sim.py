@@ -81,6 +81,18 @@ def test_an_old_run_is_the_same_simulation_with_the_old_tables():
     assert new.faults["cleared"].tolist() == [2.0, 3.5]
 
 
+def test_a_fault_ends_on_time_while_a_step_waits_for_the_leader():
+    world = sim.World(nodes=3, seed=1)
+    world.at(1).partition([1], [2], [3], lasting=2)
+    world.at(2.5).put("leader", "k", "v")
+    world.run(until=6)
+    faults = world.result().faults
+    assert world.notes == []
+    assert faults["action"].tolist() == ["partition", "undo"]
+    assert faults["cleared"][0] == pytest.approx(3, abs=0.05)
+    assert [each.outcome for each in world.requests] == ["ok"]
+
+
 def test_each_word_of_a_schedule_does_what_it_says():
     world = sim.World(nodes=5, seed=1)
     world.run(1.0)

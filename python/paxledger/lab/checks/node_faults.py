@@ -21,7 +21,7 @@ from paxledger.check_runner.conditions import Conditions
 from paxledger.cluster.faults import Fault
 from paxledger.cluster.local import Cluster
 from paxledger.lab.client_faults import CLUSTER_FAULTS, NODE_FAULTS, Planned, cluster_fault_of
-from paxledger.lab.schedule import LEADER_WAIT_S, Action, Player
+from paxledger.lab.schedule import Action, Player
 
 _TICK_S = 0.005
 _LAG_S = 0.2  # This is below the election timeout, so the follower keeps its leader.
@@ -46,13 +46,12 @@ class NodeFaults:
         self._now = now
         self.planned = planned
         self._drawn = deque(p for p in planned if p.request in (*NODE_FAULTS, *CLUSTER_FAULTS))
-        self.player = Player(cluster, Random(f"{seed}/schedule"), now, self, self._find_leader)
+        self.player = Player(cluster, Random(f"{seed}/schedule"), now, self)
         self.player.add(each.action for each in planned if each not in self._drawn)
         self.conditions = Conditions()
         self.may_draw = False
         self.lagging: dict[Fault, int] = {}
         self.extra_seconds = 0.0
-        self._outage: Fault | None = None
         self._calm_from = 0.0
         self._tries = 0
 
@@ -106,25 +105,15 @@ class NodeFaults:
         undo = self._lose_majority(duration) if kind == "lose_majority" else self._lag_follower()
         return duration, undo
 
-    def _find_leader(self) -> int:
-        """Wait for a leader. An outage has none, and only this thread can end the outage."""
-        left = self.conditions.outage_until - time.monotonic()
-        if self._outage is not None and left <= LEADER_WAIT_S:
-            time.sleep(max(left, 0))
-            self._outage.undo()
-            self._outage = None
-        return self._cluster.wait_for_leader(LEADER_WAIT_S)
-
     def _lose_majority(self, duration: float) -> Callable[[], None]:
         self.conditions = self.conditions._replace(outage_until=time.monotonic() + duration)
         time.sleep(_NOTICE_S)
         fault = self._cluster.partition(*([node] for node in self._cluster.ids))
         self.conditions = self.conditions._replace(outage_until=time.monotonic() + duration)
-        self._outage = fault
         return fault.undo
 
     def _lag_follower(self) -> Callable[[], None]:
-        leader = self._find_leader()
+        leader = self.player.wait_for_leader()
         states = self._cluster._states()
         # Clients begin with the first node, so their writes seldom wait for the last one.
         *_, follower = (node for node in states if node != leader and states[node] == "running")
