@@ -15,7 +15,7 @@ from paxledger.errors import BadRequest
 pytestmark = pytest.mark.long  # it needs that module
 
 # With this seed, the faults bring out the bugs below. A change of the traces may need another.
-SETTINGS: dict[str, Any] = {"faults": "all", "clients": sim.Clients(), "seed": 4}
+SETTINGS: dict[str, Any] = {"faults": "all", "clients": sim.Clients(), "seed": 6}
 
 
 def test_a_bug_belongs_to_one_world() -> None:
