@@ -3,7 +3,7 @@
 name: paxledger
 
 x-node: &node
-  image: paxledger:0.4.0
+  image: paxledger:0.5.0
   pull_policy: never
   depends_on: {found: {condition: service_completed_successfully}}
   entrypoint: [sh, -euc]
@@ -38,7 +38,7 @@ x-front: &front
 services:
   # Makes the keys and cluster.yaml, unless a node has data.
   found:
-    image: paxledger:0.4.0
+    image: paxledger:0.5.0
     build: {context: .., dockerfile: deploy/Containerfile}
     user: root
     network_mode: none
@@ -64,7 +64,7 @@ services:
   paxledger-3: {<<: *node, volumes: ["data-3:/var/lib/paxledger"]}
   # Adds the user of the fronts, once.
   etcd-user:
-    image: paxledger:0.4.0
+    image: paxledger:0.5.0
     pull_policy: never
     profiles: [etcd]
     depends_on: {paxledger-1: {condition: service_healthy}}

@@ -19,7 +19,7 @@ spec:
             {runAsNonRoot: true, runAsUser: 900, runAsGroup: 900, fsGroup: 900, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}
           containers:
             - name: backup
-              image: paxledger:0.4.0
+              image: paxledger:0.5.0
               workingDir: /run/paxledger
               env: [{name: KEEP, value: "4"}, {name: NEW_AFTER, value: 7d}]
               command: [sh, -euc]
@@ -70,7 +70,7 @@ spec:
       securityContext: {runAsNonRoot: true, runAsUser: 900, runAsGroup: 900, seccompProfile: {type: RuntimeDefault}}
       containers:
         - name: files
-          image: paxledger:0.4.0
+          image: paxledger:0.5.0
           workingDir: /var/backups/paxledger
           command: [sleep, infinity]
           resources: {requests: {cpu: 10m, memory: 32Mi}, limits: {memory: 2Gi}}

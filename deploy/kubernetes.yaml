@@ -20,7 +20,7 @@ spec:
         {runAsNonRoot: true, runAsUser: 900, runAsGroup: 900, fsGroup: 900, seccompProfile: {type: RuntimeDefault}}
       containers:
         - name: paxledger
-          image: paxledger:0.4.0
+          image: paxledger:0.5.0
           command: [sh, -euc]
           args:
             - |
@@ -115,7 +115,7 @@ spec:
         {runAsNonRoot: true, runAsUser: 900, runAsGroup: 900, fsGroup: 900, seccompProfile: {type: RuntimeDefault}}
       containers:
         - name: front
-          image: paxledger:0.4.0
+          image: paxledger:0.5.0
           workingDir: /run/paxledger-etcd  # in memory, so that the front starts on a full disk
           command: [sh, -euc]
           args:

@@ -24,7 +24,7 @@ namespace paxledger::wire {
 // Nodes read all. They write that of their cluster version, so that programs which do not know this
 // version hear nothing more.
 inline constexpr std::uint64_t kFirstPeerProtocolVersion = 5;
-inline constexpr std::uint64_t kPeerProtocolVersion = 8;
+inline constexpr std::uint64_t kPeerProtocolVersion = 9;
 
 [[nodiscard]] constexpr std::uint64_t peer_protocol_of(Version cluster) {
   return kFirstPeerProtocolVersion + cluster.value() - kFirstVersion.value();

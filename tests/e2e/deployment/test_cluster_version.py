@@ -16,7 +16,7 @@ from plain_client import LOCAL, NOT_FOUND, TOO_LARGE
 from waiting import scaled, wait_until
 
 LARGE = random.Random(1).randbytes(2 << 20)
-NEWEST, NEWEST_FORMAT = 4, "6"
+NEWEST, NEWEST_FORMAT = 5, "7"
 
 
 def wait_version(cluster, version):
