@@ -133,6 +133,16 @@ def check_queue(folder: Folder, name: str, expected: Object) -> None:
     (group,) = status["groups"]
     assert (status["messages"], status["delayed"]) == (1, 1)
     assert (group["waiting"], group["delayed"], group["dead"]) == (0, 1, 0)
+    if "delayed" in expected:
+        check_cancel(folder, name, expected["delayed"])
+
+
+def check_cancel(folder: Folder, name: str, expected: list[Object]) -> None:
+    """The release's delayed jobs are listed, and can be cancelled."""
+    listed = [json.loads(line) for line in folder.output("topic", name, "--delayed").splitlines()]
+    check_includes(listed, expected, "delayed")
+    folder.json("topic", name, "--cancel", listed[0]["revision"])
+    assert folder.json("topic", name)["delayed"] == len(listed) - 1
 
 
 def check_coordination(folder: Folder, expected: Object, *, restored: bool) -> None:

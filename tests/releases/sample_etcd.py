@@ -1,9 +1,13 @@
 """Checks what the etcd front of a sample serves, from release 0.3.0 on."""
 
+import contextlib
 import re
+from collections.abc import Iterator
 
-from etcd_front import Gateway, decode
+from cluster import COMMAND
+from etcd_front import Gateway, Server, decode
 from folder import Folder
+from ports import PortBlock
 from sample_content import Object, check_includes
 from waiting import wait_until
 
@@ -19,6 +23,34 @@ def front_of(folder: Folder) -> Gateway:
 
 def log_in(folder: Folder, user: str) -> Gateway:
     return front_of(folder).log_in(user, f"password of {user}")
+
+
+@contextlib.contextmanager
+def front_as(folder: Folder, user: str) -> Iterator[Gateway]:
+    """Runs a front with the stored credentials of a user. A locked one never becomes healthy."""
+    with contextlib.closing(PortBlock()) as ports:
+        front = Server(ports.take(), folder.path / f"front-{user}.log")
+        credentials = folder.path / f"{user}.credentials"
+        front.arguments = [COMMAND, "etcd", "-f", credentials, "--listen", front.address]
+        front.start(wait=False)
+        try:
+            wait_until(f"the front of {user} listens", lambda: front.http("/livez"))
+            yield front
+        finally:
+            front.kill()
+
+
+def check_owners(folder: Folder, expected: Object) -> None:
+    """The user who adopted the accounts and a lease has both, and another user stays locked out."""
+    check_includes(folder.json("user", "accounts")["accounts"], expected["accounts"], "accounts")
+    with front_as(folder, "locked") as front:
+        assert "this etcd front is locked" in front.refusal("kv/range", key=b"shop/open")
+    with front_as(folder, "shop") as front:
+        assert front.refusal("kv/range", key=b"shop/open") == "user name is empty"
+        clerk = front.log_in("alice", "password of alice")
+        assert clerk.call("kv/range", key=b"shop/open")["kvs"][0]["value"] == b"yes"
+        clerk.call("lease/revoke", ID=expected["lease"])
+    assert folder.json("scan", "shop/")["items"] == []
 
 
 def check_accounts(folder: Folder, expected: Object) -> None:

@@ -22,12 +22,14 @@ from waiting import scaled, wait_until
 
 Facts = dict[str, list[str]]
 
-MODULES = ["paxledger", *(f"paxledger.{name}" for name in "aio audit errors lab op sim".split())]
+SUBMODULES = "aio audit celery errors lab op sim".split()
+MODULES = ["paxledger", *(f"paxledger.{name}" for name in SUBMODULES)]
 NOT_PROMISED = re.compile(
     # Constructors that only the library calls, and other inner parts without an underscore.
     r"paxledger\.(Async)?(Election|Lease|Lock|Message|Subscription|Topic|Transaction|Watch)[( ]"
-    r"|paxledger\.((Async)?(Cache|Past|UndoPlan)|lab\.Report)[( ]"
+    r"|paxledger\.((Async)?(Cache|Inbox|Past|UndoPlan)|lab\.Report)[( ]"
     r"|paxledger\.op\.(Condition|Operation)[.( ]|paxledger\.errors\.error_of"
+    r"|paxledger\.celery\.(Backend|Transport)[.( ]"  # Only Celery calls these.
     r"|paxledger_(dropped|malformed)_messages_total\{"  # present only after such a message
 )
 SPECIAL_METHODS = "getitem setitem delitem contains iter len add enter aenter".split()
@@ -47,6 +49,15 @@ COMMANDS = [
     "undo --key n --yes", "import keys.jsonl --dry-run",
     "publish o late --delay 1h --id a", "publish o bad", "topic", "topic o --dead g",
     "backup all --history", "verify all --keys cluster.pub", "history n --backup all",
+    "activity", "diff --since REVISION --only created --exclude o*", "txn increment.json",
+    "increment w --ttl 1h", "publish o later --delay 2h", "topic o --cancel DELAYED",
+    "topic o --delayed", "topic o --purge --dry-run", "topic o --purge --yes",
+    "backup backups --history --keep 2", "delete n", "undo --key n --backup all --yes",
+    "user accounts", "import objects.jsonl", "scan /registry/ --count",
+    "delete --prefix /registry/configmaps/", "kube changes -n shop --since REVISION",
+    "kube history cm/settings -n shop", "kube undo -n shop --since IMPORTED --settle 1ms --dry-run",
+    "kube undelete -n shop --since IMPORTED --settle 1ms --yes", "kube get cm -n shop",
+    "fault partition 1,2 3", "fault heal", "restart",
     "prune --before now --yes", "down",
 ]  # fmt: skip
 # Words of those commands that are replaced by a field of an earlier answer.
@@ -55,6 +66,21 @@ PLACEHOLDERS = {
     "REVISION": ("put k v", "revision"),
     "WRITTEN": ("put t v --lease LEASE", "revision"),
     "HEIGHT": ("scan --count", "height"),
+    "IMPORTED": ("scan /registry/ --count", "revision"),
+    "DELAYED": ("publish o later --delay 2h", "revision"),
+}
+INCREMENT = {"then": [{"op": "increment", "key": "n", "amount": 2}]}
+KUBERNETES_OBJECTS = {
+    "/registry/namespaces/shop": {
+        "apiVersion": "v1",
+        "kind": "Namespace",
+        "metadata": {"name": "shop", "uid": "1"},
+    },
+    "/registry/configmaps/shop/settings": {
+        "apiVersion": "v1",
+        "kind": "ConfigMap",
+        "metadata": {"name": "settings", "namespace": "shop", "uid": "2"},
+    },
 }
 TRANSACTION = {
     "when": [{"key": "t", "value": "v"}],
@@ -111,6 +137,8 @@ def members(name: str, cls: type) -> Iterator[str]:
 
 
 def python_facts() -> Iterator[str]:
+    plugin = importlib.import_module("pytest_paxledger")
+    yield from (f"the fixture {name}" for name in vars(plugin) if name.startswith("paxledger_"))
     for module in map(importlib.import_module, MODULES):
         own = [n for n, v in vars(module).items() if getattr(v, "__module__", 0) == module.__name__]
         for short in getattr(module, "__all__", [n for n in own if not n.startswith("_")]):
@@ -221,6 +249,9 @@ def configure(folder: Folder) -> list[dict[str, Any]]:
     folder.use_free_ports()
     (folder.path / "txn.json").write_text(json.dumps(TRANSACTION))
     (folder.path / "keys.jsonl").write_text('{"key": "t2", "value": "v"}\n')
+    (folder.path / "increment.json").write_text(json.dumps(INCREMENT))
+    entries = [{"key": key, "value": json.dumps(each)} for key, each in KUBERNETES_OBJECTS.items()]
+    (folder.path / "objects.jsonl").write_text("\n".join(map(json.dumps, entries)))
     return json.loads(file.read_text())["nodes"]
 
 

@@ -42,7 +42,7 @@ def save(cluster, backup, export):
 def test_only_a_new_command_raises_the_version_of_backups_and_exports(make_cluster, tmp_path, name):
     cluster = make_cluster(1).start()
     backup, export = tmp_path / "backup", tmp_path / "export"
-    with client_of(cluster) as db:
+    with client_of(cluster) as db:  # The newest cluster version alone raises nothing.
         db.increment("n")
         db.topic("t").publish("m")
         assert db.topic("t").cancel(db.topic("t").publish("late", delay=3600))

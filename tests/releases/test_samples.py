@@ -3,8 +3,11 @@
 import base64
 import contextlib
 import json
+import os
 import re
 import shutil
+import subprocess
+import sys
 import tarfile
 from pathlib import Path
 
@@ -15,6 +18,7 @@ import sample_etcd
 from etcd_front import require_front
 from folder import Folder
 from paxledger import audit
+from waiting import scaled
 
 HERE = Path(__file__).parent
 
@@ -100,6 +104,16 @@ def check_backup_continues(folder, expected):
     assert change["value"] == "value"
 
 
+def check_rotation_continues(folder, expected):
+    """The file in the release's folder of backups gains that write too, and stays the only one."""
+    backups = folder.path / expected["backup_folder"]
+    (file,) = backups.glob("*.backup")
+    folder.json("backup", backups, "--history", "--keep", 2, "--keys", expected["keys"])
+    assert list(backups.glob("*.backup")) == [file]
+    (change,) = folder.json("history", "one more", "--backup", file)["changes"]
+    assert change["value"] == "value"
+
+
 def check_cluster(folder, expected):
     assert audit.main([str(folder.path / "data")]) == 0
     assert folder.json("verify", "--data-dir", "data")["ok"]
@@ -125,6 +139,9 @@ def check_cluster(folder, expected):
     if "history" in expected:
         sample_content.check_changes(folder, expected["history"])
         sample_content.check_outcomes(folder, expected["history"]["outcomes"])
+    if "moment" in expected:  # It is the time of a `prune`, and older than the first kept block.
+        found = folder.json("scan", "counter", "--at", expected["moment"]["time"])["items"]
+        assert values(found) == values(expected["moment"]["items"])
     if "leases" in expected:
         sample_content.check_leases(folder, expected["leases"])
     if "etcd" in expected:
@@ -136,6 +153,8 @@ def check_cluster(folder, expected):
     check_it_serves(folder, expected)
     if "backup" in expected:
         check_backup_continues(folder, expected)
+    if "backup_folder" in expected:
+        check_rotation_continues(folder, expected)
     if expected.get("audit"):  # The directory now has files of both releases.
         folder.json("down")
         assert audit.main([str(folder.path / "data/node-1")]) == 0
@@ -146,6 +165,34 @@ def check_timers(folder, expected):
     due = {job["value"]: job["attempt"] for job in expected["due"]}
     lines = folder.output("subscribe", expected["topic"], "--group", "workers", "--limit", len(due))
     assert {job["value"]: job["attempt"] for job in map(json.loads, lines.splitlines())} == due
+
+
+def check_celery(folder, expected):
+    """A worker runs each due task once, and the other tasks stay delayed or dead."""
+    if "file" in expected:
+        folder.json("restore", expected["file"], "--keys", "cluster.pub")
+    folder.json("up")
+    search_path = os.pathsep.join([str(HERE.parent / "e2e"), os.environ.get("PYTHONPATH", "")])
+    done = subprocess.run(
+        [sys.executable, HERE / "sample_celery.py"],
+        cwd=folder.path,
+        env={**os.environ, "PYTHONPATH": search_path},
+        capture_output=True,
+        text=True,
+        timeout=scaled(180),
+    )
+    assert done.returncode == 0, done.stderr
+    assert json.loads(done.stdout) == expected["tasks"]
+    for topic, status in expected["left"].items():
+        sample_content.check_includes(folder.json("topic", topic), status, topic)
+
+
+def check_owners(folder, expected):
+    folder.json("up")
+    sample_etcd.check_owners(folder, expected)
+    assert folder.json("verify", "--outcomes")["ok"]
+    folder.json("down")
+    assert audit.main([str(folder.path / "data/node-1")]) == 0
 
 
 def check_backup(folder, expected):
@@ -241,6 +288,8 @@ CHECKS = {
     "history-backup": check_history_backup,
     "etcd-snapshot": check_etcd_snapshot,
     "timers": check_timers,
+    "celery": check_celery,
+    "owners": check_owners,
     "proofs": check_proofs,
     "export": check_export,
     "receipt": check_receipt,
