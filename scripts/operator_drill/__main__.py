@@ -16,7 +16,7 @@ from .shell import ISOLATE, Setup
 from .steps import STEPS
 
 ROOT = Path(__file__).resolve().parents[2]
-LAST_RELEASE = "85e0529"
+LAST_RELEASE = "88e8cea"
 
 
 def _seeds(text: str) -> range:

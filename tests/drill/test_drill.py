@@ -19,8 +19,8 @@ def drill(*arguments: object) -> subprocess.CompletedProcess[str]:
     return subprocess.run(command, capture_output=True, text=True)
 
 
-def last_release(*part: str) -> Path:
-    return Path(os.environ.get("PAXLEDGER_LAST_RELEASE") or programs_of("85e0529", *part))
+def last_release() -> Path:
+    return Path(os.environ.get("PAXLEDGER_LAST_RELEASE") or programs_of("88e8cea", "node"))
 
 
 def run_seed_that_begins(steps: str, *options: object) -> subprocess.CompletedProcess[str]:
@@ -37,7 +37,7 @@ def run_seed_that_begins(steps: str, *options: object) -> subprocess.CompletedPr
 @pytest.mark.long
 def test_a_short_seed_passes(tmp_path: Path) -> None:
     require_namespaces()
-    options = ("--last-release", last_release("node"), "--keep", tmp_path)
+    options = ("--last-release", last_release(), "--keep", tmp_path)
     run = drill(1, "--steps", "upgrade,erase,damage,replace", *options)
     assert run.returncode == 0, run.stdout + run.stderr
 
@@ -50,7 +50,7 @@ def test_a_short_seed_passes(tmp_path: Path) -> None:
 def test_a_fault_of_0_3_0_is_found_and_its_script_repeats_it(
     steps: str, symptom: str, tmp_path: Path
 ) -> None:
-    options = ("--programs", last_release("front"), "--patience", 15, "--keep", tmp_path)
+    options = ("--programs", programs_of("85e0529", "front"), "--patience", 15, "--keep", tmp_path)
     run = run_seed_that_begins(steps, *options)
     assert run.returncode == 1, run.stdout + run.stderr
     assert symptom in run.stdout.split("# FAILED")[1]

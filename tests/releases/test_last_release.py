@@ -1,4 +1,4 @@
-"""Nodes and clients of 0.2.0 and 0.3.0, built from the history, work with those of today."""
+"""Nodes and clients of 0.2.0 to 0.4.0, built from the history, work with those of today."""
 
 import json
 
@@ -23,8 +23,8 @@ from waiting import scaled
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 
-CLUSTER_VERSIONS = {"327ff43": 2, "85e0529": 3}
-LAST_RELEASE = "85e0529"
+CLUSTER_VERSIONS = {"327ff43": 2, "85e0529": 3, "88e8cea": 4}
+LAST_RELEASE = "88e8cea"
 
 
 @pytest.fixture(params=CLUSTER_VERSIONS)
@@ -173,14 +173,14 @@ def downgrade(front, release):
     return listening(front)
 
 
-def test_an_upgrade_keeps_accounts_and_locks_a_released_front(make_cluster, make_front):
-    cluster = old_cluster(make_cluster, programs_of(LAST_RELEASE), with_keys=True)
+def test_an_upgrade_keeps_accounts_and_locks_a_front_of_0_3_0(make_cluster, make_front):
+    cluster = old_cluster(make_cluster, programs_of("85e0529"), with_keys=True)
     wait_newest_version(cluster)
     site = Site(cluster, make_front)
     shop, meant = site.add_front("shop"), site.add_front("meant", "")
     token = protect(shop).headers["authorization"]
-    downgrade(shop, LAST_RELEASE).with_token(token).call("kv/range", key=KEY)
-    accident = downgrade(site.add_front("accident"), LAST_RELEASE)
+    downgrade(shop, "85e0529").with_token(token).call("kv/range", key=KEY)
+    accident = downgrade(site.add_front("accident"), "85e0529")
     assert accident.call("kv/range", key=KEY)["kvs"]
     site.accounts("meant", "--open", "--yes")
     for node in cluster.nodes:

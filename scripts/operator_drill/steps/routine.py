@@ -60,7 +60,7 @@ def _prune(drill: Drill, before: str) -> int:
     """Prune, at times while a node is down. Return the first block that is kept."""
     absent = drill.random.choice(MACHINES)
     command = f"on {others(absent)[0]} prune --before {before} --yes -o json"
-    if drill.cluster.old or drill.random.random() < 0.7:
+    if drill.random.random() < 0.7:
         return int(json.loads(drill.shell.run(command))["first_block"])
     drill.shell.run(f"stop {absent}")
     reply = json.loads(drill.shell.run(f"exits_with 8 {command}"))
@@ -87,14 +87,11 @@ def replace_credentials(drill: Drill) -> None:
         shell.run(f"on m1 user remove {user}")
         drill.add_user(user)
     if drill.front_has_prefix:
-        # Nodes of the last release lock no front.
-        if not drill.cluster.old:
-            shell.run("start_front /livez")
-            expect_locked(drill)
-            shell.run("stop front")
+        shell.run("start_front /livez")
+        expect_locked(drill)
+        shell.run("stop front")
         shell.run("adopt_accounts m1")
     drill.connect("m1")
-    if not drill.cluster.old:
-        shell.run(f"{AS_ROOT} lease/revoke {etcd_request(ID=str(lease))}")
+    shell.run(f"{AS_ROOT} lease/revoke {etcd_request(ID=str(lease))}")
     with drill.traffic():
         drill.deploy()
