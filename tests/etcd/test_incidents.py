@@ -171,7 +171,8 @@ def check_later(plane, played):
 
 
 def test_the_example_of_the_readme(plane):
-    block = (ROOT / "README.md").read_text(encoding="utf-8").split("```")[1]
+    blocks = (ROOT / "README.md").read_text(encoding="utf-8").split("```")[1::2]
+    (block,) = [block for block in blocks if "kube undelete" in block]
     lines = re.findall(r"^(?:kubectl|paxledger) .*", block, re.M)
     for scene in scenes(plane, "shop"):
         scene.open_shop()
