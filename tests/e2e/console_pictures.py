@@ -3,6 +3,7 @@
     .venv/bin/python tests/e2e/console_pictures.py
 
 The cluster and the console are real. The objects are examples that this file writes.
+The picture shows the command of the undo without the cluster's temporary folder.
 """
 
 from __future__ import annotations
@@ -59,6 +60,9 @@ def picture_undo(page: Page, console: Console) -> None:
     page.get_by_title("deployment.apps/checkout").click()
     expect(page.get_by_label("Command")).to_contain_text("--exclude")
     expect(page.locator(".plan article")).to_contain_text("image")
+    page.get_by_label("Command").evaluate(
+        r"line => line.textContent = line.textContent.replace(/-f \S*\//, '-f ')"
+    )
     page.screenshot(path=ROOT / "docs/console-undo.png")
 
 
