@@ -147,8 +147,9 @@ def test_a_damaged_minority_loses_nothing(folder, harm):
 
 def test_the_commands_of_the_guide_work(folder):
     sample(folder, "reserved-keys")
-    page = (ROOT / "docs/guide/upgrade.md").read_text(encoding="utf-8")
-    script = "".join(re.findall(r"^```sh\n(.*?)^```$", page, re.M | re.S))
+    pages = (ROOT / "docs/guide/upgrade.md", ROOT / "docs/reference/first-release.md")
+    text = "".join(page.read_text(encoding="utf-8") for page in pages)
+    script = "".join(re.findall(r"^```sh\n(.*?)^```$", text, re.M | re.S))
     path = f"{COMMAND.parent}:{Path(sys.executable).parent}:{os.environ['PATH']}"
     done = subprocess.run(
         ["bash", "-ec", script],
