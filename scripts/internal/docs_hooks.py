@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from pathlib import Path
 from typing import Any
@@ -17,8 +18,31 @@ def on_nav(nav: Any, **_: object) -> None:
     nav.items.sort(key=lambda item: SECTIONS.index(item.title or "Paxledger"))
 
 
+def table(title: str, columns: list[str], rows: list[list[str]]) -> str:
+    """Returns a section that has one table."""
+    lines = [columns, ["---"] * len(columns), *rows]
+    return f"\n## {title}\n\n" + "".join(f"| {' | '.join(line)} |\n" for line in lines)
+
+
+def planted_bugs() -> str:
+    """Returns the tables of the page on planted bugs."""
+    caught: list[list[str]] = []
+    masked: list[list[str]] = []
+    for bug in json.loads((ROOT / "tests/planted/bugs.json").read_text(encoding="utf-8")):
+        cells = [bug["name"], f"`{bug['file']}`", bug["why"]]
+        if bug["seeds_max"] > 0:
+            caught.append([*cells, ", ".join(bug["caught_by"]), str(bug.get("caught_at", ""))])
+        else:
+            masked.append([*cells, bug["masked_by"]])
+    columns = ["bug", "file", "what it breaks"]
+    first = table("Caught by the simulator", [*columns, "caught by", "at seed"], caught)
+    return first + table("Masked by a second defence", [*columns, "masked by"], masked)
+
+
 def on_page_markdown(markdown: str, page: Any, **_: object) -> str:
-    """Shows links to files outside docs/, such as notebooks, as paths."""
+    """Adds the planted bugs to their page, and shows links to files outside docs/ as paths."""
+    if page.file.src_uri == "internals/planted-bugs.md":
+        markdown += planted_bugs()
 
     def path_if_outside(link: re.Match[str]) -> str:
         target = (ROOT / "docs" / page.file.src_uri).parent.joinpath(link[2]).resolve()

@@ -41,6 +41,7 @@ class Bug(TypedDict, total=False):
     find: str
     replace: str
     why: str
+    caught_at: int | str
     caught_by: list[str]
     seeds_max: int
     masked_by: str

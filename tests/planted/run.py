@@ -2,10 +2,9 @@
 
 Usage: run.py PROGRAM [--write] [--jobs N] [--bugs N,N…]
 
-PROGRAM is planted_sim. Prints one line for a bug: who caught it, and at which seed. The seed that
-docs/internals/planted-bugs.md names is tried first. Fails if a bug is caught neither there nor
-within its `seeds_max` seeds, or if that page lists other bugs. --write hunts from
-seed 1 and writes the page and the checkers' names.
+PROGRAM is planted_sim. Prints one line for a bug: who caught it, and at which seed. The seed in
+`caught_at` of bugs.json is tried first. Fails if a bug is caught neither there nor within its
+`seeds_max` seeds. --write hunts from seed 1, and records the seeds and the checkers in bugs.json.
 """
 
 from __future__ import annotations
@@ -23,28 +22,6 @@ from typing import Any
 ROOT = Path(__file__).resolve().parents[2]
 TABLE = ROOT / "tests/planted/bugs.json"
 CASES = ROOT / "tests/sim/cases"
-PAGE = ROOT / "docs/internals/planted-bugs.md"
-HEAD = """# Planted bugs
-
-Each of these bugs changes one or two lines of the sources. `make test-planted` builds the simulator
-with all of them, and runs it with each until a checker finds the bug. If none does, it fails. This
-shows that the checkers work.
-
-`tests/planted/bugs.json` defines the bugs. `tests/planted/run.py` writes this page. "case" is a
-stored run in `tests/sim/cases`.
-
-| bug | file | what it breaks | caught by | at seed |
-|---|---|---|---|---|
-"""
-MASKED = """
-## Masked by a second defence
-
-The simulator cannot find these bugs, because another part of the code prevents their effect. The
-unit tests of their modules find them.
-
-| bug | file | what it breaks | masked by |
-|---|---|---|---|
-"""
 
 
 @dataclass(frozen=True)
@@ -92,45 +69,10 @@ def stale_cases(program: str) -> list[str]:
     return stale
 
 
-def row(bug: dict[str, Any], seed: object) -> str:
-    """The bug's line of the page."""
-    cells = [
-        bug["name"],
-        f"`{bug['file']}`",
-        bug["why"],
-        ", ".join(bug["caught_by"]) or "–",
-        str(seed),
-    ]
-    return "| " + " | ".join(cells) + " |"
-
-
-def masked_row(bug: dict[str, Any]) -> str:
-    """The line of a bug that something else makes up for."""
-    cells = [bug["name"], f"`{bug['file']}`", bug["why"], bug["masked_by"]]
-    return "| " + " | ".join(cells) + " |"
-
-
-def without_catch(line: str) -> str:
-    """A line of the page without its last two cells."""
-    return line.rsplit("|", 3)[0]
-
-
-def recorded_seeds() -> dict[str, int]:
-    """The seed at which the page says that each bug, by its name, was caught."""
-    rows = [line.strip("| ").split(" | ") for line in PAGE.read_text(encoding="utf-8").splitlines()]
-    return {row[0]: int(row[-1]) for row in rows if len(row) == 5 and row[-1].isdigit()}
-
-
-def check_page(bugs: list[dict[str, Any]]) -> list[str]:
-    """What is wrong with the page."""
-    lines = PAGE.read_text(encoding="utf-8").splitlines() if PAGE.exists() else []
-    rows = [line for line in lines if line.startswith("| ") and not line.startswith("| bug ")]
-    caught = [without_catch(row(bug, 0)) for bug in bugs if bug["seeds_max"] > 0]
-    masked = [masked_row(bug) for bug in bugs if bug["seeds_max"] == 0]
-    found = [without_catch(line) for line in rows[: len(caught)]] + rows[len(caught) :]
-    if found == caught + masked:
-        return []
-    return [f"{PAGE.relative_to(ROOT)} is not current; write it with --write"]
+def recorded_seed(bug: dict[str, Any]) -> int:
+    """The seed at which the bug was last caught, or 0 if a case caught it or none is on record."""
+    seed = bug.get("caught_at")
+    return seed if isinstance(seed, int) else 0
 
 
 def main() -> int:
@@ -147,14 +89,13 @@ def main() -> int:
     faults: list[str] = []
     with ThreadPoolExecutor(arguments.jobs) as pool:
         clean = pool.submit(hunt, arguments.program, 0, 50)
-        recorded = {} if arguments.write else recorded_seeds()
         hunts = [
             pool.submit(
                 hunt,
                 arguments.program,
                 bug["number"],
                 bug["seeds_max"] or 3000,
-                recorded.get(bug["name"], 0),
+                0 if arguments.write else recorded_seed(bug),
             )
             for bug in hunted
         ]
@@ -169,15 +110,13 @@ def main() -> int:
             continue
         print(f"{name:64} {catch.rule:16} seed {catch.seed:>5}  {catch.text[:120]}")
         if arguments.write:
+            bug["caught_at"] = int(catch.seed) if catch.seed.isdigit() else catch.seed
             bug["caught_by"] = [catch.rule]
-    if arguments.write and wanted is None and not faults:
+    if arguments.write and not faults:
         text = json.dumps(bugs, indent=2, ensure_ascii=False) + "\n"
         TABLE.write_text(text, encoding="utf-8")
-        rows = [row(bug, catch.seed) for bug, catch in zip(hunted, catches, strict=True) if catch]
-        masked = [masked_row(bug) for bug in bugs if bug["seeds_max"] == 0]
-        text = HEAD + "\n".join(rows) + "\n" + MASKED + "\n".join(masked) + "\n"
-        PAGE.write_text(text, encoding="utf-8")
-    faults += check_page(bugs) + ([] if wanted else stale_cases(arguments.program))
+    if not wanted:
+        faults += stale_cases(arguments.program)
     for fault in faults:
         print(f"planted bugs: {fault}", file=sys.stderr)
     return 1 if faults else 0
