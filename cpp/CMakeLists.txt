@@ -46,7 +46,7 @@ target_compile_options(paxledger_options INTERFACE ${last_flags})
 # A program that a module declares with add_executable lands beside the others.
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PAXLEDGER_BIN_DIR})
 
-foreach(module base json logging ledger paxos kv recipes engine wire storage history upkeep net config client members usage terminal importer readable kube node control paxledger console sim compat etcd backup cli)
+foreach(module base json watchdog logging ledger paxos kv recipes engine wire storage history upkeep net config client members usage terminal importer readable kube node control paxledger console sim compat etcd backup cli)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${module}/CMakeLists.txt)
     add_subdirectory(${module})
   endif()

@@ -51,6 +51,8 @@ function(paxledger_test module)
 endfunction()
 
 paxledger_test(base)
+paxledger_test(watchdog LABELS threads)
+paxledger_test(logging LABELS threads)
 paxledger_test(ledger LIBS paxledger::json)
 paxledger_test(paxos)
 paxledger_test(kv LIBS paxledger::json)

@@ -246,16 +246,19 @@ void Watcher::add_links(const control::FaultRecord& faults) {
 // --- Blocks -------------------------------------------------------------------------------------
 
 void Watcher::ask_for_blocks() {
-  std::size_t tallest = 0;  // of the nodes that answer
+  const auto has_blocks = [this](std::size_t i) {
+    return nodes_[i].answering && !nodes_[i].status.disk_stalled;
+  };
+  std::size_t tallest = 0;  // of the nodes that can read their blocks
   std::uint64_t top = 0;
   for (std::size_t i = 0; i < nodes_.size(); ++i) {
     top = std::max(top, nodes_[i].status.height);
     const bool is_taller = nodes_[i].status.height > nodes_[tallest].status.height;
-    if (nodes_[i].answering && (is_taller || !nodes_[tallest].answering)) tallest = i;
+    if (has_blocks(i) && (is_taller || !has_blocks(tallest))) tallest = i;
   }
   if (top < std::exchange(top_, top)) newest_block_ = Height(0);  // the data was removed
   const std::uint64_t height = nodes_[tallest].status.height;
-  if (asked_for_blocks_ || !nodes_[tallest].answering || height <= newest_block_.value()) return;
+  if (asked_for_blocks_ || !has_blocks(tallest) || height <= newest_block_.value()) return;
   asked_for_blocks_ = true;
   const std::uint64_t count = newest_block_ == Height(0) ? kBlocksAtStart : kBlocksPerInterval;
   const std::uint64_t first =

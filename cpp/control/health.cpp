@@ -148,6 +148,10 @@ class Assessment {
     if (const auto others = contradicted_by(node); !others.empty()) {
       add("history_differs", node, "another history than " + node_list(others));
     }
+    for (const auto& thread : answer.stalled_threads) {
+      if (thread.stalls_disk()) continue;
+      add("thread_stalled", node, fmt::format("thread `{}` stalled", thread.name));
+    }
     if (answer.directory_deleted) {
       // All else that the node says about its disk follows from this.
       return add("directory_deleted", node,

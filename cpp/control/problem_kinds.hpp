@@ -21,6 +21,7 @@ inline constexpr auto kProblemKinds = std::to_array<std::string_view>({
     "repairing",
     "non_voting",
     "behind",
+    "thread_stalled",
     "wrong_peer",
     "history_waiting",
     "history_unconfirmed",

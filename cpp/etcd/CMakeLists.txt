@@ -10,8 +10,8 @@ paxledger_module(etcd_api FOLDERS api DEPS base
                  PRIVATE_LIBS paxledger::protobuf paxledger::json OpenSSL::Crypto)
 paxledger_module(etcd_server FOLDERS server DEPS base net LIBS paxledger::etcd_api
                  PRIVATE_LIBS paxledger::http2 paxledger::http1 OpenSSL::SSL)
-paxledger_module(etcd_service FOLDERS service auth operation DEPS base kv client ledger
+paxledger_module(etcd_service FOLDERS service auth operation DEPS base logging kv client ledger
                  LIBS paxledger::etcd_server paxledger::etcd_store
                  PRIVATE_LIBS paxledger::json paxledger::log paxledger::bcrypt)
-paxledger_program(paxledger-etcd FOLDER program DEPS usage terminal config net
+paxledger_program(paxledger-etcd FOLDER program DEPS logging usage terminal config net
                   LIBS paxledger::etcd_service paxledger::json)

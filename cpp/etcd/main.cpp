@@ -8,6 +8,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
+#include <future>
 #include <thread>
 
 #include "base/try.hpp"
@@ -15,6 +16,7 @@
 #include "etcd/program/setup.hpp"
 #include "etcd/server/server.hpp"
 #include "etcd/service/front.hpp"
+#include "logging/log.hpp"
 #include "net/input_file.hpp"
 #include "net/sockets/curve.hpp"
 #include "terminal/cluster_options.hpp"
@@ -48,7 +50,7 @@ bool is_replaced(const terminal::CommonOptions& common, const client::Options& u
 }
 
 // Returns a descriptor that is readable after SIGINT or SIGTERM. Nobody reads it, so the signal
-// stays pending, also across start_anew(). Precondition: there is no other thread yet.
+// stays pending, also across start_anew(). Precondition: no other thread takes signals.
 int block_end_signals() {
   sigset_t signals{};
   sigemptyset(&signals);
@@ -62,8 +64,10 @@ int block_end_signals() {
 [[noreturn]] void start_anew(const Flags& flags, char** arguments) {
   std::error_code unknown;
   const auto program = std::filesystem::read_symlink("/proc/self/exe", unknown);
+  logging::flush();
   if (!has_piped_file(flags.common)) ::execv(program.c_str(), arguments);
-  log_line("cannot read its configuration or its program again; start the front anew");
+  logging::critical("cannot read its configuration or its program again; start the front anew");
+  logging::flush();
   std::_Exit(static_cast<int>(terminal::ExitCode::other));
 }
 
@@ -113,8 +117,21 @@ Error run_front(Flags& flags, char** arguments) {
   loop.run();
   front.close();
   if (!is_told_to_end) start_anew(flags, arguments);
+  logging::flush();
   // Coroutines still wait for the loop, and hold parts of the front.
   std::_Exit(EXIT_SUCCESS);
+}
+
+// Prints the error as every command does, and ends the process even if nobody reads that.
+[[noreturn]] void end_with(const Flags& flags, const Error& error) {
+  constexpr std::chrono::seconds kReportTimeout{2};
+  logging::flush();
+  const auto report = std::async(std::launch::async, [&] {
+    (void)terminal::report(flags.common, error);
+    std::fflush(nullptr);
+  });
+  (void)report.wait_for(kReportTimeout);
+  std::_Exit(static_cast<int>(terminal::exit_code_of(error.code)));
 }
 
 }  // namespace
@@ -125,8 +142,10 @@ int main(int argc, char** argv) {
   terminal::occupy_standard_descriptors();
   etcd::Flags flags;
   if (const auto exit_code = etcd::parse_flags(flags, {argv + 1, argv + argc})) return *exit_code;
+  logging::start("paxledger-etcd", "paxledger etcd: %v", "info");
   if (flags.checks) {
     const auto checked = etcd::print_check(flags);
+    logging::flush();
     if (checked) return 0;
     return static_cast<int>(terminal::report(flags.common, checked.error()));
   }
@@ -135,5 +154,5 @@ int main(int argc, char** argv) {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (::getppid() != flags.parent) return 0;  // it has ended already
   }
-  return static_cast<int>(terminal::report(flags.common, etcd::run_front(flags, argv)));
+  etcd::end_with(flags, etcd::run_front(flags, argv));
 }

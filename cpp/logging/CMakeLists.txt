@@ -1,1 +1,1 @@
-paxledger_module(logging LIBS paxledger::log)
+paxledger_module(logging DEPS base watchdog LIBS paxledger::log)

@@ -1,4 +1,5 @@
-// The log lines of a node. Only log.cpp includes spdlog, whose templates are slow to compile.
+// The log lines of a node or an etcd front. Only log.cpp includes spdlog, whose templates are slow
+// to compile.
 #pragma once
 
 #include <fmt/format.h>
@@ -11,10 +12,15 @@ namespace paxledger::logging {
 
 enum class Level : std::uint8_t { info, warning, error, critical };
 
-// Sends all later lines to stderr. `pattern` and `lowest_level` are in the syntax of spdlog.
+// Sends all later lines to stderr, through a thread that drops them if stderr does not keep up
+// (line_writer.hpp). A broken invariant and an uncaught exception are logged too. `pattern` and
+// `lowest_level` are in the syntax of spdlog. Call it once.
 void start(const std::string& program, const std::string& pattern, const std::string& lowest_level);
-// Flushes the log. Call it before the process ends without running destructors.
+// Waits until all lines are written, unless stderr takes none for two seconds. exit() does that by
+// itself. Call it before the process ends in another way.
 void flush();
+// Counts the lines that did not reach stderr.
+[[nodiscard]] std::uint64_t dropped_lines();
 
 void write(Level level, std::string_view line);
 void write_formatted(Level level, fmt::string_view format, fmt::format_args values);

@@ -15,6 +15,7 @@
 #include "base/try.hpp"
 #include "compat/old_node.hpp"
 #include "config/configuration.hpp"
+#include "config/memory.hpp"
 #include "logging/log.hpp"
 #include "net/polling/descriptors.hpp"
 #include "node/clients/admin.hpp"
@@ -83,8 +84,8 @@ void open_log(const Options& options) {
   logging::start("paxledgerd", pattern, options.log_level);
 }
 
-// Turns SIGTERM and SIGINT into a descriptor that the event loop polls. Call it before any thread
-// is started, so that all inherit the mask.
+// Turns SIGTERM and SIGINT into a descriptor that the event loop polls. Call it before the node
+// starts its threads, so that all inherit the mask.
 int stop_descriptor() {
   sigset_t signals;
   ::sigemptyset(&signals);
@@ -141,6 +142,8 @@ int run(Options options) {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (::getppid() != options.parent) return node::kExitStopped;  // it has ended already
   }
+  // This must come before the log starts its thread.
+  if (config::read_memory_limits().process) config::save_address_space();
   auto configuration = config::read_configuration(options.config);
   if (configuration && options.node == 0 && configuration->nodes_here().size() == 1) {
     options.node = configuration->nodes_here().front().value();

@@ -11,6 +11,7 @@
 #include "logging/log.hpp"
 #include "node/clock.hpp"
 #include "node/exit_codes.hpp"
+#include "storage/disk/archive_disk.hpp"
 
 namespace paxledger::node {
 namespace {
@@ -40,10 +41,9 @@ logging::Level level_of(engine::Notice::Level level) {
   return logging::Level::error;
 }
 
-// Lowers the limits to what the memory of this machine allows. The process must have one thread.
+// Lowers the limits to what the memory of this machine allows.
 void fit_into_memory(config::Configuration& configuration) {
   const config::MemoryLimits found = config::read_memory_limits();
-  if (found.process) config::save_address_space();
   const config::MemoryShare share = config::memory_share(found, configuration.nodes_here().size());
   configuration.limits =
       config::fit_into(share.bytes, configuration.limits, configuration.service.data_bytes);
@@ -62,6 +62,11 @@ void fit_into_memory(config::Configuration& configuration) {
       std::max({data_bytes + data_bytes / 4, 2 * by_default, with_failures});
   // Nor would snapshots shorten the next start: the blocks are no larger than the data.
   configuration.limits.checkpoint_bytes = configuration.limits.data_bytes_max;
+}
+
+std::unique_ptr<storage::Disk> archive_disk_for(const config::Configuration& configuration) {
+  if (configuration.history.archive_dir.empty()) return nullptr;
+  return std::make_unique<storage::ArchiveDisk>(std::make_shared<storage::PosixDisk>());
 }
 
 }  // namespace
@@ -100,6 +105,7 @@ Node::Node(config::Configuration configuration, NodeId self, int stop_descriptor
       stop_descriptor_(stop_descriptor),
       started_(monotonic_now()),
       disk_(storage::DirectoryPaths{configuration_.node_directory(self).string()}.log()),
+      archive_disk_(archive_disk_for(configuration_)),
       context_(std::move(context)),
       log_durable_event_(std::move(log_durable_event)),
       events_(std::move(events)) {}
@@ -117,8 +123,9 @@ std::optional<StartFailure> Node::open(storage::OpenMode mode) {
   if (is_new) {
     if (auto failure = open_ports()) return failure;
   }
-  auto opened = NodeStorage::open(disk_, configuration_, self_, mode, log_durable_event_, *events_,
-                                  {}, [this] { return failure_is_deletion(); });
+  auto opened = NodeStorage::open(
+      disk_, configuration_, self_, mode, log_durable_event_, *events_, {},
+      [this] { return failure_is_deletion(); }, archive_disk_.get());
   if (auto* failure = std::get_if<StartFailure>(&opened)) return std::move(*failure);
   if (!is_new) {
     if (auto failure = open_ports()) return failure;
@@ -235,6 +242,7 @@ void Node::poll_once() {
   }
   if (ready.log_durable) release_durable(out);
   if (ready.events) take_events(out);
+  refuse_reads_if_stalled();
   report_disk_state(out);
   if (ready.peers) drain_peers(out);
   report_busy_links(out);

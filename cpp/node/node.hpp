@@ -17,6 +17,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -221,6 +222,8 @@ class Node {
   // Queues a read for the block thread, or refuses it if too many wait. Its request must be
   // pending.
   void read_from_disk(ClientBlockRead read);
+  // Sends clients to another node while the block thread hangs.
+  void refuse_reads_if_stalled();
   void begin_reads(engine::Output& out);
   void serve(net::ConnectionId connection, const wire::ChainRequest& request);
   void serve(net::ConnectionId connection, const wire::AdminRequest& request);
@@ -241,6 +244,8 @@ class Node {
 
   // The other parts and their threads use these.
   storage::GuardedDisk disk_;
+  // It is null without an archive. It outlasts each storage, as an operation that hangs may do.
+  std::unique_ptr<storage::Disk> archive_disk_;
   bool is_deleted_ = false;  // `disk_` said so at the start of this poll.
   net::Context context_;
   net::Wakeup log_durable_event_;
@@ -273,6 +278,7 @@ class Node {
   std::unique_ptr<HttpServer> http_;
   NodeList node_list_;
   BlockReads block_reads_;
+  std::set<RequestKey> reads_in_block_thread_;  // Their clients still wait for an answer.
   AdminWork admin_;
 
   LogPacers pacers_;

@@ -10,6 +10,7 @@
 #include "node/clients/admin.hpp"
 #include "node/node.hpp"
 #include "storage/recovery/verify.hpp"
+#include "watchdog/watchdog.hpp"
 
 namespace paxledger::node {
 namespace {
@@ -71,6 +72,7 @@ void Node::log_disk_error(std::string_view what, const Error& error) {
 void Node::take(BlocksRead& event, engine::Output& out) {
   const bool for_client = event.to == kNobody;
   if (for_client) {
+    reads_in_block_thread_.erase(event.request);
     block_reads_.end_for_client();
   } else {
     block_reads_.end_for_peer();
@@ -106,8 +108,9 @@ void Node::take(BlocksRead& event, engine::Output& out) {
 
 // A long read does a bounded step at a time, and queues again so that other reads get their turn.
 void Node::take(HistoryAnswered& event) {
+  const bool is_wanted = reads_in_block_thread_.erase(event.read.request) > 0;
   block_reads_.end_for_client();
-  if (event.is_unfinished()) read_from_disk(event.read);
+  if (event.is_unfinished() && is_wanted) read_from_disk(event.read);
   begin_client_reads();
   if (event.is_unfinished()) return;
   if (auto* const answer = event.page ? std::get_if<kv::DiffPage>(&*event.page) : nullptr) {
@@ -169,6 +172,8 @@ void Node::take(ReportWanted& event) {
 }
 
 std::optional<Report> Node::ask_for_report() {
+  // The library owns this thread. It can hang only here, where it asks the disk for its free space.
+  const watchdog::WatchedThread watched("http");
   std::optional<Report> answer = report_requests_.ask(*events_);
   if (answer) answer->resources = read_resources(configuration_.node_directory(self_));
   return answer;
@@ -231,6 +236,8 @@ Report Node::report() const {
   add_drops(report.dropped, "client_", clients.drops_out());
   add_drops(report.malformed, "peer_", peers.drops_in());
   add_drops(report.malformed, "client_", clients.drops_in());
+  report.threads = watchdog::threads();
+  report.dropped_log_lines = logging::dropped_lines();
   if (http_) report.http_requests = http_->requests();
   return report;
 }

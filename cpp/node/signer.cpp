@@ -5,6 +5,7 @@
 #include "ledger/sha256.hpp"
 #include "ledger/signed_note.hpp"
 #include "net/key_file.hpp"
+#include "watchdog/watchdog.hpp"
 
 namespace paxledger::node {
 namespace {
@@ -52,6 +53,7 @@ Digest Signer::hash(const kv::Tree& tree) {
   return tree.digest([this, &step_began] {
     const auto worked = processor_time_of_thread() - step_began;
     step_began += worked;
+    watchdog::note_progress();
     if (is_slow_ && unreleased_ <= kUnreleasedTreesMax) {
       (void)thread_.sleep(std::min(kRestPerWork * worked, kRestMax));
     } else {
@@ -70,6 +72,7 @@ void Signer::release(std::vector<kv::Tree> trees) {
   thread_.run([this, trees = std::move(trees)]() mutable {
     for (kv::Tree& tree : trees) {
       tree.clear([this] {
+        watchdog::note_progress();
         if (waiting_ > 0 || unreleased_ > kUnreleasedTreesMax) return;
         (void)thread_.sleep(std::chrono::milliseconds(1));
       });

@@ -10,6 +10,7 @@
 #include "engine/replica.hpp"
 #include "kv/commands/prune.hpp"
 #include "storage/blocks/block_store.hpp"
+#include "storage/blocks/pruning.hpp"
 #include "storage/directory.hpp"
 #include "storage/snapshots/snapshot_store.hpp"
 #include "upkeep/status.hpp"
@@ -18,7 +19,7 @@ namespace paxledger::upkeep {
 
 // The simulator makes all sizes and times small.
 struct Options {
-  std::string archive;                     // the directory for pruned files; empty: none
+  storage::Archive archive;
   std::optional<Duration> scrub_interval;  // empty: no scrub
   // The time between two calls of Upkeep::tick(). Timeouts and back-offs are multiples of it.
   Duration tick = std::chrono::seconds(1);

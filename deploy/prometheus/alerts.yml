@@ -72,6 +72,14 @@ groups:
           summary: "The disk of {{ $labels.instance }} does not finish its writes"
           description: Check the device and the kernel's log. While the majority needs this node, the cluster takes no writes.
 
+      - alert: PaxledgerThreadStalled
+        expr: paxledger_thread_stalled{thread!~"log|blocks"} == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The thread `{{ $labels.thread }}` of {{ $labels.instance }} makes no progress"
+          description: Check what it waits for, such as the archive, the disk or the reader of the node's log.
+
       - alert: PaxledgerDataNearLimit
         expr: (paxledger_data_bytes + paxledger_queue_reserve_bytes or paxledger_data_bytes) / (paxledger_data_limit_bytes > 0) > 0.8
         for: 5m

@@ -146,6 +146,20 @@ tests:
           - {labels: '{alertname="PaxledgerDiskStalled"}', value: 1}
           - {labels: '{alertname="PaxledgerOneFailureFromStop"}', value: 1}
 
+  - name: a thread stalls for good, another for a moment, and the disk has an alert of its own
+    interval: 1m
+    input_series:
+      - {series: 'paxledger_thread_stalled{job="paxledger", instance="a", thread="archive"}', values: 1x10}
+      - {series: 'paxledger_thread_stalled{job="paxledger", instance="a", thread="scrub"}', values: 0x8 1 1}
+      - {series: 'paxledger_thread_stalled{job="paxledger", instance="b", thread="blocks"}', values: 1x10}
+      - {series: 'paxledger_thread_stalled{job="paxledger", instance="b", thread="log preparer"}', values: 1x10}
+    promql_expr_test:
+      - expr: 'count by (alertname, thread) (ALERTS{alertstate="firing"})'
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="PaxledgerThreadStalled", thread="archive"}', value: 1}
+          - {labels: '{alertname="PaxledgerThreadStalled", thread="log preparer"}', value: 1}
+
   - name: a voter is no target
     interval: 5m
     input_series:

@@ -24,7 +24,8 @@ CLIENT = f"{PACK} {NET} json wire/client ledger kv"
 ROWS = {
     "base": "",
     "json": "",
-    "logging": "",
+    "watchdog": "",
+    "logging": "base watchdog",
     "ledger": "base",
     "paxos": "base",
     "kv": "base ledger",
@@ -32,10 +33,10 @@ ROWS = {
     "engine": "base ledger paxos kv recipes/recipe.hpp",
     "wire": "base paxos kv ledger",
     "wire/client": f"{PACK} kv ledger",
-    "storage": "base ledger wire/log paxos/records.hpp",
+    "storage": "base watchdog ledger wire/log paxos/records.hpp",
     "history": "base ledger kv storage",
     "upkeep": "base ledger paxos/messages.hpp kv engine storage history",
-    "net": "base wire paxos/messages.hpp",
+    "net": "base watchdog wire paxos/messages.hpp",
     "net/sockets": f"{PACK} {NET}",
     "config": f"base ledger {NET} kv/user.hpp kv/changes/moment.hpp",
     "client": f"{CLIENT} recipes",
@@ -49,7 +50,7 @@ ROWS = {
     "importer": "base net/input_file.hpp kv recipes client config terminal",
     "readable": "base terminal/escape.hpp terminal/format.hpp",
     "kube": "base kv client readable terminal usage/words.hpp",
-    "node": "base json logging ledger paxos kv engine wire storage history upkeep net "
+    "node": "base json watchdog logging ledger paxos kv engine wire storage history upkeep net "
     "config members usage compat/old_node.hpp",
     "node/service": "base json kv engine wire/client history upkeep config/configuration.hpp "
     "net/clients/connection_id.hpp node/counters.hpp",
@@ -62,7 +63,7 @@ ROWS = {
     "node/service",
     "compat": "base json logging ledger kv engine wire storage net/clients/translator.hpp "
     "usage/command.hpp",
-    "etcd": f"base json {NET} kv ledger client config terminal usage",
+    "etcd": f"base json logging {NET} kv ledger client config terminal usage",
     "etcd/store": "base kv net/input_file.hpp etcd/api/auth_messages.hpp",
     "backup": "base net/input_file.hpp ledger kv client config members control etcd/store "
     "engine/state/applied_state.hpp engine/checkpoints/snapshot.hpp storage/recovery storage/disk "

@@ -49,6 +49,10 @@ std::string state_text(const NodeReport& node, const std::vector<NodeReport>& no
   if (node.disk_stalled) {
     text += fmt::format(", disk stalled for {} s", node.disk_wait_ms / 1000);
   }
+  for (const auto& thread : node.stalled_threads) {
+    if (thread.stalls_disk()) continue;
+    text += fmt::format(", thread `{}` stalled for {} s", thread.name, thread.wait_ms / 1000);
+  }
   if (node.lost_writes) {
     text += fmt::format(", keeps blocks up to height {} that the majority lacks",
                         node.lost_writes->height);

@@ -21,7 +21,7 @@ Result<LongestChain> find_longest_chain(Connection& connection) {
   std::uint64_t oldest = UINT64_MAX;
   for (std::size_t endpoint = 0; endpoint < nodes.size(); ++endpoint) {
     const std::uint64_t first = nodes[endpoint].first_block.value_or(UINT64_MAX);
-    if (!nodes[endpoint].is_ready() || first >= oldest) continue;
+    if (!nodes[endpoint].is_ready() || nodes[endpoint].disk_stalled || first >= oldest) continue;
     oldest = first;
     call.endpoint = endpoint;
   }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/try.hpp"
+#include "client/transport/background.hpp"
 #include "client/transport/request.hpp"
 
 namespace paxledger::client {
@@ -12,6 +13,34 @@ namespace {
 
 // The greatest height that the client protocol allows.
 constexpr Height kHeightMax((std::uint64_t{1} << 62) - 1);
+
+// A node whose disk hangs still confirms reads. So this asks a fresh node for an empty page, and
+// goes on to the next node if that does not come. If no node passes, the first one stays.
+struct SourceSearch {
+  Client* client;
+  std::optional<Duration> deadline;  // It is for the caller's later requests.
+  Duration wait;
+  std::size_t first;
+  std::function<void(ChainSource)> done;
+
+  void try_disk(std::size_t endpoint) const {
+    const auto on_page = [*this, endpoint](const Result<wire::ChainReply>& page) {
+      if (!page && is_retryable(page.error().code)) return try_next(endpoint);
+      done({{deadline, endpoint}, {}});
+    };
+    const Duration disk_wait = std::min<Duration>(wait, std::chrono::seconds(1));
+    client->chain(kHeightMax, {disk_wait, endpoint}, on_page);
+  }
+
+  void try_next(std::size_t failed) const {
+    const std::size_t endpoint = (failed + 1) % client->options().endpoints.size();
+    if (endpoint == first) return done({{deadline, first}, {}});
+    client->catch_up({wait, endpoint}, [*this, endpoint](const Outcome& read) {
+      if (!read.ok()) return try_next(endpoint);
+      try_disk(endpoint);
+    });
+  }
+};
 
 }  // namespace
 
@@ -31,11 +60,13 @@ void find_chain_source(Client& client, const CallOptions& call,
   const Duration wait =
       std::min<Duration>(deadline / 2, std::chrono::seconds(call.endpoint ? 1 : 3));
   const Budget budget(client, call);
-  client.catch_up({wait, call.endpoint},
-                  [call, budget, done = std::move(done)](const Outcome& read) {
-                    if (!read.ok()) return done({budget.left(), read.error()});
-                    done({{call.deadline, read.endpoint}, {}});
-                  });
+  const bool has_choice = !call.endpoint && client.options().endpoints.size() > 1;
+  const auto on_read = [=, &client, done = std::move(done)](const Outcome& read) {
+    if (!read.ok()) return done({budget.left(), read.error()});
+    if (!has_choice) return done({{call.deadline, read.endpoint}, {}});
+    SourceSearch{&client, call.deadline, wait, read.endpoint, done}.try_disk(read.endpoint);
+  };
+  client.catch_up({wait, call.endpoint}, on_read);
 }
 
 ChainSource find_chain_source(Client& client, const CallOptions& call) {

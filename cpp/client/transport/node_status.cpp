@@ -110,6 +110,11 @@ class StatusReader {
     field("seconds", out.seconds);
   }
 
+  void read_fields(NodeStatus::StalledThread& out) const {
+    field("name", out.name);
+    field("wait_ms", out.wait_ms);
+  }
+
   void read_fields(NodeStatus::LostWrites& out) const { field("height", out.height); }
 
   void read_fields(NodeStatus::Counters& out) const {
@@ -150,6 +155,7 @@ class StatusReader {
     field("signing_key", out.signing_key);
     field("uptime_s", out.uptime_s);
     field("counters", out.counters);
+    field("stalled_threads", out.stalled_threads);
   }
 
   void read_consensus(NodeStatus& out) const {

@@ -71,6 +71,13 @@ struct NodeStatus : NodeBasics {
         buckets;  // Each has a bound in seconds, and a count.
     double seconds = 0;
   };
+  struct StalledThread {
+    std::string name;
+    std::uint64_t wait_ms = 0;
+
+    // Tells whether `disk_stalled` reports it too.
+    [[nodiscard]] bool stalls_disk() const { return name == "log" || name == "blocks"; }
+  };
   struct LostWrites {
     std::uint64_t height = 0;
   };
@@ -96,6 +103,7 @@ struct NodeStatus : NodeBasics {
   std::string signing_key;
   double uptime_s = 0;
   Counters counters;
+  std::vector<StalledThread> stalled_threads;
 
   // --- Consensus ---
   std::string role;

@@ -6,6 +6,7 @@
 #include <numeric>
 
 #include "etcd/operation/maintenance.hpp"
+#include "logging/log.hpp"
 
 namespace paxledger::etcd {
 namespace {
@@ -94,6 +95,8 @@ std::string Metrics::page(const Parts& front) const {
       "Writes of this front that are under way.");
   add("etcd_server_proposals_failed_total", "counter", backend.failed_writes,
       "Writes of this front that the cluster did not decide in time.");
+  add("paxledger_dropped_log_lines_total", "counter", logging::dropped_lines(),
+      "Log lines of this front that standard error did not take.");
   if (const Monitor::Facts& facts = front.monitor.facts(); facts.height > 0) {
     add("etcd_server_quota_backend_bytes", "gauge", facts.data_bytes_max, "The data limit.");
     add("etcd_mvcc_db_total_size_in_bytes", "gauge", facts.data_bytes, "The data in memory.");

@@ -12,6 +12,7 @@
 #include "etcd/program/option_review.hpp"
 #include "etcd/program/option_values.hpp"
 #include "etcd/server/server.hpp"
+#include "logging/log.hpp"
 #include "terminal/streams.hpp"
 
 namespace paxledger::etcd {
@@ -95,7 +96,7 @@ Result<void> print_text(std::string_view text) {
 }  // namespace
 
 void log_line(const std::string& line) {
-  std::fprintf(stderr, "paxledger etcd: %s\n", printable(line, 1024).c_str());
+  logging::write(logging::Level::info, printable(line, 1024));
 }
 
 Result<void> settle(Flags& flags) {

@@ -5,6 +5,7 @@
 
 #include "base/try.hpp"
 #include "net/polling/descriptors.hpp"
+#include "watchdog/watchdog.hpp"
 
 namespace paxledger::net {
 
@@ -26,6 +27,12 @@ bool has_little_data(std::span<const paxos::Message> messages) {
 
 DropReason reason_of(Sent outcome) {
   return outcome == Sent::queue_full ? DropReason::queue_full : DropReason::not_connected;
+}
+
+// Runs in the thread of one lookup.
+Result<std::vector<Address>> resolve_watched(const Address& address) {
+  const watchdog::WatchedThread watched("name lookup");
+  return resolve(address);
 }
 
 }  // namespace
@@ -69,7 +76,8 @@ Result<Dialer> PeerTransport::dial(const PeerAddress& peer) {
   ASSIGN_OR_RETURN(dialer, Dialer::open(*context_, {.endpoint = peer.endpoint,
                                                     .keys = settings_.keys,
                                                     .server_key = peer.key,
-                                                    .loopback_only = !settings_.keys}));
+                                                    .loopback_only = !settings_.keys,
+                                                    .resolver = resolve_watched}));
   RETURN_IF_ERROR(connections_.watch(dialer.descriptor()));
   return dialer;
 }

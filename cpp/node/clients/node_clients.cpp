@@ -10,6 +10,7 @@
 #include "node/clients/history_audit.hpp"
 #include "node/clock.hpp"
 #include "node/node.hpp"
+#include "watchdog/watchdog.hpp"
 #include "wire/client/client_codec.hpp"
 
 namespace paxledger::node {
@@ -19,6 +20,16 @@ constexpr std::size_t kVerificationsMax = 64;  // waiting; they share their runs
 constexpr std::size_t kQueueItemsMax = 1000;
 
 constexpr std::uint32_t kChainBytesDefault = 1u << 20;
+
+bool is_block_thread_stalled() {
+  return watchdog::state_of(storage::BlockThread::kName).is_stalled();
+}
+
+// This code makes a client ask another node. After `overloaded` it would try this one again. After
+// `repairing` it would not believe the others that say `pruned`.
+Error stalled_disk() {
+  return {ErrorCode::no_quorum, "the disk of this node is stalled, so it cannot read its history"};
+}
 
 }  // namespace
 
@@ -64,6 +75,7 @@ void Node::serve(net::ConnectionId connection, const wire::ChainRequest& request
 }
 
 void Node::read_from_disk(ClientBlockRead read) {
+  if (is_block_thread_stalled()) return service_->refuse_pending(read.request, stalled_disk());
   const auto refused = block_reads_.add_for_client(std::move(read));
   if (!refused) return begin_client_reads();
   service_->refuse_pending(
@@ -74,6 +86,7 @@ void Node::read_from_disk(ClientBlockRead read) {
 void Node::begin_client_reads() {
   while (auto read = block_reads_.next_for_client()) {
     if (now_ < read->deadline && clients_->wants_more(read->connection)) {
+      reads_in_block_thread_.insert(read->request);
       storage_->read_for_client(std::move(*read));
       continue;
     }
@@ -84,6 +97,16 @@ void Node::begin_client_reads() {
       service_->refuse(request->connection, request->id,
                        {ErrorCode::overloaded, "the node was busy with other reads of its disk"});
     }
+  }
+}
+
+void Node::refuse_reads_if_stalled() {
+  if (block_reads_.is_idle_for_clients() || !is_block_thread_stalled()) return;
+  for (const RequestKey request : std::exchange(reads_in_block_thread_, {})) {
+    service_->refuse_pending(request, stalled_disk());
+  }
+  for (const RequestKey request : block_reads_.take_waiting()) {
+    service_->refuse_pending(request, stalled_disk());
   }
 }
 

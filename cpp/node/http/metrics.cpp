@@ -222,9 +222,9 @@ void write_storage(MetricsText& text, const Report& report) {
   text.gauge("disk_full", "1 if the node has no room for writes.", report.status.disk_full);
   text.gauge("directory_deleted", "1 if the data directory or the log was deleted or moved.",
              report.directory_deleted);
-  text.gauge("disk_stalled", "1 if a write or sync has not finished for 5 seconds.",
+  text.gauge("disk_stalled", "1 if the thread of the log or the blocks is stalled.",
              log.is_disk_stalled());
-  text.gauge("disk_wait_seconds", "Age of the oldest unfinished write or sync.",
+  text.gauge("disk_wait_seconds", "The longer wait of the threads of the log and the blocks.",
              std::chrono::duration<double>(log.disk_wait).count());
   text.gauge("derives_history", "1 while the node derives the history of its older blocks.",
              report.derives_history);
@@ -308,6 +308,21 @@ void write_chores(MetricsText& text, const upkeep::Status& status) {
              unix_seconds(status.last_backup));
 }
 
+void write_threads(MetricsText& text, const Report& report) {
+  text.family("thread_stalled", "1 if the thread has made no progress within its limit.", "gauge");
+  for (const watchdog::ThreadState& thread : report.threads) {
+    text.sample("thread_stalled", fmt::format("thread=\"{}\"", thread.name), thread.is_stalled());
+  }
+  text.family("thread_wait_seconds", "Time since the thread's last progress; 0 if it is idle.",
+              "gauge");
+  for (const watchdog::ThreadState& thread : report.threads) {
+    text.sample("thread_wait_seconds", fmt::format("thread=\"{}\"", thread.name),
+                std::chrono::duration<double>(thread.wait).count());
+  }
+  text.counter("dropped_log_lines_total", "Log lines that standard error did not take.",
+               report.dropped_log_lines);
+}
+
 void write_resources(MetricsText& text, const Resources& resources) {
   text.gauge("open_descriptors", "Open file descriptors.", resources.open_descriptors);
   text.gauge("descriptors_max", "Limit of open file descriptors.", resources.descriptors_max);
@@ -329,6 +344,7 @@ std::string metrics_text(const Report& report) {
   write_storage(text, report);
   write_copies(text, report.upkeep);
   write_chores(text, report.upkeep);
+  write_threads(text, report);
   write_resources(text, report.resources);
   return text.take();
 }

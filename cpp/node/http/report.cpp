@@ -117,6 +117,16 @@ void add_upkeep(Json& json, const upkeep::Status& status) {
   json["last_backup"] = time_json(status.last_backup);
 }
 
+Json stalled_threads_json(const std::vector<watchdog::ThreadState>& threads) {
+  Json list = Json::array();
+  for (const watchdog::ThreadState& thread : threads) {
+    if (!thread.is_stalled()) continue;
+    list.push_back(
+        {{"name", thread.name}, {"wait_ms", thread.wait / std::chrono::milliseconds(1)}});
+  }
+  return list;
+}
+
 Json counters_json(const Report& report) {
   const Counters& counters = report.counters;
   Json json;
@@ -149,6 +159,7 @@ Json counters_json(const Report& report) {
   json["dropped"] = report.dropped;
   json["malformed"] = report.malformed;
   json["http_requests"] = report.http_requests;
+  json["dropped_log_lines"] = report.dropped_log_lines;
   return json;
 }
 
@@ -224,6 +235,7 @@ std::string status_json(const Report& report) {
   json["disk_full"] = status.disk_full;
   json["disk_stalled"] = report.log.is_disk_stalled();
   json["disk_wait_ms"] = milliseconds_in(report.log.disk_wait);
+  json["stalled_threads"] = stalled_threads_json(report.threads);
   json["log_sync"] = {{"seconds", report.log.seconds_total}, {"buckets", Json::array()}};
   for (const auto& bucket : report.log.latencies) {
     json["log_sync"]["buckets"].push_back({bucket.seconds, bucket.count});

@@ -15,7 +15,9 @@
 #include "node/counters.hpp"
 #include "node/resources.hpp"
 #include "node/storage/disk_growth.hpp"
+#include "storage/disk/sync_counters.hpp"
 #include "upkeep/status.hpp"
+#include "watchdog/watchdog.hpp"
 
 namespace paxledger::node {
 
@@ -30,9 +32,9 @@ struct LogReport {
   std::uint64_t bytes = 0;
   double seconds_total = 0;              // spent in writes and syncs
   std::vector<LatencyBucket> latencies;  // rising bounds; slower ones are syncs minus their sum
-  Duration disk_wait{0};                 // age of the oldest unfinished write of the log or blocks
+  Duration disk_wait{0};                 // the longer wait of the threads of the log and the blocks
 
-  [[nodiscard]] bool is_disk_stalled() const { return disk_wait >= std::chrono::seconds(5); }
+  [[nodiscard]] bool is_disk_stalled() const { return disk_wait >= storage::kDiskStallLimit; }
 };
 
 // Blocks that this node had and the majority lacks (storage/recovery/lost_blocks.hpp).
@@ -74,6 +76,8 @@ struct Report {
   std::map<std::string, std::uint64_t> http_requests;  // by path
   std::map<NodeId, net::MessageCounts> messages_sent;  // to each peer
   std::vector<kv::TopicStatus> topics;                 // the first page
+  std::vector<watchdog::ThreadState> threads;
+  std::uint64_t dropped_log_lines = 0;
   Resources resources;
 };
 

@@ -11,6 +11,7 @@
 #include "kv/user.hpp"
 #include "logging/log.hpp"
 #include "members/node_list.hpp"
+#include "watchdog/watchdog.hpp"
 
 namespace paxledger::node {
 namespace {
@@ -72,6 +73,8 @@ void AddressKeeper::publish(config::Configuration configuration) {
 
 void AddressKeeper::publish_until_settled(const std::stop_token& stop,
                                           config::Configuration known) {
+  // An attempt makes several requests, each of which may take its whole timeout.
+  const watchdog::WatchedThread watched("moves", std::chrono::minutes(5));
   const auto secret_key = known.read_secret_key(self_);
   if (!secret_key) return log_failure(secret_key.error());
   const auto client = members::connect_with(known, *secret_key);
@@ -90,6 +93,7 @@ void AddressKeeper::publish_until_settled(const std::stop_token& stop,
       logging::warn("cannot write the new addresses into the list of nodes yet: {}",
                     replicated.error().message);
     }
+    const watchdog::Idle idle;
     never.wait_for(lock, stop, pause, [] { return false; });
   }
 }

@@ -61,4 +61,16 @@ void BlockReads::end_for_client() {
   --clients_under_way_;
 }
 
+std::vector<RequestKey> BlockReads::take_waiting() {
+  std::vector<RequestKey> requests;
+  for (Kind& kind : kinds_) {
+    for (const auto& [connection, queue] : std::exchange(kind.queues, {})) {
+      for (const ClientBlockRead& read : queue) requests.push_back(read.request);
+    }
+    kind.size = 0;
+  }
+  waiting_ = 0;
+  return requests;
+}
+
 }  // namespace paxledger::node

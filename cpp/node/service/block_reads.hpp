@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <variant>
+#include <vector>
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
@@ -78,6 +79,9 @@ class BlockReads {
   // The next read to submit; nothing if it must wait.
   [[nodiscard]] std::optional<ClientBlockRead> next_for_client();
   void end_for_client();
+  [[nodiscard]] bool is_idle_for_clients() const { return clients_under_way_ + waiting_ == 0; }
+  // Removes the reads that wait, and returns their requests. Those that run still have to end.
+  [[nodiscard]] std::vector<RequestKey> take_waiting();
 
  private:
   struct Kind {

@@ -11,11 +11,15 @@
 #include "logging/log.hpp"
 #include "node/exit_codes.hpp"
 #include "node/node.hpp"
+#include "watchdog/watchdog.hpp"
 
 namespace paxledger::node {
 namespace {
 
 using std::chrono::seconds;
+
+// Reading the directory includes hashing the whole state in one step.
+constexpr std::chrono::minutes kReopeningLimit{5};
 
 // Tells whether a majority of the voters has another history that is shorter than this node's. The
 // node would wait for blocks that do not exist, and its log would offer the lost writes to the next
@@ -54,6 +58,7 @@ void Node::repair(RepairRequest request) {
   }
   upkeep_counters_ = storage_->upkeep().status().counters;
   block_reads_ = BlockReads();
+  reads_in_block_thread_.clear();
   admin_.verifications = 0;
   service_->fail_all(ErrorCode::timeout, ErrorCode::repairing, "the node is repairing its history");
   flush_replies();
@@ -69,6 +74,7 @@ void Node::repair(RepairRequest request) {
 std::variant<NodeStorage::Opened, StartFailure> Node::reopen(std::unique_ptr<NodeStorage> old,
                                                              const RepairRequest& request,
                                                              Height known) {
+  const watchdog::WatchedThread watched("reopening", kReopeningLimit);
   const bool of_blocks = request.kind == RepairRequest::Kind::blocks;
   // Copy them first, so that no crash leaves the blocks only in the quarantine, which has a limit.
   if (of_blocks && request.first) old->keep_as_lost(*request.first);
@@ -83,9 +89,9 @@ std::variant<NodeStorage::Opened, StartFailure> Node::reopen(std::unique_ptr<Nod
     known = Height(0);
   }
   old.reset();
-  auto opened =
-      NodeStorage::open(disk_, configuration_, self_, storage::OpenMode::open, log_durable_event_,
-                        *events_, upkeep_counters_, [this] { return failure_is_deletion(); });
+  auto opened = NodeStorage::open(
+      disk_, configuration_, self_, storage::OpenMode::open, log_durable_event_, *events_,
+      upkeep_counters_, [this] { return failure_is_deletion(); }, archive_disk_.get());
   auto* found = std::get_if<NodeStorage::Opened>(&opened);
   if (found == nullptr) return opened;
   engine::Recovered& recovered = found->recovered;

@@ -20,6 +20,7 @@
 #include "storage/recovery/recovery.hpp"
 #include "storage/sightings_file.hpp"
 #include "upkeep/history_recovery.hpp"
+#include "watchdog/watchdog.hpp"
 
 namespace paxledger::node {
 namespace {
@@ -92,8 +93,9 @@ storage::SnapshotConsumer snapshot_consumer(ClusterId cluster, engine::AppliedSt
 }
 
 upkeep::Options upkeep_options(const config::Configuration& configuration, NodeId self,
-                               const upkeep::Status::Counters& counters) {
-  return {.archive = configuration.archive_directory(self).string(),
+                               const upkeep::Status::Counters& counters,
+                               storage::Disk* archive_disk) {
+  return {.archive = {configuration.archive_directory(self).string(), archive_disk},
           .scrub_interval = configuration.history.scrub_interval,
           .reserve_bytes = 2 * configuration.service.log_segment_bytes,
           .first_request_id = random_number() >> 1,
@@ -129,10 +131,11 @@ StartFailure start_failure(const Error& error) {
   return {disk ? kExitDiskFailed : kExitDirectory, error.message};
 }
 
-// Does what storage::end_the_process does, but through the logger, which flushes each line.
+// Does what storage::end_the_process does, but through the logger.
 void end_the_node(const Error& error) {
   logging::critical("{}", error.message);
   logging::critical("{}", storage::kDiskFailedAdvice);
+  logging::flush();
   ::_exit(kExitDiskFailed);
 }
 
@@ -158,7 +161,8 @@ bool NodeStorage::is_empty(storage::Disk& disk, const config::Configuration& con
 std::variant<NodeStorage::Opened, StartFailure> NodeStorage::open(
     storage::Disk& disk, const config::Configuration& configuration, NodeId self,
     storage::OpenMode mode, const net::Wakeup& log_durable_event, EventMailbox& events,
-    const upkeep::Status::Counters& counters, std::function<bool()> outlives_failure) {
+    const upkeep::Status::Counters& counters, std::function<bool()> outlives_failure,
+    storage::Disk* archive_disk) {
   const auto options = storage_options(configuration, self, mode);
   engine::Recovered recovered(configuration.cluster_id);
   const Instant began = monotonic_now();
@@ -191,7 +195,8 @@ std::variant<NodeStorage::Opened, StartFailure> NodeStorage::open(
   opened->queued_block_bytes_max_ =
       std::min(kQueuedBlockBytesMax, configuration.limits.undurable_bytes_max());
   if (auto listed = opened->announce_lost(); !listed) return start_failure(listed.error());
-  opened->start(*found, std::move(*index), upkeep_options(configuration, self, counters));
+  opened->start(*found, std::move(*index),
+                upkeep_options(configuration, self, counters, archive_disk));
   return Opened{std::move(opened), std::move(recovered), std::move(found->notices)};
 }
 
@@ -376,6 +381,7 @@ void NodeStorage::keep_as_lost(Height first) {
     done->set_value();
     return {};
   });
+  const watchdog::Idle idle;
   finished.wait();
 }
 
@@ -414,6 +420,7 @@ void NodeStorage::quarantine_from(Height first) {
   std::promise<void> done;
   auto finished = done.get_future();
   blocks_->quarantine_from(first, [&done] { done.set_value(); });
+  const watchdog::Idle idle;
   finished.wait();
 }
 
@@ -434,7 +441,8 @@ LogReport NodeStorage::log_report() const {
   const SyncCounters& counters = log_->counters();
   LogReport report;
   report.disk_wait = std::chrono::duration_cast<Duration>(
-      std::max(counters.current_wait(), blocks_->counters().current_wait()));
+      std::max(watchdog::state_of(storage::LogThread::kName).wait,
+               watchdog::state_of(storage::BlockThread::kName).wait));
   report.syncs = counters.syncs;
   report.records = counters.records;
   report.bytes = counters.bytes;

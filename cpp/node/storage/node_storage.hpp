@@ -62,10 +62,12 @@ class NodeStorage {
   // Opens and reads the directory of node `self`, and logs its progress every second. Wakes
   // `log_durable_event` when tickets become durable. All references must outlive the result.
   // If a thread fails later, the process ends, unless `outlives_failure` returns true.
+  // Without an `archive_disk`, the archive is on `disk`.
   static std::variant<Opened, StartFailure> open(
       storage::Disk& disk, const config::Configuration& configuration, NodeId self,
       storage::OpenMode mode, const net::Wakeup& log_durable_event, EventMailbox& events,
-      const upkeep::Status::Counters& counters = {}, std::function<bool()> outlives_failure = {});
+      const upkeep::Status::Counters& counters = {}, std::function<bool()> outlives_failure = {},
+      storage::Disk* archive_disk = nullptr);
 
   ~NodeStorage();
   NodeStorage(const NodeStorage&) = delete;

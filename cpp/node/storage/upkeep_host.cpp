@@ -8,6 +8,7 @@
 #include "logging/log.hpp"
 #include "node/clock.hpp"
 #include "node/service/history_page.hpp"
+#include "watchdog/watchdog.hpp"
 
 namespace paxledger::node {
 
@@ -139,11 +140,13 @@ Instant UpkeepHost::now() const {
 }
 
 Result<void> UpkeepHost::pause(upkeep::Lane lane, Duration time) {
+  watchdog::note_progress();
   if (time == Duration(0) && !is_stopped_) return {};
   return thread_of(lane).sleep(std::chrono::duration_cast<std::chrono::microseconds>(time));
 }
 
 void UpkeepHost::yield() {
+  watchdog::note_progress();
   std::this_thread::yield();
 }
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "storage/blocks/unwritten_blocks.hpp"
+#include "watchdog/watchdog.hpp"
 
 namespace paxledger::storage {
 
@@ -113,6 +114,7 @@ void BlockThread::quarantine_from(Height first, std::function<void()> done) {
 // Waits for tasks, for the next sync, or for the next attempt on a full disk. False if the thread
 // must end.
 bool BlockThread::wait_for_tasks() {
+  const watchdog::Idle idle;
   std::unique_lock lock(mutex_);
   const auto any = [this] { return !queue_.empty() || stopping_ || failed_; };
   if (disk_full_) {
@@ -148,6 +150,7 @@ void BlockThread::run_tasks() {
                             (called != nullptr && called->needs_room);
     const bool done =
         !(full && needs_room) && std::visit([this](auto& one) { return run_task(one); }, *task);
+    watchdog::note_progress();
     full = full || !done;
     task = done ? tasks_.erase(task) : std::next(task);
   }
@@ -155,7 +158,8 @@ void BlockThread::run_tasks() {
 }
 
 void BlockThread::run() {
-  ::pthread_setname_np(::pthread_self(), "blocks");
+  ::pthread_setname_np(::pthread_self(), kName);
+  const watchdog::WatchedThread watched(kName, kDiskStallLimit);
   while (wait_for_tasks()) {
     run_tasks();
     // In a node without writes, the ticks of the upkeep lead here.
@@ -173,8 +177,7 @@ bool BlockThread::run_task(Append& task) {
   // Skip blocks that were written before the disk was full.
   const std::uint64_t done =
       store_->height().next().value() - task.blocks.front().header.height.value();
-  const auto appended =
-      counters_.timed([&] { return store_->append(std::span(task.blocks).subspan(done)); });
+  const auto appended = store_->append(std::span(task.blocks).subspan(done));
   if (!dirty_) dirty_since_ = start;
   dirty_ = true;
   // Also for a part, if the disk is full.
@@ -223,7 +226,7 @@ bool BlockThread::run_task(Quarantine& task) {
 
 void BlockThread::sync_store() {
   const auto start = Clock::now();
-  const auto height = counters_.timed([this] { return store_->sync(); });
+  const auto height = store_->sync();
   if (!height) return fail(height.error());
   dirty_ = false;
   counters_.observe_sync(start);

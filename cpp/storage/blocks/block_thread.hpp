@@ -47,6 +47,8 @@ struct BlockThreadOptions {
 // All public functions are thread-safe.
 class BlockThread {
  public:
+  static constexpr const char* kName = "blocks";  // The watchdog knows the thread by it.
+
   using Loaded = std::function<void(Result<std::vector<SharedBytes>>)>;
 
   // Calls `synced(h)` once the blocks up to h are synced, for LogThread::trim.

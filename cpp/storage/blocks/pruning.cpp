@@ -56,21 +56,23 @@ Result<void> end_before(Disk& disk, const std::string& path, Height first, Heigh
 }
 
 // Copies, because the archive may be on another file system.
-Result<void> archive_file(Disk& disk, const std::string& path, const std::string& archive,
-                          Height first, const Pace& pace) {
-  RETURN_IF_ERROR(disk.make_directories(archive));
-  RETURN_IF_ERROR(disk.sync_directory(parent_of(archive)));
+Result<void> archive_file(Disk& disk, const std::string& path, const Archive& archive, Height first,
+                          const Pace& pace) {
+  Disk& archive_disk = archive.disk == nullptr ? disk : *archive.disk;
+  RETURN_IF_ERROR(archive_disk.make_directories(archive.directory));
+  RETURN_IF_ERROR(archive_disk.sync_directory(parent_of(archive.directory)));
   // A bad sector must not stop pruning for good. The archive gets what can be read.
   ASSIGN_OR_RETURN(stored, disk.open(path, Disk::Access::read));
   SalvagedFile source(std::move(stored));
-  const std::string wanted = archive + "/" + block_file_name(first);
+  const std::string wanted = archive.directory + "/" + block_file_name(first);
   std::string target = wanted;
   for (int number = 1;; ++number) {
-    ASSIGN_OR_RETURN(is_taken, is_other_file(disk, target, source, pace));
+    ASSIGN_OR_RETURN(is_taken, is_other_file(archive_disk, target, source, pace));
     if (!is_taken) break;
     target = wanted + "." + std::to_string(number);
   }
-  return write_atomically(disk, archive + "/copy.new", target, [&](File& copy) -> Result<void> {
+  const std::string temporary = archive.directory + "/copy.new";
+  return write_atomically(archive_disk, temporary, target, [&](File& copy) -> Result<void> {
     for (std::uint64_t offset = 0;; offset += kArchivedPieceBytes) {
       ASSIGN_OR_RETURN(piece, archived_piece(source, offset, pace));
       auto written = write_steadily(copy, offset, piece);
@@ -139,7 +141,7 @@ Result<void> settle_block_files(Disk& disk, const std::string& directory) {
 }
 
 Result<void> sweep_blocks(Disk& disk, const std::string& directory, Height first,
-                          const std::string& archive, const Pace& pace) {
+                          const Archive& archive, const Pace& pace) {
   if (first == Height(1)) return {};
   ASSIGN_OR_RETURN(files, list_block_files(disk, directory));
   for (const Height file : files) {

@@ -38,10 +38,19 @@ Result<void> finish_cut(Disk& disk, const std::string& directory, Height first);
 // At a start: finishes a cut or a repair that counts, and removes all other unfinished files.
 Result<void> settle_block_files(Disk& disk, const std::string& directory);
 
+// Where pruned block files go.
+struct Archive {
+  std::string directory;
+  Disk* disk = nullptr;  // If it is null, the directory is on the disk of the blocks.
+
+  // Tells whether there is no archive.
+  [[nodiscard]] bool empty() const { return directory.empty(); }
+};
+
 // Removes the block files below `first`, which is BlockStore::first(). Unless `archive` is empty,
 // each is durable in that directory before. May run in another thread than the store, and may be
 // repeated after any error.
 Result<void> sweep_blocks(Disk& disk, const std::string& directory, Height first,
-                          const std::string& archive, const Pace& pace = {});
+                          const Archive& archive, const Pace& pace = {});
 
 }  // namespace paxledger::storage

@@ -13,7 +13,8 @@
 
 namespace paxledger::storage {
 
-// Runs tasks in order. run() is thread-safe and does not wait.
+// Runs tasks in order. run() is thread-safe and does not wait. The watchdog knows the thread by its
+// name.
 class BackgroundThread {
  public:
   using Task = std::function<void()>;
@@ -29,6 +30,8 @@ class BackgroundThread {
   Result<void> sleep(std::chrono::microseconds duration);
   // Abandons the running task. Waiting and later tasks never run. Idempotent.
   void stop();
+  // Tells whether the caller runs in a BackgroundThread whose stop() was called.
+  [[nodiscard]] static bool is_caller_stopping();
 
  private:
   void work(const char* name, int niceness);
@@ -37,7 +40,7 @@ class BackgroundThread {
   std::mutex mutex_;
   std::condition_variable changed_;
   std::deque<Task> tasks_;
-  bool stopping_ = false;
+  std::atomic<bool> stopping_ = false;
   std::atomic<bool> is_busy_ = false;
   std::thread thread_;
 };

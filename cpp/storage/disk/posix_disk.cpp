@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "base/try.hpp"
+#include "watchdog/watchdog.hpp"
 
 namespace paxledger::storage {
 
@@ -42,12 +43,19 @@ Error sync_error(const std::string& operation, const std::string& path, int reas
   return {ErrorCode::io, io_error(operation, path, reason).message};
 }
 
+// Passes on the result of a system call, whose return is progress of the calling thread.
+template <class Number>
+Number returned(Number result) {
+  watchdog::note_progress();
+  return result;
+}
+
 // Repeats a call that a signal interrupted.
 template <class Call>
 auto uninterrupted(Call call) {
   auto result = call();
   while (result < 0 && errno == EINTR) result = call();
-  return result;
+  return returned(result);
 }
 
 class Descriptor {
@@ -143,7 +151,8 @@ class PosixFile final : public File {
 
   Result<void> sync() override {
     // Do not repeat it after EINTR: the second result would not cover the first call.
-    if (::fdatasync(descriptor_.number()) != 0) return sync_error("sync of", path_, errno);
+    if (returned(::fdatasync(descriptor_.number())) != 0)
+      return sync_error("sync of", path_, errno);
     return {};
   }
 
@@ -210,7 +219,7 @@ Result<std::unique_ptr<File>> PosixDisk::open(const std::string& path, Access ac
 
 Result<bool> PosixDisk::exists(const std::string& path) {
   struct stat status {};
-  if (::lstat(path.c_str(), &status) == 0) return true;
+  if (returned(::lstat(path.c_str(), &status)) == 0) return true;
   if (errno == ENOENT || errno == ENOTDIR) return false;
   return io_error("stat of", path, errno);
 }
@@ -235,21 +244,21 @@ Result<std::vector<std::string>> PosixDisk::list(const std::string& path) {
 }
 
 Result<void> PosixDisk::rename(const std::string& from, const std::string& to) {
-  if (::rename(from.c_str(), to.c_str()) != 0) {
+  if (returned(::rename(from.c_str(), to.c_str())) != 0) {
     return io_error("renaming to " + to + " of", from, errno);
   }
   return {};
 }
 
 Result<void> PosixDisk::remove(const std::string& path) {
-  if (::unlink(path.c_str()) != 0) return io_error("removal of", path, errno);
+  if (returned(::unlink(path.c_str())) != 0) return io_error("removal of", path, errno);
   return {};
 }
 
 Result<void> PosixDisk::make_directories(const std::string& path) {
   for (std::size_t end = path.find('/', 1);; end = path.find('/', end + 1)) {
     const std::string part = path.substr(0, end);
-    if (::mkdir(part.c_str(), 0755) != 0 && errno != EEXIST) {
+    if (returned(::mkdir(part.c_str(), 0755)) != 0 && errno != EEXIST) {
       return io_error("creation of directory", part, errno);
     }
     if (end == std::string::npos) return {};
@@ -259,7 +268,8 @@ Result<void> PosixDisk::make_directories(const std::string& path) {
 Result<void> PosixDisk::sync_directory(const std::string& path) {
   const Descriptor descriptor = open_descriptor(path, O_RDONLY | O_DIRECTORY);
   if (descriptor.number() < 0) return io_error("opening of directory", path, errno);
-  if (::fsync(descriptor.number()) != 0) return sync_error("sync of directory", path, errno);
+  if (returned(::fsync(descriptor.number())) != 0)
+    return sync_error("sync of directory", path, errno);
   return {};
 }
 

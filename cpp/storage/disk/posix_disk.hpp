@@ -5,7 +5,8 @@
 
 namespace paxledger::storage {
 
-// Implements Disk with POSIX calls. Thread-safe.
+// Implements Disk with POSIX calls. Thread-safe. Opening, reading, writing, syncing and changing a
+// directory note progress with the watchdog when they return.
 class PosixDisk final : public Disk {
  public:
   Result<std::unique_ptr<File>> open(const std::string& path, Access access) override;

@@ -1,13 +1,16 @@
 // Counts writes and syncs, for metrics.
 #pragma once
 
-#include <algorithm>
 #include <array>
 #include <atomic>
 #include <chrono>
 #include <cstdint>
 
 namespace paxledger::storage {
+
+// Writes wait for the threads of the log and the blocks, so these count as stalled sooner than
+// others.
+inline constexpr std::chrono::seconds kDiskStallLimit{5};
 
 // Written by one thread, read by any. The counters are not a consistent snapshot.
 class SyncCounters {
@@ -26,20 +29,6 @@ class SyncCounters {
   std::atomic<std::uint64_t> total_sync_us{0};
   std::array<std::atomic<std::uint64_t>, kBoundsMicroseconds.size() + 1> buckets{};
 
-  // Runs an operation that waits for the disk.
-  template <class Operation>
-  auto timed(const Operation& operation) {
-    waits_since_ = Clock::now();
-    auto result = operation();
-    waits_since_ = Clock::time_point::max();
-    return result;
-  }
-  // The age of the unfinished operation; zero if there is none.
-  [[nodiscard]] std::chrono::steady_clock::duration current_wait() const {
-    const Clock::time_point now = Clock::now();
-    return now - std::min(now, waits_since_.load());
-  }
-
   // A write and its sync started at `start` and end now.
   void observe_sync(std::chrono::steady_clock::time_point start) {
     const auto elapsed = std::chrono::steady_clock::now() - start;
@@ -57,10 +46,6 @@ class SyncCounters {
       max_sync_us.store(microseconds, std::memory_order_relaxed);
     }
   }
-
- private:
-  using Clock = std::chrono::steady_clock;
-  std::atomic<Clock::time_point> waits_since_{Clock::time_point::max()};
 };
 
 }  // namespace paxledger::storage

@@ -5,6 +5,8 @@
 #include <chrono>
 #include <utility>
 
+#include "watchdog/watchdog.hpp"
+
 namespace paxledger::storage {
 
 LogThread::LogThread(Disk& disk, std::unique_ptr<Log> log, LogThreadOptions options,
@@ -66,17 +68,19 @@ void LogThread::forget(Height mark) {
 
 // It does not wait for room, since records may still fit. False if the thread must end.
 bool LogThread::try_to_forget(Height mark) {
-  const auto is_done = counters_.timed([&] { return log_->forget(mark); });
+  const auto is_done = log_->forget(mark);
   if (is_done && *is_done) forgotten_ = mark;
   return is_done || is_done.error().code == ErrorCode::disk_full || fail(is_done.error());
 }
 
 void LogThread::run() {
-  ::pthread_setname_np(::pthread_self(), "log");
+  ::pthread_setname_np(::pthread_self(), kName);
+  const watchdog::WatchedThread watched(kName, kDiskStallLimit);
   for (;;) {
     LogWork work;
     std::optional<Height> to_forget;
     {
+      const watchdog::Idle idle;
       std::unique_lock lock(mutex_);
       work_.wait(lock, [this] { return !queue_.empty() || to_forget_ || stopping_; });
       if (queue_.empty() && stopping_) return;
@@ -125,7 +129,7 @@ bool LogThread::write_group(std::vector<paxos::DurableRecord> records, Ticket hi
 // Repeats the operation while the disk is full. False if the thread must end.
 bool LogThread::write(const std::function<Result<void>()>& operation) {
   for (;;) {
-    const auto written = counters_.timed(operation);
+    const auto written = operation();
     writer_full_ = !written && written.error().code == ErrorCode::disk_full;
     if (written) return true;
     if (!writer_full_) return fail(written.error());
@@ -134,6 +138,7 @@ bool LogThread::write(const std::function<Result<void>()>& operation) {
 }
 
 bool LogThread::wait_for_room(std::condition_variable& condition) {
+  const watchdog::Idle idle;
   std::unique_lock lock(mutex_);
   return !condition.wait_for(lock, kDiskFullRetryInterval, [this] { return stopping_ || failed_; });
 }
@@ -151,6 +156,7 @@ bool LogThread::fail(const Error& error) {
 // Spreads the zeros over the time in which the current segment fills. All nodes fill their segments
 // at the same time, so otherwise the syncs of all nodes would be slow at the same time.
 void LogThread::keep_pace(std::uint64_t prepared) {
+  const watchdog::Idle idle;
   std::unique_lock lock(mutex_);
   grown_wanted_ = prepared / options_.zeros_per_byte;
   spare_.wait(lock, [this] { return grown_ >= grown_wanted_ || stopping_ || failed_; });
@@ -158,8 +164,10 @@ void LogThread::keep_pace(std::uint64_t prepared) {
 
 void LogThread::run_preparer() {
   ::pthread_setname_np(::pthread_self(), "log preparer");
+  const watchdog::WatchedThread watched("log preparer");
   for (;;) {
     {
+      const watchdog::Idle idle;
       std::unique_lock lock(mutex_);
       spare_.wait(lock, [this] { return spare_state_ == Spare::wanted || stopping_ || failed_; });
       if (stopping_ || failed_) return;

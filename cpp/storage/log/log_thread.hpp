@@ -44,6 +44,8 @@ struct LogThreadOptions {
 // All public functions are thread-safe. Tickets rise from one submit() to the next.
 class LogThread {
  public:
+  static constexpr const char* kName = "log";  // The watchdog knows the writer by it.
+
   LogThread(Disk& disk, std::unique_ptr<Log> log, LogThreadOptions options,
             std::function<void(Ticket)> durable, FatalHandler fatal = end_the_process);
   // Calls stop().

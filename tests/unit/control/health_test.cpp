@@ -101,6 +101,15 @@ TEST_F(HealthTest, AMajorityThatNeedsAStalledDiskTakesNoWrites) {
   EXPECT_THAT(problems(), ElementsAre("disk_stalled 2", "down 3"));
 }
 
+TEST_F(HealthTest, AStalledThreadNeedsAttentionOnceAndOnlyAStalledDiskCostsTheReserve) {
+  node(2)["stalled_threads"] = json::parse(R"([{"name": "archive", "wait_ms": 31000}])");
+  EXPECT_THAT(health().advice, HasSubstr("node 2: thread `archive` stalled"));
+  EXPECT_EQ(health().survives, 1U);
+  node(3)["stalled_threads"] = json::parse(R"([{"name": "blocks", "wait_ms": 6000}])");
+  node(3)["disk_stalled"] = true;
+  EXPECT_THAT(problems(), ElementsAre("disk_stalled 3", "thread_stalled 2"));
+}
+
 TEST_F(HealthTest, ANodeThatIsNoVoterNeitherHelpsNorHarms) {
   node(1)["voters"] = {1, 2};
   EXPECT_EQ(health().survives, 0U);

@@ -34,6 +34,18 @@ TEST(BlockReads, OfClientsOnlyAFewAreAheadOfAPeers) {
   EXPECT_FALSE(reads.next_for_client());
 }
 
+TEST(BlockReads, ThoseThatWaitCanBeTakenBackWhileOthersRun) {
+  BlockReads reads;
+  fill_with_clients(reads);
+  while (reads.next_for_client()) continue;
+  EXPECT_EQ(reads.take_waiting().size(), BlockReads::kClientsMax - BlockReads::kClientsAtOnce);
+  EXPECT_FALSE(reads.is_idle_for_clients());
+  for (std::size_t i = 0; i < BlockReads::kClientsAtOnce; ++i) reads.end_for_client();
+  EXPECT_TRUE(reads.is_idle_for_clients());
+  reads.add_for_client({RequestKey(5000), Height(1), 1});
+  EXPECT_EQ(reads.next_for_client()->request, RequestKey(5000));
+}
+
 TEST(BlockReads, OfClientsAreBoundedAndInOrder) {
   BlockReads reads;
   fill_with_clients(reads);

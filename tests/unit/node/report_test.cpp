@@ -165,6 +165,19 @@ TEST(Metrics, GiveTheNodesState) {
   EXPECT_TRUE(has_line(text, "paxledger_disk_free_bytes 7000000000"));
 }
 
+TEST(Metrics, HaveEveryThreadAndTheStatusOnlyThoseThatAreStalled) {
+  Report report = serving_report();
+  report.threads = {{"archive", milliseconds(31'500)}, {"scrub", milliseconds(29'000)}};
+  report.dropped_log_lines = 9;
+  const std::string text = metrics_text(report);
+  EXPECT_TRUE(has_line(text, R"(paxledger_thread_stalled{thread="archive"} 1)"));
+  EXPECT_TRUE(has_line(text, R"(paxledger_thread_stalled{thread="scrub"} 0)"));
+  EXPECT_TRUE(has_line(text, R"(paxledger_thread_wait_seconds{thread="archive"} 31.5)"));
+  EXPECT_TRUE(has_line(text, "paxledger_dropped_log_lines_total 9"));
+  EXPECT_EQ(json::parse(status_json(report))["stalled_threads"],
+            json::parse(R"([{"name": "archive", "wait_ms": 31500}])"));
+}
+
 TEST(Metrics, TheSyncHistogramIsCumulative) {
   const std::string text = metrics_text(serving_report());
   EXPECT_TRUE(has_line(text, "paxledger_log_sync_seconds_bucket{le=\"0.001\"} 2"));

@@ -137,7 +137,7 @@ TEST(Compression, GivesWayToAQuarantine) {
 bool prune_below(SnapshotNode& node, Height first) {
   return node.blocks().prune(Height(45), {}, first) &&
          (node.blocks().first() == first || node.blocks().cut(first)) &&
-         sweep_blocks(node.disk, "d/blocks", first, "a/node");
+         sweep_blocks(node.disk, "d/blocks", first, {"a/node"});
 }
 
 TEST(Cutting, SurvivesEveryCrashAndLeavesAWholeArchive) {

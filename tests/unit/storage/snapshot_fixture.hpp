@@ -82,7 +82,7 @@ struct SnapshotNode {
     const auto through = snapshots().trim(Height(0));
     if (!through) return through.error();
     if (auto pruned = blocks().prune(*through, now); !pruned) return pruned;
-    return sweep_blocks(disk, "d/blocks", blocks().first(), archive);
+    return sweep_blocks(disk, "d/blocks", blocks().first(), {archive});
   }
 
   // Returns the number of frames that were sent.

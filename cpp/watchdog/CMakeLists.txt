@@ -1,0 +1,1 @@
+paxledger_module(watchdog LIBS Threads::Threads)
