@@ -177,6 +177,32 @@ free_disk() {
   mount -o remount,size=8g --options-source=disable disk "$1" && rm "$1/ballast"
 }
 
+# hang_archive MACHINE NODE: opening a named pipe hangs, as opening a file on a lost network mount does.
+hang_archive() {
+  local file
+  mkdir -p "$1/archive/node-$2" || return
+  for file in "$1/data/node-$2"/blocks/*.blocks; do
+    mkfifo "$1/archive/node-$2/${file##*/}" || return
+  done
+}
+
+# start_unread MACHINE: runs its node with a full pipe as its standard error. Only the node holds the other end.
+start_unread() {
+  mkfifo "$1.pipe" && launch "$1" run_unread "$1"
+}
+
+run_unread() {
+  exec 2<>"$1.pipe"
+  dd if=/dev/zero of="$1.pipe" bs=4096 oflag=nonblock 2>/dev/null
+  exec "$PROGRAMS/paxledgerd" --config "$PWD/$1/cluster.yaml"
+}
+
+# writes_snapshot DIRECTORY FILE: writes a block, and succeeds if the node has a snapshot that is newer than the file.
+writes_snapshot() {
+  grow 1 || return
+  [[ -n $(find "$1/snapshots" -name '*.snapshot' -newer "$2") ]] || fail "$1 has no new snapshot"
+}
+
 # ---- clients
 
 app() {

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from ..drill import Drill
-from . import damage, disasters, full_queue, machines, routine
+from . import damage, disasters, full_queue, hangs, machines, routine
 
 
 @dataclass(frozen=True)
@@ -25,6 +25,8 @@ STEPS = {
     "erase": Step(routine.erase, 2, suits_last_release=True),
     "fill-disk": Step(machines.fill_disk, 1),
     "full-queue": Step(full_queue.full_queue, 1),
+    "hang-archive": Step(hangs.hang_archive, 1),
+    "hang-log": Step(hangs.hang_log, 1),
     "outage": Step(machines.outage, 1),
     "prune": Step(routine.prune, 2, suits_last_release=True),
     "recover": Step(disasters.recover, 1),

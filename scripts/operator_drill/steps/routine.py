@@ -40,7 +40,7 @@ def prune(drill: Drill) -> None:
     moment = drill.random.choice(drill.model.moments[1:])
     with drill.traffic():
         first_block = _prune(drill, moment.word)
-    _note_pruning(drill, moment, first_block)
+    note_pruning(drill, moment, first_block)
 
 
 def erase(drill: Drill) -> None:
@@ -52,7 +52,7 @@ def erase(drill: Drill) -> None:
         expect(files_with(drill, [secret]), "the drill cannot find a value that is stored")
         drill.write({"app/secret": None})
         first_block = _prune(drill, "now")
-    _note_pruning(drill, drill.mark(), first_block)
+    note_pruning(drill, drill.mark(), first_block)
     drill.erased.append(secret)
 
 
@@ -69,7 +69,8 @@ def _prune(drill: Drill, before: str) -> int:
     return int(reply["first_block"])
 
 
-def _note_pruning(drill: Drill, oldest: Moment, first_block: int) -> None:
+def note_pruning(drill: Drill, oldest: Moment, first_block: int) -> None:
+    """Tell the model and the backups that the history before a moment is gone."""
     drill.model.prune(oldest, first_block)
     for backup in drill.backups:
         backup.can_continue &= backup.end.revision > oldest.revision
