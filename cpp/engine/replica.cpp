@@ -267,14 +267,7 @@ void Replica::Impl::resend_unanswered() {
   if (leader_) resend_accepts();
   if (candidate_) resend_prepares();
   forward_waiting();
-  if (reads_.round() && now_ - reads_.round()->sent_at >= settings_.timing.resend_interval) {
-    if (reads_.round()->is_probe) {
-      send_probe();
-      reads_.mark_sent(now_);
-    } else {
-      reads_.abandon_round();
-    }
-  }
+  resend_read_round();
   catch_up(blocks_.is_repairing() || !is_member());
 }
 

@@ -196,8 +196,10 @@ class Replica::Impl {
   void route_read(ClientRead&& read, bool needs_round);
   void refuse_read(const Reader& reader, ErrorCode code, std::string message);
   void drive_reads();
+  void resend_read_round();
   void send_probe();
-  void confirm_reads(Slot index);
+  void count_ack(std::uint64_t probe, NodeId from);
+  void confirm_reads(std::uint64_t round, Slot index);
   // Those that new blocks have woken. A leader lets its followers answer theirs.
   void answer_watches();
   void answer_read(const ClientRead& read);

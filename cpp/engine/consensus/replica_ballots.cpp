@@ -126,7 +126,7 @@ void Replica::Impl::end_leadership() {
   }
   election_.on_leader_gone(now_);
   requests_.on_leadership_lost();
-  reads_.abandon_round();
+  reads_.abandon_rounds();
 }
 
 void Replica::Impl::step_down_for(Ballot ballot) {
@@ -223,7 +223,7 @@ void Replica::Impl::lead_if_elected() {
 
   propose_recovered();
   send_to_peers(own_heartbeat());
-  reads_.abandon_round();
+  reads_.abandon_rounds();
   requests_.on_leadership_won();
 }
 

@@ -25,7 +25,7 @@ void Replica::Impl::begin_epoch() {
     end_leadership();
   }
   if (candidate_) abandon_candidacy();
-  reads_.abandon_round();
+  reads_.abandon_rounds();
   acceptor_.begin_epoch(membership().epoch());
   election_.begin_epoch(membership(), now_);
   find_voters();
@@ -97,7 +97,7 @@ void Replica::Impl::propose_change() {
                             std::to_string(version().value()) + " yet";
     return change_.end(ErrorCode::no_quorum, why, this_step());
   }
-  reads_.abandon_round();
+  reads_.abandon_rounds();
   leader_->end_with_next();
   propose_batch({encode_change(*change_.next())});
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 #include <utility>
 
 #include "base/invariant.hpp"
@@ -50,13 +51,14 @@ void Reader::hash_into(StateHasher& hasher) const {
 void Reads::add(Reader reader) {
   no_expiry_before_ = std::min(next_expiry(), reader.expires);
   waiting_.push_back(std::move(reader));
+  ++size_;
 }
 
-bool Reads::needs_round(bool leads) {
+bool Reads::needs_round(bool leads, Instant now) {
   begins_at_ = Instant::never();
-  if (round_ && round_->is_probe != leads) abandon_round();
-  if (waiting_.empty()) wait_.on_empty(round_.has_value());
-  return !round_ && !waiting_.empty();
+  if (!rounds_.empty() && rounds_.back().is_probe != leads) abandon_rounds();
+  if (waiting_.empty()) wait_.on_empty(!rounds_.empty());
+  return !waiting_.empty() && (rounds_.empty() || is_late(now));
 }
 
 bool Reads::is_due(Instant now) {
@@ -66,62 +68,87 @@ bool Reads::is_due(Instant now) {
 }
 
 const Reads::Round& Reads::begin(Round round) {
-  invariant(!round_ && !waiting_.empty(),
-            "a round of reads begins only if none is running and a reader waits");
+  invariant(!waiting_.empty(), "a round of reads begins only if a reader waits");
+  invariant(rounds_.empty() || is_late(round.sent_at), "only a late round has another beside it");
+  std::erase_if(rounds_, [](const Round& earlier) { return earlier.readers.empty(); });
   wait_.on_proposed(round.sent_at);
   round.id = next_round_++;
   round.readers.swap(waiting_);
-  return round_.emplace(std::move(round));
+  return rounds_.emplace_back(std::move(round));
 }
 
 const Reads::Round& Reads::begin_probe(Slot index, Instant now) {
   Round probe{.is_probe = true, .index = index, .sent_at = now};
-  if (fastest_.is_known(now)) probe.widens_at = now + fastest_.patience();
+  if (rounds_.empty() && fastest_.is_known(now)) probe.widens_at = now + fastest_.patience();
   return begin(std::move(probe));
 }
 
 bool Reads::awaits(NodeId voter) const {
-  if (round_->votes.contains(voter)) return false;
-  return round_->widens_at == Instant::never() || fastest_.voters().contains(voter);
+  const Round& probe = newest_round();
+  if (probe.votes.contains(voter)) return false;
+  return probe.widens_at == Instant::never() || fastest_.voters().contains(voter);
 }
 
 bool Reads::widen_if_late(Instant now) {
-  if (!round_ || now < round_->widens_at) return false;
-  round_->widens_at = Instant::never();
-  round_->sent_at = now;
+  if (rounds_.empty() || now < rounds_.back().widens_at) return false;
+  rounds_.back().widens_at = Instant::never();
+  rounds_.back().sent_at = now;
   return true;
 }
 
-bool Reads::on_ack(std::uint64_t id, NodeId from, const paxos::Membership& membership) {
-  if (!round_ || !round_->is_probe || round_->id != id) return false;
-  round_->votes.insert(from);
-  return membership.is_quorum(round_->votes);
+bool Reads::take_resend(Instant now) {
+  if (!is_late(now) || !waiting_.empty()) return false;
+  rounds_.back().sent_at = now;
+  return true;
 }
 
-std::vector<RemoteOrigin> Reads::finish_round(Slot index, Instant now) {
-  wait_.on_answered(round_->readers.size(), now);
-  if (round_->is_probe && round_->widens_at == Instant::never()) {
-    fastest_.remember(round_->votes, now - round_->sent_at, now);
+const Reads::Round* Reads::on_ack(std::uint64_t id, NodeId from,
+                                  const paxos::Membership& membership) {
+  const auto answered = std::ranges::find(rounds_, id, &Round::id);
+  if (answered == rounds_.end() || !answered->is_probe) return nullptr;
+  const Round* confirmed = nullptr;
+  for (Round& probe : std::ranges::subrange(rounds_.begin(), std::next(answered))) {
+    probe.votes.insert(from);
+    if (membership.is_quorum(probe.votes)) confirmed = &probe;
+  }
+  return confirmed;
+}
+
+bool Reads::is_open_question(std::uint64_t id, NodeId asked) const {
+  return std::ranges::any_of(rounds_, [&](const Round& round) {
+    return !round.is_probe && round.id == id && round.asked == asked;
+  });
+}
+
+std::vector<RemoteOrigin> Reads::finish_round(std::uint64_t id, Slot index, Instant now) {
+  const auto last = std::ranges::find(rounds_, id, &Round::id);
+  invariant(last != rounds_.end(), "only an open round of reads succeeds");
+  wait_.on_answered(last->readers.size(), now);
+  if (rounds_.size() == 1 && last->is_probe && last->widens_at == Instant::never()) {
+    fastest_.remember(last->votes, now - last->sent_at, now);
   }
   std::vector<RemoteOrigin> remote;
-  for (auto& reader : round_->readers) {
-    if (const auto* origin = std::get_if<RemoteOrigin>(&reader.who)) {
-      remote.push_back(*origin);
-    } else {
-      indexed_[index].push_back(std::move(reader));
-      ++indexed_count_;
+  for (Round& round : std::ranges::subrange(rounds_.begin(), std::next(last))) {
+    for (auto& reader : round.readers) {
+      if (const auto* origin = std::get_if<RemoteOrigin>(&reader.who)) {
+        remote.push_back(*origin);
+      } else {
+        indexed_[index].push_back(std::move(reader));
+      }
     }
   }
-  round_.reset();
+  size_ -= remote.size();
+  rounds_.erase(rounds_.begin(), std::next(last));
   return remote;
 }
 
-void Reads::abandon_round() {
+void Reads::abandon_rounds() {
   fastest_.forget();  // The leader or the voters may have changed.
-  if (!round_) return;
-  waiting_.insert(waiting_.begin(), std::make_move_iterator(round_->readers.begin()),
-                  std::make_move_iterator(round_->readers.end()));
-  round_.reset();
+  for (; !rounds_.empty(); rounds_.pop_back()) {
+    std::vector<Reader>& readers = rounds_.back().readers;
+    waiting_.insert(waiting_.begin(), std::make_move_iterator(readers.begin()),
+                    std::make_move_iterator(readers.end()));
+  }
 }
 
 std::vector<ClientRead> Reads::take_ready(Slot applied) {
@@ -130,9 +157,9 @@ std::vector<ClientRead> Reads::take_ready(Slot applied) {
     for (auto& reader : indexed_.begin()->second) {
       ready.push_back(std::move(std::get<ClientRead>(reader.who)));
     }
-    indexed_count_ -= indexed_.begin()->second.size();
     indexed_.erase(indexed_.begin());
   }
+  size_ -= ready.size();
   return ready;
 }
 
@@ -149,11 +176,12 @@ std::vector<Reader> Reads::take_expired(Instant now) {
     return true;
   };
   std::erase_if(waiting_, is_over);
-  if (round_) std::erase_if(round_->readers, is_over);
+  for (Round& round : rounds_) std::erase_if(round.readers, is_over);
   for (auto entry = indexed_.begin(); entry != indexed_.end();) {
-    indexed_count_ -= std::erase_if(entry->second, is_over);
+    std::erase_if(entry->second, is_over);
     entry = entry->second.empty() ? indexed_.erase(entry) : std::next(entry);
   }
+  size_ -= expired.size();
   return expired;
 }
 
@@ -181,21 +209,21 @@ void Reads::describe(std::vector<QueuedItem>& items, std::size_t count_max) cons
     items.push_back(std::move(item));
   };
   for (const auto& reader : waiting_) describe_reader(reader);
-  if (round_) std::for_each(round_->readers.begin(), round_->readers.end(), describe_reader);
+  for (const Round& round : rounds_) std::ranges::for_each(round.readers, describe_reader);
   for (const auto& [index, readers] : indexed_) {
     std::for_each(readers.begin(), readers.end(), describe_reader);
   }
 }
 
 void Reads::hash_into(StateHasher& hasher) const {
-  // The limits are those of the settings, and the count is that of what is indexed.
-  const auto& [limits, next_round, waiting, round, indexed, indexed_count, no_expiry_before, wait,
-               fastest, begins_at, ask_at] = *this;
-  hasher.add(next_round, round.has_value(), waiting, indexed, next_expiry(), wait, fastest,
-             begins_at, ask_at);
-  if (!round) return;
-  const auto& [id, is_probe, asked, index, sent_at, widens_at, votes, readers] = *round;
-  hasher.add(id, is_probe, asked, index, sent_at, widens_at, votes, readers);
+  // The limits and the interval are those of the settings, and the size follows from the readers.
+  const auto& [limits, resend_interval, next_round, waiting, rounds, indexed, size,
+               no_expiry_before, wait, fastest, begins_at, ask_at] = *this;
+  hasher.add(next_round, rounds.size(), waiting, indexed, next_expiry(), wait, fastest, begins_at,
+             ask_at);
+  for (const auto& [id, is_probe, asked, index, sent_at, widens_at, votes, readers] : rounds) {
+    hasher.add(id, is_probe, asked, index, sent_at, widens_at, votes, readers);
+  }
 }
 
 }  // namespace paxledger::engine

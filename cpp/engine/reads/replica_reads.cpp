@@ -57,7 +57,7 @@ void Replica::Impl::drive_reads() {
     }
   }
   if (leader_ && reads_.widen_if_late(now_)) send_probe();
-  if (!reads_.needs_round(leader_.has_value())) return;
+  if (!reads_.needs_round(leader_.has_value(), now_)) return;
   if (leader_) {
     // Until the barrier is applied, this node may lack writes that earlier leaders answered. Once a
     // membership change is proposed, others may decide without this node.
@@ -65,23 +65,35 @@ void Replica::Impl::drive_reads() {
     if (!reads_.is_due(now_)) return;
     const auto& round = reads_.begin_probe(applied_slot(), now_);
     send_probe();
-    if (reads_.on_ack(round.id, settings_.self, membership())) confirm_reads(round.index);
-    return;
+    return count_ack(round.id, settings_.self);
   }
   if (!election_.hears_healthy_leader(now_) || !reads_.may_ask(now_)) return;
   const auto& round = reads_.begin_question(election_.leader(), now_);
   send(round.asked, paxos::ReadIndexRequest{round.id});
 }
 
+void Replica::Impl::resend_read_round() {
+  if (!reads_.take_resend(now_)) return;
+  const Reads::Round& late = reads_.newest_round();
+  if (late.is_probe) return send_probe();
+  send(late.asked, paxos::ReadIndexRequest{late.id});
+}
+
 void Replica::Impl::send_probe() {
-  const paxos::ReadProbe probe{leader_->ballot(), reads_.round()->id};
+  const paxos::ReadProbe probe{leader_->ballot(), reads_.newest_round().id};
   for (const NodeId voter : voters_) {
     if (reads_.awaits(voter)) send(voter, probe);
   }
 }
 
-void Replica::Impl::confirm_reads(Slot index) {
-  for (const auto& origin : reads_.finish_round(index, now_)) {
+void Replica::Impl::count_ack(std::uint64_t probe, NodeId from) {
+  if (const auto* round = reads_.on_ack(probe, from, membership())) {
+    confirm_reads(round->id, round->index);
+  }
+}
+
+void Replica::Impl::confirm_reads(std::uint64_t round, Slot index) {
+  for (const auto& origin : reads_.finish_round(round, index, now_)) {
     // The heartbeat tells the peer at once that the index is applied.
     if (leader_) send(origin.node, own_heartbeat());
     send(origin.node, paxos::ReadIndexReply{origin.id, true, index});
@@ -89,16 +101,18 @@ void Replica::Impl::confirm_reads(Slot index) {
 }
 
 void Replica::Impl::on(NodeId from, const paxos::ReadIndexRequest& message) {
-  Reader reader{RemoteOrigin{from, message.id}, now_ + settings_.timing.election_timeout};
+  // The question may wait for a resend interval, and then for a round trip to a distant majority.
+  const Duration max_wait =
+      settings_.timing.resend_interval + 2 * settings_.timing.election_timeout;
+  Reader reader{RemoteOrigin{from, message.id}, now_ + max_wait};
   if (!leader_ || reads_.is_full()) return refuse_read(reader, ErrorCode::no_quorum, {});
   reads_.add(std::move(reader));
 }
 
 void Replica::Impl::on(NodeId from, const paxos::ReadIndexReply& message) {
-  const auto& round = reads_.round();
-  if (!round || round->is_probe || round->id != message.id || round->asked != from) return;
+  if (!reads_.is_open_question(message.id, from)) return;
   if (message.confirmed) {
-    confirm_reads(message.index);
+    confirm_reads(message.id, message.index);
   } else {
     reads_.ask_again_at(now_ + settings_.timing.heartbeat_interval / 2);
   }
@@ -119,7 +133,7 @@ void Replica::Impl::on(NodeId from, const paxos::ReadProbe& message) {
 
 void Replica::Impl::on(NodeId from, const paxos::ReadProbeAck& message) {
   if (!leader_ || message.ballot != leader_->ballot()) return;
-  if (reads_.on_ack(message.probe, from, membership())) confirm_reads(reads_.round()->index);
+  count_ack(message.probe, from);
 }
 
 void Replica::Impl::answer_read(const ClientRead& read) {
