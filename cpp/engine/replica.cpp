@@ -236,6 +236,7 @@ void Replica::Impl::on(TimerFired& input) {
     send_to_peers(own_heartbeat());
     heartbeat_at_ = now_ + settings_.timing.heartbeat_interval;
     catch_up(false);
+    change_.note_height(this_step());
     if (leader_ && !is_changing_voters()) change_.replace_lost_members(gate_, this_step());
     tell_leader_of_checkpoint();
     if (const auto urge = checkpoints_.urge(applied_)) send_to_voters(*urge);

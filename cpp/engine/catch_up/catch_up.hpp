@@ -53,12 +53,13 @@ class CatchUp {
   std::optional<NodeId> pick_instead_of(NodeId pruned, const paxos::Election& election, Height own,
                                         Instant now);
   // Blocks from `first` on came from `from`, and the node is at height `own` now. Returns whether
-  // the fetch has ended, so that the next one may start. Old answers and copies do not end it, and
-  // a useless answer only after a while: otherwise each copy would cause a new fetch, without end.
+  // the fetch has ended, so that the next one may start. The late answer of a peer that was asked
+  // for the same blocks ends it too. Answers to older questions do not, and a useless answer only
+  // after a while: otherwise each copy would cause a new fetch, without end.
   bool on_blocks(NodeId from, Height first, Height own) {
-    if (!fetch_ || fetch_->peer != from || fetch_->first != first) return false;
+    if (!fetch_ || fetch_->first != first) return false;
     if (own < first) {
-      fetch_->useless = true;
+      if (fetch_->peer == from) fetch_->useless = true;
       return false;
     }
     fetch_.reset();

@@ -12,14 +12,25 @@ bool is_following(NodeId peer, const Step& step) {
   return last.hears_leader && last.leader == step.settings.self;
 }
 
-// It has so many blocks that it can accept what the leader proposes next.
-bool is_nearly_complete(NodeId peer, const Step& step) {
+}  // namespace
+
+void PlannedChange::note_height(const Step& step) {
+  if (noted_at_ && step.now - *noted_at_ < step.settings.timing.election_timeout) return;
+  earlier_height_ = noted_at_ ? noted_height_ : step.applied.height();
+  noted_height_ = step.applied.height();
+  noted_at_ = step.now;
+}
+
+// It has so many blocks that it can accept what the leader proposes next. Its report is a round
+// trip behind the leader, so it is compared with an earlier height: else a distant node of a busy
+// cluster would never seem complete.
+bool PlannedChange::is_nearly_complete(NodeId peer, const Step& step) const {
   const Height height = step.election.peers().at(peer).last.head.height;
-  return height.value() + accepts_ahead(step.settings) >= step.applied.height().value();
+  return height.value() + accepts_ahead(step.settings) >= earlier_height_.value();
 }
 
 // This node as a voter of the next epoch. Errors: bad_request or no_quorum, if it is not ready.
-Result<paxos::Member> next_voter(NodeId node, const Step& step) {
+Result<paxos::Member> PlannedChange::next_voter(NodeId node, const Step& step) const {
   const auto incarnation = step.election.incarnation_of(node, step.now);
   for (const auto& voter : step.membership.voters()) {
     const bool is_same = !incarnation || *incarnation == voter.incarnation;
@@ -40,8 +51,6 @@ Result<paxos::Member> next_voter(NodeId node, const Step& step) {
   }
   return paxos::Member{node, *incarnation};
 }
-
-}  // namespace
 
 void PlannedChange::plan(const VotersWanted& input, const Step& step) {
   request_ = input.request;

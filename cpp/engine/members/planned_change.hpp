@@ -18,6 +18,8 @@ class PlannedChange {
   [[nodiscard]] const std::optional<paxos::Membership>& next() const { return next_; }
   [[nodiscard]] Instant expires() const { return expires_; }  // for the operator
 
+  // Call it at each heartbeat, in any role.
+  void note_height(const Step& step);
   // Precondition of both: this node leads, and no change is planned.
   void plan(const VotersWanted& input, const Step& step);
   void replace_lost_members(const VersionGate& gate, const Step& step);
@@ -29,14 +31,22 @@ class PlannedChange {
   }
 
   void hash_into(StateHasher& hasher) const {
-    const auto& [next, request, expires] = *this;
+    // No exploration has so many blocks that the earlier heights matter.
+    const auto& [next, request, expires, earlier_height, noted_height, noted_at] = *this;
     hasher.add(next, request, expires);
   }
 
  private:
+  [[nodiscard]] bool is_nearly_complete(NodeId peer, const Step& step) const;
+  [[nodiscard]] Result<paxos::Member> next_voter(NodeId node, const Step& step) const;
+
   std::optional<paxos::Membership> next_;
   std::optional<RequestKey> request_;  // of an operator who waits for it
   Instant expires_ = Instant::never();
+  // This node had the first height one to two election timeouts ago, and the second at `noted_at_`.
+  Height earlier_height_;
+  Height noted_height_;
+  std::optional<Instant> noted_at_;
 };
 
 }  // namespace paxledger::engine

@@ -70,6 +70,12 @@ TEST_F(CatchUpTest, AsksNothingNewBecauseOfAnswersToOldQuestions) {
   EXPECT_EQ(ask(Height(3), 2001), std::nullopt);
 }
 
+TEST_F(CatchUpTest, AsksOnAtOnceWhenAnotherPeerHasAnsweredTheSameQuestionLate) {
+  ASSERT_EQ(ask(Height(3), 2000), NodeId(2));
+  catch_up_.on_blocks(NodeId(3), Height(4), Height(6));
+  EXPECT_EQ(ask(Height(6), 2001), NodeId(2));
+}
+
 TEST_F(CatchUpTest, WaitsAWhileAfterAnAnswerThatWasOfNoUse) {
   ASSERT_EQ(ask(Height(3), 2000), NodeId(2));
   catch_up_.on_blocks(NodeId(2), Height(4), Height(3));
