@@ -288,7 +288,9 @@ bool Hold::end_if_closed_or_late() {
 // deadlines: a late answer may name a lease, which is then revoked.
 void Hold::enforce_max_wait() {
   if ((!caller_ && !late_caller_) || background_->client() == nullptr) return;
-  const Duration rest = std::max(*wait_until_, answered_at_) + kAnswerGrace - background_->now();
+  const Clock::time_point set_up_at = background_->client()->counters().set_up_at;
+  const Duration rest =
+      std::max({*wait_until_, answered_at_, set_up_at}) + kAnswerGrace - background_->now();
   if (rest > Duration::zero()) {
     // A timer cannot be cancelled, so it is short, and does not keep the hold alive.
     return background_->after(std::min(rest, kAnswerGrace), [weak = weak_from_this()] {

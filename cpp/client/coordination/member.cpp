@@ -113,6 +113,9 @@ Detached Member::enforce_max_wait() {
   };
   is_timer_running_ = true;
   for (;;) {
+    if (const Client* const client = background_->client()) {
+      answered_at_ = std::max<Clock::time_point>(answered_at_, client->counters().set_up_at);
+    }
     end_late_fetches(kFetchGrace);
     if (background_->client() == nullptr || std::ranges::none_of(fetches_, has_max_wait)) break;
     co_await calls_.sleep(kMemberPause);

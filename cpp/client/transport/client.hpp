@@ -142,6 +142,9 @@ struct Counters {
   std::atomic<std::uint64_t> retries = 0;
   std::atomic<std::uint64_t> sessions_opened = 0;
   std::atomic<std::uint64_t> malformed_replies = 0;
+  // When a connection or a session last came further. A short wait for an answer begins no earlier,
+  // since these steps take many round trips.
+  std::atomic<Clock::time_point> set_up_at{};
 };
 
 // Whether the request failed because no node that could be asked knows requests of its kind.

@@ -17,6 +17,7 @@ constexpr auto kSuspectTime = std::chrono::seconds(1);
 constexpr auto kUnreachableBackoff = milliseconds(50);
 constexpr auto kBackoffMin = milliseconds(20);
 constexpr auto kBackoffMax = milliseconds(500);
+constexpr auto kHandshakeGrace = std::chrono::seconds(1);
 
 // Its machine answers, so another try to connect ends quickly.
 bool may_be_restarting(const std::optional<net::DialEvent>& obstacle) {
@@ -51,6 +52,7 @@ void Dispatcher::submit(Request request, Clock::time_point now) {
 
 std::uint64_t Dispatcher::add(Request request, Clock::time_point now) {
   request.since = now;
+  request.submitted_deadline = request.deadline;
   request.next_endpoint = request.only_endpoint.value_or(preferred_);
   // A short deadline, too, leaves time to ask every node.
   const auto share = (request.deadline - now) / static_cast<std::int64_t>(links_.size() + 1);
@@ -225,7 +227,9 @@ void Dispatcher::suspect(std::size_t endpoint, Clock::time_point now) {
 
 void Dispatcher::dialled(std::size_t endpoint, const net::DialEvent& event, Clock::time_point now) {
   using Kind = net::DialEvent::Kind;
+  if (event.kind == Kind::up || event.is_progress) counters_.set_up_at = now;
   if (event.kind == Kind::up) return connected(endpoint, now);
+  if (event.is_progress) return wait_for_handshake(endpoint, now);
   Link& link = links_[endpoint];
   link.accepted = event.kind != Kind::resolving && event.kind != Kind::unresolved &&
                   event.kind != Kind::refused && event.kind != Kind::timed_out &&
@@ -237,6 +241,16 @@ void Dispatcher::dialled(std::size_t endpoint, const net::DialEvent& event, Cloc
   if (event.kind == Kind::key_refused) link.refused = true;
   if (event.kind == Kind::not_zeromq) link.refused = false;
   if (event.is_down()) disconnected(endpoint, now);
+}
+
+// Questions such as `status` have short deadlines, so that a silent node costs little time. But a
+// secured connection takes six round trips to open, and a distant node must not pass for silent.
+void Dispatcher::wait_for_handshake(std::size_t endpoint, Clock::time_point now) {
+  for (auto& [id, request] : requests_) {
+    if (!request.is_admin() || request.only_endpoint != endpoint) continue;
+    const Clock::time_point latest = request.submitted_deadline + net::kHandshakeTimeout;
+    request.deadline = std::clamp(now + kHandshakeGrace, request.deadline, latest);
+  }
 }
 
 void Dispatcher::connected(std::size_t endpoint, Clock::time_point now) {

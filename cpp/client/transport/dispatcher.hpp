@@ -175,6 +175,7 @@ class Dispatcher {
   void end_attempt(Request& request);
   void try_next_node(std::uint64_t id, Clock::time_point now);
   void back_off(Request& request, Clock::time_point now);
+  void wait_for_handshake(std::size_t endpoint, Clock::time_point now);
   void prefer_another(std::size_t endpoint);
   void suspect(std::size_t endpoint, Clock::time_point now);
   [[nodiscard]] bool takes_too_long(const Request& request, Clock::time_point now) const;

@@ -67,6 +67,7 @@ void Dispatcher::session_opened(Answers answers, const wire::ClientReply& reply,
       session_state_ = SessionState::open;
       session_ = Session(id);
       ++counters_.sessions_opened;
+      counters_.set_up_at = now;
       return;  // finish() releases what waits
     }
     if (given->code != ErrorCode::ok) value = *given;

@@ -105,6 +105,7 @@ struct Request {
   Body body;
   std::function<void(Ended)> done;
   Clock::time_point deadline;
+  Clock::time_point submitted_deadline;      // A slow handshake may move `deadline` beyond it.
   std::optional<std::size_t> only_endpoint;  // asks this node and no other
   Clock::duration attempt_timeout{};         // how long one node may be silent
   std::shared_ptr<ClusterTie> tie;           // may be null

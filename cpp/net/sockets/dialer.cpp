@@ -46,6 +46,7 @@ struct Dialer::Attempt {
   PolledSocket dealer;
   int tcp = -1;  // libzmq reports its end before it closes it
   bool was_up = false;
+  std::uint64_t handshake_bytes = 0;  // received when the connection was last checked
   OutageDetector outage;
 };
 
@@ -268,7 +269,9 @@ std::optional<DialEvent> Dialer::check_connection(Clock::time_point now) {
   // Idle connections are checked at the same moments, so that their process wakes up only once.
   const bool is_idle = pause >= 2 * kInterval;
   wake_after(now, is_idle ? pause - (now + pause).time_since_epoch() % kInterval : kInterval);
-  return std::nullopt;
+  if (is_up() || !state || state->bytes_received <= attempt_->handshake_bytes) return std::nullopt;
+  attempt_->handshake_bytes = state->bytes_received;
+  return DialEvent{.kind = DialEvent::Kind::accepted, .is_progress = true};
 }
 
 std::optional<DialEvent> Dialer::fail(DialEvent::Kind kind, Clock::time_point now,

@@ -52,6 +52,9 @@ struct DialEvent {
   std::string detail;  // for people, with `unresolved` and `local_failure`
   // Of an event that is_down(): when its round began. The other side may have started since.
   std::chrono::steady_clock::time_point began = std::chrono::steady_clock::time_point::max();
+  // Of `accepted`: it comes again, because a slow handshake has received further bytes. So the
+  // other process is far away, and not paused.
+  bool is_progress = false;
 
   [[nodiscard]] bool is_down() const { return kind > Kind::up; }
 };

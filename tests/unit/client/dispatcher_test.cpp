@@ -69,6 +69,25 @@ TEST_F(DispatcherTest, StillRetriesACancelledWrite) {
   EXPECT_FALSE(call->end);
 }
 
+TEST_F(DispatcherTest, AQuestionToOneNodeWaitsWhileItsHandshakeMakesProgress) {
+  const net::DialEvent progress{.kind = net::DialEvent::Kind::accepted, .is_progress = true};
+  const auto to_distant = submit(wire::AdminRequest(), milliseconds(1000), 0);
+  const auto to_paused = submit(wire::AdminRequest(), milliseconds(1000), 1);
+  const auto read = get("a", 0, milliseconds(1000));
+  pass(milliseconds(750));
+  dispatcher_->dialled(0, progress, now_);
+  pass(milliseconds(750));
+  EXPECT_FALSE(to_distant->end);
+  EXPECT_TRUE(to_paused->end);
+  EXPECT_TRUE(read->end) << "the deadline of a read is the user's";
+
+  for (int step = 0; step < 10; ++step) {
+    dispatcher_->dialled(0, progress, now_);
+    pass(milliseconds(500));
+  }
+  EXPECT_TRUE(to_distant->end) << "the wait is bounded";
+}
+
 TEST_F(DispatcherTest, AShortDeadlineLeavesTimeToAskEveryNode) {
   const auto call = get("a", std::nullopt, milliseconds(200));
   EXPECT_EQ(ids(0).size(), 1u);
