@@ -52,6 +52,7 @@ void visit(In& in, WorkProfile& work) {
   in.number("prunes_permille", work.prunes_permille, 0, 1000);
   in.number("audits_permille", work.audits_permille, 0, 1000);
   in.flag("full_queue", work.full_queue);
+  in.flag("distance", work.distance);
 }
 
 template <class In>

@@ -288,6 +288,7 @@ Profile Profile::draw(Prng& prng) {
   draw_programs(waits, profile.programs);
   if (has_programs) profile.use_programs(waits.between(2, 3));
   profile.work.full_queue = waits.chance(1, 12);
+  profile.work.distance = waits.chance(1, 25);
   return profile;
 }
 

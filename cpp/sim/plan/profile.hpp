@@ -75,6 +75,7 @@ struct WorkProfile {
   std::uint64_t prunes_permille = 0;
   std::uint64_t audits_permille = 0;
   bool full_queue = false;  // at the end (run/simulation_full_queue.cpp)
+  bool distance = false;    // at the end (run/simulation_distance.cpp)
 };
 
 // The programs that use the real client (sim/programs/programs.hpp).

@@ -20,9 +20,10 @@ Simulation::ScriptedCluster::ScriptedCluster(const Simulation& old, std::string 
                                              std::uint64_t data_bytes_max)
     : run_(plan_after(old.plan_, data_bytes_max)), rule_(std::move(rule)) {
   run_.on_answer_ = [this](const Answered& answered) {
-    if (answered.request.key != asked_) return;
+    if (answered.request.key != asked_) return true;
     const auto* const result = std::get_if<kv::CommandResult>(&answered.reply.what);
     result_ = result == nullptr ? kv::CommandResult() : *result;
+    return true;
   };
 }
 

@@ -272,7 +272,7 @@ std::size_t Simulation::request(NodeId node, Operation::Kind kind, std::string k
 }
 
 void Simulation::answered(const Answered& answered) {
-  if (on_answer_) return on_answer_(answered);
+  if (on_answer_ && on_answer_(answered)) return;
   if (programs_ && programs_->answered(answered)) return;
   if (operator_.answered(answered)) return;
   const auto probe = probes_.extract(answered.request.key);

@@ -177,6 +177,10 @@ class Simulation {
   class FullQueue;
   void await_full_queue();
 
+  // --- nodes that are far apart (simulation_distance.cpp)
+  class Distance;
+  void await_distance();
+
   // --- a large value on slow links (simulation_slow_links.cpp)
   void await_slow_links();
   paxos::Ballot await_steady_leader();
@@ -209,7 +213,7 @@ class Simulation {
   bool beyond_limits_ = false;
   RunResult result_;
   std::function<void()> poll_;
-  std::function<void(const Answered&)> on_answer_;  // instead of the clients
+  std::function<bool(const Answered&)> on_answer_;  // returns whether it has taken the answer
   std::unique_ptr<World> world_;
   std::unique_ptr<RandomFaults> faults_;
   std::unique_ptr<Programs> programs_;  // Its destructor uses the world and the events.

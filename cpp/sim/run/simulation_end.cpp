@@ -51,6 +51,7 @@ RunResult Simulation::finish(std::function<void()> poll) {
   }
   if (!failed() && plan_.profile.faults.restores) await_successor();
   if (!failed() && plan_.profile.work.full_queue) await_full_queue();
+  if (!failed() && plan_.profile.work.distance) await_distance();
   result_.profile = plan_.profile.describe();
   result_.height = world_->history().height().value();
   result_.answered = clients_.answered_count();

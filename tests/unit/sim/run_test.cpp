@@ -23,6 +23,16 @@ TEST(SimulatedRun, DoesTheSameWhetherItIsWatchedOrNot) {
   EXPECT_GT(events, 100u);
 }
 
+TEST(SimulatedRun, MakesProgressAtEachOfSomeDistantNodes) {
+  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    Plan plan{.seed = seed, .profile = Profile::usual()};
+    plan.profile.safety_phase = std::chrono::milliseconds(1);
+    plan.profile.options.limits.window_slots = 1;
+    plan.profile.work.distance = true;
+    EXPECT_EQ(sim::run(plan).result.failure, "") << "seed " << seed;
+  }
+}
+
 TEST(SimulatedRun, SoonReachesEveryKindOfBackgroundWork) {
   std::set<std::string_view> missing{"hash",    "snapshot", "prune", "install",
                                      "rebuild", "rotten",   "verify"};
