@@ -8,6 +8,8 @@ if(CMAKE_CROSSCOMPILING)
   set(seconds_max 6000)  # an emulator runs them
 endif()
 
+set(reports ${PROJECT_BINARY_DIR}/tests/reports)  # for the summary of scripts/test
+
 add_custom_target(tests)          # builds every test program
 add_custom_target(threads_tests)  # builds those with the label `threads`
 
@@ -28,7 +30,8 @@ function(paxledger_test_program name)
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR}/tests)
   target_compile_definitions(${name} PRIVATE PAXLEDGER_TESTS_DIR="${PROJECT_SOURCE_DIR}/tests")
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
-  add_test(NAME ${name} COMMAND ${name} --gtest_brief=1 WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  add_test(NAME ${name} COMMAND ${name} --gtest_brief=1 --gtest_output=xml:${reports}/${name}.xml
+           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
   set_tests_properties(${name} PROPERTIES LABELS "${ARG_LABELS}" TIMEOUT ${seconds_max})
   add_dependencies(tests ${name})
   if("threads" IN_LIST ARG_LABELS)
@@ -67,6 +70,7 @@ if(TARGET sim_test)
   set(disks "NodeDisk.*:DiskFaults.*")
   set_tests_properties(sim_test PROPERTIES COST 200 ENVIRONMENT "GTEST_FILTER=-${disks}")
   add_test(NAME simulated_disks COMMAND sim_test --gtest_brief=1 --gtest_filter=${disks}
+                                        --gtest_output=xml:${reports}/simulated_disks.xml
            WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
   set_tests_properties(simulated_disks PROPERTIES LABELS sim TIMEOUT ${seconds_max} COST 190)
 endif()
