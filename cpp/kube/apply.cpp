@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 #include <span>
 
 #include "base/try.hpp"
@@ -41,6 +42,23 @@ Step first_step(Step rows) {
     ++count;
   }
   return rows.first(count);
+}
+
+// The garbage collector deletes a dependent that returns before its owner (order.hpp).
+void check_order(Step rows) {
+  std::set<std::string_view> later;
+  std::size_t layer = SIZE_MAX;
+  for (const Row* row : rows | std::views::reverse) {
+    invariant(row->layer <= layer, "the layers are written in rising order");
+    layer = row->layer;
+    later.insert(row->key);
+    for (const std::string& key : row->owners) {
+      invariant(!later.contains(key), "owners precede their dependents");
+    }
+    for (const std::string& key : row->needs) {
+      invariant(!later.contains(key), "a row comes after those that it needs");
+    }
+  }
 }
 
 std::vector<SharedBytes> services_in(Step rows) {
@@ -119,6 +137,7 @@ class Applier {
   }
 
   Result<void> write_layers(Step rows) {
+    check_order(rows);
     bool awaits_discovery = needs_discovery(rows);
     while (!rows.empty()) {
       const Step step = first_step(rows);

@@ -140,6 +140,14 @@ TEST_F(KubePlan, DeselectingAnOwnerBlocksItsDependents) {
   EXPECT_TRUE(version("configmaps/shop/b").value.empty());
 }
 
+TEST_F(KubePlan, ADependentIsNeverWrittenBeforeItsOwner) {
+  lose("configmaps/shop/a");
+  lose("configmaps/shop/b", owned_by("a"));
+  Plan wrong = plan();
+  std::swap(wrong.rows.at(0), wrong.rows.at(1));
+  EXPECT_DEATH((void)apply_plan(store, wrong), "owners precede their dependents");
+}
+
 TEST_F(KubePlan, NeverOverwritesANewObject) {
   lose("configmaps/shop/a");
   lose("configmaps/shop/b");
