@@ -223,6 +223,7 @@ Result<std::string> create_cluster(const config::Configuration& old, const Earli
   const auto replace_cluster = [&]() -> Result<void> {
     RETURN_IF_ERROR(prepare_folder(old, name, data, change));
     RETURN_IF_ERROR(fill_cluster(incomplete_file(old), data, observer, still_runs));
+    invariant(!still_runs, "the old cluster is replaced only after the new one has stopped");
     // What the command line remembers would refuse the new cluster, but may be evidence.
     RETURN_IF_ERROR(change.move(old.data_dir / "client.trust", old_trust_file(old)));
     return disk.rename(incomplete_file(old), old.file);
