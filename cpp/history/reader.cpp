@@ -234,7 +234,7 @@ Result<Revision> Reader::revision_at(Timestamp time, Revision floor) {
 }
 
 // A segment gives its changes by key, but the answer needs them by revision. So this collects
-// candidates, and now and then sorts them and keeps the first `count`, which bounds its memory.
+// candidates, and now and then keeps only the first `count`, which bounds its memory.
 Result<std::vector<Reader::Found>> Reader::search(std::size_t part, const kv::KeyRange& range,
                                                   const Stretch& stretch, std::size_t count) {
   const auto comes_before = [&stretch](Revision revision, std::string_view key, Revision other,
@@ -248,9 +248,10 @@ Result<std::vector<Reader::Found>> Reader::search(std::size_t part, const kv::Ke
   std::vector<Found> found;
   bool is_cut = false;  // If set, nothing that comes after found[count - 1] is wanted.
   const auto cut = [&] {
-    std::ranges::sort(found, order);
     is_cut = found.size() >= count;
-    if (is_cut) found.resize(count);
+    if (!is_cut) return;
+    std::ranges::nth_element(found, found.begin() + static_cast<std::ptrdiff_t>(count - 1), order);
+    found.resize(count);
   };
   std::size_t taken = 0;  // It counts anew for each piece of the range.
   bool has_enough = false;
@@ -272,6 +273,7 @@ Result<std::vector<Reader::Found>> Reader::search(std::size_t part, const kv::Ke
     RETURN_IF_ERROR(visit(part, keys, stretch, take, has_enough));
   }
   cut();
+  std::ranges::sort(found, order);
   return found;
 }
 

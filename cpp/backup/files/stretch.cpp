@@ -1,7 +1,7 @@
 #include "backup/files/stretch.hpp"
 
-#include <map>
 #include <ranges>
+#include <unordered_map>
 #include <utility>
 
 #include "backup/files/backup_file.hpp"
@@ -28,8 +28,15 @@ std::string Stretch::signed_text(ClusterId cluster, Answer answer) const {
   if (answer == Answer::changes) {
     for (const Change& change : changes) digest.add({std::nullopt, change.row.last});
   } else {
+    // Only the newest and the oldest change of a key matter.
+    std::unordered_map<std::string_view, std::pair<const Change*, const Change*>> ends;
+    for (const Change& change : changes) {
+      auto& [newest, oldest] = ends[change.row.last.key.view()];
+      if (newest == nullptr) newest = &change;
+      oldest = &change;
+    }
     BackupRows rows(query);
-    visit([&rows](const kv::Difference& row, bool /*is_before_lost*/) { rows.add(row); });
+    for (const auto& [key, both] : ends) rows.add({both.second->row.before, both.first->row.last});
     for (const kv::Difference& row : rows.finish()) digest.add(row);
   }
   return ledger::answer_text(cluster, digest.digest());
@@ -45,7 +52,7 @@ Result<void> Stretch::check_notes(ClusterId cluster) const {
 }
 
 void Stretch::visit(const std::function<void(const kv::Difference&, bool)>& visitor) const {
-  std::map<std::string_view, const kv::PastChange*> newest;
+  std::unordered_map<std::string_view, const kv::PastChange*> newest;
   for (const auto& [row, is_before_lost] : changes | std::views::reverse) {
     const kv::PastChange* const previous = std::exchange(newest[row.last.key.view()], &row.last);
     if (previous == nullptr) {
