@@ -7,7 +7,12 @@ spec:
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
-      backoffLimit: 0  # A retry would hide a run that named what it lacks.
+      # A run that could not reach the cluster is repeated. These exit codes need an operator, and a retry would hide them.
+      backoffLimit: 6
+      podFailurePolicy:
+        rules:
+          - action: FailJob
+            onExitCodes: {containerName: backup, operator: In, values: [2, 6, 7, 8]}
       activeDeadlineSeconds: 43200
       template:
         metadata: {labels: {app: paxledger-backup}}

@@ -64,8 +64,11 @@ Result<InputFile> InputFile::open(const std::filesystem::path& path) {
 }
 
 Error InputFile::failure() const {
+  // Drives report lost data with EIO, and file systems with checksums also with the other two.
+  const bool is_lost = size_ && (errno == EIO || errno == EBADMSG || errno == EUCLEAN);
   const std::string reason = errno_text();
-  return {ErrorCode::io, "cannot read " + name_ + ": " + reason};
+  return {ErrorCode::io, "cannot read " + name_ + ": " + reason,
+          is_lost ? Reason::bad_sector : Reason::none};
 }
 
 Result<std::size_t> InputFile::read_some(std::span<char> buffer) {
@@ -92,8 +95,8 @@ Result<std::size_t> InputFile::read(std::span<char> buffer) {
     ASSIGN_OR_RETURN(count, read_some(buffer.subspan(filled)));
     if (count == 0) break;
     filled += count;
+    offset_ += count;
   }
-  offset_ += filled;
   return filled;
 }
 
@@ -125,8 +128,11 @@ Result<void> InputFile::keep() {
 
 Result<void> InputFile::rewind() {
   if (copy_ >= 0) ::close(std::exchange(descriptor_, std::exchange(copy_, -1)));
-  if (::lseek(descriptor_, -static_cast<off_t>(offset_), SEEK_CUR) < 0) return failure();
-  size_ = std::exchange(offset_, 0);
+  const std::uint64_t position = offset_ + peeked_.size();
+  if (::lseek(descriptor_, -static_cast<off_t>(position), SEEK_CUR) < 0) return failure();
+  if (!size_) size_ = position;
+  offset_ = 0;
+  peeked_.clear();
   has_ended_ = false;
   return {};
 }

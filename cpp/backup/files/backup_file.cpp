@@ -189,6 +189,7 @@ Result<BackupSummary> write_backup(const std::filesystem::path& file, client::Sp
   BackupSummary summary;
   const auto write = [&](const std::string& partial) -> Result<void> {
     ASSIGN_OR_RETURN(written, write_pages(partial, pages, /*checks=*/false, observer));
+    invariant(pages.empty(), "a file is replaced only by one that has all pages");
     summary = std::move(written);
     return {};
   };

@@ -5,6 +5,7 @@
 
 #include "backup/concat.hpp"
 #include "backup/files/backup_file.hpp"
+#include "backup/files/history_header.hpp"
 #include "base/text.hpp"
 #include "client/proofs/answer.hpp"
 #include "client/proofs/receipt.hpp"
@@ -24,6 +25,7 @@ FileKind kind_of_file(std::string_view start) {
   if (start.starts_with(client::kAnswerMagic)) return FileKind::answer;
   if (start.starts_with("paxledger/backup/")) return FileKind::decompressed_backup;
   if (start.starts_with("\x1f\x8b")) return FileKind::gzip;
+  if (HistoryHeader::by_checksum(start)) return FileKind::history_backup;
   const std::string text = decode_text(start);
   if (text.find("\"paxledger_chain\"") != std::string::npos) return FileKind::history;
   const bool has_keys = text.starts_with("paxledger/") && text.find("\nnode-") != std::string::npos;

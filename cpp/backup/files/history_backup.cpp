@@ -8,34 +8,37 @@
 #include "backup/concat.hpp"
 #include "backup/files/cluster_versions.hpp"
 #include "backup/files/file_kind.hpp"
+#include "backup/files/history_header.hpp"
 #include "base/byte_reader.hpp"
 #include "base/try.hpp"
 #include "kv/commands/command.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/tree/proof.hpp"
 #include "ledger/chain.hpp"
-#include "storage/disk/crc32c.hpp"
 #include "storage/disk/large_files.hpp"
+#include "terminal/format.hpp"
 #include "terminal/streams.hpp"
 
 namespace paxledger::backup {
 namespace {
 
-constexpr std::string_view kHistoryBackupMagic = "paxledger/history/2\n";  // the newest
 constexpr char kPageRecord = 1;
 constexpr char kBlocksRecord = 2;
 constexpr char kSealRecord = 3;
 constexpr char kStretchRecord = 4;
-constexpr std::size_t kHistoryHeaderBytes = kHistoryBackupMagic.size() + 12;
 constexpr std::size_t kRecordHeaderBytes = 5;
 constexpr std::size_t kBlocksRecordBytes = std::size_t{4} << 20;
 constexpr std::size_t kRecordBytesMax = std::size_t{1} << 29;  // more than the largest block
 
-std::string history_header(unsigned version, std::uint64_t length) {
-  std::string header = concat("paxledger/history/", version, "\n");
-  append_le(header, length);
-  append_le(header, storage::crc32c(header));
-  return header;
+// Returns nothing if the frame is damaged.
+std::optional<SharedBytes> unpack_record(std::string_view packed) {
+  const auto size = ZSTD_getFrameContentSize(packed.data(), packed.size());
+  if (size > kRecordBytesMax) return std::nullopt;
+  std::string content(size, '\0');
+  if (ZSTD_decompress(content.data(), size, packed.data(), packed.size()) != size) {
+    return std::nullopt;
+  }
+  return SharedBytes(std::move(content));
 }
 
 class HistoryReader {
@@ -58,51 +61,76 @@ class HistoryReader {
         }) {}
 
   Result<HistoryBackup> run() {
-    ASSIGN_OR_RETURN(header, file_.read(kHistoryHeaderBytes));
-    RETURN_IF_ERROR(check_version(header, kHistoryBackupMagic));
-    if (header.size() == kHistoryHeaderBytes) {
-      backup_.length = read_le<std::uint64_t>(header, kHistoryBackupMagic.size());
+    RETURN_IF_ERROR(read_header());
+    if (const auto read = read_records(); !read) {
+      if (has_visitor_failed_ || read.error().code != ErrorCode::unverified) return read.error();
+      note_damage(read.error());
     }
-    if (header.starts_with(kHistoryBackupMagic)) backup_.version = 2;
-    if (header != history_header(backup_.version, backup_.length)) {
-      return invalid_backup("its header is damaged");
+    if (backup_.length == 0) {
+      return Error{ErrorCode::unverified, backup_.damage->message + "; no moment in it is intact"};
     }
-    char kind = 0;
-    while (offset_ < backup_.length) {
-      observer_.progress("reading the backup: " + terminal::amount_read(file_));
-      RETURN_IF_ERROR(observer_.check_not_cancelled());
-      ASSIGN_OR_RETURN(content, read_record(kind));
-      RETURN_IF_ERROR(take(kind, content));
-    }
-    if (kind != kSealRecord) return invalid_backup("it does not end with a checkpoint");
-    // Read what an interrupted run has left, so that the file can be rewound.
-    for (;;) {
-      ASSIGN_OR_RETURN(rest, file_.read(kBlocksRecordBytes));
-      if (rest.empty()) return std::move(backup_);
-    }
+    RETURN_IF_ERROR(read_rest());
+    return std::move(backup_);
   }
 
  private:
-  Result<std::string> read(std::size_t size) {
-    offset_ += size;
-    if (offset_ > backup_.length) return invalid_backup("a record goes beyond its end");
-    ASSIGN_OR_RETURN(bytes, file_.read(size));
-    if (bytes.size() < size) return invalid_backup("the file is truncated");
-    return bytes;
+  void note_damage(const Error& error) {
+    if (!backup_.damage) backup_.damage = error;
   }
 
-  Result<SharedBytes> read_record(char& kind) {
-    ASSIGN_OR_RETURN(head, read(kRecordHeaderBytes));
-    kind = head.front();
-    const std::size_t packed_size = read_le<std::uint32_t>(head, 1);
-    ASSIGN_OR_RETURN(packed, read(std::min(packed_size, kRecordBytesMax)));
-    const auto size = ZSTD_getFrameContentSize(packed.data(), packed.size());
-    if (size > kRecordBytesMax) return invalid_backup("a record is damaged");
-    std::string content(size, '\0');
-    if (ZSTD_decompress(content.data(), size, packed.data(), packed.size()) != size) {
-      return invalid_backup("a record is damaged");
+  // The records can be checked without the header, which only tells where they end.
+  Result<void> read_header() {
+    ASSIGN_OR_RETURN(bytes, read(HistoryHeader::kBytes));
+    const auto header = HistoryHeader::by_checksum(bytes);
+    if (!header) RETURN_IF_ERROR(check_version(bytes, kHistoryBackupMagic));
+    if (!header || header->encode() != bytes) note_damage(invalid_backup("its header is damaged"));
+    backup_.version = header ? header->version : HistoryHeader::kVersionMax;
+    if (header) length_ = header->length;
+    return {};
+  }
+
+  Result<void> read_records() {
+    char kind = 0;
+    while (offset_ < length_) {
+      observer_.progress("reading the backup: " + terminal::amount_read(file_));
+      RETURN_IF_ERROR(observer_.check_not_cancelled());
+      const std::uint64_t record_at = offset_;
+      ASSIGN_OR_RETURN(head, read(kRecordHeaderBytes));
+      kind = head.front();
+      const std::size_t packed_size = read_le<std::uint32_t>(head, 1);
+      ASSIGN_OR_RETURN(packed, read(std::min(packed_size, kRecordBytesMax)));
+      if (const auto content = unpack_record(packed)) {
+        RETURN_IF_ERROR(take(kind, *content));
+        continue;
+      }
+      const Error damage = invalid_backup(concat("a record is damaged, at byte ", record_at));
+      if (kind != kStretchRecord || !takes_stretches_) return damage;
+      note_damage(damage);
     }
-    return SharedBytes(std::move(content));
+    if (kind != kSealRecord) return invalid_backup("it does not end with a checkpoint");
+    return {};
+  }
+
+  // Reads what follows the damage, or what an interrupted run has left, so that a pipe can be
+  // rewound.
+  Result<void> read_rest() {
+    while (!file_.size()) {
+      RETURN_IF_ERROR(observer_.check_not_cancelled());
+      ASSIGN_OR_RETURN(rest, file_.read(kBlocksRecordBytes));
+      if (rest.empty()) break;
+    }
+    return {};
+  }
+
+  Result<std::string> read(std::size_t size) {
+    offset_ += size;
+    if (offset_ > length_) return invalid_backup("a record goes beyond its end");
+    auto bytes = file_.read(size);
+    if (!bytes && bytes.error().reason == Reason::bad_sector) {
+      return invalid_backup(bytes.error().message);
+    }
+    if (bytes && bytes->size() < size) return invalid_backup("the file is truncated");
+    return bytes;
   }
 
   Result<void> take(char kind, const SharedBytes& content) {
@@ -136,7 +164,11 @@ class HistoryReader {
       if (backup_.start && !backup_.is_start_logged) {
         backup_.is_start_logged = logs_checkpoint(*block, *backup_.start);
       }
-      if (visit_.block) RETURN_IF_ERROR(visit_.block(*block));
+      time_ = block->header.proposal.timestamp;
+      if (!visit_.block) continue;
+      const auto visited = visit_.block(*block);
+      has_visitor_failed_ = !visited;
+      RETURN_IF_ERROR(visited);
     }
     return {};
   }
@@ -179,6 +211,8 @@ class HistoryReader {
       return invalid_backup("its blocks do not continue its first state");
     }
     backup_.end = std::move(seal);
+    backup_.end_time = time_;
+    backup_.length = offset_;
     return {};
   }
 
@@ -187,9 +221,12 @@ class HistoryReader {
   const Observer& observer_;
   const HistoryVisitor& visit_;
   PageChecker pages_;
-  HistoryBackup backup_;
-  std::uint64_t offset_ = kHistoryHeaderBytes;
-  bool has_begun_ = false;  // All pages were read.
+  HistoryBackup backup_;  // Its `length` is 0 until the first seal.
+  std::uint64_t offset_ = 0;
+  std::uint64_t length_ = UINT64_MAX;  // The header gives it, unless that is damaged.
+  Timestamp time_;                     // of the last block that was read
+  bool has_visitor_failed_ = false;    // Its error is no damage of the file.
+  bool has_begun_ = false;             // All pages were read.
   Digest start_head_;
   std::map<NodeId, std::string> first_signers_;  // the keys in the first state
   bool takes_stretches_ = true;
@@ -208,6 +245,21 @@ bool logs_checkpoint(const ledger::Block& block, const ledger::Checkpoint& check
            const auto record = ledger::decode_checkpoint(logged->record);
            return record && record->checkpoint == checkpoint;
          });
+}
+
+Result<void> HistoryBackup::check_intact() const {
+  if (!damage) return {};
+  const std::uint64_t last = end.revision.value();
+  return Error{ErrorCode::unverified,
+               concat(damage->message, ". The last good moment is ", end_text(),
+                      "; name it or an earlier one, as in `restore --at ", last,
+                      "`, `diff --until ", last, "` or `undo --since ", last, "`")};
+}
+
+std::string HistoryBackup::end_text() const {
+  std::string text = concat("revision ", end.revision.value());
+  if (end_time == Timestamp(0)) return text;
+  return concat(text, " (", terminal::format_time(end_time.microseconds()), ")");
 }
 
 Revision HistoryBackup::floor_below(Revision until) const {
@@ -239,17 +291,31 @@ Result<Seal> Seal::of(std::string_view proof) {
 Result<HistoryBackup> read_history_backup(net::InputFile& file,
                                           const std::optional<ledger::ClusterKeys>& keys,
                                           const Observer& observer, const HistoryVisitor& visit) {
+  ASSIGN_OR_RETURN(backup, read_intact_part(file, keys, observer, visit));
+  RETURN_IF_ERROR(backup.check_intact());
+  return backup;
+}
+
+Result<HistoryBackup> read_intact_part(net::InputFile& file,
+                                       const std::optional<ledger::ClusterKeys>& keys,
+                                       const Observer& observer, const HistoryVisitor& visit) {
   ASSIGN_OR_RETURN(backup, HistoryReader(file, keys, observer, visit).run());
   if (!keys) return backup;
   const auto checkpoint = ledger::verify_note(backup.end.note, *keys);
-  if (!checkpoint) return invalid_backup(checkpoint.error().message);
-  return backup;
+  if (checkpoint) return backup;
+  if (!backup.damage) return invalid_backup(checkpoint.error().message);
+  return Error{ErrorCode::unverified,
+               concat(backup.damage->message, ". These keys do not confirm its intact part, up to ",
+                      backup.end_text(), ": ", checkpoint.error().message)};
 }
 
 HistoryBackupWriter::HistoryBackupWriter(storage::File& file, const HistoryBackup& backup)
     : file_(file),
-      length_(std::max<std::uint64_t>(backup.length, kHistoryHeaderBytes)),
-      version_(backup.version) {}
+      sealed_length_(std::max<std::uint64_t>(backup.length, HistoryHeader::kBytes)),
+      length_(sealed_length_),
+      version_(backup.version) {
+  invariant(!backup.damage, "what follows the damage of a file is never overwritten");
+}
 
 Result<void> HistoryBackupWriter::write_record(char kind, std::string_view content) {
   const std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context(ZSTD_createCCtx(),
@@ -291,10 +357,12 @@ Result<void> HistoryBackupWriter::add_block(const ledger::Block& block) {
 Result<void> HistoryBackupWriter::seal(std::string_view proof) {
   RETURN_IF_ERROR(write_blocks());
   RETURN_IF_ERROR(write_record(kSealRecord, proof));
+  invariant(length_ > sealed_length_, "cutting the file removes no sealed run");
   RETURN_IF_ERROR(file_.truncate(length_));  // An interrupted run may have left more.
   // The records must be durable before the header counts them.
   RETURN_IF_ERROR(file_.sync());
-  RETURN_IF_ERROR(file_.write_at(0, history_header(version_, length_)));
+  RETURN_IF_ERROR(file_.write_at(0, HistoryHeader{version_, length_}.encode()));
+  sealed_length_ = length_;
   return file_.sync();
 }
 

@@ -9,6 +9,9 @@
 //   record := kind:u8 length:u32 zstd(content)
 //
 // Only the first `length` bytes count. So a continuation is atomic, and a cut file is found.
+//
+// Each run ends with a seal, which vouches for all blocks before it. So after damage, the file up
+// to the last seal before that place is still a whole backup (docs/decisions/0089).
 #pragma once
 
 #include <cstdint>
@@ -44,12 +47,20 @@ struct HistoryBackup {
   std::optional<ledger::Checkpoint> start;  // nothing: it begins with block 1
   Revision start_revision;
   Seal end;
+  Timestamp end_time;        // of the last block; 0 if it has none
   std::uint64_t length = 0;  // of the file, as far as it counts
   unsigned version = 1;
   bool is_start_logged = false;  // One of its blocks has the checkpoint `start`.
   // Its stretches have the changes after the first of two revisions, up to the second. The pairs
   // rise, and there is a gap between each two.
   std::vector<std::pair<Revision, Revision>> kept;
+  // The first problem of a damaged file. The other members then describe its intact part.
+  std::optional<Error> damage;
+
+  // Errors: unverified, which names the damage and the last good moment.
+  [[nodiscard]] Result<void> check_intact() const;
+  // Returns a text such as "revision 17 (2026-01-31T12:00:00.123456Z)".
+  [[nodiscard]] std::string end_text() const;
 
   // Returns the lowest revision after which it has every change up to `until`. If it lacks `until`
   // itself, the result is the next revision that it has.
@@ -61,7 +72,8 @@ struct HistoryBackup {
 [[nodiscard]] bool logs_checkpoint(const ledger::Block& block,
                                    const ledger::Checkpoint& checkpoint);
 
-// Each function may be empty. What they get is verified only once the reading has succeeded.
+// Each function may be empty. What they get is verified only once the reading has succeeded, and
+// a block only if it is not above the `end` of the result.
 struct HistoryVisitor {
   EntryVisitor entry;  // of the state before the first block
   std::function<Result<void>(const ledger::Block&)> block;
@@ -75,10 +87,19 @@ struct HistoryVisitor {
     net::InputFile& file, const std::optional<ledger::ClusterKeys>& keys, const Observer& observer,
     const HistoryVisitor& visit = {});
 
+// Does the same, but accepts a damaged file if a seal precedes the damage. It then ends at the last
+// such seal, and sets `damage`. A stretch with a wrong checksum is left out, and the reading
+// continues, since nothing else depends on it.
+[[nodiscard]] Result<HistoryBackup> read_intact_part(net::InputFile& file,
+                                                     const std::optional<ledger::ClusterKeys>& keys,
+                                                     const Observer& observer,
+                                                     const HistoryVisitor& visit = {});
+
 // Errors of all functions: io, disk_full.
 class HistoryBackupWriter {
  public:
   // Adds to what `backup` says that the file has. By default, it begins the file.
+  // Precondition: the file is not damaged.
   explicit HistoryBackupWriter(storage::File& file, const HistoryBackup& backup = {});
 
   // Keeps the programs that know only version 1 away from the file.
@@ -95,6 +116,7 @@ class HistoryBackupWriter {
   Result<void> write_blocks();
 
   storage::File& file_;
+  std::uint64_t sealed_length_;
   std::uint64_t length_;
   unsigned version_;
   std::string blocks_;  // These are not written yet.

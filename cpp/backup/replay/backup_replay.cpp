@@ -56,9 +56,9 @@ class BackupReplay {
       if (moment->asked.time) moment->height = Height(0);
     }
     const auto note_time = [this](const ledger::Block& block) -> Result<void> {
-      last_time_ = block.header.proposal.timestamp;
+      const Timestamp time = block.header.proposal.timestamp;
       for (BackupMoment* const moment : {&since, &until}) {
-        if (moment->asked.time >= last_time_) moment->height = block.header.height;
+        if (moment->asked.time >= time) moment->height = block.header.height;
       }
       return {};
     };
@@ -69,11 +69,17 @@ class BackupReplay {
     };
     keys_ = keys;
     const HistoryVisitor visitor{.block = note_time, .stretch = note_stretch};
-    ASSIGN_OR_RETURN(read, read_history_backup(file_, keys, observer_, visitor));
+    ASSIGN_OR_RETURN(read, read_intact_part(file_, keys, observer_, visitor));
     backup = std::move(read);
-    if (std::max(since.asked.time, until.asked.time) > last_time_ && last_time_ > Timestamp(0)) {
+    if (backup.damage) {
+      if (!is_sealed(since) || !is_sealed(until)) return backup.check_intact();
+      observer_.note(concat("warning: ", backup.damage->message, "; using its intact part, up to ",
+                            backup.end_text()));
+    }
+    const Timestamp end = backup.end_time;
+    if (std::max(since.asked.time, until.asked.time) > end && end > Timestamp(0)) {
       observer_.note("warning: the backup ends earlier, at " +
-                     terminal::format_time(last_time_.microseconds()));
+                     terminal::format_time(end.microseconds()));
     }
     return {};
   }
@@ -103,6 +109,8 @@ class BackupReplay {
       return {};
     };
     const auto add_block = [&](const ledger::Block& block) -> Result<void> {
+      // In a damaged file, no seal vouches for the last blocks.
+      if (block.header.height > backup.end.checkpoint.height) return {};
       RETURN_IF_ERROR(begin());
       // After `until`, only the accounts and the end of a restore need further blocks.
       const bool was_restoring = is_restoring();
@@ -112,7 +120,7 @@ class BackupReplay {
       return {};
     };
     const HistoryVisitor visitor{add_entry, add_block, visit_stretch};
-    ASSIGN_OR_RETURN(again, read_history_backup(file_, keys_, observer_, visitor));
+    ASSIGN_OR_RETURN(again, read_intact_part(file_, keys_, observer_, visitor));
     if (again.end.checkpoint != backup.end.checkpoint || again.start != backup.start ||
         again.kept != backup.kept) {
       return Error{ErrorCode::unverified, file_.name() + " was changed while it was read"};
@@ -148,6 +156,13 @@ class BackupReplay {
   Revision restored;  // If the blocks begin with a restore, this is its last revision.
 
  private:
+  // Tells whether the user has named the moment, and a seal before any damage covers it.
+  [[nodiscard]] bool is_sealed(const BackupMoment& moment) const {
+    const auto& [revision, time] = moment.asked;
+    if (revision) return *revision <= backup.end.revision;
+    return time && *time <= backup.end_time && moment.height <= backup.end.checkpoint.height;
+  }
+
   // A restore ends by setting the compaction mark.
   [[nodiscard]] bool is_restoring() const {
     const kv::Tree& newest = state_->store().tree();
@@ -251,7 +266,6 @@ class BackupReplay {
   net::InputFile& file_;
   const Observer& observer_;
   std::optional<ledger::ClusterKeys> keys_;
-  Timestamp last_time_;
   std::optional<engine::AppliedState> state_;
   bool finds_accounts_ = false;
   std::optional<AccountsAt> accounts_;

@@ -16,6 +16,7 @@ namespace paxledger::backup {
 
 // Errors of the questions: those of read_history_backup(); pruned, for a moment before the backup
 // begins; bad_request, for a revision after its end. A later time is its end, with a warning.
+// A damaged file answers, with a warning, only if each moment is named and is in its intact part.
 
 [[nodiscard]] Error before_backup(Revision floor);
 

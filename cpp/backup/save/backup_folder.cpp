@@ -7,6 +7,7 @@
 #include <ctime>
 #include <iomanip>
 #include <locale>
+#include <set>
 #include <sstream>
 #include <utility>
 
@@ -23,6 +24,7 @@ namespace {
 constexpr const char* kNameTimeFormat = "%Y%m%dT%H%M%SZ";
 constexpr const char* kCompleteSuffix = ".backup";
 constexpr const char* kIncompleteSuffix = ".incomplete.backup";
+constexpr const char* kDamagedSuffix = ".damaged";
 
 struct RotatedFile {
   std::string name;
@@ -46,9 +48,10 @@ class BackupFolder {
     } else if (files_.back().suffix == kIncompleteSuffix) {
       RETURN_IF_ERROR(try_complete_file(*saved));
     }
+    if (saved->lacks.empty() && lacks_.empty() && source_.is_current()) {
+      RETURN_IF_ERROR(remove_old_files(*saved));
+    }
     saved->lacks.insert(saved->lacks.end(), lacks_.begin(), lacks_.end());
-    if (saved->lacks.empty() && source_.is_current())
-      RETURN_IF_ERROR(remove_old_files(saved->removed));
     return std::move(*saved);
   }
 
@@ -90,8 +93,12 @@ class BackupFolder {
       last_number_ = file->number;
       if (file->suffix == kCompleteSuffix || file->suffix == kIncompleteSuffix) {
         files_.push_back(std::move(*file));
+        damaged_newest_.clear();
+      } else if (file->suffix.ends_with(concat(kCompleteSuffix, kDamagedSuffix))) {
+        damaged_newest_ = name;
       } else if (file->suffix.starts_with(
                      std::string(kIncompleteSuffix).append(net::kPartialInfix))) {
+        invariant(files_.empty() || files_.back().name != name, "a partial file is no backup");
         RETURN_IF_ERROR(disk_.remove(folder_ / name));
       }
     }
@@ -100,6 +107,11 @@ class BackupFolder {
 
   // The result is empty if a new file must follow.
   Result<std::optional<ContinuedBackup>> continue_newest() {
+    if (!damaged_newest_.empty()) {
+      lacks_.push_back(concat("the file before it is now ", damaged_newest_,
+                              "; `paxledger verify` names its last good moment"));
+      return std::optional<ContinuedBackup>();
+    }
     if (files_.empty()) return std::optional<ContinuedBackup>();
     const std::string name = files_.back().name;
     auto saved = continue_backup(source_, folder_ / name, FileKind::history_backup);
@@ -113,11 +125,18 @@ class BackupFolder {
     // If the file is intact, the cluster has another history. That needs an operator.
     const auto read = read_history_file(folder_ / name, source_.observer());
     if (read || read.error().code != ErrorCode::unverified) return error;
-    RETURN_IF_ERROR(disk_.rename(folder_ / name, folder_ / (name + ".damaged")));
+    RETURN_IF_ERROR(set_aside(name));
     files_.pop_back();
     lacks_.push_back(
-        concat("the file before it is now ", name, ".damaged: ", read.error().message));
+        concat("the file before it is now ", name, kDamagedSuffix, ": ", read.error().message));
     return std::optional<ContinuedBackup>();
+  }
+
+  // The new name also keeps a damaged file from replacing its good copy on another machine.
+  Result<void> set_aside(const std::string& name) {
+    invariant(!files_.empty() && files_.back().name == name, "only a listed file is set aside");
+    RETURN_IF_ERROR(disk_.rename(folder_ / name, folder_ / (name + kDamagedSuffix)));
+    return disk_.sync_directory(folder_);
   }
 
   // A file from the future was begun with a wrong clock.
@@ -131,6 +150,8 @@ class BackupFolder {
     const std::string path = folder_ / name;
     ASSIGN_OR_RETURN(saved, continue_backup(source_, path + kIncompleteSuffix, FileKind::empty));
     if (!saved.lacks.empty()) return saved;
+    invariant(files_.empty() || files_.back().number <= last_number_,
+              "the name of a new file replaces no other");
     saved.file = path + kCompleteSuffix;
     RETURN_IF_ERROR(disk_.rename(path + kIncompleteSuffix, saved.file));
     RETURN_IF_ERROR(disk_.sync_directory(folder_));
@@ -147,16 +168,44 @@ class BackupFolder {
       return {};
     }
     saved.lacks = std::move(begun.lacks);
+    invariant(begun.file != saved.file && begun.file.ends_with(kIncompleteSuffix),
+              "an incomplete file is removed only if this run has continued another");
     return disk_.remove(begun.file);
   }
 
-  Result<void> remove_old_files(std::vector<std::string>& removed) {
-    for (unsigned kept = 0; kept < rotation_.keep && !files_.empty(); files_.pop_back()) {
-      if (files_.back().suffix == kCompleteSuffix) ++kept;
+  // Reads an older file once more, since it may have been damaged after its last run.
+  Result<bool> is_intact(const std::string& name) {
+    const auto read = read_history_file(folder_ / name, source_.observer());
+    RETURN_IF_ERROR(source_.observer().check_not_cancelled());
+    if (read) return true;
+    if (read.error().code == ErrorCode::unverified) {
+      RETURN_IF_ERROR(set_aside(name));
+      lacks_.push_back(
+          concat("an older file is now ", name, kDamagedSuffix, ": ", read.error().message));
+    } else {
+      source_.observer().note(
+          concat("warning: ", name, " does not count for --keep: ", read.error().message));
     }
+    return false;
+  }
+
+  Result<void> remove_old_files(ContinuedBackup& saved) {
+    if (files_.size() <= rotation_.keep) return {};
+    invariant(folder_ / files_.back().name == saved.file && files_.back().suffix == kCompleteSuffix,
+              "this run has verified the newest file, which is complete");
+    std::set<std::string> intact = {files_.back().name};
+    files_.pop_back();
+    for (; intact.size() < rotation_.keep && !files_.empty(); files_.pop_back()) {
+      if (files_.back().suffix != kCompleteSuffix) continue;
+      ASSIGN_OR_RETURN(counts, is_intact(files_.back().name));
+      if (counts) intact.insert(files_.back().name);
+    }
+    if (!lacks_.empty()) return {};
     for (const RotatedFile& file : files_) {
+      invariant(intact.size() == rotation_.keep && !intact.contains(file.name),
+                "a file is removed only while `keep` others are intact");
       RETURN_IF_ERROR(disk_.remove(folder_ / file.name));
-      removed.push_back(file.name);
+      saved.removed.push_back(file.name);
     }
     return {};
   }
@@ -167,6 +216,8 @@ class BackupFolder {
   storage::PosixDisk disk_;
   std::vector<RotatedFile> files_;  // the oldest first
   std::uint32_t last_number_ = 0;
+  // It is set if a run has renamed the newest file, and has failed before it could begin the next.
+  std::string damaged_newest_;
   std::vector<std::string> lacks_;
 };
 

@@ -1,13 +1,14 @@
 // backup --keep: continues the newest file of a folder, begins new ones, and removes old ones.
 //
 //   name := cluster:hex[16] "-" number:digit[8] "-" began:"20260201T120000Z" [ ".incomplete" ]
-//           ".backup"
+//           ".backup" [ ".damaged" ]
 //
 // Invariants:
-//  1. A file is removed only after `keep` newer ones of its cluster were written completely, and
-//     only by a run that has just verified and continued the newest.
+//  1. A file is removed only by a run that has just verified `keep` newer, complete files of its
+//     cluster, and has continued the newest.
 //  2. Files of other names or other clusters stay.
 //  3. The numbers give the order, so a wrong clock removes no newer file.
+//  4. A damaged file is renamed, and never removed. The run that begins its successor reports it.
 #pragma once
 
 #include <chrono>

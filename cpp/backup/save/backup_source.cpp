@@ -18,18 +18,31 @@ namespace {
 
 // Checks that the history continues the remembered checkpoint. Errors: pruned, only if more than
 // half of the endpoints say so; those of a verified read.
-Result<client::Proven> check_history(client::Verifier& verifier) {
-  auto first = verifier.get(kv::kCountersKey);
+Result<client::Proven> check_history(client::Verifier& verifier, const client::CallOptions& call) {
+  auto first = verifier.get(kv::kCountersKey, call);
   if (first || first.error().code != ErrorCode::pruned) return first;
   const std::size_t endpoints = verifier.client().options().endpoints.size();
   std::size_t pruned = 0;
   for (std::size_t endpoint = 0; endpoint < endpoints; ++endpoint) {
-    auto proven = verifier.get(kv::kCountersKey, {.endpoint = endpoint});
+    auto proven = verifier.get(kv::kCountersKey, {call.deadline, endpoint});
     if (proven || proven.error().code == ErrorCode::unverified) return proven;
     if (proven.error().code == ErrorCode::pruned) ++pruned;
   }
   if (pruned > endpoints / 2) return first;
   return Error{ErrorCode::no_quorum, "too few nodes confirm this: " + first.error().message};
+}
+
+// Tells whether the error says nothing about the blocks that the node has.
+bool is_silence(const Error& error) {
+  return error.code == ErrorCode::timeout || error.code == ErrorCode::io ||
+         error.code == ErrorCode::shutting_down || has_timed_out(error);
+}
+
+// Only an answer can end a file. After mere silence, the next run continues it.
+Error unread_blocks(Height first, Height last, bool has_answer, const std::string& reasons) {
+  const std::string blocks = concat("the blocks ", first.value(), " to ", last.value(), reasons);
+  if (has_answer) return {ErrorCode::not_found, "no node can read the first of " + blocks};
+  return {ErrorCode::timeout, "no node sends " + blocks};
 }
 
 }  // namespace
@@ -40,21 +53,23 @@ Result<BackupSource> BackupSource::open(const Nodes& nodes,
   BackupSource source(nodes, observer);
   source.verifier_ = std::move(verifier);
   observer.progress("waiting for a checkpoint");
-  if (source.survey_nodes()) {
-    const auto opened = source.open_unlogged();
-    if (opened) return source;
-    // There may be room again, or nodes of an earlier release may have a checkpoint of all writes.
-    if (opened.error().code == ErrorCode::unverified || !source.open_logged()) {
-      return opened.error();
-    }
-    return source;
-  }
-  const auto opened = source.open_logged();
-  if (opened) return source;
-  // A node finds that its disk is full only when it tries to write.
-  if (opened.error().code == ErrorCode::unverified || !source.survey_nodes()) return opened.error();
-  RETURN_IF_ERROR(source.open_unlogged());
+  const auto open = [&source](const client::CallOptions& call) { return source.open_once(call); };
+  RETURN_IF_ERROR(ask_with_retries(nodes.client, observer, open));
   return source;
+}
+
+Result<void> BackupSource::open_once(const client::CallOptions& call) {
+  if (survey_nodes()) {
+    auto opened = open_unlogged();
+    if (opened || opened.error().code == ErrorCode::unverified) return opened;
+    // There may be room again, or nodes of an earlier release may have a checkpoint of all writes.
+    if (open_logged(call)) return {};
+    return opened;
+  }
+  auto opened = open_logged(call);
+  // A node finds that its disk is full only when it tries to write.
+  if (opened || opened.error().code == ErrorCode::unverified || !survey_nodes()) return opened;
+  return open_unlogged();
 }
 
 bool BackupSource::survey_nodes() {
@@ -77,13 +92,13 @@ bool BackupSource::survey_nodes() {
   return control::full_disks_stop_writes(nodes);
 }
 
-Result<void> BackupSource::open_logged() {
+Result<void> BackupSource::open_logged(const client::CallOptions& call) {
   // The scan cannot make this check: it also ends with `pruned` if nodes drop the state it reads.
-  const auto linked = check_history(*verifier_);
+  const auto linked = check_history(*verifier_, call);
   trust_ = verifier_->trust();
   if (linked) {
     // That check may have used an old checkpoint. A seal shows that there is one with all writes.
-    RETURN_IF_ERROR(fetch_seal());
+    RETURN_IF_ERROR(prove_seal(call));
     return {};
   }
   if (linked.error().code != ErrorCode::pruned || trust_.note.empty()) return linked.error();
@@ -131,14 +146,22 @@ Result<std::shared_ptr<client::Spool>> BackupSource::fetch_state() {
   };
   const client::Query query{
       .progress = progress, .verifier = verifier_, .range = kv::KeyRange{}, .keep_proofs = true};
-  ASSIGN_OR_RETURN(scanned, client::scan(nodes_->client, query));
+  const auto scan = [&](const client::CallOptions& call) {
+    return client::scan(nodes_->client, query, call);
+  };
+  ASSIGN_OR_RETURN(scanned, ask_with_retries(nodes_->client, *observer_, scan));
   RETURN_IF_ERROR(check_is_newer(scanned.height));
   return scanned.pages;
 }
 
 Result<std::string> BackupSource::fetch_seal() {
   if (unlogged_) return unlogged_->seal;
-  const auto prove = [this](const auto& done) { verifier_->prove(sealed_range(), {}, done); };
+  const auto prove = [this](const client::CallOptions& call) { return prove_seal(call); };
+  return ask_with_retries(nodes_->client, *observer_, prove);
+}
+
+Result<std::string> BackupSource::prove_seal(const client::CallOptions& call) {
+  const auto prove = [&](const auto& done) { verifier_->prove(sealed_range(), call, done); };
   ASSIGN_OR_RETURN(proven, client::await<Result<client::Proven>>(prove));
   RETURN_IF_ERROR(check_is_newer(proven.checkpoint.height));
   return std::string(proven.page.proof.view());
@@ -156,26 +179,33 @@ Result<void> BackupSource::read_blocks(
     progressed_at = steady_clock::now();
     return taken;
   };
+  NodeChoice choice(endpoints_, client.options().deadline);
   while (first <= last) {
     const Height before = first;
     std::string reasons;
-    for (const std::size_t endpoint : endpoints_) {
-      const auto read = client::read_blocks(client, {.endpoint = endpoint}, first, last, sink);
+    bool has_answer = false;
+    NodeChoice::Answered answered;
+    while (const auto call = choice.next(answered)) {
+      const Height asked = first;
+      const auto read = client::read_blocks(client, *call, first, last, sink);
       if (read) return {};
       RETURN_IF_ERROR(observer_->check_not_cancelled());
       if (!taken && taken.error().code != ErrorCode::unverified) return taken;
-      if (read.error().code == ErrorCode::pruned) continue;
-      reasons += concat("; ", nodes_->names[endpoint], ": ", read.error().message);
+      if (first > asked) choice.note_progress(*call);
+      choice.note(*call, read, answered);
+      if (!is_silence(read.error())) has_answer = true;
+      if (read.error().code == ErrorCode::pruned || has_timed_out(read.error())) continue;
+      reasons += concat("; ", nodes_->names[*call->endpoint], ": ", read.error().message);
     }
     if (first > before) continue;
     if (!taken) return taken;
+    if (choice.silence()) reasons += "; " + choice.silence()->message;
     if (reasons.empty()) {
       return Error{ErrorCode::pruned, concat("the nodes have pruned block ", first.value(),
                                              ", which the backup needs next")};
     }
     if (steady_clock::now() - progressed_at >= client.options().deadline) {
-      return Error{ErrorCode::not_found, concat("no node can read the first of the blocks ",
-                                                first.value(), " to ", last.value(), reasons)};
+      return unread_blocks(first, last, has_answer, reasons);
     }
     std::this_thread::sleep_for(kBackupRetryPause);
   }

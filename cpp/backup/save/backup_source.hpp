@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "backup/save/timeouts.hpp"
 #include "backup/save/unlogged_state.hpp"
 #include "client/proofs/verifier.hpp"
 #include "ledger/block.hpp"
@@ -17,7 +18,8 @@ namespace paxledger::backup {
 inline constexpr Duration kBackupRetryPause = std::chrono::milliseconds(200);
 
 // Each state that it gives is signed by a majority, and has every write that was acknowledged
-// before open(), if is_current(). Errors of all functions: unverified, io, those of calls.
+// before open(), if is_current(). Errors of all functions: unverified, io, those of calls. They
+// ask again for what has timed out (timeouts.hpp).
 class BackupSource {
  public:
   // `verifier` must use the client of `nodes`. The nodes and the observer must outlive the result.
@@ -42,7 +44,8 @@ class BackupSource {
   // Returns the proof of sealed_range(), in no older state than the last one.
   [[nodiscard]] Result<std::string> fetch_seal();
   // If `take` finds a block `unverified`, it gets that of another node. Further errors: pruned;
-  // not_found, if a node should have a block, and none can read it; those of `take`.
+  // not_found, if a node should have a block, and none can read it; timeout, if none answers;
+  // those of `take`.
   [[nodiscard]] Result<void> read_blocks(
       Height first, Height last, const std::function<Result<void>(const ledger::Block&)>& take);
 
@@ -52,8 +55,10 @@ class BackupSource {
 
   // Returns whether full disks stop the writes.
   bool survey_nodes();
-  Result<void> open_logged();
+  Result<void> open_once(const client::CallOptions& call);
+  Result<void> open_logged(const client::CallOptions& call);
   Result<void> open_unlogged();
+  Result<std::string> prove_seal(const client::CallOptions& call);
   void skip_history_check(const Error& reason);
   [[nodiscard]] Result<void> check_is_newer(Height height) const;
 

@@ -37,8 +37,12 @@ Result<HistoryBackup> read_to_continue(const std::string& path, const Observer& 
     return Result<void>();
   };
   ASSIGN_OR_RETURN(file, net::InputFile::open(path));
-  ASSIGN_OR_RETURN(backup, read_history_backup(file, std::nullopt, observer, {.block = note}));
-  if (needs_version_2) backup.version = 2;
+  auto backup = read_history_backup(file, std::nullopt, observer, {.block = note});
+  if (!backup && backup.error().code == ErrorCode::unverified) {
+    return Error{ErrorCode::unverified,
+                 backup.error().message + ". For new backups, name a new file"};
+  }
+  if (backup && needs_version_2) backup->version = 2;
   return backup;
 }
 
@@ -67,6 +71,7 @@ class Continuation {
     }
     HistoryBackupWriter writer(*file, backup);
     if (const auto added = add_blocks(writer); !added) {
+      invariant(backup.length > 0, "cutting the file keeps all its sealed runs");
       (void)file->truncate(backup.length);  // This only frees the space.
       return added.error();
     }
@@ -213,6 +218,10 @@ Result<ContinuedBackup> continue_backup(BackupSource& source, const std::string&
       saved = begin_new_backup(source, partial);
     }
     if (!saved) return saved.error();
+    invariant(saved->backup.length > 0 && !saved->backup.damage,
+              "a file gets its name only after it was read back");
+    invariant(earlier != FileKind::backup || saved->backup.start.has_value(),
+              "a backup is replaced only by a history that begins with its state");
     return {};
   };
   if (earlier == FileKind::history_backup) {

@@ -21,7 +21,7 @@ struct ContinuedBackup {
 // Begins the file, continues it in place, or replaces a backup without history by one that begins
 // with its state. After an error the file has what it had. A new file may lack history.
 // Errors: pruned, if only a new file can follow; not_found, if no node can read the next block;
-// unverified; io; those of calls.
+// timeout, if no node answers; unverified; io; those of calls.
 [[nodiscard]] Result<ContinuedBackup> continue_backup(BackupSource& source, const std::string& path,
                                                       FileKind earlier);
 // Tells whether it is one of the first two errors.

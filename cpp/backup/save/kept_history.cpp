@@ -6,136 +6,30 @@
 
 #include <algorithm>
 #include <future>
-#include <map>
 #include <set>
 #include <thread>
 #include <utility>
 
 #include "backup/concat.hpp"
 #include "backup/save/joint_note.hpp"
+#include "backup/save/stretch_reader.hpp"
 #include "base/try.hpp"
 #include "client/keys/block_reader.hpp"
 #include "client/keys/diff.hpp"
-#include "client/keys/history.hpp"
 
 namespace paxledger::backup {
 namespace {
 
-constexpr std::size_t kStretchBytesMax = std::size_t{16} << 20;
-constexpr std::size_t kStretchRowBytes = 256;  // of memory, beside the key and the values
 constexpr std::uint64_t kFirstStretchRevisions = 1024;
-constexpr std::size_t kLookupsAtOnce = 32;
-
-// Reads one stretch from one node. Errors: too_large, unless it has one revision; those of calls.
-class StretchReader {
- public:
-  StretchReader(client::Client& client, std::size_t endpoint, Revision since, Revision until,
-                bool accepts_holes)
-      : client_(client),
-        call_{.endpoint = endpoint},
-        stretch_{since, until},
-        accepts_holes_(accepts_holes) {}
-
-  Result<Stretch> read() {
-    RETURN_IF_ERROR(read_changes());
-    for (Stretch::Change& change : stretch_.changes) oldest_[change.row.last.key.view()] = &change;
-    // One value that is pruned makes all differences fail. The lookups then find the others.
-    const auto differences = read_differences();
-    if (!differences && !is_gone(differences.error())) return differences.error();
-    std::erase_if(oldest_, [](const auto& each) { return each.second->row.last.version == 1; });
-    while (!oldest_.empty()) RETURN_IF_ERROR(look_up_some());
-    return std::move(stretch_);
-  }
-
-  [[nodiscard]] std::size_t bytes() const { return bytes_; }
-  [[nodiscard]] bool has_met_hole() const { return has_met_hole_; }
-
- private:
-  // Tells whether the stretch omits an earlier value that gives this error.
-  [[nodiscard]] bool is_gone(const Error& error) const {
-    return error.code == ErrorCode::pruned ||
-           (accepts_holes_ && error.code == ErrorCode::repairing);
-  }
-
-  Result<void> count(std::size_t bytes) {
-    bytes_ += bytes;
-    if (bytes_ <= kStretchBytesMax || stretch_.until == stretch_.since.next()) return {};
-    return Error{ErrorCode::too_large, "the stretch has too many revisions"};
-  }
-
-  Result<void> read_changes() {
-    const auto history =
-        std::make_shared<client::History>(kv::KeyRange(), stretch_.until, stretch_.since, SIZE_MAX);
-    const auto ask = [&](const auto& done) { history->next(client_, call_, done); };
-    while (history->has_more()) {
-      ASSIGN_OR_RETURN(page, client::await<Result<client::History::Page>>(ask));
-      for (kv::PastChange& change : page) {
-        const std::size_t value_bytes = change.value ? change.value->size() : 0;
-        RETURN_IF_ERROR(count(kStretchRowBytes + change.key.size() + value_bytes));
-        stretch_.changes.push_back({{std::nullopt, std::move(change)}});
-      }
-    }
-    return {};
-  }
-
-  Result<void> read_differences() {
-    const auto diff =
-        std::make_shared<client::Diff>(stretch_.question(Stretch::Answer::differences));
-    const auto ask = [&](const auto& done) { diff->next(client_, call_, done); };
-    while (diff->has_more()) {
-      ASSIGN_OR_RETURN(page, client::await<Result<client::Diff::Page>>(ask));
-      for (kv::Difference& row : page) {
-        const auto found = oldest_.extract(row.last.key.view());
-        if (!found || !row.before) continue;
-        RETURN_IF_ERROR(count(row.before->value.size()));
-        found.mapped()->row.before = std::move(row.before);
-      }
-    }
-    return {};
-  }
-
-  std::future<Result<wire::HistoryReply>> look_up(const Stretch::Change& change,
-                                                  const kv::PastPlace& from) {
-    const kv::PastQuery query{
-        .range = kv::KeyRange::of_key(change.row.last.key.view()), .from = from, .is_lookup = true};
-    return client::as_future<Result<wire::HistoryReply>>(
-        [&](const auto& done) { client_.history(query, call_, done); });
-  }
-
-  // The differences leave out a key that ends with the value with which it began.
-  Result<void> look_up_some() {
-    std::vector<std::pair<Stretch::Change*, std::future<Result<wire::HistoryReply>>>> asked;
-    while (!oldest_.empty() && asked.size() < kLookupsAtOnce) {
-      Stretch::Change* const change = oldest_.extract(oldest_.begin()).mapped();
-      asked.emplace_back(change, look_up(*change, {stretch_.since, {}}));
-    }
-    for (auto& [change, answer] : asked) {
-      auto reply = answer.get();
-      while (reply && reply->page.next) reply = look_up(*change, *reply->page.next).get();
-      if (!reply && !is_gone(reply.error())) return reply.error();
-      if (!reply && reply.error().code == ErrorCode::repairing) has_met_hole_ = true;
-      change->is_before_lost = !reply;
-      if (!reply || reply->page.changes.empty()) continue;
-      change->row.before = value_after(reply->page.changes.front());
-      if (change->row.before) RETURN_IF_ERROR(count(change->row.before->value.size()));
-    }
-    return {};
-  }
-
-  client::Client& client_;
-  client::CallOptions call_;
-  Stretch stretch_;
-  bool accepts_holes_;
-  bool has_met_hole_ = false;
-  // The oldest change of each key whose earlier value is still unknown.
-  std::map<std::string_view, Stretch::Change*> oldest_;
-  std::size_t bytes_ = 0;
-};
 
 class KeptHistory {
  public:
   KeptHistory(BackupSource& source, Revision end)
-      : source_(source), client_(source.client()), end_(end) {}
+      : source_(source),
+        client_(source.client()),
+        end_(end),
+        readers_(source.endpoints(), client_.options().deadline),
+        signers_(readers_) {}
 
   Result<std::vector<std::string>> save(HistoryBackupWriter& writer) {
     Revision since = find_floors();
@@ -148,6 +42,7 @@ class KeptHistory {
       RETURN_IF_ERROR(source_.observer().check_not_cancelled());
       if (stretch) {
         RETURN_IF_ERROR(writer.add_stretch(*stretch));
+        known_.add(*stretch);
         has_saved_ = true;
         if (has_met_hole_ &&
             std::ranges::any_of(stretch->changes, &Stretch::Change::is_before_lost)) {
@@ -188,19 +83,18 @@ class KeptHistory {
     std::string reason;
   };
 
-  Result<Revision> revision_at(std::size_t endpoint, const kv::Moment& moment) {
-    return client::await<Result<Revision>>([&](const auto& done) {
-      client::find_revision(client_, moment, {.endpoint = endpoint}, done);
-    });
+  Result<Revision> revision_at(const client::CallOptions& call, const kv::Moment& moment) {
+    return client::await<Result<Revision>>(
+        [&](const auto& done) { client::find_revision(client_, moment, call, done); });
   }
 
   // Returns the revision up to which the node has pruned the changes.
-  Result<Revision> find_floor(std::size_t endpoint) {
+  Result<Revision> find_floor(const client::CallOptions& call) {
     Revision low;
     Revision high = end_;
     while (low < high) {
       const Revision middle = low.plus((high.value() - low.value()) / 2);
-      const auto kept = revision_at(endpoint, {.revision = middle});
+      const auto kept = revision_at(call, {.revision = middle});
       if (kept) {
         high = middle;
       } else if (kept.error().code == ErrorCode::pruned) {
@@ -215,8 +109,11 @@ class KeptHistory {
   // Returns the lowest floor, or 0 if no node can tell its own.
   Revision find_floors() {
     floors_.clear();
-    for (const std::size_t endpoint : source_.endpoints()) {
-      if (const auto floor = find_floor(endpoint)) floors_.insert(*floor);
+    NodeChoice::Answered answered;
+    while (const auto call = readers_.next(answered)) {
+      const auto floor = find_floor(*call);
+      readers_.note(*call, floor, answered);
+      if (floor) floors_.insert(*floor);
     }
     return floors_.empty() ? Revision(0) : *floors_.begin();
   }
@@ -245,19 +142,26 @@ class KeptHistory {
     widen();
   }
 
+  // Aims at two thirds of the limit. Each stretch makes the nodes sign two values for each of its
+  // keys, so few large ones cost less than many small ones.
+  void fit_width(const ReadStretch& read) {
+    const std::uint64_t width = read.stretch.until.value() - read.stretch.since.value();
+    const std::size_t bytes_of_revision = read.bytes / width;
+    if (bytes_of_revision == 0) return widen();
+    width_ = std::clamp<std::uint64_t>(2 * kStretchBytesMax / 3 / bytes_of_revision, 1, 4 * width);
+  }
+
   // Returns the time of the node's first block if its history reaches back to that, or else 0.
-  Timestamp first_time(std::size_t endpoint, Revision since) {
-    const auto first = client::read_first_height(client_, {.endpoint = endpoint});
+  Result<Timestamp> first_time(const client::CallOptions& call, Revision since) {
+    ASSIGN_OR_RETURN(first, client::read_first_height(client_, call));
     Timestamp time;
     const auto note = [&time](const ledger::Block& block, const client::Outcomes& /*outcomes*/) {
       time = block.header.proposal.timestamp;
       return Result<void>();
     };
-    if (!first || !client::read_blocks(client_, {.endpoint = endpoint}, *first, *first, note)) {
-      return Timestamp(0);
-    }
-    const auto revision = revision_at(endpoint, {.time = time});
-    return revision && *revision >= since ? time : Timestamp(0);
+    RETURN_IF_ERROR(client::read_blocks(client_, call, first, first, note));
+    ASSIGN_OR_RETURN(revision, revision_at(call, {.time = time}));
+    return revision >= since ? time : Timestamp(0);
   }
 
   // Returns the note with the signature of each node that has this answer. Errors: unverified, if
@@ -265,16 +169,20 @@ class KeptHistory {
   Result<std::string> collect_signatures(const Stretch& stretch, Stretch::Answer answer) {
     kv::DiffQuery query = stretch.question(answer);
     query.signs = true;
-    std::vector<std::future<Result<kv::DiffPage>>> pages;
-    for (const std::size_t endpoint : source_.endpoints()) {
-      pages.push_back(client::as_future<Result<kv::DiffPage>>(
-          [&](const auto& done) { client_.diff(query, {.endpoint = endpoint}, done); }));
-    }
     JointNote note(stretch.signed_text(source_.cluster(), answer), source_.keys());
     bool is_disputed = false;
-    for (auto& future : pages) {
-      const auto page = future.get();
-      if (page && !note.add(page->body.view())) is_disputed = true;
+    NodeChoice::Answered answered;
+    while (!note.has_majority() && signers_.next(answered)) {
+      std::vector<std::pair<client::CallOptions, std::future<Result<kv::DiffPage>>>> asked;
+      for (const client::CallOptions& call : signers_.calls(answered)) {
+        const auto ask = [&](const auto& done) { client_.diff(query, call, done); };
+        asked.emplace_back(call, client::as_future<Result<kv::DiffPage>>(ask));
+      }
+      for (auto& [call, future] : asked) {
+        const auto page = future.get();
+        signers_.note(call, page, answered);
+        if (page && !note.add(page->body.view())) is_disputed = true;
+      }
     }
     if (note.has_majority()) return note.text();
     if (is_disputed) {
@@ -284,31 +192,43 @@ class KeptHistory {
     return note.text();
   }
 
-  Result<Stretch> fetch_from(std::size_t endpoint, Revision since, Revision until) {
-    StretchReader reader(client_, endpoint, since, until, /*accepts_holes=*/has_waited_);
-    ASSIGN_OR_RETURN(stretch, reader.read());
-    if (reader.has_met_hole()) has_met_hole_ = true;
+  Result<Stretch> fetch_from(const client::CallOptions& call, Revision since, Revision until) {
+    const StretchRequest request{since, until, /*accepts_holes=*/has_waited_};
+    ASSIGN_OR_RETURN(read, read_stretch(client_, call, request, known_));
+    Stretch& stretch = read.stretch;
+    if (read.has_met_hole) has_met_hole_ = true;
+    if (!has_saved_) {
+      const auto began = first_time(call, since);
+      if (!began && has_timed_out(began.error())) return began.error();
+      if (began) stretch.began = *began;
+    }
     ASSIGN_OR_RETURN(changes_note, collect_signatures(stretch, Stretch::Answer::changes));
     stretch.changes_note = std::move(changes_note);
     if (std::ranges::none_of(stretch.changes, &Stretch::Change::is_before_lost)) {
       ASSIGN_OR_RETURN(note, collect_signatures(stretch, Stretch::Answer::differences));
       stretch.differences_note = std::move(note);
     }
-    if (!has_saved_) stretch.began = first_time(endpoint, since);
-    if (reader.bytes() < kStretchBytesMax / 4) widen();
-    return stretch;
+    fit_width(read);
+    return std::move(stretch);
   }
 
   // Prefers a node that has all values at `since`.
   Result<Stretch> fetch(Revision since, Revision until) {
     Result<Stretch> best = Error{ErrorCode::pruned, "no node keeps them"};
-    for (const std::size_t endpoint : source_.endpoints()) {
-      auto stretch = fetch_from(endpoint, since, until);
+    NodeChoice::Answered answered;
+    while (const auto call = readers_.next(answered)) {
+      auto stretch = fetch_from(*call, since, until);
+      readers_.note(*call, stretch, answered);
       const bool is_final =
           stretch ? std::ranges::none_of(stretch->changes, &Stretch::Change::is_before_lost)
                   : stretch.error().code == ErrorCode::too_large;
       if (is_final) return stretch;
+      if (!stretch && has_timed_out(stretch.error())) continue;
       if (!best && (stretch || best.error().code == ErrorCode::pruned)) best = std::move(stretch);
+    }
+    // A node that was given up may have what the others have pruned.
+    if (!best && best.error().code == ErrorCode::pruned && readers_.silence()) {
+      return *readers_.silence();
     }
     return best;
   }
@@ -328,6 +248,10 @@ class KeptHistory {
   BackupSource& source_;
   client::Client& client_;
   Revision end_;
+  // Signing takes a node longer than reading a page, so each has its own count of timeouts.
+  NodeChoice readers_;
+  NodeChoice signers_;
+  KnownValues known_;
   std::set<Revision> floors_;
   std::uint64_t width_ = kFirstStretchRevisions;
   bool has_saved_ = false;

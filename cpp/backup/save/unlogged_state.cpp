@@ -8,20 +8,21 @@
 #include "backup/concat.hpp"
 #include "backup/files/history_backup.hpp"
 #include "backup/save/joint_note.hpp"
+#include "backup/save/timeouts.hpp"
 #include "base/try.hpp"
 #include "kv/tree/proof.hpp"
 
 namespace paxledger::backup {
 namespace {
 
-std::future<client::Outcome> ask_unlogged(client::Client& client, std::size_t endpoint,
+std::future<client::Outcome> ask_unlogged(client::Client& client, const client::CallOptions& call,
                                           const kv::KeyRange& range, Height known, Height at,
                                           bool is_local = true) {
   // No value in this JSON needs escaping.
   const std::string argument = concat(R"({"from":")", to_hex(range.from), R"(","to":")",
                                       to_hex(range.to), R"(","known":)", known.value(), R"(,"at":)",
                                       at.value(), R"(,"local":)", is_local ? "true" : "false", "}");
-  return client.admin("prove", argument, {.endpoint = endpoint});
+  return client.admin("prove", argument, call);
 }
 
 Result<kv::Proof> proof_in(const client::Outcome& answer) {
@@ -79,14 +80,16 @@ Result<UnloggedState> sign_unlogged_state(const Nodes& nodes,
   const std::size_t voters = trust.keys->keys.size();
   std::string said;
   bool is_local = std::ranges::none_of(nodes.read_status(), &control::NodeReport::has_leader);
+  Duration deadline = nodes.client.options().deadline;
   for (int round = 0; round < kRoundsMax; ++round) {
     std::map<std::size_t, std::future<client::Outcome>> answers;
     for (const std::size_t endpoint : endpoints) {
-      answers[endpoint] = ask_unlogged(nodes.client, endpoint, sealed_range(),
+      answers[endpoint] = ask_unlogged(nodes.client, {deadline, endpoint}, sealed_range(),
                                        trust.checkpoint.height, Height(0), is_local);
     }
     std::map<std::size_t, kv::Proof> proofs;
     std::size_t pruned = 0;
+    bool has_timeout = false;
     said.clear();
     for (auto& [endpoint, answer] : answers) {
       auto proof = proof_in(answer.get());
@@ -97,13 +100,16 @@ Result<UnloggedState> sign_unlogged_state(const Nodes& nodes,
       } else if (proof.error().code == ErrorCode::pruned) {
         ++pruned;
         if (2 * pruned > voters) return proof.error();
+      } else if (has_timed_out(proof.error())) {
+        has_timeout = true;
       }
     }
     auto state = find_agreed_state(proofs, trust);
     if (state && is_local) state->is_current = is_newest_of_all(*state, proofs, voters);
     if (state || state.error().code != ErrorCode::not_found) return state;
+    if (has_timeout) deadline *= 2;
     if (2 * proofs.size() > voters) continue;
-    if (is_local) break;
+    if (is_local && !has_timeout) break;
     is_local = true;
   }
   return Error{ErrorCode::io, concat("nothing was saved: the disks are full, and the backup lacks "
@@ -119,9 +125,12 @@ Result<std::shared_ptr<client::Spool>> fetch_unlogged_state(client::Client& clie
   kv::KeyRange rest;
   std::string failure;
   for (const std::size_t endpoint : state.endpoints) {
+    const auto ask = [&](client::CallOptions call) {
+      call.endpoint = endpoint;
+      return proof_in(ask_unlogged(client, call, rest, Height(0), state.checkpoint.height).get());
+    };
     for (;;) {
-      auto page =
-          proof_in(ask_unlogged(client, endpoint, rest, Height(0), state.checkpoint.height).get());
+      auto page = ask_with_retries(client, observer, ask);
       if (!page) {
         failure = page.error().message;
         break;

@@ -95,6 +95,16 @@ ExitCode print_saved_history(const CommonOptions& options, const backup::SavedBa
   return printed == ExitCode::ok && !saved.is_complete() ? ExitCode::other : printed;
 }
 
+// Scripts get the last good moment as members of the error.
+ExitCode report_damage(CommonOptions options, const backup::HistoryBackup& history) {
+  options.amend = [&history](Json& json, const std::string& /*text*/) {
+    json["last_good_revision"] = history.end.revision.value();
+    if (history.end_time == Timestamp(0)) return;
+    json["last_good_time"] = format_time(history.end_time.microseconds());
+  };
+  return report(options, history.check_intact().error());
+}
+
 Result<ExitCode> run_backup(const CommonOptions& options, const BackupArguments& arguments) {
   const backup::BackupRequest request{arguments.file, arguments.history, arguments.rotation};
   ASSIGN_OR_RETURN(destination, backup::prepare_destination(request));
@@ -226,7 +236,8 @@ Result<ExitCode> verify_backup(const CommonOptions& options, net::InputFile& fil
 Result<ExitCode> verify_history_backup(const CommonOptions& options, net::InputFile& file,
                                        const std::string& keys_file) {
   ASSIGN_OR_RETURN(keys, backup::read_optional_keys(keys_file));
-  ASSIGN_OR_RETURN(history, backup::read_history_backup(file, keys, backup_observer()));
+  ASSIGN_OR_RETURN(history, backup::read_intact_part(file, keys, backup_observer()));
+  if (history.damage) return report_damage(options, history);
   return print(options, history_backup_json(history, keys.has_value()),
                "a complete backup of " + history_backup_text(history, keys.has_value()));
 }

@@ -6,6 +6,7 @@ import struct
 import tarfile
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from random import Random
 
@@ -13,6 +14,7 @@ import paxledger
 from cluster import ROOT
 from cluster_fixtures import MakeCluster
 from recovery.test_history_backup import contents, file_of, records, write_at_random
+from waiting import scaled, wait_until
 
 USAGE, REFUSED, CORRUPT = 2, 6, 7
 MAGIC = b"paxledger/history/2\n"
@@ -132,3 +134,26 @@ def test_the_stored_sample_answers_and_an_edited_one_is_not_believed(
     edit(bytes, b"paxledger/history/3\n")
     run = tool.command("verify", file)
     assert run.returncode == USAGE and "newer release" in run.stderr
+
+
+def test_a_pause_of_the_node_leaves_no_gap_and_no_unsigned_part(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster(1).start()
+    floor = cluster.json("put", "key", "old")["revision"]
+    cluster.json("prune", "--before", "now", "--yes")
+    with paxledger.Client(cluster.config, codec="bytes") as db:
+        for number in range(20):
+            db.put("key", bytes([number]) * 1_000_000)
+    file, keys = cluster.root / "history.backup", cluster.root / "cluster.pub"
+    keys.write_text(cluster.command("member", "keys").stdout)
+
+    def has_first_state() -> bool:
+        return any(each.stat().st_size > 0 for each in cluster.root.glob("history.backup*"))
+
+    with ThreadPoolExecutor(1) as pool:
+        saved = pool.submit(cluster.json, "backup", file, "--history", f"--timeout={scaled(0.5)}s")
+        wait_until("the state is written", has_first_state)
+        cluster.node(1).pause()
+        time.sleep(scaled(0.8))
+        cluster.node(1).resume()
+        assert saved.result()["ok"]
+    assert cluster.json("verify", file, "--keys", keys)["history_revision"] == floor

@@ -39,6 +39,29 @@ def test_every_server_has_a_memory_limit() -> None:
     assert node["resources"]["limits"]["memory"] == node["resources"]["requests"]["memory"]
 
 
+def test_a_scheduled_backup_is_repeated_only_if_the_cluster_did_not_answer(
+    make_cluster: MakeCluster, tmp_path: Path
+) -> None:
+    unit = (DEPLOY / "systemd/paxledger-backup.service").read_text(encoding="utf-8")
+    settings = dict(re.findall(r"^(Restart\w*)=(.+)$", unit, re.M))
+    cron_job = next(yaml.safe_load_all((DEPLOY / "kubernetes-backup.yaml").read_bytes()))
+    job = cron_job["spec"]["jobTemplate"]["spec"]
+    (rule,) = job["podFailurePolicy"]["rules"]
+    final = rule["onExitCodes"]["values"]
+    assert settings["Restart"] == "on-failure" and job["backoffLimit"] > 0
+    assert (rule["action"], rule["onExitCodes"]["operator"]) == ("FailJob", "In")
+    assert settings["RestartPreventExitStatus"].split() == [str(code) for code in final]
+
+    cluster = make_cluster(1).start()
+    backup = ["backup", tmp_path / "backups", "--history", "--keep=1"]
+    Path(cluster.json(*backup)["file"]).write_bytes(b"damaged")
+    assert cluster.command(*backup).returncode in final
+    cluster.node(1).pause()
+    assert cluster.command(*backup, "--timeout=100ms").returncode not in [0, *final]
+    cluster.kill()
+    assert cluster.command(*backup, "--timeout=100ms").returncode not in [0, *final]
+
+
 def test_nodes_and_fronts_have_disruption_budgets() -> None:
     manifest = list(yaml.safe_load_all((DEPLOY / "kubernetes.yaml").read_bytes()))
     budgets = [each["spec"] for each in manifest if each["kind"] == "PodDisruptionBudget"]

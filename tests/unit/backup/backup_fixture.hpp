@@ -183,6 +183,22 @@ class BackupFixture : public testing::Test {
     ASSERT_TRUE(writer.seal(ledger_.seal()));
   }
 
+  // Takes a checkpoint, and adds a run to the file. Returns the new length of the file.
+  std::size_t continue_history() {
+    ledger_.take_checkpoint();
+    auto input = open_file();
+    const HistoryBackup before = *read_history_backup(input, std::nullopt, observer_);
+    storage::PosixDisk disk;
+    const auto file = disk.open(path_, storage::Disk::Access::write);
+    HistoryBackupWriter writer(**file, before);
+    for (Height at = before.end.checkpoint.height; at < ledger_.checkpoint_height();) {
+      at = at.next();
+      EXPECT_TRUE(writer.add_block(ledger_.block(at)));
+    }
+    EXPECT_TRUE(writer.seal(ledger_.seal()));
+    return std::filesystem::file_size(path_);
+  }
+
   TestLedger ledger_;
   std::filesystem::path folder_;
   std::string path_;

@@ -1,5 +1,6 @@
 // The two formats, and what their readers refuse.
 #include "backup/files/file_kind.hpp"
+#include "backup/files/history_header.hpp"
 #include "backup_fixture.hpp"
 
 namespace paxledger::backup {
@@ -148,7 +149,7 @@ TEST_F(HistoryFile, IsRefusedUnderOtherKeys) {
 }
 
 TEST_F(HistoryFile, OfANewerFormatDoesNotCountAsDamaged) {
-  bytes_.at(bytes_.find('\n') - 1) = '9';
+  bytes_.replace(0, HistoryHeader::kBytes, HistoryHeader{9, bytes_.size()}.encode());
   EXPECT_EQ(code_of(read(bytes_)), ErrorCode::configuration);
 }
 

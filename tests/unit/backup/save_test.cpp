@@ -15,10 +15,13 @@ class Save : public BackupFixture {
     ledger_.take_checkpoint();
     was_node_told_ = false;
     ASSIGN_OR_RETURN(destination, prepare_destination(request));
-    client::FakeNode node([this](const wire::ClientRequest& asked) { return answer(asked); });
-    client::Options options{.endpoints = {node.endpoint()}, .cluster = TestLedger::kCluster};
+    client::FakeNode node([this](const wire::ClientRequest& asked) {
+      return is_ignored(asked) ? std::nullopt : std::optional(answer(asked));
+    });
+    client::Options options{
+        .endpoints = {node.endpoint()}, .cluster = TestLedger::kCluster, .deadline = deadline_};
     ASSIGN_OR_RETURN(client, client::Client::connect(std::move(options)));
-    const Nodes nodes{*client, {"node 1"}, client->options().deadline};
+    const Nodes nodes{*client, {"node 1"}, std::chrono::seconds(5)};
     const auto verifier = std::make_shared<client::Verifier>(*client, ledger_.keys());
     return save_backup(nodes, verifier, destination, observer_);
   }
@@ -32,10 +35,26 @@ class Save : public BackupFixture {
     return std::filesystem::path(saved->file).filename();
   }
 
+  // The node ignores so many requests of this type, and the client waits only briefly.
+  template <class Request>
+  void ignore(std::size_t count) {
+    ignored_left_[wire::ClientRequest(Request{}).index()] = count;
+    deadline_ = std::chrono::milliseconds(100);
+  }
+
   Revision revision_;
   bool was_node_told_ = false;
+  Duration deadline_ = std::chrono::seconds(5);
+  std::map<std::size_t, std::size_t> ignored_left_;
 
  private:
+  bool is_ignored(const wire::ClientRequest& request) {
+    std::size_t& left = ignored_left_[request.index()];
+    if (left == 0) return false;
+    --left;
+    return true;
+  }
+
   wire::ClientReply answer(const wire::ClientRequest& request) {
     const std::uint64_t id = wire::id_of(request);
     if (const auto* const admin = std::get_if<wire::AdminRequest>(&request)) {
@@ -162,6 +181,63 @@ TEST_F(Save, RotationIsIncompleteAndRemovesNothingAfterDamage) {
   EXPECT_FALSE(was_node_told_);
   EXPECT_TRUE(std::filesystem::exists(first->file));
   EXPECT_TRUE(std::filesystem::exists(second->file + ".damaged"));
+}
+
+TEST_F(Save, RotationTakesAFlippedVersionForDamage) {
+  const auto first = rotate(2);
+  std::string bytes = *net::read_whole_file(first->file);
+  bytes.at(bytes.find('\n') - 1) ^= 2;
+  write_file(first->file, bytes);
+  const auto second = rotate(2);
+  ASSERT_EQ(message_of(second), "");
+  EXPECT_THAT(second->lacks, testing::ElementsAre(testing::HasSubstr("The last good moment")));
+}
+
+TEST_F(Save, RotationCountsOnlyFilesThatAreStillIntact) {
+  const auto first = rotate(3);
+  const auto second = rotate(3);
+  const auto third = rotate(3);
+  std::filesystem::resize_file(second->file, 100);
+  const auto fourth = rotate(3);
+  ASSERT_EQ(message_of(fourth), "");
+  EXPECT_THAT(fourth->lacks, testing::ElementsAre(testing::HasSubstr(name_of(second))));
+  EXPECT_THAT(fourth->removed, testing::IsEmpty());
+  EXPECT_THAT(rotate(3)->removed, testing::ElementsAre(name_of(first)));
+  EXPECT_TRUE(std::filesystem::exists(second->file + ".damaged"));
+  EXPECT_TRUE(std::filesystem::exists(third->file));
+}
+
+TEST_F(Save, RotationReportsDamageThatAFailedRunHasFound) {
+  const auto first = rotate(1);
+  std::filesystem::resize_file(first->file, 100);
+  ignore<wire::ChainRequest>(SIZE_MAX);
+  EXPECT_EQ(code_of(rotate(1)), ErrorCode::timeout);
+  ignored_left_.clear();
+  deadline_ = std::chrono::seconds(5);
+  const auto retried = rotate(1);
+  ASSERT_EQ(message_of(retried), "");
+  EXPECT_THAT(retried->lacks, testing::ElementsAre(testing::HasSubstr(name_of(first))));
+  EXPECT_TRUE(rotate(1)->is_complete());
+}
+
+TEST_F(Save, AsksAgainForWhatHasTimedOut) {
+  const Duration week = std::chrono::days(7);
+  const auto first = rotate(2, week);
+  ignore<wire::ProveRequest>(1);
+  ignore<wire::ChainRequest>(1);
+  const auto second = rotate(2, week);
+  ASSERT_EQ(message_of(second), "");
+  EXPECT_TRUE(second->is_complete());
+  EXPECT_EQ(second->file, first->file);
+  EXPECT_EQ(second->history->end.revision, revision_);
+}
+
+TEST_F(Save, SilenceNeitherEndsAFileNorRemovesOne) {
+  ASSERT_EQ(message_of(rotate(1)), "");
+  const Values before = all_files();
+  ignore<wire::ChainRequest>(SIZE_MAX);
+  EXPECT_EQ(code_of(rotate(1)), ErrorCode::timeout);
+  EXPECT_EQ(all_files(), before);
 }
 
 }  // namespace

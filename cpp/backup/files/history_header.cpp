@@ -1,0 +1,27 @@
+#include "backup/files/history_header.hpp"
+
+#include "backup/concat.hpp"
+#include "base/bytes.hpp"
+#include "storage/disk/crc32c.hpp"
+
+namespace paxledger::backup {
+
+std::string HistoryHeader::encode() const {
+  std::string header = concat("paxledger/history/", version, "\n");
+  append_le(header, length);
+  append_le(header, storage::crc32c(header));
+  return header;
+}
+
+std::optional<HistoryHeader> HistoryHeader::by_checksum(std::string_view start) {
+  if (start.size() < kBytes) return std::nullopt;
+  const std::size_t line_bytes = kHistoryBackupMagic.size();
+  const std::string_view numbers = start.substr(line_bytes, kBytes - line_bytes);
+  HistoryHeader header{.length = read_le<std::uint64_t>(numbers, 0)};
+  for (; header.version <= kVersionMax; ++header.version) {
+    if (header.encode().ends_with(numbers)) return header;
+  }
+  return std::nullopt;
+}
+
+}  // namespace paxledger::backup
