@@ -159,6 +159,12 @@ cut_file() {
   size=$(stat -c %s "$1") && truncate --no-create --size $((size * $2 / 1000)) "$1"
 }
 
+# permille_after FILE OFFSET PERMILLE: turns a place in the part after OFFSET into one in the whole file.
+permille_after() {
+  local size start
+  size=$(stat -c %s "$1") && start=$((($2 * 1000 + size - 1) / size)) && echo $((start + (1000 - start) * $3 / 1000))
+}
+
 delete_file() {
   rm "$1"
 }

@@ -22,6 +22,7 @@ STEPS = {
     "backup": Step(disasters.backup, 2, suits_last_release=True),
     "credentials": Step(routine.replace_credentials, 1, suits_last_release=True),
     "damage": Step(damage.damage, 6),
+    "damaged-backup": Step(disasters.damaged_backup, 2),
     "erase": Step(routine.erase, 2, suits_last_release=True),
     "fill-disk": Step(machines.fill_disk, 1),
     "full-queue": Step(full_queue.full_queue, 1),

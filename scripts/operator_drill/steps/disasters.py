@@ -66,6 +66,42 @@ def restore_at(drill: Drill) -> None:
     _restore(drill, chosen, moment)
 
 
+def damaged_backup(drill: Drill) -> None:
+    """Damage the last run of a scheduled backup, run the next, and restore what is intact."""
+    shell, model = drill.shell, drill.model
+    folder, machine = drill.name("folder"), drill.random.choice(MACHINES)
+    keys = f"--keys ../{folder}.pub"
+    scheduled = f"on {machine} backup ../{folder} --history --keep 1 {keys} -o json"
+    shell.run(f"publish_keys {machine} && cp cluster.pub {folder}.pub")
+    with drill.traffic():
+        shell.run(scheduled)
+    before = drill.mark()
+    drill.deploy()
+    with drill.traffic():
+        last_good = json.loads(shell.run(scheduled))["revision"]
+    shell.run(f"sealed=$(stat -c %s {folder}/*.backup)")
+    drill.pass_time()
+    after = drill.mark()
+    shell.run(scheduled)
+
+    harm = drill.random.choice(["flip_bit", "cut_file"])
+    permille = f"$(permille_after {folder}/*.backup $sealed {drill.random.randrange(100, 900)})"
+    shell.run(f"{harm} {folder}/*.backup {permille}")
+    report = json.loads(shell.run(f"exits_with 8 {scheduled}"))
+    expect(f"revision {last_good} " in report["lacks"][0], f"the run says: {report['lacks']}")
+    shell.run(scheduled)
+    shell.run(f"on {machine} verify ../{folder}/$(cd {folder} && echo *.backup) {keys}")
+    shell.run(f"cp {folder}/*.damaged {folder}.damaged && cp {folder}.pub {folder}.damaged.pub")
+
+    file = f"../{folder}.damaged"
+    found = json.loads(shell.run(f"exits_with 7 on {machine} verify {file} {keys} -o json"))
+    expect(found["last_good_revision"] == last_good, f"not up to {last_good}: {found}")
+    diff = f"on {machine} diff app/ --since {before.word} --backup {file} {keys}"
+    shell.run(f"exits_with 7 {diff}")
+    shell.run(f"exits_with 7 {diff} --until {after.word}")
+    _restore(drill, Backup(f"{folder}.damaged", model, before), before)
+
+
 def _change_accounts_around_a_write(drill: Drill) -> Moment:
     """Return the revision before the write. It has the first change, which takes no revision."""
     check_jobs(drill)
