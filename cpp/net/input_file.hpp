@@ -16,7 +16,7 @@ namespace paxledger::net {
 // Is read through the descriptor, for a socket or a pipe of another user cannot be opened again.
 inline constexpr std::string_view kStandardInput = "/dev/stdin";
 
-// All errors are io, as "cannot read NAME: reason".
+// All errors are io, as "cannot read NAME: reason". Data that a drive has lost gives bad_sector.
 class InputFile {
  public:
   [[nodiscard]] static Result<InputFile> open(const std::filesystem::path& path);
@@ -36,7 +36,7 @@ class InputFile {
   // Lets rewind() work for a pipe, by copying what is read to a file without a name in $TMPDIR or
   // /var/tmp. Precondition: nothing was read.
   [[nodiscard]] Result<void> keep();
-  // Precondition: keep() was called, and the end was reached.
+  // Precondition: keep() was called, and the end of a pipe was reached.
   [[nodiscard]] Result<void> rewind();
 
   // Exactly these bytes. Any thread may call it. Precondition: the file has a size().
