@@ -22,10 +22,10 @@ COPY_SECONDS_MAX = 900
 
 
 class Ledger(Paxledger):
-    """A cluster whose files release 0.3.0 can open too."""
+    """A cluster whose files release 0.3.0 can open too, unless it gets other settings."""
 
-    def __init__(self, folder: Path, programs: Path) -> None:
-        super().__init__(folder, 3, programs, "cluster_version: 3")
+    def __init__(self, folder: Path, programs: Path, settings: str = "cluster_version: 3") -> None:
+        super().__init__(folder, 3, programs, settings)
         self._file = folder / "cluster.yaml"
         self._configuration = self._file.read_text(encoding="utf-8")
 

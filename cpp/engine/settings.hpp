@@ -22,6 +22,7 @@ struct Settings {
   Version program_version = kFirstVersion;
   Version allowed_version{UINT32_MAX};  // it lets the cluster rise no higher
   Duration reconnect_time{0};           // within which a running peer connects after a start
+  std::uint64_t history_bytes_max = UINT64_MAX;  // the setting `history`, if it is a size
 
   // How long after a start a peer may be silent although it runs.
   [[nodiscard]] Duration peers_patience() const {

@@ -365,24 +365,32 @@ Result<kv::PastPage> Reader::list(const kv::PastQuery& query, kv::PastPlace from
   const auto is_full = [&] {
     return page.changes.size() >= query.count_max || bytes >= kPageBytesMax || has_read_enough();
   };
+  // A hole must not hide the newer changes. The page ends there, and the next one has the error.
+  const auto end_at = [&](const Error& error) -> Result<kv::PastPage> {
+    if (page.changes.empty() || error.code != ErrorCode::damaged) return error;
+    page.next = from;
+    return std::move(page);
+  };
   std::size_t parts = 0;
   for (; from.revision > after && may_search_after(parts) && !is_full(); ++parts) {
     const std::size_t part = part_of(from.revision);
-    ASSIGN_OR_RETURN(
-        found, search(part, query.range, {from, after}, query.count_max - page.changes.size()));
-    for (const Found& each : found) {
-      ASSIGN_OR_RETURN(change, describe(each.whole()));
-      bytes += each.key.size() + change.value.value_or(SharedBytes()).size() + change.user.size();
-      page.changes.push_back(std::move(change));
+    const auto found =
+        search(part, query.range, {from, after}, query.count_max - page.changes.size());
+    if (!found) return end_at(found.error());
+    for (const Found& each : *found) {
+      auto change = describe(each.whole());
+      if (!change) return end_at(change.error());
+      bytes += each.key.size() + change->value.value_or(SharedBytes()).size() + change->user.size();
+      page.changes.push_back(std::move(*change));
       from = {each.change.revision, each.key + '\0'};  // This is the place just after it.
       if (is_full()) break;
     }
     // If the page has room, this part had no more, so continue with the next older one.
     if (!is_full()) from = {std::max(store_.span(part).before, after), {}};
     // A change names the put that it replaced. For one key, jump there over all parts between.
-    if (!is_full() && query.range.is_one_key() && !found.empty() &&
-        found.back().change.previous != Revision(0)) {
-      from = {found.back().change.previous, {}};
+    if (!is_full() && query.range.is_one_key() && !found->empty() &&
+        found->back().change.previous != Revision(0)) {
+      from = {found->back().change.previous, {}};
     }
   }
   // The listing is complete once it has reached `query.after`. If the floor stopped it earlier,

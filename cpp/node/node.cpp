@@ -167,6 +167,7 @@ void Node::start_replica(NodeStorage::Opened opened) {
                             .program_version = kv::kVersionMax,
                             .reconnect_time = kReconnectTime};
   if (configuration_.cluster_version) settings.allowed_version = *configuration_.cluster_version;
+  settings.history_bytes_max = configuration_.history.bytes_max.value_or(UINT64_MAX);
   const bool founds = !identity.founders.empty() && opened.recovered.applied.height() == Height(0);
   ++replicas_started_;
   replica_.emplace(founds ? paxos::Membership(identity.founders)

@@ -34,6 +34,33 @@ Height Context::first_to_keep() const {
   return std::max({situation.mark.first, pruned_below, first_by_policy_});
 }
 
+Height Context::first_needed() const {
+  const Height kept = first_to_keep();
+  if (must_free_space()) return kept;
+  // A node that copies its history begins with a high base, and writes a lower one afterwards.
+  const Height served = history.base_height().next();
+  const bool may_fill_hole = std::ranges::any_of(status.holes, [](const Hole& hole) {
+    return hole.state == Hole::State::filling || hole.state == Hole::State::waiting;
+  });
+  const bool awaits_lower_base = served > kept && blocks.first() > kept && may_fill_hole;
+  return awaits_lower_base ? Height(1) : std::min(kept, served);
+}
+
+bool Context::must_free_space() const {
+  return situation.is_disk_full || (base_error && base_error->code == ErrorCode::disk_full);
+}
+
+void Context::apply_policy() {
+  first_by_policy_ = blocks.first_by_policy(situation.wall);
+  const storage::BlockStoreOptions& settings = blocks.options();
+  if (!settings.history.bytes_max) return;
+  // The two snapshots hold back at most this much, and only whole files go.
+  const std::uint64_t usual = std::max(*settings.history.bytes_max, 3 * options.checkpoint_bytes);
+  const std::uint64_t extra = situation.data_bytes / 3 * 2 + settings.file_bytes;
+  const std::uint64_t bytes = blocks.extent().bytes;
+  is_pruning_late_ = bytes > usual && bytes - usual > extra;
+}
+
 bool Context::is_urgent() const {
   // The next snapshot and the next base must fit.
   const std::uint64_t room = options.reserve_bytes + 2 * situation.data_bytes;
@@ -43,7 +70,8 @@ bool Context::is_urgent() const {
   const bool has_loss = snapshot_wanted_above && status.snapshot_error.empty();
   // Neither a start nor a peer could use a snapshot whose next block is pruned.
   const bool lacks_snapshot = has_loss || snapshots.newest().next() < blocks.first();
-  return lacks_room || is_asked_to_prune || lacks_snapshot || situation.is_catching_up;
+  return lacks_room || is_asked_to_prune || is_pruning_late_ || lacks_snapshot ||
+         situation.is_catching_up;
 }
 
 void Context::run_chores() {

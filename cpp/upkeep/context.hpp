@@ -62,8 +62,14 @@ class Context {
 
   // The first block that the node should keep, by the prune mark and its setting `history`.
   [[nodiscard]] Height first_to_keep() const;
+  // It is lower while a base that is still to be written may need older blocks, or their index.
+  [[nodiscard]] Height first_needed() const;
+  // Tells whether the disk is too full to wait for a base.
+  [[nodiscard]] bool must_free_space() const;
   // Call it when the time or the block files have changed.
-  void apply_policy() { first_by_policy_ = blocks.first_by_policy(situation.wall); }
+  void apply_policy();
+  // Tells whether the block files come close to their bound (docs/decisions/0091).
+  [[nodiscard]] bool is_pruning_late() const { return is_pruning_late_; }
   // Tells whether the disk, an operator or a peer cannot wait for paced chores.
   [[nodiscard]] bool is_urgent() const;
 
@@ -133,6 +139,7 @@ class Context {
   std::vector<std::coroutine_handle<>> waiting_;
   bool has_news_ = false;
   Height first_by_policy_{1};
+  bool is_pruning_late_ = false;
   std::shared_ptr<history::OpenBlocks> open_blocks_ = std::make_shared<history::OpenBlocks>();
 };
 

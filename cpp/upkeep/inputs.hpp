@@ -27,6 +27,7 @@ struct Options {
   std::size_t snapshot_piece_bytes = storage::kSnapshotPieceBytes;
   std::uint64_t compressed_piece_bytes = storage::kCompressedPieceBytes;
   std::uint64_t reserve_bytes = 0;     // A copy of the history leaves so much of the disk free.
+  std::uint64_t checkpoint_bytes = 0;  // as in Limits
   std::uint64_t first_request_id = 1;  // It must differ from start to start.
   Status::Counters counters;           // They go on from here after a node has reopened its files.
 };

@@ -12,6 +12,7 @@
 #include "upkeep/holes/mender.hpp"
 #include "upkeep/peers/answerer.hpp"
 #include "upkeep/reporter.hpp"
+#include "upkeep/safety.hpp"
 
 namespace paxledger::upkeep {
 
@@ -109,6 +110,18 @@ Upkeep::~Upkeep() = default;
 
 const history::Store& Upkeep::history() const {
   return chores_->context.history;
+}
+
+void Upkeep::check_invariants() const {
+  const Context& context = chores_->context;
+  if (context.blocks.failure() != nullptr) return;  // Only the next start can tell what counts.
+  context.history.check_invariants();
+  invariant(context.pruned_below <= context.blocks.first(), "pruned blocks are not copied again");
+  invariant(context.status.holes.size() <= Status::kHolesMax, "the list of holes is bounded");
+  for (const Hole& hole : context.status.holes) {
+    invariant(hole.first > Height(0) && hole.first <= hole.last, "a hole has a block");
+  }
+  assert_are_safe(context, find_needs(context, chores_->peers));
 }
 
 // --- inputs --------------------------------------------------------------------------------------

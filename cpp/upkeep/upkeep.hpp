@@ -24,7 +24,7 @@ namespace paxledger::upkeep {
 // Guarantees:
 //  1. Only pruning removes a block that can be read. A repair syncs the replacement first.
 //  2. A fetched block is stored only if its chain ends at a hash that the node trusts.
-//  3. Nothing below a prune mark is fetched or stored.
+//  3. Of the blocks below a prune mark, it stores only the values that the base needs.
 //  4. A read that meets a hole fails with `repairing`, never with `pruned`.
 // All calls come from the one thread that uses the block store.
 class Upkeep {
@@ -32,6 +32,9 @@ class Upkeep {
   // Precondition: `history` ends with the last block of the store (upkeep/history_recovery.hpp).
   Upkeep(Host& host, Stores stores, history::Store history, Options options);
   ~Upkeep();
+
+  // Tests call this after each step. It reads no file.
+  void check_invariants() const;
 
   // --- inputs
   // Call it at the start, after each SnapshotsChanged, and at least once in Options::tick.

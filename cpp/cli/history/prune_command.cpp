@@ -105,8 +105,9 @@ bool has_old_hole(const NodeReport& node, std::string_view state, Height first) 
   });
 }
 
-// The history that stays needs old values from the blocks that go, and nodes fetch no such block
-// once the prune is logged. So one node must have them all. Freeing a full disk comes first.
+// The history that stays needs old values from the blocks that go, and nodes before 0.5.0 fetch no
+// such block once the prune is logged. So one node must have them all. Freeing a full disk comes
+// first.
 Result<void> await_whole_node(Connection& connection, Height first, Clock::time_point until) {
   const auto is_filling = [first](const NodeReport& node) {
     return has_old_hole(node, "filling", first);

@@ -98,6 +98,7 @@ upkeep::Options upkeep_options(const config::Configuration& configuration, NodeI
   return {.archive = {configuration.archive_directory(self).string(), archive_disk},
           .scrub_interval = configuration.history.scrub_interval,
           .reserve_bytes = 2 * configuration.service.log_segment_bytes,
+          .checkpoint_bytes = configuration.limits.checkpoint_bytes,
           .first_request_id = random_number() >> 1,
           .counters = counters};
 }

@@ -4,6 +4,7 @@
 #include "storage/blocks/pruning.hpp"
 #include "storage/disk/height_files.hpp"
 #include "storage/recovery/quarantine.hpp"
+#include "upkeep/safety.hpp"
 
 namespace paxledger::upkeep {
 namespace {
@@ -129,19 +130,23 @@ Result<void> Pruner::give_up_blocks(Height through) {
   context_.first_wanted = wanted > blocks.first() ? wanted : Height(0);
 
   // Freeing space comes first. The next base has what is still current, and what peers have.
-  const bool lacks_room =
-      situation.is_disk_full ||
-      (context_.base_error && context_.base_error->code == ErrorCode::disk_full);
+  const bool lacks_room = context_.must_free_space();
   if (!lacks_room) through = std::min(through, context_.history.base_height());
+  assert_may_prune(context_, blocks.first_after_pruning(through, situation.wall, unwanted_below));
   RETURN_IF_ERROR(blocks.prune(through, situation.wall, unwanted_below));
   // The index may reach below the blocks while those are copied back.
-  RETURN_IF_ERROR(context_.history.prune(std::min(blocks.first(), context_.first_to_keep())));
+  const Height first_indexed = std::min(blocks.first(), context_.first_needed());
+  assert_may_prune_index(context_, first_indexed);
+  RETURN_IF_ERROR(context_.history.prune(first_indexed));
   if (!is_asked()) return {};
 
   if (blocks.first() < marked) {
     if (marked > through.next()) return {};
+    assert_may_prune(context_, marked);
     RETURN_IF_ERROR(blocks.cut(marked));
   }
+  if (context_.history.first() < marked && context_.first_needed() < marked) return {};
+  assert_may_prune_index(context_, marked);
   return context_.history.cut(std::max(marked, Height(1)));
 }
 
@@ -151,6 +156,7 @@ Result<bool> Pruner::is_erased(const kv::PruneMark& mark) const {
       context_.writes_base || !context_.has_surveyed_detached) {
     return false;
   }
+  if (context_.history.first() < mark.first) return false;
   const auto& detached = context_.detached.entries();
   if (!detached.empty() && detached.front().file.first < mark.first) return false;
   ASSIGN_OR_RETURN(has_new_snapshots, has_none_below(context_.disk, context_.paths.snapshots(),
@@ -165,6 +171,7 @@ Task<> Pruner::finish(const kv::PruneMark& mark) {
   CO_ASSIGN_OR_RETURN(is_ready, is_erased(mark));
   if (!is_ready || !context_.host.renew_log(mark.asked_at)) co_return {};
 
+  invariant(context_.blocks.first() >= mark.first, "only a finished prune empties the quarantine");
   const auto clean_up = [&]() -> Result<void> {
     storage::Disk& disk = context_.disk;
     const storage::DirectoryPaths& paths = context_.paths;

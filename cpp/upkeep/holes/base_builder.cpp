@@ -6,6 +6,8 @@
 #include "base/try.hpp"
 #include "history/base_source.hpp"
 #include "storage/disk/height_files.hpp"
+#include "upkeep/holes/value_rescue.hpp"
+#include "upkeep/safety.hpp"
 
 namespace paxledger::upkeep {
 namespace {
@@ -20,6 +22,7 @@ class BaseBuilder {
         source_(height),
         writer_(context.disk, history_.directory(), height),
         nodes_(peers.reachable()),
+        rescue_(context, peers),
         pacer_(context.host, context.pace, Lane::repair) {}
 
   [[nodiscard]] Duration waited() const { return pacer_.waited(); }
@@ -34,6 +37,7 @@ class BaseBuilder {
     CO_RETURN_IF_ERROR(history_.use_base(height_));
     storage::Pace pace;
     if (may_wait()) pace = [this] { return pacer_.step(storage::kSnapshotPieceBytes); };
+    assert_may_remove_other_bases(context_, height_);
     const auto remove = [&] { return remove_other_bases(pace); };
     CO_RETURN_IF_ERROR(co_await context_.run(Lane::repair, remove));
     CO_RETURN_IF_ERROR(history_.set_base_doubts(doubts_));
@@ -148,7 +152,7 @@ class BaseBuilder {
     for (std::size_t index = 0; index < count; ++index) {
       Votes votes;
       for (auto& [node, answer] : answers) votes.emplace(node, std::move(answer.values[index]));
-      settle(items[places[index]], votes);
+      CO_RETURN_IF_ERROR(co_await settle(items[places[index]], votes));
     }
     const Duration pause = context_.repair_pause(began);
     if (pause > Duration(0)) co_await context_.rest(Lane::repair, pause);
@@ -176,7 +180,36 @@ class BaseBuilder {
     return one.lease == other.lease && one.bytes == other.bytes;
   }
 
-  void settle(Item& item, const Votes& votes) {
+  Task<> settle(Item& item, const Votes& votes) {
+    const bool is_disputed = count_votes(item, votes);
+    if (!item.entry.empty()) co_return {};
+
+    const Revision revision = item.key.second.previous;
+    CO_ASSIGN_OR_RETURN(rescued, co_await rescue_.find(item.key.first, revision));
+    if (has_value(rescued)) {
+      set_value(item, rescued);
+      if (rescued.state == State::unconfirmed) doubts_.unconfirmed.insert(revision);
+      co_return {};
+    }
+    const bool has_missed_peer = votes.size() < peers_.all().size() || rescue_.has_missed_answer();
+    if (has_missed_peer) CO_RETURN_IF_ERROR(refuse_if_part_would_go(revision));
+    if (is_disputed || has_missed_peer) doubts_.is_incomplete = true;
+    note_lack(item, votes);
+    co_return {};
+  }
+
+  // A higher base lets the node remove its old files. If they have the block or the index of this
+  // value, a silent peer may have the other part, and the removal would lose the value.
+  Result<void> refuse_if_part_would_go(Revision revision) {
+    if (height_ <= history_.base_height()) return {};
+    ASSIGN_OR_RETURN(holds_part, rescue_.holds_part(revision));
+    if (!holds_part) return {};
+    return Error{ErrorCode::repairing, "the value of revision " + std::to_string(revision.value()) +
+                                           " needs a node that does not answer"};
+  }
+
+  // Takes the value on which the peers agree, if there is one. Returns whether they disagree.
+  bool count_votes(Item& item, const Votes& votes) {
     const OldValues::Value* any = nullptr;
     const OldValues::Value* of_majority = nullptr;
     bool is_disputed = false;
@@ -198,10 +231,13 @@ class BaseBuilder {
                               (of_majority ? "the majority" : "another node"));
     }
 
-    if (of_majority != nullptr) return set_value(item, *of_majority);
+    if (of_majority != nullptr) {
+      set_value(item, *of_majority);
+      return is_disputed;
+    }
     if (item.entry.empty() && any != nullptr && !is_disputed) set_value(item, *any);
-    if (item.entry.empty()) return note_lack(item, votes, is_disputed);
-    doubts_.unconfirmed.insert(revision);
+    if (!item.entry.empty()) doubts_.unconfirmed.insert(revision);
+    return is_disputed;
   }
 
   static void set_value(Item& item, const OldValues::Value& value) {
@@ -213,12 +249,11 @@ class BaseBuilder {
 
   // Without a sign of damage, a value that no node has was pruned: on a full disk, or by a release
   // that kept no base.
-  void note_lack(const Item& item, const Votes& votes, bool is_disputed) {
+  void note_lack(const Item& item, const Votes& votes) {
     const auto is_said = [&votes](State state) {
       return std::ranges::any_of(votes,
                                  [state](const auto& each) { return each.second.state == state; });
     };
-    if (is_disputed || votes.size() < peers_.all().size()) doubts_.is_incomplete = true;
     const bool has_damage = item.is_in_hole || history_.is_base_damaged() ||
                             history_.base_doubts().has_lost_values || is_said(State::in_hole);
     if (has_damage && !is_said(State::pruned)) doubts_.has_lost_values = true;
@@ -245,6 +280,7 @@ class BaseBuilder {
   history::BaseWriter writer_;
   history::BaseDoubts doubts_;  // of the new base
   std::vector<NodeId> nodes_;   // that still answer
+  ValueRescue rescue_;
   std::optional<history::State> state_;
   Instant state_time_;
   Pacer pacer_;

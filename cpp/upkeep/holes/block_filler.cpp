@@ -7,6 +7,7 @@
 #include "base/try.hpp"
 #include "storage/blocks/file_replacement.hpp"
 #include "storage/recovery/quarantine.hpp"
+#include "upkeep/safety.hpp"
 
 namespace paxledger::upkeep {
 namespace {
@@ -251,6 +252,8 @@ class BlockFiller {
   Result<void> install(const std::string& temporary, HeightRange heights) {
     ASSIGN_OR_RETURN(is_wanted, is_still_wanted(heights));
     if (!is_wanted) return {};
+    invariant(context_.is_changing_old_files, "a copy and a pruning take turns");
+    assert_may_store(context_, heights);
     RETURN_IF_ERROR(blocks_.install(temporary, heights));
     context_.apply_policy();
     context_.close_blocks();

@@ -6,6 +6,7 @@
 #include "ledger/block.hpp"
 #include "storage/blocks/block_file.hpp"
 #include "storage/recovery/quarantine.hpp"
+#include "upkeep/safety.hpp"
 
 namespace paxledger::upkeep {
 namespace {
@@ -36,7 +37,7 @@ bool is_needed(Context& context, const storage::BlockFile& file) {
 
   const bool is_known = file.indexed && !(file.damage && file.damage->has_bad_sector);
   return std::ranges::any_of(lacking, [&](HeightRange range) {
-    range = range.from(std::max(context.first_to_keep(), file.first));
+    range = range.from(std::max(context.first_needed(), file.first));
     return !(is_known ? file.last_run_in(range) : range).empty();
   });
 }
@@ -74,7 +75,9 @@ void release_unneeded(Context& context) {
     if (file.indexed && (!inspect_copies(context, file) || is_needed(context, file))) continue;
     if (!file.indexed && (context.situation.is_catching_up || !context.status.holes.empty()))
       continue;
-    if (!context.detached.release(index, is_evidence(context, file))) return;
+    const bool keeps_it = is_evidence(context, file);
+    if (!keeps_it) assert_may_delete_detached(context, file);
+    if (!context.detached.release(index, keeps_it)) return;
   }
 }
 

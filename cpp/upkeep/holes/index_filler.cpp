@@ -9,6 +9,7 @@
 #include "ledger/sha256.hpp"
 #include "storage/disk/height_files.hpp"
 #include "storage/recovery/quarantine.hpp"
+#include "upkeep/safety.hpp"
 
 namespace paxledger::upkeep {
 namespace {
@@ -20,12 +21,15 @@ Result<void> install_index(Context& context, const Need& need, const history::Ta
   const HeightRange heights = table.span().heights();
   if (heights.first < std::max(context.blocks.first(), context.situation.mark.first)) return {};
 
+  invariant(is_confirmed || need.cause != Need::Cause::confirmation,
+            "an unconfirmed copy replaces no segment that can be read");
   if (need.cause == Need::Cause::damage) {
     // Keep the damaged file as evidence, if there is one and there is room.
     const std::string name = storage::height_name(heights.first, history::kSegmentSuffix);
     (void)storage::copy_to_quarantine(context.disk, history.directory(), name,
                                       context.paths.quarantine());
   }
+  assert_may_store(context, heights);
   RETURN_IF_ERROR(history.install(table, is_confirmed));
   context.close_blocks();
   if (need.cause == Need::Cause::damage && heights.first == need.heights.first) {
@@ -94,13 +98,16 @@ bool matches_block(const history::Table& table, const history::BlockSummary& sum
 
 class IndexFetcher {
  public:
-  IndexFetcher(Context& context, Peers& peers, const Need& need)
-      : context_(context), peers_(peers), need_(need), heights_(need.heights) {}
+  IndexFetcher(Context& context, Peers& peers, HeightRange heights, bool needs_majority)
+      : context_(context), peers_(peers), needs_majority_(needs_majority), heights_(heights) {}
 
-  Task<Outcome> run() {
+  Task<FetchedIndex> run() {
     CO_ASSIGN_OR_RETURN(offers, co_await agree_on_heights());
-    if (offers.empty())
-      co_return answered_ == peers_.all().size() ? Outcome::lost : Outcome::waiting;
+    if (offers.empty()) {
+      FetchedIndex nothing;
+      if (answered_ == peers_.all().size()) nothing.failure = Outcome::lost;
+      co_return nothing;
+    }
 
     std::map<std::string, Version> versions;
     for (const auto& [node, offer] : offers) {
@@ -115,12 +122,9 @@ class IndexFetcher {
         if (offer.digest != digest) accuse(node, "differs from that of the majority");
       }
       CO_ASSIGN_OR_RETURN(table, co_await download(version));
-      if (!table) co_return Outcome::waiting;
-      CO_RETURN_IF_ERROR(install_index(context_, need_, *table, true));
-      co_return Outcome::progress;
+      co_return FetchedIndex{std::move(table), true};
     }
-    if (need_.cause == Need::Cause::confirmation && versions.size() == 1)
-      co_return Outcome::waiting;
+    if (needs_majority_ && versions.size() == 1) co_return FetchedIndex();
     co_return co_await take_from_minority(versions);
   }
 
@@ -170,13 +174,13 @@ class IndexFetcher {
   }
 
   // Without a majority, only the blocks can refute a version.
-  Task<Outcome> take_from_minority(const std::map<std::string, Version>& versions) {
+  Task<FetchedIndex> take_from_minority(const std::map<std::string, Version>& versions) {
     std::optional<history::Table> chosen;
     std::vector<NodeId> holders;
     bool is_disputed = false;
     for (const auto& [digest, version] : versions) {
       CO_ASSIGN_OR_RETURN(table, co_await download(version));
-      if (!table && !is_refuted_) co_return Outcome::waiting;
+      if (!table && !is_refuted_) co_return FetchedIndex();
       if (!table) continue;
       CO_ASSIGN_OR_RETURN(matches, co_await matches_blocks(*table));
       if (!matches) {
@@ -191,10 +195,8 @@ class IndexFetcher {
       for (const NodeId node : holders)
         accuse(node, "differs from another one, and no majority decides");
     }
-    if (!chosen || is_disputed || need_.cause == Need::Cause::confirmation)
-      co_return Outcome::waiting;
-    CO_RETURN_IF_ERROR(install_index(context_, need_, *chosen, false));
-    co_return Outcome::progress;
+    if (is_disputed || needs_majority_) co_return FetchedIndex();
+    co_return FetchedIndex{std::move(chosen), false};
   }
 
   Task<bool> matches_blocks(const history::Table& table) {
@@ -267,7 +269,7 @@ class IndexFetcher {
 
   Context& context_;
   Peers& peers_;
-  const Need& need_;
+  bool needs_majority_;
   HeightRange heights_;       // of the segment that is fetched
   std::size_t answered_ = 0;  // peers, at the last question to all
   bool is_refuted_ = false;   // All holders in the last download() sent wrong bytes.
@@ -296,7 +298,15 @@ Task<Outcome> derive_index(Context& context, const Need& need) {
 }
 
 Task<Outcome> fetch_index(Context& context, Peers& peers, const Need& need) {
-  IndexFetcher fetcher(context, peers, need);
+  IndexFetcher fetcher(context, peers, need.heights, need.cause == Need::Cause::confirmation);
+  CO_ASSIGN_OR_RETURN(fetched, co_await fetcher.run());
+  if (!fetched.table) co_return fetched.failure;
+  CO_RETURN_IF_ERROR(install_index(context, need, *fetched.table, fetched.is_confirmed));
+  co_return Outcome::progress;
+}
+
+Task<FetchedIndex> download_index(Context& context, Peers& peers, HeightRange heights) {
+  IndexFetcher fetcher(context, peers, heights, /*needs_majority=*/false);
   co_return co_await fetcher.run();
 }
 

@@ -15,4 +15,13 @@ Task<Outcome> derive_index(Context& context, const Need& need);
 // Fetches at most one segment. Errors: io, disk_full; unverified.
 Task<Outcome> fetch_index(Context& context, Peers& peers, const Need& need);
 
+struct FetchedIndex {
+  std::optional<history::Table> table;
+  bool is_confirmed = false;
+  Outcome failure = Outcome::waiting;  // It tells why there is no table.
+};
+// Gets the highest blocks of the range that peers have in one segment, and stores nothing.
+// Errors: io.
+Task<FetchedIndex> download_index(Context& context, Peers& peers, HeightRange heights);
+
 }  // namespace paxledger::upkeep

@@ -6,6 +6,7 @@
 #include "upkeep/holes/base_builder.hpp"
 #include "upkeep/holes/block_filler.hpp"
 #include "upkeep/holes/index_filler.hpp"
+#include "upkeep/safety.hpp"
 
 namespace paxledger::upkeep {
 namespace {
@@ -69,6 +70,7 @@ Task<Outcome> Mender::attempt(const Need& need) {
 
 std::optional<Need> Mender::next_need() {
   const std::vector<Need> needs = find_needs(context_, peers_);
+  assert_are_safe(context_, needs);
   log_news(needs);
   std::set<Key> keys;
   for (const Need& need : needs) keys.emplace(need.part, need.heights);
@@ -105,7 +107,7 @@ bool Mender::is_due(const Need& need) const {
   const Instant now = context_.host.now();
   if (need.part == Hole::Part::base && situation.is_disk_full) return false;
   if (need.cause == Need::Cause::pruning) {
-    if (now < next_base_at_) return false;
+    if (now < next_base_at_ && !context_.is_pruning_late()) return false;
   } else if (situation.is_catching_up && !need.damage.is_flawed) {
     return false;  // Voting comes first, and the node may not know the last prune mark yet.
   }

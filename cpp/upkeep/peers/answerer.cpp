@@ -41,19 +41,21 @@ void Answerer::drop_unused() {
   std::erase_if(offers_, [now](const auto& each) { return each.second.expires < now; });
 }
 
+// Blocks and the index are given also below the prune mark, since the base of a peer may need them.
 Result<Message> Answerer::blocks(const AskBlocks& question) {
-  const HeightRange heights = question.heights.from(context_.situation.mark.first);
+  const HeightRange heights = question.heights;
   const std::size_t bytes_max = std::min(question.bytes_max, context_.options.message_bytes);
   ASSIGN_OR_RETURN(run, context_.blocks.read_last(heights, bytes_max));
   storage::BlockRun higher =
       context_.detached.read_last(heights.from(run.heights().last.next()), bytes_max);
   if (!higher.blocks.empty()) run = std::move(higher);
+  if (run.blocks.empty() && !context_.has_surveyed_detached) return Message(Unable());
   return Message(OldBlocks{run.first, std::move(run.blocks)});
 }
 
 Result<Answerer::Offer> Answerer::make_offer(HeightRange heights) {
   history::Store& history = context_.history;
-  heights = heights.within({history.first(), history.last()}).from(context_.situation.mark.first);
+  heights = heights.within({history.first(), history.last()});
   while (!heights.empty()) {
     const std::size_t part = history.part_at(heights.last);
     const HeightRange own = heights.within(history.span(part).heights());

@@ -148,6 +148,29 @@ TEST(Repair, AHoleInTheBaseDoesNotHideThatOlderChangesArePruned) {
   EXPECT_EQ(node.past(Height(5)).error().code, ErrorCode::pruned);
 }
 
+TEST(Repair, AHoleDoesNotHideTheNewerChangesOfAListing) {
+  SmallCluster cluster;
+  SmallNode& node = cluster.nodes[0];
+  for (std::uint64_t height = 1; height <= 40; ++height) node.damage_block(height);
+  const Revision newest = cluster.ledger.state.store().revision();
+  kv::PastQuery query{.count_max = 1000};
+  std::optional<kv::PastPage> page;
+  const auto list = [&](history::Reader& reader) -> Result<void> {
+    ASSIGN_OR_RETURN(answer, reader.answer(query, {newest}));
+    page = std::move(answer);
+    return {};
+  };
+  Result<void> listed;
+  Height oldest = Surroundings::kHeight;
+  while ((listed = node.upkeep->read_history(newest, list))) {
+    if (!page->changes.empty()) oldest = page->changes.back().height;
+    ASSERT_TRUE(page->next);
+    query.from = page->next;
+  }
+  EXPECT_EQ(listed.error().code, ErrorCode::repairing);
+  EXPECT_EQ(cluster.ledger.revisions[oldest.value() - 1], cluster.ledger.revisions[40]);
+}
+
 TEST(Repair, KeepsDetachedBlocksThatContinueTheChain) {
   SmallCluster cluster;
   SmallNode& node = cluster.nodes[0];

@@ -247,6 +247,7 @@ class SmallCluster : public Surroundings {
       node.jobs.pop_front();
       job.work();
       job.done();
+      if (node.runs()) node.upkeep->check_invariants();
       has_worked = true;
     }
     return has_worked;

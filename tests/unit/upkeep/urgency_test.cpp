@@ -47,6 +47,19 @@ TEST_F(UpkeepUrgency, LastsUntilAnOperatorsPruneIsDone) {
   EXPECT_FALSE(context_->is_urgent());
 }
 
+TEST_F(UpkeepUrgency, BeginsWhenTheBlocksPassTheRetentionByAFileAndTwoThirdsOfTheData) {
+  node_.policy.bytes_max =
+      node_.blocks().extent().bytes - node_.blocks().options().file_bytes - 200;
+  context_.reset();
+  node_.start();
+  SetUp();
+  context_->apply_policy();
+  EXPECT_FALSE(context_->is_urgent());
+  context_->situation.data_bytes -= 3;
+  context_->apply_policy();
+  EXPECT_TRUE(context_->is_urgent());
+}
+
 TEST_F(UpkeepUrgency, FollowsALostSnapshotButNotOneThatFailed) {
   context_->snapshot_wanted_above = Surroundings::kHeight;
   EXPECT_TRUE(context_->is_urgent());
