@@ -82,10 +82,10 @@ TEST(PrunedHistory, IsMissedByTheCheckerWhenNoDiskHasAPart) {
   KeptHistory play;
   std::vector<Inventory> disks = play.world().inventories();
   for (Inventory& disk : disks) {
-    EXPECT_EQ(find_lost_part(disks, KeptHistory::kFirst, {}), "");
+    EXPECT_TRUE(find_lost_parts(disks, KeptHistory::kFirst, {}).empty());
     disk.blocks.erase(Height(30));
   }
-  EXPECT_EQ(find_lost_part(disks, KeptHistory::kFirst, {}), "block 30");
+  EXPECT_EQ(find_lost_parts(disks, KeptHistory::kFirst, {}).at(0).text(), "block 30");
 }
 
 }  // namespace

@@ -192,6 +192,8 @@ std::string text_of(const sim::RunResult& result, const std::string& replay) {
       "trace hash {:016x}\n",
       to_string(result.verdict), result.profile, seconds_of(result.simulated), result.height,
       result.answered, result.faults, result.elections, result.trace_hash);
+  if (!result.excuses.empty())
+    text += fmt::format("excused: {}\n", fmt::join(result.excuses, ", "));
   if (!result.passed()) text += fmt::format("\n{}\n\nreplay: {}\n", result.failure, replay);
   return text;
 }
@@ -272,6 +274,7 @@ class Summary {
     slowest_ = std::max(slowest_, result.recovery_election_timeouts);
     // The sum does not depend on the order in which processes end.
     hash_ += result.trace_hash;
+    for (const std::string& excuse : result.excuses) excuses_[excuse] += 1;
     if (!result.passed()) failures_.emplace(seed, result);
     show_progress(seeds_ == range_.count());
   }
@@ -299,14 +302,15 @@ class Summary {
                           result.failure.substr(0, result.failure.find('\n')), result.profile,
                           replay_command(arguments, seed));
     }
-    return text + fmt::format(
-                      "{} of {} seeds passed, {} failed\n"
-                      "{:.0f} simulated seconds in {:.1f} s; {} blocks, {} answers, {} faults, {} "
-                      "elections\n"
-                      "slowest recovery: {:.1f} election timeouts; sum of trace hashes {:016x}\n",
-                      seeds_ - failures_.size(), range_.count(), failures_.size(),
-                      seconds_of(simulated_), elapsed(), height_, answered_, faults_, elections_,
-                      slowest_, hash_);
+    return text +
+           fmt::format(
+               "{} of {} seeds passed, {} failed\n"
+               "{:.0f} simulated seconds in {:.1f} s; {} blocks, {} answers, {} faults, {} "
+               "elections\n"
+               "slowest recovery: {:.1f} election timeouts; sum of trace hashes {:016x}\n",
+               seeds_ - failures_.size(), range_.count(), failures_.size(), seconds_of(simulated_),
+               elapsed(), height_, answered_, faults_, elections_, slowest_, hash_) +
+           excuses_text();
   }
 
   [[nodiscard]] Json json(const SimArguments& arguments) const {
@@ -328,12 +332,21 @@ class Summary {
             {"elections", elections_},
             {"slowest_recovery_election_timeouts", slowest_},
             {"trace_hash_sum", fmt::format("{:016x}", hash_)},
+            {"excuses", excuses_},
             {"failures", std::move(failures)}};
   }
 
  private:
   [[nodiscard]] double elapsed() const {
     return std::max(std::chrono::duration<double>(steady_clock::now() - began_).count(), 1e-3);
+  }
+
+  [[nodiscard]] std::string excuses_text() const {
+    std::vector<std::string> counts;
+    counts.reserve(excuses_.size());
+    for (const auto& [name, seeds] : excuses_) counts.push_back(fmt::format("{} {}", name, seeds));
+    if (counts.empty()) return "no seed used an excuse\n";
+    return fmt::format("seeds that used an excuse: {}\n", fmt::join(counts, ", "));
   }
 
   void show_progress(bool last) {
@@ -355,6 +368,7 @@ class Summary {
   std::uint64_t elections_ = 0;
   double slowest_ = 0;
   std::uint64_t hash_ = 0;
+  std::map<std::string, std::uint64_t> excuses_;  // It counts the seeds that have used each.
   std::map<std::uint64_t, sim::RunResult> failures_;
 };
 

@@ -107,7 +107,8 @@ client::Async<void> read_a_key(Program& program) {
   const auto get = [&](const auto& done) { program.client().get(key, mode, {}, done); };
   const client::Outcome outcome = co_await program.call(get);
   check_deadline(program, begun);
-  if (!program.record("get", outcome) && outcome.code != ErrorCode::not_found) co_return;
+  const bool is_found = program.record_past("get", outcome.error(), Revision(model.revision()));
+  if (!is_found && outcome.code != ErrorCode::not_found) co_return;
 
   for (const Model::Change& change : std::span(model.changes()).subspan(changes_before)) {
     if (change.key == key)

@@ -15,7 +15,7 @@ client::Async<void> scan_at(Program& program, Revision revision) {
                  {}, done);
   };
   const auto scanned = co_await program.call<Result<client::Scanned>>(scan);
-  if (!program.record("old scan", scanned)) co_return;
+  if (!program.record_past("old scan", scanned, revision)) co_return;
 
   Model::State found;
   const auto drained = scanned->pages->drain([&found](const kv::ScanItem& item) {
@@ -36,7 +36,8 @@ client::Async<void> get_at(Program& program, const std::string& key, Revision re
     client::read_key(program.client(), {.key = key, .moment = {revision, {}}}, {}, done);
   };
   const client::Outcome outcome = co_await program.call(get);
-  if (!program.record("old get", outcome) && outcome.code != ErrorCode::not_found) co_return;
+  const bool is_found = program.record_past("old get", outcome.error(), revision);
+  if (!is_found && outcome.code != ErrorCode::not_found) co_return;
 
   const auto expected = value_in(program.model().state_at(revision.value()), key);
   if (outcome.ok() ? expected != outcome.value.view() : expected.has_value()) {
@@ -56,7 +57,9 @@ client::Async<void> list_history(Program& program, const std::string& key, Revis
   const auto ask = [&](const auto& done) { program.client().history(query, {}, done); };
   while (query.from) {
     const auto reply = co_await program.call<Result<wire::HistoryReply>>(ask);
-    if (!program.record("history", reply)) co_return;
+    // After the oldest change, only the whole history shows that there was none before it.
+    const Revision oldest(expected.empty() ? 0 : expected.back().revision - 1);
+    if (!program.record_past("history", reply, oldest)) co_return;
     for (const kv::PastChange& change : reply->page.changes) {
       if (expected.empty() || expected.back().revision != change.revision.value()) {
         co_return program.report("past: the history of " + key +

@@ -41,6 +41,14 @@ client::UndoQuery draw_undo_query(Program& program) {
   return query;
 }
 
+Revision before_last_change(const Model& model, const std::string& key) {
+  Revision before;
+  for (const Model::Change& change : model.changes()) {
+    if (change.key == key) before = Revision(change.revision - 1);
+  }
+  return before;
+}
+
 OldValues values_to_restore(const Model& model, const client::UndoQuery& query,
                             const client::Undo& undo) {
   const Revision since = query.since ? *query.since->revision : undo.since;
@@ -126,9 +134,11 @@ client::Async<void> change_or_undo(Program& program) {
   }
   const Model& model = program.model();
   const client::UndoQuery query = draw_undo_query(program);
+  const Revision oldest =
+      query.since ? *query.since->revision : before_last_change(model, *query.key);
   const auto plan = [&](const auto& done) { client::plan_undo(program.client(), query, {}, done); };
   const auto planned = co_await program.call<Result<std::shared_ptr<const client::Undo>>>(plan);
-  if (!program.record("plan an undo", planned)) co_return;
+  if (!program.record_past("plan an undo", planned, oldest)) co_return;
   const client::Undo& undo = **planned;
   const OldValues wanted = values_to_restore(model, query, undo);
   if (planned_values(undo) != wanted) {

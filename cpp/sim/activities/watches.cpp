@@ -70,7 +70,7 @@ bool take_changes(Program& program, client::Watch& watch, ExpectedChanges& expec
     }
     const auto taken = watch.take(program.prng().chance(1, 2));
     if (taken && taken->empty()) return true;
-    if (!program.record("watched change", taken)) {
+    if (!program.record_past("watched change", taken, watch.through().value_or(Revision(0)))) {
       if (taken.error().code != ErrorCode::pruned) program.report("watch: an outage ends it");
       return false;
     }
@@ -92,9 +92,10 @@ client::Async<void> follow_a_watch(Program& program) {
   if (!query.initial && program.prng().chance(2, 3)) query.after = program.draw_revision();
   const auto watch =
       std::make_shared<client::Watch>(program.client(), query, client::CallOptions());
+  const Revision oldest = query.after.value_or(Revision(program.model().revision()));
   const auto start = [&](const auto& done) { watch->start(done); };
   const client::Outcome started = co_await program.call(start);
-  if (!program.record("watch", started)) co_return;
+  if (!program.record_past("watch", started.error(), oldest)) co_return;
 
   const Revision begin = query.initial ? take_present_keys(program, *watch) : *watch->through();
   ExpectedChanges expected(program.model(), query.after.value_or(begin));

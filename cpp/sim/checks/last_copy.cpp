@@ -13,34 +13,46 @@ Height newest_snapshot_of(const std::vector<Inventory>& disks) {
   return newest;
 }
 
+bool has_block(const std::vector<Inventory>& disks, Height height) {
+  return std::ranges::any_of(
+      disks, [height](const Inventory& disk) { return disk.blocks.contains(height); });
+}
+
+// A node derives the index above its snapshot.
+bool has_index(const std::vector<Inventory>& disks, Height height) {
+  return std::ranges::any_of(disks, [height](const Inventory& disk) {
+    return disk.index.contains(height) || (height > disk.snapshot && disk.blocks.contains(height));
+  });
+}
+
 }  // namespace
 
-std::string find_lost_part(const std::vector<Inventory>& disks, Height first,
-                           const std::vector<OldValue>& values) {
+std::string HistoryPart::text() const {
+  std::string block = "block " + std::to_string(height.value());
+  if (kind == Kind::index) return "the index of " + block;
+  if (kind == Kind::value) return "the value of " + printable(key) + " from " + block;
+  return block;
+}
+
+std::vector<HistoryPart> find_lost_parts(const std::vector<Inventory>& disks, Height first,
+                                         const std::vector<OldValue>& values) {
+  using Kind = HistoryPart::Kind;
   Height last = newest_snapshot_of(disks);
   for (const Inventory& disk : disks) {
     if (!disk.blocks.empty()) last = std::max(last, std::min(disk.synced, *disk.blocks.rbegin()));
   }
+  std::vector<HistoryPart> lost;
   for (Height height = first; height <= last; height = height.next()) {
-    const auto has_block = [&](const Inventory& disk) { return disk.blocks.contains(height); };
-    // A node derives the index above its snapshot.
-    const auto has_index = [&](const Inventory& disk) {
-      return disk.index.contains(height) || (height > disk.snapshot && has_block(disk));
-    };
-    if (std::ranges::none_of(disks, has_block)) return "block " + std::to_string(height.value());
-    if (std::ranges::none_of(disks, has_index)) {
-      return "the index of block " + std::to_string(height.value());
-    }
+    if (!has_block(disks, height)) lost.push_back({height, Kind::block});
+    if (!has_index(disks, height)) lost.push_back({height, Kind::index});
   }
   for (const OldValue& old : values) {
-    const auto has_value = [&](const Inventory& disk) {
-      return disk.base.contains(old.value) || disk.blocks.contains(old.height);
-    };
-    if (old.height > last || std::ranges::any_of(disks, has_value)) continue;
-    return "the value of " + printable(old.value.first) + " from block " +
-           std::to_string(old.height.value());
+    const auto has_in_base = [&](const Inventory& disk) { return disk.base.contains(old.value); };
+    if (old.height > last || std::ranges::any_of(disks, has_in_base)) continue;
+    if (has_block(disks, old.height) && has_index(disks, old.height)) continue;
+    lost.push_back({old.height, Kind::value, old.value.first});
   }
-  return {};
+  return lost;
 }
 
 bool has_other_copies(const Inventory& before, const Inventory& after,

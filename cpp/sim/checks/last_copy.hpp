@@ -1,6 +1,7 @@
 // Finds out whether the disks of a cluster together still hold its history.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -13,10 +14,23 @@ struct OldValue {
   Height height;  // of the block that wrote it
 };
 
-// Names a part of the history from block `first` on that no disk has; empty if there is none.
-// `values` are those that the keys had before that block.
-[[nodiscard]] std::string find_lost_part(const std::vector<Inventory>& disks, Height first,
-                                         const std::vector<OldValue>& values);
+struct HistoryPart {
+  enum class Kind : std::uint8_t { block, index, value };
+
+  Height height;
+  Kind kind = Kind::block;
+  std::string key{};  // of a value
+
+  [[nodiscard]] std::string text() const;
+  auto operator<=>(const HistoryPart&) const = default;
+};
+
+// Returns the parts of the history from block `first` on that no disk has. `values` are those that
+// the keys had before that block. A value needs a base, or its block and the index of that block,
+// which may be on different disks.
+[[nodiscard]] std::vector<HistoryPart> find_lost_parts(const std::vector<Inventory>& disks,
+                                                       Height first,
+                                                       const std::vector<OldValue>& values);
 
 // Whether the `others` have a good copy of all that one disk has `before` damage, and lacks
 // `after`.

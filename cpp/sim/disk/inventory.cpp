@@ -130,14 +130,6 @@ Inventory Inventory::of(SimulatedDisk& disk, const storage::DirectoryPaths& path
   return InventoryReader(disk, paths, cluster).read();
 }
 
-bool Inventory::finds_values(Height height) const {
-  if (height <= snapshot) return stored.contains(height) && index.contains(height);
-  for (Height each = snapshot.next(); each <= height; each = each.next()) {
-    if (!stored.contains(each)) return false;
-  }
-  return true;
-}
-
 bool Inventory::is_whole() const {
   if (!damage.second.empty() || has_damaged_snapshot || has_detached_blocks) return false;
   const Height last = blocks.empty() ? synced : std::max(synced, *blocks.rbegin());

@@ -39,8 +39,6 @@ struct Inventory {
   [[nodiscard]] bool keeps_index(Height height) const {
     return height <= snapshot && index.contains(height);
   }
-  // Whether it can find the values of this block without a peer, also after a start.
-  [[nodiscard]] bool finds_values(Height height) const;
   // Whether a start would find its state and all its blocks.
   [[nodiscard]] bool is_whole() const;
   // For example "blocks 1-7 9-12, index 1-10, snapshot 10, 0 values in the base".

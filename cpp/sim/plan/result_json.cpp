@@ -47,6 +47,7 @@ std::string to_json(const RunResult& result) {
       {"elections", result.elections},
       {"recovery_ms", result.recovery_ms},
       {"recovery_election_timeouts", result.recovery_election_timeouts},
+      {"excuses", result.excuses},
   };
   return json::to_text(json);
 }
@@ -70,6 +71,7 @@ RunResult parse_result(std::string_view text) {
     json.at("elections").get_to(result.elections);
     json.at("recovery_ms").get_to(result.recovery_ms);
     json.at("recovery_election_timeouts").get_to(result.recovery_election_timeouts);
+    json.at("excuses").get_to(result.excuses);
   } catch (const std::exception& error) {
     result.verdict = RunVerdict::assertion;
     result.failure = std::string("result: cannot be read: ") + error.what();

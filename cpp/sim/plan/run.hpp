@@ -50,6 +50,7 @@ struct RunResult {
   std::uint64_t elections = 0;
   std::uint64_t recovery_ms = 0;          // virtual time from the healing to full service
   double recovery_election_timeouts = 0;  // the same, in election timeouts of the run
+  std::vector<std::string> excuses;       // that the checks have used (sim/checks/excuses.hpp)
 
   [[nodiscard]] bool passed() const { return verdict == RunVerdict::passed; }
 };

@@ -21,12 +21,9 @@ client::Options draw_client_options(Prng& prng, const std::vector<NodeServer*>& 
   return options;
 }
 
-bool may_lack_history(const World& world, const Profile& profile) {
-  if (world.first_kept() > Height(1) || world.is_loss_excused()) return true;
-  // A node that has got a snapshot copies no more than its retention, and an old program nothing.
-  const bool copies_all = !profile.options.disk.prunes() && !profile.faults.versions &&
-                          profile.options.program_version >= paxos::UpkeepMessage::kProgramMin;
-  return !copies_all && world.checkpoints().logged() > Height(0);
+bool has_pruned_by_command(const World& world) {
+  const CheckpointCheck& checkpoints = world.checkpoints();
+  return checkpoints.prune_mark(checkpoints.replayed().height()).asked_at > Height(0);
 }
 
 }  // namespace
@@ -100,16 +97,38 @@ client::Pending<bool> Program::think() {
   return sleep(is_finishing() ? 10 : profile().programs.think_ms_max);
 }
 
-bool Program::record(const std::string& operation, const Error& end) {
+void Program::note_end(const std::string& operation, const Error& end) {
   environment_.world.note_program(host_.process_name() + " " + operation + ": " +
                                   std::string(to_string(end.code)));
   client_->background()->renewals().check_invariants();
+}
+
+bool Program::record(const std::string& operation, const Error& end) {
+  note_end(operation, end);
   if (end.code == ErrorCode::ok) {
     ++observations_.successes[operation];
     return true;
   }
   if (!explain(end))
     report("error: " + operation + " ends with \"" + printable(end.message, 300) + "\"");
+  return false;
+}
+
+bool Program::record_past(const std::string& operation, const Error& end, Revision oldest) {
+  if (end.code != ErrorCode::pruned) return record(operation, end);
+  note_end(operation, end);
+  if (oldest < world().first_promised_revision(false)) return false;
+  const bool has_old_programs = profile().faults.versions || profile().options.program_version <
+                                                                 paxos::UpkeepMessage::kProgramMin;
+  const Revision promised = world().first_promised_revision(has_old_programs);
+  if (oldest < promised) {
+    count_excuse(Excuse::old_program);
+    return false;
+  }
+  report("error: " + operation + " needs the history from revision " +
+         std::to_string(oldest.value()) + ", which is promised from " +
+         std::to_string(promised.value()) + ", and ends with \"" + printable(end.message, 300) +
+         "\"");
   return false;
 }
 
@@ -126,7 +145,10 @@ bool Program::explain(const Error& error) {
       --environment_.version_refusals;
       return true;
     case ErrorCode::pruned:
-      return may_lack_history(world(), profile());
+      // A prune drops the kept results of commands, which a retry would get.
+      if (!has_pruned_by_command(world())) return false;
+      count_excuse(Excuse::dropped_result);
+      return true;
     default:
       return client::is_retryable(error.code) && error.reason != Reason::closed;
   }

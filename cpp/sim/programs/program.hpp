@@ -70,7 +70,7 @@ class Program {
   client::Pending<bool> think();
 
   // Adds the end of an operation to the trace, and returns whether it is a success. An error that
-  // no fault explains breaks the rule `error`.
+  // is neither retryable nor explained by the run breaks the rule `error`.
   bool record(const std::string& operation, const Error& end);
   bool record(const std::string& operation, const client::Outcome& end) {
     return record(operation, end.error());
@@ -79,6 +79,14 @@ class Program {
   bool record(const std::string& operation, const Result<Value>& end) {
     return record(operation, end ? Error{ErrorCode::ok} : end.error());
   }
+  // The same for an operation that needs the state at `oldest`, or the changes after it. It may end
+  // with `pruned` only if that revision is no longer promised.
+  bool record_past(const std::string& operation, const Error& end, Revision oldest);
+  template <class Value>
+  bool record_past(const std::string& operation, const Result<Value>& end, Revision oldest) {
+    return record_past(operation, end ? Error{ErrorCode::ok} : end.error(), oldest);
+  }
+  void count_excuse(Excuse excuse) { environment_.world.count_excuse(excuse); }
   // Takes "rule: what is wrong". An empty text reports nothing.
   void report(const std::string& text);
 
@@ -94,7 +102,8 @@ class Program {
   }
   client::Async<void> run(client::Async<void> activity, std::string name);
   void end_activities();
-  // Returns whether a fault explains the error.
+  void note_end(const std::string& operation, const Error& end);
+  // Returns whether the error may happen in this run.
   [[nodiscard]] bool explain(const Error& error);
 
   Environment& environment_;

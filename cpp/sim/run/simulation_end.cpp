@@ -58,6 +58,7 @@ RunResult Simulation::finish(std::function<void()> poll) {
   for (const NodeId node : world_->nodes()) {
     if (world_->running(node)) result_.elections += world_->status(node).elections_started;
   }
+  result_.excuses = world_->excuses().names();
   result_.trace_hash = world_->trace_hash();
   result_.simulated = now();
   return result_;
@@ -203,7 +204,7 @@ void Simulation::await_clients() {
   bool accepts_loss = false;
   wait_for("long after everything was healed", kClientsSettle, [&](auto* why) {
     if (have_finished(why)) return true;
-    accepts_loss = programs_ && world_->is_loss_excused() && now() >= operator_comes;
+    accepts_loss = programs_ && world_->excuses().has_loss() && now() >= operator_comes;
     return accepts_loss;
   });
   if (failed() || !accepts_loss) return;

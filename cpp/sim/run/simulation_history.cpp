@@ -31,6 +31,16 @@ std::string upkeep_text(const upkeep::Status& status) {
   return text;
 }
 
+// Tells whether the hole follows from an excused loss. Below a lost block, a node trusts only what
+// a majority has, and it cannot write a base below a lost part of the index.
+bool follows_from_loss(const World& world, const upkeep::Hole& hole) {
+  const Excuses& excuses = world.excuses();
+  if (hole.part != upkeep::Hole::Part::base) {
+    return excuses.first_whole() > world.first_kept() && hole.last < excuses.first_whole();
+  }
+  return excuses.first_sound(world.history()) > world.first_kept();
+}
+
 }  // namespace
 
 void Simulation::wake_operator() {
@@ -48,9 +58,9 @@ void Simulation::await_history() {
   // A pruning that is under way may still lose something.
   await_nodes("healing", [this](NodeId node) {
     if (!world_->upkeep_status(node).holes.empty()) world_->check_copies(world_->inventories());
-    return world_->is_loss_excused() ? "" : lack_of(node);
+    return lack_of(node);
   });
-  const bool is_lost = world_->is_loss_excused();
+  const bool is_lost = world_->excuses().has_loss();
   if (failed() || (!is_lost && plan_.profile.work.prunes_permille == 0)) return;
 
   // An operator prunes past what is lost.
@@ -114,8 +124,9 @@ std::string Simulation::lack_of(NodeId node) {
   const upkeep::Status& status = world_->upkeep_status(node);
   const Height kept = world_->first_kept();
   const upkeep::Upkeep& keeper = world_->disk(node).upkeep();
-  const Height first = std::max({kept, keeper.first_block(), keeper.history().first()});
-  if (first > world_->first_promised()) {
+  const Height whole = std::max(kept, world_->excuses().first_whole());
+  const Height first = std::max({whole, keeper.first_block(), keeper.history().first()});
+  if (first > std::max(whole, world_->first_promised())) {
     return "lacks the history below block " + std::to_string(first.value());
   }
   bool has_base = true;
@@ -123,10 +134,11 @@ std::string Simulation::lack_of(NodeId node) {
     if (hole.state == upkeep::Hole::State::unconfirmed) continue;
     const bool is_base = hole.part == upkeep::Hole::Part::base;
     const bool is_old = (is_base ? hole.last.next() : hole.last) < kept;
-    if (!setting.prunes() || !is_old || hole.state == upkeep::Hole::State::filling) {
+    const bool may_stay = (setting.prunes() && is_old) || follows_from_loss(*world_, hole);
+    if (!may_stay || hole.state == upkeep::Hole::State::filling) {
       return "has a hole: " + hole_text(hole);
     }
-    has_base = false;
+    if (!is_base || is_old) has_base = false;
   }
 
   // The files come before the reads, which would show the node damage that its scrub has missed.
@@ -141,7 +153,9 @@ std::string Simulation::lack_of(NodeId node) {
     }
     world_->disk(node).forget_healed_rot();
   }
-  const auto read = world_->read_history(node, first, has_base);
+  const Height sound = world_->excuses().first_sound(world_->history());
+  auto read = world_->read_history(node, first, has_base && sound <= first);
+  if (read && has_base && sound > first) read = world_->read_history(node, sound, true);
   return read ? "" : "cannot read its history: " + read.error().message;
 }
 

@@ -19,6 +19,7 @@ World::UpkeepHost::UpkeepHost(World& world, Node& node)
                           .message_bytes = disk.repair_message_bytes,
                           .snapshot_piece_bytes = disk.snapshot_piece_bytes,
                           .compressed_piece_bytes = disk.compressed_piece_bytes,
+                          .checkpoint_bytes = world.options_.limits.checkpoint_bytes,
                           .first_request_id = node.starts << 32};
   if (disk.scrub_interval > Duration(0)) options.scrub_interval = disk.scrub_interval;
   node.disk.start_upkeep(*this, options);
@@ -45,6 +46,7 @@ bool World::UpkeepHost::tick_if_due() {
   const paxos::Membership& voters = node_.replica->membership();
   if (voters_.empty() || voters_.back().epoch() != voters.epoch()) voters_.push_back(voters);
   node_.disk.upkeep().tick(std::move(situation));
+  if (ticks_ % kTicksBetweenInventories == 0) node_.disk.upkeep().check_invariants();
   offer_snapshot();
   return true;
 }
@@ -113,7 +115,10 @@ void World::UpkeepHost::check_pruning(Height first) {
   world_.pruned_below_ = std::max(world_.pruned_below_, first);
   // Freeing space comes first, so a full disk may cost old values.
   const bool has_base = node_.disk.upkeep().history().base_height().next() >= first;
-  if (!has_base && node_.disk.disk().was_full()) world_.excuse_loss("a full disk was pruned");
+  if (has_base || !node_.disk.disk().was_full()) return;
+  world_.excuses_.excuse_values_below(first);
+  world_.note_loss(Excuse::full_disk,
+                   "a full disk was pruned below block " + std::to_string(first.value()));
 }
 
 // --- for the upkeep ------------------------------------------------------------------------------

@@ -24,6 +24,7 @@
 #include "kv/commands/command.hpp"
 #include "sim/checks/checkpoint_check.hpp"
 #include "sim/checks/coordination.hpp"
+#include "sim/checks/excuses.hpp"
 #include "sim/checks/promptness.hpp"
 #include "sim/checks/safety.hpp"
 #include "sim/checks/version_check.hpp"
@@ -205,13 +206,17 @@ class World {
   void rot(NodeId node, Prng& random);
   // Runs a fault that may take a last copy from the node's disk. The nodes are not blamed for that.
   void destroy(NodeId node, const std::function<void()>& fault);
-  [[nodiscard]] bool is_loss_excused() const { return is_loss_excused_; }
+  [[nodiscard]] const Excuses& excuses() const { return excuses_; }
+  void count_excuse(Excuse excuse) { excuses_.count(excuse); }
   // No node has pruned this block, or was told to.
   [[nodiscard]] Height first_kept() const;
   // Nor does the setting allow that, wherever the files of a node end.
   [[nodiscard]] Height first_promised() const;
+  // Every node can read the state at this revision and all later changes, or says `repairing`.
+  // Programs below version 4 copy no history, so they promise none before a snapshot that they got.
+  [[nodiscard]] Revision first_promised_revision(bool has_old_programs) const;
   [[nodiscard]] std::vector<Inventory> inventories() const;
-  // Some disk must have each part of the history from first_kept() on.
+  // Some disk must have each part of the history from first_kept() on, unless it is excused.
   void check_copies(const std::vector<Inventory>& disks);
   // No file may have a value that the node claims to have pruned. Precondition: it runs.
   void check_erasure(NodeId node);
@@ -353,10 +358,10 @@ class World {
 
   // --- world_history.cpp
   void follow_upkeep(Node& node);
-  [[nodiscard]] std::string lost_part(const std::vector<Inventory>& disks, Height first,
-                                      const std::set<Height>& without_values = {}) const;
-  void note_scattered(const std::vector<Inventory>& disks, const Inventory& before);
-  void excuse_loss(const std::string& why);
+  // It leaves out those that are excused.
+  [[nodiscard]] std::vector<HistoryPart> lost_parts(const std::vector<Inventory>& disks,
+                                                    Height first) const;
+  void note_loss(Excuse excuse, const std::string& why);
   Result<void> compare_blocks(Node& node, Height first);
   Result<void> compare_changes(Node& node, Height first, bool with_previous);
 
@@ -382,8 +387,7 @@ class World {
   std::uint64_t next_task_ = 0;
   bool accusations_allowed_ = false;  // blocks were rewritten, or messages made up
   Height pruned_below_{1};            // by any node
-  bool is_loss_excused_ = false;
-  std::set<Height> scattered_;  // see note_scattered()
+  Excuses excuses_;
   TraceHash hash_;
 };
 

@@ -53,6 +53,18 @@ Height World::first_promised() const {
   return first;
 }
 
+Revision World::first_promised_revision(bool has_old_programs) const {
+  Excuses excuses = excuses_;
+  for (const auto& each : nodes_) {
+    if (!has_old_programs || each->received == Height(0)) continue;
+    excuses.excuse({each->received, HistoryPart::Kind::block});
+    excuses.excuse_values_below(each->received);
+  }
+  const Height first = std::max(first_promised(), excuses.first_sound(history()));
+  const Height floor = std::min(storage::height_below(first), checkpoints_.replayed().height());
+  return checkpoints_.record(floor).revision;
+}
+
 std::vector<Inventory> World::inventories() const {
   std::vector<Inventory> disks;
   disks.reserve(nodes_.size());
@@ -60,57 +72,54 @@ std::vector<Inventory> World::inventories() const {
   return disks;
 }
 
-std::string World::lost_part(const std::vector<Inventory>& disks, Height first,
-                             const std::set<Height>& without_values) const {
+std::vector<HistoryPart> World::lost_parts(const std::vector<Inventory>& disks,
+                                           Height first) const {
   std::vector<OldValue> values;
   for (const auto& [key, versions] : history().versions()) {
     const KeyVersion old = history().at(key, storage::height_below(first));
-    if (without_values.contains(old.height)) continue;
     if (old.value && !kv::is_system_key(key)) values.push_back({{key, old.revision}, old.height});
   }
-  return find_lost_part(disks, first, values);
+  std::vector<HistoryPart> lost = find_lost_parts(disks, first, values);
+  std::erase_if(lost, [this](const HistoryPart& part) { return excuses_.covers(part); });
+  return lost;
 }
 
 void World::check_copies(const std::vector<Inventory>& disks) {
-  if (is_loss_excused_ || accusations_allowed_) return;
-  std::string lost = lost_part(disks, first_kept());
+  const std::vector<HistoryPart> lost = lost_parts(disks, first_kept());
   if (lost.empty()) return;
-  if (lost_part(disks, first_promised()).empty()) {
-    return excuse_loss("the setting does not keep " + lost);
+  if (accusations_allowed_) return excuses_.count(Excuse::forgery);
+
+  // What the setting does not promise counts as pruned, but no more of it than is lost.
+  const std::vector<HistoryPart> promised = lost_parts(disks, first_promised());
+  if (promised.empty()) {
+    pruned_below_ = first_kept();
+    while (!lost_parts(disks, pruned_below_).empty()) pruned_below_ = pruned_below_.next();
+    return note_loss(Excuse::retention, "the setting does not keep " + lost.front().text());
   }
-  if (lost_part(disks, first_promised(), scattered_).empty()) {
-    return excuse_loss("a pruning came before the repair of " + lost);
-  }
-  lost += ", although no fault took the last copy";
-  for (const NodeId id : nodes()) lost += "\n  " + name(id) + ": " + disks[id.value() - 1].text();
-  safety_.violated("last copy", nodes().front(), "neither it nor a peer has " + lost);
+  std::string text = "neither it nor a peer has " + promised.front().text();
+  text += ", although no fault took the last copy";
+  for (const NodeId id : nodes()) text += "\n  " + name(id) + ": " + disks[id.value() - 1].text();
+  safety_.violated("last copy", nodes().front(), text);
 }
 
-// Notes the blocks that a fault has left on no node together with their index. Nodes repair nothing
-// that is due for pruning, so a pruning that comes before the repair loses their values.
-void World::note_scattered(const std::vector<Inventory>& disks, const Inventory& before) {
-  for (const Height height : before.stored) {
-    const auto finds_them = [height](const Inventory& each) { return each.finds_values(height); };
-    if (std::ranges::none_of(disks, finds_them)) scattered_.insert(height);
-  }
-}
-
-void World::excuse_loss(const std::string& why) {
-  if (std::exchange(is_loss_excused_, true)) return;
+void World::note_loss(Excuse excuse, const std::string& why) {
+  excuses_.count(excuse);
   note({.kind = Event::Kind::notice, .name = "loss"},
        [&] { return "history may be lost: " + why; });
 }
 
 void World::destroy(NodeId id, const std::function<void()>& fault) {
   // Without a snapshot, the replicas alone keep the blocks, and SafetyCheck judges them.
-  if (is_loss_excused_ || checkpoints_.logged() == Height(0)) return fault();
+  if (checkpoints_.logged() == Height(0)) return fault();
   std::vector<Inventory> disks = inventories();
   check_copies(disks);
   fault();
-  const Inventory before = std::exchange(disks[id.value() - 1], disk(id).inventory());
-  note_scattered(disks, before);
-  const std::string lost = lost_part(disks, first_kept());
-  if (!lost.empty()) excuse_loss("a fault took the last copy of " + lost);
+  disks[id.value() - 1] = disk(id).inventory();
+  const std::vector<HistoryPart> lost = lost_parts(disks, first_kept());
+  if (lost.empty()) return;
+  for (const HistoryPart& part : lost) excuses_.excuse(part);
+  note_loss(Excuse::fault, "a fault took the last copy of " + lost.front().text() + ", and of " +
+                               std::to_string(lost.size() - 1) + " more parts");
 }
 
 void World::rot(NodeId id, Prng& random) {
@@ -127,10 +136,8 @@ void World::rot(NodeId id, Prng& random) {
     drawn->apply(*trial);
     // The file before a deleted one does not answer for its heights, whatever it still holds.
     if (drawn->kind == Rot::Kind::deleted) trial->overwrite(drawn->path, "");
-    Inventory after = Inventory::of(*trial, own.paths(), cluster_);
+    const Inventory after = Inventory::of(*trial, own.paths(), cluster_);
     if (!has_other_copies(before, after, others)) continue;
-    others[id.value() - 1] = std::move(after);
-    note_scattered(others, before);
     own.suffer(*drawn);
     return note({.kind = Event::Kind::notice, .node = id, .name = "rotten"},
                 [&] { return drawn->text(); });
