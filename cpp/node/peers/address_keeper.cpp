@@ -61,8 +61,20 @@ AddressKeeper::~AddressKeeper() {
 }
 
 void AddressKeeper::store(config::Configuration replicated) {
-  files_.run(
-      [replicated = std::move(replicated)] { log_failure(members::store_nodes(replicated)); });
+  files_.run([this, replicated = std::move(replicated)] {
+    list_ = replicated;
+    write_list();
+  });
+}
+
+void AddressKeeper::retry_store() {
+  if (is_retry_due_.exchange(false)) files_.run([this] { write_list(); });
+}
+
+void AddressKeeper::write_list() {
+  const auto stored = members::store_nodes(list_);
+  if (!std::exchange(has_logged_failure_, !stored)) log_failure(stored);
+  is_retry_due_ = !stored;
 }
 
 void AddressKeeper::publish(config::Configuration configuration) {

@@ -4,6 +4,7 @@
 // book (config/address_book.hpp) until the replicated list has it or overrides it.
 #pragma once
 
+#include <atomic>
 #include <stop_token>
 #include <thread>
 
@@ -25,16 +26,22 @@ class AddressKeeper {
 
   // Writes data/nodes.yaml.
   void store(config::Configuration replicated);
+  // Tries again if that has failed, as on a full disk. Call it about once a second.
+  void retry_store();
   // Tries until the replicated list has the moves of `configuration`. It does so as a client, since
   // a node that has moved hears no peer before the list has its address.
   void publish(config::Configuration configuration);
 
  private:
+  void write_list();
   void publish_until_settled(const std::stop_token& stop, config::Configuration known);
   // Removes from `known`, and from the disk, the moves that `replicated` has or overrides.
   void settle(config::Configuration& known, const config::Configuration& replicated);
 
   const NodeId self_;
+  config::Configuration list_;  // Only the thread of `files_` uses these two.
+  bool has_logged_failure_ = false;
+  std::atomic<bool> is_retry_due_ = false;
   storage::BackgroundThread files_{"addresses"};
   std::jthread publisher_;
 };

@@ -146,12 +146,14 @@ void Node::update_nodes() {
   node_list_.revision = entry->revision;
   auto newest = config::parse_configuration(entry->value, configuration_.nodes_file());
   if (!newest) return logging::error("ignored the new nodes: {}", newest.error().message);
-  if (newest->nodes_version == configuration_.nodes_version &&
-      note_edited_list(configuration_, newest->nodes)) {
-    node_list_.keeper->publish(configuration_);
+  newest->data_dir = configuration_.data_dir;
+  if (newest->nodes_version == configuration_.nodes_version) {
+    if (note_edited_list(configuration_, newest->nodes)) node_list_.keeper->publish(configuration_);
+    // The machine that joined last has this version in cluster.yaml, and no nodes.yaml yet.
+    return node_list_.keeper->store(std::move(*newest));
   }
   // A node that fetches the history finds older ones first.
-  if (newest->nodes_version <= configuration_.nodes_version) return;
+  if (newest->nodes_version < configuration_.nodes_version) return;
   if (newest->find(self_) == nullptr) {
     return logging::warn("this node was removed from the cluster; stop it");
   }
@@ -163,7 +165,6 @@ void Node::update_nodes() {
     logging::error("{}", connected.error().message);
   }
   node_list_.has_changed = true;
-  newest->data_dir = configuration_.data_dir;
   node_list_.keeper->store(std::move(*newest));
   const config::NodeEntry own = configuration_.listening(self_);
   if (own.peer != listened.peer || own.client != listened.client || own.http != listened.http) {

@@ -20,6 +20,7 @@ void Node::tick_upkeep() {
   // During a restore, its user would wait for that work.
   if (configuration_.is_incomplete()) situation.may_compress = false;
   follow_growth(situation.mark);
+  if (node_list_.keeper) node_list_.keeper->retry_store();
   storage_->upkeep().tick(std::move(situation));
 }
 

@@ -119,6 +119,10 @@ def test_machines_join_at_once_and_the_first_one_is_replaced(machines: Machines)
     assert "10.0.0.1" not in command
     machines.run("m1", f"rm -r *; {command}")
 
+    # The list has not changed since the last machine joined.
+    same_list = "cmp data/nodes.yaml ../m2/data/nodes.yaml"
+    wait_until("it has the list", lambda: machines.run("m1", f"{same_list} >&2; echo $?") == "0\n")
+
     # A power loss may empty the file.
     for name in ("m1", "m2", "m3"):
         machines.run(name, ": > data/nodes.yaml; paxledger restart")
