@@ -14,6 +14,7 @@
 #include "engine/catch_up/block_sync.hpp"
 #include "engine/catch_up/catch_up.hpp"
 #include "engine/catch_up/history_votes.hpp"
+#include "engine/catch_up/shortcut.hpp"
 #include "engine/checkpoints/checkpoints.hpp"
 #include "engine/checkpoints/snapshot_schedule.hpp"
 #include "engine/checkpoints/snapshot_transfer.hpp"
@@ -125,6 +126,8 @@ class Replica::Impl {
   [[nodiscard]] bool awaits_accept() const;
   // Returns whether all blocks were valid, and some were new.
   bool apply_fetched(NodeId from, const paxos::Blocks& message);
+  // Returns whether the node leaves `run` aside, to fetch the snapshot of `from`.
+  bool take_shortcut(NodeId from, const std::vector<ledger::Block>& run);
   void watch_repair();
   [[nodiscard]] bool is_disputed() const { return history_votes_.is_disputed(applied_.height()); }
   // Whether this node may lack parts of the history, or has a wrong one.
@@ -284,6 +287,7 @@ class Replica::Impl {
   BlockSync blocks_;
   paxos::Learner learner_;
   CatchUp catch_up_;
+  Shortcut shortcut_;
   HistoryVotes history_votes_;
   // Set once a majority has another history: the reason, with which all requests are refused.
   std::optional<std::string> diverged_;

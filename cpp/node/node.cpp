@@ -326,6 +326,7 @@ void Node::carry_out(engine::Output& out) {
     }
     storage_->append(std::move(out.new_blocks), std::move(out.records));
     update_nodes();
+    upkeep_link_.receive_error.clear();
   }
   // The block thread works in order, so these reads see the blocks that were just appended.
   for (ClientBlockRead& read : service_->take_history_reads()) read_from_disk(std::move(read));

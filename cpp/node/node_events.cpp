@@ -214,6 +214,8 @@ Report Node::report() const {
     report.log = storage_->log_report();
     report.block_bytes = storage_->block_bytes();
     report.upkeep = storage_->upkeep().status();
+    std::string& snapshot_error = report.upkeep.snapshot_error;
+    if (snapshot_error.empty()) snapshot_error = upkeep_link_.receive_error;
   } else {
     report.upkeep.counters = upkeep_counters_;
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/try.hpp"
+#include "storage/recovery/missed_blocks.hpp"
 
 namespace paxledger::upkeep {
 
@@ -18,6 +19,7 @@ Context::Context(Host& its_host, Stores stores, history::Store its_history, Opti
       history(std::move(its_history)),
       options(std::move(its_options)),
       began_without_history(blocks.first() > snapshots.newest()),
+      missed(storage::read_missed_blocks(disk, paths)),
       settled_(std::move(settled)) {
   status.counters = options.counters;
   // A limit in bytes prunes whole files, and so leaves some room. A start must not fill that room

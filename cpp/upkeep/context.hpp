@@ -59,6 +59,9 @@ class Context {
   bool is_changing_old_files = false;
   std::optional<Height> snapshot_wanted_above;  // because a snapshot or a later block was lost
   bool has_surveyed_detached = false;
+  bool derives_index = false;
+  // The node has skipped these blocks with the snapshot of a peer, and has not copied all of them.
+  HeightRange missed;
 
   // The first block that the node should keep, by the prune mark and its setting `history`.
   [[nodiscard]] Height first_to_keep() const;
@@ -66,6 +69,8 @@ class Context {
   [[nodiscard]] Height first_needed() const;
   // Tells whether the disk is too full to wait for a base.
   [[nodiscard]] bool must_free_space() const;
+  // Tells whether a gap is one that the node has skipped, and so is no damage.
+  [[nodiscard]] bool has_missed(HeightRange gap) const { return gap.within(missed) == gap; }
   // Call it when the time or the block files have changed.
   void apply_policy();
   // Tells whether the block files come close to their bound (docs/decisions/0091).

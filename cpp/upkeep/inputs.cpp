@@ -28,6 +28,9 @@ Situation Situation::of(const engine::Replica& replica, Instant now, Timestamp w
                                .is_heard = peer.heard && !peer.conflicting,
                                .is_too_old = peer.ever_heard && is_too_old,
                                .leads = peer.node == status.leader});
+    if (situation.peers.back().is_heard && !peer.disk_full) {
+      situation.peers_height = std::max(situation.peers_height, peer.head.height);
+    }
   }
   // A node that has not read the voters yet must not take one peer for a majority.
   if (status.voters.empty()) situation.quorum = (status.peers.size() + 1) / 2 + 1;

@@ -57,6 +57,7 @@ struct Situation {
   Height urgent_first;  // Whole files below it go too: the disk is too full to log a kv::Prune.
   std::vector<Peer> peers;
   std::size_t quorum = 1;
+  Height peers_height;  // the highest head of a peer that is heard, and has room for its blocks
   bool is_catching_up = true;  // The replica lacks recent blocks, or does not vote yet.
   bool is_disk_full = false;
   bool may_compress = false;

@@ -19,6 +19,7 @@ void Reporter::report(const std::vector<Need>& needs) {
   context_.status.since = time_of(std::max(context_.blocks.first(), context_.history.first()));
   describe_holes(needs);
   learn_of_backups();
+  lag_.follow(context_);
 
   const Holdings own = holdings();
   describe_copies(own);
@@ -54,10 +55,12 @@ void Reporter::describe_holes(const std::vector<Need>& needs) {
   status.copied_percent.reset();
   for (const Need& need : needs) {
     const bool is_blocks = need.part == Hole::Part::blocks;
-    if (need.part == Hole::Part::index && can_derive(context_, need.heights.last)) {
+    const bool is_copy =
+        need.cause == Need::Cause::copy || (need.cause == Need::Cause::damage && need.is_missed);
+    const bool may_fetch = need.is_missed && !context_.derives_index;
+    if (need.part == Hole::Part::index && !may_fetch && can_derive(context_, need.heights.last)) {
       status.derives_history = true;
-    } else if (need.cause == Need::Cause::copy && need.part != Hole::Part::base &&
-               !status.copied_percent) {
+    } else if (is_copy && need.part != Hole::Part::base && !status.copied_percent) {
       // The blocks count as nine tenths of the work.
       const std::uint64_t all = HeightRange{need.heights.first, context_.blocks.height()}.count();
       const std::uint64_t done = all - need.heights.count();
@@ -73,14 +76,16 @@ Holdings Reporter::holdings() const {
   const storage::BlockStore& blocks = context_.blocks;
   const storage::HistoryPolicy& policy = blocks.options().history;
   const bool has_blocks = blocks.first() <= blocks.height();
+  const bool has_unlisted_holes = context_.status.holes.size() >= Status::kHolesMax;
   Holdings own{.first_block = has_blocks ? blocks.first() : kHeightMax,
                .first_indexed = has_blocks ? context_.history.first() : kHeightMax,
-               .is_catching_up = context_.situation.is_catching_up,
+               .is_catching_up = context_.situation.is_catching_up || has_unlisted_holes,
                .bytes_max = policy.bytes_max.value_or(UINT64_MAX),
                .last_backup_us = last_backup_.value().value_or(0)};
   if (policy.age_max) {
     own.age_max_us = static_cast<std::uint64_t>(*policy.age_max / std::chrono::microseconds(1));
   }
+  if (!lag_.heights().empty()) own.gaps.push_back({Hole::Part::blocks, lag_.heights()});
   for (const Hole& hole : context_.status.holes) {
     if (hole.state != Hole::State::unconfirmed)
       own.gaps.push_back({hole.part, {hole.first, hole.last}});

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "upkeep/holes/mender.hpp"
+#include "upkeep/peers/lag.hpp"
 #include "upkeep/stamp.hpp"
 
 namespace paxledger::upkeep {
@@ -33,6 +34,7 @@ class Reporter {
   Peers& peers_;
   const Mender& mender_;
   Stamp last_backup_;
+  Lag lag_;
   std::map<Height, Timestamp> times_;  // of the blocks that recent reports have named
 };
 

@@ -47,9 +47,11 @@ std::optional<NodeId> CatchUp::pick(const paxos::Election& election, const Links
 
 std::optional<NodeId> CatchUp::pick_instead_of(NodeId pruned, const paxos::Election& election,
                                                Height own, Instant now) {
-  tried_.insert(pruned);
+  constexpr int kTriesMax = 3;
+  tried_[pruned] = kTriesMax;
   for (const NodeId peer : peers_ahead(election, own, now)) {
-    if (!tried_.insert(peer).second) continue;
+    if (tried_[peer] == kTriesMax) continue;
+    ++tried_[peer];
     fetch_ = Fetch{peer, own.next(), now};
     return last_asked_ = peer;
   }

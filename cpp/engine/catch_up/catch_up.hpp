@@ -2,8 +2,8 @@
 #pragma once
 
 #include <algorithm>
+#include <map>
 #include <optional>
-#include <set>
 
 #include "base/ids.hpp"
 #include "base/prng.hpp"
@@ -25,10 +25,13 @@ class CatchUp {
         started_at_(now) {}
 
   // The node's own height moved.
-  void on_progress(Instant now) { progressed_at_ = now; }
+  void on_progress(Instant now) {
+    progressed_at_ = now;
+    tried_.clear();
+  }
 
-  // The node's own disk supplied blocks, and may have more: fetch nothing for a while.
-  void on_own_blocks(Instant now) { rests_until_ = now + answer_timeout_; }
+  // Fetch nothing for a while: the node's own disk may have more blocks, or a snapshot may come.
+  void rest(Instant now) { rests_until_ = now + answer_timeout_; }
   // An Accept for this slot has arrived, and the node did not take it.
   void on_skipped(Slot slot) { skipped_ = std::max(skipped_, slot); }
   [[nodiscard]] Slot skipped() const { return skipped_; }
@@ -49,7 +52,8 @@ class CatchUp {
   // `urgent`: without waiting.
   std::optional<NodeId> pick(const paxos::Election& election, const Links& links, Height own,
                              Instant now, bool urgent);
-  // `pruned` lacks the next block. Returns another peer to ask at once, but none of them twice.
+  // `pruned` lacks the next block. Returns another peer to ask at once, unless all lack it too, or
+  // have been asked several times without an answer.
   std::optional<NodeId> pick_instead_of(NodeId pruned, const paxos::Election& election, Height own,
                                         Instant now);
   // Blocks from `first` on came from `from`, and the node is at height `own` now. Returns whether
@@ -77,7 +81,7 @@ class CatchUp {
   std::optional<Fetch> fetch_;
   std::optional<NodeId> last_asked_;  // the next fetch goes to another peer, if there is one
   Slot skipped_;
-  std::set<NodeId> tried_;  // by pick_instead_of()
+  std::map<NodeId, int> tried_;  // how often pick_instead_of() has named each, for the next block
   Instant rests_until_;
 };
 

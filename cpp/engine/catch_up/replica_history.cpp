@@ -142,7 +142,7 @@ void Replica::Impl::on(OwnBlocksFound& input) {
     history_votes_.on_copied(applied_.height());
     on_applied(std::move(*applied));
   }
-  catch_up_.on_own_blocks(now_);
+  catch_up_.rest(now_);
 }
 
 void Replica::Impl::on(NodeId from, const paxos::Blocks& message) {
@@ -176,6 +176,7 @@ bool Replica::Impl::apply_fetched(NodeId from, const paxos::Blocks& message) {
   // A block that does not link is never applied. It shows a conflict, also during a dispute.
   const bool links = run.front().header.previous == applied_.head().hash;
   if (links && !history_votes_.may_apply(from, run, message, this_step())) return false;
+  if (links && !message.disputed && take_shortcut(from, run)) return false;
   for (const auto& block : run) {
     // Do not trust the peer: its blocks must link to this node's own head.
     auto applied = applied_.apply_block(block);
@@ -195,6 +196,23 @@ bool Replica::Impl::apply_fetched(NodeId from, const paxos::Blocks& message) {
     on_applied(std::move(*applied));
   }
   return all_fit;
+}
+
+// Precondition: `run` links to this node's head (S1).
+bool Replica::Impl::take_shortcut(NodeId from, const std::vector<ledger::Block>& run) {
+  if (transfer_.is_fetching() || applied_.is_unconfirmed() || log_.disk().full) return false;
+  // S2.
+  if (!blocks_.has_blocks(applied_.height()) || acceptor_.at(applied_slot().next()) != nullptr) {
+    return false;
+  }
+  if (!shortcut_.is_due(from, run, history_votes_, this_step())) return false;
+  // The directory is being raised to the version of the snapshot. The node asks again in a moment.
+  const paxos::Heartbeat& sender = election_.peers().at(from).last;
+  if (!gate_.may_store_snapshot(sender, sender.snapshot)) return true;
+  shortcut_.on_asked(from, this_step());
+  catch_up_.rest(now_);
+  send(from, paxos::FetchSnapshot{sender.snapshot, 0});
+  return true;
 }
 
 // --- repair ----------------------------------------------------------------------------------

@@ -133,8 +133,10 @@ void Replica::Impl::on(NodeId from, const paxos::SnapshotPiece& piece) {
   const paxos::Heartbeat& sender = election_.peers().at(from).last;
   if (history_votes_.fits_both_versions(sender) || history_votes_.contradicts(from)) return;
   if (!gate_.may_store_snapshot(sender, piece.height)) return;
-  // The peer whose snapshot this node has just installed keeps the blocks after it. Others may not.
-  if (applied_.is_unconfirmed() && !transfer_.is_fetching()) {
+  // The sender lacks the next block, but another peer may have it. Only that block shows whether
+  // this node's own blocks belong to the history of the others.
+  const bool is_offer = piece.offset == 0 && !shortcut_.awaits(from, applied_.height());
+  if (is_offer && !transfer_.is_fetching()) {
     const auto other = catch_up_.pick_instead_of(from, election_, applied_.height(), now_);
     if (other) return fetch_blocks(*other);
   }

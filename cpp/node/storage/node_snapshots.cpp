@@ -40,7 +40,9 @@ bool Node::may_install(NodeId from, const paxos::SnapshotPiece& piece) {
   const auto peers = replica_->status(now_).peers;
   const bool had_time = now_ - started_ > 10 * configuration_.timing.election_timeout;
   if (had_time && std::none_of(peers.begin(), peers.end(), is_other)) return true;
-  if (pacers_.peer_errors.allow(now_)) {
+  // A node that gets the blocks instead learns the new keys from them.
+  const bool is_stuck = now_ - applied_at_ > 10 * configuration_.timing.election_timeout;
+  if (is_stuck && pacers_.peer_errors.allow(now_)) {
     logging::error(
         "refused the snapshot of node {}: no other node signed it with a known key. If the keys "
         "were changed and the cluster serves without this node, stop it, move its data directory "
@@ -68,6 +70,7 @@ void Node::take(SnapshotReceived& event, engine::Output& out) {
   if (!event.state) {
     // Without an answer the replica starts again after a timeout.
     ++counters_.snapshot_failures;
+    upkeep_link_.receive_error = "cannot store a peer's snapshot: " + event.state.error().message;
     return log_disk_error("cannot store a peer's snapshot", event.state.error());
   }
   if (!event.state->complete) {

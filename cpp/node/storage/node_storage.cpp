@@ -173,6 +173,7 @@ std::variant<NodeStorage::Opened, StartFailure> NodeStorage::open(
   auto index = history.finish(recovered.applied);
   if (!index) return start_failure(index.error());
   recovered.snapshot = found->snapshots->newest();
+  recovered.has_first_block = found->blocks->first() == Height(1);
   logging::info(
       "restored height {} in {} ms", recovered.applied.height().value(),
       std::chrono::duration_cast<std::chrono::milliseconds>(monotonic_now() - began).count());

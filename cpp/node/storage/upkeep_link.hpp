@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <string>
 
 #include "base/time.hpp"
 #include "node/storage/disk_growth.hpp"
@@ -46,6 +47,8 @@ struct UpkeepLink {
   UpkeepTicks ticks;
   bool wants_state = false;   // The upkeep waits for a copy of the state.
   bool notes_backup = false;  // The event loop waits for a BackupNoted.
+  // Why the snapshot of a peer could not be stored, until the node gets further.
+  std::string receive_error;
 };
 
 // What the node knows about the room on its disk.

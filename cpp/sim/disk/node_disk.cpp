@@ -135,6 +135,7 @@ Result<engine::Recovered> NodeDisk::start() {
   remembered_.snapshot = snapshot_;
   note_snapshots();
   recovered.snapshot = snapshot_;
+  recovered.has_first_block = first_block() == Height(1);
   writes_without_spare_ = 0;
 
   remembered_.durable = std::exchange(durable_, {});

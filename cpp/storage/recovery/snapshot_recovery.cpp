@@ -10,6 +10,7 @@
 #include "storage/blocks/indexed_reader.hpp"
 #include "storage/blocks/pruning.hpp"
 #include "storage/disk/height_files.hpp"
+#include "storage/recovery/missed_blocks.hpp"
 #include "storage/recovery/quarantine.hpp"
 
 namespace paxledger::storage {
@@ -158,7 +159,11 @@ Result<void> finish_snapshots(Disk& disk, const DirectoryPaths& paths,
                               const RecoveredSnapshots& recovered) {
   const std::string directory = paths.snapshots();
   if (recovered.is_received) {
-    const std::string stem = directory + "/" + height_name(recovered.start.snapshot->height, "");
+    const Height height = recovered.start.snapshot->height;
+    // The node has both the blocks and their index up to its own snapshot.
+    const HeightRange missed{recovered.newest.next(), height};
+    if (!missed.empty()) note_missed_blocks(disk, paths, missed);
+    const std::string stem = directory + "/" + height_name(height, "");
     RETURN_IF_ERROR(
         disk.rename(stem + std::string(kReceivedSuffix), stem + std::string(kSnapshotSuffix)));
     RETURN_IF_ERROR(disk.sync_directory(directory));

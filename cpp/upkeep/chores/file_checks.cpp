@@ -88,6 +88,8 @@ Task<Height> FileChecks::check_block_file(Height height) {
       part.problems.clear();
       part.notes.push_back("the blocks " + defect->heights.text() +
                            " were not copied, because they are about to be pruned");
+    } else if (defect && !defect->damage.is_flawed && context_.has_missed(defect->heights)) {
+      part.problems.clear();  // The scrubber adds the hole, as a problem if the copy is stuck.
     } else if (defect && part.intact()) {
       part.problems.push_back({context_.paths.blocks(), 0, file->first, defect->damage.text});
     }

@@ -259,7 +259,7 @@ class BlockFiller {
     context_.close_blocks();
     if (!rest().empty()) return {};
 
-    if (need_.cause == Need::Cause::damage) ++context_.status.counters.files_repaired;
+    if (need_.is_loss()) ++context_.status.counters.files_repaired;
     // Tampering may reach further down than this file.
     ASSIGN_OR_RETURN(below, blocks_.read_last({next_.height, next_.height}, 0));
     const auto head = head_of(below.blocks, {next_.height, next_.height});

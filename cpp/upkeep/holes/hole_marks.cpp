@@ -1,6 +1,9 @@
 #include "upkeep/holes/hole_marks.hpp"
 
+#include <algorithm>
+
 #include "storage/disk/height_files.hpp"
+#include "storage/recovery/missed_blocks.hpp"
 
 namespace paxledger::upkeep {
 namespace {
@@ -31,7 +34,19 @@ void HoleMarks::check_marked_files() {
   }
 }
 
+void HoleMarks::forget_missed_if_copied(const std::vector<Need>& needs) {
+  const HeightRange missed = context_.missed;
+  if (missed.empty() || context_.situation.is_catching_up) return;
+  const auto is_open = [missed](const Need& need) {
+    return need.part != Hole::Part::base && need.heights.overlaps(missed);
+  };
+  if (std::ranges::any_of(needs, is_open)) return;
+  storage::forget_missed_blocks(context_.disk, context_.paths);
+  context_.missed = {};
+}
+
 void HoleMarks::update(const std::vector<Need>& needs) {
+  forget_missed_if_copied(needs);
   std::set<Height> wanted;
   for (const Need& need : needs) {
     if (need.cause == Need::Cause::damage && wanted.size() < Status::kHolesMax) {

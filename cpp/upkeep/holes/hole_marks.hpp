@@ -20,6 +20,8 @@ class HoleMarks {
   void update(const std::vector<Need>& needs);
 
  private:
+  void forget_missed_if_copied(const std::vector<Need>& needs);
+
   Context& context_;
   std::set<Height> marked_;
 };

@@ -23,7 +23,7 @@ Result<void> install_index(Context& context, const Need& need, const history::Ta
 
   invariant(is_confirmed || need.cause != Need::Cause::confirmation,
             "an unconfirmed copy replaces no segment that can be read");
-  if (need.cause == Need::Cause::damage) {
+  if (need.is_loss()) {
     // Keep the damaged file as evidence, if there is one and there is room.
     const std::string name = storage::height_name(heights.first, history::kSegmentSuffix);
     (void)storage::copy_to_quarantine(context.disk, history.directory(), name,
@@ -32,7 +32,7 @@ Result<void> install_index(Context& context, const Need& need, const history::Ta
   assert_may_store(context, heights);
   RETURN_IF_ERROR(history.install(table, is_confirmed));
   context.close_blocks();
-  if (need.cause == Need::Cause::damage && heights.first == need.heights.first) {
+  if (need.is_loss() && heights.first == need.heights.first) {
     ++context.status.counters.files_repaired;
   }
   // What a long absent node has below the hole may be of a chain that the majority has left.
@@ -275,8 +275,6 @@ class IndexFetcher {
   bool is_refuted_ = false;   // All holders in the last download() sent wrong bytes.
 };
 
-}  // namespace
-
 Task<Outcome> derive_index(Context& context, const Need& need) {
   context.info("derives the history of the blocks " + need.heights.text());
   Derivation derivation(context.blocks.place().cluster, need.heights,
@@ -297,12 +295,34 @@ Task<Outcome> derive_index(Context& context, const Need& need) {
   co_return Outcome::progress;
 }
 
-Task<Outcome> fetch_index(Context& context, Peers& peers, const Need& need) {
-  IndexFetcher fetcher(context, peers, need.heights, need.cause == Need::Cause::confirmation);
+Task<Outcome> fetch_index(Context& context, Peers& peers, const Need& need, bool needs_majority) {
+  IndexFetcher fetcher(context, peers, need.heights, needs_majority);
   CO_ASSIGN_OR_RETURN(fetched, co_await fetcher.run());
   if (!fetched.table) co_return fetched.failure;
   CO_RETURN_IF_ERROR(install_index(context, need, *fetched.table, fetched.is_confirmed));
   co_return Outcome::progress;
+}
+
+}  // namespace
+
+Task<Outcome> fill_index(Context& context, Peers& peers, const Need& need) {
+  if (!can_derive(context, need.heights.last)) {
+    const bool needs_majority = need.cause == Need::Cause::confirmation;
+    co_return co_await fetch_index(context, peers, need, needs_majority);
+  }
+  // A derivation would apply the whole ledger, which the snapshot has just spared the node.
+  constexpr int kFetchesMax = 3;
+  for (int fetches = 0; need.is_missed && fetches < kFetchesMax; ++fetches) {
+    if (peers.reachable().size() < context.situation.quorum) break;
+    CO_ASSIGN_OR_RETURN(outcome, co_await fetch_index(context, peers, need, true));
+    if (outcome == Outcome::progress) co_return outcome;
+  }
+  // A pruning may have come meanwhile.
+  if (!can_derive(context, need.heights.last)) co_return Outcome::waiting;
+  context.derives_index = true;
+  auto outcome = co_await derive_index(context, need);
+  context.derives_index = false;
+  co_return outcome;
 }
 
 Task<FetchedIndex> download_index(Context& context, Peers& peers, HeightRange heights) {

@@ -3,17 +3,17 @@
 // No hash of the chain covers them. So a node that has all blocks derives them, by applying the
 // blocks to an empty state. A pruned node takes what a majority agrees on. If fewer nodes have it,
 // and they agree, it takes their copy as unconfirmed: it serves that, but is no witness for it.
+//
+// The index of blocks that a node has skipped comes from a majority too, if there is one.
 #pragma once
 
 #include "upkeep/holes/needs.hpp"
 
 namespace paxledger::upkeep {
 
-// Precondition: can_derive(). Errors: io, disk_full; damaged or pruned, for a block.
-Task<Outcome> derive_index(Context& context, const Need& need);
-
-// Fetches at most one segment. Errors: io, disk_full; unverified.
-Task<Outcome> fetch_index(Context& context, Peers& peers, const Need& need);
+// Derives all of the need, or fetches at most one segment.
+// Errors: io, disk_full; unverified; damaged or pruned, for a block.
+Task<Outcome> fill_index(Context& context, Peers& peers, const Need& need);
 
 struct FetchedIndex {
   std::optional<history::Table> table;

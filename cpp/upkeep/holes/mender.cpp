@@ -63,9 +63,7 @@ Task<Outcome> Mender::attempt(const Need& need) {
   if (need.part == Hole::Part::blocks) co_return co_await fill_blocks(context_, peers_, need);
   if (need.part == Hole::Part::base)
     co_return co_await build_base(context_, peers_, need.heights.last);
-  if (!can_derive(context_, need.heights.last))
-    co_return co_await fetch_index(context_, peers_, need);
-  co_return co_await derive_index(context_, need);
+  co_return co_await fill_index(context_, peers_, need);
 }
 
 std::optional<Need> Mender::next_need() {
@@ -172,6 +170,10 @@ void Mender::log_news(const std::vector<Need>& needs) {
     const std::string key = name_of(need.part, start);
     texts.insert(key);
     if (logged_.contains(key)) continue;
+    if (need.is_missed) {
+      context_.info("has missed " + name_of(need.part, need.heights) + ", and makes a copy");
+      continue;
+    }
     const std::string& detail = need.damage.text;
     context_.error("has a hole in " + name_of(need.part, need.heights) +
                    ", and repairs it in place" + (detail.empty() ? "" : ": " + detail));

@@ -18,6 +18,7 @@ class NeedFinder {
     find_blocks();
     find_index();
     find_base();
+    for (Need& need : needs_) need.is_missed = is_missed(need);
     // Pruning must not wait for a long copy, and no hole for a confirmation.
     std::ranges::stable_sort(needs_, {}, [](const Need& need) {
       return std::pair(need.cause != Cause::pruning, need.cause == Cause::confirmation);
@@ -31,6 +32,15 @@ class NeedFinder {
 
   void add(Part part, Cause cause, HeightRange heights, storage::FileDamage damage = {}) {
     if (!heights.empty()) needs_.push_back({part, cause, heights, std::move(damage)});
+  }
+
+  [[nodiscard]] bool is_missed(const Need& need) const {
+    if (need.part == Part::base || !context_.has_missed(need.heights)) return false;
+    if (need.part == Part::blocks) return !need.damage.is_flawed;
+    return std::ranges::none_of(history_.segments(), [&need](const auto& segment) {
+      return segment.state == history::SegmentHeader::State::damaged &&
+             segment.span.heights().overlaps(need.heights);
+    });
   }
 
   // A peer that has not said what it holds may hold everything. An old program never says it, so it

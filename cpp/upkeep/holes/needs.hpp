@@ -22,6 +22,10 @@ struct Need {
   Cause cause = Cause::damage;
   HeightRange heights;         // for a base: its height, or 0 if the node needs none any more
   storage::FileDamage damage;  // for blocks
+  bool is_missed = false;      // The node never had it: it took the snapshot of a peer instead.
+
+  // Tells whether the node has lost something that it had.
+  [[nodiscard]] bool is_loss() const { return cause == Cause::damage && !is_missed; }
 };
 
 // What an attempt to meet a need has come to.

@@ -75,7 +75,8 @@ def test_a_start_uses_the_snapshot_and_keep_keeps_every_block(make_cluster: Make
     cluster.wait_serving()
     wait_log(cluster.node(1), f"loaded the snapshot of height {newest}")
     check_kept(cluster, promise)
-    assert [node.status()["first_block"] for node in cluster.nodes] == [1, 1, 1]
+    for node in cluster.nodes:
+        node.wait_status("has every block", lambda status: status["first_block"] == 1)
 
 
 def test_what_remains_after_pruning_can_be_read_and_verified(make_cluster: MakeCluster) -> None:

@@ -28,6 +28,62 @@ TEST(Copy, TheHistoryAndTheTimeOfTheLastBackupOutlastAllDisks) {
   }
 }
 
+// Leaves node 1 as it is when it has received a snapshot after missing its last block files.
+storage::HeightRange miss_blocks(SmallNode& node) {
+  node.stop();
+  const auto lose_last = [&node](const char* suffix) {
+    const std::vector<std::string> paths = node.files(suffix);
+    for (std::size_t index = 2; index < paths.size(); ++index) node.disk->lose(paths[index]);
+    const std::string name = paths.at(2).substr(paths.at(2).rfind('/') + 1);
+    return *storage::parse_height_name(name, suffix);
+  };
+  const storage::HeightRange missed{lose_last(".blocks"),
+                                    Height(Surroundings::kHeight.value() - 1)};
+  lose_last(".history");
+  node.disk->lose(node.files(".snapshot").back());
+  node.receive_snapshot_without({});
+  return missed;
+}
+
+TEST(Copy, OfMissedBlocksIsNoRepairAlsoAfterARestart) {
+  for (const std::uint64_t first : {1U, 5U}) {
+    SCOPED_TRACE(first);
+    SmallCluster cluster(first);
+    SmallNode& node = cluster.nodes[0];
+    const storage::HeightRange missed = miss_blocks(node);
+    cluster.tick();
+    EXPECT_EQ(node.status.holes.at(0).first, missed.first);
+    EXPECT_TRUE(node.status.copied_percent);
+    node.start();
+    cluster.pass(5);
+    cluster.expect_whole();
+    EXPECT_EQ(node.status.counters.files_repaired, 0U);
+    EXPECT_THAT(node.said, testing::Not(testing::HasSubstr("has a hole")));
+    EXPECT_THAT(node.said, testing::Not(testing::HasSubstr("derives")));
+
+    // From now on, a loss of the same blocks is damage.
+    node.disk->lose(node.files(".blocks").at(2));
+    EXPECT_GT(cluster.verify(), 0U);
+    EXPECT_EQ(node.status.counters.files_repaired, 1U);
+  }
+}
+
+TEST(Copy, OfMissedBlocksIsAProblemForVerifyOnlyIfItIsStuck) {
+  SmallCluster cluster;
+  SmallNode& node = cluster.nodes[0];
+  miss_blocks(node);
+  // The copy does not get its turn.
+  node.is_catching_up = true;
+  EXPECT_EQ(cluster.verify(), 0U);
+  EXPECT_EQ(node.status.holes.at(0).state, Hole::State::filling);
+
+  node.is_catching_up = false;
+  cluster.nodes[1].stop();
+  cluster.nodes[2].stop();
+  cluster.pass(4);
+  EXPECT_GT(cluster.verify(), 0U);
+}
+
 TEST(Copy, StoresNothingBelowAPruneThatOvertakesIt) {
   for (int steps = 0; steps < 600 && !HasFailure(); steps += 13) {
     SCOPED_TRACE(steps);

@@ -173,6 +173,7 @@ class SmallNode final : public Host {
   storage::HistoryPolicy policy;  // for the next start()
   Height prunable_through = Surroundings::kHeight;
   std::uint64_t free = 1'000'000;
+  bool is_catching_up = false;
   std::function<void(Message&)> forge;  // It changes what the node sends.
 
   std::unique_ptr<sim::SimulatedDisk> disk = std::make_unique<sim::SimulatedDisk>();
@@ -225,7 +226,7 @@ class SmallCluster : public Surroundings {
                           .retention = {node.prunable_through},
                           .mark = mark,
                           .quorum = 2,
-                          .is_catching_up = false};
+                          .is_catching_up = node.is_catching_up};
       for (const SmallNode& peer : nodes) {
         if (peer.id != node.id) situation.peers.push_back({peer.id, peer.runs()});
       }

@@ -1,0 +1,307 @@
+// A new or long absent node votes after a snapshot, unless the blocks could show another history.
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <string>
+
+#include "scenario/play.hpp"
+#include "upkeep/status.hpp"
+
+namespace paxledger::sim {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+// Nodes that keep all blocks, in many small files. The tests are about node 3.
+class LongLedger : public Play {
+ public:
+  static constexpr int kManyWrites = 80;
+
+  explicit LongLedger(std::uint32_t count = 3, Version program = kv::kVersionMax)
+      : Play(options(count, program)) {
+    elect(kOne);
+    run(seconds(2));
+    const auto opened = reply_to(propose({kv::OpenSession{kv::kSessionMillisecondsMax}, kSession}));
+    session_ = kv::decode_session_id(std::get<kv::CommandResult>(opened.what).value.view());
+    write(20);
+    run(seconds(1));
+    on_event = [this](const Event& event) {
+      if (event.node != kThree) return;
+      applied += event.kind == Event::Kind::block ? 1 : 0;
+      if (event.name == "install" && installs++ == 0) applied_before_install = applied;
+      gave_up_before_install =
+          gave_up_before_install || (event.name == "diverged" && installs == 0);
+    };
+  }
+  ~LongLedger() { expect_no_violations(); }
+
+  void send(const kv::Operation& operation) {
+    sequence_ = sequence_.next();
+    EXPECT_TRUE(done(propose({operation, session_, sequence_})));
+  }
+
+  void write(int count) {
+    for (int i = 0; i < count; ++i) {
+      send(kv::Put{"key" + std::to_string(i % 7), std::string(300, 'v') + std::to_string(i)});
+      run(milliseconds(10));
+    }
+  }
+
+  void leave() {
+    world().sync_blocks(kThree);
+    world().kill(kThree, nullptr);
+  }
+
+  [[nodiscard]] bool catches_up(NodeId node = kThree) {
+    const auto has_caught_up = [&] {
+      const engine::Status status = world().status(node);
+      return !status.repairing && !status.non_voting &&
+             status.head.height == world().history().height();
+    };
+    return reach(has_caught_up, seconds(20));
+  }
+
+  // Node 3 gets a confirmed copy of all that is kept, and takes none of it for damage.
+  void expect_whole_history() {
+    run(seconds(30));
+    const upkeep::Status& status = world().upkeep_status(kThree);
+    EXPECT_TRUE(status.holes.empty());
+    EXPECT_EQ(status.counters.files_repaired, 0U);
+    EXPECT_EQ(world().disk(kThree).first_block(), world().first_kept());
+    EXPECT_TRUE(world().read_history(kThree, world().first_kept(), true).ok());
+  }
+
+  // These are about node 3.
+  int applied = 0;
+  int installs = 0;
+  int applied_before_install = 0;
+  bool gave_up_before_install = false;
+
+ private:
+  static Options options(std::uint32_t count, Version program) {
+    Options options = nodes(count);
+    options.program_version = program;
+    options.limits.checkpoint_bytes = 2000;
+    options.limits.catch_up_bytes = 2000;
+    options.disk = {.block_file_bytes = 3000, .index_changes = 8, .compressed_piece_bytes = 1000};
+    return options;
+  }
+
+  RequestKey propose(const kv::Command& command) {
+    return world().propose(kOne, command, seconds(5));
+  }
+
+  SessionId session_;
+  Sequence sequence_;
+};
+
+TEST(NewNode, AppliesOnlyTheBlocksAfterASnapshotBeforeItVotes) {
+  LongLedger play;
+  play.write(LongLedger::kManyWrites);
+  play.applied = 0;
+  play.lose_disk(kThree);
+  ASSERT_TRUE(play.votes_again(kThree));
+  EXPECT_EQ(play.installs, 1);
+  EXPECT_EQ(play.applied_before_install, 0);
+  EXPECT_LT(play.applied, 40);
+  play.expect_whole_history();
+  EXPECT_EQ(play.world().upkeep_status(kOne).copies, 3U);
+}
+
+TEST(NewNode, AppliesAllBlocksWhileAProgramThatCopiesNoneMayRun) {
+  LongLedger play(3, Version(3));
+  play.write(LongLedger::kManyWrites);
+  play.lose_disk(kThree);
+  ASSERT_TRUE(play.catches_up());
+  EXPECT_EQ(play.installs, 0);
+}
+
+TEST(NewNode, AppliesAllBlocksIfNoSnapshotArrives) {
+  LongLedger play;
+  play.write(LongLedger::kManyWrites);
+  play.loses = is<paxos::SnapshotPiece>;
+  play.lose_disk(kThree);
+  ASSERT_TRUE(play.catches_up());
+  play.expect_whole_history();
+}
+
+// Node 2 has stopped below the snapshot of node 1, and only node 3 can compare the two.
+TEST(NewNode, SkipsTheHeadOfNoPeer) {
+  LongLedger play;
+  play.world().kill(kTwo, nullptr);
+  play.write(LongLedger::kManyWrites);
+  play.loses = [](const InFlight& flight) {
+    return flight.to == kTwo || (flight.from == kTwo && !is<paxos::Heartbeat>(flight));
+  };
+  play.world().restart(kTwo);
+  play.applied = 0;
+  play.lose_disk(kThree);
+  ASSERT_TRUE(play.reach([&] { return play.installs > 0; }, seconds(10)));
+  EXPECT_GE(play.applied_before_install, play.world().status(kTwo).head.height.value());
+}
+
+enum class Missed { snapshots, prune_of_its_blocks, prune_of_later_blocks, change_of_voters };
+
+class AbsentNode : public testing::TestWithParam<std::tuple<Missed, bool>> {};
+
+TEST_P(AbsentNode, VotesAfterASnapshotAndCopiesTheRest) {
+  const auto [missed, has_full_disk] = GetParam();
+  LongLedger play(missed == Missed::change_of_voters ? 5 : 3);
+  play.leave();
+  const Height had = play.world().history().height();
+  play.write(10);
+  if (missed == Missed::prune_of_its_blocks) play.send(kv::Prune{Height(10)});
+  if (missed == Missed::prune_of_later_blocks) play.send(kv::Prune{had.plus(5)});
+  if (missed == Missed::change_of_voters) {
+    play.lose_disk(NodeId(4));
+    ASSERT_TRUE(play.votes_again(NodeId(4)));
+    const std::vector voters{kOne, kTwo, kThree, NodeId(4)};
+    ASSERT_TRUE(play.done(play.world().change_voters(kOne, voters, seconds(5))));
+  }
+  play.write(LongLedger::kManyWrites);
+  play.run(seconds(5));
+
+  play.world().restart(kThree);
+  if (has_full_disk) {
+    SimulatedDisk& disk = play.world().disk(kThree).disk();
+    disk.limit_bytes(disk.bytes_used());
+    play.run(seconds(5));
+    for (const NodeId node : {kOne, kThree}) {
+      EXPECT_EQ(play.world().upkeep_status(node).copies,
+                play.world().nodes().size() - (missed == Missed::change_of_voters ? 2 : 1));
+    }
+    disk.limit_bytes(UINT64_MAX);
+    play.world().sync_blocks(kThree);
+  }
+  ASSERT_TRUE(play.catches_up());
+  if (!has_full_disk) {
+    EXPECT_EQ(play.installs, 1);
+    EXPECT_LT(play.applied, 40);
+  }
+  play.expect_whole_history();
+}
+
+INSTANTIATE_TEST_SUITE_P(
+    Misses, AbsentNode,
+    testing::Combine(testing::Values(Missed::snapshots, Missed::prune_of_its_blocks,
+                                     Missed::prune_of_later_blocks, Missed::change_of_voters),
+                     testing::Bool()));
+
+TEST(ReturningNode, GetsARaisedVersionWithTheSnapshot) {
+  LongLedger play(3, Version(kv::kVersionMax.value() - 1));
+  play.loses = [](const InFlight& flight) {
+    return flight.to == kThree && !is<paxos::Heartbeat>(flight);
+  };
+  for (const NodeId node : play.world().nodes()) {
+    play.world().kill(node, nullptr);
+    play.world().install(node, kv::kVersionMax);
+    play.world().restart(node);
+  }
+  play.elect(kOne);
+  const auto version_of = [&](NodeId node) { return play.world().status(node).versions.cluster; };
+  ASSERT_TRUE(play.reach([&] { return version_of(kOne) == kv::kVersionMax; }, seconds(10)));
+  play.write(LongLedger::kManyWrites);
+  ASSERT_LT(version_of(kThree), kv::kVersionMax);
+  play.loses = {};
+  ASSERT_TRUE(play.catches_up());
+  EXPECT_EQ(play.installs, 1);
+  EXPECT_EQ(version_of(kThree), kv::kVersionMax);
+  play.expect_whole_history();
+}
+
+TEST(ReturningNode, AppliesAFewMissedBlocks) {
+  LongLedger play;
+  play.leave();
+  play.write(10);
+  play.world().restart(kThree);
+  ASSERT_TRUE(play.catches_up());
+  EXPECT_EQ(play.installs, 0);
+}
+
+// With one peer, a node can derive the index of an unpruned ledger, but get no majority for it.
+TEST(ReturningNode, SkipsBlocksOnlyIfItCanGetAConfirmedIndex) {
+  for (const bool is_pruned : {false, true}) {
+    SCOPED_TRACE(is_pruned);
+    LongLedger play;
+    if (is_pruned) play.send(kv::Prune{Height(10)});
+    play.run(seconds(10));
+    play.leave();
+    play.write(LongLedger::kManyWrites);
+    play.world().kill(kTwo, nullptr);
+    play.world().restart(kThree);
+    ASSERT_TRUE(play.catches_up());
+    EXPECT_EQ(play.installs, is_pruned ? 0 : 1);
+    play.expect_whole_history();
+  }
+}
+
+// The parameter tells whether node 2 is new, so that it can offer nothing but its snapshot.
+class OtherHistory : public testing::TestWithParam<bool> {};
+
+TEST_P(OtherHistory, IsNoticedBeforeASnapshotReplacesIt) {
+  LongLedger play;
+  play.leave();
+  const Height had = play.world().history().height();
+  play.write(LongLedger::kManyWrites);
+  bool has_offered = !GetParam();
+  if (GetParam()) {
+    play.loses = is<paxos::UpkeepMessage>;
+    play.lose_disk(kTwo);
+    play.run(seconds(3));
+    ASSERT_GT(play.world().disk(kTwo).first_block(), had.next());
+  }
+  play.world().forge(kThree, had);
+  play.loses = [&](const InFlight& flight) {
+    has_offered = has_offered || (flight.from == kTwo && is<paxos::SnapshotPiece>(flight));
+    return is<paxos::UpkeepMessage>(flight) || (is<paxos::Blocks>(flight) && !has_offered);
+  };
+  play.world().restart(kThree);
+  const auto has_noticed = [&] {
+    return play.gave_up_before_install || play.world().status(kThree).peers.front().conflicting;
+  };
+  EXPECT_TRUE(play.reach(has_noticed, seconds(10)));
+  EXPECT_EQ(play.installs, 0);
+}
+
+INSTANTIATE_TEST_SUITE_P(WithANewPeer, OtherHistory, testing::Bool());
+
+// They may be acknowledged writes that the others have lost.
+TEST(ReturningNode, ComparesTheValuesInItsLogFirst) {
+  LongLedger play;
+  while (play.world().disk(kThree).synced().plus(2) >= play.world().history().height()) {
+    play.write(1);
+  }
+  play.world().crash(kThree, nullptr, SimulatedDisk::Unsynced::lost);
+  play.write(LongLedger::kManyWrites);
+  play.loses = [](const InFlight& flight) { return flight.to == kThree; };
+  play.world().restart(kThree);
+  const auto logged = static_cast<int>(play.world().replica(kThree).durable().accepted.size());
+  ASSERT_GT(logged, 0);
+  play.loses = {};
+  play.applied = 0;
+  ASSERT_TRUE(play.catches_up());
+  EXPECT_EQ(play.installs, 1);
+  EXPECT_GE(play.applied_before_install, logged);
+}
+
+TEST(Copies, LeaveOutANodeThatIsBehind) {
+  LongLedger play;
+  play.loses = [](const InFlight& flight) {
+    return flight.to == kThree && !is<paxos::Heartbeat>(flight) &&
+           !is<paxos::UpkeepMessage>(flight);
+  };
+  const auto expect_copies = [&](std::uint32_t count) {
+    play.run(seconds(3));
+    for (const NodeId node : play.world().nodes()) {
+      EXPECT_EQ(play.world().upkeep_status(node).copies, count);
+    }
+  };
+  play.write(1);
+  expect_copies(2);
+  play.loses = {};
+  expect_copies(3);
+}
+
+}  // namespace
+}  // namespace paxledger::sim
