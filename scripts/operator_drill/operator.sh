@@ -97,6 +97,13 @@ status_has() {
   done
 }
 
+# has_copies MACHINE COUNT
+has_copies() {
+  local status
+  status=$(paxledger status -f "$1/cluster.yaml" -o json)
+  [[ $status =~ \"cluster_version\":[0-9]+,\"history_copies\":$2, ]] || fail "status does not count $2 copies"
+}
+
 # settle: waits until `status` says that the operator may continue.
 settle() {
   eventually status_has m1 '"takes_writes":true' '"survives":1' '"attention":[]'
@@ -177,6 +184,16 @@ shrink_disk() {
 # overflows MACHINE: takes all room on its disk, writes a block, and succeeds if its node has noticed.
 overflows() {
   exits_with 1 cat /dev/zero >>"$1/ballast" && grow 1 && status_has "$1" '"kind":"disk_full"'
+}
+
+# lacks_room MACHINE NODE: as `overflows`, for a node that is behind. It may fail to store a snapshot instead of a block.
+lacks_room() {
+  exits_with 1 cat /dev/zero >>"$1/ballast" && grow 1 || return
+  local kind
+  for kind in disk_full snapshot_failed; do
+    status_has "$1" "\"kind\":\"$kind\",\"node\":$2" '"survives":0' && has_copies "$1" 2 && return
+  done
+  return 1
 }
 
 free_disk() {

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from ..drill import Drill
-from . import damage, disasters, full_queue, hangs, machines, routine
+from . import absence, damage, disasters, full_queue, hangs, machines, routine
 
 
 @dataclass(frozen=True)
@@ -19,6 +19,7 @@ class Step:
 
 
 STEPS = {
+    "absence": Step(absence.absence, 3),
     "backup": Step(disasters.backup, 2, suits_last_release=True),
     "credentials": Step(routine.replace_credentials, 1, suits_last_release=True),
     "damage": Step(damage.damage, 6),

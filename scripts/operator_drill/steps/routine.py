@@ -78,6 +78,13 @@ def note_pruning(drill: Drill, oldest: Moment, first_block: int) -> None:
 
 def replace_credentials(drill: Drill) -> None:
     """Replace a password, a user of the front and all credentials, as after a leak."""
+    change_credentials(drill)
+    with drill.traffic():
+        drill.deploy()
+
+
+def change_credentials(drill: Drill) -> None:
+    """Replace them all. No traffic may run meanwhile."""
     shell = drill.shell
     drill.change_accounts()
     drill.keep_token("root", "example")
@@ -94,5 +101,3 @@ def replace_credentials(drill: Drill) -> None:
         shell.run("adopt_accounts m1")
     drill.connect("m1")
     shell.run(f"{AS_ROOT} lease/revoke {etcd_request(ID=str(lease))}")
-    with drill.traffic():
-        drill.deploy()
