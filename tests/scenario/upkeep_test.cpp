@@ -88,5 +88,25 @@ TEST(PrunedHistory, IsMissedByTheCheckerWhenNoDiskHasAPart) {
   EXPECT_EQ(find_lost_parts(disks, KeptHistory::kFirst, {}).at(0).text(), "block 30");
 }
 
+TEST(PrunedHistory, IsStillCheckedBesideAnExcusedLoss) {
+  KeptHistory play;
+  World& world = play.world();
+  const auto lose_file = [&world](NodeId node, std::size_t file) {
+    std::vector<std::string> paths = world.disk(node).disk().paths();
+    std::erase_if(paths, [](const std::string& path) { return !path.ends_with(".blocks"); });
+    world.disk(node).disk().lose(paths.at(file));
+  };
+  for (const NodeId node : world.nodes()) world.destroy(node, [&] { lose_file(node, 0); });
+  world.check_copies(world.inventories());
+  EXPECT_EQ(world.excuses().names(), std::vector<std::string>{"fault"});
+  EXPECT_TRUE(world.violations().empty());
+
+  std::vector<Inventory> disks = world.inventories();
+  for (Inventory& disk : disks) disk.blocks.erase(Height(50));
+  world.check_copies(disks);
+  ASSERT_EQ(world.violations().size(), 1U);
+  EXPECT_NE(world.violations().front().find("block 50"), std::string::npos);
+}
+
 }  // namespace
 }  // namespace paxledger::sim

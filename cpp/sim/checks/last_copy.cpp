@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/bytes.hpp"
+#include "storage/height_range.hpp"
 
 namespace paxledger::sim {
 namespace {
@@ -23,6 +24,14 @@ bool has_index(const std::vector<Inventory>& disks, Height height) {
   return std::ranges::any_of(disks, [height](const Inventory& disk) {
     return disk.index.contains(height) || (height > disk.snapshot && disk.blocks.contains(height));
   });
+}
+
+// Tells whether a start would apply this block, and so derive its index.
+bool derives_index(const Inventory& disk, Height height) {
+  for (Height each = height; each > disk.snapshot; each = storage::height_below(each)) {
+    if (!disk.stored.contains(each)) return false;
+  }
+  return height > disk.snapshot;
 }
 
 }  // namespace
@@ -53,6 +62,21 @@ std::vector<HistoryPart> find_lost_parts(const std::vector<Inventory>& disks, He
     lost.push_back({old.height, Kind::value, old.value.first});
   }
   return lost;
+}
+
+std::vector<HistoryPart> find_taken_parts(const Inventory& before,
+                                          const std::vector<Inventory>& disks) {
+  std::vector<HistoryPart> taken;
+  for (const Height height : before.blocks) {
+    const auto finds_index = [height](const Inventory& disk) {
+      return disk.index.contains(height) || derives_index(disk, height);
+    };
+    if (!has_block(disks, height)) taken.push_back({height, HistoryPart::Kind::block});
+    if (finds_index(before) && std::ranges::none_of(disks, finds_index)) {
+      taken.push_back({height, HistoryPart::Kind::index});
+    }
+  }
+  return taken;
 }
 
 bool has_other_copies(const Inventory& before, const Inventory& after,

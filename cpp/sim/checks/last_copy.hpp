@@ -32,6 +32,12 @@ struct HistoryPart {
                                                        Height first,
                                                        const std::vector<OldValue>& values);
 
+// Returns the parts that one disk had `before` a fault, and that no disk has in a file or can
+// derive from its files afterwards. Such a part may still return from the memory or the log of a
+// node.
+[[nodiscard]] std::vector<HistoryPart> find_taken_parts(const Inventory& before,
+                                                        const std::vector<Inventory>& disks);
+
 // Whether the `others` have a good copy of all that one disk has `before` damage, and lacks
 // `after`.
 [[nodiscard]] bool has_other_copies(const Inventory& before, const Inventory& after,

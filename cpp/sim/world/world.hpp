@@ -388,6 +388,7 @@ class World {
   bool accusations_allowed_ = false;  // blocks were rewritten, or messages made up
   Height pruned_below_{1};            // by any node
   Excuses excuses_;
+  Excuses taken_;  // It has the parts that faults took, and that are excused if they stay away.
   TraceHash hash_;
 };
 

@@ -85,7 +85,13 @@ std::vector<HistoryPart> World::lost_parts(const std::vector<Inventory>& disks,
 }
 
 void World::check_copies(const std::vector<Inventory>& disks) {
-  const std::vector<HistoryPart> lost = lost_parts(disks, first_kept());
+  std::vector<HistoryPart> lost = lost_parts(disks, first_kept());
+  for (const HistoryPart& part : lost) {
+    if (!taken_.covers(part)) continue;
+    excuses_.excuse(part);
+    note_loss(Excuse::fault, "a fault took " + part.text() + ", and it has not returned");
+  }
+  std::erase_if(lost, [this](const HistoryPart& part) { return excuses_.covers(part); });
   if (lost.empty()) return;
   if (accusations_allowed_) return excuses_.count(Excuse::forgery);
 
@@ -114,7 +120,8 @@ void World::destroy(NodeId id, const std::function<void()>& fault) {
   std::vector<Inventory> disks = inventories();
   check_copies(disks);
   fault();
-  disks[id.value() - 1] = disk(id).inventory();
+  const Inventory before = std::exchange(disks[id.value() - 1], disk(id).inventory());
+  for (const HistoryPart& part : find_taken_parts(before, disks)) taken_.excuse(part);
   const std::vector<HistoryPart> lost = lost_parts(disks, first_kept());
   if (lost.empty()) return;
   for (const HistoryPart& part : lost) excuses_.excuse(part);

@@ -81,7 +81,7 @@ TEST_P(Rescue, KeepsItsPartWhileTheNodeWithTheOtherPartIsAway) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(ByCommand, Rescue, testing::Values(false));
+INSTANTIATE_TEST_SUITE_P(ByCommandAndBySetting, Rescue, testing::Bool());
 
 TEST(RescuedValue, IsNotTakenFromAForgedBlock) {
   Scattered cluster(/*by_setting=*/false);
