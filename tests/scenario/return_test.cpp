@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <optional>
 #include <string>
 
 #include "scenario/play.hpp"
@@ -107,6 +108,25 @@ TEST(NewNode, AppliesOnlyTheBlocksAfterASnapshotBeforeItVotes) {
   EXPECT_LT(play.applied, 40);
   play.expect_whole_history();
   EXPECT_EQ(play.world().upkeep_status(kOne).copies, 3U);
+}
+
+// On a long link, a node asks again before the first answer is there.
+TEST(NewNode, WaitsForTheSnapshotAlthoughTheBlocksArriveTwice) {
+  LongLedger play;
+  play.write(LongLedger::kManyWrites);
+  std::optional<InFlight> blocks;
+  bool has_asked = false;
+  play.on_sent = [&](const InFlight& flight) {
+    if (is<paxos::Blocks>(flight) && flight.to == kThree) blocks = flight;
+    has_asked = has_asked || is<paxos::FetchSnapshot>(flight);
+  };
+  play.applied = 0;
+  play.lose_disk(kThree);
+  ASSERT_TRUE(play.reach([&] { return has_asked; }, seconds(5)));
+  play.inject(blocks->from, kThree, blocks->message);
+  ASSERT_TRUE(play.votes_again(kThree));
+  EXPECT_EQ(play.installs, 1);
+  EXPECT_EQ(play.applied_before_install, 0);
 }
 
 TEST(NewNode, AppliesAllBlocksWhileAProgramThatCopiesNoneMayRun) {

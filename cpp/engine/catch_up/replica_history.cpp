@@ -200,6 +200,7 @@ bool Replica::Impl::apply_fetched(NodeId from, const paxos::Blocks& message) {
 
 // Precondition: `run` links to this node's head (S1).
 bool Replica::Impl::take_shortcut(NodeId from, const std::vector<ledger::Block>& run) {
+  if (shortcut_.is_under_way(this_step())) return true;
   if (transfer_.is_fetching() || applied_.is_unconfirmed() || log_.disk().full) return false;
   // S2.
   if (!blocks_.has_blocks(applied_.height()) || acceptor_.at(applied_slot().next()) != nullptr) {

@@ -48,8 +48,9 @@ bool Shortcut::is_safe(Height snapshot, const HistoryVotes& votes, const Step& s
 }
 
 void Shortcut::on_asked(NodeId peer, const Step& step) {
-  constexpr int kDoublingsMax = 7;
-  not_before_ = step.now + (1 << attempts_) * first_pause_;
+  constexpr int kDoublingsMax = 6;
+  answer_due_at_ = step.now + answer_wait_;
+  not_before_ = answer_due_at_ + (1 << attempts_) * answer_wait_;
   attempts_ = std::min(attempts_ + 1, kDoublingsMax);
   asked_ = peer;
   asked_at_ = step.applied.height();

@@ -29,7 +29,7 @@ namespace paxledger::engine {
 class Shortcut {
  public:
   Shortcut(const Timing& timing, bool has_first_block)
-      : first_pause_(timing.election_timeout), has_first_block_(has_first_block) {}
+      : answer_wait_(2 * timing.election_timeout), has_first_block_(has_first_block) {}
 
   // Tells whether to ask `peer` for its snapshot instead of applying `run`, its next blocks.
   [[nodiscard]] bool is_due(NodeId peer, const std::vector<ledger::Block>& run,
@@ -40,13 +40,17 @@ class Shortcut {
   [[nodiscard]] bool awaits(NodeId peer, Height own) const {
     return peer == asked_ && own == asked_at_;
   }
+  // Tells whether the snapshot may be on its way. Blocks may overtake it, if the node has asked for
+  // them twice.
+  [[nodiscard]] bool is_under_way(const Step& step) const { return step.now < answer_due_at_; }
 
  private:
   [[nodiscard]] bool is_safe(Height snapshot, const HistoryVotes& votes, const Step& step) const;
 
-  Duration first_pause_;
+  Duration answer_wait_;
   bool has_first_block_;
   int attempts_ = 0;
+  Instant answer_due_at_;
   Instant not_before_;
   NodeId asked_;
   Height asked_at_;
