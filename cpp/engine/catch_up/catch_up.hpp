@@ -30,8 +30,8 @@ class CatchUp {
     tried_.clear();
   }
 
-  // Fetch nothing for a while: the node's own disk may have more blocks, or a snapshot may come.
-  void rest(Instant now) { rests_until_ = now + answer_timeout_; }
+  // The node's own disk supplied blocks, and may have more: fetch nothing for a while.
+  void on_own_blocks(Instant now) { rests_until_ = now + answer_timeout_; }
   // An Accept for this slot has arrived, and the node did not take it.
   void on_skipped(Slot slot) { skipped_ = std::max(skipped_, slot); }
   [[nodiscard]] Slot skipped() const { return skipped_; }

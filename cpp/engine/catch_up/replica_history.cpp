@@ -90,7 +90,7 @@ void Replica::Impl::on_compared(NodeId from, Height at, bool is_new_conflict) {
 
 void Replica::Impl::catch_up(bool urgent) {
   if (leader_ || diverged_ || log_.disk().backlogged) return;
-  if (fetch_snapshot()) return;
+  if (fetch_snapshot() || shortcut_.is_under_way(links_, this_step())) return;
   if (!urgent && awaits_accept()) return;
   if (const auto peer = catch_up_.pick(election_, links_, applied_.height(), now_, urgent)) {
     fetch_blocks(*peer);
@@ -142,7 +142,7 @@ void Replica::Impl::on(OwnBlocksFound& input) {
     history_votes_.on_copied(applied_.height());
     on_applied(std::move(*applied));
   }
-  catch_up_.rest(now_);
+  catch_up_.on_own_blocks(now_);
 }
 
 void Replica::Impl::on(NodeId from, const paxos::Blocks& message) {
@@ -200,7 +200,7 @@ bool Replica::Impl::apply_fetched(NodeId from, const paxos::Blocks& message) {
 
 // Precondition: `run` links to this node's head (S1).
 bool Replica::Impl::take_shortcut(NodeId from, const std::vector<ledger::Block>& run) {
-  if (shortcut_.is_under_way(this_step())) return true;
+  if (shortcut_.is_under_way(links_, this_step())) return true;
   if (transfer_.is_fetching() || applied_.is_unconfirmed() || log_.disk().full) return false;
   // S2.
   if (!blocks_.has_blocks(applied_.height()) || acceptor_.at(applied_slot().next()) != nullptr) {
@@ -211,7 +211,6 @@ bool Replica::Impl::take_shortcut(NodeId from, const std::vector<ledger::Block>&
   const paxos::Heartbeat& sender = election_.peers().at(from).last;
   if (!gate_.may_store_snapshot(sender, sender.snapshot)) return true;
   shortcut_.on_asked(from, this_step());
-  catch_up_.rest(now_);
   send(from, paxos::FetchSnapshot{sender.snapshot, 0});
   return true;
 }

@@ -47,6 +47,12 @@ bool Shortcut::is_safe(Height snapshot, const HistoryVotes& votes, const Step& s
   return confirming >= votes.quorum() || (has_first_block_ && !skips_a_head);
 }
 
+bool Shortcut::is_under_way(const Links& links, const Step& step) const {
+  if (step.now < answer_due_at_) return true;
+  return step.applied.height() == asked_at_ &&
+         links.may_bring_answer(asked_, answer_due_at_, step.now);
+}
+
 void Shortcut::on_asked(NodeId peer, const Step& step) {
   constexpr int kDoublingsMax = 6;
   answer_due_at_ = step.now + answer_wait_;

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "engine/catch_up/history_votes.hpp"
+#include "engine/consensus/links.hpp"
 #include "engine/step.hpp"
 #include "ledger/block.hpp"
 
@@ -40,9 +41,9 @@ class Shortcut {
   [[nodiscard]] bool awaits(NodeId peer, Height own) const {
     return peer == asked_ && own == asked_at_;
   }
-  // Tells whether the snapshot may be on its way. Blocks may overtake it, if the node has asked for
-  // them twice.
-  [[nodiscard]] bool is_under_way(const Step& step) const { return step.now < answer_due_at_; }
+  // Tells whether the first piece of the snapshot may be on its way. Meanwhile the node neither
+  // asks for blocks, nor applies those of a repeated answer.
+  [[nodiscard]] bool is_under_way(const Links& links, const Step& step) const;
 
  private:
   [[nodiscard]] bool is_safe(Height snapshot, const HistoryVotes& votes, const Step& step) const;
