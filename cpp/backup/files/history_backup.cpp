@@ -168,7 +168,7 @@ class HistoryReader {
       if (!visit_.block) continue;
       const auto visited = visit_.block(*block);
       has_visitor_failed_ = !visited;
-      RETURN_IF_ERROR(visited);
+      if (has_visitor_failed_) return visited.error();
     }
     return {};
   }

@@ -33,7 +33,8 @@ std::optional<Digest> hash_if_described(const SharedBytes& bytes,
 }  // namespace
 
 Task<OldValues::Value> ValueRescue::find(const std::string& key, Revision revision) {
-  CO_ASSIGN_OR_RETURN(index, co_await find_index(revision));
+  CO_RETURN_IF_ERROR(co_await find_index(revision));
+  const Index* const index = known_index(revision);
   if (index == nullptr) co_return OldValues::Value();
   const auto summary = summary_with(index->pages, revision);
   if (!summary) co_return OldValues::Value();
@@ -108,9 +109,9 @@ void ValueRescue::remember(const history::Table& table, bool is_confirmed) {
                             Index{table.span(), table.pages(), is_confirmed});
 }
 
-// Gives null if no node supplies it. Peers offer the highest segment of a range, so the search goes
-// downwards.
-Task<const ValueRescue::Index*> ValueRescue::find_index(Revision revision) {
+// Makes the index known, unless no node supplies it. Peers offer the highest segment of a range, so
+// the search goes downwards.
+Task<> ValueRescue::find_index(Revision revision) {
   history::Store& history = context_.history;
   if (const auto part = own_part(revision); part && known_index(revision) == nullptr) {
     const auto table = history.load(history.span(*part).heights());
@@ -132,7 +133,7 @@ Task<const ValueRescue::Index*> ValueRescue::find_index(Revision revision) {
     if (fetched.table->span().revision < revision) break;
     heights.last = height_below(fetched.table->span().first);
   }
-  co_return known_index(revision);
+  co_return {};
 }
 
 // --- the block -----------------------------------------------------------------------------------

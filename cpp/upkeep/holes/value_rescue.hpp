@@ -46,7 +46,7 @@ class ValueRescue {
   [[nodiscard]] HeightRange possible_heights(Revision revision) const;
   [[nodiscard]] const Index* known_index(Revision revision) const;
   void remember(const history::Table& table, bool is_confirmed);
-  Task<const Index*> find_index(Revision revision);
+  Task<> find_index(Revision revision);
   Task<> find_block(history::BlockSummary summary);
 
   Context& context_;

@@ -5,9 +5,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <future>
 #include <optional>
+#include <thread>
 
 #include "storage/disk/atomic_write.hpp"
 #include "storage/disk/background_thread.hpp"
@@ -26,7 +28,7 @@ class HangingArchive : public testing::Test {
     pipe_ = root_ + "/pipe";
     ::mkfifo(pipe_.c_str(), 0600);
   }
-  ~HangingArchive() override {
+  void TearDown() override {
     let_answer();
     archive_.reset();
     while (has_archive_thread()) std::this_thread::sleep_for(std::chrono::milliseconds(1));
