@@ -18,10 +18,13 @@ std::optional<HistoryHeader> HistoryHeader::by_checksum(std::string_view start) 
   const std::size_t line_bytes = kHistoryBackupMagic.size();
   const std::string_view numbers = start.substr(line_bytes, kBytes - line_bytes);
   HistoryHeader header{.length = read_le<std::uint64_t>(numbers, 0)};
+  std::optional<HistoryHeader> found;
   for (; header.version <= kVersionMax; ++header.version) {
-    if (header.encode().ends_with(numbers)) return header;
+    const std::string encoded = header.encode();
+    if (start.starts_with(encoded)) return header;
+    if (encoded.ends_with(numbers)) found = header;
   }
-  return std::nullopt;
+  return found;
 }
 
 }  // namespace paxledger::backup
