@@ -23,6 +23,12 @@ Result<bool> has_none_below(storage::Disk& disk, const std::string& directory,
 Pruner::Pruner(Context& context)
     : context_(context), pruned_(context.disk, context.paths.root, ".pruned") {
   context.status.pruned = Height(pruned_.value().value_or(0));
+  // Without a snapshot from after the prune, the node may apply the erased blocks again, from a
+  // peer that still has them. So it has to carry out the prune once more.
+  if (context.snapshots.newest() < context.status.pruned) {
+    context.status.pruned = Height(0);
+    (void)pruned_.clear();
+  }
 }
 
 // A step costs about as much as a piece of a snapshot. Later steps do not count, so that a large
