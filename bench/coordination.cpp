@@ -11,8 +11,8 @@
 
 #include "client/coordination/hold.hpp"
 #include "client/coordination/watch.hpp"
-#include "kv/leases/leases.hpp"
-#include "recipes/lock.hpp"
+#include "core/kv/leases/leases.hpp"
+#include "core/recipes/lock.hpp"
 
 namespace paxledger {
 namespace {

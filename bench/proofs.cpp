@@ -4,9 +4,9 @@
 #include <string>
 
 #include "base/prng.hpp"
-#include "kv/tree/proof.hpp"
-#include "ledger/sha256.hpp"
-#include "ledger/signed_note.hpp"
+#include "core/kv/tree/proof.hpp"
+#include "core/ledger/sha256.hpp"
+#include "core/ledger/signed_note.hpp"
 
 namespace paxledger {
 namespace {

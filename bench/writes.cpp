@@ -18,15 +18,15 @@
 #include <vector>
 
 #include "base/invariant.hpp"
-#include "engine/replica.hpp"
-#include "kv/commands/command.hpp"
-#include "node/clients/client_server.hpp"
-#include "node/peers/pending_sends.hpp"
-#include "node/service/pending_requests.hpp"
-#include "storage/disk/posix_disk.hpp"
-#include "storage/recovery/recovery.hpp"
-#include "wire/client/client_codec.hpp"
-#include "wire/peer/peer_messages.hpp"
+#include "core/engine/replica.hpp"
+#include "core/kv/commands/command.hpp"
+#include "disk/storage/disk/posix_disk.hpp"
+#include "disk/storage/recovery/recovery.hpp"
+#include "network/wire/client/client_codec.hpp"
+#include "network/wire/peer/peer_messages.hpp"
+#include "servers/node/clients/client_server.hpp"
+#include "servers/node/peers/pending_sends.hpp"
+#include "servers/node/service/pending_requests.hpp"
 
 namespace {
 

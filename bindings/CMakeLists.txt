@@ -10,12 +10,12 @@ set_target_properties(paxledger_core PROPERTIES OUTPUT_NAME _core
 target_include_directories(paxledger_core PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_definitions(paxledger_core PRIVATE PAXLEDGER_VERSION="${PROJECT_VERSION}")
 target_link_libraries(paxledger_core PRIVATE paxledger_options paxledger::client
-                                             paxledger::control paxledger::config
+                                             paxledger::local_cluster paxledger::config
                                              paxledger::sim paxledger::compat paxledger::backup)
 install(TARGETS paxledger_core LIBRARY DESTINATION paxledger COMPONENT python)
 # What a notebook shows of a cluster.
-install(FILES ${PROJECT_BINARY_DIR}/cpp/console/console.js
-              ${PROJECT_SOURCE_DIR}/cpp/console/page/console.css
+install(FILES ${PROJECT_BINARY_DIR}/cpp/tools/console/console.js
+              ${PROJECT_SOURCE_DIR}/cpp/tools/console/page/console.css
         DESTINATION paxledger COMPONENT python)
 # What `paxledger notebooks` copies: the notebooks, and the pages that they link to.
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/examples ${PROJECT_SOURCE_DIR}/docs

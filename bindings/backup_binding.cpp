@@ -11,10 +11,10 @@
 #include <thread>
 #include <utility>
 
-#include "backup/save/save_backup.hpp"
 #include "base/try.hpp"
 #include "client_binding.hpp"
 #include "errors.hpp"
+#include "tools/backup/save/save_backup.hpp"
 
 namespace paxledger::bindings {
 namespace py = pybind11;

@@ -8,8 +8,8 @@
 #include "base/bytes.hpp"
 #include "base/strong_id.hpp"
 #include "base/time.hpp"
-#include "kv/changes/moment.hpp"
-#include "kv/key_range.hpp"
+#include "core/kv/changes/moment.hpp"
+#include "core/kv/key_range.hpp"
 
 namespace pybind11::detail {
 

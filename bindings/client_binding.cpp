@@ -12,10 +12,10 @@
 #include <utility>
 
 #include "client/keys/block_reader.hpp"
+#include "client/membership/client_options.hpp"
 #include "client/proofs/signer_keys.hpp"
-#include "config/configuration.hpp"
 #include "errors.hpp"
-#include "members/client_options.hpp"
+#include "network/config/configuration.hpp"
 #include "transaction_binding.hpp"
 #include "waiting.hpp"
 

@@ -16,11 +16,11 @@
 #include <vector>
 
 #include "casters.hpp"
-#include "config/configuration.hpp"
-#include "config/moments.hpp"
-#include "config/quantities.hpp"
-#include "control/local_cluster.hpp"
 #include "errors.hpp"
+#include "network/config/configuration.hpp"
+#include "network/config/moments.hpp"
+#include "network/config/quantities.hpp"
+#include "tools/local_cluster/local_cluster.hpp"
 #include "waiting.hpp"
 
 namespace paxledger::bindings {

@@ -13,10 +13,10 @@
 #include <tuple>
 #include <vector>
 
-#include "config/configuration.hpp"
-#include "engine/writes/batch.hpp"
+#include "core/engine/writes/batch.hpp"
+#include "core/kv/commands/command.hpp"
 #include "errors.hpp"
-#include "kv/commands/command.hpp"
+#include "network/config/configuration.hpp"
 #include "sim/checks/linearizability.hpp"
 
 namespace paxledger::bindings {

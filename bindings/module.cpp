@@ -10,10 +10,10 @@
 #include "client_binding.hpp"
 #include "cluster_binding.hpp"
 #include "compat/sim_case.hpp"
-#include "control/health.hpp"
 #include "errors.hpp"
 #include "lab_binding.hpp"
 #include "sim_binding.hpp"
+#include "tools/local_cluster/health.hpp"
 #include "waiting.hpp"
 
 namespace py = pybind11;

@@ -12,9 +12,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/json/text.hpp"
+#include "core/ledger/block.hpp"
 #include "errors.hpp"
-#include "json/text.hpp"
-#include "ledger/block.hpp"
 #include "sim/checks/broken_invariant.hpp"
 #include "sim/plan/plan_json.hpp"
 #include "sim/run/live_view.hpp"

@@ -7,10 +7,10 @@
 #include <tuple>
 
 #include "completion.hpp"
+#include "core/kv/commands/command.hpp"
+#include "core/kv/commands/outcome.hpp"
+#include "core/kv/transactions/transaction_results.hpp"
 #include "errors.hpp"
-#include "kv/commands/command.hpp"
-#include "kv/commands/outcome.hpp"
-#include "kv/transactions/transaction_results.hpp"
 
 namespace paxledger::bindings {
 namespace py = pybind11;

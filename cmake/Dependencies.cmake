@@ -6,7 +6,7 @@
 #   paxledger::msgpack  msgpack-cxx without Boost    #include <msgpack.hpp>
 #   paxledger::yaml     yaml-cpp                     #include <yaml-cpp/yaml.h>
 #   paxledger::log      spdlog and its fmt           #include <spdlog/spdlog.h>, <fmt/format.h>
-#   paxledger::json     nlohmann-json                #include <nlohmann/json.hpp>; this is the module cpp/json
+#   paxledger::json     nlohmann-json                #include <nlohmann/json.hpp>; this is the module cpp/base/json
 #   paxledger::cli11    CLI11                        #include <CLI/CLI.hpp>
 #   paxledger::crc32c   ISA-L                        #include <isa-l/crc.h>, crc32_iscsi()
 #   paxledger::http     GNU libmicrohttpd            #include <microhttpd.h>

@@ -46,8 +46,15 @@ target_compile_options(paxledger_options INTERFACE ${last_flags})
 # A program that a module declares with add_executable lands beside the others.
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PAXLEDGER_BIN_DIR})
 
-foreach(module base json watchdog logging ledger paxos kv recipes engine wire storage history upkeep net config client members usage terminal importer readable kube node control paxledger console sim compat etcd backup cli)
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${module}/CMakeLists.txt)
-    add_subdirectory(${module})
-  endif()
+# From low to high.
+foreach(module
+        base base/json base/watchdog base/logging
+        core/ledger core/paxos core/kv core/recipes core/engine
+        network/wire network/net network/config
+        disk/storage disk/history disk/upkeep
+        client client/membership paxledger
+        cmdline/arguments cmdline/terminal
+        servers/node servers/etcd sim compat
+        tools/importer tools/value_diff tools/kube tools/local_cluster tools/console tools/backup tools/cli)
+  add_subdirectory(${module})
 endforeach()

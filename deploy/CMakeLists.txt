@@ -1,6 +1,6 @@
 # The Debian package; scripts/package builds it.
 install(TARGETS program_paxledger program_paxledgerd RUNTIME DESTINATION bin COMPONENT server)
-install(PROGRAMS ../cpp/cli/kube/kubectl-paxledger DESTINATION bin COMPONENT server)
+install(PROGRAMS ../cpp/tools/cli/kube/kubectl-paxledger DESTINATION bin COMPONENT server)
 install(FILES systemd/paxledger.service systemd/paxledger-backup.service systemd/paxledger-backup.timer
         DESTINATION lib/systemd/system COMPONENT server)
 set(control_files debian/postinst debian/prerm debian/triggers)

@@ -25,7 +25,7 @@ inline constexpr Incarnation kFirstIncarnation{1};
 using Epoch = StrongId<struct EpochTag, std::uint32_t>;
 
 // The set of features that a cluster has, or that a program knows
-// (engine/members/version_gate.hpp).
+// (core/engine/membership/version_gate.hpp).
 using Version = StrongId<struct VersionTag, std::uint32_t>;
 // That of a new cluster, and of programs that know nothing of versions.
 inline constexpr Version kFirstVersion{1};
@@ -59,7 +59,7 @@ using Revision = StrongId<struct RevisionTag, std::uint64_t>;
 using LeaseId = StrongId<struct LeaseIdTag, std::uint64_t>;
 inline constexpr LeaseId kNoLease{0};
 
-// Microseconds that the applied blocks have accumulated (ledger/cluster_clock.hpp).
+// Microseconds that the applied blocks have accumulated (core/ledger/cluster_clock.hpp).
 using ClusterTime = StrongId<struct ClusterTimeTag, std::uint64_t>;
 
 // A batch of records handed to the log; tickets become durable in rising order.

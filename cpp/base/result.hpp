@@ -52,7 +52,7 @@ enum class ErrorCode : std::uint8_t {
 enum class Reason : std::uint8_t {
   none = 0,
 
-  // Of the state machine, which stores these numbers (kv/commands/refusal.hpp).
+  // Of the state machine, which stores these numbers (core/kv/commands/refusal.hpp).
   key_written_twice = 1,
   too_many_keys_read = 2,
   too_many_bytes_read = 3,
@@ -88,7 +88,7 @@ enum class Reason : std::uint8_t {
   history_changed = 133,  // two signed checkpoints contradict each other
   closed = 134,           // the watch, subscription or cache was closed, or its client
 
-  // From 192 on: of the etcd front (etcd/service/errors.cpp).
+  // From 192 on: of the etcd front (servers/etcd/service/errors.cpp).
 };
 
 struct Error {

@@ -15,8 +15,8 @@ struct Timing {
   Duration election_timeout = std::chrono::milliseconds(400);
   // When to send an unanswered Accept, Prepare or ReadProbe again.
   Duration resend_interval = std::chrono::milliseconds(150);
-  // How long a batch waits for more commands (engine/writes/batch_wait.hpp). Zero: only until the
-  // log has written the one before.
+  // How long a batch waits for more commands (core/engine/writes/batch_wait.hpp). Zero: only until
+  // the log has written the one before.
   Duration batch_wait_max = std::chrono::milliseconds(2);
 };
 
@@ -32,7 +32,7 @@ struct Limits {
   std::size_t catch_up_bytes = std::size_t{1} << 20;       // per Blocks message
   std::size_t checkpoint_bytes = std::size_t{32} << 20;    // of blocks between two checkpoints
   std::uint64_t data_bytes_max = 0;                        // memory of keys and values; 0: no limit
-  std::size_t recent_bytes_max = std::size_t{32} << 20;    // kv/changes/recent_changes.hpp
+  std::size_t recent_bytes_max = std::size_t{32} << 20;    // core/kv/changes/recent_changes.hpp
 
   // With more bytes than this waiting for the log, the replica accepts and proposes nothing.
   [[nodiscard]] std::size_t undurable_bytes_max() const { return 4 * window_bytes; }

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "base/try.hpp"
-#include "engine/members/membership_change.hpp"
-#include "engine/state/applied_state.hpp"
-#include "kv/user.hpp"
+#include "core/engine/membership/membership_change.hpp"
+#include "core/engine/state/applied_state.hpp"
+#include "core/kv/user.hpp"
 
 namespace paxledger::compat {
 namespace {

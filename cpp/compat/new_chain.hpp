@@ -11,7 +11,7 @@
 
 #include "compat/old_block.hpp"
 #include "compat/old_state.hpp"
-#include "storage/recovery/block_recovery.hpp"
+#include "disk/storage/recovery/block_recovery.hpp"
 
 namespace paxledger::compat {
 

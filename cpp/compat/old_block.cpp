@@ -5,7 +5,7 @@
 
 #include "base/byte_reader.hpp"
 #include "base/try.hpp"
-#include "ledger/sha256.hpp"
+#include "core/ledger/sha256.hpp"
 
 namespace paxledger::compat {
 namespace {

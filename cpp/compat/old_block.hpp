@@ -5,10 +5,11 @@
 //              previous:bytes[32] ops_root:bytes[32]
 //   hash    := SHA-256("paxledger/block/1" 0x00 header)
 //   batch   := 1:u8 work_bits:u8 0:u16 op_count:u32 timestamp:u64 nonce:u64 ops
-//   command := as in kv/commands/layout.hpp, with version 1 and the kinds 1 to 6
+//   command := as in core/kv/commands/layout.hpp, with version 1 and the kinds 1 to 6
 //
-// `ops`, the Merkle root, the proof of work and genesis are those of ledger/block.hpp. In memory an
-// old block is a ledger::Block with format_version 1, whose proposal has only a timestamp.
+// `ops`, the Merkle root, the proof of work and genesis are those of core/ledger/block.hpp. In
+// memory an old block is a ledger::Block with format_version 1, whose proposal has only a
+// timestamp.
 #pragma once
 
 #include <optional>
@@ -17,8 +18,8 @@
 #include <vector>
 
 #include "base/result.hpp"
-#include "kv/commands/command.hpp"
-#include "ledger/block.hpp"
+#include "core/kv/commands/command.hpp"
+#include "core/ledger/block.hpp"
 
 namespace paxledger::compat {
 

@@ -6,9 +6,9 @@
 #include <variant>
 
 #include "base/byte_reader.hpp"
+#include "base/logging/log.hpp"
 #include "compat/old_packets.hpp"
-#include "logging/log.hpp"
-#include "wire/client/client_codec.hpp"
+#include "network/wire/client/client_codec.hpp"
 
 namespace paxledger::compat {
 namespace {

@@ -17,9 +17,9 @@
 #include <string_view>
 #include <unordered_map>
 
-#include "kv/commands/command.hpp"
-#include "kv/tree/tree.hpp"
-#include "net/clients/translator.hpp"
+#include "core/kv/commands/command.hpp"
+#include "core/kv/tree/tree.hpp"
+#include "network/net/clients/translator.hpp"
 
 namespace paxledger::compat {
 

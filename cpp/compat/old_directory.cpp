@@ -8,8 +8,8 @@
 #include "base/text.hpp"
 #include "base/try.hpp"
 #include "compat/old_log.hpp"
-#include "storage/disk/crc32c.hpp"
-#include "storage/stored_formats.hpp"
+#include "disk/storage/disk/crc32c.hpp"
+#include "disk/storage/stored_formats.hpp"
 
 namespace paxledger::compat {
 namespace {

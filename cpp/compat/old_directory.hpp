@@ -1,4 +1,5 @@
-// Reads data directories of format 1. Their block files are those of storage/blocks/block_file.hpp.
+// Reads data directories of format 1. Their block files are those of
+// disk/storage/blocks/block_file.hpp.
 //
 //   identity := "paxledger-data-directory 1" LF
 //               "cluster-id " hex[16] LF  "cluster-name " bytes LF  "node " decimal LF
@@ -16,8 +17,8 @@
 #include <vector>
 
 #include "compat/old_block.hpp"
-#include "storage/blocks/block_file.hpp"
-#include "storage/recovery/verify.hpp"
+#include "disk/storage/blocks/block_file.hpp"
+#include "disk/storage/recovery/verify.hpp"
 
 namespace paxledger::compat {
 

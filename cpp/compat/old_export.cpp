@@ -7,8 +7,8 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/json/text.hpp"
 #include "base/try.hpp"
-#include "json/text.hpp"
 
 namespace paxledger::compat {
 namespace {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "compat/old_block.hpp"
-#include "storage/recovery/block_recovery.hpp"
+#include "disk/storage/recovery/block_recovery.hpp"
 
 namespace paxledger::compat {
 

@@ -6,8 +6,8 @@
 
 #include "base/byte_reader.hpp"
 #include "base/try.hpp"
-#include "storage/disk/crc32c.hpp"
-#include "storage/log/log_format.hpp"
+#include "disk/storage/disk/crc32c.hpp"
+#include "disk/storage/log/log_format.hpp"
 
 namespace paxledger::compat {
 namespace {

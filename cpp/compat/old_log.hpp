@@ -1,5 +1,5 @@
 // Reads a write-ahead log of format 1. Sectors, frames, trims and seals are those of
-// storage/log/log_format.hpp, and so are the rules that tell a torn tail from damage.
+// disk/storage/log/log_format.hpp, and so are the rules that tell a torn tail from damage.
 //
 //   segment header payload := 1:u16 origin:u8 0:u8 node:u32 cluster:u64 segment_bytes:u64
 //                             begin:u64 complete_above:u64 blocks_through:u64 records
@@ -17,7 +17,7 @@
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
 #include "base/result.hpp"
-#include "storage/disk/disk.hpp"
+#include "disk/storage/disk/disk.hpp"
 
 namespace paxledger::compat {
 

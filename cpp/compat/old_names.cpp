@@ -5,7 +5,7 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
-#include "json/text.hpp"
+#include "base/json/text.hpp"
 
 namespace paxledger::compat {
 namespace {

@@ -3,9 +3,9 @@
 
 #include <cstdio>
 
+#include "cmdline/arguments/command.hpp"
 #include "compat/old_clients.hpp"
 #include "compat/old_names.hpp"
-#include "usage/command.hpp"
 
 namespace paxledger::compat {
 

@@ -2,13 +2,13 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/json/text.hpp"
 #include "base/try.hpp"
 #include "compat/old_block.hpp"
 #include "compat/old_names.hpp"
-#include "json/text.hpp"
-#include "kv/user.hpp"
-#include "wire/client/client_codec.hpp"
-#include "wire/client/client_kinds.hpp"
+#include "core/kv/user.hpp"
+#include "network/wire/client/client_codec.hpp"
+#include "network/wire/client/client_kinds.hpp"
 
 namespace paxledger::compat {
 namespace {

@@ -12,7 +12,7 @@
 
 #include "base/bytes.hpp"
 #include "base/result.hpp"
-#include "kv/commands/layout.hpp"
+#include "core/kv/commands/layout.hpp"
 
 namespace paxledger::compat {
 

@@ -17,8 +17,8 @@
 #include <string>
 #include <utility>
 
-#include "kv/commands/command.hpp"
-#include "ledger/block.hpp"
+#include "core/kv/commands/command.hpp"
+#include "core/ledger/block.hpp"
 
 namespace paxledger::compat {
 

@@ -5,7 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "json/text.hpp"
+#include "base/json/text.hpp"
 
 namespace paxledger::compat {
 namespace {

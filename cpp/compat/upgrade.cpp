@@ -11,10 +11,10 @@
 #include "compat/new_chain.hpp"
 #include "compat/old_directory.hpp"
 #include "compat/old_history.hpp"
-#include "storage/disk/atomic_write.hpp"
-#include "storage/disk/posix_disk.hpp"
-#include "storage/recovery/recovery.hpp"
-#include "storage/stored_formats.hpp"
+#include "disk/storage/disk/atomic_write.hpp"
+#include "disk/storage/disk/posix_disk.hpp"
+#include "disk/storage/recovery/recovery.hpp"
+#include "disk/storage/stored_formats.hpp"
 
 namespace paxledger::compat {
 namespace {

@@ -5,10 +5,10 @@ endif()
 
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 add_library(client_library SHARED ${sources})
-target_link_libraries(client_library PRIVATE paxledger_options paxledger::client paxledger::members)
+target_link_libraries(client_library PRIVATE paxledger_options paxledger::client paxledger::membership)
 paxledger_optimise(client_library)
 target_compile_features(client_library INTERFACE cxx_std_17)
-# Only the installed headers are visible. In particular, a program must not get the recv() of net/sockets/listener.cpp.
+# Only the installed headers are visible. In particular, a program must not get the recv() of network/net/sockets/listener.cpp.
 target_link_options(client_library PRIVATE LINKER:--exclude-libs,ALL LINKER:--as-needed
                     LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/symbols.map)
 set_target_properties(client_library PROPERTIES

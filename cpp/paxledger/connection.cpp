@@ -6,9 +6,9 @@
 
 #include "base/text.hpp"
 #include "base/try.hpp"
-#include "config/configuration.hpp"
-#include "ledger/block.hpp"
-#include "members/client_options.hpp"
+#include "client/membership/client_options.hpp"
+#include "core/ledger/block.hpp"
+#include "network/config/configuration.hpp"
 
 namespace paxledger {
 namespace {

@@ -7,7 +7,7 @@
 #include "client/keys/diff.hpp"
 #include "client/keys/undo.hpp"
 #include "client/keys/verified_diff.hpp"
-#include "config/moments.hpp"
+#include "network/config/moments.hpp"
 #include "paxledger/client_state.hpp"
 
 namespace paxledger {

@@ -1,7 +1,7 @@
 // The calls for the chain, its signers and single nodes.
 #include "client/keys/block_reader.hpp"
 #include "client/proofs/signer_keys.hpp"
-#include "ledger/chain.hpp"
+#include "core/ledger/chain.hpp"
 #include "paxledger/client_state.hpp"
 
 namespace paxledger {

@@ -13,6 +13,18 @@ import re
 import sys
 from pathlib import Path
 
+# The folders of cpp/ that hold modules. The tables below name a module without its group.
+GROUPS = {
+    "base": "json logging watchdog",
+    "core": "ledger paxos kv recipes engine",
+    "network": "wire net config",
+    "disk": "storage history upkeep",
+    "client": "membership",
+    "cmdline": "arguments terminal",
+    "servers": "node etcd",
+    "tools": "cli console local_cluster backup importer kube value_diff",
+}
+
 # Which folder may include what, from low to high: a module, a subfolder or one header
 # (docs/decisions/0002). A subfolder without a row follows that of its module.
 # docs/internals/architecture.md describes the modules.
@@ -44,33 +56,33 @@ ROWS = {
     "client/transport": f"{CLIENT} client/compat",
     "client/proofs": f"{CLIENT} client/transport",
     "client/keys": f"{CLIENT} client/transport client/proofs client/compat recipes/undo.hpp",
-    "members": "base kv client config net/replace_file.hpp",
-    "usage": "base net/input_file.hpp config",
-    "terminal": f"base json {NET} client config members usage",
+    "membership": "base kv client config net/replace_file.hpp",
+    "arguments": "base net/input_file.hpp config",
+    "terminal": f"base json {NET} client config membership arguments",
     "importer": "base net/input_file.hpp kv recipes client config terminal",
-    "readable": "base terminal/escape.hpp terminal/format.hpp",
-    "kube": "base kv client readable terminal usage/words.hpp",
+    "value_diff": "base terminal/escape.hpp terminal/format.hpp",
+    "kube": "base kv client value_diff terminal arguments/words.hpp",
     "node": "base json watchdog logging ledger paxos kv engine wire storage history upkeep net "
-    "config members usage compat/old_node.hpp",
+    "config membership arguments compat/old_node.hpp",
     "node/service": "base json kv engine wire/client history upkeep config/configuration.hpp "
     "net/clients/connection_id.hpp node/counters.hpp",
-    "control": "base json client kv/user.hpp net/addresses config members storage/directory.hpp "
+    "local_cluster": "base json client kv/user.hpp net/addresses config membership storage/directory.hpp "
     "storage/disk/posix_disk.hpp wire/peer/peer_messages.hpp net/replace_file.hpp",
-    "paxledger": "base kv client ledger config members",
-    "console": "base json client control ledger kv recipes net/addresses config members readable "
+    "paxledger": "base kv client ledger config membership",
+    "console": "base json client local_cluster ledger kv recipes net/addresses config membership value_diff "
     "kube",
     "sim": "base json ledger paxos kv recipes engine wire storage history upkeep client "
     "node/service",
     "compat": "base json logging ledger kv engine wire storage net/clients/translator.hpp "
-    "usage/command.hpp",
-    "etcd": f"base json logging {NET} kv ledger client config terminal usage",
+    "arguments/command.hpp",
+    "etcd": f"base json logging {NET} kv ledger client config terminal arguments",
     "etcd/store": "base kv net/input_file.hpp etcd/api/auth_messages.hpp",
-    "backup": "base net/input_file.hpp ledger kv client config members control etcd/store "
+    "backup": "base net/input_file.hpp ledger kv client config membership local_cluster etcd/store "
     "engine/state/applied_state.hpp engine/checkpoints/snapshot.hpp storage/recovery storage/disk "
     "history/reader.hpp terminal/format.hpp terminal/streams.hpp net/replace_file.hpp",
-    "cli": f"base json {NET} ledger kv recipes client config members terminal control console sim "
+    "cli": f"base json {NET} ledger kv recipes client config membership terminal local_cluster console sim "
     "kube compat engine/state/applied_state.hpp engine/checkpoints/snapshot.hpp storage/recovery "
-    "storage/disk readable history/audit.hpp history/reader.hpp etcd/store usage importer backup",
+    "storage/disk value_diff history/audit.hpp history/reader.hpp etcd/store arguments importer backup",
 }
 MAY_INCLUDE = {folder: frozenset(row.split()) for folder, row in ROWS.items()}
 
@@ -110,6 +122,17 @@ MODULE_CALL = re.compile(r"paxledger_(module|program)\s*\(([^)]*)\)")
 KEYWORDS = frozenset({"FOLDER", "FOLDERS", "DEPS", "LIBS", "PRIVATE_LIBS"})
 
 
+def without_group(file: str) -> str:
+    """A path below cpp/ as the tables have it: "core/kv/state.hpp" becomes "kv/state.hpp"."""
+    group, _, rest = file.partition("/")
+    return rest if rest.partition("/")[0] in GROUPS.get(group, "").split() else file
+
+
+def module_of(file: str) -> str:
+    """The module of a path below cpp/."""
+    return without_group(file).partition("/")[0]
+
+
 def is_allowed(folder: str, header: str) -> bool:
     """Whether a file of the row `folder` may include "header", a path like "wire/pack.hpp"."""
     return any(Path(header).is_relative_to(each) for each in {folder, *MAY_INCLUDE[folder]})
@@ -120,10 +143,15 @@ def is_compat(file: str) -> bool:
     return "compat" in file.split("/")[:-1]
 
 
+def is_hook(source: str, header: str) -> bool:
+    """Whether `source`, named without its group, may call old code through `header`."""
+    return COMPAT_HOOKS.get(source) == without_group(header)
+
+
 def check_source(cpp: Path, path: Path, edges: dict[str, set[str]]) -> list[str]:
     """The faults of one source file; adds the modules that it includes to `edges`."""
-    module = path.relative_to(cpp).parts[0]
-    source = str(path.relative_to(cpp))
+    module = module_of(str(path.relative_to(cpp)))
+    source = without_group(str(path.relative_to(cpp)))
     folder = max((row for row in MAY_INCLUDE if source.startswith(f"{row}/")), key=len)
     faults = []
     text = path.read_text(encoding="utf-8")
@@ -137,20 +165,21 @@ def check_source(cpp: Path, path: Path, edges: dict[str, set[str]]) -> list[str]
         if not (cpp / header).is_file():
             faults.append(f'{where}: "{header}" is no file of cpp/')
             continue
-        owner = header.split("/")[0]
+        owner = module_of(header)
         if owner != module:
             edges.setdefault(module, set()).add(owner)
-        if not is_allowed(folder, header):
+        if not is_allowed(folder, without_group(header)):
             rows = ", ".join(sorted(MAY_INCLUDE[folder])) or "nothing"
             faults.append(f'{where}: {folder} may not include "{header}" (allowed: {rows})')
-        elif is_compat(header) and not is_compat(source) and COMPAT_HOOKS.get(source) != header:
+        elif is_compat(header) and not is_compat(source) and not is_hook(source, header):
             faults.append(f'{where}: only the files of COMPAT_HOOKS may include "{header}"')
     return faults
 
 
-def linkable(module: str) -> set[str]:
-    """The targets that `module` may link: its row, and for one header its module."""
-    return {entry.split("/")[0] for entry in MAY_INCLUDE[module]}
+def may_link(module: str, target: str) -> bool:
+    """Whether `target`, like "wire_client", belongs to `module` or to a module of its row."""
+    allowed = {module, *(entry.split("/")[0] for entry in MAY_INCLUDE[module])}
+    return any(f"{target}_".startswith(f"{each}_") for each in allowed)
 
 
 def check_cmake(cpp: Path, path: Path) -> list[str]:
@@ -165,7 +194,7 @@ def check_cmake(cpp: Path, path: Path) -> list[str]:
         for word in arguments.split():
             if word in KEYWORDS:
                 keyword = word
-            elif keyword == "DEPS" and word.split("_")[0] not in {module, *linkable(module)}:
+            elif keyword == "DEPS" and not may_link(module, word):
                 where = path.relative_to(cpp.parent)
                 faults.append(f"{where}: paxledger_{kind} of {module} may not depend on {word}")
     return faults
@@ -201,15 +230,16 @@ def check(root: Path) -> list[str]:
         return [f"{cpp}: no such folder"]
     faults = []
     edges: dict[str, set[str]] = {}
-    for folder in sorted(path for path in cpp.iterdir() if path.is_dir()):
-        if folder.name not in MAY_INCLUDE:
-            faults.append(f"cpp/{folder.name}: this module is missing in the table of {__file__}")
+    for path in sorted(cpp.glob("*/**/*")):
+        file = str(path.relative_to(cpp))
+        if not path.is_file():
             continue
-        for path in sorted(folder.rglob("*")):
-            if path.suffix in {".hpp", ".cpp", ".h", ".cc"}:
-                faults += check_source(cpp, path, edges)
-            elif path.name == "CMakeLists.txt":
-                faults += check_cmake(cpp, path)
+        if module_of(file) not in MAY_INCLUDE:
+            faults.append(f"cpp/{file}: its module is missing in the tables of {__file__}")
+        elif path.suffix in {".hpp", ".cpp", ".h", ".cc"}:
+            faults += check_source(cpp, path, edges)
+        elif path.name == "CMakeLists.txt":
+            faults += check_cmake(cpp, path)
     cycle = find_cycle(edges)
     if cycle:
         faults.append("cycle: " + " -> ".join(cycle))

@@ -1,6 +1,6 @@
 """Proves that the pure modules link no clock, thread, file, socket or random device.
 
-Usage: check_purity.py BUILD_DIR    reads BUILD_DIR/cpp/<module>/libpaxledger_<module>.a
+Usage: check_purity.py BUILD_DIR    reads the static libraries in BUILD_DIR/cpp
        check_purity.py --targets    prints the build targets that the check needs
 
 The proof is the list of undefined symbols that `nm` prints for each object of the archives. The
@@ -15,7 +15,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-MODULES = ("base", "ledger", "paxos", "kv", "recipes", "engine")
+FOLDERS = ("base", "core/ledger", "core/paxos", "core/kv", "core/recipes", "core/engine")
 
 # Symbols as the linker sees them, whole; C++ names are mangled.
 FORBIDDEN = {
@@ -93,14 +93,14 @@ def check_archive(archive: Path, nm: str = "nm") -> list[str]:
 def main(arguments: list[str]) -> int:
     """Prints the faults; returns the exit code."""
     if arguments == ["--targets"]:
-        print("\n".join(f"paxledger_{module}" for module in MODULES))
+        print("\n".join(f"paxledger_{Path(folder).name}" for folder in FOLDERS))
         return 0
     if len(arguments) != 1:
         print(__doc__, file=sys.stderr)
         return 2
     faults = []
-    for module in MODULES:
-        archive = Path(arguments[0]) / "cpp" / module / f"libpaxledger_{module}.a"
+    for folder in FOLDERS:
+        archive = Path(arguments[0]) / "cpp" / folder / f"libpaxledger_{Path(folder).name}.a"
         faults += check_archive(archive)
     for fault in faults:
         print(fault)

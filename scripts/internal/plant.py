@@ -14,20 +14,9 @@ import sys
 from pathlib import Path
 from typing import TypedDict
 
-MODULES = (
-    "base",
-    "ledger",
-    "paxos",
-    "kv",
-    "recipes",
-    "engine",
-    "wire",
-    "storage",
-    "history",
-    "upkeep",
-    "client",
-    "sim",
-)
+# tests/planted/CMakeLists.txt copies the same folders. The modules inside them stay as they are.
+FOLDERS = ("base", "core", "network/wire", "disk", "client", "sim")
+LEFT_OUT = ("base/json/", "base/logging/", "base/watchdog/", "client/membership/")
 IS = "::paxledger::planted::is"
 
 
@@ -63,10 +52,15 @@ def planted_text(bug: Bug) -> str:
 
 def plant(root: Path, bugs: list[Bug]) -> dict[str, str]:
     """The texts of all copies by their path below cpp/."""
+    paths = {
+        path.relative_to(root / "cpp").as_posix(): path
+        for folder in FOLDERS
+        for path in sorted((root / "cpp" / folder).rglob("*.[ch]pp"))
+    }
     texts = {
-        path.relative_to(root / "cpp").as_posix(): path.read_text(encoding="utf-8")
-        for module in MODULES
-        for path in sorted((root / "cpp" / module).rglob("*.[ch]pp"))
+        file: path.read_text(encoding="utf-8")
+        for file, path in paths.items()
+        if not file.startswith(LEFT_OUT)
     }
     original = dict(texts)
     faults = []

@@ -38,22 +38,29 @@ function(fuzz_unit name)
 endfunction()
 
 fuzz_unit(targets ../tests/fuzz/*)
-fuzz_unit(state base/* ledger/* kv/* kv/*/* paxos/ballot paxos/records
-          engine/state/applied* engine/checkpoints/snapshot engine/members/membership_change engine/writes/batch)
-fuzz_unit(client_wire wire/* wire/client/*)
-fuzz_unit(peer_wire wire/peer/* upkeep/peers/messages)
-fuzz_unit(files wire/log/* storage/* storage/disk/* storage/log/log_format* storage/log/log_scan*
-          storage/blocks/block_file* storage/blocks/compressed_file* storage/snapshots/snapshot_file* storage/recovery/verify*
-          history/base history/base_doubts history/segment* history/table*)
-fuzz_unit(proofs backup/files/* client/proofs/answer client/proofs/receipt client/proofs/trust client/transport/files)
-fuzz_unit(configuration config/* config/compat/* net/* net/addresses/address net/polling/descriptors net/peers/link_filter
-          net/sockets/curve net/sockets/frame_meter etcd/program/option_file etcd/program/option_table etcd/program/option_values)
-fuzz_unit(text json/* terminal/* importer/* readable/*)
-fuzz_unit(kube usage/words kube/fields kube/kinds kube/manifest kube/object kube/rules kube/services)
-fuzz_unit(commands cli/history/export_file cli/history/block_view cli/keys/transaction_json cli/members/nodes
-          node/*/admin node/*/prove_argument usage/option client/keys/diff_filter client/transport/node_status
-          console/command_fields control/fault_record control/process
-          compat/old_block compat/old_directory compat/old_export compat/old_log compat/old_packets compat/sim_case)
-fuzz_unit(etcd etcd/api/* etcd/server/*)
-fuzz_unit(etcd_store etcd/store/* etcd/auth/tokens)
+fuzz_unit(state base/* core/ledger/* core/kv/* core/kv/*/* core/paxos/ballot core/paxos/records
+          core/engine/state/applied* core/engine/checkpoints/snapshot core/engine/membership/membership_change
+          core/engine/writes/batch)
+fuzz_unit(client_wire network/wire/* network/wire/client/*)
+fuzz_unit(peer_wire network/wire/peer/* disk/upkeep/peers/messages)
+fuzz_unit(files network/wire/log/* disk/storage/* disk/storage/disk/* disk/storage/log/log_format*
+          disk/storage/log/log_scan* disk/storage/blocks/block_file* disk/storage/blocks/compressed_file*
+          disk/storage/snapshots/snapshot_file* disk/storage/recovery/verify* disk/history/base disk/history/base_doubts
+          disk/history/segment* disk/history/table*)
+fuzz_unit(proofs tools/backup/files/* client/proofs/answer client/proofs/receipt client/proofs/trust
+          client/transport/files)
+fuzz_unit(configuration network/config/* network/config/compat/* network/net/* network/net/addresses/address
+          network/net/polling/descriptors network/net/peers/link_filter network/net/sockets/curve
+          network/net/sockets/frame_meter servers/etcd/program/option_file servers/etcd/program/option_table
+          servers/etcd/program/option_values)
+fuzz_unit(text base/json/* cmdline/terminal/* tools/importer/* tools/value_diff/*)
+fuzz_unit(kube cmdline/arguments/words tools/kube/fields tools/kube/kinds tools/kube/manifest tools/kube/object
+          tools/kube/rules tools/kube/services)
+fuzz_unit(commands tools/cli/history/export_file tools/cli/history/block_view tools/cli/keys/transaction_json
+          tools/cli/membership/nodes servers/node/*/admin servers/node/*/prove_argument cmdline/arguments/option
+          client/keys/diff_filter client/transport/node_status tools/console/command_fields
+          tools/local_cluster/fault_record tools/local_cluster/process compat/old_block compat/old_directory
+          compat/old_export compat/old_log compat/old_packets compat/sim_case)
+fuzz_unit(etcd servers/etcd/api/* servers/etcd/server/*)
+fuzz_unit(etcd_store servers/etcd/store/* servers/etcd/auth/tokens)
 fuzz_unit(simulator sim/checks/model* sim/disk/simulated_disk* sim/plan/plan_json sim/faults/fault sim/plan/profile)

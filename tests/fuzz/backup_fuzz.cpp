@@ -3,15 +3,15 @@
 // themselves.
 #include <zstd.h>
 
-#include "backup/files/file_kind.hpp"
-#include "backup/files/history_backup.hpp"
 #include "base/invariant.hpp"
-#include "engine/checkpoints/snapshot.hpp"
+#include "core/engine/checkpoints/snapshot.hpp"
+#include "core/kv/user.hpp"
 #include "fuzz/forged_state.hpp"
 #include "fuzz/memory_files.hpp"
 #include "fuzz/samples.hpp"
 #include "fuzz/target.hpp"
-#include "kv/user.hpp"
+#include "tools/backup/files/file_kind.hpp"
+#include "tools/backup/files/history_backup.hpp"
 
 namespace paxledger::fuzz {
 namespace {

@@ -6,9 +6,9 @@
 #include <string_view>
 
 #include "base/invariant.hpp"
+#include "core/kv/state_machine.hpp"
+#include "core/kv/transactions/transaction_results.hpp"
 #include "fuzz/samples.hpp"
-#include "kv/state_machine.hpp"
-#include "kv/transactions/transaction_results.hpp"
 #include "sim/checks/model_topics.hpp"
 
 namespace paxledger::fuzz {

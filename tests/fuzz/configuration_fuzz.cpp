@@ -2,18 +2,18 @@
 // socket.
 
 #include "base/invariant.hpp"
-#include "cli/members/nodes.hpp"
 #include "client/keys/diff_filter.hpp"
-#include "config/address_book.hpp"
-#include "config/configuration.hpp"
-#include "config/moments.hpp"
-#include "config/quantities.hpp"
-#include "etcd/program/option_file.hpp"
-#include "etcd/program/option_values.hpp"
+#include "cmdline/arguments/option.hpp"
 #include "fuzz/memory_files.hpp"
 #include "fuzz/samples.hpp"
 #include "fuzz/target.hpp"
-#include "usage/option.hpp"
+#include "network/config/address_book.hpp"
+#include "network/config/configuration.hpp"
+#include "network/config/moments.hpp"
+#include "network/config/quantities.hpp"
+#include "servers/etcd/program/option_file.hpp"
+#include "servers/etcd/program/option_values.hpp"
+#include "tools/cli/membership/nodes.hpp"
 
 namespace paxledger::fuzz {
 namespace {

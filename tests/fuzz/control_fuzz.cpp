@@ -3,13 +3,13 @@
 #include <stdexcept>
 
 #include "base/invariant.hpp"
+#include "base/json/text.hpp"
 #include "client/transport/node_status.hpp"
-#include "console/command_fields.hpp"
-#include "control/fault_record.hpp"
-#include "control/process.hpp"
 #include "fuzz/memory_files.hpp"
 #include "fuzz/target.hpp"
-#include "json/text.hpp"
+#include "tools/console/command_fields.hpp"
+#include "tools/local_cluster/fault_record.hpp"
+#include "tools/local_cluster/process.hpp"
 
 namespace paxledger::fuzz {
 namespace {

@@ -8,8 +8,8 @@
 #include <array>
 
 #include "base/prng.hpp"
-#include "etcd/server/connection_pool.hpp"
 #include "fuzz/target.hpp"
+#include "servers/etcd/server/connection_pool.hpp"
 
 namespace paxledger::etcd {
 namespace {

@@ -2,10 +2,10 @@
 // much to cut off. Whatever the reader accepts, nodes must accept too.
 #include <fuzzer/FuzzedDataProvider.h>
 
-#include "etcd/auth/tokens.hpp"
-#include "etcd/store/snapshot.hpp"
+#include "core/kv/commands/adopt.hpp"
 #include "fuzz/target.hpp"
-#include "kv/commands/adopt.hpp"
+#include "servers/etcd/auth/tokens.hpp"
+#include "servers/etcd/store/snapshot.hpp"
 
 namespace paxledger::etcd {
 namespace {

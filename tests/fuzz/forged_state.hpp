@@ -4,15 +4,15 @@
 // would never see bad ones. Targets reach that code by mutating the entries instead.
 #pragma once
 
-#include "kv/commands/layout.hpp"
-#include "kv/tree/proof.hpp"
-#include "ledger/signed_note.hpp"
+#include "core/kv/commands/layout.hpp"
+#include "core/kv/tree/proof.hpp"
+#include "core/ledger/signed_note.hpp"
 
 namespace paxledger::fuzz {
 
 class ForgedState {
  public:
-  // Takes encoded entries (kv/entry.hpp), up to the first malformed one.
+  // Takes encoded entries (core/kv/entry.hpp), up to the first malformed one.
   ForgedState(ledger::Checkpoint checkpoint, std::string_view entries) {
     for (ByteReader in(entries); !in.empty();) {
       const kv::Entry entry = kv::read_entry(in);

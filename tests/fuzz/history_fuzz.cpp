@@ -1,14 +1,14 @@
 // The files of the history, and the outcomes of commands that they hold.
 
 #include "base/invariant.hpp"
-#include "engine/state/applied_state.hpp"
+#include "core/engine/state/applied_state.hpp"
+#include "core/kv/commands/outcome.hpp"
+#include "disk/history/base.hpp"
+#include "disk/history/base_doubts.hpp"
+#include "disk/history/segment.hpp"
 #include "fuzz/memory_files.hpp"
 #include "fuzz/samples.hpp"
 #include "fuzz/target.hpp"
-#include "history/base.hpp"
-#include "history/base_doubts.hpp"
-#include "history/segment.hpp"
-#include "kv/commands/outcome.hpp"
 
 namespace paxledger::fuzz {
 namespace {

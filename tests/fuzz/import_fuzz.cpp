@@ -4,7 +4,7 @@
 #include "base/invariant.hpp"
 #include "fuzz/memory_files.hpp"
 #include "fuzz/target.hpp"
-#include "importer/formats.hpp"
+#include "tools/importer/formats.hpp"
 
 namespace paxledger::fuzz {
 namespace {

@@ -2,13 +2,13 @@
 // expects the wrong type.
 
 #include "base/invariant.hpp"
-#include "cli/keys/transaction_json.hpp"
 #include "compat/sim_case.hpp"
 #include "fuzz/samples.hpp"
 #include "fuzz/target.hpp"
-#include "node/clients/admin.hpp"
-#include "node/service/prove_argument.hpp"
+#include "servers/node/clients/admin.hpp"
+#include "servers/node/service/prove_argument.hpp"
 #include "sim/plan/plan_json.hpp"
+#include "tools/cli/keys/transaction_json.hpp"
 
 namespace paxledger::fuzz {
 namespace {

@@ -1,12 +1,12 @@
 // Any two values can be read, shown and merged as objects of Kubernetes, and any key can be named.
 #include "base/invariant.hpp"
+#include "cmdline/terminal/escape.hpp"
+#include "cmdline/terminal/format.hpp"
 #include "fuzz/target.hpp"
-#include "kube/manifest.hpp"
-#include "kube/rules.hpp"
-#include "kube/services.hpp"
-#include "terminal/escape.hpp"
-#include "terminal/format.hpp"
-#include "unit/readable/stored_objects.hpp"
+#include "tools/kube/manifest.hpp"
+#include "tools/kube/rules.hpp"
+#include "tools/kube/services.hpp"
+#include "unit/value_diff/stored_objects.hpp"
 
 namespace paxledger::kube {
 namespace {

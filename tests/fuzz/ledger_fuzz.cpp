@@ -2,12 +2,12 @@
 #include <sstream>
 
 #include "base/invariant.hpp"
-#include "cli/history/export_file.hpp"
 #include "compat/old_block.hpp"
 #include "compat/old_packets.hpp"
-#include "engine/state/applied_state.hpp"
+#include "core/engine/state/applied_state.hpp"
 #include "fuzz/samples.hpp"
 #include "fuzz/target.hpp"
+#include "tools/cli/history/export_file.hpp"
 
 namespace paxledger::fuzz {
 namespace {

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "base/invariant.hpp"
-#include "net/input_file.hpp"
+#include "network/net/input_file.hpp"
 #include "sim/disk/simulated_disk.hpp"
 
 namespace paxledger::fuzz {

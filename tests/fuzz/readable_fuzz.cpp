@@ -3,11 +3,11 @@
 
 #include "base/byte_reader.hpp"
 #include "base/invariant.hpp"
+#include "cmdline/terminal/escape.hpp"
+#include "cmdline/terminal/format.hpp"
 #include "fuzz/target.hpp"
-#include "readable/value_diff.hpp"
-#include "terminal/escape.hpp"
-#include "terminal/format.hpp"
-#include "unit/readable/stored_objects.hpp"
+#include "tools/value_diff/value_diff.hpp"
+#include "unit/value_diff/stored_objects.hpp"
 
 namespace paxledger::readable {
 namespace {

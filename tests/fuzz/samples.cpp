@@ -2,9 +2,9 @@
 
 #include "base/byte_reader.hpp"
 #include "base/invariant.hpp"
-#include "ledger/block.hpp"
-#include "net/input_file.hpp"
-#include "storage/blocks/block_file.hpp"
+#include "core/ledger/block.hpp"
+#include "disk/storage/blocks/block_file.hpp"
+#include "network/net/input_file.hpp"
 
 namespace paxledger::fuzz {
 namespace {

@@ -5,14 +5,14 @@
 #include "base/invariant.hpp"
 #include "compat/old_directory.hpp"
 #include "compat/old_log.hpp"
+#include "disk/storage/blocks/compressed_file.hpp"
+#include "disk/storage/log/log_scan.hpp"
+#include "disk/storage/recovery/verify.hpp"
+#include "disk/storage/sightings_file.hpp"
+#include "disk/storage/snapshots/snapshot_file.hpp"
 #include "fuzz/memory_files.hpp"
 #include "fuzz/samples.hpp"
 #include "fuzz/target.hpp"
-#include "storage/blocks/compressed_file.hpp"
-#include "storage/log/log_scan.hpp"
-#include "storage/recovery/verify.hpp"
-#include "storage/sightings_file.hpp"
-#include "storage/snapshots/snapshot_file.hpp"
 
 namespace paxledger::fuzz {
 namespace {

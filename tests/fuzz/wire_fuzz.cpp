@@ -3,14 +3,14 @@
 
 #include "base/invariant.hpp"
 #include "compat/old_packets.hpp"
+#include "core/kv/commands/command.hpp"
+#include "core/kv/commands/refusal.hpp"
+#include "core/kv/transactions/transaction_results.hpp"
+#include "disk/upkeep/peers/messages.hpp"
 #include "fuzz/target.hpp"
-#include "kv/commands/command.hpp"
-#include "kv/commands/refusal.hpp"
-#include "kv/transactions/transaction_results.hpp"
-#include "net/sockets/frame_meter.hpp"
-#include "upkeep/peers/messages.hpp"
-#include "wire/client/client_codec.hpp"
-#include "wire/peer/peer_messages.hpp"
+#include "network/net/sockets/frame_meter.hpp"
+#include "network/wire/client/client_codec.hpp"
+#include "network/wire/peer/peer_messages.hpp"
 
 namespace paxledger::fuzz {
 namespace {

@@ -1,6 +1,7 @@
-// Replaces cpp/storage/disk/crc32c.cpp. Every checksum is 0 here, so a mutated file stays valid and
-// reaches the code behind the check. A mutation of the stored checksum still makes the check fail.
-#include "storage/disk/crc32c.hpp"
+// Replaces cpp/disk/storage/disk/crc32c.cpp. Every checksum is 0 here, so a mutated file stays
+// valid and reaches the code behind the check. A mutation of the stored checksum still makes the
+// check fail.
+#include "disk/storage/disk/crc32c.hpp"
 
 namespace paxledger::storage {
 

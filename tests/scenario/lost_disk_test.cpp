@@ -5,12 +5,12 @@
 #include <string>
 #include <vector>
 
-#include "engine/writes/batch.hpp"
+#include "core/engine/writes/batch.hpp"
+#include "disk/storage/disk/disk.hpp"
 #include "scenario/play.hpp"
 #include "sim/disk/simulated_disk.hpp"
 #include "sim/faults/random_faults.hpp"
 #include "sim/world/describe.hpp"
-#include "storage/disk/disk.hpp"
 
 namespace paxledger::sim {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "engine/writes/batch.hpp"
-#include "ledger/chain.hpp"
+#include "core/engine/writes/batch.hpp"
+#include "core/ledger/chain.hpp"
 #include "scenario/play.hpp"
 #include "sim/world/describe.hpp"
 

@@ -5,8 +5,8 @@
 #include <optional>
 #include <string>
 
+#include "disk/upkeep/status.hpp"
 #include "scenario/play.hpp"
-#include "upkeep/status.hpp"
 
 namespace paxledger::sim {
 namespace {

@@ -163,7 +163,7 @@ TEST(SnapshotTransfer, BringsTheResultsOfSessions) {
 }
 
 // Otherwise one forged node and its copy would outvote the honest node
-// (engine/catch_up/history_votes.hpp).
+// (core/engine/catch_up/history_votes.hpp).
 TEST(SnapshotTransfer, GivesTheHistoryOfThePeerNoSecondVote) {
   Pruning play;
   Height confirmed;

@@ -1,9 +1,9 @@
 // The history survives damage on all nodes, and disks that are replaced in turn.
 #include <gtest/gtest.h>
 
+#include "disk/upkeep/status.hpp"
 #include "scenario/play.hpp"
 #include "sim/checks/last_copy.hpp"
-#include "upkeep/status.hpp"
 
 namespace paxledger::sim {
 namespace {

@@ -1,7 +1,7 @@
 // Nodes before 0.3, and results of cluster version 2, say only in a sentence why a request failed.
 #pragma once
 
-#include "wire/client/client_messages.hpp"
+#include "network/wire/client/client_messages.hpp"
 
 namespace paxledger::client {
 

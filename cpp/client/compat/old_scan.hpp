@@ -1,7 +1,7 @@
 // Nodes of release 0.1 have no views. They list the keys of a prefix at a height.
 #pragma once
 
-#include "wire/client/client_messages.hpp"
+#include "network/wire/client/client_messages.hpp"
 
 namespace paxledger::client {
 

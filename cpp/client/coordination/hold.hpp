@@ -1,10 +1,11 @@
 // Something that a client has for as long as it renews a lease: the lease itself, a lock, or a
 // message.
 //
-// Getting it. grant() asks for a plain lease. run() follows a recipe (recipes/recipe.hpp), which
-// says which transaction to send and what to wait for. A client that waits for a lock already has
-// a lease, for its place in the queue. If it loses that, the recipe starts over in a new *round*.
-// Requests cannot be withdrawn, so each coroutine checks after a wait that its round still counts.
+// Getting it. grant() asks for a plain lease. run() follows a recipe (core/recipes/recipe.hpp),
+// which says which transaction to send and what to wait for. A client that waits for a lock already
+// has a lease, for its place in the queue. If it loses that, the recipe starts over in a new
+// *round*. Requests cannot be withdrawn, so each coroutine checks after a wait that its round still
+// counts.
 //
 // Keeping it. Renewals (client/transport/renewals.hpp) renews the lease at whichever node answers,
 // so a broken connection alone ends nothing.
@@ -20,7 +21,7 @@
 
 #include "client/transport/async_calls.hpp"
 #include "client/transport/background.hpp"
-#include "recipes/recipe.hpp"
+#include "core/recipes/recipe.hpp"
 
 namespace paxledger::client {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "json/text.hpp"
+#include "base/json/text.hpp"
 
 namespace paxledger::client {
 namespace {

@@ -2,7 +2,7 @@
 
 #include "client/coordination/overview.hpp"
 #include "client/keys/scan.hpp"
-#include "recipes/lock.hpp"
+#include "core/recipes/lock.hpp"
 
 namespace paxledger::client {
 

@@ -1,5 +1,5 @@
 // Locks and elections. An election is a lock whose holder, the leader, tells who it is.
-// recipes/lock.hpp has the algorithm, and hold.hpp runs it.
+// core/recipes/lock.hpp has the algorithm, and hold.hpp runs it.
 //
 // All functions expect a name that recipes::check_name() accepts.
 #pragma once

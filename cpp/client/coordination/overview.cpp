@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "base/json/text.hpp"
 #include "base/try.hpp"
 #include "client/keys/reads.hpp"
 #include "client/transport/async_calls.hpp"
-#include "json/text.hpp"
-#include "recipes/lock.hpp"
+#include "core/recipes/lock.hpp"
 
 namespace paxledger::client {
 namespace {

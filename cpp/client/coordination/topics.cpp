@@ -2,10 +2,10 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/json/text.hpp"
 #include "base/try.hpp"
 #include "client/coordination/compat/old_topics.hpp"
 #include "client/transport/async_calls.hpp"
-#include "json/text.hpp"
 
 namespace paxledger::client {
 namespace {

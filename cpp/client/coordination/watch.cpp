@@ -6,7 +6,7 @@
 #include "client/keys/reads.hpp"
 #include "client/keys/scan.hpp"
 #include "client/transport/async_calls.hpp"
-#include "wire/unpack.hpp"
+#include "network/wire/unpack.hpp"
 
 namespace paxledger::client {
 namespace {

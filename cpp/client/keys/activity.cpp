@@ -8,7 +8,7 @@
 #include "client/keys/bursts.hpp"
 #include "client/keys/cluster_marks.hpp"
 #include "client/keys/diff.hpp"
-#include "kv/user.hpp"
+#include "core/kv/user.hpp"
 
 namespace paxledger::client {
 namespace {

@@ -11,7 +11,7 @@
 #include <string>
 
 #include "client/transport/client.hpp"
-#include "kv/changes/tally.hpp"
+#include "core/kv/changes/tally.hpp"
 
 namespace paxledger::client {
 

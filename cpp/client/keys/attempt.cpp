@@ -5,7 +5,7 @@
 #include "base/try.hpp"
 #include "client/transport/async_calls.hpp"
 #include "client/transport/background.hpp"
-#include "kv/transactions/transaction_results.hpp"
+#include "core/kv/transactions/transaction_results.hpp"
 
 namespace paxledger::client {
 namespace {

@@ -8,8 +8,8 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "client/transport/client.hpp"
-#include "kv/commands/outcome.hpp"
-#include "ledger/block.hpp"
+#include "core/kv/commands/outcome.hpp"
+#include "core/ledger/block.hpp"
 
 namespace paxledger::client {
 

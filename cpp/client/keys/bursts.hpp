@@ -12,7 +12,7 @@
 #include <string>
 #include <utility>
 
-#include "kv/changes/tally.hpp"
+#include "core/kv/changes/tally.hpp"
 
 namespace paxledger::client {
 

@@ -1,8 +1,8 @@
 #include "client/keys/cluster_marks.hpp"
 
 #include "client/keys/reads.hpp"
-#include "kv/commands/compaction.hpp"
-#include "kv/state_keys.hpp"
+#include "core/kv/commands/compaction.hpp"
+#include "core/kv/state_keys.hpp"
 
 namespace paxledger::client {
 

@@ -2,14 +2,14 @@
 #pragma once
 
 #include "client/transport/client.hpp"
-#include "kv/commands/origin.hpp"
+#include "core/kv/commands/origin.hpp"
 
 namespace paxledger::client {
 
 struct ClusterMarks {
   Version version;
   kv::Origin origin;
-  Revision compacted;  // kv/commands/compaction.hpp
+  Revision compacted;  // core/kv/commands/compaction.hpp
 };
 
 // Every user may read them. Errors: those of a read.

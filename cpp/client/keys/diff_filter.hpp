@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/result.hpp"
-#include "kv/changes/diff.hpp"
+#include "core/kv/changes/diff.hpp"
 
 namespace paxledger::client {
 

@@ -11,8 +11,8 @@
 #include <utility>
 
 #include "base/byte_reader.hpp"
+#include "base/json/text.hpp"
 #include "client/keys/writes.hpp"
-#include "json/text.hpp"
 
 namespace paxledger::client {
 namespace {

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "kv/changes/diff.hpp"
+#include "core/kv/changes/diff.hpp"
 
 namespace paxledger::client {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "client/transport/client.hpp"
-#include "kv/transactions/transaction.hpp"
+#include "core/kv/transactions/transaction.hpp"
 
 namespace paxledger::client {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "client/proofs/verifier.hpp"
-#include "kv/entry.hpp"
+#include "core/kv/entry.hpp"
 
 namespace paxledger::client {
 
@@ -35,8 +35,8 @@ void get_many(Client& client, std::vector<std::string> keys, kv::Consistency mod
 void count(Client& client, const kv::KeyRange& range, kv::Consistency mode,
            std::optional<Revision> revision, const CallOptions& call, Client::Callback done);
 
-// Decodes the entries of a result (kv/transactions/transaction_results.hpp). They must be a part of
-// `reply`, whose bytes the items share.
+// Decodes the entries of a result (core/kv/transactions/transaction_results.hpp). They must be a
+// part of `reply`, whose bytes the items share.
 [[nodiscard]] std::vector<kv::ScanItem> items_of(std::string_view entries,
                                                  const SharedBytes& reply);
 

@@ -15,7 +15,7 @@
 
 #include "client/transport/client.hpp"
 #include "client/transport/spool.hpp"
-#include "kv/tree/proof.hpp"
+#include "core/kv/tree/proof.hpp"
 
 namespace paxledger::client {
 

@@ -16,8 +16,8 @@
 #include "client/keys/writes.hpp"
 #include "client/transport/async_calls.hpp"
 #include "client/transport/request.hpp"
-#include "kv/transactions/transaction_results.hpp"
-#include "kv/user.hpp"
+#include "core/kv/transactions/transaction_results.hpp"
+#include "core/kv/user.hpp"
 
 namespace paxledger::client {
 namespace {

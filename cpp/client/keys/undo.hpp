@@ -1,9 +1,9 @@
 // Takes changes back, in two calls.
 //
 // plan_undo() reads what differs between two moments, and divides it into steps that each fit into
-// one command (recipes/undo.hpp). undo() sends the steps one after the other. Each step writes the
-// old values on the condition that its keys have not changed again, so an undo never overwrites a
-// later write. One step is atomic, but a plan of several steps can stop half way.
+// one command (core/recipes/undo.hpp). undo() sends the steps one after the other. Each step writes
+// the old values on the condition that its keys have not changed again, so an undo never overwrites
+// a later write. One step is atomic, but a plan of several steps can stop half way.
 #pragma once
 
 #include <functional>
@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "client/transport/client.hpp"
-#include "recipes/undo.hpp"
+#include "core/recipes/undo.hpp"
 
 namespace paxledger::client {
 

@@ -10,7 +10,7 @@
 #include "client/transport/async_calls.hpp"
 #include "client/transport/background.hpp"
 #include "client/transport/files.hpp"
-#include "kv/state_keys.hpp"
+#include "core/kv/state_keys.hpp"
 
 namespace paxledger::client {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "base/utf8.hpp"
 #include "client/transport/request.hpp"
-#include "kv/transactions/transaction_results.hpp"
+#include "core/kv/transactions/transaction_results.hpp"
 
 namespace paxledger::client {
 namespace {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "client/proofs/receipt.hpp"
-#include "kv/transactions/transaction.hpp"
+#include "core/kv/transactions/transaction.hpp"
 
 namespace paxledger::client {
 

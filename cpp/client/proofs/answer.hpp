@@ -1,13 +1,13 @@
 // An answer about the past that a majority of the voters has signed.
 //
-//   proof := kAnswerMagic note:str question:str since:u64 until:u64 row*       kv/changes/diff.hpp
+//   proof := kAnswerMagic note:str question:str since:u64 until:u64 row* core/kv/changes/diff.hpp
 #pragma once
 
 #include <string>
 #include <vector>
 
-#include "kv/changes/diff.hpp"
-#include "ledger/signed_note.hpp"
+#include "core/kv/changes/diff.hpp"
+#include "core/ledger/signed_note.hpp"
 
 namespace paxledger::client {
 

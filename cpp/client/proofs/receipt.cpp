@@ -10,9 +10,9 @@
 #include "client/transport/async_calls.hpp"
 #include "client/transport/files.hpp"
 #include "client/transport/request.hpp"
-#include "kv/state_keys.hpp"
-#include "kv/transactions/transaction_results.hpp"
-#include "ledger/sha256.hpp"
+#include "core/kv/state_keys.hpp"
+#include "core/kv/transactions/transaction_results.hpp"
+#include "core/ledger/sha256.hpp"
 
 namespace paxledger::client {
 namespace {

@@ -2,9 +2,9 @@
 //
 //   file := "paxledger/receipt/1\n" value:str proof
 //
-// For a transaction, `value` is its writes (kv/transactions/transaction_results.hpp), and the magic
-// ends in 2. The proof (kv/tree/proof.hpp) is that of the one key receipt/REVISION, without
-// consistency hashes.
+// For a transaction, `value` is its writes (core/kv/transactions/transaction_results.hpp), and the
+// magic ends in 2. The proof (core/kv/tree/proof.hpp) is that of the one key receipt/REVISION,
+// without consistency hashes.
 #pragma once
 
 #include <filesystem>

@@ -10,10 +10,10 @@
 #include "client/transport/async_calls.hpp"
 #include "client/transport/node_status.hpp"
 #include "client/transport/request.hpp"
-#include "kv/state_keys.hpp"
-#include "kv/tree/proof.hpp"
-#include "ledger/block.hpp"
-#include "ledger/sha256.hpp"
+#include "core/kv/state_keys.hpp"
+#include "core/kv/tree/proof.hpp"
+#include "core/ledger/block.hpp"
+#include "core/ledger/sha256.hpp"
 
 namespace paxledger::client {
 namespace {

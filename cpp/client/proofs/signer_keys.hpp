@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "client/transport/client.hpp"
-#include "ledger/signed_note.hpp"
+#include "core/ledger/signed_note.hpp"
 
 namespace paxledger::client {
 

@@ -10,7 +10,7 @@
 #include <string>
 
 #include "base/result.hpp"
-#include "ledger/signed_note.hpp"
+#include "core/ledger/signed_note.hpp"
 
 namespace paxledger::client {
 

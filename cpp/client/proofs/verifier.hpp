@@ -21,8 +21,8 @@
 #include "client/transport/async.hpp"
 #include "client/transport/client.hpp"
 #include "client/transport/spool.hpp"
-#include "kv/tree/proof.hpp"
-#include "ledger/signed_note.hpp"
+#include "core/kv/tree/proof.hpp"
+#include "core/ledger/signed_note.hpp"
 
 namespace paxledger::client {
 

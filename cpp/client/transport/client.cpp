@@ -7,8 +7,8 @@
 #include "client/transport/background.hpp"
 #include "client/transport/request.hpp"
 #include "client/transport/socket_driver.hpp"
-#include "kv/commands/command.hpp"
-#include "wire/client/client_codec.hpp"
+#include "core/kv/commands/command.hpp"
+#include "network/wire/client/client_codec.hpp"
 
 namespace paxledger::client {
 namespace {

@@ -38,9 +38,9 @@
 #include "client/transport/blocking_call.hpp"
 #include "client/transport/cluster_tie.hpp"
 #include "client/transport/host.hpp"
-#include "kv/commands/command.hpp"
-#include "kv/consistency.hpp"
-#include "wire/client/client_messages.hpp"
+#include "core/kv/commands/command.hpp"
+#include "core/kv/consistency.hpp"
+#include "network/wire/client/client_messages.hpp"
 
 namespace paxledger::client {
 
@@ -196,8 +196,8 @@ class Client {
   void execute(const kv::Operation& operation, const CallOptions& call, Callback done,
                std::string_view via = {});
   void get(std::string_view key, kv::Consistency mode, const CallOptions& call, Callback done);
-  // Runs a transaction (kv/transactions/transaction.hpp); one without writes as a view. The value
-  // of the outcome is that of kv/transactions/transaction_results.hpp.
+  // Runs a transaction (core/kv/transactions/transaction.hpp); one without writes as a view. The
+  // value of the outcome is that of core/kv/transactions/transaction_results.hpp.
   void commit(std::string_view transaction, const CallOptions& call, Callback done,
               std::string_view via = {});
   // These three can read the past. If a node answers `pruned`, the client asks the others.
@@ -222,8 +222,8 @@ class Client {
   void scan(wire::ScanRequest request, const CallOptions& call, ScanCallback done);
   // The value of the outcome is a proof that nobody has checked; client/proofs/verifier.hpp does.
   void prove(wire::ProveRequest request, const CallOptions& call, Callback done);
-  // Reads some blocks (ledger/block.hpp) from height `first` (>= 1) on; none if the node's head is
-  // below. They come with their outcomes, unless the node is too old for that.
+  // Reads some blocks (core/ledger/block.hpp) from height `first` (>= 1) on; none if the node's
+  // head is below. They come with their outcomes, unless the node is too old for that.
   void chain(Height first, const CallOptions& call, ChainCallback done);
   // A linearizable read of nothing. The node of the outcome has all acknowledged writes up to its
   // height. For users who may read the chain.

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/ids.hpp"
-#include "kv/commands/origin.hpp"
+#include "core/kv/commands/origin.hpp"
 
 namespace paxledger::client {
 

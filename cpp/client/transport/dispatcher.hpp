@@ -34,8 +34,8 @@
 #include "client/transport/client.hpp"
 #include "client/transport/request.hpp"
 #include "client/transport/session.hpp"
-#include "net/sockets/dialer.hpp"
-#include "wire/client/client_codec.hpp"
+#include "network/net/sockets/dialer.hpp"
+#include "network/wire/client/client_codec.hpp"
 
 namespace paxledger::client {
 

@@ -8,7 +8,7 @@
 #include <cstring>
 #include <thread>
 
-#include "net/replace_file.hpp"
+#include "network/net/replace_file.hpp"
 
 namespace paxledger::client {
 

@@ -8,7 +8,7 @@
 
 #include "base/result.hpp"
 #include "base/time.hpp"
-#include "net/input_file.hpp"
+#include "network/net/input_file.hpp"
 
 namespace paxledger::client {
 

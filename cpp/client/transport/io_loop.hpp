@@ -20,10 +20,10 @@
 
 #include "base/result.hpp"
 #include "client/transport/host.hpp"
-#include "net/polling/alarm.hpp"
-#include "net/polling/selector.hpp"
-#include "net/polling/wakeup.hpp"
-#include "net/sockets/context.hpp"
+#include "network/net/polling/alarm.hpp"
+#include "network/net/polling/selector.hpp"
+#include "network/net/polling/wakeup.hpp"
+#include "network/net/sockets/context.hpp"
 
 namespace paxledger::client {
 

@@ -4,8 +4,8 @@
 #include <nlohmann/json.hpp>
 #include <type_traits>
 
-#include "json/numbers.hpp"
-#include "json/text.hpp"
+#include "base/json/numbers.hpp"
+#include "base/json/text.hpp"
 
 namespace paxledger::client {
 namespace {

@@ -1,7 +1,8 @@
 // A node's answer to the admin request `status` (docs/reference/http.md), parsed once.
 //
-// node/http/report.cpp writes the JSON. This file has the fields that C++ code reads; commands that
-// print a status pass the node's own text on, so that no field of another release is lost.
+// servers/node/http/report.cpp writes the JSON. This file has the fields that C++ code reads;
+// commands that print a status pass the node's own text on, so that no field of another release is
+// lost.
 //
 // Nodes of older releases answer less. A field that is missing or has another type keeps its
 // default. Where a reader must tell "unknown" from "no" or 0, the member is optional. Times are

@@ -14,8 +14,8 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "client/transport/client.hpp"
-#include "kv/commands/command.hpp"
-#include "wire/client/client_messages.hpp"
+#include "core/kv/commands/command.hpp"
+#include "network/wire/client/client_messages.hpp"
 
 namespace paxledger::client {
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/ids.hpp"
-#include "kv/commands/command.hpp"
+#include "core/kv/commands/command.hpp"
 
 namespace paxledger::client {
 

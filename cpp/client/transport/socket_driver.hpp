@@ -14,12 +14,12 @@
 #include "client/transport/dispatcher.hpp"
 #include "client/transport/driver.hpp"
 #include "client/transport/io_loop.hpp"
-#include "net/polling/selector.hpp"
-#include "net/polling/wakeup.hpp"
-#include "net/sockets/curve.hpp"
-#include "net/sockets/dialer.hpp"
-#include "net/sockets/frames.hpp"
-#include "wire/client/client_codec.hpp"
+#include "network/net/polling/selector.hpp"
+#include "network/net/polling/wakeup.hpp"
+#include "network/net/sockets/curve.hpp"
+#include "network/net/sockets/dialer.hpp"
+#include "network/net/sockets/frames.hpp"
+#include "network/wire/client/client_codec.hpp"
 
 namespace paxledger::client {
 

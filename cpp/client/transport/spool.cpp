@@ -13,7 +13,7 @@
 #include "base/byte_reader.hpp"
 #include "base/try.hpp"
 #include "client/transport/files.hpp"
-#include "net/input_file.hpp"
+#include "network/net/input_file.hpp"
 
 namespace paxledger::client {
 

@@ -12,7 +12,7 @@
 
 #include "base/bytes.hpp"
 #include "base/result.hpp"
-#include "wire/client/client_messages.hpp"
+#include "network/wire/client/client_messages.hpp"
 
 namespace paxledger::client {
 

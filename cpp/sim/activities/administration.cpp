@@ -1,7 +1,7 @@
 // The commands of administrators and of etcd fronts. The model judges their results.
 #include <algorithm>
 
-#include "kv/user.hpp"
+#include "core/kv/user.hpp"
 #include "sim/activities/activities.hpp"
 
 namespace paxledger::sim {

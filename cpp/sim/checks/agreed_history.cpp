@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
-#include "engine/members/membership_change.hpp"
-#include "kv/commands/command.hpp"
-#include "kv/commands/compaction.hpp"
-#include "kv/commands/origin.hpp"
-#include "kv/state_keys.hpp"
+#include "core/engine/membership/membership_change.hpp"
+#include "core/kv/commands/command.hpp"
+#include "core/kv/commands/compaction.hpp"
+#include "core/kv/commands/origin.hpp"
+#include "core/kv/state_keys.hpp"
 #include "sim/checks/model_topics.hpp"
 #include "sim/world/describe.hpp"
 

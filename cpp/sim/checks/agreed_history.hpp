@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "base/ids.hpp"
-#include "kv/state_machine.hpp"
-#include "ledger/block.hpp"
-#include "ledger/cluster_clock.hpp"
-#include "paxos/membership.hpp"
+#include "core/kv/state_machine.hpp"
+#include "core/ledger/block.hpp"
+#include "core/ledger/cluster_clock.hpp"
+#include "core/paxos/membership.hpp"
 #include "sim/checks/model.hpp"
 
 namespace paxledger::sim {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "ledger/signed_note.hpp"
+#include "core/ledger/signed_note.hpp"
 
 namespace paxledger::sim {
 

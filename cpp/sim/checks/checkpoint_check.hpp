@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "engine/io.hpp"
-#include "engine/state/applied_state.hpp"
-#include "kv/commands/prune.hpp"
-#include "ledger/merkle.hpp"
+#include "core/engine/io.hpp"
+#include "core/engine/state/applied_state.hpp"
+#include "core/kv/commands/prune.hpp"
+#include "core/ledger/merkle.hpp"
 #include "sim/checks/agreed_history.hpp"
 
 namespace paxledger::sim {

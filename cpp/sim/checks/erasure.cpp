@@ -2,7 +2,7 @@
 
 #include <set>
 
-#include "storage/blocks/compressed_file.hpp"
+#include "disk/storage/blocks/compressed_file.hpp"
 
 namespace paxledger::sim {
 namespace {

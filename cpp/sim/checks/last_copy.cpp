@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/bytes.hpp"
-#include "storage/height_range.hpp"
+#include "disk/storage/height_range.hpp"
 
 namespace paxledger::sim {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "kv/changes/change_page.hpp"
+#include "core/kv/changes/change_page.hpp"
 #include "sim/checks/model.hpp"
 
 namespace paxledger::sim {

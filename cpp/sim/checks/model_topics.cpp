@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "kv/state_keys.hpp"
+#include "core/kv/state_keys.hpp"
 
 namespace paxledger::sim {
 

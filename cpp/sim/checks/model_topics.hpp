@@ -3,7 +3,7 @@
 // commands.
 #pragma once
 
-#include "kv/state_machine.hpp"
+#include "core/kv/state_machine.hpp"
 #include "sim/checks/model.hpp"
 
 namespace paxledger::sim {

@@ -4,7 +4,7 @@
 #include <chrono>
 #include <utility>
 
-#include "engine/consensus/validate.hpp"
+#include "core/engine/consensus/validate.hpp"
 
 namespace paxledger::sim {
 

@@ -9,9 +9,9 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "engine/settings.hpp"
-#include "paxos/membership.hpp"
-#include "paxos/messages.hpp"
+#include "core/engine/settings.hpp"
+#include "core/paxos/membership.hpp"
+#include "core/paxos/messages.hpp"
 
 namespace paxledger::sim {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "engine/members/membership_change.hpp"
-#include "engine/writes/batch.hpp"
+#include "core/engine/membership/membership_change.hpp"
+#include "core/engine/writes/batch.hpp"
 #include "sim/checks/model_changes.hpp"
 #include "sim/world/describe.hpp"
 

@@ -13,10 +13,10 @@
 #include <vector>
 
 #include "base/ids.hpp"
-#include "engine/io.hpp"
-#include "ledger/block.hpp"
-#include "paxos/membership.hpp"
-#include "paxos/records.hpp"
+#include "core/engine/io.hpp"
+#include "core/ledger/block.hpp"
+#include "core/paxos/membership.hpp"
+#include "core/paxos/records.hpp"
 #include "sim/checks/agreed_history.hpp"
 #include "sim/disk/node_disk.hpp"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include "kv/commands/command.hpp"
+#include "core/kv/commands/command.hpp"
 #include "sim/world/describe.hpp"
 
 namespace paxledger::sim {

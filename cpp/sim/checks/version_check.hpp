@@ -1,11 +1,11 @@
-// Checks the rules of the cluster version (engine/members/version_gate.hpp) against the decided
-// blocks.
+// Checks the rules of the cluster version (core/engine/membership/version_gate.hpp) against the
+// decided blocks.
 #pragma once
 
 #include <map>
 #include <string>
 
-#include "paxos/membership.hpp"
+#include "core/paxos/membership.hpp"
 #include "sim/checks/agreed_history.hpp"
 
 namespace paxledger::sim {

@@ -3,12 +3,12 @@
 #include <algorithm>
 
 #include "base/try.hpp"
-#include "history/store.hpp"
-#include "storage/blocks/block_file.hpp"
-#include "storage/blocks/block_survey.hpp"
-#include "storage/blocks/pruning.hpp"
-#include "storage/disk/height_files.hpp"
-#include "storage/snapshots/snapshot_store.hpp"
+#include "disk/history/store.hpp"
+#include "disk/storage/blocks/block_file.hpp"
+#include "disk/storage/blocks/block_survey.hpp"
+#include "disk/storage/blocks/pruning.hpp"
+#include "disk/storage/disk/height_files.hpp"
+#include "disk/storage/snapshots/snapshot_store.hpp"
 
 namespace paxledger::sim {
 namespace {

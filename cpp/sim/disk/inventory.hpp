@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/ids.hpp"
+#include "disk/storage/directory.hpp"
 #include "sim/disk/simulated_disk.hpp"
-#include "storage/directory.hpp"
 
 namespace paxledger::sim {
 

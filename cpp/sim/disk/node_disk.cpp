@@ -5,14 +5,14 @@
 
 #include "base/invariant.hpp"
 #include "base/try.hpp"
-#include "engine/state/replay.hpp"
-#include "ledger/chain.hpp"
-#include "storage/blocks/block_file.hpp"
-#include "storage/blocks/unwritten_blocks.hpp"
-#include "storage/recovery/verify.hpp"
-#include "storage/sightings_file.hpp"
-#include "upkeep/history_recovery.hpp"
-#include "upkeep/upkeep.hpp"
+#include "core/engine/state/replay.hpp"
+#include "core/ledger/chain.hpp"
+#include "disk/storage/blocks/block_file.hpp"
+#include "disk/storage/blocks/unwritten_blocks.hpp"
+#include "disk/storage/recovery/verify.hpp"
+#include "disk/storage/sightings_file.hpp"
+#include "disk/upkeep/history_recovery.hpp"
+#include "disk/upkeep/upkeep.hpp"
 
 namespace paxledger::sim {
 

@@ -18,16 +18,16 @@
 #include "base/ids.hpp"
 #include "base/prng.hpp"
 #include "base/result.hpp"
-#include "engine/io.hpp"
-#include "engine/replica.hpp"
-#include "paxos/records.hpp"
+#include "core/engine/io.hpp"
+#include "core/engine/replica.hpp"
+#include "core/paxos/records.hpp"
+#include "disk/storage/log/log_queue.hpp"
+#include "disk/storage/recovery/block_recovery.hpp"
+#include "disk/storage/recovery/recovery.hpp"
 #include "sim/checks/agreed_history.hpp"
 #include "sim/disk/inventory.hpp"
 #include "sim/disk/rot.hpp"
 #include "sim/disk/simulated_disk.hpp"
-#include "storage/log/log_queue.hpp"
-#include "storage/recovery/block_recovery.hpp"
-#include "storage/recovery/recovery.hpp"
 
 namespace paxledger::history {
 class Store;

@@ -1,7 +1,7 @@
 // What the checkers read from the disk of a node.
+#include "disk/storage/blocks/block_file.hpp"
+#include "disk/storage/recovery/verify.hpp"
 #include "sim/disk/node_disk.hpp"
-#include "storage/blocks/block_file.hpp"
-#include "storage/recovery/verify.hpp"
 
 namespace paxledger::sim {
 

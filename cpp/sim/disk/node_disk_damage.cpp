@@ -3,10 +3,10 @@
 #include <utility>
 
 #include "base/invariant.hpp"
-#include "engine/checkpoints/snapshot.hpp"
-#include "ledger/chain.hpp"
+#include "core/engine/checkpoints/snapshot.hpp"
+#include "core/ledger/chain.hpp"
+#include "disk/storage/disk/height_files.hpp"
 #include "sim/disk/node_disk.hpp"
-#include "storage/disk/height_files.hpp"
 
 namespace paxledger::sim {
 

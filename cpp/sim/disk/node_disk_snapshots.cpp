@@ -3,10 +3,10 @@
 #include <utility>
 
 #include "base/try.hpp"
-#include "engine/checkpoints/snapshot.hpp"
+#include "core/engine/checkpoints/snapshot.hpp"
+#include "disk/storage/disk/height_files.hpp"
+#include "disk/upkeep/upkeep.hpp"
 #include "sim/disk/node_disk.hpp"
-#include "storage/disk/height_files.hpp"
-#include "upkeep/upkeep.hpp"
 
 namespace paxledger::sim {
 

@@ -2,8 +2,8 @@
 
 #include <iterator>
 
-#include "history/store.hpp"
-#include "storage/snapshots/snapshot_store.hpp"
+#include "disk/history/store.hpp"
+#include "disk/storage/snapshots/snapshot_store.hpp"
 
 namespace paxledger::sim {
 

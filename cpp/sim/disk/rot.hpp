@@ -5,8 +5,8 @@
 #include <string>
 
 #include "base/prng.hpp"
+#include "disk/storage/directory.hpp"
 #include "sim/disk/simulated_disk.hpp"
-#include "storage/directory.hpp"
 
 namespace paxledger::sim {
 

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "base/prng.hpp"
-#include "storage/disk/disk.hpp"
+#include "disk/storage/disk/disk.hpp"
 
 namespace paxledger::sim {
 

@@ -4,14 +4,14 @@
 #include <set>
 
 #include "base/invariant.hpp"
-#include "engine/members/membership_change.hpp"
-#include "engine/writes/batch.hpp"
-#include "kv/commands/command.hpp"
-#include "ledger/chain.hpp"
-#include "paxos/hash_messages.hpp"
+#include "core/engine/membership/membership_change.hpp"
+#include "core/engine/writes/batch.hpp"
+#include "core/kv/commands/command.hpp"
+#include "core/ledger/chain.hpp"
+#include "core/paxos/hash_messages.hpp"
+#include "network/wire/log/log_record.hpp"
+#include "network/wire/peer/peer_messages.hpp"
 #include "sim/world/describe.hpp"
-#include "wire/log/log_record.hpp"
-#include "wire/peer/peer_messages.hpp"
 
 namespace paxledger::sim {
 

@@ -16,10 +16,10 @@
 #include "base/ids.hpp"
 #include "base/state_hasher.hpp"
 #include "base/time.hpp"
-#include "engine/io.hpp"
-#include "engine/replica.hpp"
-#include "ledger/block.hpp"
-#include "paxos/membership.hpp"
+#include "core/engine/io.hpp"
+#include "core/engine/replica.hpp"
+#include "core/ledger/block.hpp"
+#include "core/paxos/membership.hpp"
 
 namespace paxledger::sim {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/invariant.hpp"
-#include "ledger/chain.hpp"
+#include "core/ledger/chain.hpp"
 #include "sim/checks/safety.hpp"
 #include "sim/explore/small_node.hpp"
 #include "sim/world/describe.hpp"

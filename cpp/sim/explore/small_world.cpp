@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "base/invariant.hpp"
+#include "network/wire/peer/peer_messages.hpp"
 #include "sim/checks/broken_invariant.hpp"
 #include "sim/checks/safety.hpp"
 #include "sim/world/describe.hpp"
-#include "wire/peer/peer_messages.hpp"
 
 namespace paxledger::sim {
 

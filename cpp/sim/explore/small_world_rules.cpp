@@ -4,8 +4,8 @@
 #include <map>
 #include <set>
 
-#include "engine/members/membership_change.hpp"
-#include "engine/writes/batch.hpp"
+#include "core/engine/membership/membership_change.hpp"
+#include "core/engine/writes/batch.hpp"
 #include "sim/explore/small_world.hpp"
 #include "sim/world/describe.hpp"
 

@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "disk/upkeep/status.hpp"
 #include "sim/faults/random_faults.hpp"
-#include "upkeep/status.hpp"
 
 namespace paxledger::sim {
 

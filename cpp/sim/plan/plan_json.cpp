@@ -9,7 +9,7 @@
 #include <stdexcept>
 #include <utility>
 
-#include "json/text.hpp"
+#include "base/json/text.hpp"
 #include "sim/plan/plan_members.hpp"
 
 namespace paxledger::sim {

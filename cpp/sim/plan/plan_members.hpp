@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "kv/commands/command.hpp"
+#include "core/kv/commands/command.hpp"
 #include "sim/plan/run.hpp"
 #include "sim/world/event.hpp"
 

@@ -5,7 +5,7 @@
 #include <iterator>
 
 #include "base/invariant.hpp"
-#include "kv/commands/command.hpp"
+#include "core/kv/commands/command.hpp"
 
 namespace paxledger::sim {
 

@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "json/text.hpp"
+#include "base/json/text.hpp"
 #include "sim/plan/plan_json.hpp"
 
 namespace paxledger::sim {

@@ -1,7 +1,7 @@
 #include "sim/programs/node_server.hpp"
 
-#include "node/service/history_page.hpp"
-#include "wire/client/client_codec.hpp"
+#include "network/wire/client/client_codec.hpp"
+#include "servers/node/service/history_page.hpp"
 
 namespace paxledger::sim {
 

@@ -8,7 +8,7 @@
 #include <set>
 #include <string>
 
-#include "node/service/client_service.hpp"
+#include "servers/node/service/client_service.hpp"
 #include "sim/programs/connection.hpp"
 
 namespace paxledger::sim {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "kv/transactions/transaction_results.hpp"
+#include "core/kv/transactions/transaction_results.hpp"
 
 namespace paxledger::sim {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/prng.hpp"
-#include "kv/entry.hpp"
+#include "core/kv/entry.hpp"
 #include "sim/plan/profile.hpp"
 #include "sim/world/world.hpp"
 

@@ -6,9 +6,9 @@
 #include <stdexcept>
 #include <utility>
 
-#include "json/numbers.hpp"
-#include "json/text.hpp"
-#include "ledger/block.hpp"
+#include "base/json/numbers.hpp"
+#include "base/json/text.hpp"
+#include "core/ledger/block.hpp"
 #include "sim/plan/plan_json.hpp"
 #include "sim/world/describe.hpp"
 

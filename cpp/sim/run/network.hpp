@@ -8,8 +8,8 @@
 #include "base/ids.hpp"
 #include "base/prng.hpp"
 #include "base/time.hpp"
+#include "network/wire/peer/peer_lanes.hpp"
 #include "sim/faults/fault.hpp"
-#include "wire/peer/peer_lanes.hpp"
 
 namespace paxledger::sim {
 

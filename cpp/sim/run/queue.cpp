@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "recipes/compat/group.hpp"
+#include "core/recipes/compat/group.hpp"
 
 namespace paxledger::sim {
 namespace {

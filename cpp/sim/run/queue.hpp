@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/prng.hpp"
-#include "recipes/recipe.hpp"
+#include "core/recipes/recipe.hpp"
 #include "sim/checks/queue_check.hpp"
 #include "sim/plan/profile.hpp"
 #include "sim/world/world.hpp"

@@ -2,9 +2,9 @@
 // Then some runs prune, and no pruned value may be left.
 #include <algorithm>
 
+#include "disk/upkeep/upkeep.hpp"
 #include "sim/run/simulation.hpp"
 #include "sim/world/describe.hpp"
-#include "upkeep/upkeep.hpp"
 
 namespace paxledger::sim {
 namespace {

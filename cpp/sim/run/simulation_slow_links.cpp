@@ -2,9 +2,9 @@
 // The leader must stay, and the value must not be sent to a node while it is on its way there.
 #include <algorithm>
 
+#include "network/wire/peer/peer_lanes.hpp"
 #include "sim/run/simulation.hpp"
 #include "sim/world/describe.hpp"
-#include "wire/peer/peer_lanes.hpp"
 
 namespace paxledger::sim {
 

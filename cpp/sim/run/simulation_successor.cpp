@@ -5,7 +5,7 @@
 #include <optional>
 #include <set>
 
-#include "kv/commands/origin.hpp"
+#include "core/kv/commands/origin.hpp"
 #include "sim/run/scripted_cluster.hpp"
 
 namespace paxledger::sim {

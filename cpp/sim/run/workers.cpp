@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "recipes/lock.hpp"
+#include "core/recipes/lock.hpp"
 
 namespace paxledger::sim {
 namespace {

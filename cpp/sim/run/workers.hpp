@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/prng.hpp"
-#include "recipes/compat/group.hpp"
+#include "core/recipes/compat/group.hpp"
 #include "sim/plan/profile.hpp"
 #include "sim/world/world.hpp"
 

@@ -2,9 +2,9 @@
 
 #include <vector>
 
-#include "engine/members/membership_change.hpp"
-#include "engine/writes/batch.hpp"
-#include "kv/commands/command.hpp"
+#include "core/engine/membership/membership_change.hpp"
+#include "core/engine/writes/batch.hpp"
+#include "core/kv/commands/command.hpp"
 
 namespace paxledger::sim {
 

@@ -6,11 +6,11 @@
 
 #include "base/bytes.hpp"
 #include "base/digest.hpp"
-#include "engine/io.hpp"
-#include "engine/status.hpp"
-#include "ledger/block.hpp"
-#include "paxos/messages.hpp"
-#include "paxos/records.hpp"
+#include "core/engine/io.hpp"
+#include "core/engine/status.hpp"
+#include "core/ledger/block.hpp"
+#include "core/paxos/messages.hpp"
+#include "core/paxos/records.hpp"
 
 namespace paxledger::sim {
 

@@ -7,8 +7,8 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "paxos/ballot.hpp"
-#include "paxos/messages.hpp"
+#include "core/paxos/ballot.hpp"
+#include "core/paxos/messages.hpp"
 #include "sim/world/trace_hash.hpp"
 
 namespace paxledger::sim {

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "disk/upkeep/upkeep.hpp"
 #include "sim/world/describe.hpp"
 #include "sim/world/world_node.hpp"
-#include "upkeep/upkeep.hpp"
 
 namespace paxledger::sim {
 

@@ -4,8 +4,8 @@
 #include <array>
 #include <deque>
 
+#include "disk/upkeep/host.hpp"
 #include "sim/world/world.hpp"
-#include "upkeep/host.hpp"
 
 namespace paxledger::sim {
 

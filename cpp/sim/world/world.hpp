@@ -1,8 +1,8 @@
 // A cluster of replicas in one thread. Messages, writes and time move only when the caller says so.
 //
 // Scenario tests do so step by step, and Simulation (sim/run/simulation.hpp) in an order that
-// follows from a seed. The world gives a replica what engine/replica.hpp demands of its caller, and
-// no more.
+// follows from a seed. The world gives a replica what core/engine/replica.hpp demands of its
+// caller, and no more.
 //
 // `paxledger.sim.World` in Python is a Simulation, not this class.
 #pragma once
@@ -18,10 +18,10 @@
 #include <vector>
 
 #include "base/prng.hpp"
-#include "engine/io.hpp"
-#include "engine/replica.hpp"
-#include "engine/settings.hpp"
-#include "kv/commands/command.hpp"
+#include "core/engine/io.hpp"
+#include "core/engine/replica.hpp"
+#include "core/engine/settings.hpp"
+#include "core/kv/commands/command.hpp"
 #include "sim/checks/checkpoint_check.hpp"
 #include "sim/checks/coordination.hpp"
 #include "sim/checks/excuses.hpp"

@@ -2,14 +2,14 @@
 #include <algorithm>
 
 #include "base/try.hpp"
-#include "kv/user.hpp"
+#include "core/kv/user.hpp"
+#include "disk/storage/blocks/block_file.hpp"
+#include "disk/upkeep/upkeep.hpp"
 #include "sim/checks/erasure.hpp"
 #include "sim/checks/last_copy.hpp"
 #include "sim/checks/model_changes.hpp"
 #include "sim/world/describe.hpp"
 #include "sim/world/world_node.hpp"
-#include "storage/blocks/block_file.hpp"
-#include "upkeep/upkeep.hpp"
 
 namespace paxledger::sim {
 

@@ -1,7 +1,7 @@
 // What the real service of clients needs of a simulated node (sim/programs/node_server.hpp).
 #include <utility>
 
-#include "kv/user.hpp"
+#include "core/kv/user.hpp"
 #include "sim/world/world_node.hpp"
 
 namespace paxledger::sim {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/invariant.hpp"
-#include "ledger/block.hpp"
+#include "core/ledger/block.hpp"
 #include "sim/world/describe.hpp"
 #include "sim/world/world_node.hpp"
 

@@ -2,7 +2,7 @@
 
 A `Past` holds no data. It asks the cluster once for the revision of its moment, and then passes
 that as `revision=` to the client's ordinary reads. The node rebuilds each page of the old state
-from the present keys and its history (cpp/history/past_keys.hpp).
+from the present keys and its history (cpp/disk/history/past_keys.hpp).
 """
 
 from __future__ import annotations

@@ -31,7 +31,7 @@ _TICK_S = 0.05
 
 
 class _PageWidget(anywidget.AnyWidget):
-    """Shows the page of the console (cpp/console/page).
+    """Shows the page of the console (cpp/tools/console/page).
 
     Faults are injected through the cluster, so that they appear in its `faults()`.
     """

@@ -32,7 +32,7 @@ _TTL_MAX_S = 365 * 86400
 
 
 class Claim(NamedTuple):
-    """What a client has acquired; it mirrors recipes::Claim in cpp/recipes/recipe.hpp.
+    """What a client has acquired; it mirrors recipes::Claim in cpp/core/recipes/recipe.hpp.
 
     Attributes:
         key: The key that says who holds the lock or the message; empty for a plain lease.

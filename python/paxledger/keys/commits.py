@@ -13,7 +13,7 @@ from paxledger.keys.pages import entries_of
 from paxledger.transport.arguments import encode_value
 from paxledger.transport.calls import Outcome
 
-# These numbers and limits must match cpp/kv/transactions/transaction.hpp.
+# These numbers and limits must match cpp/core/kv/transactions/transaction.hpp.
 _TARGETS = {"value": 1, "revision": 2, "created": 3, "version": 4, "count": 5, "lease": 6}
 _RELATIONS = {"==": 1, "!=": 2, "<": 3, "<=": 4, ">": 5, ">=": 6}
 _KINDS = {"put": 1, "increment": 1, "delete": 2, "get": 3, "count": 3, "commit": 4}

@@ -44,35 +44,43 @@ def test_this_repository_keeps_the_module_table() -> None:
 
 
 def test_a_forbidden_include_is_found_with_its_line(tmp_path: Path) -> None:
-    write(tmp_path / "cpp/net/socket.hpp")
-    write(tmp_path / "cpp/paxos/leader.cpp", '// leader\n#include "net/socket.hpp"\n')
+    write(tmp_path / "cpp/network/net/socket.hpp")
+    write(tmp_path / "cpp/core/paxos/leader.cpp", '// leader\n#include "network/net/socket.hpp"\n')
     (fault,) = check_includes.check(tmp_path)
-    assert fault.startswith("cpp/paxos/leader.cpp:2: paxos may not include")
+    assert fault.startswith("cpp/core/paxos/leader.cpp:2: paxos may not include")
 
 
-def test_control_may_see_the_configuration_of_a_node_and_no_more(tmp_path: Path) -> None:
-    write(tmp_path / "cpp/config/configuration.hpp")
-    write(tmp_path / "cpp/node/event_loop.hpp")
-    source = '#include "config/configuration.hpp"\n#include "node/event_loop.hpp"\n'
-    write(tmp_path / "cpp/control/cluster.cpp", source)
+def test_a_local_cluster_may_see_the_configuration_of_a_node_and_no_more(tmp_path: Path) -> None:
+    write(tmp_path / "cpp/network/config/configuration.hpp")
+    write(tmp_path / "cpp/servers/node/event_loop.hpp")
+    source = '#include "network/config/configuration.hpp"\n#include "servers/node/event_loop.hpp"\n'
+    write(tmp_path / "cpp/tools/local_cluster/cluster.cpp", source)
     (fault,) = check_includes.check(tmp_path)
     assert "node/event_loop.hpp" in fault
 
 
 def test_only_the_listed_hooks_may_include_compat(tmp_path: Path) -> None:
     write(tmp_path / "cpp/compat/upgrade.hpp")
-    for file in ("cli/cluster/upgrade_command.cpp", "cli/keys/key_commands.cpp", "node/node.cpp"):
+    for file in (
+        "tools/cli/cluster/upgrade_command.cpp",
+        "tools/cli/keys/key_commands.cpp",
+        "servers/node/node.cpp",
+    ):
         write(tmp_path / "cpp" / file, '#include "compat/upgrade.hpp"\n')
     faults = [fault.partition(":")[0] for fault in check_includes.check(tmp_path)]
-    assert faults == ["cpp/cli/keys/key_commands.cpp", "cpp/node/node.cpp"]
+    assert faults == ["cpp/servers/node/node.cpp", "cpp/tools/cli/keys/key_commands.cpp"]
 
 
 def test_a_subfolder_compat_has_hooks_too(tmp_path: Path) -> None:
-    write(tmp_path / "cpp/cli/compat/old_names.hpp")
-    for file in ("cli/application.cpp", "cli/compat/old_names.cpp", "cli/keys/key_commands.cpp"):
-        write(tmp_path / "cpp" / file, '#include "cli/compat/old_names.hpp"\n')
+    write(tmp_path / "cpp/tools/cli/compat/old_names.hpp")
+    for file in (
+        "tools/cli/application.cpp",
+        "tools/cli/compat/old_names.cpp",
+        "tools/cli/keys/key_commands.cpp",
+    ):
+        write(tmp_path / "cpp" / file, '#include "tools/cli/compat/old_names.hpp"\n')
     (fault,) = check_includes.check(tmp_path)
-    assert fault.startswith("cpp/cli/keys/key_commands.cpp:")
+    assert fault.startswith("cpp/tools/cli/keys/key_commands.cpp:")
 
 
 def test_a_module_that_the_table_does_not_know_is_found(tmp_path: Path) -> None:
@@ -88,20 +96,20 @@ def test_an_include_of_a_missing_file_is_found(tmp_path: Path) -> None:
 
 
 def test_a_cycle_is_found(tmp_path: Path) -> None:
-    write(tmp_path / "cpp/base/bytes.hpp", '#include "kv/map.hpp"\n')
-    write(tmp_path / "cpp/kv/map.hpp", '#include "base/bytes.hpp"\n')
+    write(tmp_path / "cpp/base/bytes.hpp", '#include "core/kv/map.hpp"\n')
+    write(tmp_path / "cpp/core/kv/map.hpp", '#include "base/bytes.hpp"\n')
     assert "cycle: base -> kv -> base" in check_includes.check(tmp_path)
 
 
 def test_a_thread_header_in_a_pure_module_is_found(tmp_path: Path) -> None:
-    write(tmp_path / "cpp/engine/replica.cpp", "#include <thread>\n")
-    write(tmp_path / "cpp/node/loop.cpp", "#include <thread>\n")
+    write(tmp_path / "cpp/core/engine/replica.cpp", "#include <thread>\n")
+    write(tmp_path / "cpp/servers/node/loop.cpp", "#include <thread>\n")
     (fault,) = check_includes.check(tmp_path)
-    assert fault.startswith("cpp/engine/replica.cpp:1")
+    assert fault.startswith("cpp/core/engine/replica.cpp:1")
 
 
 def test_a_dependency_beyond_the_table_in_cmake_is_found(tmp_path: Path) -> None:
-    write(tmp_path / "cpp/kv/CMakeLists.txt", "paxledger_module(kv DEPS base net LIBS fmt)\n")
+    write(tmp_path / "cpp/core/kv/CMakeLists.txt", "paxledger_module(kv DEPS base net LIBS fmt)\n")
     (fault,) = check_includes.check(tmp_path)
     assert fault.endswith("may not depend on net")
 
@@ -207,7 +215,7 @@ def test_clang_tidy_gets_the_new_files_of_a_target_as_one_unit(tmp_path: Path) -
         return {"directory": str(tmp_path), "command": command, "file": str(unit)}
 
     entries = [
-        entry("kv", "cpp/kv/tree/tree.cpp"),
+        entry("kv", "cpp/core/kv/tree/tree.cpp"),
         entry("net_test", "tests/net/old.cpp"),
         entry("kv_test", "tests/kv/old.cpp", "tests/kv/new.cpp"),
     ]
@@ -225,13 +233,17 @@ def test_clang_tidy_reads_each_changed_file_in_as_few_units_as_it_needs(tmp_path
     def chosen(*names: str) -> list[dict[str, str]]:
         return lint_units.covering([node, kv], [tmp_path / "cpp" / n for n in names], tmp_path)
 
-    write(tmp_path / "cpp/kv/tree/tree.hpp", "")
-    write(tmp_path / "cpp/kv/for_others.hpp", '#include "kv/tree/tree.hpp"\n')
-    kv = entry("kv/tree/tree.cpp", '#include "kv/tree/tree.hpp"\n')
-    node = entry("node/node.cpp", '#include "kv/for_others.hpp"\n')
+    write(tmp_path / "cpp/core/kv/tree/tree.hpp", "")
+    write(tmp_path / "cpp/core/kv/for_others.hpp", '#include "core/kv/tree/tree.hpp"\n')
+    kv = entry("core/kv/tree/tree.cpp", '#include "core/kv/tree/tree.hpp"\n')
+    node = entry("servers/node/node.cpp", '#include "kv/for_others.hpp"\n')
     assert chosen() == []
-    assert chosen("kv/tree/tree.cpp") == chosen("kv/tree/tree.hpp") == [kv]
-    assert chosen("kv/for_others.hpp") == chosen("kv/tree/tree.hpp", "node/node.cpp") == [node]
+    assert chosen("core/kv/tree/tree.cpp") == chosen("core/kv/tree/tree.hpp") == [kv]
+    assert (
+        chosen("kv/for_others.hpp")
+        == chosen("core/kv/tree/tree.hpp", "servers/node/node.cpp")
+        == [node]
+    )
 
 
 def test_a_unit_is_read_again_unless_it_has_passed_as_it_is(tmp_path: Path) -> None:

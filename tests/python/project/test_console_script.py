@@ -5,7 +5,7 @@ from collections import Counter
 
 from cluster import ROOT
 
-FOLDER = ROOT / "cpp/console/page/script"
+FOLDER = ROOT / "cpp/tools/console/page/script"
 SOURCES = {path: path.read_text(encoding="utf-8") for path in FOLDER.rglob("*.js")}
 DECLARATION = r"(?:class|(?:async )?function|const|let) (?:\{(?:\w+: )?)?(\w+)"
 

@@ -11,13 +11,13 @@
 #include <string>
 #include <vector>
 
-#include "backup/files/history_backup.hpp"
-#include "engine/members/membership_change.hpp"
-#include "engine/state/applied_state.hpp"
-#include "kv/tree/proof.hpp"
-#include "kv/user.hpp"
-#include "ledger/sha256.hpp"
-#include "storage/disk/posix_disk.hpp"
+#include "core/engine/membership/membership_change.hpp"
+#include "core/engine/state/applied_state.hpp"
+#include "core/kv/tree/proof.hpp"
+#include "core/kv/user.hpp"
+#include "core/ledger/sha256.hpp"
+#include "disk/storage/disk/posix_disk.hpp"
+#include "tools/backup/files/history_backup.hpp"
 
 namespace paxledger::backup {
 

@@ -1,11 +1,11 @@
 // What a damaged backup with history still gives.
-#include "backup/files/file_kind.hpp"
-#include "backup/files/history_header.hpp"
-#include "backup/replay/backup_keys.hpp"
-#include "backup/replay/backup_replay.hpp"
-#include "backup/restore/restore_backup.hpp"
 #include "backup_fixture.hpp"
 #include "base/try.hpp"
+#include "tools/backup/files/file_kind.hpp"
+#include "tools/backup/files/history_header.hpp"
+#include "tools/backup/replay/backup_keys.hpp"
+#include "tools/backup/replay/backup_replay.hpp"
+#include "tools/backup/restore/restore_backup.hpp"
 
 namespace paxledger::backup {
 namespace {

@@ -1,7 +1,7 @@
 // The two formats, and what their readers refuse.
-#include "backup/files/file_kind.hpp"
-#include "backup/files/history_header.hpp"
 #include "backup_fixture.hpp"
+#include "tools/backup/files/file_kind.hpp"
+#include "tools/backup/files/history_header.hpp"
 
 namespace paxledger::backup {
 namespace {

@@ -1,7 +1,7 @@
 // The parts that fetch the history from before the first state.
-#include "backup/save/stretch_reader.hpp"
-#include "backup/save/timeouts.hpp"
 #include "backup_fixture.hpp"
+#include "tools/backup/save/stretch_reader.hpp"
+#include "tools/backup/save/timeouts.hpp"
 
 namespace paxledger::backup {
 namespace {

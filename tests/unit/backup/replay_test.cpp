@@ -1,8 +1,8 @@
 // Points in time, and questions about the past.
-#include "backup/replay/backup_replay.hpp"
-#include "backup/restore/restore_backup.hpp"
 #include "backup_fixture.hpp"
 #include "base/try.hpp"
+#include "tools/backup/replay/backup_replay.hpp"
+#include "tools/backup/restore/restore_backup.hpp"
 
 namespace paxledger::backup {
 namespace {

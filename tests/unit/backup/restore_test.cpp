@@ -1,8 +1,8 @@
 // The steps that create a cluster. No node is started here; tests/e2e/recovery does that.
-#include "backup/restore/restore_backup.hpp"
 #include "backup_fixture.hpp"
 #include "base/try.hpp"
-#include "kv/state_keys.hpp"
+#include "core/kv/state_keys.hpp"
+#include "tools/backup/restore/restore_backup.hpp"
 #include "unit/client/fake_node.hpp"
 
 namespace paxledger::backup {

@@ -1,7 +1,7 @@
 // Whole runs of a backup against a node that the test plays.
-#include "backup/save/save_backup.hpp"
 #include "backup_fixture.hpp"
 #include "base/try.hpp"
+#include "tools/backup/save/save_backup.hpp"
 #include "unit/client/fake_node.hpp"
 
 namespace paxledger::backup {

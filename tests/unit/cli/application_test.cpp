@@ -1,4 +1,4 @@
-#include "cli/application.hpp"
+#include "tools/cli/application.hpp"
 
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -18,7 +18,7 @@
 #include <utility>
 #include <vector>
 
-#include "cli/terminal.hpp"
+#include "tools/cli/terminal.hpp"
 #include "unit/client/fake_node.hpp"
 
 namespace paxledger::cli {

@@ -1,11 +1,11 @@
-#include "cli/history/block_view.hpp"
+#include "tools/cli/history/block_view.hpp"
 
 #include <gtest/gtest.h>
 
 #include <string>
 
-#include "kv/commands/command.hpp"
-#include "ledger/checkpoint.hpp"
+#include "core/kv/commands/command.hpp"
+#include "core/ledger/checkpoint.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -1,4 +1,4 @@
-#include "cli/history/divergence.hpp"
+#include "tools/cli/history/divergence.hpp"
 
 #include <gtest/gtest.h>
 

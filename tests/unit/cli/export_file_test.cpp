@@ -1,4 +1,4 @@
-#include "cli/history/export_file.hpp"
+#include "tools/cli/history/export_file.hpp"
 
 #include <gtest/gtest.h>
 
@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "engine/state/applied_state.hpp"
-#include "ledger/chain.hpp"
+#include "core/engine/state/applied_state.hpp"
+#include "core/ledger/chain.hpp"
 
 namespace paxledger::cli {
 namespace {

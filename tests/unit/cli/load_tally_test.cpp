@@ -1,4 +1,4 @@
-#include "cli/load/load_tally.hpp"
+#include "tools/cli/load/load_tally.hpp"
 
 #include <gtest/gtest.h>
 

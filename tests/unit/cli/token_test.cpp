@@ -2,8 +2,8 @@
 
 #include <string>
 
-#include "cli/members/nodes.hpp"
-#include "net/sockets/curve.hpp"
+#include "network/net/sockets/curve.hpp"
+#include "tools/cli/membership/nodes.hpp"
 
 namespace paxledger::cli {
 namespace {

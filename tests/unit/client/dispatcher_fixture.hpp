@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "client/transport/dispatcher.hpp"
-#include "wire/client/client_codec.hpp"
+#include "network/wire/client/client_codec.hpp"
 
 namespace paxledger::client {
 

@@ -14,9 +14,9 @@
 #include <zmq.hpp>
 
 #include "client/transport/cluster_tie.hpp"
-#include "kv/commands/command.hpp"
-#include "net/sockets/curve.hpp"
-#include "wire/client/client_codec.hpp"
+#include "core/kv/commands/command.hpp"
+#include "network/net/sockets/curve.hpp"
+#include "network/wire/client/client_codec.hpp"
 
 namespace paxledger::client {
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "client/transport/background.hpp"
-#include "net/polling/descriptors.hpp"
+#include "network/net/polling/descriptors.hpp"
 #include "unit/client/fake_node.hpp"
 
 namespace paxledger::client {

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "client/proofs/receipt.hpp"
-#include "kv/tree/proof.hpp"
-#include "ledger/merkle.hpp"
-#include "ledger/signed_note.hpp"
+#include "core/kv/tree/proof.hpp"
+#include "core/ledger/merkle.hpp"
+#include "core/ledger/signed_note.hpp"
 
 namespace paxledger::client {
 namespace {

@@ -4,10 +4,10 @@
 #include <gmock/gmock.h>
 
 #include "client/transport/request.hpp"
+#include "core/ledger/block.hpp"
+#include "core/ledger/merkle.hpp"
+#include "core/ledger/sha256.hpp"
 #include "fake_node.hpp"
-#include "ledger/block.hpp"
-#include "ledger/merkle.hpp"
-#include "ledger/sha256.hpp"
 
 namespace paxledger::client {
 namespace {

@@ -12,11 +12,11 @@
 #include "client/proofs/signer_keys.hpp"
 #include "client/transport/files.hpp"
 #include "client/transport/request.hpp"
+#include "core/kv/state_keys.hpp"
+#include "core/ledger/block.hpp"
+#include "core/ledger/merkle.hpp"
+#include "core/ledger/sha256.hpp"
 #include "fake_node.hpp"
-#include "kv/state_keys.hpp"
-#include "ledger/block.hpp"
-#include "ledger/merkle.hpp"
-#include "ledger/sha256.hpp"
 
 namespace paxledger::client {
 namespace {

@@ -8,8 +8,8 @@
 #include <memory>
 #include <vector>
 
-#include "kv/state_machine.hpp"
-#include "wire/client/client_codec.hpp"
+#include "core/kv/state_machine.hpp"
+#include "network/wire/client/client_codec.hpp"
 
 namespace paxledger::compat {
 namespace {

@@ -1,4 +1,4 @@
-#include "config/address_book.hpp"
+#include "network/config/address_book.hpp"
 
 #include <gtest/gtest.h>
 

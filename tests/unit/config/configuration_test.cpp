@@ -1,4 +1,4 @@
-#include "config/configuration.hpp"
+#include "network/config/configuration.hpp"
 
 #include <gtest/gtest.h>
 
@@ -6,7 +6,7 @@
 #include <fstream>
 #include <string>
 
-#include "ledger/block.hpp"
+#include "core/ledger/block.hpp"
 
 namespace paxledger::config {
 namespace {

@@ -1,4 +1,4 @@
-#include "config/memory.hpp"
+#include "network/config/memory.hpp"
 
 #include <gtest/gtest.h>
 #include <unistd.h>

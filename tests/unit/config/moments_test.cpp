@@ -1,8 +1,8 @@
-#include "config/moments.hpp"
+#include "network/config/moments.hpp"
 
 #include <gtest/gtest.h>
 
-#include "config/quantities.hpp"
+#include "network/config/quantities.hpp"
 
 namespace paxledger::config {
 namespace {

@@ -1,4 +1,4 @@
-#include "config/quantities.hpp"
+#include "network/config/quantities.hpp"
 
 #include <gtest/gtest.h>
 

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "config/configuration.hpp"
+#include "network/config/configuration.hpp"
 
 namespace paxledger::config {
 namespace {

@@ -1,8 +1,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "config/configuration.hpp"
-#include "config/yaml_documents.hpp"
+#include "network/config/configuration.hpp"
+#include "network/config/yaml_documents.hpp"
 
 namespace paxledger::config {
 namespace {

@@ -1,4 +1,4 @@
-#include "console/event_log.hpp"
+#include "tools/console/event_log.hpp"
 
 #include <gmock/gmock.h>
 

@@ -1,5 +1,5 @@
 // What a replica does when the data reaches its limit, and when keys are deep.
-#include "engine/writes/admission.hpp"
+#include "core/engine/writes/admission.hpp"
 
 #include <gtest/gtest.h>
 
@@ -7,10 +7,10 @@
 #include <map>
 #include <string>
 
-#include "engine/replica.hpp"
-#include "engine/writes/data_limit.hpp"
-#include "kv/user.hpp"
-#include "ledger/signed_note.hpp"
+#include "core/engine/replica.hpp"
+#include "core/engine/writes/data_limit.hpp"
+#include "core/kv/user.hpp"
+#include "core/ledger/signed_note.hpp"
 #include "unit/engine/engine_fixture.hpp"
 #include "unit/kv/deep_keys.hpp"
 

@@ -1,4 +1,4 @@
-#include "engine/state/applied_state.hpp"
+#include "core/engine/state/applied_state.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "engine/writes/batch.hpp"
+#include "core/engine/writes/batch.hpp"
 
 #include <gtest/gtest.h>
 

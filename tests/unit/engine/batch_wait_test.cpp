@@ -1,4 +1,4 @@
-#include "engine/writes/batch_wait.hpp"
+#include "core/engine/writes/batch_wait.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,13 +1,13 @@
 // Catching up asks one question at a time, and never more because of what comes in.
-#include "engine/catch_up/catch_up.hpp"
+#include "core/engine/catch_up/catch_up.hpp"
 
 #include <gtest/gtest.h>
 
 #include <chrono>
 #include <vector>
 
-#include "paxos/election.hpp"
-#include "paxos/membership.hpp"
+#include "core/paxos/election.hpp"
+#include "core/paxos/membership.hpp"
 #include "unit/engine/engine_fixture.hpp"
 
 namespace paxledger::engine {

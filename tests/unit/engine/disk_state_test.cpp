@@ -8,8 +8,8 @@
 #include <variant>
 #include <vector>
 
-#include "engine/replica.hpp"
-#include "engine/writes/batch.hpp"
+#include "core/engine/replica.hpp"
+#include "core/engine/writes/batch.hpp"
 #include "unit/engine/engine_fixture.hpp"
 
 namespace paxledger::engine {

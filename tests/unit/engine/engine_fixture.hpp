@@ -1,7 +1,7 @@
 // What the tests of this folder share.
 #pragma once
 
-#include "kv/commands/command.hpp"
+#include "core/kv/commands/command.hpp"
 
 namespace paxledger::engine {
 

@@ -1,4 +1,4 @@
-#include "engine/catch_up/history_votes.hpp"
+#include "core/engine/catch_up/history_votes.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "engine/consensus/links.hpp"
+#include "core/engine/consensus/links.hpp"
 
 #include <gtest/gtest.h>
 

@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "engine/replica.hpp"
-#include "engine/writes/batch.hpp"
+#include "core/engine/replica.hpp"
+#include "core/engine/writes/batch.hpp"
 #include "unit/engine/engine_fixture.hpp"
 
 namespace paxledger::engine {

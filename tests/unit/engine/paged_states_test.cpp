@@ -1,4 +1,4 @@
-#include "engine/reads/paged_states.hpp"
+#include "core/engine/reads/paged_states.hpp"
 
 #include <gtest/gtest.h>
 

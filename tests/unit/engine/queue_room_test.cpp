@@ -1,7 +1,7 @@
 // What a leader admits for topics near the data limit. The simulator drains whole queues.
 #include <gtest/gtest.h>
 
-#include "engine/writes/admission.hpp"
+#include "core/engine/writes/admission.hpp"
 #include "unit/engine/engine_fixture.hpp"
 #include "unit/kv/versioned_machine.hpp"
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/replica.hpp"
+#include "core/engine/replica.hpp"
 
 #include "unit/engine/engine_fixture.hpp"
 

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/replica.hpp"
+#include "core/engine/replica.hpp"
 #include "unit/engine/engine_fixture.hpp"
 
 namespace paxledger::engine {

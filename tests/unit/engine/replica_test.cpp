@@ -1,5 +1,5 @@
 // A single replica, seen from its caller. How replicas play together: tests/scenario.
-#include "engine/replica.hpp"
+#include "core/engine/replica.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "engine/writes/requests.hpp"
+#include "core/engine/writes/requests.hpp"
 
 #include <gtest/gtest.h>
 

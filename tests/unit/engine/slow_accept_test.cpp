@@ -1,5 +1,5 @@
 // A follower whose next Accept is large, and crosses a slow link while the others go on.
-#include "engine/writes/batch.hpp"
+#include "core/engine/writes/batch.hpp"
 #include "unit/engine/replica_fixture.hpp"
 
 namespace paxledger::engine {

@@ -1,4 +1,4 @@
-#include "engine/checkpoints/snapshot_schedule.hpp"
+#include "core/engine/checkpoints/snapshot_schedule.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,12 +1,12 @@
-#include "engine/checkpoints/snapshot.hpp"
+#include "core/engine/checkpoints/snapshot.hpp"
 
 #include <gtest/gtest.h>
 
-#include "engine/members/membership_change.hpp"
-#include "engine/state/replay.hpp"
+#include "core/engine/membership/membership_change.hpp"
+#include "core/engine/state/replay.hpp"
+#include "core/kv/state_keys.hpp"
+#include "core/ledger/signed_note.hpp"
 #include "engine_fixture.hpp"
-#include "kv/state_keys.hpp"
-#include "ledger/signed_note.hpp"
 
 namespace paxledger::engine {
 namespace {

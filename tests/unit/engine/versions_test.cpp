@@ -3,9 +3,9 @@
 #include <chrono>
 #include <utility>
 
-#include "engine/members/version_gate.hpp"
-#include "engine/replica.hpp"
-#include "engine/writes/batch.hpp"
+#include "core/engine/membership/version_gate.hpp"
+#include "core/engine/replica.hpp"
+#include "core/engine/writes/batch.hpp"
 
 namespace paxledger::engine {
 namespace {

@@ -1,9 +1,9 @@
-#include "etcd/api/codec.hpp"
+#include "servers/etcd/api/codec.hpp"
 
 #include <gmock/gmock.h>
 
 #include "base/bytes.hpp"
-#include "etcd/api/methods.hpp"
+#include "servers/etcd/api/methods.hpp"
 
 namespace paxledger::etcd {
 namespace {

@@ -1,4 +1,4 @@
-#include "etcd/server/server.hpp"
+#include "servers/etcd/server/server.hpp"
 #include "unit/etcd_server/rig.hpp"
 
 namespace paxledger::etcd {

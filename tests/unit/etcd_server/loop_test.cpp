@@ -1,4 +1,4 @@
-#include "etcd/server/loop.hpp"
+#include "servers/etcd/server/loop.hpp"
 
 #include <gtest/gtest.h>
 

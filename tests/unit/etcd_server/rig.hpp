@@ -8,8 +8,8 @@
 
 #include <map>
 
-#include "etcd/api/codec.hpp"
-#include "etcd/server/connection_pool.hpp"
+#include "servers/etcd/api/codec.hpp"
+#include "servers/etcd/server/connection_pool.hpp"
 
 namespace paxledger::etcd {
 

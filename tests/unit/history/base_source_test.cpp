@@ -1,5 +1,5 @@
 // What a base has, and how many blocks are read for it.
-#include "history/base_source.hpp"
+#include "disk/history/base_source.hpp"
 
 #include <gtest/gtest.h>
 

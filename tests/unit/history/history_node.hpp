@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <tuple>
 
-#include "history/base_source.hpp"
-#include "history/reader.hpp"
+#include "disk/history/base_source.hpp"
+#include "disk/history/reader.hpp"
 #include "sim/checks/model_changes.hpp"
 #include "sim/disk/simulated_disk.hpp"
 #include "unit/history/random_ledger.hpp"

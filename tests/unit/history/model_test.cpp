@@ -1,7 +1,7 @@
 // All operations against the model of the simulator, which shares no code with them.
 #include <gtest/gtest.h>
 
-#include "kv/transactions/evaluation.hpp"
+#include "core/kv/transactions/evaluation.hpp"
 #include "sim/checks/model_changes.hpp"
 #include "unit/history/random_ledger.hpp"
 

@@ -3,12 +3,12 @@
 
 #include <map>
 
-#include "history/audit.hpp"
-#include "history/differ.hpp"
-#include "history/past_view.hpp"
-#include "kv/transactions/transaction_results.hpp"
-#include "kv/user.hpp"
-#include "recipes/undo.hpp"
+#include "core/kv/transactions/transaction_results.hpp"
+#include "core/kv/user.hpp"
+#include "core/recipes/undo.hpp"
+#include "disk/history/audit.hpp"
+#include "disk/history/differ.hpp"
+#include "disk/history/past_view.hpp"
 #include "unit/history/history_node.hpp"
 
 namespace paxledger::history {

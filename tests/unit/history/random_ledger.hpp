@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "base/prng.hpp"
-#include "engine/state/applied_state.hpp"
-#include "kv/commands/command.hpp"
-#include "ledger/chain.hpp"
+#include "core/engine/state/applied_state.hpp"
+#include "core/kv/commands/command.hpp"
+#include "core/ledger/chain.hpp"
 #include "sim/checks/model_topics.hpp"
 
 namespace paxledger {

@@ -1,8 +1,8 @@
 #include <gtest/gtest.h>
 
 #include "base/byte_reader.hpp"
-#include "history/checked_bytes.hpp"
-#include "history/segment.hpp"
+#include "disk/history/checked_bytes.hpp"
+#include "disk/history/segment.hpp"
 #include "sim/disk/simulated_disk.hpp"
 
 namespace paxledger::history {

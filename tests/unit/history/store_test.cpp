@@ -1,4 +1,4 @@
-#include "history/store.hpp"
+#include "disk/history/store.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // The history finds what the commands for topics wrote, although their blocks do not name it.
-#include "kv/topics/commands.hpp"
+#include "core/kv/topics/commands.hpp"
 #include "unit/history/history_node.hpp"
 
 namespace paxledger::history {

@@ -1,4 +1,4 @@
-#include "importer/checked_keys.hpp"
+#include "tools/importer/checked_keys.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "kube/store.hpp"
+#include "tools/kube/store.hpp"
 
 namespace paxledger::kube {
 

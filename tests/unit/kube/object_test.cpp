@@ -1,10 +1,10 @@
-#include "kube/object.hpp"
+#include "tools/kube/object.hpp"
 
 #include <gmock/gmock.h>
 
-#include "kube/manifest.hpp"
-#include "terminal/format.hpp"
-#include "unit/readable/stored_objects.hpp"
+#include "cmdline/terminal/format.hpp"
+#include "tools/kube/manifest.hpp"
+#include "unit/value_diff/stored_objects.hpp"
 
 namespace paxledger::kube {
 namespace {

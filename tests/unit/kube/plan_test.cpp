@@ -1,8 +1,8 @@
-#include "kube/plan.hpp"
+#include "tools/kube/plan.hpp"
 
 #include <gmock/gmock.h>
 
-#include "kube/object.hpp"
+#include "tools/kube/object.hpp"
 #include "unit/kube/memory_store.hpp"
 
 namespace paxledger::kube {

@@ -1,4 +1,4 @@
-#include "kube/selection.hpp"
+#include "tools/kube/selection.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "kv/commands/command.hpp"
+#include "core/kv/commands/command.hpp"
 
 #include <gtest/gtest.h>
 

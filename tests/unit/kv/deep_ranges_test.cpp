@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "kv/transactions/evaluation.hpp"
+#include "core/kv/transactions/evaluation.hpp"
 #include "unit/kv/deep_keys.hpp"
 #include "unit/kv/versioned_machine.hpp"
 

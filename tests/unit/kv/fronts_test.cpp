@@ -1,8 +1,8 @@
 #include <gtest/gtest.h>
 
-#include "kv/commands/front_lock.hpp"
-#include "kv/commands/origin.hpp"
-#include "kv/user.hpp"
+#include "core/kv/commands/front_lock.hpp"
+#include "core/kv/commands/origin.hpp"
+#include "core/kv/user.hpp"
 #include "unit/kv/versioned_machine.hpp"
 
 namespace paxledger::kv {

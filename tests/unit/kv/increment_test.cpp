@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "kv/state_keys.hpp"
+#include "core/kv/state_keys.hpp"
 #include "unit/kv/versioned_machine.hpp"
 
 namespace paxledger::kv {

@@ -1,10 +1,10 @@
 // Limits, large deletes and snapshots. tests/unit/history/model_test.cpp checks what leases do.
-#include "kv/leases/leases.hpp"
+#include "core/kv/leases/leases.hpp"
 
 #include <gtest/gtest.h>
 
-#include "kv/state_machine.hpp"
-#include "kv/transactions/transaction.hpp"
+#include "core/kv/state_machine.hpp"
+#include "core/kv/transactions/transaction.hpp"
 #include "unit/kv/versioned_machine.hpp"
 
 namespace paxledger::kv {

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "kv/state_machine.hpp"
+#include "core/kv/state_machine.hpp"
 
 namespace paxledger::kv {
 

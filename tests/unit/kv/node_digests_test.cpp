@@ -1,4 +1,4 @@
-#include "kv/tree/node_digests.hpp"
+#include "core/kv/tree/node_digests.hpp"
 
 #include <gtest/gtest.h>
 

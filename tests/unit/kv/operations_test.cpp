@@ -3,8 +3,8 @@
 #include <string>
 #include <vector>
 
-#include "kv/state_keys.hpp"
-#include "kv/state_machine.hpp"
+#include "core/kv/state_keys.hpp"
+#include "core/kv/state_machine.hpp"
 
 namespace paxledger::kv {
 namespace {

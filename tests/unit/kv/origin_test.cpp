@@ -1,8 +1,8 @@
-#include "kv/commands/origin.hpp"
+#include "core/kv/commands/origin.hpp"
 
 #include <gtest/gtest.h>
 
-#include "kv/user.hpp"
+#include "core/kv/user.hpp"
 #include "unit/kv/versioned_machine.hpp"
 
 namespace paxledger::kv {

@@ -1,4 +1,4 @@
-#include "kv/changes/range_index.hpp"
+#include "core/kv/changes/range_index.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

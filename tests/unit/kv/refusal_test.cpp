@@ -1,9 +1,9 @@
 // Nodes have signed these bytes. If a test here fails, stored data no longer opens: never edit one.
-#include "kv/commands/refusal.hpp"
+#include "core/kv/commands/refusal.hpp"
 
 #include <gtest/gtest.h>
 
-#include "kv/state_keys.hpp"
+#include "core/kv/state_keys.hpp"
 #include "unit/kv/versioned_machine.hpp"
 
 namespace paxledger::kv {

@@ -6,9 +6,9 @@
 #include <span>
 
 #include "base/prng.hpp"
-#include "kv/tree/proof.hpp"
-#include "kv/tree/tree.hpp"
-#include "ledger/sha256.hpp"
+#include "core/kv/tree/proof.hpp"
+#include "core/kv/tree/tree.hpp"
+#include "core/ledger/sha256.hpp"
 #include "unit/kv/deep_keys.hpp"
 
 namespace paxledger::kv {

@@ -1,12 +1,12 @@
-#include "kv/state_machine.hpp"
-#include "kv/user.hpp"
+#include "core/kv/state_machine.hpp"
+#include "core/kv/user.hpp"
 
 #include <gtest/gtest.h>
 
 #include <string>
 
-#include "kv/state_keys.hpp"
-#include "kv/user.hpp"
+#include "core/kv/state_keys.hpp"
+#include "core/kv/user.hpp"
 #include "unit/kv/machine_client.hpp"
 
 namespace paxledger::kv {

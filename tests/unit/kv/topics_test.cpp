@@ -1,8 +1,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "kv/topics/commands.hpp"
-#include "kv/topics/invariants.hpp"
+#include "core/kv/topics/commands.hpp"
+#include "core/kv/topics/invariants.hpp"
 #include "unit/kv/versioned_machine.hpp"
 
 namespace paxledger::kv {

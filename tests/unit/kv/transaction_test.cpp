@@ -1,13 +1,13 @@
 // Limits and repeats. tests/unit/history/model_test.cpp checks what transactions do.
-#include "kv/transactions/transaction.hpp"
+#include "core/kv/transactions/transaction.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "kv/state_keys.hpp"
-#include "kv/state_machine.hpp"
-#include "kv/transactions/evaluation.hpp"
-#include "kv/transactions/transaction_results.hpp"
+#include "core/kv/state_keys.hpp"
+#include "core/kv/state_machine.hpp"
+#include "core/kv/transactions/evaluation.hpp"
+#include "core/kv/transactions/transaction_results.hpp"
 
 namespace paxledger::kv {
 namespace {

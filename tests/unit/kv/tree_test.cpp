@@ -1,12 +1,12 @@
-#include "kv/tree/tree.hpp"
+#include "core/kv/tree/tree.hpp"
 
 #include <gtest/gtest.h>
 
 #include <map>
 
 #include "base/prng.hpp"
-#include "kv/commands/command.hpp"
-#include "kv/tree/proof.hpp"
+#include "core/kv/commands/command.hpp"
+#include "core/kv/tree/proof.hpp"
 
 namespace paxledger::kv {
 namespace {

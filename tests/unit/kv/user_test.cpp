@@ -1,4 +1,4 @@
-#include "kv/user.hpp"
+#include "core/kv/user.hpp"
 
 #include <gtest/gtest.h>
 

@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "kv/commands/command.hpp"
-#include "kv/state_keys.hpp"
+#include "core/kv/commands/command.hpp"
+#include "core/kv/state_keys.hpp"
 #include "support/vector_file.hpp"
 
 namespace paxledger::kv {

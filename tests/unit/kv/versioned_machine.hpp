@@ -1,7 +1,7 @@
 // A state machine of a chosen cluster version, with one session.
 #pragma once
 
-#include "kv/state_machine.hpp"
+#include "core/kv/state_machine.hpp"
 
 namespace paxledger::kv {
 

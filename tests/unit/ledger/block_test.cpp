@@ -1,4 +1,4 @@
-#include "ledger/block.hpp"
+#include "core/ledger/block.hpp"
 
 #include <gtest/gtest.h>
 
@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/prng.hpp"
-#include "ledger/chain.hpp"
-#include "ledger/sha256.hpp"
+#include "core/ledger/chain.hpp"
+#include "core/ledger/sha256.hpp"
 
 namespace paxledger::ledger {
 namespace {

@@ -1,4 +1,4 @@
-#include "ledger/chain.hpp"
+#include "core/ledger/chain.hpp"
 
 #include <gtest/gtest.h>
 

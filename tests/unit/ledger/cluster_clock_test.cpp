@@ -1,4 +1,4 @@
-#include "ledger/cluster_clock.hpp"
+#include "core/ledger/cluster_clock.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "ledger/merkle.hpp"
+#include "core/ledger/merkle.hpp"
 
 #include <gtest/gtest.h>
 
@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "ledger/sha256.hpp"
+#include "core/ledger/sha256.hpp"
 
 namespace paxledger::ledger {
 namespace {

@@ -1,4 +1,4 @@
-#include "ledger/sha256_lanes.hpp"
+#include "core/ledger/sha256_lanes.hpp"
 
 #include <gtest/gtest.h>
 
@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/prng.hpp"
-#include "ledger/merkle.hpp"
-#include "ledger/sha256.hpp"
+#include "core/ledger/merkle.hpp"
+#include "core/ledger/sha256.hpp"
 
 namespace paxledger::ledger {
 namespace {

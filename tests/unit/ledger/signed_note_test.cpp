@@ -1,11 +1,11 @@
-#include "ledger/signed_note.hpp"
+#include "core/ledger/signed_note.hpp"
 
 #include <gtest/gtest.h>
 
 #include "base/prng.hpp"
-#include "ledger/history_tree.hpp"
-#include "ledger/merkle.hpp"
-#include "ledger/sha256.hpp"
+#include "core/ledger/history_tree.hpp"
+#include "core/ledger/merkle.hpp"
+#include "core/ledger/sha256.hpp"
 
 namespace paxledger::ledger {
 namespace {

@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "ledger/block.hpp"
-#include "ledger/chain.hpp"
-#include "ledger/merkle.hpp"
+#include "core/ledger/block.hpp"
+#include "core/ledger/chain.hpp"
+#include "core/ledger/merkle.hpp"
 #include "support/vector_file.hpp"
 
 namespace paxledger::ledger {

@@ -1,4 +1,4 @@
-#include "logging/line_writer.hpp"
+#include "base/logging/line_writer.hpp"
 
 #include <fcntl.h>
 #include <gmock/gmock.h>
@@ -12,8 +12,8 @@
 #include <stdexcept>
 
 #include "base/invariant.hpp"
-#include "logging/log.hpp"
-#include "watchdog/watchdog.hpp"
+#include "base/logging/log.hpp"
+#include "base/watchdog/watchdog.hpp"
 
 namespace paxledger::logging {
 namespace {

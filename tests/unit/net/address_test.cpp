@@ -1,4 +1,4 @@
-#include "net/addresses/address.hpp"
+#include "network/net/addresses/address.hpp"
 
 #include <gtest/gtest.h>
 

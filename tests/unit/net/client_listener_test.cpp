@@ -1,4 +1,4 @@
-#include "net/clients/client_listener.hpp"
+#include "network/net/clients/client_listener.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "net/sockets/context.hpp"
+#include "network/net/sockets/context.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

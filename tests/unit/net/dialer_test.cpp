@@ -1,4 +1,4 @@
-#include "net/sockets/dialer.hpp"
+#include "network/net/sockets/dialer.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -6,7 +6,7 @@
 #include <atomic>
 #include <future>
 
-#include "net/polling/poller.hpp"
+#include "network/net/polling/poller.hpp"
 #include "unit/net/plain_server.hpp"
 #include "unit/net/sockets.hpp"
 

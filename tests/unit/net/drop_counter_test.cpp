@@ -1,4 +1,4 @@
-#include "net/sockets/drop_counter.hpp"
+#include "network/net/sockets/drop_counter.hpp"
 
 #include <gtest/gtest.h>
 

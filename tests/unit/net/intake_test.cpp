@@ -1,4 +1,4 @@
-#include "net/sockets/intake.hpp"
+#include "network/net/sockets/intake.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

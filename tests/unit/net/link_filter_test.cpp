@@ -1,4 +1,4 @@
-#include "net/peers/link_filter.hpp"
+#include "network/net/peers/link_filter.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

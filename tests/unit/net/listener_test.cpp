@@ -1,11 +1,11 @@
-#include "net/sockets/listener.hpp"
+#include "network/net/sockets/listener.hpp"
 
 #include <gtest/gtest.h>
 
 #include <list>
 
-#include "net/sockets/intake.hpp"
-#include "net/sockets/monitor.hpp"
+#include "network/net/sockets/intake.hpp"
+#include "network/net/sockets/monitor.hpp"
 #include "unit/net/sockets.hpp"
 
 namespace paxledger::net {

@@ -1,4 +1,4 @@
-#include "net/peers/outflow.hpp"
+#include "network/net/peers/outflow.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "net/peers/peer_transport.hpp"
+#include "network/net/peers/peer_transport.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

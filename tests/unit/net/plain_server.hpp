@@ -10,7 +10,7 @@
 #include <thread>
 #include <vector>
 
-#include "net/addresses/address.hpp"
+#include "network/net/addresses/address.hpp"
 
 namespace paxledger::net::test {
 

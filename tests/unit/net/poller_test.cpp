@@ -1,4 +1,4 @@
-#include "net/polling/poller.hpp"
+#include "network/net/polling/poller.hpp"
 
 #include <gtest/gtest.h>
 #include <poll.h>
@@ -10,8 +10,8 @@
 #include <string>
 #include <thread>
 
-#include "net/polling/wakeup.hpp"
-#include "net/sockets/context.hpp"
+#include "network/net/polling/wakeup.hpp"
+#include "network/net/sockets/context.hpp"
 #include "unit/net/sockets.hpp"
 
 namespace paxledger::net {

@@ -1,4 +1,4 @@
-#include "net/replace_file.hpp"
+#include "network/net/replace_file.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -6,7 +6,7 @@
 
 #include <cstdlib>
 
-#include "net/input_file.hpp"
+#include "network/net/input_file.hpp"
 
 namespace paxledger::net {
 namespace {

@@ -8,8 +8,8 @@
 #include <vector>
 #include <zmq.hpp>
 
-#include "net/polling/polled_socket.hpp"
-#include "net/sockets/context.hpp"
+#include "network/net/polling/polled_socket.hpp"
+#include "network/net/sockets/context.hpp"
 
 namespace paxledger::net::test {
 

@@ -1,4 +1,4 @@
-#include "net/sockets/tcp_state.hpp"
+#include "network/net/sockets/tcp_state.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "net/polling/wakeup.hpp"
+#include "network/net/polling/wakeup.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

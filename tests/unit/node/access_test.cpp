@@ -1,13 +1,13 @@
-#include "node/service/access.hpp"
+#include "servers/node/service/access.hpp"
 
 #include <gtest/gtest.h>
 
 #include <string>
 #include <vector>
 
-#include "kv/commands/command.hpp"
-#include "kv/state_keys.hpp"
-#include "kv/tree/proof.hpp"
+#include "core/kv/commands/command.hpp"
+#include "core/kv/state_keys.hpp"
+#include "core/kv/tree/proof.hpp"
 
 namespace paxledger::node {
 namespace {

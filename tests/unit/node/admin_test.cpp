@@ -1,4 +1,4 @@
-#include "node/clients/admin.hpp"
+#include "servers/node/clients/admin.hpp"
 
 #include <gtest/gtest.h>
 

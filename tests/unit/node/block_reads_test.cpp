@@ -1,4 +1,4 @@
-#include "node/service/block_reads.hpp"
+#include "servers/node/service/block_reads.hpp"
 
 #include <gtest/gtest.h>
 

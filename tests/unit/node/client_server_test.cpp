@@ -1,4 +1,4 @@
-#include "node/clients/client_server.hpp"
+#include "servers/node/clients/client_server.hpp"
 
 #include <gtest/gtest.h>
 

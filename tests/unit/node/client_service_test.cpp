@@ -1,4 +1,4 @@
-#include "node/service/client_service.hpp"
+#include "servers/node/service/client_service.hpp"
 
 #include <gtest/gtest.h>
 

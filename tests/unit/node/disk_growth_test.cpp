@@ -1,4 +1,4 @@
-#include "node/storage/disk_growth.hpp"
+#include "servers/node/storage/disk_growth.hpp"
 
 #include <gtest/gtest.h>
 

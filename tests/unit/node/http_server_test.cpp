@@ -1,4 +1,4 @@
-#include "node/http/http_server.hpp"
+#include "servers/node/http/http_server.hpp"
 
 #include <gtest/gtest.h>
 #include <netinet/in.h>

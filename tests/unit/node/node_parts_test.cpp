@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
-#include "node/storage/repairs.hpp"
-#include "node/storage/upkeep_link.hpp"
+#include "servers/node/storage/repairs.hpp"
+#include "servers/node/storage/upkeep_link.hpp"
 
 namespace paxledger::node {
 namespace {

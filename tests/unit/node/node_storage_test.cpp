@@ -1,4 +1,4 @@
-#include "node/storage/node_storage.hpp"
+#include "servers/node/storage/node_storage.hpp"
 
 #include <gtest/gtest.h>
 #include <poll.h>
@@ -6,12 +6,12 @@
 
 #include <filesystem>
 
-#include "engine/writes/batch.hpp"
-#include "ledger/chain.hpp"
-#include "node/exit_codes.hpp"
-#include "storage/disk/posix_disk.hpp"
-#include "storage/recovery/lost_blocks.hpp"
-#include "storage/recovery/quarantine.hpp"
+#include "core/engine/writes/batch.hpp"
+#include "core/ledger/chain.hpp"
+#include "disk/storage/disk/posix_disk.hpp"
+#include "disk/storage/recovery/lost_blocks.hpp"
+#include "disk/storage/recovery/quarantine.hpp"
+#include "servers/node/exit_codes.hpp"
 
 namespace paxledger::node {
 namespace {

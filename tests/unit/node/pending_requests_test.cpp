@@ -1,4 +1,4 @@
-#include "node/service/pending_requests.hpp"
+#include "servers/node/service/pending_requests.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "node/peers/pending_sends.hpp"
+#include "servers/node/peers/pending_sends.hpp"
 
 #include <gtest/gtest.h>
 

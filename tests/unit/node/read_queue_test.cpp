@@ -1,4 +1,4 @@
-#include "node/service/read_queue.hpp"
+#include "servers/node/service/read_queue.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "node/http/report.hpp"
+#include "servers/node/http/report.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "node/resources.hpp"
+#include "servers/node/resources.hpp"
 
 #include <gtest/gtest.h>
 

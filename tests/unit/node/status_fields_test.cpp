@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "client/transport/node_status.hpp"
-#include "node/http/report.hpp"
+#include "servers/node/http/report.hpp"
 
 namespace paxledger::node {
 namespace {

@@ -1,10 +1,10 @@
-#include "paxos/acceptor.hpp"
+#include "core/paxos/acceptor.hpp"
 
 #include <gtest/gtest.h>
 
 #include <string>
 
-#include "paxos/records.hpp"
+#include "core/paxos/records.hpp"
 
 namespace paxledger::paxos {
 namespace {

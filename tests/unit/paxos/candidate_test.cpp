@@ -1,11 +1,11 @@
-#include "paxos/candidate.hpp"
+#include "core/paxos/candidate.hpp"
 
 #include <gtest/gtest.h>
 
 #include <string>
 #include <vector>
 
-#include "paxos/learner.hpp"
+#include "core/paxos/learner.hpp"
 
 namespace paxledger::paxos {
 namespace {

@@ -1,4 +1,4 @@
-#include "paxos/election.hpp"
+#include "core/paxos/election.hpp"
 
 #include <gtest/gtest.h>
 

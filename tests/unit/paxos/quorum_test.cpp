@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "paxos/leader.hpp"
-#include "paxos/membership.hpp"
+#include "core/paxos/leader.hpp"
+#include "core/paxos/membership.hpp"
 
 namespace paxledger::paxos {
 namespace {

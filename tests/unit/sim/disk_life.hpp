@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/prng.hpp"
-#include "ledger/chain.hpp"
+#include "core/ledger/chain.hpp"
 #include "sim/checks/safety.hpp"
 #include "sim/disk/node_disk.hpp"
 

@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "engine/writes/batch.hpp"
-#include "kv/commands/command.hpp"
-#include "ledger/chain.hpp"
+#include "core/engine/writes/batch.hpp"
+#include "core/kv/commands/command.hpp"
+#include "core/ledger/chain.hpp"
 
 namespace paxledger::sim {
 namespace {

@@ -1,4 +1,4 @@
-#include "storage/disk/archive_disk.hpp"
+#include "disk/storage/disk/archive_disk.hpp"
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
@@ -11,10 +11,10 @@
 #include <optional>
 #include <thread>
 
-#include "storage/disk/atomic_write.hpp"
-#include "storage/disk/background_thread.hpp"
-#include "storage/disk/posix_disk.hpp"
-#include "watchdog/watchdog.hpp"
+#include "base/watchdog/watchdog.hpp"
+#include "disk/storage/disk/atomic_write.hpp"
+#include "disk/storage/disk/background_thread.hpp"
+#include "disk/storage/disk/posix_disk.hpp"
 
 namespace paxledger::storage {
 namespace {

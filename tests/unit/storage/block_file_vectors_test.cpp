@@ -5,10 +5,10 @@
 #include <string>
 #include <vector>
 
-#include "ledger/block.hpp"
-#include "ledger/chain.hpp"
-#include "storage/blocks/block_file.hpp"
-#include "storage/disk/crc32c.hpp"
+#include "core/ledger/block.hpp"
+#include "core/ledger/chain.hpp"
+#include "disk/storage/blocks/block_file.hpp"
+#include "disk/storage/disk/crc32c.hpp"
 #include "support/vector_file.hpp"
 
 namespace paxledger::storage {
@@ -18,7 +18,8 @@ using test::Vectors;
 
 const std::string kClusterName = "paxledger-vectors";
 
-// One command as kv/commands/command.hpp lays it out; storage does not interpret block contents.
+// One command as core/kv/commands/command.hpp lays it out; storage does not interpret block
+// contents.
 std::string put_command(std::uint64_t sequence, const std::string& key, const std::string& value) {
   std::string bytes("\x02\x03", 2);
   append_le(bytes, static_cast<std::uint16_t>(key.size()));

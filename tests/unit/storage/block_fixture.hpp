@@ -8,11 +8,11 @@
 #include <utility>
 #include <vector>
 
-#include "ledger/chain.hpp"
+#include "core/ledger/chain.hpp"
+#include "disk/storage/blocks/block_file.hpp"
+#include "disk/storage/blocks/block_store.hpp"
+#include "disk/storage/recovery/verify.hpp"
 #include "sim/disk/simulated_disk.hpp"
-#include "storage/blocks/block_file.hpp"
-#include "storage/blocks/block_store.hpp"
-#include "storage/recovery/verify.hpp"
 
 namespace paxledger::storage {
 

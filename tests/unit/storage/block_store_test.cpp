@@ -1,4 +1,4 @@
-#include "storage/blocks/block_store.hpp"
+#include "disk/storage/blocks/block_store.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "storage/disk/crc32c.hpp"
+#include "disk/storage/disk/crc32c.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,13 +1,13 @@
-#include "storage/directory.hpp"
+#include "disk/storage/directory.hpp"
 
 #include <gtest/gtest.h>
 
 #include <cstdio>
 
+#include "disk/storage/disk/crc32c.hpp"
+#include "disk/storage/recovery/quarantine.hpp"
+#include "disk/storage/recovery/recovery.hpp"
 #include "sim/disk/simulated_disk.hpp"
-#include "storage/disk/crc32c.hpp"
-#include "storage/recovery/quarantine.hpp"
-#include "storage/recovery/recovery.hpp"
 
 namespace paxledger::storage {
 namespace {

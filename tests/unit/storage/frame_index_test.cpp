@@ -1,4 +1,4 @@
-#include "storage/blocks/frame_index.hpp"
+#include "disk/storage/blocks/frame_index.hpp"
 
 #include <gtest/gtest.h>
 

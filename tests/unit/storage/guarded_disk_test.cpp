@@ -1,4 +1,4 @@
-#include "storage/disk/guarded_disk.hpp"
+#include "disk/storage/disk/guarded_disk.hpp"
 
 #include <gtest/gtest.h>
 

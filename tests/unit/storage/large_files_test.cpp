@@ -1,4 +1,4 @@
-#include "storage/disk/large_files.hpp"
+#include "disk/storage/disk/large_files.hpp"
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
@@ -8,7 +8,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "storage/disk/posix_disk.hpp"
+#include "disk/storage/disk/posix_disk.hpp"
 
 namespace paxledger::storage {
 namespace {

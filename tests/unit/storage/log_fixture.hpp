@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
+#include "disk/storage/log/log.hpp"
+#include "disk/storage/log/log_scan.hpp"
 #include "sim/disk/simulated_disk.hpp"
-#include "storage/log/log.hpp"
-#include "storage/log/log_scan.hpp"
 
 namespace paxledger::storage {
 

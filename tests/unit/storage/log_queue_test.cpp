@@ -1,5 +1,5 @@
 // What goes into one write of the log.
-#include "storage/log/log_queue.hpp"
+#include "disk/storage/log/log_queue.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "storage/log/log.hpp"
+#include "disk/storage/log/log.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "storage/blocks/memory_release.hpp"
+#include "disk/storage/blocks/memory_release.hpp"
 
 #include <gtest/gtest.h>
 

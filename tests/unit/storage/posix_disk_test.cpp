@@ -1,5 +1,5 @@
 // The same promises on a real file system, in a temporary directory.
-#include "storage/disk/posix_disk.hpp"
+#include "disk/storage/disk/posix_disk.hpp"
 
 #include <gtest/gtest.h>
 #include <sys/wait.h>
@@ -12,8 +12,8 @@
 #include <thread>
 #include <vector>
 
-#include "storage/recovery/recovery.hpp"
-#include "storage/recovery/verify.hpp"
+#include "disk/storage/recovery/recovery.hpp"
+#include "disk/storage/recovery/verify.hpp"
 #include "unit/storage/block_fixture.hpp"
 
 namespace paxledger::storage {

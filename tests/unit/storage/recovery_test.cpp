@@ -1,8 +1,8 @@
-#include "storage/recovery/recovery.hpp"
+#include "disk/storage/recovery/recovery.hpp"
 
 #include <gtest/gtest.h>
 
-#include "storage/recovery/verify.hpp"
+#include "disk/storage/recovery/verify.hpp"
 #include "unit/storage/block_fixture.hpp"
 
 namespace paxledger::storage {

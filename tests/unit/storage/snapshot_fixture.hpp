@@ -3,8 +3,8 @@
 
 #include <optional>
 
-#include "storage/disk/height_files.hpp"
-#include "storage/recovery/recovery.hpp"
+#include "disk/storage/disk/height_files.hpp"
+#include "disk/storage/recovery/recovery.hpp"
 #include "unit/storage/block_fixture.hpp"
 
 namespace paxledger::storage {

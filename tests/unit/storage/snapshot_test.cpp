@@ -1,6 +1,6 @@
 #include <future>
 
-#include "storage/disk/background_thread.hpp"
+#include "disk/storage/disk/background_thread.hpp"
 #include "unit/storage/snapshot_fixture.hpp"
 
 namespace paxledger::storage {

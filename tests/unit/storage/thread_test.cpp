@@ -7,8 +7,8 @@
 #include <mutex>
 #include <thread>
 
-#include "storage/blocks/block_thread.hpp"
-#include "storage/log/log_thread.hpp"
+#include "disk/storage/blocks/block_thread.hpp"
+#include "disk/storage/log/log_thread.hpp"
 #include "unit/storage/block_fixture.hpp"
 #include "unit/storage/log_fixture.hpp"
 

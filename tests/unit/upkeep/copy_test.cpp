@@ -1,7 +1,7 @@
 #include <gmock/gmock.h>
 
+#include "disk/upkeep/peers/copies.hpp"
 #include "unit/upkeep/small_cluster.hpp"
-#include "upkeep/peers/copies.hpp"
 
 namespace paxledger::upkeep {
 namespace {

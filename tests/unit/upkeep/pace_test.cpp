@@ -1,4 +1,4 @@
-#include "upkeep/pace.hpp"
+#include "disk/upkeep/pace.hpp"
 
 #include <gtest/gtest.h>
 

@@ -7,15 +7,15 @@
 #include <deque>
 
 #include "base/try.hpp"
-#include "history/differ.hpp"
+#include "disk/history/differ.hpp"
+#include "disk/storage/blocks/block_file.hpp"
+#include "disk/storage/disk/height_files.hpp"
+#include "disk/storage/recovery/recovery.hpp"
+#include "disk/upkeep/history_recovery.hpp"
+#include "disk/upkeep/peers/messages.hpp"
+#include "disk/upkeep/upkeep.hpp"
 #include "sim/disk/simulated_disk.hpp"
-#include "storage/blocks/block_file.hpp"
-#include "storage/disk/height_files.hpp"
-#include "storage/recovery/recovery.hpp"
 #include "unit/history/random_ledger.hpp"
-#include "upkeep/history_recovery.hpp"
-#include "upkeep/peers/messages.hpp"
-#include "upkeep/upkeep.hpp"
 
 namespace paxledger::upkeep {
 

@@ -1,6 +1,6 @@
 // When the chores must not wait for the pace.
+#include "disk/upkeep/context.hpp"
 #include "unit/upkeep/small_cluster.hpp"
-#include "upkeep/context.hpp"
 
 namespace paxledger::upkeep {
 namespace {

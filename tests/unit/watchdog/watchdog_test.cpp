@@ -1,4 +1,4 @@
-#include "watchdog/watchdog.hpp"
+#include "base/watchdog/watchdog.hpp"
 
 #include <gtest/gtest.h>
 

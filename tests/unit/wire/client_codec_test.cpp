@@ -1,4 +1,4 @@
-#include "wire/client/client_codec.hpp"
+#include "network/wire/client/client_codec.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "network/wire/pack.hpp"
 #include "unit/wire/random_messages.hpp"
-#include "wire/pack.hpp"
 
 namespace paxledger::wire {
 namespace {

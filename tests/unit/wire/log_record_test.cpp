@@ -1,4 +1,4 @@
-#include "wire/log/log_record.hpp"
+#include "network/wire/log/log_record.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "wire/peer/peer_messages.hpp"
+#include "network/wire/peer/peer_messages.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "base/prng.hpp"
-#include "paxos/messages.hpp"
-#include "wire/client/client_messages.hpp"
-#include "wire/unpack.hpp"
+#include "core/paxos/messages.hpp"
+#include "network/wire/client/client_messages.hpp"
+#include "network/wire/unpack.hpp"
 
 namespace paxledger::wire::test {
 

@@ -1,4 +1,4 @@
-#include "wire/unpack.hpp"
+#include "network/wire/unpack.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/ids.hpp"
-#include "wire/pack.hpp"
+#include "network/wire/pack.hpp"
 
 namespace paxledger::wire {
 namespace {

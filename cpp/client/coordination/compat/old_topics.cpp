@@ -1,7 +1,7 @@
 #include "client/coordination/compat/old_topics.hpp"
 
 #include "client/coordination/overview.hpp"
-#include "recipes/compat/group.hpp"
+#include "core/recipes/compat/group.hpp"
 
 namespace paxledger::client {
 namespace {

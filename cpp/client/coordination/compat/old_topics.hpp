@@ -2,7 +2,7 @@
 #pragma once
 
 #include "client/coordination/hold.hpp"
-#include "kv/topics/topic_list.hpp"
+#include "core/kv/topics/topic_list.hpp"
 
 namespace paxledger::client {
 

@@ -1,0 +1,1 @@
+paxledger_module(membership QUICK DEPS base kv client config)

@@ -1,0 +1,15 @@
+// Manual pages, in the macros of man(7).
+#pragma once
+
+#include <string>
+
+#include "cmdline/arguments/command.hpp"
+
+namespace paxledger::usage {
+
+// Returns a name such as "paxledger-lease-grant".
+[[nodiscard]] std::string manual_name(const Command& command);
+
+[[nodiscard]] std::string manual_page(const Command& command);
+
+}  // namespace paxledger::usage

@@ -1,0 +1,96 @@
+#include "cmdline/terminal/cluster_options.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/text.hpp"
+#include "base/try.hpp"
+#include "client/membership/client_options.hpp"
+#include "cmdline/terminal/escape.hpp"
+#include "cmdline/terminal/streams.hpp"
+#include "network/config/restore_files.hpp"
+
+namespace paxledger::terminal {
+namespace {
+
+std::vector<net::Address> addresses_of(std::string_view endpoint) {
+  constexpr std::string_view kScheme = "tcp://";
+  if (!endpoint.starts_with(kScheme)) return {};
+  const auto address = net::parse_address(endpoint.substr(kScheme.size()));
+  if (!address) return {};
+  const auto found = net::resolve(*address);
+  return found ? *found : std::vector<net::Address>();
+}
+
+// --endpoint may name a node whose IP address the configuration has, or the other way round.
+void find_server_key(client::Options& to, const std::string& endpoint) {
+  if (to.server_keys.empty() || to.server_keys.contains(endpoint)) return;
+  const auto wanted = addresses_of(endpoint);
+  for (const auto& [known, key] : to.server_keys) {
+    const auto found = addresses_of(known);
+    if (std::ranges::find_first_of(found, wanted) == found.end()) continue;
+    to.server_keys.emplace(endpoint, key);
+    return;
+  }
+}
+
+}  // namespace
+
+bool is_piped(const CommonOptions& options) {
+  std::error_code missing;
+  return std::filesystem::is_other(options.file, missing) ||
+         (options.file == kStandardInput &&
+          !std::filesystem::exists(std::filesystem::canonical(options.file, missing), missing));
+}
+
+Result<config::Configuration> read_configuration(const CommonOptions& options) {
+  if (is_piped(options)) {
+    ASSIGN_OR_RETURN(bytes, net::read_whole_file(options.file));
+    // As if it were a file of this folder.
+    return config::read_configuration(
+        options.file == kStandardInput ? "(standard input)" : "(pipe)", bytes);
+  }
+  std::error_code ignored;
+  if (options.file.empty() && !std::filesystem::exists("cluster.yaml", ignored)) {
+    return Error{
+        ErrorCode::configuration,
+        "no cluster.yaml in this directory. `paxledger up --nodes 3` creates a cluster here; "
+        "-f FILE names another configuration, and --endpoint HOST:PORT a node"};
+  }
+  ASSIGN_OR_RETURN(configuration, config::read_configuration(options.file.empty() ? "cluster.yaml"
+                                                                                  : options.file));
+  RETURN_IF_ERROR(check_complete(configuration));
+  return configuration;
+}
+
+Result<NamedCluster> find_cluster(const CommonOptions& options) {
+  NamedCluster cluster;
+  client::Options& to = cluster.options;
+  if (options.endpoints.empty() || !options.file.empty()) {
+    ASSIGN_OR_RETURN(configuration, read_configuration(options));
+    ASSIGN_OR_RETURN(its_options, members::client_options(configuration));
+    to = std::move(its_options);
+    if (configuration.secret_key.empty()) cluster.data_dir = configuration.data_dir;
+    if (options.endpoints.empty()) cluster.configuration = std::move(configuration);
+  }
+  if (!options.endpoints.empty()) to.endpoints.clear();
+  if (options.timeout > Duration::zero()) to.deadline = options.timeout;
+  to.session_ttl = std::chrono::seconds(30);
+  for (const std::string& typed : options.endpoints) {
+    const std::string endpoint(trimmed(typed));
+    std::error_code missing;
+    if (endpoint.find(':') == std::string::npos &&
+        std::filesystem::is_regular_file(endpoint, missing)) {
+      return Error{ErrorCode::configuration,
+                   fmt::format("--endpoint: {} is a file, not HOST:PORT; use -f {}", endpoint,
+                               shell_word(endpoint))};
+    }
+    to.endpoints.push_back(endpoint.find("://") == std::string::npos ? "tcp://" + endpoint
+                                                                     : endpoint);
+    find_server_key(to, to.endpoints.back());
+  }
+  return cluster;
+}
+
+}  // namespace paxledger::terminal

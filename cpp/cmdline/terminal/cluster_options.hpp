@@ -1,0 +1,22 @@
+// The cluster that -f and --endpoint name.
+#pragma once
+
+#include "client/transport/client.hpp"
+#include "cmdline/terminal/report.hpp"
+#include "network/config/configuration.hpp"
+
+namespace paxledger::terminal {
+
+struct NamedCluster {
+  client::Options options;
+  std::optional<config::Configuration> configuration;  // none with --endpoint
+  std::filesystem::path data_dir;  // if the configuration has nodes of this machine
+};
+
+// --endpoint wins over -f, -f over ./cluster.yaml. Errors: configuration, io.
+[[nodiscard]] Result<NamedCluster> find_cluster(const CommonOptions& options);
+// Of -f alone.
+[[nodiscard]] Result<config::Configuration> read_configuration(const CommonOptions& options);
+[[nodiscard]] bool is_piped(const CommonOptions& options);
+
+}  // namespace paxledger::terminal

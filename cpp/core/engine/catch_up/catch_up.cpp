@@ -1,0 +1,75 @@
+#include "core/engine/catch_up/catch_up.hpp"
+
+#include <algorithm>
+#include <vector>
+
+namespace paxledger::engine {
+namespace {
+
+std::vector<NodeId> peers_ahead(const paxos::Election& election, Height own, Instant now) {
+  std::vector<NodeId> ahead;
+  for (const auto& [node, peer] : election.peers()) {
+    if (election.is_closed(node)) continue;
+    if (election.hears(node, now) && peer.last.head.height > own) ahead.push_back(node);
+  }
+  return ahead;
+}
+
+}  // namespace
+
+bool CatchUp::may_begin(const paxos::Election& election, Instant now) const {
+  if (now - started_at_ >= answer_timeout_) return true;
+  return std::all_of(election.peers().begin(), election.peers().end(),
+                     [](const auto& peer) { return peer.second.last.head.height > Height(0); });
+}
+
+std::optional<NodeId> CatchUp::pick(const paxos::Election& election, const Links& links, Height own,
+                                    Instant now, bool urgent) {
+  if (fetch_ && election.is_closed(fetch_->peer)) fetch_.reset();
+  if (fetch_) {
+    if (!fetch_->useless && links.may_bring_answer(fetch_->peer, fetch_->sent_at, now)) {
+      return std::nullopt;
+    }
+    const Duration wait = fetch_->useless ? retry_interval_ : answer_timeout_;
+    if (now - fetch_->sent_at < wait) return std::nullopt;
+    fetch_.reset();
+  }
+  if (!urgent && now - progressed_at_ < retry_interval_) return std::nullopt;
+  if (now < rests_until_ || !may_begin(election, now)) return std::nullopt;
+  std::vector<NodeId> ahead = peers_ahead(election, own, now);
+  if (ahead.size() > 1 && last_asked_) std::erase(ahead, *last_asked_);
+  if (ahead.empty()) return std::nullopt;
+  const NodeId peer = ahead[prng_.below(ahead.size())];
+  fetch_ = Fetch{peer, own.next(), now};
+  last_asked_ = peer;
+  return peer;
+}
+
+std::optional<NodeId> CatchUp::pick_instead_of(NodeId pruned, const paxos::Election& election,
+                                               Height own, Instant now) {
+  constexpr int kTriesMax = 3;
+  tried_[pruned] = kTriesMax;
+  for (const NodeId peer : peers_ahead(election, own, now)) {
+    if (tried_[peer] == kTriesMax) continue;
+    ++tried_[peer];
+    fetch_ = Fetch{peer, own.next(), now};
+    return last_asked_ = peer;
+  }
+  return std::nullopt;
+}
+
+void CatchUp::hash_into(StateHasher& hasher) const {
+  // Skipped slots matter only on busy links, tried peers after pruning, and the rest after
+  // damage. No exploration has those.
+  const auto& [retry_interval, answer_timeout, prng, started_at, progressed_at, fetch, last_asked,
+               skipped, tried, rests_until] = *this;
+  hasher.add(retry_interval.count(), answer_timeout.count(), prng, started_at, progressed_at,
+             last_asked);
+  hasher.add(fetch.has_value());
+  if (fetch) {
+    const auto& [peer, first, sent_at, useless] = *fetch;
+    hasher.add(peer, first, sent_at, useless);
+  }
+}
+
+}  // namespace paxledger::engine

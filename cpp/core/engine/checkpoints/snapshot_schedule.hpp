@@ -1,0 +1,76 @@
+// When a node writes a snapshot.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+
+#include "base/state_hasher.hpp"
+#include "core/engine/io.hpp"
+#include "core/engine/state/applied_state.hpp"
+
+namespace paxledger::engine {
+
+class SnapshotSchedule {
+ public:
+  // `history_bytes`: of the blocks up to the newest snapshot. `kept_bytes_max`: the node is to keep
+  // only so many bytes of blocks.
+  SnapshotSchedule(Height newest, std::uint64_t history_bytes, std::uint64_t interval_bytes_min,
+                   std::uint64_t kept_bytes_max = UINT64_MAX)
+      : newest_(newest),
+        history_bytes_(history_bytes),
+        interval_bytes_min_(interval_bytes_min),
+        interval_bytes_max_(longest_interval(interval_bytes_min, kept_bytes_max)) {}
+
+  // On disk; 0 if there is none.
+  [[nodiscard]] Height newest() const { return newest_; }
+  [[nodiscard]] bool is_writing() const { return is_writing_; }
+
+  // The blocks between two snapshots are twice as large as one, so that snapshots add little to
+  // what the disk writes. A start applies those blocks, which limits them to eight checkpoints.
+  // A small retention limits them further. Beyond those limits, snapshots write at most three times
+  // as many bytes as blocks do.
+  [[nodiscard]] bool is_due(const StateCopy& verified, const AppliedState& applied) const {
+    if (wanted_above_ && verified.height() > std::max(*wanted_above_, newest_)) return true;
+    const std::uint64_t size = applied.store().tree().encoded_bytes();
+    const std::uint64_t wanted = history_bytes_ == 0 ? 0 : 2 * size;  // none, or one was lost
+    const std::uint64_t interval =
+        std::max(std::clamp(wanted, interval_bytes_min_, interval_bytes_max_), size / 3);
+    return verified.height() > newest_ && verified.history_bytes >= history_bytes_ + interval;
+  }
+
+  void want_above(Height height) { wanted_above_ = height; }
+
+  void write(const StateCopy& verified, Output& out) {
+    if (wanted_above_ < verified.height()) wanted_above_.reset();
+    is_writing_ = true;
+    history_bytes_ = verified.history_bytes;
+    out.snapshot = verified;
+  }
+
+  void on_changed(const SnapshotsChanged& changed) {
+    if (changed.newest < newest_) history_bytes_ = 0;  // replace it at once
+    newest_ = changed.newest;
+    is_writing_ = false;
+  }
+
+  // No exploration prunes by a command.
+  void hash_into(StateHasher& hasher) const { hasher.add(newest_, history_bytes_, is_writing_); }
+
+ private:
+  // Pruning leaves the blocks after the older of two snapshots. These are two intervals, each
+  // rounded up to a checkpoint, and up to one checkpoint while the next snapshot is hashed.
+  static std::uint64_t longest_interval(std::uint64_t checkpoint_bytes, std::uint64_t kept_bytes) {
+    const std::uint64_t for_intervals = kept_bytes - std::min(kept_bytes, 3 * checkpoint_bytes);
+    return std::clamp(for_intervals / 2, checkpoint_bytes, 8 * checkpoint_bytes);
+  }
+
+  Height newest_;
+  std::uint64_t history_bytes_;  // at the last attempt to write one
+  std::uint64_t interval_bytes_min_;
+  std::uint64_t interval_bytes_max_;
+  bool is_writing_ = false;
+  std::optional<Height> wanted_above_;
+};
+
+}  // namespace paxledger::engine

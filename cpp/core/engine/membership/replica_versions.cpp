@@ -1,0 +1,81 @@
+// What heartbeats say about programs and directories: core/engine/membership/version_gate.hpp and
+// core/engine/membership/sightings.hpp have the rules.
+#include <string>
+
+#include "core/engine/replica_impl.hpp"
+
+namespace paxledger::engine {
+
+void Replica::Impl::hear_standing(paxos::Member from, const paxos::Heartbeat& heartbeat) {
+  data_limit_.hear(from.node, heartbeat.data_bytes_max);
+  gate_.hear(from, heartbeat.versions);
+  // V6. It could not follow this leader.
+  const bool leads = heartbeat.leading && heartbeat.promised >= acceptor_.promised();
+  if (leads && heartbeat.versions.cluster > settings_.program_version) {
+    out_->unknown_version = heartbeat.versions.cluster;
+  }
+  if (sightings_.hear(from.node, heartbeat.seen, membership())) {
+    out_->outdated = true;
+    notice(Notice::Level::warning,
+           "its data directory is older than what " + node_name(from.node) +
+               " has seen of it: it was restored or copied, and may have forgotten votes");
+  }
+  watch_versions();
+}
+
+void Replica::Impl::watch_versions() {
+  sightings_.end_wait_if_due(membership(), election_, now_);
+  if (version() > settings_.program_version) out_->unknown_version = version();
+  if (const auto raised = gate_.raise_directory(version(), election_, now_)) {
+    out_->raise_directory = raised;
+  }
+}
+
+void Replica::Impl::on(DirectoryRaised& input) {
+  gate_.on_directory_raised(input.version);
+  notice(Notice::Level::info, "its directory is ready for cluster version " +
+                                  std::to_string(input.version.value()) +
+                                  "; older programs refuse it");
+}
+
+// Also the settings that come with a version. Precondition: this node leads, and plans no change of
+// the voters.
+void Replica::Impl::propose_version() {
+  if (applied_slot() < std::max(leader_->barrier(), leader_->version_proposed)) return;
+  const bool is_newest = version() >= settings_.program_version;
+  const Version next =
+      is_newest ? version() : std::max(version(), gate_.agreed(membership(), election_));
+  std::vector<SharedBytes> commands;
+  const auto add = [&](const kv::Operation& operation) {
+    if (kv::need_of(operation).version <= next) commands.push_back(kv::leader_command(operation));
+  };
+  if (next > version()) {
+    add(kv::RaiseVersion{next});
+    add(kv::RaiseIds{id_base_});
+  }
+  const std::uint64_t results = data_limit_.lowest(voters_).for_results();
+  if (results != applied_.store().kept_values().limit()) add(kv::LimitResults{results});
+  if (commands.empty() || !window_has_room() || is_disputed()) return;
+  leader_->version_proposed = leader_->next_slot();
+  propose_batch(commands);
+}
+
+// A new cluster opens no session before it has a base for ids. But that needs all nodes, and a
+// majority must serve, so it does not wait for long. Precondition: this node leads.
+bool Replica::Impl::awaits_id_base() const {
+  return applied_.store().last_session() == SessionId(0) &&
+         !gate_.is_held_below(kv::RaiseIds::need().version) &&
+         leader_->led_for < settings_.peers_patience();
+}
+
+bool Replica::Impl::refuse_for_version(const Origin& origin, const kv::Command& command) {
+  const kv::Need need = kv::need_of(command);
+  if (need.version <= version()) return false;
+  Error refusal = gate_.refusal(need, version(), election_, now_);
+  // The peer that forwarded it has applied the version.
+  if (std::holds_alternative<RemoteOrigin>(origin)) refusal.code = ErrorCode::no_quorum;
+  refuse(origin, refusal.code, std::move(refusal.message));
+  return true;
+}
+
+}  // namespace paxledger::engine

@@ -1,0 +1,416 @@
+#include "core/engine/replica.hpp"
+
+#include <algorithm>
+#include <type_traits>
+#include <utility>
+
+#include "base/invariant.hpp"
+#include "core/engine/consensus/validate.hpp"
+#include "core/engine/replica_impl.hpp"
+
+namespace paxledger::engine {
+
+namespace {
+
+// At most so many bytes of a log record are not its value.
+constexpr std::size_t kRecordBytes = 32;
+
+// Answers that count only if they come from a voter.
+template <class Message>
+constexpr bool kIsVote =
+    std::is_same_v<Message, paxos::PreVoteReply> || std::is_same_v<Message, paxos::Promise> ||
+    std::is_same_v<Message, paxos::Accepted> || std::is_same_v<Message, paxos::ReadProbeAck> ||
+    std::is_same_v<Message, paxos::CheckpointVote>;
+
+Seed derive(Seed seed, std::uint64_t purpose) {
+  return Seed{Prng(Seed{seed.value + purpose * 0x9e3779b97f4a7c15}).next()};
+}
+
+}  // namespace
+
+std::string_view to_string(Role role) {
+  switch (role) {
+    case Role::follower:
+      return "follower";
+    case Role::candidate:
+      return "candidate";
+    case Role::leader:
+      return "leader";
+  }
+  return "unknown";
+}
+
+Replica::Replica(paxos::Membership first, Settings settings, Recovered recovered, Seed seed,
+                 Instant now)
+    : impl_(std::make_unique<Impl>(std::move(first), settings, std::move(recovered), seed, now)) {}
+Replica::Replica(const Replica& other) : impl_(std::make_unique<Impl>(*other.impl_)) {}
+Replica& Replica::operator=(const Replica& other) {
+  if (this != &other) impl_ = std::make_unique<Impl>(*other.impl_);
+  return *this;
+}
+Replica::Replica(Replica&&) noexcept = default;
+Replica& Replica::operator=(Replica&&) noexcept = default;
+Replica::~Replica() = default;
+
+void Replica::step(Input input, Instant now, Output& out) {
+  impl_->step(std::move(input), now, out);
+}
+Instant Replica::next_deadline() const {
+  return impl_->next_deadline();
+}
+Role Replica::role() const {
+  return impl_->role();
+}
+bool Replica::non_voting() const {
+  return impl_->non_voting();
+}
+paxos::Ballot Replica::promised() const {
+  return impl_->acceptor().promised();
+}
+const paxos::Membership& Replica::membership() const {
+  return impl_->membership();
+}
+Status Replica::status(Instant now) const {
+  return impl_->status(now);
+}
+std::vector<QueuedItem> Replica::queue(std::size_t count_max) const {
+  return impl_->queue(count_max);
+}
+const AppliedState& Replica::applied() const {
+  return impl_->applied();
+}
+bool Replica::may_hash_slowly(Instant now) const {
+  return impl_->checkpoints().may_hash_slowly(applied(), now);
+}
+Retention Replica::retention(Instant now) const {
+  return impl_->retention(now);
+}
+const std::map<NodeId, paxos::Sighting>& Replica::sightings() const {
+  return impl_->sightings().all();
+}
+paxos::DurableState Replica::durable() const {
+  return {.promised = promised(), .accepted = impl_->acceptor().accepted()};
+}
+Fingerprint Replica::fingerprint(Instant now, std::optional<TimeClasses> classes) const {
+  StateHasher hasher(now, classes);
+  impl_->hash_into(hasher);
+  return hasher.fingerprint();
+}
+void Replica::check_invariants() const {
+  impl_->check_invariants();
+}
+
+Replica::Impl::Impl(paxos::Membership first, Settings settings, Recovered recovered, Seed seed,
+                    Instant now)
+    : first_(std::move(first)),
+      settings_(settings),
+      links_(settings.timing),
+      log_(settings.limits.undurable_bytes_max()),
+      election_(settings.self, first_,
+                {settings.timing.heartbeat_interval, settings.timing.election_timeout},
+                derive(seed, 1), now),
+      applied_(std::move(recovered.applied)),
+      blocks_(applied_.height(), recovered),
+      catch_up_(settings.timing.heartbeat_interval, 2 * settings.timing.resend_interval,
+                derive(seed, 2), now),
+      shortcut_(settings.timing, recovered.has_first_block),
+      history_votes_(first_.voters().size()),
+      checkpoints_(settings, now),
+      snapshots_(recovered.snapshot, applied_.restored_bytes(), settings.limits.checkpoint_bytes,
+                 settings.history_bytes_max),
+      transfer_(settings.timing),
+      gate_(settings, recovered.directory_version, now),
+      id_base_(kv::RaiseIds::kBaseMin + derive(seed, 5).value % kv::RaiseIds::kBases),
+      sightings_(settings, recovered.log_position, std::move(recovered.sightings)),
+      requests_(settings.limits, derive(seed, 3).value >> 1),
+      reads_(settings, derive(seed, 4).value >> 1),
+      heartbeat_at_(now),
+      retry_at_(now),
+      now_(now) {
+  invariant(first_.contains(settings_.self), "a replica is one of the nodes that it knows");
+  applied_.keep_recent_changes(settings.limits.recent_bytes_max);
+  acceptor_ = paxos::Acceptor(std::move(recovered.durable));
+  acceptor_.forget_through(applied_slot());
+  acceptor_.begin_epoch(membership().epoch());
+  election_.on_round(acceptor_.promised().round);
+  if (membership() != first_) election_.begin_epoch(membership(), now);
+  find_voters();
+  // The snapshot of a peer is a copy of its whole history, and no second vote for it.
+  if (applied_.is_unconfirmed()) {
+    history_votes_.on_copied(Height(1));
+    history_votes_.on_copied(applied_.height());
+  }
+}
+
+void Replica::Impl::step(Input input, Instant now, Output& out) {
+  invariant(now >= now_, "time never runs backwards");
+  // Count at most one timeout per step, so that a pause of this process does not expire sessions.
+  if (leader_ && applied_slot() >= leader_->barrier()) {
+    leader_->led_for += std::min(now - now_, settings_.timing.election_timeout);
+  }
+  now_ = now;
+  out_ = &out;
+  if (applied_.wrong_at()) act_on(checkpoints_.set_wrong(*applied_.wrong_at()));
+  if (!diverged_) {
+    std::visit([this](auto& alternative) { on(alternative); }, input);
+    advance();
+  } else if (auto* received = std::get_if<CommandsReceived>(&input)) {
+    for (const auto& command : received->commands) {
+      refuse(command.request, ErrorCode::repairing, "this node's history diverged");
+    }
+  } else if (auto* reads = std::get_if<ReadsRequested>(&input)) {
+    for (const auto& read : reads->reads) {
+      this_step().refuse(read, ErrorCode::repairing, "this node's history diverged");
+    }
+  } else if (auto* wanted = std::get_if<VotersWanted>(&input)) {
+    refuse(wanted->request, ErrorCode::repairing, "this node's history diverged");
+  }
+  out_ = nullptr;
+}
+
+void Replica::Impl::on(Received& input) {
+  if (!election_.peers().contains(input.from)) return;
+  const paxos::Member sender{input.from, input.incarnation};
+  election_.on_heard(sender, now_);
+  if (!is_valid(input.message, input.from, election_.highest_round())) {
+    if (invalid_senders_.insert(input.from).second) {
+      notice(Notice::Level::error, node_name(input.from) + " sent a " +
+                                       paxos::name_of(input.message) +
+                                       " with invalid values; ignoring such messages");
+    }
+    return;
+  }
+  const bool is_voter = membership().contains(sender);
+  if (is_voter) sightings_.see(sender, input.log_position, membership().epoch());
+  if (const auto* heartbeat = std::get_if<paxos::Heartbeat>(&input.message)) {
+    hear_standing(sender, *heartbeat);
+  }
+  const auto handle = [&]<class Message>(const Message& message) {
+    if (is_voter || !kIsVote<Message>) on(input.from, message);
+  };
+  std::visit(handle, input.message);
+}
+
+void Replica::Impl::on(Persisted& input) {
+  wall_ = input.wall;
+  log_.on_durable(input.ticket, now_);
+  if (leader_) leader_->count_own_votes(log_, membership(), now_);
+  if (candidate_ && candidate_->own_promise && log_.is_durable(*candidate_->own_promise)) {
+    candidate_->own_promise.reset();
+    candidate_->progressed_at = now_;
+    // Not split into parts: no other node asks for the next one.
+    candidate_->on_promise(
+        settings_.self,
+        acceptor_.report(candidate_->ballot(), candidate_->first(), SIZE_MAX, SIZE_MAX));
+  }
+}
+
+std::size_t Replica::Impl::full_disks() const {
+  std::size_t full = log_.disk().full ? 1 : 0;
+  for (const NodeId voter : voters_) {
+    full += election_.peers().at(voter).last.disk_full ? 1 : 0;
+  }
+  return membership().voters().size() - full < membership().quorum_size() ? full : 0;
+}
+
+std::string Replica::Impl::describe_full_disks() const {
+  return "the disks of " + std::to_string(full_disks()) + " of " +
+         std::to_string(membership().voters().size()) +
+         " nodes are full; nothing can be written before there is room";
+}
+
+void Replica::Impl::on(TimerFired& input) {
+  wall_ = input.wall;
+  // E3.
+  if (leader_ && !election_.hears_quorum(now_, !is_non_voting())) {
+    step_down("it hears too few nodes that vote");
+  }
+  if (leader_ && !election_.is_followed_by_quorum(now_, !is_non_voting())) {
+    step_down("no majority hears it");
+  }
+  // A leader with a backpressured log proposes nothing, so a node with a faster disk must lead.
+  if (leader_ && log_.is_backpressured_for(settings_.timing.election_timeout, now_)) {
+    step_down("its disk does not keep up");
+  }
+  if (log_.disk().full && leader_ && full_disks() == 0) step_down("its disk is full");
+  if (now_ >= heartbeat_at_) {
+    watch_versions();
+    send_to_peers(own_heartbeat());
+    heartbeat_at_ = now_ + settings_.timing.heartbeat_interval;
+    catch_up(false);
+    change_.note_height(this_step());
+    if (leader_ && !is_changing_voters()) change_.replace_lost_members(gate_, this_step());
+    tell_leader_of_checkpoint();
+    if (const auto urge = checkpoints_.urge(applied_)) send_to_voters(*urge);
+    applied_.sweep_leases();
+    data_limit_.report(voters_, this_step());
+    if (data_limit_.lowest(voters_).bytes != 0) {
+      admission_.count_queues(applied_.store(), applied_slot(),
+                              leader_ ? leader_->next_slot() : applied_slot().next());
+    }
+    answers_.release_unused(this_step());
+  }
+  watch_election();
+  for (ClientRead& quiet : answers_.watches().take_due(now_, applied_.store().revision())) {
+    route_read(std::move(quiet), true);
+  }
+  expire();
+  if (now_ >= retry_at_ && is_busy()) {
+    retry_at_ = now_ + settings_.timing.heartbeat_interval / 2;
+    resend_unanswered();
+  }
+}
+
+bool Replica::Impl::is_busy() const {
+  return !requests_.empty() || !reads_.empty() || candidate_ || blocks_.is_repairing() ||
+         !is_member() || catch_up_.fetch() || (leader_ && !leader_->window().empty());
+}
+
+void Replica::Impl::resend_unanswered() {
+  if (leader_) resend_accepts();
+  if (candidate_) resend_prepares();
+  forward_waiting();
+  resend_read_round();
+  catch_up(blocks_.is_repairing() || !is_member());
+}
+
+void Replica::Impl::advance() {
+  apply_chosen();
+  compare_reached_heads();
+  if (diverged_) return;
+  watch_repair();
+  watch_checkpoints();
+  vote_in_new_epoch();
+  lead_if_elected();
+  end_change();
+  if (leader_) propose_queued();
+  drive_reads();
+  for (const auto& read : reads_.take_ready(applied_slot())) answer_read(read);
+  answer_watches();
+}
+
+Instant Replica::Impl::next_deadline() const {
+  if (diverged_) return Instant::never();
+  Instant due = heartbeat_at_;
+  if (!leader_ && !candidate_) due = std::min(due, election_.deadline());
+  if (leader_) due = std::min(due, leader_->batch_leaves_at);
+  if (is_busy()) due = std::min(due, retry_at_);
+  return std::min({due, requests_.next_expiry(), reads_.next_deadline(), answers_.next_deadline(),
+                   change_.expires()});
+}
+
+Status Replica::Impl::status(Instant now) const {
+  Status status;
+  status.self = settings_.self;
+  status.role = role();
+  status.leader = election_.hears_healthy_leader(now) ? election_.leader() : kNobody;
+  status.promised = acceptor_.promised();
+  status.chosen = std::max(applied_slot(), learner_.highest());
+  status.head = applied_.head();
+  status.non_voting = is_non_voting();
+  status.repairing = is_incomplete() || diverged_;
+  status.repair_reason = repair_reason();
+  status.repair_through = blocks_.needed();
+  status.hears_quorum = election_.hears_quorum(now, !is_non_voting());
+  status.revision = applied_.store().revision();
+  status.keys = applied_.store().key_count();
+  status.sessions = applied_.store().session_count();
+  status.leases = applied_.store().leases().size();
+  status.watches = answers_.watches().size();
+  const DataLimit::Limit limit = data_limit_.lowest(voters_);
+  status.data_bytes = applied_.store().memory_bytes();
+  status.data_bytes_max = limit.bytes;
+  status.data_limit_node = limit.node;
+  status.queue_reserve_bytes = admission_.queue_reserve();
+  status.data_full = limit.is_reached_by(status.data_bytes);
+  status.queued_commands = requests_.queued();
+  status.queued_bytes = requests_.queued_bytes();
+  status.slots_in_flight = leader_ ? leader_->window().size() : 0;
+  status.pending_requests = requests_.size() + reads_.size() + answers_.postponed();
+  status.elections_started = election_.started();
+  status.leader_changes = election_.leader_changes();
+  for (const auto& [node, peer] : election_.peers()) {
+    PeerStatus entry;
+    entry.node = node;
+    entry.heard = election_.hears(node, now);
+    entry.ever_heard = peer.ever_heard;
+    if (peer.ever_heard) entry.silent_for = now - peer.heard_at;
+    entry.non_voting = peer.last.non_voting;
+    entry.head = peer.last.head;
+    entry.conflicting = history_votes_.contradicts(node);
+    entry.disk_full = peer.last.disk_full;
+    entry.versions = peer.last.versions;
+    status.peers.push_back(entry);
+  }
+  if (checkpoints_.verified()) status.checkpoint = checkpoints_.verified()->record;
+  status.snapshot = snapshots_.newest();
+  status.disk_full = log_.disk().full;
+  status.versions = gate_.own(version());
+  status.awaits_peers = !sightings_.may_vote();
+  status.epoch = membership().epoch();
+  for (const auto& voter : membership().voters()) status.voters.push_back(voter.node);
+  return status;
+}
+
+std::vector<QueuedItem> Replica::Impl::queue(std::size_t count_max) const {
+  std::vector<QueuedItem> items;
+  requests_.describe(items, count_max);
+  reads_.describe(items, count_max);
+  return items;
+}
+
+void Replica::Impl::check_invariants() const {
+  invariant(!(leader_ && candidate_), "a node is not leader and candidate at once");
+  if (leader_) {
+    invariant(leader_->ballot() == acceptor_.promised(),
+              "a leader has promised its own ballot and nothing above");
+    invariant(leader_->ballot().node == settings_.self, "a leader uses its own ballot");
+    invariant(leader_->next_slot().value() == applied_slot().value() + 1 + leader_->window().size(),
+              "the window reaches from the applied slot to the next one");
+    invariant(leader_->window().size() <= settings_.limits.window_slots,
+              "the slots in flight are bounded");
+    invariant(!is_non_voting(), "a leader votes");
+  }
+  if (candidate_) {
+    invariant(candidate_->ballot() == acceptor_.promised(),
+              "a candidate has promised its own ballot and nothing above");
+  }
+  for (const auto& [slot, accepted] : acceptor_.accepted()) {
+    invariant(accepted.ballot <= acceptor_.promised(), "no acceptance is above the promise");
+    invariant(slot > applied_slot(), "acceptances of applied slots are deleted");
+  }
+  invariant(requests_.size() <= settings_.limits.pending_requests_max,
+            "pending requests are bounded");
+}
+
+void Replica::Impl::send(NodeId to, paxos::Message message) {
+  if (auto* heartbeat = std::get_if<paxos::Heartbeat>(&message))
+    heartbeat->seen = sightings_.of(to);
+  if (links_.admit(to, message, now_)) out_->send_now.push_back({to, std::move(message)});
+}
+
+void Replica::Impl::send_to_peers(const paxos::Message& message) {
+  for (const auto& [node, peer] : election_.peers()) send(node, message);
+}
+
+void Replica::Impl::send_to_voters(const paxos::Message& message) {
+  for (const NodeId voter : voters_) send(voter, message);
+}
+
+Ticket Replica::Impl::persist(paxos::DurableRecord record) {
+  sightings_.on_vote();
+  if (out_->persist.records.empty()) {
+    out_->persist.ticket = log_.begin(now_);
+  }
+  const auto* accept = std::get_if<paxos::AcceptRecord>(&record);
+  log_.add(kRecordBytes + (accept == nullptr ? 0 : accept->value.size()), now_);
+  out_->persist.records.push_back(std::move(record));
+  return out_->persist.ticket;
+}
+
+void Replica::Impl::send_once_durable(NodeId to, paxos::Message message) {
+  invariant(!out_->persist.records.empty(), "a promise is sent with the record that stores it");
+  if (links_.admit(to, message, now_)) out_->persist.send_after.push_back({to, std::move(message)});
+}
+
+}  // namespace paxledger::engine

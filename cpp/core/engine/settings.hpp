@@ -1,0 +1,33 @@
+// The settings of a replica.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "base/ids.hpp"
+#include "base/tuning.hpp"
+#include "core/paxos/membership.hpp"
+
+namespace paxledger::engine {
+
+struct Settings {
+  NodeId self;
+  Incarnation incarnation = kFirstIncarnation;
+  ClusterId cluster;
+  Timing timing;
+  Limits limits;
+  std::uint8_t work_bits = 0;  // proof of work in blocks that this node proposes
+  // The highest cluster version that the replica knows. With the first one it acts as a program
+  // without versions, and its log has only what clients and operators ask for.
+  Version program_version = kFirstVersion;
+  Version allowed_version{UINT32_MAX};  // it lets the cluster rise no higher
+  Duration reconnect_time{0};           // within which a running peer connects after a start
+  std::uint64_t history_bytes_max = UINT64_MAX;  // the setting `history`, if it is a size
+
+  // How long after a start a peer may be silent although it runs.
+  [[nodiscard]] Duration peers_patience() const {
+    return std::max(3 * timing.election_timeout, reconnect_time);
+  }
+};
+
+}  // namespace paxledger::engine

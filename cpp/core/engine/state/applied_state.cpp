@@ -1,0 +1,109 @@
+#include "core/engine/state/applied_state.hpp"
+
+#include <utility>
+
+#include "base/try.hpp"
+#include "core/engine/membership/membership_change.hpp"
+#include "core/kv/state_keys.hpp"
+
+namespace paxledger::engine {
+
+AppliedState::AppliedState(ClusterId cluster) : cluster_(cluster), chain_(cluster) {
+  recent_.push_back(chain_.hash());
+}
+
+AppliedState::Applied AppliedState::apply_batch(const Batch& batch) {
+  return run(chain_.extend(batch.ops, batch.commands, batch.proposal, batch.work_bits, batch.nonce),
+             batch.commands);
+}
+
+Result<AppliedState::Applied> AppliedState::apply_block(const ledger::Block& block) {
+  ASSIGN_OR_RETURN(commands, ledger::split_ops(block.ops.view(), block.header.op_count));
+  RETURN_IF_ERROR(chain_.append(block));
+  return run(block, commands);
+}
+
+std::optional<Digest> AppliedState::hash_at(Height height) const {
+  if (height < recent_first_ || height > chain_.height()) return std::nullopt;
+  return recent_[height.value() - recent_first_.value()];
+}
+
+AppliedState::Applied AppliedState::run(ledger::Block block,
+                                        const std::vector<std::string_view>& encoded) {
+  Applied applied{std::move(block)};
+  applied.commands.reserve(encoded.size());
+  std::vector<ErrorCode> flaws(encoded.size());
+  for (std::size_t i = 0; i < encoded.size(); ++i) {
+    const auto command = kv::parse_command(encoded[i]);
+    if (command) {
+      applied.commands.push_back(*command);
+    } else {
+      flaws[i] = command.error().code;
+    }
+  }
+  history_.append(applied.block.hash);
+  history_bytes_ += ledger::kHeaderBytes + applied.block.ops.size();
+  const ledger::Proposal& proposal = applied.block.header.proposal;
+  const bool is_strict = store_.version() > kFirstVersion;
+  const ClusterTime now = clock_.advance(proposal, is_strict, encoded.size());
+  store_.advance_time(now, height(), proposal.timestamp);
+  const Revision before = store_.revision();
+  bool begins_checkpoint = false;
+  bool prunes = false;  // then memory must not answer for what the disk gives up
+  kv::BlockRecorder recorder(applied.block, store_);
+  applied.results.reserve(applied.commands.size());
+  for (const ErrorCode flaw : flaws) {
+    if (flaw != ErrorCode::ok) {
+      recorder.add(flaw);
+      continue;
+    }
+    const kv::Command& command = applied.commands[applied.results.size()];
+    store_.prefetch(applied.commands, applied.results.size());
+    begins_checkpoint = begins_checkpoint || command.as<kv::BeginCheckpoint>() != nullptr;
+    prunes = prunes || command.as<kv::Prune>() != nullptr;
+    applied.results.push_back(run(command, recorder));
+  }
+  applied.record = recorder.finish();
+  recent_changes_.trim(prunes ? 0 : recent_bytes_max_, clock_.now(), applied.released);
+  if (store_.revision() != before) changed_at_ = height();
+  if (begins_checkpoint) begin_checkpoint();
+  remember_head();
+  return applied;
+}
+
+kv::CommandResult AppliedState::run(const kv::Command& command, kv::BlockRecorder& recorder) {
+  if (auto next = apply_change(membership_.epoch(), command)) {
+    begin_epoch(std::move(*next));
+  } else if (const auto* const checkpoint = command.as<kv::LogCheckpoint>()) {
+    log_checkpoint(*checkpoint);
+  } else if (command.as<kv::BeginCheckpoint>() == nullptr) {
+    kv::Effect effect = store_.apply(command);
+    last_client_block_ = height();
+    recorder.add(command, effect);
+    for (kv::Change& change : effect.changes) recent_changes_.add(std::move(change), clock_.now());
+    return std::move(effect.result);
+  }
+  recorder.add(ErrorCode::ok);
+  return {};
+}
+
+void AppliedState::begin_epoch(paxos::Membership membership) {
+  for (const auto& [node, incarnation] : membership_.voters()) {
+    if (membership.contains(node)) continue;
+    store_.remove_state(kv::numbered_key(kv::kSignerPrefix, node.value()));
+  }
+  membership_ = std::move(membership);
+  if (membership_.epoch() == Epoch(1)) return;  // the voters of a new cluster: nothing changes
+  epoch_began_ = chain_.height();
+  clock_.begin_epoch();
+}
+
+void AppliedState::remember_head() {
+  recent_.push_back(chain_.hash());
+  if (recent_.size() > kRecentHeads + 1) {
+    recent_.pop_front();
+    recent_first_ = recent_first_.next();
+  }
+}
+
+}  // namespace paxledger::engine

@@ -1,0 +1,122 @@
+// The keys of topics and their groups. docs/reference/topics.md says what each one means.
+//
+// A user who may write a topic can put anything into these keys. So the parsers here accept all
+// bytes, and no command asserts anything about what it reads.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "core/kv/transactions/transaction.hpp"
+#include "core/kv/tree/tree.hpp"
+
+namespace paxledger::kv {
+
+inline constexpr std::string_view kTopicInfix = "#topic/";
+inline constexpr std::size_t kNameBytesMax = 1024;
+
+// Tells whether this is a valid name for a lock, a topic or a group.
+[[nodiscard]] bool is_name(std::string_view name);
+// Returns the range of the keys that consist of this prefix and a number from `from` on.
+[[nodiscard]] KeyRange numbered_keys(const std::string& prefix, Revision from = {});
+// Returns the number at the end of such a key, or 0 if it has none.
+[[nodiscard]] Revision number_in(std::string_view key);
+// Returns the number that a text begins with; 0 if there is none.
+[[nodiscard]] std::uint64_t decimal_in(std::string_view text);
+
+// These return a name in a key, or "" if the key belongs to no topic, or to no group.
+[[nodiscard]] std::string_view topic_of(std::string_view key);
+[[nodiscard]] std::string_view group_of(std::string_view key);
+
+struct TopicKeys {
+  explicit TopicKeys(std::string_view name) : prefix(std::string(name).append(kTopicInfix)) {}
+
+  [[nodiscard]] std::string message_prefix() const { return prefix + "message/"; }
+  [[nodiscard]] KeyRange messages() const { return numbered_keys(message_prefix()); }
+  [[nodiscard]] KeyRange messages_after(Revision message) const {
+    return numbered_keys(message_prefix(), message.next());
+  }
+  [[nodiscard]] std::string retention_key() const { return prefix + "retention"; }
+  [[nodiscard]] std::string until_acked_key() const { return prefix + "until_acked"; }
+  [[nodiscard]] std::string sweep_key() const { return prefix + "sweep"; }
+  [[nodiscard]] std::string timer_key() const { return prefix + "timer"; }
+  [[nodiscard]] std::string delayed_prefix() const { return prefix + "delayed/"; }
+  [[nodiscard]] std::string delayed_key(std::uint64_t due, Revision message) const {
+    return with_number(with_number(delayed_prefix(), Revision(due)) + "/", message);
+  }
+  [[nodiscard]] std::string retry_prefix() const { return prefix + "retry/"; }
+  [[nodiscard]] std::string id_prefix() const { return prefix + "id/"; }
+  [[nodiscard]] std::string time_prefix() const { return prefix + "time/"; }
+  [[nodiscard]] std::string groups_prefix() const { return prefix + "group/"; }
+
+  std::string prefix;
+};
+
+struct GroupKeys {
+  GroupKeys(TopicKeys its_topic, std::string_view name)
+      : topic(std::move(its_topic)), prefix(topic.groups_prefix().append(name) + "#") {}
+  // Returns the keys of the group to which this key belongs.
+  static GroupKeys of(std::string_view key) { return {TopicKeys(topic_of(key)), group_of(key)}; }
+
+  [[nodiscard]] std::string cursor_key() const { return prefix + "cursor"; }
+  [[nodiscard]] std::string open_prefix() const { return prefix + "open/"; }
+  [[nodiscard]] std::string held_prefix() const { return prefix + "held/"; }
+  [[nodiscard]] std::string delayed_prefix() const { return prefix + "delayed/"; }
+  [[nodiscard]] std::string dead_prefix() const { return prefix + "dead/"; }
+  // Returns `retry/DUE/GROUP#N`, by which the topic's timer finds a delayed message of this group.
+  [[nodiscard]] std::string retry_key(std::uint64_t due, Revision message) const;
+  [[nodiscard]] std::string deleted_key() const {
+    return (topic.prefix + "deleted/").append(group_of(prefix));
+  }
+  // The value of the cursor is a JSON string of 20 digits, so that bytes compare as numbers do.
+  [[nodiscard]] static std::string cursor_value(Revision message);
+  [[nodiscard]] static Revision parse_cursor(std::string_view value);
+
+  TopicKeys topic;
+  std::string prefix;
+};
+
+// Says which messages a topic keeps. A number of 0 means no limit.
+struct Retention {
+  std::uint64_t keep = 0;         // It keeps this many of the newest, and up to a sixteenth more.
+  std::uint64_t keep_for_ms = 0;  // Each message gets this time to live.
+  bool until_acked = false;       // This is stored under a key of its own.
+
+  // Returns a text such as {"keep":1000,"keep_for_ms":0}.
+  [[nodiscard]] std::string encode() const;
+  // Errors: bad_request.
+  [[nodiscard]] static Result<Retention> parse(std::string_view value);
+  // Reads the retention of a topic. Errors: bad_request.
+  [[nodiscard]] static Result<Retention> of(const Tree& tree, const TopicKeys& topic);
+};
+
+// These write and read the value of `open/N`, `delayed/N` and `dead/N`, which is [attempts,detail].
+[[nodiscard]] std::string attempts_value(std::uint64_t attempts, std::string_view detail);
+[[nodiscard]] std::uint64_t attempts_in(const Entry& entry);
+[[nodiscard]] std::string_view detail_in(const Entry& entry);
+
+// These are the details of `open/N`. If `held/N` is gone, the last two mean that its member
+// crashed.
+inline constexpr std::string_view kGivenBack = "0";
+inline constexpr std::string_view kGivenWithOthers = "1";
+inline constexpr std::string_view kGivenAlone = "2";
+
+// Walks the keys that consist of a prefix and a number. It is valid until the tree changes.
+class NumberedWalk {
+ public:
+  NumberedWalk(const Tree& tree, std::string prefix, Revision from = Revision(1));
+
+  explicit operator bool() const { return number != Revision(0); }
+  void advance();
+
+  Revision number;  // 0 at the end
+  Entry entry;
+
+ private:
+  std::string prefix_;
+  Tree::Cursor cursor_;
+};
+
+}  // namespace paxledger::kv

@@ -1,0 +1,208 @@
+#include "disk/storage/blocks/compressed_file.hpp"
+
+#include <zstd.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/try.hpp"
+#include "disk/storage/blocks/block_file.hpp"
+#include "disk/storage/disk/atomic_write.hpp"
+#include "disk/storage/disk/crc32c.hpp"
+
+namespace paxledger::storage {
+namespace {
+
+constexpr std::size_t kEndBytes = sizeof(std::uint64_t);
+constexpr std::uint64_t kCompressedPieceBytesMax = std::uint64_t{16} << 20;
+
+struct Pieces {
+  std::uint64_t plain_bytes = 0;
+  std::uint64_t piece_bytes = 0;
+
+  [[nodiscard]] std::uint64_t count() const {
+    return (plain_bytes + piece_bytes - 1) / piece_bytes;
+  }
+  [[nodiscard]] std::uint64_t bytes_of(std::uint64_t index) const {
+    return std::min(piece_bytes, plain_bytes - index * piece_bytes);
+  }
+  [[nodiscard]] std::uint64_t first_at() const {
+    return kBlockFileHeaderBytes + count() * kEndBytes;
+  }
+  [[nodiscard]] std::string header() const {
+    std::string bytes;
+    append_le(bytes, kBlockFileMagic);
+    append_le(bytes, std::uint32_t{kCompressedFileFormatVersion});
+    append_le(bytes, plain_bytes);
+    append_le(bytes, piece_bytes);
+    bytes.resize(kBlockFileHeaderBytes - sizeof(std::uint32_t));
+    append_le(bytes, crc32c(bytes));
+    return bytes;
+  }
+};
+
+// Zeros follow the end of the file.
+Result<std::string> read_padded(File& file, std::uint64_t offset, std::uint64_t count) {
+  std::string bytes(count, '\0');
+  RETURN_IF_ERROR(file.read_at(offset, bytes));
+  return bytes;
+}
+
+Result<std::string> read_exactly(File& file, std::uint64_t offset, std::uint64_t count) {
+  std::string bytes(count, '\0');
+  ASSIGN_OR_RETURN(read, file.read_at(offset, bytes));
+  if (read < count) return Error{ErrorCode::io, "a block file became shorter while it was read"};
+  return bytes;
+}
+
+void decompress_piece(std::string_view piece, std::string& plain) {
+  if (ZSTD_decompress(plain.data(), plain.size(), piece.data(), piece.size()) != plain.size()) {
+    plain.assign(plain.size(), '\xff');
+  }
+}
+
+class CompressedFile final : public ReadOnlyFile {
+ public:
+  CompressedFile(OpenBlockFile stored, std::string path, Pieces pieces,
+                 std::shared_ptr<PieceCache> cache)
+      : stored_(std::move(stored)),
+        path_(std::move(path)),
+        pieces_(pieces),
+        cache_(cache ? std::move(cache) : std::make_shared<PieceCache>(1)) {}
+
+  Result<std::size_t> read_at(std::uint64_t offset, std::span<char> into) override {
+    std::size_t done = 0;
+    while (done < into.size() && offset + done < pieces_.plain_bytes) {
+      ASSIGN_OR_RETURN(plain, piece((offset + done) / pieces_.piece_bytes));
+      done += plain.copy(&into[done], into.size() - done, (offset + done) % pieces_.piece_bytes);
+    }
+    return done;
+  }
+  Result<std::uint64_t> size() override { return pieces_.plain_bytes; }
+
+  void drop_cache() override { stored_.file->drop_cache(); }
+
+ private:
+  // Empty if the file has no such piece.
+  Result<std::string> stored_piece(std::uint64_t index) const {
+    ASSIGN_OR_RETURN(
+        ends, read_padded(*stored_.file, kBlockFileHeaderBytes + index * kEndBytes - kEndBytes,
+                          2 * kEndBytes));
+    const auto from = index == 0 ? pieces_.first_at() : read_le<std::uint64_t>(ends, 0);
+    const auto to = read_le<std::uint64_t>(ends, kEndBytes);
+    const bool fits = from <= to && to - from <= ZSTD_compressBound(pieces_.piece_bytes) &&
+                      (index + 1 < pieces_.count() ? to < stored_.size : to == stored_.size);
+    return fits ? read_exactly(*stored_.file, from, to - from) : std::string();
+  }
+
+  // Valid until the next call.
+  Result<std::string_view> piece(std::uint64_t index) {
+    PieceCache::Piece& cached = cache_->place_of(path_, index);
+    if (cached.index != index || cached.path != path_) {
+      ASSIGN_OR_RETURN(stored, stored_piece(index));
+      cached.path = path_;
+      cached.index = index;
+      cached.bytes.resize(pieces_.bytes_of(index));
+      decompress_piece(stored, cached.bytes);
+    }
+    return std::string_view(cached.bytes);
+  }
+
+  OpenBlockFile stored_;
+  std::string path_;
+  Pieces pieces_;
+  std::shared_ptr<PieceCache> cache_;
+};
+
+Result<std::string> compress_piece(ZSTD_CCtx* context, const std::string& plain) {
+  std::string piece(ZSTD_compressBound(plain.size()), '\0');
+  const std::size_t size =
+      ZSTD_compress2(context, piece.data(), piece.size(), plain.data(), plain.size());
+  if (ZSTD_isError(size) != 0) return Error{ErrorCode::io, ZSTD_getErrorName(size)};
+  piece.resize(size);
+  std::string again(plain.size(), '\0');
+  decompress_piece(piece, again);
+  if (again != plain)
+    return Error{ErrorCode::io, "a compressed piece does not give its bytes back"};
+  return piece;
+}
+
+Result<OpenBlockFile> as_block_file(std::unique_ptr<File> file, const std::string& path,
+                                    std::shared_ptr<PieceCache> cache) {
+  ASSIGN_OR_RETURN(size, file->size());
+  ASSIGN_OR_RETURN(header, read_padded(*file, 0, kBlockFileHeaderBytes));
+  OpenBlockFile stored{std::move(file), size};
+  const Pieces pieces{read_le<std::uint64_t>(header, 8), read_le<std::uint64_t>(header, 16)};
+  if (header != pieces.header() || pieces.plain_bytes > UINT32_MAX || pieces.piece_bytes == 0 ||
+      pieces.piece_bytes > kCompressedPieceBytesMax) {
+    return stored;
+  }
+  return OpenBlockFile{
+      std::make_unique<CompressedFile>(std::move(stored), path, pieces, std::move(cache)),
+      pieces.plain_bytes, size};
+}
+
+}  // namespace
+
+Result<OpenBlockFile> open_block_file(Disk& disk, const std::string& path,
+                                      std::shared_ptr<PieceCache> cache) {
+  ASSIGN_OR_RETURN(file, disk.open(path, Disk::Access::read));
+  return as_block_file(std::move(file), path, std::move(cache));
+}
+
+Result<OpenBlockFile> salvage_block_file(Disk& disk, const std::string& path,
+                                         std::shared_ptr<PieceCache> cache) {
+  ASSIGN_OR_RETURN(file, open_expected(disk, path));
+  auto owner = std::make_unique<SalvagedFile>(std::move(file));
+  const SalvagedFile* const salvaged = owner.get();
+  ASSIGN_OR_RETURN(opened, as_block_file(std::move(owner), path, std::move(cache)));
+  opened.salvaged = salvaged;
+  return opened;
+}
+
+std::optional<Digest> read_previous_hash(Disk& disk, const std::string& path) {
+  const auto file = open_block_file(disk, path);
+  if (!file) return std::nullopt;
+  const auto header = FrameReader(*file->file, path, kBlockFileHeaderBytes).read_header();
+  return header ? std::optional(header->previous) : std::nullopt;
+}
+
+Result<std::uint64_t> compress_block_file(Disk& disk, const std::string& path,
+                                          const std::string& target, const Pace& pace,
+                                          std::uint64_t piece_bytes) {
+  ASSIGN_OR_RETURN(source, open_block_file(disk, path));
+  ASSIGN_OR_RETURN(file, disk.open(target, Disk::Access::create));
+  const std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context(ZSTD_createCCtx(),
+                                                                     ZSTD_freeCCtx);
+  if (context == nullptr) return Error{ErrorCode::io, "no memory to compress " + path};
+  ZSTD_CCtx_setParameter(context.get(), ZSTD_c_checksumFlag, 1);
+  const Pieces pieces{source.size, piece_bytes};
+  std::string start = pieces.header();
+  std::uint64_t end = pieces.first_at();
+  for (std::uint64_t index = 0; index < pieces.count(); ++index) {
+    if (pace) RETURN_IF_ERROR(pace());
+    ASSIGN_OR_RETURN(plain,
+                     read_exactly(*source.file, index * piece_bytes, pieces.bytes_of(index)));
+    ASSIGN_OR_RETURN(piece, compress_piece(context.get(), plain));
+    RETURN_IF_ERROR(write_steadily(*file, end, piece));
+    end += piece.size();
+    append_le(start, end);
+  }
+  RETURN_IF_ERROR(file->write_at(0, start));
+  RETURN_IF_ERROR(file->sync());
+  return end;
+}
+
+Result<void> write_plain_file(Disk& disk, const std::string& target, std::string_view start,
+                              File& source, std::uint64_t from, std::uint64_t to) {
+  return write_atomically(disk, target + ".new", target, [&](File& file) -> Result<void> {
+    if (!start.empty()) RETURN_IF_ERROR(file.write_at(0, start));
+    for (std::uint64_t at = from; at < to; at += kCompressedPieceBytes) {
+      ASSIGN_OR_RETURN(piece, read_exactly(source, at, std::min(kCompressedPieceBytes, to - at)));
+      RETURN_IF_ERROR(write_steadily(file, start.size() + at - from, piece));
+    }
+    return {};
+  });
+}
+
+}  // namespace paxledger::storage

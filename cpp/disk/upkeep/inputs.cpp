@@ -1,0 +1,40 @@
+#include "disk/upkeep/inputs.hpp"
+
+#include <algorithm>
+
+namespace paxledger::upkeep {
+
+Situation Situation::of(const engine::Replica& replica, Instant now, Timestamp wall) {
+  const engine::Status status = replica.status(now);
+  const kv::StateMachine& state = replica.applied().store();
+  Situation situation{.wall = wall,
+                      .retention = replica.retention(now),
+                      .mark = kv::PruneMark::of(state.tree()),
+                      .quorum = replica.membership().quorum_size(),
+                      .is_catching_up = status.repairing,
+                      .is_disk_full = status.disk_full,
+                      .taken_at = now,
+                      .voters = status.voters.size(),
+                      .data_bytes = status.data_bytes};
+  if (std::ranges::count(status.voters, status.self) > 0) {
+    const auto is_lower = [&status](NodeId voter) { return voter < status.self; };
+    situation.rank = static_cast<std::size_t>(std::ranges::count_if(status.voters, is_lower));
+  }
+  // Programs of earlier versions cannot read compressed files, and refuse the directory by now.
+  situation.may_compress = state.version() >= Version(3) && !status.disk_full;
+  for (const engine::PeerStatus& peer : status.peers) {
+    const bool is_too_old = peer.versions.program < paxos::UpkeepMessage::kProgramMin;
+    situation.peers.push_back({.node = peer.node,
+                               .is_heard = peer.heard && !peer.conflicting,
+                               .is_too_old = peer.ever_heard && is_too_old,
+                               .leads = peer.node == status.leader});
+    if (situation.peers.back().is_heard && !peer.disk_full) {
+      situation.peers_height = std::max(situation.peers_height, peer.head.height);
+    }
+  }
+  // A node that has not read the voters yet must not take one peer for a majority.
+  if (status.voters.empty()) situation.quorum = (status.peers.size() + 1) / 2 + 1;
+  return situation;
+}
+
+}  // namespace paxledger::upkeep

@@ -1,0 +1,72 @@
+// What the upkeep is given: its options, the stores of the node, and news of the replica.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/time.hpp"
+#include "core/engine/replica.hpp"
+#include "core/kv/commands/prune.hpp"
+#include "disk/storage/blocks/block_store.hpp"
+#include "disk/storage/blocks/pruning.hpp"
+#include "disk/storage/directory.hpp"
+#include "disk/storage/snapshots/snapshot_store.hpp"
+#include "disk/upkeep/status.hpp"
+
+namespace paxledger::upkeep {
+
+// The simulator makes all sizes and times small.
+struct Options {
+  storage::Archive archive;
+  std::optional<Duration> scrub_interval;  // empty: no scrub
+  // The time between two calls of Upkeep::tick(). Timeouts and back-offs are multiples of it.
+  Duration tick = std::chrono::seconds(1);
+  std::size_t message_bytes = std::size_t{256} << 10;  // about the size of an answer to a peer
+  std::size_t snapshot_piece_bytes = storage::kSnapshotPieceBytes;
+  std::uint64_t compressed_piece_bytes = storage::kCompressedPieceBytes;
+  std::uint64_t reserve_bytes = 0;     // A copy of the history leaves so much of the disk free.
+  std::uint64_t checkpoint_bytes = 0;  // as in Limits
+  std::uint64_t first_request_id = 1;  // It must differ from start to start.
+  Status::Counters counters;           // They go on from here after a node has reopened its files.
+};
+
+// All of them outlive the upkeep.
+struct Stores {
+  storage::Disk& disk;
+  storage::DataDirectory& directory;
+  storage::BlockStore& blocks;
+  storage::SnapshotStore& snapshots;
+};
+
+// The state of the replica at one tick.
+struct Situation {
+  struct Peer {
+    NodeId node;
+    bool is_heard = false;
+    bool is_too_old = false;  // Its program does not know paxos::UpkeepMessage.
+    bool leads = false;
+
+    bool operator==(const Peer&) const = default;
+  };
+
+  Timestamp wall;
+  engine::Retention retention;
+  kv::PruneMark mark;
+  Height urgent_first;  // Whole files below it go too: the disk is too full to log a kv::Prune.
+  std::vector<Peer> peers;
+  std::size_t quorum = 1;
+  Height peers_height;  // the highest head of a peer that is heard, and has room for its blocks
+  bool is_catching_up = true;  // The replica lacks recent blocks, or does not vote yet.
+  bool is_disk_full = false;
+  bool may_compress = false;
+  Instant taken_at;  // The wall clock showed `wall` then.
+  std::size_t voters = 0;
+  std::optional<std::size_t> rank;  // So many voters have a lower id. Only a voter has a rank.
+  std::uint64_t data_bytes = 0;     // The keys and values take so much memory.
+
+  [[nodiscard]] static Situation of(const engine::Replica& replica, Instant now, Timestamp wall);
+};
+
+}  // namespace paxledger::upkeep

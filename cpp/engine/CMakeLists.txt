@@ -1,2 +1,0 @@
-paxledger_module(engine FOLDERS consensus state writes reads watches catch_up checkpoints members
-                 DEPS base ledger paxos kv recipes)

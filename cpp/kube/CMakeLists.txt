@@ -1,1 +1,0 @@
-paxledger_module(kube QUICK DEPS base kv client readable terminal usage PRIVATE_LIBS paxledger::json paxledger::log)

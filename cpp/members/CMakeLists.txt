@@ -1,1 +1,0 @@
-paxledger_module(members QUICK DEPS base kv client config)

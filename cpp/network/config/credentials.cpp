@@ -1,0 +1,21 @@
+#include "network/config/credentials.hpp"
+
+#include "core/kv/user.hpp"
+#include "network/net/key_file.hpp"
+#include "network/net/replace_file.hpp"
+
+namespace paxledger::config {
+
+std::string user_key_of(const Configuration& credentials) {
+  const auto keys = net::key_pair_of(credentials.secret_key);
+  return keys ? std::string(kv::kUserPrefix) + keys->public_key : std::string();
+}
+
+Result<void> move_credentials(const Configuration& credentials, const Configuration& cluster) {
+  const std::string text =
+      "# The secret key of a user: nobody else may read this file.\nsecret: \"" +
+      credentials.secret_key + "\"\n" + cluster.nodes_text();
+  return net::replace_file(credentials.file, text, {.is_private = true});
+}
+
+}  // namespace paxledger::config

@@ -1,0 +1,64 @@
+#include "network/net/sockets/tcp_state.hpp"
+
+#include <linux/sockios.h>
+#include <linux/tcp.h>  // the C library's tcp_info lacks the newer fields
+#include <netinet/in.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+namespace paxledger::net {
+
+std::optional<TcpState> tcp_state(int descriptor) {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  int unacknowledged = 0;
+  if (::getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &size) != 0 ||
+      ::ioctl(descriptor, SIOCOUTQ, &unacknowledged) != 0) {
+    return std::nullopt;
+  }
+  const bool knows_window = size > offsetof(tcp_info, tcpi_snd_wnd);  // since Linux 5.4
+  TcpState state;
+  state.unacknowledged_bytes = static_cast<std::uint64_t>(unacknowledged);
+  state.bytes_acknowledged = info.tcpi_bytes_acked;
+  state.bytes_received = info.tcpi_bytes_received;
+  state.segments_received = info.tcpi_segs_in;
+  state.round_trip = std::chrono::microseconds(info.tcpi_rtt);
+  state.silence =
+      std::chrono::milliseconds(std::min(info.tcpi_last_ack_recv, info.tcpi_last_data_recv));
+  state.window_closed =
+      unacknowledged > 0 && (info.tcpi_unacked == 0 || (knows_window && info.tcpi_snd_wnd == 0));
+  return state;
+}
+
+bool OutageDetector::is_outage(const TcpState& state, Instant now) {
+  if (!heard_ || state.segments_received != segments_) {
+    if (heard_) longest_gap_ = std::max(longest_gap_, now - *heard_);
+    segments_ = state.segments_received;
+    heard_ = now;
+  }
+  const Duration slack = 2 * state.round_trip;
+  bool suspected = false;
+  if (state.window_closed) {
+    // Window probes replace this side's keepalives, and their interval doubles. The other side's
+    // keepalives, if it sends any, keep the gaps short.
+    suspected = now - *heard_ > std::max(kSilenceMax, 2 * (longest_gap_ + kInterval)) + slack;
+  } else {
+    longest_gap_ = {};
+    suspected = state.silence > kSilenceMax + slack;
+  }
+  // Twice in a row: after this machine was suspended, its kernel has not asked yet.
+  return std::exchange(suspected_, suspected) && suspected;
+}
+
+Duration OutageDetector::pause_after(const TcpState& state) {
+  const Duration until_suspect = kSilenceMax - state.silence;
+  if (state.unacknowledged_bytes > 0 || until_suspect <= kInterval) return kInterval;
+  heard_.reset();  // The pause is no gap between segments.
+  return until_suspect;
+}
+
+}  // namespace paxledger::net

@@ -1,0 +1,17 @@
+# Each subfolder is a library, so this folder holds no source but main.cpp.
+paxledger_module(etcd_store QUICK FOLDERS store DEPS base kv net LIBS OpenSSL::Crypto Threads::Threads)
+
+# The front is built where its libraries are installed (scripts/install-deps etcd).
+if(NOT TARGET paxledger::http2)
+  return()
+endif()
+
+paxledger_module(etcd_api FOLDERS api DEPS base
+                 PRIVATE_LIBS paxledger::protobuf paxledger::json OpenSSL::Crypto)
+paxledger_module(etcd_server FOLDERS server DEPS base net LIBS paxledger::etcd_api
+                 PRIVATE_LIBS paxledger::http2 paxledger::http1 OpenSSL::SSL)
+paxledger_module(etcd_service FOLDERS service auth operation DEPS base logging kv client ledger
+                 LIBS paxledger::etcd_server paxledger::etcd_store
+                 PRIVATE_LIBS paxledger::json paxledger::log paxledger::bcrypt)
+paxledger_program(paxledger-etcd FOLDER program DEPS logging arguments terminal config net
+                  LIBS paxledger::etcd_service paxledger::json)

@@ -1,0 +1,23 @@
+// What answers a request, by its path.
+#pragma once
+
+#include <cstdint>
+
+#include "servers/etcd/api/methods.hpp"
+#include "servers/etcd/api/status.hpp"
+#include "servers/etcd/server/options.hpp"
+#include "servers/etcd/server/request_head.hpp"
+
+namespace paxledger::etcd {
+
+struct Route {
+  enum class Kind : std::uint8_t { call, refusal, version, page };
+  Kind kind = Kind::refusal;
+  Method method = Method::range;  // of a call
+  Status status;                  // of a refusal
+};
+
+[[nodiscard]] Route route(const RequestHead& head, const ServerOptions& options,
+                          const Listener& listener);
+
+}  // namespace paxledger::etcd

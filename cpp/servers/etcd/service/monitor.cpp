@@ -1,0 +1,100 @@
+#include "servers/etcd/service/monitor.hpp"
+
+#include <algorithm>
+#include <sstream>
+#include <vector>
+
+#include "client/transport/background.hpp"
+#include "client/transport/node_status.hpp"
+#include "core/ledger/block.hpp"
+#include "servers/etcd/auth/registration.hpp"
+
+namespace paxledger::etcd {
+namespace {
+
+// A ballot is "epoch.round.node". Rounds begin anew in each epoch, and a term must never fall.
+std::uint64_t term_of(const std::string& ballot) {
+  std::uint64_t epoch = 0;
+  std::uint64_t round = 0;
+  char dot = 0;
+  std::istringstream(ballot) >> epoch >> dot >> round;
+  return ((std::max<std::uint64_t>(epoch, 1) - 1) << 32) + round;
+}
+
+// Whether the cluster refuses writes for lack of room. Full disks of a minority do not count.
+bool is_full(const client::NodeStatus& status) {
+  const auto is_full_voter = [&status](const client::NodeBasics& node) {
+    return node.has_full_disk() && status.has_voter(node.node);
+  };
+  const auto full =
+      std::ranges::count_if(status.peers, is_full_voter) + (is_full_voter(status) ? 1 : 0);
+  return status.data_full || (full > 0 && 2 * full >= std::ssize(status.voters));
+}
+
+}  // namespace
+
+Monitor::Monitor(Backend& backend, std::function<void(const Error&)> on_failure)
+    : backend_(&backend), on_failure_(std::move(on_failure)) {
+  backend.loop().post([this] {
+    run();
+    survey();
+    if (backend_->has_keys()) register_front(*backend_);
+  });
+}
+
+Async<bool> Monitor::ask(std::optional<std::size_t> endpoint) {
+  const client::Outcome outcome = co_await backend_->status(endpoint);
+  const auto status = client::NodeStatus::parse(outcome.value.view());
+  if (!outcome.ok() || !status.is_parsed) co_return false;
+  facts_ = {std::max(facts_.height, status.height),
+            static_cast<std::int64_t>(status.data_bytes),
+            static_cast<std::int64_t>(status.data_bytes_max),
+            is_full(status),
+            status.has_leader(),
+            status.keys};
+  std::uint64_t& term = backend_->identity.raft_term;
+  term = std::max(term, term_of(status.ballot));
+  backend_->identity.cluster_id = ledger::cluster_id(status.cluster).value();
+  if (!status.is_ready_leader()) co_return false;
+  if (std::exchange(last_leader_, status.node) != status.node) ++leader_changes_;
+  co_return true;
+}
+
+Async<bool> Monitor::find_leader() {
+  for (std::size_t asked = 0; asked < backend_->endpoints(); ++asked) {
+    const bool leads = co_await ask(leader_);
+    if (leads) {
+      backend_->prefer(leader_);
+      co_return true;
+    }
+    leader_ = (leader_ + 1) % backend_->endpoints();
+  }
+  co_return false;
+}
+
+Detached Monitor::survey() {
+  const Duration pause = std::chrono::seconds(1);
+  for (std::size_t next = 0;; next = (next + 1) % backend_->endpoints()) {
+    const client::Outcome outcome = co_await backend_->status(next);
+    const auto status = client::NodeStatus::parse(outcome.value.view());
+    if (outcome.ok() && status.log_sync) {
+      syncs_[status.node] = {status.log_sync->buckets, status.counters.log_syncs,
+                             status.log_sync->seconds};
+    }
+    co_await pause_for(backend_->loop(), pause);
+  }
+}
+
+Detached Monitor::run() {
+  for (;;) {
+    const auto begun = co_await backend_->begin();
+    serves_ = begun || begun.error().code == ErrorCode::overloaded;
+    has_leader_ = serves_ || !client::is_retryable(begun.error().code);
+    if (!begun) on_failure_(begun.error());
+    if (begun) co_await find_leader();
+    const Duration pause = std::chrono::milliseconds(has_leader_ ? 1000 : 100);
+    co_await pause_for(backend_->loop(), pause);
+  }
+}
+
+}  // namespace paxledger::etcd

@@ -1,0 +1,96 @@
+// Reads requests of clients and sends replies.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.hpp"
+#include "base/result.hpp"
+#include "core/engine/io.hpp"
+#include "network/config/configuration.hpp"
+#include "network/net/clients/client_listener.hpp"
+#include "network/net/clients/translator.hpp"
+#include "network/net/sockets/drop_counter.hpp"
+#include "network/wire/client/client_codec.hpp"
+#include "network/wire/client/client_messages.hpp"
+#include "servers/node/counters.hpp"
+#include "servers/node/service/client_service.hpp"
+
+namespace paxledger::node {
+
+// Replies wait until flush(), so that those to one connection share packets. Malformed input is
+// counted, logged at most once a second, and answered with an error where it has an id.
+class ClientServer final : public ReplySink {
+ public:
+  // `counters` must outlive the server. Errors: io, configuration; the message names the address.
+  static Result<ClientServer> open(net::Context& context,
+                                   const config::Configuration& configuration, NodeId self,
+                                   const std::optional<net::KeyPair>& keys, Counters& counters);
+
+  // Packets of another version go to `translator`. Its requests reach the handler of drain().
+  void translate_with(std::unique_ptr<net::Translator> translator) {
+    translator_ = std::move(translator);
+  }
+  // Whether drain() has requests even if the socket has none.
+  [[nodiscard]] bool has_requests() const { return translator_ && translator_->has_next(); }
+
+  // `key` is the public key of the client; empty without keys.
+  using Handler = std::function<void(net::ConnectionId connection, std::string_view key,
+                                     wire::ClientRequest request)>;
+  // Reads at most `packets_max` packets, and stops after about `requests_max` requests or
+  // `bytes_max` bytes. The rest stays in the socket.
+  void drain(std::size_t packets_max, std::size_t requests_max, std::size_t bytes_max, Instant now,
+             const Handler& handler);
+
+  void reply(net::ConnectionId connection, wire::ClientReply reply) override;
+  // Sends all replies. Each failure names the leader, which `leader` looks up when needed. Replies
+  // that exceed the listener's limits are dropped before they are encoded.
+  void flush(const std::function<NodeId()>& leader);
+
+  [[nodiscard]] bool wants_more(net::ConnectionId connection) const override {
+    return listener_.wants_more(real(connection));
+  }
+
+  [[nodiscard]] net::ClientListener& listener() { return listener_; }
+  [[nodiscard]] const net::ClientListener& listener() const { return listener_; }
+
+ private:
+  // What is translated has the id of its connection with this bit, so replies find their way back.
+  static constexpr std::uint64_t kTranslated = std::uint64_t{1} << 63;
+  static net::ConnectionId real(net::ConnectionId connection) {
+    return net::ConnectionId(connection.value() & ~kTranslated);
+  }
+
+  ClientServer(net::ClientListener listener, const config::Configuration& configuration,
+               NodeId self, Counters& counters)
+      : listener_(std::move(listener)),
+        cluster_(configuration.cluster_id),
+        cluster_name_(configuration.cluster),
+        is_incomplete_(configuration.is_incomplete()),
+        self_(self),
+        counters_(&counters) {}
+  void log_bad_request(const Error& error, Instant now);
+  void translate(net::ConnectionId connection, wire::ClientRequest request, Instant now);
+  // Returns how many there were.
+  std::size_t hand_over_translated(Instant now, const Handler& handler);
+  void post(net::ConnectionId connection, wire::ClientReply reply);
+
+  net::ClientListener listener_;
+  ClusterId cluster_;
+  std::string cluster_name_;
+  bool is_incomplete_;
+  NodeId self_;
+  Counters* counters_;
+  std::map<net::ConnectionId, std::vector<wire::ClientReply>> outbox_;
+  net::LogPacer pacer_;
+  std::unique_ptr<net::Translator> translator_;  // may be null
+};
+
+}  // namespace paxledger::node

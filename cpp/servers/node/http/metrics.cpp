@@ -1,0 +1,352 @@
+// The metrics of a node in the Prometheus text exposition format.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "servers/node/http/hole_names.hpp"
+#include "servers/node/http/report.hpp"
+
+namespace paxledger::node {
+namespace {
+
+using Counts = std::map<std::string, std::uint64_t>;
+
+std::string escaped(std::string_view label) {
+  std::string text;
+  for (const char c : label) {
+    if (c == '\\' || c == '"') text.push_back('\\');
+    if (c == '\n') {
+      text += "\\n";
+    } else {
+      text.push_back(c);
+    }
+  }
+  return text;
+}
+
+// Writes families in the order in which they are asked for, each with its HELP and TYPE.
+class MetricsText {
+ public:
+  template <class Number>
+  void gauge(std::string_view name, std::string_view help, Number value) {
+    family(name, help, "gauge");
+    sample(name, "", value);
+  }
+  // An unknown value has no sample.
+  template <class Number>
+  void gauge(std::string_view name, std::string_view help, std::optional<Number> value) {
+    family(name, help, "gauge");
+    if (value) sample(name, "", *value);
+  }
+  void counter(std::string_view name, std::string_view help, std::uint64_t value) {
+    family(name, help, "counter");
+    sample(name, "", value);
+  }
+  void counters(std::string_view name, std::string_view help, std::string_view label,
+                const Counts& counts) {
+    family(name, help, "counter");
+    for (const auto& [key, count] : counts) {
+      sample(name, fmt::format("{}=\"{}\"", label, escaped(key)), count);
+    }
+  }
+
+  void family(std::string_view name, std::string_view help, std::string_view type) {
+    text_ +=
+        fmt::format("# HELP paxledger_{} {}\n# TYPE paxledger_{} {}\n", name, help, name, type);
+  }
+  // A flag is written as 0 or 1.
+  template <class Number>
+  void sample(std::string_view name, std::string_view labels, Number value) {
+    if (labels.empty()) {
+      text_ += fmt::format("paxledger_{} {}\n", name, +value);
+    } else {
+      text_ += fmt::format("paxledger_{}{{{}}} {}\n", name, labels, +value);
+    }
+  }
+
+  [[nodiscard]] std::string take() { return std::move(text_); }
+
+ private:
+  std::string text_;
+};
+
+void write_identity(MetricsText& text, const Report& report) {
+  text.family("build_info", "Version and names of this node; always 1.", "gauge");
+  text.sample("build_info",
+              fmt::format("version=\"{}\",cluster=\"{}\",node=\"{}\"", escaped(report.version),
+                          escaped(report.cluster), report.status.self.value()),
+              1);
+  text.gauge("uptime_seconds", "Time since the process started.",
+             std::chrono::duration<double>(report.uptime).count());
+}
+
+void write_consensus(MetricsText& text, const engine::Status& status, bool ready) {
+  text.family("role", "1 for the role that the node has.", "gauge");
+  for (const auto role : {engine::Role::follower, engine::Role::candidate, engine::Role::leader}) {
+    text.sample("role", fmt::format("role=\"{}\"", to_string(role)), role == status.role);
+  }
+  text.gauge("ready", "1 if the node serves, as /readyz says.", ready);
+  text.gauge("leader_node", "The leader's id; 0 if none is known.", status.leader.value());
+  text.gauge("ballot_round", "Round of the promised ballot.", status.promised.round.value());
+  text.gauge("chosen_slot", "Highest slot known to be chosen.", status.chosen.value());
+  text.gauge("height", "Height of the newest applied block.", status.head.height.value());
+  text.gauge("hears_quorum", "1 if the node hears a majority.", status.hears_quorum);
+  text.gauge("voters", "Number of nodes that vote.", status.voters.size());
+  text.gauge("non_voting", "1 if the node does not vote.", status.non_voting);
+  text.gauge("is_voter", "1 if the node is one of the voters, whether it votes yet or not.",
+             std::ranges::count(status.voters, status.self));
+  text.gauge("repairing", "1 if the node restores its history from peers.", status.repairing);
+  text.counter("elections_total", "Elections that this node started.", status.elections_started);
+  text.counter("leader_changes_total", "Changes of the leader that this node saw.",
+               status.leader_changes);
+}
+
+void write_peers(MetricsText& text, const engine::Status& status) {
+  text.family("peer_heard", "1 if the peer was heard within the election timeout.", "gauge");
+  for (const auto& peer : status.peers) {
+    text.sample("peer_heard", fmt::format("peer=\"{}\"", peer.node.value()), peer.heard);
+  }
+  text.family("peer_height", "Height of the peer's newest block, as it last said.", "gauge");
+  for (const auto& peer : status.peers) {
+    text.sample("peer_height", fmt::format("peer=\"{}\"", peer.node.value()),
+                peer.head.height.value());
+  }
+  text.family("peer_conflicting", "1 if the peer's chain differs from ours.", "gauge");
+  for (const auto& peer : status.peers) {
+    text.sample("peer_conflicting", fmt::format("peer=\"{}\"", peer.node.value()),
+                peer.conflicting);
+  }
+}
+
+void write_state(MetricsText& text, const Report& report) {
+  const engine::Status& status = report.status;
+  text.gauge("revision", "Changes of the key-value map so far.", status.revision.value());
+  text.gauge("keys", "Keys in the map.", status.keys);
+  text.gauge("sessions", "Open client sessions.", status.sessions);
+  text.gauge("leases", "Leases of the cluster.", status.leases);
+  text.gauge("watches", "Watches that wait at this node.", status.watches);
+  text.gauge("cluster_version", "Version of the cluster, as far as this node has applied the log.",
+             std::uint64_t{status.versions.cluster.value()});
+  text.gauge("program_version", "Highest cluster version that this program knows.",
+             std::uint64_t{status.versions.program.value()});
+  text.gauge("data_bytes", "Memory that keys and values take.", status.data_bytes);
+  text.gauge("data_limit_bytes", "Limit for the data: the lowest of this node and the voters.",
+             status.data_bytes_max);
+  text.gauge("queue_reserve_bytes", "Part of the limit that publishes leave free for failed jobs.",
+             status.queue_reserve_bytes);
+  text.gauge("data_full", "1 if writes that grow the data are refused.", status.data_full);
+  text.gauge("queue_commands", "Commands that wait to be proposed.", status.queued_commands);
+  text.gauge("queue_bytes", "Bytes of these commands.", status.queued_bytes);
+  text.gauge("slots_in_flight", "Slots proposed and not yet applied.", status.slots_in_flight);
+  text.gauge("pending_requests", "Requests that the replica has not answered.",
+             status.pending_requests);
+  text.gauge("client_requests", "Unanswered requests of this node's clients.",
+             report.client_requests);
+  text.gauge("client_connections", "Connections with unanswered requests.",
+             report.client_connections);
+  text.gauge("client_reply_bytes", "Bytes of replies that clients have not read yet.",
+             report.client_reply_bytes);
+  text.gauge("pending_sends", "Writes of the log whose messages wait for the disk.",
+             report.pending_sends);
+}
+
+void write_topics(MetricsText& text, const std::vector<kv::TopicStatus>& topics) {
+  const auto label = [](std::string_view kind, const std::string& name) {
+    return fmt::format("{}=\"{}\"", kind, escaped(printable(name, kv::kNameBytesMax)));
+  };
+  text.family("topic_messages", "Messages that a topic keeps, or that are not due yet.", "gauge");
+  for (const auto& topic : topics) {
+    text.sample("topic_messages", label("topic", topic.name) + ",state=\"kept\"", topic.messages);
+    text.sample("topic_messages", label("topic", topic.name) + ",state=\"delayed\"", topic.delayed);
+  }
+  std::vector<std::pair<std::string, const kv::GroupStatus*>> groups;
+  for (const auto& topic : topics) {
+    for (const auto& group : topic.groups)
+      groups.emplace_back(label("topic", topic.name) + "," + label("group", group.name), &group);
+  }
+  text.family("group_messages", "Messages that a group has not acknowledged.", "gauge");
+  for (const auto& [labels, group] : groups) {
+    text.sample("group_messages", labels + ",state=\"waiting\"", group->waiting());
+    text.sample("group_messages", labels + ",state=\"held\"", group->held);
+    text.sample("group_messages", labels + ",state=\"delayed\"", group->delayed);
+    text.sample("group_messages", labels + ",state=\"dead\"", group->dead);
+  }
+  const auto now =
+      std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
+  text.family("group_oldest_age_seconds", "Age of the oldest of them that is not dead.", "gauge");
+  for (const auto& [labels, group] : groups)
+    text.sample("group_oldest_age_seconds", labels,
+                group->oldest_age_s(static_cast<std::uint64_t>(now)).value_or(0));
+}
+
+void write_traffic(MetricsText& text, const Report& report) {
+  const Counters& counters = report.counters;
+  text.counter("commands_total", "Commands of this node's clients.", counters.commands);
+  text.counters("reads_total", "Reads of this node's clients.", "consistency",
+                {{"linearizable", counters.reads_linearizable}, {"local", counters.reads_local}});
+  text.counter("watch_requests_total", "Requests for the next changes of a watch.", counters.polls);
+  text.counter("chain_requests_total", "Requests for blocks.", counters.chain_requests);
+  text.counter("admin_requests_total", "Admin requests.", counters.admin_requests);
+  text.counters("replies_total", "Replies to clients, by outcome.", "outcome", counters.replies);
+  text.counter("blocks_applied_total", "Blocks applied.", counters.blocks_applied);
+  text.counter("commands_applied_total", "Commands in these blocks.", counters.commands_applied);
+  text.counter("catch_up_blocks_sent_total", "Blocks sent to peers that were behind.",
+               counters.catch_up_blocks_sent);
+  text.counter("catch_up_blocks_received_total", "Blocks received while behind.",
+               counters.catch_up_blocks_received);
+  text.counters("messages_total", "Messages, by kind of connection and direction.", "kind",
+                {{"client_in", counters.client_messages_in},
+                 {"client_out", counters.client_messages_out},
+                 {"peer_in", counters.peer_messages_in},
+                 {"peer_out", counters.peer_messages_out}});
+  text.counters("bytes_total", "Bytes of messages, by direction.", "direction",
+                {{"received", report.bytes_received}, {"sent", report.bytes_sent}});
+  text.counters("dropped_messages_total", "Messages dropped, by reason.", "reason", report.dropped);
+  text.counters("malformed_messages_total", "Messages refused as malformed, by reason.", "reason",
+                report.malformed);
+  text.counters("http_requests_total", "HTTP requests, by path.", "path", report.http_requests);
+  text.counter("repairs_total", "How often history was quarantined and fetched again.",
+               counters.repairs);
+  text.counter("wake_ups_total", "Iterations of the event loop.", counters.wake_ups);
+}
+
+void write_storage(MetricsText& text, const Report& report) {
+  const LogReport& log = report.log;
+  text.counter("log_records_total", "Records written to the log.", log.records);
+  text.counter("log_bytes_total", "Bytes written to the log.", log.bytes);
+  text.counter("block_bytes_total", "Bytes written to the block files.", report.block_bytes);
+  text.gauge("disk_full", "1 if the node has no room for writes.", report.status.disk_full);
+  text.gauge("directory_deleted", "1 if the data directory or the log was deleted or moved.",
+             report.directory_deleted);
+  text.gauge("disk_stalled", "1 if the thread of the log or the blocks is stalled.",
+             log.is_disk_stalled());
+  text.gauge("disk_wait_seconds", "The longer wait of the threads of the log and the blocks.",
+             std::chrono::duration<double>(log.disk_wait).count());
+  text.gauge("derives_history", "1 while the node derives the history of its older blocks.",
+             report.derives_history);
+  text.gauge("lost_writes", "1 if the node keeps blocks that the majority lacks.",
+             report.lost_writes.through > Height(0));
+  const auto& checkpoint = report.status.checkpoint;
+  text.gauge("checkpoint_height", "Newest checkpoint that matches this node's state.",
+             checkpoint ? checkpoint->checkpoint.height.value() : 0);
+  text.gauge("first_block", "Height of the oldest block that is not pruned.",
+             report.first_block.value());
+  text.gauge("history_bytes", "Size of the block files that are not pruned.",
+             report.disk.block_bytes);
+  text.gauge("growth_bytes_per_day", "Growth of the blocks and their index on disk.",
+             report.growth_per_day);
+  const Counters& counters = report.counters;
+  text.counter("snapshots_written_total", "Snapshots written.", counters.snapshots_written);
+  text.counter("snapshots_received_total", "Snapshots fetched from peers.",
+               counters.snapshots_received);
+  text.counter("snapshot_sent_bytes_total", "Bytes of snapshots sent to peers.",
+               counters.snapshot_bytes_sent);
+  text.counter("snapshot_failures_total", "Snapshots that could not be stored, or were lost.",
+               counters.snapshot_failures);
+  text.counter("pruning_failures_total", "Failed attempts to remove or archive old files.",
+               counters.pruning_failures);
+  text.family("log_sync_seconds", "Duration of a write of the log with its sync.", "histogram");
+  std::uint64_t below = 0;
+  for (const LatencyBucket& bucket : log.latencies) {
+    below += bucket.count;
+    text.sample("log_sync_seconds_bucket", fmt::format("le=\"{:g}\"", bucket.seconds), below);
+  }
+  text.sample("log_sync_seconds_bucket", "le=\"+Inf\"", log.syncs);
+  text.sample("log_sync_seconds_sum", "", log.seconds_total);
+  text.sample("log_sync_seconds_count", "", log.syncs);
+}
+
+std::uint64_t unix_seconds(std::optional<Timestamp> time) {
+  return time ? time->microseconds() / 1'000'000 : 0;
+}
+
+std::optional<double> ratio_of(std::optional<std::uint32_t> percent) {
+  if (!percent) return std::nullopt;
+  return *percent / 100.0;
+}
+
+void write_copies(MetricsText& text, const upkeep::Status& status) {
+  using State = upkeep::Hole::State;
+  text.family("history_holes", "Ranges of the history that the node lacks or doubts.", "gauge");
+  for (const State state : {State::filling, State::waiting, State::lost, State::unconfirmed}) {
+    text.sample("history_holes", fmt::format("state=\"{}\"", hole_state_name(state)),
+                std::ranges::count(status.holes, state, &upkeep::Hole::state));
+  }
+  text.gauge("history_copies", "Lowest number of nodes that hold a part of the history.",
+             status.copies);
+  text.gauge("history_copied_ratio", "Progress of a new node's copy of the history.",
+             ratio_of(status.copied_percent));
+  text.gauge("has_last_copy", "1 if no peer is known to hold a part of this node's history.",
+             status.has_last_copy);
+  text.family("peer_wrong", "1 if the peer sent history that this node refused.", "gauge");
+  for (const NodeId peer : status.wrong_peers) {
+    text.sample("peer_wrong", fmt::format("peer=\"{}\"", peer.value()), 1);
+  }
+  text.counter("files_repaired_total", "Files repaired in place.", status.counters.files_repaired);
+  text.counter("repair_fetched_bytes_total", "Bytes fetched from peers to fill holes.",
+               status.counters.bytes_fetched);
+}
+
+void write_chores(MetricsText& text, const upkeep::Status& status) {
+  text.family("upkeep_failing", "1 if the last attempt at this work failed.", "gauge");
+  text.sample("upkeep_failing", "work=\"snapshot\"", !status.snapshot_error.empty());
+  text.sample("upkeep_failing", "work=\"pruning\"", !status.pruning_error.empty());
+  text.sample("upkeep_failing", "work=\"repair\"", !status.repair_error.empty());
+  text.sample("upkeep_failing", "work=\"scrub\"", !status.scrub_error.empty());
+  text.gauge("scrub_interval_seconds", "Time between two scrubs; 0 if the scrub is off.",
+             seconds_of(status.scrub_interval.value_or(Duration::zero())));
+  text.gauge("scrub_completed_timestamp_seconds", "End of the last scrub; 0 if there was none.",
+             unix_seconds(status.scrub_completed));
+  text.gauge("scrub_progress_ratio", "Progress of the scrub that runs.",
+             ratio_of(status.scrub_percent));
+  text.counter("scrub_bytes_total", "Bytes that scrubs have read.", status.counters.bytes_scrubbed);
+  text.gauge("last_backup_timestamp_seconds", "Time of the last backup; 0 if there was none.",
+             unix_seconds(status.last_backup));
+}
+
+void write_threads(MetricsText& text, const Report& report) {
+  text.family("thread_stalled", "1 if the thread has made no progress within its limit.", "gauge");
+  for (const watchdog::ThreadState& thread : report.threads) {
+    text.sample("thread_stalled", fmt::format("thread=\"{}\"", thread.name), thread.is_stalled());
+  }
+  text.family("thread_wait_seconds", "Time since the thread's last progress; 0 if it is idle.",
+              "gauge");
+  for (const watchdog::ThreadState& thread : report.threads) {
+    text.sample("thread_wait_seconds", fmt::format("thread=\"{}\"", thread.name),
+                std::chrono::duration<double>(thread.wait).count());
+  }
+  text.counter("dropped_log_lines_total", "Log lines that standard error did not take.",
+               report.dropped_log_lines);
+}
+
+void write_resources(MetricsText& text, const Resources& resources) {
+  text.gauge("open_descriptors", "Open file descriptors.", resources.open_descriptors);
+  text.gauge("descriptors_max", "Limit of open file descriptors.", resources.descriptors_max);
+  text.gauge("memory_bytes", "Resident memory of the process.", resources.memory_bytes);
+  text.gauge("disk_free_bytes", "Free space of the disk that holds the data.",
+             resources.disk_free_bytes);
+}
+
+}  // namespace
+
+std::string metrics_text(const Report& report) {
+  MetricsText text;
+  write_identity(text, report);
+  write_consensus(text, report.status, !not_ready_because(report).has_value());
+  write_peers(text, report.status);
+  write_state(text, report);
+  write_topics(text, report.topics);
+  write_traffic(text, report);
+  write_storage(text, report);
+  write_copies(text, report.upkeep);
+  write_chores(text, report.upkeep);
+  write_threads(text, report);
+  write_resources(text, report.resources);
+  return text.take();
+}
+
+}  // namespace paxledger::node

@@ -1,0 +1,102 @@
+// Connects the upkeep (servers/node/storage/upkeep_host.hpp) with the replica, the peers and the
+// clients.
+
+#include <algorithm>
+#include <charconv>
+
+#include "base/logging/log.hpp"
+#include "servers/node/clock.hpp"
+#include "servers/node/node.hpp"
+
+namespace paxledger::node {
+
+void Node::tick_upkeep() {
+  if (is_deleted_) return announce_no_holdings();
+  if (!upkeep_link_.ticks.is_look_due(now_)) return;
+
+  auto situation = upkeep::Situation::of(*replica_, now_, wall_now());
+  if (!upkeep_link_.ticks.take_tick(situation, now_)) return;
+  if (!room_.reported.full) room_.urgent_first = Height(0);
+  situation.urgent_first = room_.urgent_first;
+  // During a restore, its user would wait for that work.
+  if (configuration_.is_incomplete()) situation.may_compress = false;
+  follow_growth(situation.mark);
+  if (node_list_.keeper) node_list_.keeper->retry_store();
+  storage_->upkeep().tick(std::move(situation));
+}
+
+void Node::follow_growth(const kv::PruneMark& mark) {
+  constexpr std::uint64_t kUsualLagMax = 64;
+  const upkeep::Status status = storage_->upkeep().status();
+  // Neither a pruning nor a copy of old blocks says anything about the future.
+  if (mark.asked_at > status.pruned || status.copied_percent) room_.growth.restart();
+  const auto is_ahead = [this](const engine::PeerStatus& peer) {
+    return peer.head.height > height().plus(kUsualLagMax);
+  };
+  room_.growth.add(now_,
+                   {status.plain_bytes, status.block_bytes, status.index_bytes, status.free_bytes},
+                   std::ranges::any_of(replica_->status(now_).peers, is_ahead));
+}
+
+// Prunes without a logged command. That is allowed only on a full disk, which cannot log one.
+void Node::prune_urgently(net::ConnectionId connection, const wire::AdminRequest& request) {
+  const std::string_view text = request.argument;
+  std::uint64_t first = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), first);
+  if (error != std::errc{} || end != text.data() + text.size()) {
+    return service_->refuse(connection, request.id,
+                            {ErrorCode::bad_request, "the argument of prune is a height"});
+  }
+  // The command must be able to follow, or the ledger would never show this.
+  if (replica_->applied().store().version() < kv::Prune().need().version) {
+    return service_->refuse(
+        connection, request.id,
+        {ErrorCode::bad_request, "pruning by a command needs cluster version 3"});
+  }
+  if (!room_.reported.full) {
+    return service_->refuse(
+        connection, request.id,
+        {ErrorCode::compare_failed, "the disk has room: log the command prune"});
+  }
+  if (std::exchange(room_.urgent_first, Height(first)) != Height(first)) {
+    logging::warn("was told to free its full disk by pruning the blocks below {}", first);
+  }
+  answer_json(connection, request.id, "{}");
+}
+
+void Node::note_backup(net::ConnectionId connection, const wire::AdminRequest& request) {
+  if (upkeep_link_.notes_backup) return answer_json(connection, request.id, "{}");
+  if (const auto key = service_->add_pending({connection, request.id, false})) {
+    upkeep_link_.notes_backup = true;
+    storage_->upkeep().note_backup(*key, wall_now());
+  }
+}
+
+void Node::take(BackupNoted& event, engine::Output& /*out*/) {
+  upkeep_link_.notes_backup = false;
+  const auto request = service_->take_pending(event.request);
+  if (request) answer_json(request->connection, request->id, "{}");
+}
+
+void Node::take(UpkeepSends& event, engine::Output& out) {
+  if (is_deleted_) return;
+  if (std::ranges::count(configuration_.node_ids(), event.envelope.to) == 0) return;
+  out.send_now.push_back(std::move(event.envelope));
+}
+
+void Node::take(UpkeepTells& event, engine::Output& out) {
+  if (std::holds_alternative<engine::SnapshotsChanged>(event.input))
+    upkeep_link_.ticks.set_next_tick(now_);
+  replica_->step(std::move(event.input), now_, out);
+}
+
+void Node::take(StateWanted& /*event*/, engine::Output& /*out*/) {
+  upkeep_link_.wants_state = true;
+}
+
+void Node::take(MemoryCorrupt& /*event*/, engine::Output& /*out*/) {
+  repairs_.wanted = {.reason = "its memory is corrupt: the state no longer matches its hashes",
+                     .kind = RepairRequest::Kind::state};
+}
+
+}  // namespace paxledger::node

@@ -1,0 +1,36 @@
+// Finds the settings of etcd fronts that a restore to a revision gets.
+//
+// Settings take no revision, so one revision may have seen many. The restore takes those from just
+// before the next revision. It never turns authentication off: it keeps the last settings of the
+// revision that had it on, or else takes those of the backup's end if they have it on.
+#pragma once
+
+#include <string_view>
+
+#include "base/result.hpp"
+#include "core/kv/commands/command.hpp"
+#include "core/kv/tree/tree.hpp"
+#include "core/ledger/block.hpp"
+#include "tools/backup/observer.hpp"
+
+namespace paxledger::backup {
+
+class AccountsAt {
+ public:
+  // `first` is the state before the first block.
+  AccountsAt(Revision wanted, const kv::Tree& first);
+
+  // Takes each block of the backup, with its encoded outcomes.
+  [[nodiscard]] Result<void> follow(const ledger::Block& block, std::string_view outcomes);
+
+  // Replaces the settings in `state`, which is that of the revision. `last` is that of the end.
+  void write_into(kv::Tree& state, const kv::Tree& last, const Observer& observer) const;
+
+ private:
+  void apply(const kv::Command& command, Revision revision);
+
+  Revision wanted_;
+  kv::Tree settings_;
+};
+
+}  // namespace paxledger::backup

@@ -1,0 +1,41 @@
+// Creates a cluster from a snapshot of etcd (docs/guide/etcd-move.md).
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "network/config/configuration.hpp"
+#include "network/net/input_file.hpp"
+#include "servers/etcd/store/snapshot.hpp"
+#include "tools/backup/observer.hpp"
+
+namespace paxledger::backup {
+
+// Preconditions: `file` is kept, nothing was read from it, and it outlives the result.
+[[nodiscard]] Result<etcd::SnapshotReader> open_snapshot(net::InputFile& file);
+
+struct RevisionChoice {
+  bool bump = false;          // The revision rises as far as after any other restore.
+  bool may_be_lower = false;  // See EarlierData::lower_revisions.
+};
+
+struct RestoredSnapshot {
+  std::string cluster;
+  // An etcd front of Paxledger wrote the file, so the keys have got new revisions.
+  bool is_from_front = false;
+  // This is the revision of the file if a front wrote it, and otherwise that of the new cluster.
+  Revision revision;
+  std::uint64_t keys = 0;
+  std::uint64_t leased_keys_left_out = 0;
+  // These three are counted only for a file of etcd itself.
+  std::uint64_t leases = 0;
+  std::uint64_t users = 0;
+  std::uint64_t roles = 0;
+};
+
+// Preconditions: those of create_cluster(); keep() was called for the file, and nothing was read.
+[[nodiscard]] Result<RestoredSnapshot> restore_etcd_snapshot(
+    const config::Configuration& configuration, net::InputFile& file,
+    const RevisionChoice& revisions, const Observer& observer);
+
+}  // namespace paxledger::backup

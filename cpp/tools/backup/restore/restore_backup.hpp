@@ -1,0 +1,53 @@
+// Creates a cluster from a backup of either format.
+//
+// Opening a backup verifies all of it. So nothing changes before the data is known to be good.
+// Of a damaged file with history, only a named moment before the damage can be opened.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "core/kv/changes/moment.hpp"
+#include "tools/backup/files/backup_file.hpp"
+#include "tools/backup/restore/new_cluster.hpp"
+#include "tools/local_cluster/local_cluster.hpp"
+
+namespace paxledger::backup {
+
+// Checks that a restore overwrites nothing. Errors: configuration, bad_request (a node of this
+// machine runs or has data).
+[[nodiscard]] Result<void> check_unused(const control::LocalCluster& cluster);
+
+// The verified content of a backup.
+struct RestoreSource {
+  BackupSummary summary;
+  std::function<Result<void>(const EntryVisitor&)> visit;
+  std::optional<Revision> at;  // With a history, the data is that of this revision.
+};
+
+// Preconditions of both: `file` is kept, nothing was read from it, and it outlives the result.
+// Errors: those of read_backup() and of state_in_backup().
+[[nodiscard]] Result<RestoreSource> open_plain_backup(
+    net::InputFile& file, const std::optional<ledger::ClusterKeys>& keys, const Observer& observer);
+[[nodiscard]] Result<RestoreSource> open_history_backup(
+    net::InputFile& file, const std::optional<ledger::ClusterKeys>& keys, const kv::Moment& moment,
+    const Observer& observer);
+
+// Passes each entry that a new cluster gets to `put`. Returns how many keys it has left out
+// because their leases end.
+[[nodiscard]] Result<std::uint64_t> copy_restored_entries(const RestoreSource& source,
+                                                          const EarlierData::Put& put);
+
+struct RestoredBackup {
+  std::string cluster;
+  std::uint64_t leased_keys_left_out = 0;
+};
+
+// Precondition: check_unused() has passed. Errors: those of create_cluster().
+[[nodiscard]] Result<RestoredBackup> restore_backup(const config::Configuration& configuration,
+                                                    const RestoreSource& source,
+                                                    bool lower_revisions, const Observer& observer);
+
+}  // namespace paxledger::backup

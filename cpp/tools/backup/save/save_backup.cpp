@@ -1,0 +1,99 @@
+#include "tools/backup/save/save_backup.hpp"
+
+#include <filesystem>
+#include <utility>
+
+#include "base/try.hpp"
+#include "cmdline/terminal/streams.hpp"
+#include "tools/backup/concat.hpp"
+
+namespace paxledger::backup {
+namespace {
+
+constexpr std::string_view kMayLackLastWrites =
+    "it may lack the last writes: the nodes have no leader, and a voter is silent or has applied "
+    "more";
+
+// Whatever is no regular file counts as empty.
+Result<FileKind> kind_at(const std::string& path) {
+  std::error_code error;
+  if (terminal::is_stream(path) || !std::filesystem::is_regular_file(path, error)) {
+    return FileKind::empty;
+  }
+  ASSIGN_OR_RETURN(file, net::InputFile::open(path));
+  ASSIGN_OR_RETURN(start, file.peek(kFileStartBytes));
+  return kind_of_file(start);
+}
+
+Result<Destination> prepare_plain_file(const BackupRequest& request) {
+  // A file that cannot be read can still be replaced.
+  const auto kind = kind_at(request.path);
+  if (!kind) return Destination{request, FileKind::unknown};
+  if (*kind != FileKind::history_backup) return Destination{request, *kind};
+  return Error{ErrorCode::configuration,
+               concat(request.path, " is ", describe(*kind),
+                      "; continue it with --history, or name another file")};
+}
+
+Result<Destination> prepare_history_file(const BackupRequest& request) {
+  if (terminal::is_stream(request.path)) {
+    return Error{ErrorCode::configuration, "--history continues a file, so it cannot use a pipe"};
+  }
+  ASSIGN_OR_RETURN(kind, kind_at(request.path));
+  if (kind == FileKind::history_backup || kind == FileKind::backup || kind == FileKind::empty) {
+    return Destination{request, kind};
+  }
+  return Error{ErrorCode::configuration,
+               concat(request.path, " is ", describe(kind), "; name another file")};
+}
+
+Result<SavedBackup> save_state(BackupSource& source, const std::string& path) {
+  ASSIGN_OR_RETURN(pages, source.fetch_state());
+  ASSIGN_OR_RETURN(summary, write_backup(path, *pages, source.observer()));
+  return SavedBackup{.file = path, .state = std::move(summary)};
+}
+
+Result<SavedBackup> save_history(BackupSource& source, const Destination& destination) {
+  const auto& [request, earlier] = destination;
+  auto saved = request.rotation.keep > 0
+                   ? back_up_into_folder(source, request.path, request.rotation)
+                   : continue_backup(source, request.path, earlier);
+  if (!saved) {
+    Error error = saved.error();
+    if (needs_new_file(error) && earlier != FileKind::empty) error.message += "; name a new file";
+    // Callers would take `not_found` for a missing key.
+    if (error.code == ErrorCode::not_found) error.code = ErrorCode::io;
+    return error;
+  }
+  return SavedBackup{.file = std::move(saved->file),
+                     .history = std::move(saved->backup),
+                     .new_blocks = saved->new_blocks,
+                     .lacks = std::move(saved->lacks),
+                     .removed = std::move(saved->removed)};
+}
+
+}  // namespace
+
+Result<Destination> prepare_destination(const BackupRequest& request) {
+  invariant(request.with_history || request.rotation.keep == 0, "only histories are rotated");
+  RETURN_IF_ERROR(terminal::check_not_terminal(request.path, "a backup"));
+  if (!request.with_history) return prepare_plain_file(request);
+  if (request.rotation.keep == 0) return prepare_history_file(request);
+  RETURN_IF_ERROR(prepare_backup_folder(request.path));
+  return Destination{request};
+}
+
+Result<SavedBackup> save_backup(const Nodes& nodes, std::shared_ptr<client::Verifier> verifier,
+                                const Destination& destination, const Observer& observer) {
+  const BackupRequest& request = destination.request;
+  ASSIGN_OR_RETURN(source, BackupSource::open(nodes, std::move(verifier), observer));
+  ASSIGN_OR_RETURN(saved, request.with_history ? save_history(source, destination)
+                                               : save_state(source, request.path));
+  saved.is_history_checked = source.is_history_checked();
+  if (!source.is_current()) saved.lacks.emplace_back(kMayLackLastWrites);
+  // Nodes of earlier releases refuse this, and others may be down. The backup is good all the same.
+  if (saved.is_complete()) (void)nodes.ask_all("backup", std::chrono::seconds(1));
+  return saved;
+}
+
+}  // namespace paxledger::backup

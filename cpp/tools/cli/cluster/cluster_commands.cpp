@@ -1,0 +1,178 @@
+// up, down, restart and queue.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <chrono>
+#include <iostream>
+
+#include "base/text.hpp"
+#include "base/try.hpp"
+#include "network/config/quantities.hpp"
+#include "tools/cli/cluster/first_configuration.hpp"
+#include "tools/cli/cluster/front_access.hpp"
+#include "tools/cli/cluster/status_command.hpp"
+#include "tools/cli/cluster/upgrade_command.hpp"
+#include "tools/cli/commands.hpp"
+#include "tools/cli/connection.hpp"
+#include "tools/cli/history/block_view.hpp"
+#include "tools/cli/terminal.hpp"
+#include "tools/local_cluster/start_plan.hpp"
+#include "tools/local_cluster/voters.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+std::string what_to_try(const CommonOptions& options) {
+  const std::string file = options.file.empty() ? "" : " -f " + shell_word(options.file);
+  return fmt::format(
+      "\nTry:\n"
+      "  paxledger{0} put greeting hello\n"
+      "  paxledger{0} get greeting\n"
+      "  paxledger{0} status\n"
+      "  paxledger{0} console    # watch it in a browser, and break it\n"
+      "  paxledger notebooks  # the course\n"
+      "  paxledger{0} down       # stop it; the data stays",
+      file);
+}
+
+struct UpArguments {
+  Duration wait = std::chrono::seconds(60);
+  bool is_new = false;
+  std::optional<std::uint32_t> nodes;  // If set, the configuration may be written.
+  bool is_secure = false;
+};
+
+Result<ExitCode> up(const CommonOptions& options, const UpArguments& arguments) {
+  bool wrote = false;
+  if (arguments.nodes && options.endpoints.empty()) {
+    ASSIGN_OR_RETURN(is_written,
+                     write_local_configuration(options, *arguments.nodes, arguments.is_secure));
+    wrote = is_written;
+  }
+  if (wrote) say("wrote " + (options.file.empty() ? "cluster.yaml" : options.file));
+  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  const auto& configuration = cluster->configuration();
+  for (const auto& warning : configuration.warnings) std::cerr << "warning: " << warning << "\n";
+  RETURN_IF_ERROR(upgrade_if_due(configuration));
+  // No node can have run with keys that were drawn just now.
+  const bool is_new = arguments.is_new || (wrote && arguments.is_secure);
+  RETURN_IF_ERROR(cluster->up(arguments.wait, is_new));
+  Json nodes = Json::array();
+  std::size_t running = 0;
+  for (const auto& process : cluster->processes()) {
+    const auto* entry = configuration.find(process.node);
+    running += process.state == control::ProcessState::running ? 1 : 0;
+    nodes.push_back({{"node", process.node.value()},
+                     {"process", control::to_string(process.state)},
+                     {"pid", process.pid},
+                     {"client", entry->client.tcp()},
+                     {"http", entry->http.http()}});
+    const std::string url = control::etcd_url(configuration, process.node);
+    if (!url.empty()) nodes.back()["etcd"] = url;
+  }
+  const auto urls = control::etcd_urls(configuration);
+  std::string fronts =
+      urls.empty() ? "" : fmt::format("\netcd endpoints: {}", fmt::join(urls, ","));
+  fronts += report_front_access(configuration);
+  return print(options, {{"nodes", nodes}},
+               fmt::format("cluster {} is running: {} of {} nodes{}; data and logs are in {}{}{}",
+                           escape(configuration.cluster), running, nodes.size(),
+                           nodes.size() < configuration.nodes.size() ? " on this machine" : "",
+                           escape_message(configuration.data_dir.string()), fronts,
+                           wrote ? what_to_try(options) : ""));
+}
+
+Result<ExitCode> down(const CommonOptions& options) {
+  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  ASSIGN_OR_RETURN(stopped, cluster->down());
+  return print(options, {{"stopped", stopped}},
+               fmt::format("stopped {} node{}", stopped, stopped == 1 ? "" : "s"));
+}
+
+Result<ExitCode> restart(const CommonOptions& options, Duration wait) {
+  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  for (const auto& warning : cluster->configuration().warnings) {
+    std::cerr << "warning: " << warning << "\n";
+  }
+  RETURN_IF_ERROR(check_upgraded(cluster->configuration()));
+  RETURN_IF_ERROR(cluster->restart_all(wait));
+  const std::size_t nodes = cluster->processes().size();
+  const std::string fronts = report_front_access(cluster->configuration());
+  return print(options, {{"restarted", nodes}}, fmt::format("restarted {} nodes{}", nodes, fronts));
+}
+
+Result<ExitCode> queue(const CommonOptions& options, Connection& connection,
+                       const std::optional<std::uint32_t>& node) {
+  ASSIGN_OR_RETURN(endpoints, connection.select(node));
+  const auto answers = connection.ask("queue", endpoints);
+  Rows rows = {{"NODE", "STAGE", "SLOT", "SESSION", "SEQUENCE", "WHAT"}};
+  Json nodes = Json::array();
+  bool complete = true;
+  for (std::size_t i = 0; i < endpoints.size(); ++i) {
+    const std::string name = connection.name(endpoints[i]);
+    Json& each = nodes.emplace_back(connection.identity(endpoints[i]));
+    if (!answers[i].ok()) {
+      complete = false;
+      each["error"] = no_answer_reason(answers[i].error());
+      rows.push_back({name, no_answer_reason(answers[i].error()), "", "", "", ""});
+      continue;
+    }
+    each["items"] = parse(answers[i].value.view()).value("items", Json::array());
+    for (Json& item : each["items"]) {
+      const auto number = [&](const char* member) {
+        return get_or(item, member, std::uint64_t{0});
+      };
+      item["session"] = kv::session_text(SessionId(number("session")));
+      rows.push_back({name, get_or(item, "stage", std::string()), std::to_string(number("slot")),
+                      item["session"], std::to_string(number("sequence")),
+                      escape_message(get_or(item, "what", std::string()))});
+    }
+  }
+  print(options, {{"nodes", nodes}}, rows.size() == 1 ? "queue is empty" : format_table(rows));
+  return complete ? ExitCode::ok : ExitCode::other;
+}
+
+}  // namespace
+
+void add_cluster_commands(CommandLine& line) {
+  const auto arguments = std::make_shared<UpArguments>();
+  Command& starting = line.add(
+      "up", "Start the nodes of cluster.yaml, and wait until they are ready", up, arguments);
+  starting
+      .option("--nodes", arguments->nodes,
+              "If there is no cluster.yaml, write one with this number of nodes")
+      .between(1, 9);
+  starting
+      .option("--secure", arguments->is_secure,
+              "Encrypt and authenticate all connections, which users need")
+      .needs("--nodes");
+  starting.option("--wait", arguments->wait, "How long to wait");
+  starting.option(
+      "--new", arguments->is_new,
+      "No node of the cluster has ever run: needed once if they are on several machines");
+  starting.example("Create a cluster in this folder", "paxledger up --nodes 3 --secure");
+  starting.example("Start the nodes that do not run", "paxledger up");
+  starting.synonyms = {"start"};
+
+  Command& stopping = line.add("down", "Stop the nodes of cluster.yaml; the data stays", down);
+  stopping.example("Stop the cluster of this folder", "paxledger down");
+  stopping.synonyms = {"stop"};
+
+  const auto wait = std::make_shared<Duration>(std::chrono::seconds(60));
+  Command& restarting =
+      line.add("restart", "Restart the nodes one after another; the cluster serves meanwhile",
+               restart, wait);
+  restarting.flag("--rolling", "One after another, which is the default");
+  restarting.option("--wait", *wait, "How long to wait for each node");
+  restarting.example("Apply a change of cluster.yaml", "paxledger restart");
+
+  add_status_command(line);
+
+  const auto node = std::make_shared<std::optional<std::uint32_t>>();
+  Command& waiting = line.add("queue", "Show the requests that wait to be decided", queue, node);
+  waiting.option("--node", *node, "Only this node");
+  waiting.example("See what node 1 waits for", "paxledger queue --node 1");
+}
+
+}  // namespace paxledger::cli

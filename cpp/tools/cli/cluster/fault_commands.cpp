@@ -1,0 +1,320 @@
+// fault: stops nodes, disturbs links, and heals them.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <thread>
+
+#include "base/text.hpp"
+#include "base/try.hpp"
+#include "network/config/quantities.hpp"
+#include "tools/cli/cluster/status_command.hpp"
+#include "tools/cli/commands.hpp"
+#include "tools/local_cluster/start_plan.hpp"
+#include "tools/local_cluster/voters.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+using std::chrono::steady_clock;
+
+constexpr auto kPollInterval = std::chrono::milliseconds(50);
+
+// Finds a node by its id, or the present leader. Errors: configuration, no_quorum.
+Result<NodeId> find_node(const CommonOptions& options, const std::string& name) {
+  if (name != "leader") {
+    if (const auto id = config::parse_decimal<std::uint32_t>(name)) return NodeId(*id);
+    return Error{ErrorCode::configuration,
+                 fmt::format("invalid node '{}': expected an id or 'leader'", name)};
+  }
+  ASSIGN_OR_RETURN(connection, connect(options));
+  ASSIGN_OR_RETURN(leader, control::find_leader(*connection.client));
+  return connection.configuration->nodes[leader.endpoint].id;
+}
+
+// Calls a method of LocalCluster for a node: an id, or "leader".
+using NodeAction = Result<void> (control::LocalCluster::*)(NodeId);
+
+Result<ExitCode> fault_node(const CommonOptions& options, const std::string& name,
+                            NodeAction action) {
+  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  ASSIGN_OR_RETURN(node, find_node(options, name));
+  RETURN_IF_ERROR(((*cluster).*action)(node));
+  const auto state = control::to_string(cluster->process(node).state);
+  return print(options, {{"node", node.value()}, {"process", state}},
+               fmt::format("node {} is {}", node.value(), state));
+}
+
+struct LinkArguments {
+  std::string a;
+  std::string b;         // empty: every other node
+  bool one_way = false;  // only what a sends to b
+  Duration delay{0};
+  Duration jitter{0};
+  double probability = 0;
+};
+// Adds a fault to those that the link has.
+using LinkChange = std::function<void(control::LinkFaultSetting&)>;
+
+void cut_link(control::LinkFaultSetting& setting) {
+  setting.block = true;
+}
+
+Result<ExitCode> change_links(const CommonOptions& options, control::LocalCluster& cluster,
+                              std::vector<control::LinkFaultSetting> directions,
+                              const LinkChange& change) {
+  ASSIGN_OR_RETURN(connection, connect(options));
+  const auto nodes = node_status(connection);
+  if (std::ranges::all_of(nodes, &NodeReport::is_stopped)) {
+    return Error{ErrorCode::bad_request, "no node is running; start them with `paxledger up`"};
+  }
+  ASSIGN_OR_RETURN(record, cluster.faults());
+  Rows rows = {{"LINK", "FAULT"}};
+  for (control::LinkFaultSetting& direction : directions) {
+    for (const control::LinkFaultSetting& present : record.links) {
+      if (present.from == direction.from && present.to == direction.to) direction = present;
+    }
+    change(direction);
+    rows.push_back(
+        {fmt::format("{} → {}", direction.from.value(), direction.to.value()), direction.text()});
+  }
+  RETURN_IF_ERROR(cluster.inject(directions));
+  ASSIGN_OR_RETURN(now, cluster.faults());
+  return print(options, parse(control::to_json(now)), format_table(rows));
+}
+
+Result<ExitCode> fault_link(const CommonOptions& options, const LinkArguments& arguments,
+                            const LinkChange& change) {
+  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  ASSIGN_OR_RETURN(a, find_node(options, arguments.a));
+  std::vector<NodeId> others = cluster->configuration().node_ids();
+  std::erase(others, a);
+  if (others.empty()) return Error{ErrorCode::bad_request, "the cluster has no other node"};
+  if (!arguments.b.empty()) {
+    ASSIGN_OR_RETURN(b, find_node(options, arguments.b));
+    others = {b};
+  }
+  for (const NodeId node : {a, others.front()}) {
+    RETURN_IF_ERROR(control::check_node(cluster->configuration(), node));
+  }
+  std::vector<control::LinkFaultSetting> directions;
+  for (const NodeId other : others) {
+    directions.push_back({a, other});
+    if (!arguments.one_way) directions.push_back({other, a});
+  }
+  return change_links(options, *cluster, std::move(directions), change);
+}
+
+struct PartitionArguments {
+  usage::Words groups;
+  bool one_way = false;
+};
+using NodeGroups = std::vector<std::set<NodeId>>;
+
+// A single group gets all other nodes as a second one.
+Result<NodeGroups> find_groups(const CommonOptions& options,
+                               const config::Configuration& configuration,
+                               const usage::Words& lists) {
+  NodeGroups groups;
+  for (const std::string& names : lists) {
+    groups.emplace_back();
+    for (const std::string& name : usage::split(names, ',')) {
+      ASSIGN_OR_RETURN(node, find_node(options, std::string(trimmed(name))));
+      RETURN_IF_ERROR(control::check_node(configuration, node));
+      groups.back().insert(node);
+    }
+  }
+  if (groups.size() > 1) return groups;
+  groups.emplace_back();
+  for (const NodeId node : configuration.node_ids()) {
+    if (!groups.front().contains(node)) groups.back().insert(node);
+  }
+  return groups;
+}
+
+// Tells whether `a` is in an earlier group than `b`, and they share none.
+bool is_split_from(const NodeGroups& groups, NodeId a, NodeId b) {
+  bool has_seen_a = false;
+  bool is_split = false;
+  for (const std::set<NodeId>& group : groups) {
+    if (group.contains(a) && group.contains(b)) return false;
+    has_seen_a |= group.contains(a);
+    is_split |= has_seen_a && group.contains(b);
+  }
+  return is_split;
+}
+
+Result<ExitCode> fault_partition(const CommonOptions& options,
+                                 const PartitionArguments& arguments) {
+  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  ASSIGN_OR_RETURN(groups, find_groups(options, cluster->configuration(), arguments.groups));
+  const std::vector<NodeId> nodes = cluster->configuration().node_ids();
+  std::vector<control::LinkFaultSetting> directions;
+  for (const NodeId from : nodes) {
+    for (const NodeId to : nodes) {
+      if (is_split_from(groups, from, to) ||
+          (!arguments.one_way && is_split_from(groups, to, from)))
+        directions.push_back({from, to});
+    }
+  }
+  if (directions.empty()) {
+    return Error{ErrorCode::configuration,
+                 "no link is between these groups; put a space between two groups, as in 1,2 3"};
+  }
+  return change_links(options, *cluster, std::move(directions), cut_link);
+}
+
+Result<ExitCode> fault_heal(const CommonOptions& options, Duration wait) {
+  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  RETURN_IF_ERROR(cluster->heal(wait));
+  ASSIGN_OR_RETURN(connection, connect(options));
+  // LocalCluster waits only for nodes that `up` started.
+  const auto until = steady_clock::now() + wait;
+  std::vector<NodeReport> nodes = node_status(connection);
+  // A node that does not vote need not become ready.
+  const auto votes = [&](const NodeReport& node) {
+    const auto ready = std::ranges::find_if(nodes, &NodeReport::is_ready);
+    return ready == nodes.end() || ready->has_voter(node.node);
+  };
+  const auto is_settled = [&](const NodeReport& node) {
+    return node.is_ready() || node.is_stopped() || !votes(node);
+  };
+  while (!std::all_of(nodes.begin(), nodes.end(), is_settled)) {
+    if (steady_clock::now() >= until) {
+      return Error{ErrorCode::no_quorum,
+                   "healed, but not all nodes are ready; see `paxledger status`"};
+    }
+    std::this_thread::sleep_for(kPollInterval);
+    nodes = node_status(connection);
+  }
+  std::vector<NodeId> stopped;
+  for (const NodeReport& node : nodes) {
+    if (node.is_stopped()) stopped.push_back(NodeId(node.node));
+  }
+  if (!stopped.empty()) {
+    return Error{ErrorCode::io, fmt::format("{} stopped without `paxledger fault`; `paxledger up` "
+                                            "starts what is stopped",
+                                            control::names(stopped))};
+  }
+  return print(options, {{"healed", true}}, "healed; all nodes are ready");
+}
+
+Result<ExitCode> fault_list(const CommonOptions& options) {
+  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  ASSIGN_OR_RETURN(record, cluster->faults());
+  // A cleared link stays in the record until a paused node has been told.
+  std::erase_if(record.links,
+                [](const control::LinkFaultSetting& link) { return link.is_clear(); });
+  Json json = parse(control::to_json(record));
+  json["paused"] = Json::array();
+  Rows rows = {{"WHERE", "FAULT"}};
+  for (const auto& link : record.links) {
+    rows.push_back({fmt::format("link {} → {}", link.from.value(), link.to.value()), link.text()});
+  }
+  for (const NodeId node : record.killed) {
+    rows.push_back({fmt::format("node {}", node.value()), "killed"});
+  }
+  for (const auto& process : cluster->processes()) {
+    if (process.state != control::ProcessState::paused) continue;
+    json["paused"].push_back(process.node.value());
+    rows.push_back({fmt::format("node {}", process.node.value()), "paused"});
+  }
+  return print(options, json, rows.size() == 1 ? "no faults" : format_table(rows));
+}
+
+void add_node_faults(CommandLine& line) {
+  const auto node = std::make_shared<std::string>();
+  const auto add = [&](const char* path, const char* summary, NodeAction action) -> Command& {
+    Command& command = line.add(path, summary, [=](const CommonOptions& options) {
+      return fault_node(options, *node, action);
+    });
+    command.option("node", *node, "Its id, or `leader`").required();
+    return command;
+  };
+  using control::LocalCluster;
+  add("fault kill", "Kill a node, as `kill -9` does", &LocalCluster::kill)
+      .example("Force an election", "paxledger fault kill leader");
+  add("fault restart", "Start a node, after stopping it if it runs", &LocalCluster::restart)
+      .example("Restart node 3", "paxledger fault restart 3");
+  add("fault pause", "Pause a node: it keeps its connections, but does not answer",
+      &LocalCluster::pause)
+      .example("Freeze node 3", "paxledger fault pause 3");
+  add("fault resume", "Resume a paused node", &LocalCluster::resume)
+      .example("Let node 3 continue", "paxledger fault resume 3");
+}
+
+void add_link_faults(CommandLine& line) {
+  using Setting = control::LinkFaultSetting;
+  const auto link = std::make_shared<LinkArguments>();
+  const auto add = [&](const char* path, const char* summary,
+                       const LinkChange& change) -> Command& {
+    Command& command = line.add(path, summary, [=](const CommonOptions& options) {
+      return fault_link(options, *link, change);
+    });
+    command.option("a", link->a, "A node: its id, or `leader`").required();
+    command.option("b", link->b, "Another node").required();
+    command.option("--one-way", link->one_way, "Only messages from a to b");
+    return command;
+  };
+  add("fault cut", "Cut the link between two nodes", cut_link)
+      .example("Let node 2 hear nothing from node 1", "paxledger fault cut 1 2 --one-way");
+  Command& isolate =
+      line.add("fault isolate", "Cut the links from a node to all others",
+               [=](const CommonOptions& options) { return fault_link(options, *link, cut_link); });
+  isolate.option("node", link->a, "Its id, or `leader`").required();
+  isolate.example("Cut node 3 off", "paxledger fault isolate 3");
+
+  Command& delay =
+      add("fault delay", "Delay the messages between two nodes", [=](Setting& setting) {
+        setting.delay_ms = 1000 * seconds_of(link->delay);
+        setting.jitter_ms = 1000 * seconds_of(link->jitter);
+      });
+  delay.option("time", link->delay, "The delay, such as 50ms").with_unit().required();
+  delay.option("--jitter", link->jitter, "Additional random delay, up to this").with_unit();
+  delay.example("Imitate a distant machine", "paxledger fault delay 1 3 50ms --jitter 10ms");
+
+  const auto add_random = [&](const char* path, const char* summary, double Setting::*member) {
+    Command& command =
+        add(path, summary, [=](Setting& setting) { setting.*member = link->probability; });
+    command.option("probability", link->probability, "The share of the messages")
+        .between(0, 1)
+        .required();
+    command.example("Affect one message in ten", fmt::format("paxledger {} 1 3 0.1", path));
+  };
+  add_random("fault drop", "Lose messages at random", &Setting::drop);
+  add_random("fault duplicate", "Deliver messages twice at random", &Setting::duplicate);
+  add_random("fault reorder", "Reorder messages at random", &Setting::reorder);
+  const auto clear = [](Setting& setting) { setting = {setting.from, setting.to}; };
+  add("fault reconnect", "Clear the faults of a link", clear)
+      .example("Repair one link", "paxledger fault reconnect 1 3");
+}
+
+}  // namespace
+
+void add_fault_commands(CommandLine& line) {
+  line.program.command("fault", "Stop nodes, disturb links, and heal them");
+  add_node_faults(line);
+
+  const auto split = std::make_shared<PartitionArguments>();
+  Command& partition =
+      line.add("fault partition", "Cut all links between groups of nodes", fault_partition, split);
+  partition.option("groups", split->groups, "Each has ids or `leader`, with commas between them")
+      .required();
+  partition.option("--one-way", split->one_way, "Only messages from earlier groups to later ones");
+  partition.notes =
+      "A single group is cut off from all other nodes. Otherwise a node in no group keeps its "
+      "links, and one in several groups reaches each.";
+  partition.example("Separate node 1 from nodes 2 and 3", "paxledger fault partition 1 2,3");
+  add_link_faults(line);
+
+  line.add("fault list", "Show all faults", fault_list)
+      .example("See what is broken", "paxledger fault list");
+  const auto wait = std::make_shared<Duration>(std::chrono::seconds(60));
+  Command& heal = line.add("fault heal", "Clear all faults and wait until all nodes are ready",
+                           fault_heal, wait);
+  heal.option("--wait", *wait, "How long to wait");
+  heal.example("End an experiment", "paxledger fault heal");
+}
+
+}  // namespace paxledger::cli

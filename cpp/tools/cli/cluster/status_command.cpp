@@ -1,0 +1,232 @@
+#include "tools/cli/cluster/status_command.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <iostream>
+
+#include "tools/cli/cluster/front_access.hpp"
+#include "tools/cli/terminal.hpp"
+#include "tools/local_cluster/health.hpp"
+#include "tools/local_cluster/start_plan.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+// Returns the nodes that answer this command, but that `node` does not hear.
+std::vector<std::uint32_t> unheard_by(const NodeReport& node,
+                                      const std::vector<NodeReport>& nodes) {
+  std::vector<std::uint32_t> unheard;
+  for (const client::PeerView& peer : node.peers) {
+    const bool answers = std::ranges::any_of(
+        nodes, [&](const NodeReport& each) { return each.is_reachable && each.node == peer.node; });
+    if (answers && !peer.is_heard()) unheard.push_back(peer.node);
+  }
+  return unheard;
+}
+
+const char* unlisted_text(const control::Health::UnlistedVoter& voter) {
+  return voter.heard ? "not asked; another node hears it" : "not asked; down or cut off";
+}
+
+std::string or_unknown(const std::string& text) {
+  return text.empty() ? "?" : text;
+}
+
+std::string state_text(const NodeReport& node, const std::vector<NodeReport>& nodes) {
+  if (!node.is_reachable) {
+    return node.process.empty() || node.process == "running" ? node.error : node.process;
+  }
+  std::string text = node.is_ready() ? "ready" : or_unknown(node.not_ready_reason);
+  if (node.non_voting) text += ", non-voting";
+  if (node.directory_deleted) {
+    text += ", directory deleted";
+  } else if (node.has_full_disk()) {
+    text += ", disk full";
+  }
+  if (!node.holes.empty()) text += ", history incomplete";
+  if (node.disk_stalled) {
+    text += fmt::format(", disk stalled for {} s", node.disk_wait_ms / 1000);
+  }
+  for (const auto& thread : node.stalled_threads) {
+    if (thread.stalls_disk()) continue;
+    text += fmt::format(", thread `{}` stalled for {} s", thread.name, thread.wait_ms / 1000);
+  }
+  if (node.lost_writes) {
+    text += fmt::format(", keeps blocks up to height {} that the majority lacks",
+                        node.lost_writes->height);
+  }
+  if (!node.damage.empty() && node.is_ready()) text += ", damage: " + node.damage;
+  for (const std::uint32_t peer : unheard_by(node, nodes)) {
+    text += fmt::format(", does not hear node {}", peer);
+  }
+  return escape_message(text);
+}
+
+std::string status_table(const Connection& connection, const std::vector<NodeReport>& nodes,
+                         const control::Health& health) {
+  std::uint64_t top = 0;
+  for (const NodeReport& node : nodes) top = std::max(top, node.height);
+  for (const auto& voter : health.unlisted) top = std::max(top, voter.height);
+  Rows rows = {
+      {"NODE", "ROLE", "BALLOT", "HEIGHT", "HEAD", "LAG", "KEYS", "UPTIME", "PROGRAM", "STATE"}};
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    const NodeReport& node = nodes[i];
+    if (!node.is_reachable) {
+      rows.push_back(
+          {connection.name(i), "-", "-", "-", "-", "-", "-", "-", "-", state_text(node, nodes)});
+      continue;
+    }
+    const auto height = node.height;
+    const auto uptime = static_cast<std::int64_t>(node.uptime_s);
+    rows.push_back({fmt::format("node {}", node.node), or_unknown(node.role),
+                    or_unknown(node.ballot), std::to_string(height),
+                    node.head.substr(0, kHashDigits), std::to_string(top - height),
+                    std::to_string(node.keys),
+                    fmt::format("{}d {:02}:{:02}:{:02}", uptime / 86400, uptime / 3600 % 24,
+                                uptime / 60 % 60, uptime % 60),
+                    escape(node.version.value_or("?")), state_text(node, nodes)});
+  }
+  for (const auto& voter : health.unlisted) {
+    Rows::value_type& row = rows.emplace_back(rows.front().size(), "-");
+    row.front() = fmt::format("node {}", voter.node);
+    row.back() = unlisted_text(voter);
+    if (!voter.heard) continue;
+    row[1] = voter.leads ? "leader" : "follower";
+    row[3] = std::to_string(voter.height);
+    row[4] = escape(voter.head.substr(0, kHashDigits));
+    row[5] = std::to_string(top - voter.height);
+  }
+  return format_table(rows);
+}
+
+// Returns a line on the node whose disk will be full first.
+std::string disk_text(std::vector<NodeReport> nodes) {
+  std::erase_if(nodes, [](const NodeReport& node) {
+    return node.directory_deleted || !node.disk_free_bytes;
+  });
+  const auto first = std::ranges::min_element(nodes, {}, [](const NodeReport& node) {
+    return *node.disk_free_bytes / std::max<std::uint64_t>(node.growth_bytes_per_day, 1);
+  });
+  if (first == nodes.end()) return {};
+  return fmt::format("Node {} has {} of blocks, grows by {} a day, and has {} free.\n", first->node,
+                     format_size(first->history_bytes), format_size(first->growth_bytes_per_day),
+                     format_size(*first->disk_free_bytes));
+}
+
+std::string upkeep_text(const control::Health::Upkeep& upkeep) {
+  std::string lines;
+  for (const auto& [topic, text] : upkeep.lines) lines += fmt::format("{:<10}{}\n", topic, text);
+  return lines.empty() ? "" : escape_message(lines) + "\n";
+}
+
+// Passes each answer on whole, because a node of another release may have other fields.
+Json nodes_json(const Connection& connection, const std::vector<NodeReport>& nodes) {
+  Json list = Json::array();
+  for (std::size_t endpoint = 0; endpoint < nodes.size(); ++endpoint) {
+    const NodeReport& node = nodes[endpoint];
+    Json& json = list.emplace_back(connection.identity(endpoint));
+    if (!node.process.empty()) json["process"] = node.process;
+    if (!node.etcd_front.empty()) json["etcd_front"] = node.etcd_front;
+    json["reachable"] = node.is_reachable;
+    if (node.is_parsed) json.update(parse(node.answer));
+    if (!node.is_reachable) json["error"] = node.error;
+    json["unheard"] = unheard_by(node, nodes);
+  }
+  return list;
+}
+
+// A front that runs may still refuse every client. Only a majority can tell that.
+void mark_locked_fronts(const Connection& connection, std::vector<NodeReport>& nodes) {
+  const auto has_front = [](const NodeReport& node) { return node.etcd_front == "running"; };
+  if (std::ranges::none_of(nodes, has_front)) return;
+  if (!control::assess(nodes).takes_writes.value_or(false)) return;
+  const auto access = read_front_access(connection);
+  if (!access || !access->serves_nobody) return;
+  say(access->text);
+  for (NodeReport& node : nodes) node.is_front_locked = has_front(node);
+}
+
+// A node that runs as a service has no pid file, so it counts as stopped even while it answers.
+void hint_at_halted_nodes(const std::vector<NodeReport>& nodes) {
+  const auto any_is = [&nodes](std::string_view state) {
+    return std::ranges::any_of(nodes, [state](const NodeReport& node) {
+      return !node.is_reachable && node.process == state;
+    });
+  };
+  if (any_is("stopped"))
+    say("To start stopped nodes, run `paxledger up`, or start their service if they have one.");
+  if (any_is("paused")) say("To resume paused nodes, run `paxledger fault heal`.");
+}
+
+Result<ExitCode> show_status(const CommonOptions& options, Connection& connection) {
+  auto nodes = node_status(connection);
+  mark_locked_fronts(connection, nodes);
+  for (const NodeReport& node : nodes) {
+    if (!node.is_reachable) continue;
+    const auto fits = control::check_peer_protocol(NodeId(node.node), node);
+    if (!fits) std::cerr << "warning: " << escape_message(fits.error().message) << "\n";
+  }
+  Json json{{"nodes", nodes_json(connection, nodes)}};
+  const control::Health health = control::assess(nodes);
+  for (const auto& voter : health.unlisted) {
+    json["nodes"].push_back({{"endpoint", ""},
+                             {"node", voter.node},
+                             {"reachable", false},
+                             {"error", unlisted_text(voter)},
+                             {"unheard", Json::array()},
+                             {"heard", voter.heard}});
+  }
+  json.update(parse(control::to_json(health)));
+  const std::string version = health.version_text.empty() ? "" : health.version_text + "\n";
+  print(options, json,
+        status_table(connection, nodes, health) + "\n" + upkeep_text(health.upkeep) +
+            disk_text(nodes) + version + escape_message(health.summary()));
+  if (!options.json()) {
+    std::cout.flush();
+    hint_at_halted_nodes(nodes);
+  }
+  return std::ranges::any_of(nodes, &NodeReport::is_ready) ? ExitCode::ok : ExitCode::no_quorum;
+}
+
+}  // namespace
+
+std::vector<NodeReport> node_status(Connection& connection) {
+  const auto endpoints = *connection.select(std::nullopt);
+  const auto answers = connection.ask("status", endpoints);
+  std::optional<control::LocalCluster> local;
+  if (connection.configuration) {
+    local.emplace(*connection.configuration, std::filesystem::path());
+  }
+  const auto is_here = [&](NodeId id) {
+    const auto here = connection.configuration->nodes_here();
+    return std::find(here.begin(), here.end(), id) != here.end();
+  };
+  std::map<NodeId, control::ProcessState> fronts;
+  if (local) fronts = control::front_states(*connection.configuration);
+  std::vector<NodeReport> nodes;
+  for (const std::size_t endpoint : endpoints) {
+    const client::Outcome& answer = answers[endpoint];
+    NodeReport& node = nodes.emplace_back();
+    if (answer.ok()) {
+      node = {status_in(answer), /*is_reachable=*/true, std::string(answer.value.view())};
+    } else {
+      node.error = no_answer_reason(answer.error());
+    }
+    if (!local) continue;
+    const NodeId id = connection.configuration->nodes[endpoint].id;
+    if (node.node == 0) node.node = id.value();
+    if (is_here(id)) node.process = control::to_string(local->process(id).state);
+    if (fronts.contains(id)) node.etcd_front = control::to_string(fronts.at(id));
+  }
+  return nodes;
+}
+
+void add_status_command(CommandLine& line) {
+  line.add("status", "Show every node, and whether the cluster takes writes", show_status)
+      .example("Check the cluster", "paxledger status")
+      .example("Check it in a script", "paxledger status -o json");
+}
+
+}  // namespace paxledger::cli

@@ -1,0 +1,195 @@
+#include "tools/cli/connection.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <cstdlib>
+#include <filesystem>
+#include <future>
+#include <iostream>
+#include <numeric>
+#include <set>
+#include <utility>
+
+#include "base/text.hpp"
+#include "base/try.hpp"
+#include "cmdline/terminal/cluster_options.hpp"
+#include "core/ledger/sha256.hpp"
+#include "tools/cli/terminal.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+// A client's trusted keys do not follow new voters. More signatures than keys reveal that.
+void warn_of_more_signers(std::string_view note, const ledger::ClusterKeys& keys) {
+  const std::size_t signers = ledger::count_node_signatures(note);
+  if (signers <= keys.keys.size()) return;
+  std::cerr << fmt::format(
+      "warning: the remembered checkpoint names {} signers, but you trust only {}. If you added "
+      "voters, run `paxledger member keys > new.pub` on a machine of the cluster, and `paxledger "
+      "member trust new.pub` here. If not, a node lies\n",
+      signers, keys.keys.size());
+}
+
+// A read must work on a full or read-only disk.
+std::shared_ptr<client::Verifier> make_verifier(client::Client& client,
+                                                std::optional<ledger::ClusterKeys> keys,
+                                                const std::filesystem::path& file) {
+  auto verifier = std::make_shared<client::Verifier>(client, std::move(keys), file);
+  verifier->tolerate_unwritable_file([](const Error& error) {
+    say("warning: this checkpoint is not remembered: " + error.message);
+  });
+  return verifier;
+}
+
+}  // namespace
+
+// The name does not depend on what a node says, or a node could make the client forget.
+Result<std::filesystem::path> Connection::trust_file() const {
+  if (::access(data_dir.c_str(), W_OK) == 0) return data_dir / "client.trust";
+  // A disk that has become read-only must not make the client forget either.
+  if (errno == EROFS && std::filesystem::exists(data_dir / "client.trust")) {
+    return data_dir / "client.trust";
+  }
+  const client::Options& options = client->options();
+  std::string name = options.cluster_name;
+  if (name.empty()) {
+    const std::set sorted(options.endpoints.begin(), options.endpoints.end());
+    name = ledger::sha256({fmt::format("{}", fmt::join(sorted, ","))}).hex().substr(0, 16);
+  }
+  for (const auto& [variable, folder] :
+       {std::pair("XDG_STATE_HOME", "paxledger"), std::pair("HOME", ".local/state/paxledger")}) {
+    const char* const root = std::getenv(variable);
+    if (root != nullptr && *root != 0)
+      return std::filesystem::path(root) / folder / (name + ".trust");
+  }
+  return Error{ErrorCode::configuration,
+               "no folder to remember checkpoints in; set XDG_STATE_HOME"};
+}
+
+Result<std::shared_ptr<client::Verifier>> Connection::verifier(const std::string& keys_file) const {
+  ASSIGN_OR_RETURN(file, trust_file());
+  const auto stored = client::read_trust(file);  // the verifier reports an unreadable file
+  if (stored && !stored->keys && client->options().cluster_name.empty()) {
+    std::cerr << "warning: no checkpoint is remembered for this set of endpoints, so this read "
+                 "cannot find a rewritten history. Use the same endpoints each time, and --node "
+                 "to ask one node\n";
+  }
+  if (keys_file.empty()) {
+    if (stored && stored->keys) warn_of_more_signers(stored->note, *stored->keys);
+    return make_verifier(*client, std::nullopt, file);
+  }
+  ASSIGN_OR_RETURN(keys, client::read_keys(keys_file));
+  if (stored) warn_of_more_signers(stored->note, keys);
+  if (stored && stored->keys.value_or(keys) != keys) {
+    std::cerr << fmt::format(
+        "warning: commands without --keys use other keys, from {0}. If {1} is newer, run "
+        "`paxledger member trust {2}`\n",
+        file.string(), keys_file, shell_word(keys_file));
+  }
+  return make_verifier(*client, std::move(keys), file);
+}
+
+std::string Connection::name(std::size_t endpoint) const {
+  return configuration ? fmt::format("node {}", configuration->nodes[endpoint].id.value())
+                       : client->options().endpoints[endpoint];
+}
+
+Json Connection::identity(std::size_t endpoint) const {
+  Json json{{"endpoint", client->options().endpoints[endpoint]}};
+  if (configuration) json["node"] = configuration->nodes[endpoint].id.value();
+  return json;
+}
+
+Result<std::vector<std::size_t>> Connection::select(const std::optional<std::uint32_t>& node) {
+  std::vector<std::size_t> all(client->options().endpoints.size());
+  std::iota(all.begin(), all.end(), std::size_t{0});
+  if (!node) return all;
+  if (configuration) {
+    // A node of another machine can be asked too, so only an unknown one is refused.
+    if (configuration->find(NodeId(*node)) == nullptr) {
+      return control::check_node(*configuration, NodeId(*node)).error();
+    }
+    return std::vector{*std::find_if(all.begin(), all.end(), [&](std::size_t endpoint) {
+      return configuration->nodes[endpoint].id == NodeId(*node);
+    })};
+  }
+  const auto answers = ask("status", all);
+  std::string reasons;
+  for (const std::size_t endpoint : all) {
+    const client::Outcome& answer = answers[endpoint];
+    if (status_in(answer).node == *node) {
+      return std::vector{endpoint};
+    }
+    if (!answer.ok()) {
+      reasons += fmt::format("; {}: {}", name(endpoint), no_answer_reason(answer.error()));
+    }
+  }
+  return Error{ErrorCode::io, fmt::format("no endpoint answers as node {}{}", *node, reasons)};
+}
+
+Result<client::CallOptions> Connection::call_to(const std::optional<std::uint32_t>& node) {
+  client::CallOptions call;
+  if (!node) return call;
+  ASSIGN_OR_RETURN(selected, select(node));
+  call.endpoint = selected.front();
+  return call;
+}
+
+std::vector<client::Outcome> Connection::ask(std::string_view action,
+                                             const std::vector<std::size_t>& endpoints,
+                                             std::optional<Duration> timeout) {
+  std::vector<std::future<client::Outcome>> answers;
+  answers.reserve(endpoints.size());
+  for (const std::size_t endpoint : endpoints) {
+    answers.push_back(client->admin(
+        action, {}, {.deadline = timeout.value_or(status_timeout), .endpoint = endpoint}));
+  }
+  std::vector<client::Outcome> outcomes;
+  outcomes.reserve(answers.size());
+  for (auto& answer : answers) outcomes.push_back(answer.get());
+  return outcomes;
+}
+
+Result<Connection> connect(const CommonOptions& options) {
+  ASSIGN_OR_RETURN(cluster, find_cluster(options));
+  auto client = client::Client::connect(std::move(cluster.options));
+  if (!client && client.error().code == ErrorCode::bad_request) {
+    return Error{ErrorCode::configuration, client.error().message};
+  }
+  if (!client) return client.error();
+  const Duration status_timeout =
+      options.timeout > Duration::zero() ? options.timeout : std::chrono::seconds(1);
+  return Connection{std::move(cluster.configuration), std::move(*client), status_timeout,
+                    cluster.data_dir};
+}
+
+std::string no_answer_reason(const Error& error) {
+  if (error.reason == Reason::cannot_connect) return "cannot connect";
+  const bool silent = error.code == ErrorCode::timeout || error.code == ErrorCode::io;
+  return silent ? "does not answer" : error.message;
+}
+
+Result<void> check_is_file(const CommonOptions& options) {
+  if (!is_piped(options)) return {};
+  return Error{ErrorCode::configuration,
+               "-f: this command manages nodes, which read the configuration themselves; name a "
+               "file, not a pipe"};
+}
+
+Result<std::unique_ptr<control::LocalCluster>> local_cluster(const CommonOptions& options) {
+  RETURN_IF_ERROR(check_is_file(options));
+  if (!options.endpoints.empty()) {
+    return Error{ErrorCode::configuration,
+                 "--endpoint: this command manages processes of this machine; use -f FILE"};
+  }
+  ASSIGN_OR_RETURN(configuration, read_configuration(options));
+  return std::make_unique<control::LocalCluster>(std::move(configuration), std::filesystem::path(),
+                                                 [](const std::string& line) { say(line); });
+}
+
+}  // namespace paxledger::cli

@@ -1,0 +1,140 @@
+#include "tools/cli/coordination/job.hpp"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <poll.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <array>
+#include <csignal>
+#include <filesystem>
+#include <sstream>
+
+#include "base/text.hpp"
+#include "network/net/input_file.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+constexpr int kExtendDescriptor = 3;
+
+struct JobPipe {
+  JobPipe() {
+    if (::pipe2(ends.data(), O_CLOEXEC) == 0) ::fcntl(ends[0], F_SETFL, O_NONBLOCK);
+  }
+  JobPipe(const JobPipe&) = delete;
+  JobPipe& operator=(const JobPipe&) = delete;
+  ~JobPipe() {
+    close(0);
+    close(1);
+  }
+
+  void close(std::size_t end) {
+    if (ends[end] >= 0) ::close(std::exchange(ends[end], -1));
+  }
+  // Returns what has arrived, without waiting.
+  std::string read() {
+    std::string bytes(std::size_t{64} << 10, '\0');
+    const ssize_t size = ::read(ends[0], bytes.data(), bytes.size());
+    if (size == 0) close(0);
+    bytes.resize(static_cast<std::size_t>(std::max<ssize_t>(size, 0)));
+    return bytes;
+  }
+
+  std::array<int, 2> ends{-1, -1};
+};
+
+std::vector<char*> job_pointers(std::vector<std::string>& texts) {
+  std::vector<char*> pointers(texts.size() + 1);
+  std::ranges::transform(texts, pointers.begin(), [](std::string& text) { return text.data(); });
+  return pointers;
+}
+
+// Starts the command, and returns its process id. After a failure it returns -1 and sets errno.
+pid_t start_job(std::vector<std::string>& command, const recipes::Claim& claim, int errors,
+                int extensions) {
+  std::vector<std::string> settings{fmt::format("PAXLEDGER_MESSAGE={}", claim.message.value()),
+                                    fmt::format("PAXLEDGER_ATTEMPT={}", claim.attempt)};
+  for (char** each = environ; *each != nullptr; ++each) {
+    const std::string_view setting(*each);
+    if (!setting.starts_with("PAXLEDGER_MESSAGE=") && !setting.starts_with("PAXLEDGER_ATTEMPT="))
+      settings.emplace_back(setting);
+  }
+  const std::vector<char*> arguments = job_pointers(command);
+  const std::vector<char*> environment = job_pointers(settings);
+  // The message is a file and not a pipe, so nothing blocks if the command does not read it.
+  const int input = errors < 0 || extensions < 0 ? -1 : ::memfd_create("message", MFD_CLOEXEC);
+  if (input < 0) return -1;
+  const pid_t parent = ::getpid();
+  const pid_t pid =
+      net::write_fully(input, claim.value) && ::lseek(input, 0, SEEK_SET) == 0 ? ::fork() : -1;
+  if (pid != 0) {
+    ::close(input);
+    return pid;
+  }
+
+  sigset_t none;
+  sigemptyset(&none);
+  ::setsid();
+  ::sigprocmask(SIG_SETMASK, &none, nullptr);
+  std::ignore = std::signal(SIGPIPE, SIG_DFL);
+  ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+  ::dup2(input, STDIN_FILENO);
+  ::dup2(errors, STDERR_FILENO);
+  ::dup2(extensions, kExtendDescriptor);
+  if (::getppid() == parent) ::execvpe(arguments[0], arguments.data(), environment.data());
+  std::ignore = net::write_fully(STDERR_FILENO, "cannot run the command\n");
+  ::_exit(127);
+}
+
+}  // namespace
+
+Result<std::string> find_command(const std::string& name) {
+  const char* path = std::getenv("PATH");
+  if (path == nullptr) path = "/usr/bin:/bin";
+  std::istringstream folders(name.find('/') != std::string::npos ? "." : path);
+  for (std::string folder; std::getline(folders, folder, ':');) {
+    const std::filesystem::path file = std::filesystem::path(folder) / name;
+    std::error_code ignored;
+    if (::access(file.c_str(), X_OK) == 0 && !std::filesystem::is_directory(file, ignored))
+      return file.string();
+  }
+  return Error{ErrorCode::configuration, "cannot run " + printable(name, 200) +
+                                             ": there is no such program, or it is not executable"};
+}
+
+std::optional<std::string> run_job(std::vector<std::string> command, client::Message& message) {
+  constexpr std::size_t kTailBytes = 250;
+  JobPipe errors;
+  JobPipe extensions;
+  const pid_t pid = start_job(command, message.claim(), errors.ends[1], extensions.ends[1]);
+  if (pid < 0) return "cannot start the command: " + std::generic_category().message(errno);
+  errors.close(1);
+  extensions.close(1);
+  std::string tail;
+  std::optional<std::string> lost;
+  int status = 0;
+  for (bool runs = true; runs;) {
+    std::array<pollfd, 2> pipes{{{errors.ends[0], POLLIN, 0}, {extensions.ends[0], POLLIN, 0}}};
+    ::poll(pipes.data(), pipes.size(), errors.ends[0] < 0 && extensions.ends[0] < 0 ? 1 : 50);
+    lost = message.ending();
+    if (lost) ::kill(-pid, SIGKILL);
+    runs = ::waitpid(pid, &status, WNOHANG) == 0;
+    if (!extensions.read().empty()) std::ignore = message.extend(0);
+    const std::string said = errors.read();
+    std::ignore = net::write_fully(STDERR_FILENO, said);
+    tail += said;
+    tail.erase(0, tail.size() - std::min(tail.size(), kTailBytes));
+  }
+  if (lost) return "the command was stopped: " + *lost;
+  if (status == 0) return std::nullopt;
+  const std::string_view said = trimmed(tail);
+  return fmt::format("{} {}{}{}", WIFSIGNALED(status) ? "signal" : "exit code",
+                     WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status),
+                     said.empty() ? "" : ": ", said.substr(said.rfind('\n') + 1));
+}
+
+}  // namespace paxledger::cli

@@ -1,0 +1,332 @@
+// topic: shows topics and their groups, and changes them.
+#include <fmt/format.h>
+
+#include <iostream>
+
+#include "base/try.hpp"
+#include "network/config/quantities.hpp"
+#include "tools/cli/coordination/topic_arguments.hpp"
+#include "tools/cli/history/past_options.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+struct TopicEdits : TopicArguments {
+  std::string prefix;
+  kv::Retention retention;
+  bool keeps_all = false;
+  std::optional<client::Topic::Action> action;
+  std::optional<std::uint64_t> message;
+  std::optional<std::size_t> limit;
+  bool lists_dead = false;
+  bool lists_delayed = false;
+  bool purges = false;
+  bool yes = false;
+  bool dry_run = false;
+  std::optional<std::uint64_t> cancelled;
+};
+
+void note_on_topic(const CommonOptions& options, const std::string& text) {
+  if (!options.json()) std::cerr << "paxledger: " << text << '\n';
+}
+
+std::string topic_count_text(std::uint64_t count, std::string_view noun) {
+  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+}
+
+Json topic_json(const kv::TopicStatus& topic) {
+  Json json;
+  set_bytes(json, "name", topic.name);
+  json.update({{"messages", topic.messages},
+               {"delayed", topic.delayed},
+               {"keep", topic.retention.keep},
+               {"keep_for_ms", topic.retention.keep_for_ms},
+               {"until_acked", topic.retention.until_acked},
+               {"groups", Json::array()}});
+  for (const kv::GroupStatus& each : topic.groups) {
+    const auto age = client::oldest_age_of(each);
+    Json& group = json["groups"].emplace_back();
+    set_bytes(group, "name", each.name);
+    group.update({{"backlog", each.backlog},
+                  {"open", each.open()},
+                  {"waiting", each.waiting()},
+                  {"held", each.held},
+                  {"delayed", each.delayed},
+                  {"dead", each.dead},
+                  {"oldest_age_s", age ? Json(*age) : Json()}});
+  }
+  return json;
+}
+
+std::string seconds_cell(std::uint64_t seconds) {
+  if (seconds < 120) return fmt::format("{}s", seconds);
+  return seconds < 7200 ? fmt::format("{}m", seconds / 60) : fmt::format("{}h", seconds / 3600);
+}
+
+std::string age_cell(const kv::GroupStatus& group) {
+  const auto age = client::oldest_age_of(group);
+  return age ? seconds_cell(static_cast<std::uint64_t>(*age)) : "-";
+}
+
+// Adds the columns that both tables end with.
+std::vector<std::string> with_counts(std::vector<std::string> row, const kv::GroupStatus& group) {
+  for (const std::uint64_t count : {group.waiting(), group.held, group.delayed, group.dead})
+    row.push_back(std::to_string(count));
+  row.push_back(age_cell(group));
+  return row;
+}
+
+ExitCode print_topic(const CommonOptions& options, const kv::TopicStatus& topic) {
+  const auto [keep, keep_for_ms, until_acked] = topic.retention;
+  std::string text =
+      fmt::format("{} message{}{}; keeps {}", topic.messages, topic.messages == 1 ? "" : "s",
+                  topic.delayed == 0 ? "" : fmt::format(" and {} delayed", topic.delayed),
+                  keep == 0 ? "all" : fmt::format("the newest {}", keep));
+  if (keep_for_ms != 0)
+    text += " for " + config::format_duration(std::chrono::milliseconds(keep_for_ms));
+  if (until_acked) text += " until they are acknowledged";
+  Rows rows{{"GROUP", "BACKLOG", "OPEN", "WAITING", "HELD", "DELAYED", "DEAD", "OLDEST"}};
+  for (const kv::GroupStatus& group : topic.groups)
+    rows.push_back(with_counts(
+        {shorten(group.name), std::to_string(group.backlog), std::to_string(group.open())}, group));
+  return print(options, topic_json(topic),
+               rows.size() == 1 ? text : text + "\n" + format_table(rows));
+}
+
+ExitCode print_topics(const CommonOptions& options, const std::vector<kv::TopicStatus>& topics) {
+  Json json{{"topics", Json::array()}};
+  Rows rows{{"TOPIC", "MESSAGES", "GROUP", "WAITING", "HELD", "DELAYED", "DEAD", "OLDEST"}};
+  for (const kv::TopicStatus& topic : topics) {
+    json["topics"].push_back(topic_json(topic));
+    const std::string count =
+        std::to_string(topic.messages) +
+        (topic.delayed == 0 ? "" : fmt::format(" + {} delayed", topic.delayed));
+    if (topic.groups.empty())
+      rows.push_back({shorten(topic.name), count, "-", "-", "-", "-", "-", "-"});
+    for (const kv::GroupStatus& group : topic.groups)
+      rows.push_back(with_counts({shorten(topic.name), count, shorten(group.name)}, group));
+  }
+  return print(options, json, topics.empty() ? "no topics" : format_table(rows));
+}
+
+Result<ExitCode> print_dead(const CommonOptions& options, client::Client& client,
+                            const TopicEdits& arguments) {
+  Rows rows{{"MESSAGE", "ATTEMPTS", "VALUE", "ERROR"}};
+  std::vector<std::size_t> widths;
+  std::size_t left = arguments.limit.value_or(SIZE_MAX);
+  for (Revision from(1); from != Revision(0) && left > 0;) {
+    ASSIGN_OR_RETURN(page, client::await<Result<client::DeadPage>>([&](const auto& done) {
+                       client::Topic(arguments.name).dead(client, *arguments.group, from, done);
+                     }));
+    for (const auto& [number, value, attempt, error] : page.messages) {
+      if (left == 0) break;
+      --left;
+      Json json{{"revision", number.value()}, {"attempt", attempt}, {"error", error}};
+      set_bytes(json, "value", value.view());
+      if (options.json()) std::cout << dump(json) << '\n';
+      rows.push_back({std::to_string(number.value()), std::to_string(attempt),
+                      shorten(value.view()), escape(error)});
+    }
+    if (!options.json() && !rows.empty()) std::cout << trimmed(format_table(rows, widths)) << '\n';
+    rows.clear();
+    from = page.next;
+  }
+  return ExitCode::ok;
+}
+
+Result<ExitCode> print_delayed(const CommonOptions& options, client::Client& client,
+                               const TopicEdits& arguments) {
+  RETURN_IF_ERROR(find_topic(client, arguments.name));
+  Rows rows{{"MESSAGE", "DUE IN", "VALUE"}};
+  std::vector<std::size_t> widths;
+  std::size_t left = arguments.limit.value_or(SIZE_MAX);
+  std::string from;
+  const auto read = [&](const auto& done) {
+    client::Topic(arguments.name).delayed(client, from, done);
+  };
+  do {
+    ASSIGN_OR_RETURN(page, client::await<Result<client::DelayedPage>>(read));
+    for (const auto& [number, due, left_ms, value] : page.messages) {
+      if (left == 0) break;
+      --left;
+      Json json{{"revision", number.value()}, {"due_in_ms", left_ms}};
+      set_bytes(json, "value", value.view());
+      if (options.json()) std::cout << dump(json) << '\n';
+      rows.push_back(
+          {std::to_string(number.value()), seconds_cell(left_ms / 1000), shorten(value.view())});
+    }
+    if (!options.json() && !rows.empty()) std::cout << trimmed(format_table(rows, widths)) << '\n';
+    rows.clear();
+    from = page.next;
+  } while (!from.empty() && left > 0);
+  return ExitCode::ok;
+}
+
+Result<ExitCode> cancel_message(const CommonOptions& options, client::Client& client,
+                                const TopicEdits& arguments) {
+  const std::uint64_t number = *arguments.cancelled;
+  const client::Outcome outcome = client::await([&](const auto& done) {
+    client::Topic(arguments.name).cancel(client, Revision(number), 0, done);
+  });
+  if (!outcome.ok()) return report(options, outcome.error(), outcome.outcome_unknown);
+  if (outcome.count == 0) {
+    return Error{ErrorCode::not_found,
+                 fmt::format("{} has no delayed message {}; it may be due or cancelled already",
+                             shorten(arguments.name), number)};
+  }
+  return print(options, {{"cancelled", number}}, fmt::format("cancelled message {}", number));
+}
+
+Result<ExitCode> purge_topic(const CommonOptions& options, client::Client& client,
+                             const TopicEdits& arguments) {
+  if (options.json() && !arguments.yes && !arguments.dry_run)
+    return Error{ErrorCode::configuration, "with JSON output, add --yes or --dry-run"};
+  ASSIGN_OR_RETURN(topic, find_topic(client, arguments.name));
+  std::uint64_t kept = 0;  // This is an estimate, because groups may keep different messages.
+  for (const kv::GroupStatus& group : topic.groups) {
+    kept = std::max(kept, group.held + group.dead);
+    if (group.dead == 0) continue;
+    note_on_topic(
+        options,
+        fmt::format(
+            "a purge leaves {} of the group {}; use --retry-dead GROUP or --drop-dead GROUP",
+            topic_count_text(group.dead, "dead letter"), shorten(group.name)));
+  }
+  const std::uint64_t count = topic.messages - std::min(kept, topic.messages) + topic.delayed;
+  const std::string summary =
+      fmt::format("A purge of {} deletes all messages that are neither held nor dead: about {}.",
+                  shorten(topic.name), count);
+  if (arguments.dry_run) return print(options, {{"would_purge", count}}, summary);
+  if (!arguments.yes) RETURN_IF_ERROR(confirm(summary));
+
+  const client::Outcome outcome =
+      client::await([&](const auto& done) { client::Topic(arguments.name).purge(client, done); });
+  if (!outcome.ok()) return report(options, outcome.error(), outcome.outcome_unknown);
+  return print(options, {{"purged", outcome.count}},
+               "purged " + topic_count_text(outcome.count, "message"));
+}
+
+client::Outcome edit_topic(const CommonOptions& options, client::Client& client,
+                           const TopicEdits& arguments) {
+  const client::Topic topic(arguments.name);
+  client::Outcome outcome;
+  if (arguments.action) {
+    const std::uint64_t first =
+        arguments.message.value_or(arguments.member.skips_old ? UINT64_MAX : 0);
+    outcome = client::await([&](const auto& done) {
+      topic.edit_group(client, *arguments.group,
+                       {*arguments.action, first, arguments.message.value_or(UINT64_MAX)}, done);
+    });
+    if (outcome.ok() && outcome.count == 0 &&
+        arguments.action == client::Topic::Action::delete_group)
+      return client::Outcome::of(kv::Refusal{Reason::no_group, {}, *arguments.group}.error());
+    if (outcome.ok() && arguments.action == client::Topic::Action::drop_dead)
+      note_on_topic(options, "dropped " + topic_count_text(outcome.count, "dead letter"));
+  }
+  const auto [keep, keep_for_ms, until_acked] = arguments.retention;
+  if (!outcome.ok() || (keep == 0 && keep_for_ms == 0 && !until_acked && !arguments.keeps_all))
+    return outcome;
+  return client::await([&](const auto& done) { topic.retain(client, arguments.retention, done); });
+}
+
+Result<ExitCode> show_topic(const CommonOptions& options, const TopicEdits& arguments) {
+  const bool lists = arguments.name.empty();
+  ASSIGN_OR_RETURN(connection, lists ? connect(options) : connect_to_topic(options, arguments));
+  client::Client& client = *connection.client;
+  if (const auto edited = edit_topic(options, client, arguments); !edited.ok())
+    return report(options, edited.error(), edited.outcome_unknown);
+  if (arguments.lists_dead) return print_dead(options, client, arguments);
+  if (arguments.lists_delayed) return print_delayed(options, client, arguments);
+  if (arguments.cancelled) return cancel_message(options, client, arguments);
+  if (arguments.purges) return purge_topic(options, client, arguments);
+  ASSIGN_OR_RETURN(page, client::await<Result<kv::TopicPage>>([&](const auto& done) {
+                     client::list_topics(
+                         client, lists ? arguments.prefix : kv::TopicKeys(arguments.name).prefix,
+                         {}, done);
+                   }));
+  if (arguments.limit && page.topics.size() > *arguments.limit)
+    page.topics.resize(*arguments.limit);
+  if (lists) return print_topics(options, page.topics);
+  if (page.topics.empty() && !arguments.action && !arguments.keeps_all)
+    note_on_topic(options, missing_topic_text(arguments.name));
+  return print_topic(options,
+                     page.topics.empty() ? kv::TopicStatus{arguments.name} : page.topics.front());
+}
+
+// Each excludes the other two, and the options in `others`.
+void add_delay_and_purge_options(Command& command, TopicEdits& topic, usage::Words others) {
+  others.emplace_back("--message");
+  command.option("--delayed", topic.lists_delayed, "List the messages that are not due yet")
+      .needs("topic")
+      .excluded = others;
+  others.insert(others.end(), {"--delayed", "--limit"});
+  command.option("--cancel", topic.cancelled, "Delete the delayed message with this number")
+      .positive()
+      .needs("topic")
+      .excluded = others;
+  others.emplace_back("--cancel");
+  command.option("--purge", topic.purges, "Delete all messages that are neither held nor dead")
+      .needs("topic")
+      .excluded = others;
+  command.option("-y,--yes", topic.yes, "Do not ask").needs("--purge");
+  command.option("--dry-run", topic.dry_run, "Only say what would be deleted")
+      .needs("--purge")
+      .excludes({"--yes"});
+}
+
+}  // namespace
+
+void add_topic_command(CommandLine& line) {
+  using enum client::Topic::Action;
+  const auto topic = std::make_shared<TopicEdits>();
+  Command& command =
+      line.add("topic", "Show topics and their groups, or change them", show_topic, topic);
+  command.option("topic", topic->name, "Without one, show all");
+  command.option("--prefix", topic->prefix, "Only topics whose names start with this")
+      .may_be_empty()
+      .excludes({"topic"});
+  add_limit(command, topic->limit, "topics or messages");
+  command.option("--keep", topic->retention.keep, "Keep only this number of messages, the newest")
+      .positive()
+      .needs("topic");
+  add_ttl(command, "--keep-for", topic->retention.keep_for_ms,
+          "Keep each later message for this time")
+      .needs("topic");
+  command
+      .option("--until-acked", topic->retention.until_acked,
+              "Keep each message until all groups have acknowledged it")
+      .needs("topic");
+  command.option("--keep-all", topic->keeps_all, "Keep all messages")
+      .excludes({"--keep", "--keep-for", "--until-acked"})
+      .needs("topic");
+
+  usage::Words earlier;
+  const auto add = [&](const char* name, std::optional<client::Topic::Action> action,
+                       const char* help) {
+    Option& option = command.option(name, topic->group, help).shown_as("GROUP").needs("topic");
+    option.check([topic, action](const std::string&) {
+      topic->action = action;
+      topic->lists_dead = !action;
+      return std::string();
+    });
+    option.excluded = earlier;
+    earlier.emplace_back(name);
+  };
+  add("--add-group", add_group, "Make a group, so that messages are kept for it");
+  add("--delete-group", delete_group, "Delete a group");
+  add("--rewind", rewind, "Give a group all kept messages again, or those from --message on");
+  add("--dead", std::nullopt, "List the dead messages of a group");
+  add("--retry-dead", retry_dead, "Deliver its dead messages again");
+  add("--drop-dead", drop_dead, "Forget its dead messages");
+  command
+      .option("--message", topic->message,
+              "The number of the one dead message, or of the first to rewind to")
+      .excludes({"--add-group", "--delete-group", "--dead"});
+  command.option("--new", topic->member.skips_old, "Leave out the present messages")
+      .needs("--add-group");
+  add_delay_and_purge_options(command, *topic, earlier);
+  command.example("Show the backlog of all topics", "paxledger topic");
+  command.example("List the jobs that failed too often", "paxledger topic jobs --dead workers");
+}
+
+}  // namespace paxledger::cli

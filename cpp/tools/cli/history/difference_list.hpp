@@ -1,0 +1,42 @@
+// Prints differences, for `diff`, `undo` and `verify`.
+#pragma once
+
+#include <string>
+
+#include "core/kv/changes/diff.hpp"
+#include "tools/cli/commands.hpp"
+#include "tools/value_diff/value_diff.hpp"
+
+namespace paxledger::cli {
+
+struct DifferenceStyle {
+  bool full = false;
+  bool by_lines = false;
+  readable::Options readable;
+  bool is_backwards = false;    // shows what an undo does
+  bool is_history = false;      // the values before are unknown
+  bool is_from_backup = false;  // times and users are unknown
+};
+// Adds --full, --diff and --show-secrets.
+void add_style_options(Command& command, DifferenceStyle& style);
+
+// Returns a time such as "14:07:11Z", with the date unless it is today.
+[[nodiscard]] std::string short_time(Timestamp time);
+
+class DifferenceList {
+ public:
+  DifferenceList(const CommonOptions& options, Listing& listing, const DifferenceStyle& style)
+      : options_(options), listing_(listing), style_(style) {}
+
+  // Errors: those of Listing::flush_if_large().
+  [[nodiscard]] Result<void> add(const kv::Difference& difference) const;
+
+ private:
+  [[nodiscard]] std::string cell(std::string_view key, std::string_view value) const;
+
+  const CommonOptions& options_;
+  Listing& listing_;
+  DifferenceStyle style_;
+};
+
+}  // namespace paxledger::cli

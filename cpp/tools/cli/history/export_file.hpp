@@ -1,0 +1,51 @@
+// The file that `paxledger export` writes (docs/reference/export-format.md):
+//
+//   file   := header LF { block LF }*
+//   header := {"paxledger_chain": 2 | 3, "cluster": name, "last_block": n [, "first_block": n]}
+//   block  := {as `paxledger log -o json`, "bytes": hex}
+//
+// Only `bytes` (core/ledger/block.hpp) is hashed. All other fields must follow from it, and the
+// outcomes from all blocks since the first. A file of version 1 has the same form if its header has
+// `last_block`, and otherwise that of compat/old_export.hpp. Version 3 differs from 2 only in
+// that it has commands of cluster version 4.
+#pragma once
+
+#include <cstdint>
+#include <iosfwd>
+#include <string>
+#include <string_view>
+
+#include "base/ids.hpp"
+#include "base/result.hpp"
+#include "client/keys/block_reader.hpp"
+#include "core/ledger/block.hpp"
+#include "core/ledger/chain.hpp"
+
+namespace paxledger::cli {
+
+enum class ExportVersion : std::uint8_t { old_commands = 2, new_commands = 3 };
+
+void write_export_header(std::ostream& out, std::string_view cluster, Height first, Height last,
+                         ExportVersion version = ExportVersion::old_commands);
+void write_export_block(std::ostream& out, const ledger::Block& block,
+                        const client::Outcomes& outcomes = {});
+
+// Appends a block of an export that starts at `first`. The link to a pruned block is not checked.
+Result<void> link_exported(ledger::Chain& chain, Height first, const ledger::Block& block);
+
+// The intact blocks of a file.
+struct ExportSummary {
+  Height first{1};
+  Height height;
+  Digest hash;
+  std::uint64_t bytes = 0;
+  // Operations without an outcome, and those whose outcome cannot be checked.
+  std::uint64_t outcomes_missing = 0;
+  std::uint64_t outcomes_unchecked = 0;
+  std::string problem;  // "line 4: …" if not the whole file is intact
+};
+// Checks every block, its link to the previous one, and its outcomes. Errors: io, configuration
+// (a newer version of the file or of the cluster).
+[[nodiscard]] Result<ExportSummary> verify_export(std::istream& in);
+
+}  // namespace paxledger::cli

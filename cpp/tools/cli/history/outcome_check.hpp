@@ -1,0 +1,31 @@
+// Checks outcomes against the blocks, by applying the blocks to an empty state.
+#pragma once
+
+#include "base/result.hpp"
+#include "base/try.hpp"
+#include "client/keys/block_reader.hpp"
+#include "core/engine/state/applied_state.hpp"
+#include "tools/backup/files/cluster_versions.hpp"
+
+namespace paxledger::cli {
+
+// It needs as much memory as the cluster's keys and values.
+class OutcomeCheck {
+ public:
+  explicit OutcomeCheck(ClusterId cluster) : state_(cluster) { state_.keep_recent_changes(0); }
+
+  // Returns the outcomes of the next block; begin with block 1. Errors: damaged (it does not link),
+  // configuration (a newer cluster version).
+  Result<client::Outcomes> derive(const ledger::Block& block) {
+    ASSIGN_OR_RETURN(applied, state_.apply_block(block));
+    RETURN_IF_ERROR(backup::check_cluster_version(state_.store().version()));
+    state_.drop_trees_below(Height(UINT64_MAX));
+    ASSIGN_OR_RETURN(outcomes, kv::decode_outcomes(applied.record.outcomes));
+    return client::Outcomes(std::move(outcomes));
+  }
+
+ private:
+  engine::AppliedState state_;
+};
+
+}  // namespace paxledger::cli

@@ -1,0 +1,109 @@
+#include "tools/cli/kube/kube_commands.hpp"
+
+#include <filesystem>
+
+#include "tools/backup/replay/backup_keys.hpp"
+#include "tools/cli/recovery/backup_commands.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+constexpr const char* kNoKubeconfig =
+    "this command talks to Paxledger, and reads no kubeconfig; it needs -f FILE or --endpoint "
+    "HOST:PORT";
+
+}  // namespace
+
+Result<Connection> connect_for_kube(const CommonOptions& options) {
+  if (options.file.empty() && options.endpoints.empty() &&
+      !std::filesystem::exists("cluster.yaml")) {
+    return Error{ErrorCode::configuration,
+                 std::string("no cluster.yaml in this directory: ") + kNoKubeconfig};
+  }
+  return connect(options);
+}
+
+void add_selection_options(Command& command, kube::Selection& selection) {
+  command.option("objects", selection.objects,
+                 "As in kubectl: deploy/web, configmaps,secrets, or cm NAME…");
+  command.option("-n,--namespace", selection.space, "The namespace [default]");
+  command
+      .option("-A,--all-namespaces", selection.all_namespaces,
+              "All namespaces, and the objects outside them")
+      .excludes({"--namespace"});
+  command.option("--exclude", selection.excluded,
+                 "Not this KIND or [NAMESPACE/]KIND/NAME; names may have * and ?; repeatable");
+  command.option("--etcd-prefix", selection.prefix, "The option of that name of kube-apiserver");
+  static std::string never_set;
+  for (const char* name : {"--context", "--kubeconfig"}) {
+    command.option(name, never_set, "An option of kubectl, which is refused")
+        .check([](const std::string& /*value*/) { return std::string(kNoKubeconfig); })
+        .hidden();
+  }
+}
+
+void KubeBackupArguments::add_to(Command& command) {
+  command.option("--backup", file, "Take the objects from this backup, or snapshot of etcd")
+      .input();
+  add_keys_option(command, keys,
+                  "File of `paxledger member keys`, which must have signed the backup")
+      .needs("--backup");
+}
+
+Result<kube::Backup> KubeBackupArguments::read(const kube::Selection& selection,
+                                               const kv::Moment& moment) const {
+  const kube::Kinds kinds(selection.prefix);
+  // A named object outside namespaces can have dependents in any of them.
+  const bool is_one_namespace = !selection.space.empty() && selection.objects.empty();
+  const auto selects = [&](std::string_view key) {
+    const auto name = kinds.name_of(key);
+    return name && (!is_one_namespace || name->space.empty() || name->space == selection.space);
+  };
+  ASSIGN_OR_RETURN(found,
+                   backup::read_backup_keys(
+                       {file, keys, moment, kv::KeyRange::of_prefix(kinds.prefix()), selects},
+                       backup_observer()));
+  end_progress();
+  kube::Backup objects;
+  for (const kv::ScanItem& item : found.items) objects.emplace(item.key.view(), item.value);
+  if (objects.empty()) {
+    return Error{ErrorCode::not_found, "the backup has no such objects under " + kinds.prefix()};
+  }
+  if (is_one_namespace && !objects.contains(kinds.key_of(kube::kNamespaces, "", selection.space))) {
+    return Error{ErrorCode::not_found, "the backup has no namespace '" + selection.space + "'"};
+  }
+  return objects;
+}
+
+Json object_json(std::string_view key, const kube::ObjectName& name) {
+  Json json = Json::object();
+  set_bytes(json, "key", key);
+  json["namespace"] = name.space;
+  json["kind"] = name.kind.text();
+  json["name"] = name.name;
+  return json;
+}
+
+std::string object_text(const kube::ObjectName& name, const kube::Selection& selection) {
+  const bool is_obvious = name.space.empty() || name.space == selection.space;
+  return escape(is_obvious ? name.text() : name.text() + " -n " + name.space);
+}
+
+usage::Words marked(const std::vector<readable::Line>& lines) {
+  usage::Words texts;
+  texts.reserve(lines.size());
+  for (const readable::Line& line : lines)
+    texts.push_back(std::string{static_cast<char>(line.mark), ' '} + line.text);
+  return texts;
+}
+
+void add_kube_commands(CommandLine& line) {
+  line.program.command("kube", "Find, show and bring back the objects of Kubernetes").notes =
+      "`kubectl paxledger` is the same. These commands talk to Paxledger, not to kube-apiserver: "
+      "they need -f or --endpoint, and read no kubeconfig.";
+  add_kube_undo_commands(line);
+  add_kube_history_commands(line);
+  add_kube_get_command(line);
+}
+
+}  // namespace paxledger::cli

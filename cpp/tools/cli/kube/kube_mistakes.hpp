@@ -1,0 +1,26 @@
+// Notices a selection that does not mean what the user has in mind.
+#pragma once
+
+#include "tools/cli/kube/kube_commands.hpp"
+#include "tools/kube/plan.hpp"
+
+namespace paxledger::cli {
+
+struct KubeDeletion {
+  Revision revision;
+  Timestamp time;
+  Revision last_whole;  // This is the last state before the object began to terminate.
+};
+// Reads one page of the history. Returns nothing unless the key's last change is a deletion.
+[[nodiscard]] std::optional<KubeDeletion> find_kube_deletion(kube::Store& store,
+                                                             const std::string& key);
+
+// Warns of each name in --exclude that no object has or had. What an earlier run has written makes
+// no difference to that. Errors: configuration instead of the warning, if `refuses`.
+[[nodiscard]] Result<void> check_kube_exclusions(kube::Store& store, const kube::Plan& plan,
+                                                 bool refuses);
+
+// Errors: not_found, if the namespace was deleted before the moment of the plan.
+[[nodiscard]] Result<void> explain_empty_kube_plan(kube::Store& store, const kube::Plan& plan);
+
+}  // namespace paxledger::cli

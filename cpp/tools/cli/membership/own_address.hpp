@@ -1,0 +1,47 @@
+// The address under which other machines reach this one.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/result.hpp"
+#include "base/time.hpp"
+#include "network/net/addresses/address.hpp"
+
+namespace paxledger::cli {
+
+struct OwnAddress {
+  std::string host;    // The other machines use this one.
+  std::string listen;  // This becomes `listen` in cluster.yaml, unless it is empty.
+};
+
+// Finds the address from the options --listen and --advertise. If both are empty, it is the address
+// from which this machine reaches `other`. Errors: configuration (no address of this machine, or
+// one that others cannot reach).
+[[nodiscard]] Result<OwnAddress> own_address(const std::string& listen,
+                                             const std::string& advertise,
+                                             const std::optional<net::Address>& other);
+
+// Parses a host as somebody typed it. Errors: configuration.
+[[nodiscard]] Result<std::string> typed_host(const std::string& text);
+
+// Listens at the port for peers before the node does, to learn whether the other nodes get there.
+class PeerProbe {
+ public:
+  // Errors: io.
+  [[nodiscard]] static Result<PeerProbe> open(const net::Address& address);
+  PeerProbe(PeerProbe&& other) noexcept : descriptor_(std::exchange(other.descriptor_, -1)) {}
+  PeerProbe& operator=(PeerProbe&&) = delete;
+  ~PeerProbe();
+
+  // Tells whether somebody connects in time, and begins to speak as a node does.
+  [[nodiscard]] bool is_reached(Duration timeout) const;
+
+ private:
+  explicit PeerProbe(int descriptor) : descriptor_(descriptor) {}
+
+  int descriptor_;
+};
+
+}  // namespace paxledger::cli

@@ -1,0 +1,36 @@
+// What other commands share with `backup` and `restore`.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "network/net/input_file.hpp"
+#include "tools/backup/observer.hpp"
+#include "tools/backup/replay/backup_replay.hpp"
+#include "tools/cli/terminal.hpp"
+
+namespace paxledger::cli {
+
+inline constexpr const char* kLowerRevisionsHelp =
+    "If the old revisions are too high to be exceeded, begin below them";
+
+// Returns an observer that prints to standard error.
+[[nodiscard]] backup::Observer backup_observer();
+
+// Adds the number of keys whose leases have ended to the result of a restore, unless it is 0.
+void mention_leased_keys(std::uint64_t count, Json& json, std::string& text);
+
+// These run `verify FILE` for the two formats. `keys_file` may be empty.
+[[nodiscard]] Result<ExitCode> verify_backup(const CommonOptions& options, net::InputFile& file,
+                                             const std::string& keys_file);
+[[nodiscard]] Result<ExitCode> verify_history_backup(const CommonOptions& options,
+                                                     net::InputFile& file,
+                                                     const std::string& keys_file);
+
+// Answers `history` or `diff` from the file of --backup.
+[[nodiscard]] Result<backup::BackupAnswer> ask_backup(const CommonOptions& options,
+                                                      const std::string& path,
+                                                      const std::string& keys_file,
+                                                      const kv::DiffQuery& query);
+
+}  // namespace paxledger::cli

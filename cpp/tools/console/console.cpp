@@ -1,0 +1,42 @@
+#include "tools/console/console.hpp"
+
+#include <utility>
+
+#include "base/try.hpp"
+#include "client/membership/client_options.hpp"
+
+namespace paxledger::console {
+
+Result<std::unique_ptr<Console>> Console::open(const config::Configuration& configuration) {
+  ASSIGN_OR_RETURN(options, members::client_options(configuration));
+  ASSIGN_OR_RETURN(db, client::Client::connect(std::move(options)));
+  return std::unique_ptr<Console>(new Console(configuration, std::move(db)));
+}
+
+Console::Console(const config::Configuration& configuration, std::unique_ptr<client::Client> db)
+    : configuration_(configuration),
+      db_(std::move(db)),
+      watcher_(configuration, *db_, events_),
+      commands_(configuration, *db_, watcher_) {}
+
+Console::~Console() {
+  Console::close();
+}
+
+void Console::close() {
+  events_.close();
+  commands_.end();
+  db_->begin_close();
+}
+
+std::shared_ptr<EventLog::Reader> Console::read_events(Rights rights) {
+  Json nodes = Json::array();
+  for (const NodeId node : configuration_.node_ids()) nodes.push_back(node.value());
+  return events_.read({{"type", "cluster"},
+                       {"name", configuration_.cluster},
+                       {"nodes", std::move(nodes)},
+                       {"read_only", granted(rights) != Rights::all},
+                       {"can_undo", granted(rights) >= Rights::undo}});
+}
+
+}  // namespace paxledger::console

@@ -1,0 +1,32 @@
+// The list of keys: of the present or of the past, and folded by prefixes.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "client/transport/client.hpp"
+#include "tools/console/event_log.hpp"
+
+namespace paxledger::console {
+
+inline constexpr std::size_t kValueBytesShown = 256;
+
+struct KeyListQuery {
+  std::string prefix;
+  std::string from;
+  std::size_t limit = 0;  // of rows
+  std::optional<Revision> revision;
+  bool counts = false;
+  // The keys of a lock or a topic share a row. If the others need more than one page, so do those
+  // that are equal up to the first "/" at which not all are.
+  bool folds = false;
+};
+
+// If the value is an object of Kubernetes or holds a Secret, adds the `summary` that the page shows
+// instead of it, and `secret`.
+void add_summary(Json& entry, std::string_view key, std::string_view value);
+
+// {entries, more, next}; if it counts, also {count, counted_all}.
+[[nodiscard]] Result<Json> list_keys(client::Client& db, KeyListQuery query);
+
+}  // namespace paxledger::console

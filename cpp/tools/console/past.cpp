@@ -1,0 +1,102 @@
+#include "tools/console/past.hpp"
+
+#include <chrono>
+
+#include "base/try.hpp"
+#include "client/keys/block_reader.hpp"
+#include "client/keys/diff.hpp"
+#include "tools/value_diff/value_diff.hpp"
+
+namespace paxledger::console {
+namespace {
+
+constexpr std::size_t kDifferencesShown = 500;
+constexpr std::size_t kLinesShown = 200;  // of each
+constexpr std::size_t kComparedBytesMax = std::size_t{4} << 20;
+
+Result<std::shared_ptr<const client::Undo>> plan_of(client::Client& db,
+                                                    const client::UndoQuery& query) {
+  return client::await<Result<std::shared_ptr<const client::Undo>>>(
+      [&](const auto& done) { client::plan_undo(db, query, {}, done); });
+}
+
+Json difference_json(const kv::Difference& difference, std::size_t& compared_bytes) {
+  const kv::PastChange& last = difference.last;
+  std::optional<std::string_view> before;
+  std::optional<std::string_view> after;
+  if (difference.before) before = difference.before->value.view();
+  if (last.value) after = last.value->view();
+  const char* const write = before ? "changed" : "created";
+  Json json{{"key", to_hex(last.key.view())},    {"change", after ? write : "deleted"},
+            {"revision", last.revision.value()}, {"time", last.time.microseconds() / 1000},
+            {"user", printable(last.user)},      {"lines", Json::array()}};
+  Json& lines = json["lines"];
+  if (compared_bytes >= kComparedBytesMax) {
+    lines.push_back({"@", "not shown"});
+    return json;
+  }
+  compared_bytes += before.value_or("").size() + after.value_or("").size();
+  lines = lines_json(last.key.view(), before, after, kLinesShown);
+  return json;
+}
+
+}  // namespace
+
+Json lines_json(std::string_view key, std::optional<std::string_view> before,
+                std::optional<std::string_view> after, std::size_t lines_max) {
+  Json lines = Json::array();
+  for (const readable::Line& line : readable::diff_lines(key, before, after)) {
+    if (lines.size() == lines_max) {
+      lines.push_back({"@", "more is not shown"});
+      break;
+    }
+    lines.push_back(Json::array({std::string(1, static_cast<char>(line.mark)), line.text}));
+  }
+  return lines;
+}
+
+Result<Json> revision_json(client::Client& db, std::uint64_t time_ms) {
+  ASSIGN_OR_RETURN(revision, client::await<Result<Revision>>([&](const auto& done) {
+                     client::find_revision(db, {.time = Timestamp(time_ms * 1000 + 999)}, {}, done);
+                   }));
+  return Json{{"revision", revision.value()}};
+}
+
+Result<Json> kept_time_json(client::Client& db) {
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  Json json{{"now", now / std::chrono::milliseconds(1)}};
+  const auto take = [&json](const ledger::Block& block, const auto& /*outcomes*/) {
+    json["oldest"] = block.header.proposal.timestamp.microseconds() / 1000;
+    return Result<void>();
+  };
+  ASSIGN_OR_RETURN(first, client::read_first_height(db, {}));
+  RETURN_IF_ERROR(client::read_blocks(db, {}, first, first, take));
+  return json;
+}
+
+Result<Json> plan_json(client::Client& db, const client::UndoQuery& query) {
+  ASSIGN_OR_RETURN(undo, plan_of(db, query));
+  const recipes::UndoPlan& plan = undo->plan;
+  Json json{{"since", undo->since.value()}, {"until", undo->until.value()},
+            {"steps", plan.steps.size()},   {"count", plan.changes.size()},
+            {"changes", Json::array()},     {"left_alone_count", plan.left_alone.size()},
+            {"left_alone", Json::array()}};
+  std::size_t compared_bytes = 0;
+  for (std::size_t i = 0; i < std::min(plan.changes.size(), kDifferencesShown); ++i)
+    json["changes"].push_back(difference_json(plan.changes[i], compared_bytes));
+  for (std::size_t i = 0; i < std::min(plan.left_alone.size(), kDifferencesShown); ++i) {
+    const auto& [difference, why] = plan.left_alone[i];
+    json["left_alone"].push_back(
+        {{"key", to_hex(difference.last.key.view())}, {"reason", to_string(why)}});
+  }
+  return json;
+}
+
+Result<Json> carry_out_undo(client::Client& db, const client::UndoQuery& query) {
+  ASSIGN_OR_RETURN(undo, plan_of(db, query));
+  const auto outcome = client::await([&](const auto& done) { client::undo(db, undo, {}, done); });
+  if (!outcome.ok()) return outcome.error();
+  return Json{{"revision", outcome.revision.value()}, {"count", outcome.count}};
+}
+
+}  // namespace paxledger::console

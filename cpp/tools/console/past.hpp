@@ -1,0 +1,23 @@
+// What the page shows of the past, and its undo.
+#pragma once
+
+#include "client/keys/undo.hpp"
+#include "tools/console/event_log.hpp"
+
+namespace paxledger::console {
+
+// {revision} of a time in milliseconds.
+[[nodiscard]] Result<Json> revision_json(client::Client& db, std::uint64_t time_ms);
+// {oldest, now}: the times of the first block that a node keeps, and of this machine.
+[[nodiscard]] Result<Json> kept_time_json(client::Client& db);
+
+// The difference of two values as [mark, text] for each line. Secrets are hidden.
+[[nodiscard]] Json lines_json(std::string_view key, std::optional<std::string_view> before,
+                              std::optional<std::string_view> after, std::size_t lines_max);
+
+// {since, until, steps, count, changes, left_alone_count, left_alone}, with the first few of each.
+[[nodiscard]] Result<Json> plan_json(client::Client& db, const client::UndoQuery& query);
+// {revision, count}.
+[[nodiscard]] Result<Json> carry_out_undo(client::Client& db, const client::UndoQuery& query);
+
+}  // namespace paxledger::console

@@ -1,0 +1,225 @@
+// The plan for plain keys, and the `paxledger undo` that does the same.
+//
+// The command names both revisions of the plan, so it always finds the same differences. It selects
+// the ticked ones by a prefix, and excludes the others.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "base/try.hpp"
+#include "client/keys/diff.hpp"
+#include "client/keys/diff_filter.hpp"
+#include "client/keys/kubernetes_keys.hpp"
+#include "client/keys/undo.hpp"
+#include "tools/console/undo/plan.hpp"
+#include "tools/console/undo/shell_command.hpp"
+
+namespace paxledger::console {
+namespace {
+
+constexpr std::size_t kKeysExcludedByName = 5;
+
+PlanRow row_of_key(const kv::Difference& difference) {
+  const kv::PastChange& last = difference.last;
+  PlanRow row{std::string(last.key.view()), PlanRow::Effect::remove, {}, last.value};
+  if (difference.before) {
+    row.before = difference.before->value;
+    row.effect = last.value ? PlanRow::Effect::revert : PlanRow::Effect::restore;
+  }
+  row.details = {{"revision", last.revision.value()},
+                 {"time", last.time.microseconds() / 1000},
+                 {"user", printable(last.user)}};
+  return row;
+}
+
+// Returns the word of --only that selects the row.
+std::string_view only_word_of(const PlanRow& row) {
+  if (!row.after) return "deleted";
+  return row.before ? "changed" : "created";
+}
+
+std::size_t shared_length(std::string_view a, std::string_view b) {
+  return static_cast<std::size_t>(std::ranges::mismatch(a, b).in1 - a.begin());
+}
+
+// Returns a pattern for this key and as many others as possible, but for no ticked key.
+std::string wide_pattern(const std::string& key, const Ticked& ticked) {
+  std::size_t shared = 0;
+  const auto above = ticked.lower_bound(key);
+  if (above != ticked.end()) shared = shared_length(key, *above);
+  if (above != ticked.begin()) shared = std::max(shared, shared_length(key, *std::prev(above)));
+  if (shared == key.size()) return client::KeyPattern::quote(key);
+  return client::KeyPattern::quote(key.substr(0, shared + 1)) + "*";
+}
+
+class KeyPlan final : public Plan {
+ public:
+  KeyPlan(client::Client& db, PlanQuery query, std::shared_ptr<const client::Undo> undo)
+      : db_(db), query_(std::move(query)), undo_(std::move(undo)) {
+    for (const kv::Difference& change : undo_->plan.changes) rows.push_back(row_of_key(change));
+    std::ranges::sort(rows, {}, &PlanRow::key);
+    for (const auto& [difference, why] : undo_->plan.left_alone) {
+      PlanRow& row = rows.emplace_back(row_of_key(difference));
+      row.effect = why == recipes::LeftAlone::changed_later ? PlanRow::Effect::blocked
+                                                            : PlanRow::Effect::none;
+      row.details["reason"] = to_string(why);
+    }
+  }
+
+  [[nodiscard]] Result<Json> describe(const Ticked& ticked,
+                                      const std::string& file) const override {
+    // The command line refuses an empty prefix, so keys without a common one need several commands.
+    std::map<char, Ticked> by_first_byte;
+    for (const std::string& key : ticked) by_first_byte[key.front()].insert(key);
+    std::string commands;
+    for (const auto& [byte, keys] : by_first_byte) {
+      ASSIGN_OR_RETURN(command, command_for(keys, file));
+      if (!commands.empty()) commands += " &&\n";
+      commands += command;
+    }
+    const std::size_t steps = subset(ticked)->plan.steps.size();
+    std::string remark = steps == 1 ? "It is one new write, which can be undone too."
+                                    : fmt::format("It takes {} steps, and is not atomic.", steps);
+    if (by_first_byte.size() > 1) remark += " In a shell, each command writes separately.";
+    return Json{{"command", commands}, {"remark", remark}};
+  }
+
+  [[nodiscard]] Result<Json> carry_out(const Ticked& ticked,
+                                       const OnProgress& /*on_progress*/) const override {
+    const client::Outcome outcome =
+        client::await([&](const auto& done) { client::undo(db_, subset(ticked), {}, done); });
+    if (!outcome.ok()) return outcome.error();
+    return Json{{"count", outcome.count}, {"revision", outcome.revision.value()}};
+  }
+
+ private:
+  [[nodiscard]] std::shared_ptr<const client::Undo> subset(const Ticked& ticked) const {
+    return undo_->subset([&](const kv::Difference& difference) {
+      return ticked.contains(std::string(difference.last.key.view()));
+    });
+  }
+
+  // Returns a prefix of all these keys that is within the plan; a folder, if there is one.
+  [[nodiscard]] std::string prefix_of(const Ticked& keys) const {
+    const std::string& first = *keys.begin();
+    const std::size_t shared = std::min(shared_length(first, *keys.rbegin()), first.find('\0', 1));
+    const std::size_t slash = first.rfind('/', shared - 1);
+    const std::size_t length = slash == std::string::npos ? shared : slash + 1;
+    return first.substr(0, std::max(length, query_.prefix.size()));
+  }
+
+  [[nodiscard]] Result<std::string> command_for(const Ticked& keys, const std::string& file) const {
+    ShellCommand command("paxledger undo");
+    const bool names_key = keys.size() == 1 && keys.begin()->find('\0') == std::string::npos;
+    command.add(names_key ? "--key" : "--prefix", names_key ? *keys.begin() : prefix_of(keys));
+    command.add("--since", std::to_string(undo_->since.value()));
+    command.add("--until", std::to_string(undo_->until.value()));
+    if (query_.user) command.add("--user", *query_.user);
+    if (!names_key) exclude_others(keys, command);
+    command.add("-f", file);
+    return command.text();
+  }
+
+  void exclude_others(const Ticked& keys, ShellCommand& command) const {
+    const std::string prefix = prefix_of(keys);
+    std::set<std::string_view> kinds;
+    std::vector<const PlanRow*> others;
+    for (const PlanRow& row : rows) {
+      if (keys.contains(row.key)) {
+        kinds.insert(only_word_of(row));
+      } else if (row.effect != PlanRow::Effect::none && row.key.starts_with(prefix)) {
+        others.push_back(&row);
+      }
+    }
+    const auto has_other_kind = [&](const PlanRow* row) {
+      return !kinds.contains(only_word_of(*row));
+    };
+    if (std::erase_if(others, has_other_kind) > 0) {
+      for (const std::string_view kind : kinds) command.add("--only", kind);
+    }
+
+    std::set<std::string> patterns;
+    for (const PlanRow* row : others) {
+      patterns.insert(others.size() <= kKeysExcludedByName ? client::KeyPattern::quote(row->key)
+                                                           : wide_pattern(row->key, keys));
+    }
+    for (const std::string& objects : kubernetes_prefixes) {
+      if (objects.starts_with(prefix)) patterns.insert(client::KeyPattern::quote(objects) + "*");
+    }
+    for (const std::string& pattern : patterns) command.add("--exclude", pattern);
+  }
+
+  client::Client& db_;
+  const PlanQuery query_;
+  const std::shared_ptr<const client::Undo> undo_;
+};
+
+// Other programs also have keys such as /services/web, so the value decides.
+Result<void> check_plain_value(std::string_view key, std::string_view value) {
+  if (!client::read_kubernetes_meta(key, value)) return {};
+  return Error{ErrorCode::unauthorized,
+               fmt::format("'{}' is an object of Kubernetes; to plan its undo, the console needs "
+                           "credentials for the whole --etcd-prefix",
+                           printable(key))};
+}
+
+struct Survey {
+  Revision until;
+  std::set<std::string> kubernetes_prefixes;  // that have differences
+};
+
+// Reads the differences without keeping them. Fails if the plan would be too large.
+Result<Survey> survey(client::Client& db, const PlanQuery& query, KubernetesPrefixes& prefixes) {
+  const auto diff = std::make_shared<client::Diff>(kv::DiffQuery{
+      kv::KeyRange::of_prefix(query.prefix), {query.since}, {query.until}, query.user});
+  std::set<std::string> found;
+  std::size_t rows = 0;
+  std::size_t bytes = 0;
+  while (diff->has_more()) {
+    ASSIGN_OR_RETURN(page, client::await<Result<client::Diff::Page>>(
+                               [&](const auto& done) { diff->next(db, {}, done); }));
+    for (const auto& [before, last] : page) {
+      ASSIGN_OR_RETURN(kinds, prefixes.find(last.key.view()));
+      if (kinds != nullptr) {
+        found.insert(kinds->prefix());
+        continue;
+      }
+      if (prefixes.was_denied()) {
+        if (before) RETURN_IF_ERROR(check_plain_value(last.key.view(), before->value.view()));
+        if (last.value) RETURN_IF_ERROR(check_plain_value(last.key.view(), last.value->view()));
+      }
+      ++rows;
+      bytes += last.key.size();
+      if (before) bytes += before->value.size();
+      if (last.value) bytes += last.value->size();
+    }
+    RETURN_IF_ERROR(check_plan_size(rows, bytes));
+  }
+  return Survey{diff->until(), std::move(found)};
+}
+
+}  // namespace
+
+Result<SharedPlan> plan_keys(client::Client& db, const PlanQuery& query,
+                             KubernetesPrefixes& prefixes) {
+  ASSIGN_OR_RETURN(found, survey(db, query, prefixes));
+  client::UndoQuery question{.prefix = query.prefix,
+                             .since = kv::Moment{query.since},
+                             .until = {found.until},
+                             .user = query.user,
+                             .takes_all_keys = true,
+                             .skips_conflicts = true};
+  for (const std::string& prefix : found.kubernetes_prefixes) {
+    question.exclude.push_back(client::KeyPattern::quote(prefix) + "*");
+  }
+  ASSIGN_OR_RETURN(undo, client::await<Result<std::shared_ptr<const client::Undo>>>(
+                             [&](const auto& done) { client::plan_undo(db, question, {}, done); }));
+  const auto plan = std::make_shared<KeyPlan>(db, query, undo);
+  plan->notes = undo->warnings;
+  plan->kubernetes_prefixes = std::move(found.kubernetes_prefixes);
+  return SharedPlan(plan);
+}
+
+}  // namespace paxledger::console

@@ -1,0 +1,200 @@
+// The plan for Kubernetes' objects, and the `paxledger kube` that does the same.
+// tools/kube/plan.hpp has the rule by which they go back.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "base/try.hpp"
+#include "tools/console/undo/plan.hpp"
+#include "tools/console/undo/shell_command.hpp"
+#include "tools/kube/plan.hpp"
+
+namespace paxledger::console {
+namespace {
+
+using ObjectAction = kube::Row::Action;
+
+constexpr auto kDeletionWaitMax = std::chrono::seconds(15);
+constexpr std::size_t kMissingObjectsNamed = 20;
+
+std::string shown(std::string_view text) {
+  return printable(text, 1000);
+}
+
+// A namespace is listed with its objects.
+const std::string& listed_namespace(const kube::ObjectName& name) {
+  return name.is(kube::kNamespaces) ? name.name : name.space;
+}
+
+// By namespace; in each, what cannot go back comes first, and what is left alone last.
+auto place_in_list(const kube::Row* row) {
+  const kube::ObjectName& name = row->name;
+  return std::tuple(listed_namespace(name), row->action != ObjectAction::blocked, !row->writes(),
+                    !name.is(kube::kNamespaces), name.text());
+}
+
+PlanRow row_of_object(const kube::Row& object) {
+  PlanRow row{object.key};
+  if (object.action == ObjectAction::restore) row.effect = PlanRow::Effect::restore;
+  if (object.action == ObjectAction::revert) row.effect = PlanRow::Effect::revert;
+  if (object.action == ObjectAction::blocked) row.effect = PlanRow::Effect::blocked;
+  if (object.old) row.before = object.old->value;
+  if (object.present) row.after = object.present->value;
+
+  row.details["object"] = {{"namespace", shown(listed_namespace(object.name))},
+                           {"kind", shown(object.name.kind.text())},
+                           {"name", shown(object.name.name)}};
+  row.details["revision"] = (object.present ? object.present->revision : object.deleted).value();
+  if (!object.present) row.details["time"] = object.deleted_at.microseconds() / 1000;
+  if (object.action == ObjectAction::remade) row.details["reason"] = "left to its controller";
+  if (object.action == ObjectAction::back) row.details["reason"] = "it is back already";
+  if (!object.note.empty()) row.details["reason"] = shown(object.note);
+  return row;
+}
+
+// Escapes the signs that --exclude would take for wildcards.
+std::string exact_pattern(std::string_view name) {
+  std::string pattern;
+  for (const char sign : name) {
+    if (sign == '*' || sign == '?' || sign == '[' || sign == '\\') pattern += '\\';
+    pattern += sign;
+  }
+  return pattern;
+}
+
+std::string problem_of(const kube::Row& row) {
+  const std::string space = row.name.space.empty() ? "" : " in " + row.name.space;
+  return shown(fmt::format("{}{}: {}", row.name.text(), space, row.note));
+}
+
+class ObjectPlan final : public Plan {
+ public:
+  ObjectPlan(std::unique_ptr<kube::Store> store, kube::Plan plan, kube::Kinds kinds)
+      : store_(std::move(store)), plan_(std::move(plan)), kinds_(std::move(kinds)) {
+    std::vector<const kube::Row*> sorted;
+    sorted.reserve(plan_.rows.size());
+    for (const kube::Row& row : plan_.rows) sorted.push_back(&row);
+    std::ranges::sort(sorted, {}, place_in_list);
+    for (const kube::Row* row : sorted) rows.push_back(row_of_object(*row));
+  }
+
+  [[nodiscard]] Result<Json> describe(const Ticked& ticked,
+                                      const std::string& file) const override {
+    Json answer;
+    for (const kube::Row& row : subset(ticked).rows) {
+      if (row.writes() || !ticked.contains(row.key)) continue;
+      if (answer.is_null()) answer["remark"] = problem_of(row);
+      answer["blocked"].push_back(to_hex(row.key));
+    }
+    if (!answer.is_null()) return answer;
+    ASSIGN_OR_RETURN(selection, selection_of(ticked));
+    ASSIGN_OR_RETURN(command, command_for(selection, file));
+    return Json{{"command", command}, {"remark", "Owners come first, and nothing is deleted."}};
+  }
+
+  [[nodiscard]] Result<Json> carry_out(const Ticked& ticked,
+                                       const OnProgress& on_progress) const override {
+    const kube::Plan chosen = subset(ticked);
+    for (const kube::Row& row : chosen.rows) {
+      if (row.writes() || !ticked.contains(row.key)) continue;
+      return Error{ErrorCode::bad_request, problem_of(row) + "; nothing was written"};
+    }
+    kube::Applied applied = kube::apply_plan(*store_, chosen, {.on_wait = on_progress});
+    std::erase_if(applied.missing, [&](const kube::Row& row) { return !ticked.contains(row.key); });
+    if (applied.is_complete()) {
+      const Revision last = applied.revisions.empty() ? Revision(0) : applied.revisions.back();
+      return Json{{"count", applied.back}, {"remade", applied.remade}, {"revision", last.value()}};
+    }
+    std::string text =
+        fmt::format("{} of {} objects are known to be back", applied.back, ticked.size());
+    if (applied.error) text += "\n" + applied.error->message;
+    for (std::size_t i = 0; i < std::min(applied.missing.size(), kMissingObjectsNamed); ++i) {
+      text += "\n" + problem_of(applied.missing[i]);
+    }
+    return Error{ErrorCode::compare_failed, text};
+  }
+
+ private:
+  [[nodiscard]] kube::Plan subset(const Ticked& ticked) const {
+    std::set<std::string> others;
+    for (const kube::Row& row : plan_.rows) {
+      if (row.writes() && !ticked.contains(row.key)) others.insert(row.key);
+    }
+    kube::Plan chosen = plan_;
+    chosen.deselect(others);
+    return chosen;
+  }
+
+  // A blocked row is excluded too, since its obstacle may be gone when the command runs.
+  [[nodiscard]] Result<kube::Selection> selection_of(const Ticked& ticked) const {
+    kube::Selection selection = plan_.request.selection;
+    for (const kube::Row& row : plan_.rows) {
+      const bool may_write = row.writes() || row.action == ObjectAction::blocked;
+      if (!may_write || ticked.contains(row.key)) continue;
+      // With its empty namespace in front, as in /namespace/shop, the content stays selected.
+      const bool has_content = row.name.is(kube::kNamespaces) || row.name.is(kube::kDefinitions);
+      const bool needs_space =
+          has_content || (!row.name.space.empty() && row.name.space != selection.space);
+      selection.excluded.push_back(
+          exact_pattern((needs_space ? row.name.space + "/" : "") + row.name.text()));
+    }
+    ASSIGN_OR_RETURN(selector, kube::Selector::of(selection, kinds_));
+    for (const kube::Row& row : plan_.rows) {
+      if (!row.writes() || selector.excludes(row.name) != ticked.contains(row.key)) continue;
+      return Error{ErrorCode::bad_request,
+                   "no command can tell " + shown(row.name.text()) + " from another row"};
+    }
+    return selection;
+  }
+
+  [[nodiscard]] Result<std::string> command_for(const kube::Selection& selection,
+                                                const std::string& file) const {
+    ShellCommand command("paxledger kube");
+    command.add(plan_.request.verb == kube::Request::Verb::undelete ? "undelete" : "undo");
+    for (const std::string& kind : selection.objects) command.add(kind);
+    if (selection.all_namespaces) {
+      command.add("-A");
+    } else {
+      command.add("-n", selection.space);
+    }
+    command.add("--since", std::to_string(plan_.request.since->revision->value()));
+    // With a fixed end, the command selects the same objects later.
+    const Revision until = plan_.request.until.revision.value_or(plan_.revision);
+    command.add("--until", std::to_string(until.value()));
+    for (const std::string& object : selection.excluded) command.add("--exclude", object);
+    if (selection.prefix != kube::kDefaultPrefix) command.add("--etcd-prefix", selection.prefix);
+    command.add("-f", file);
+    return command.text();
+  }
+
+  const std::unique_ptr<kube::Store> store_;
+  const kube::Plan plan_;
+  const kube::Kinds kinds_;
+};
+
+}  // namespace
+
+Result<SharedPlan> plan_objects(client::Client& db, const PlanQuery& query,
+                                const std::stop_token& stop) {
+  kube::Request request;
+  request.verb = query.only_undeletes ? kube::Request::Verb::undelete : kube::Request::Verb::undo;
+  request.selection.prefix = query.prefix;
+  request.selection.space = query.space;
+  request.selection.all_namespaces = query.space.empty();
+  if (!query.kind.empty()) request.selection.objects = {query.kind};
+  request.since = kv::Moment{query.since};
+  request.until = {query.until};
+
+  auto store = kube::store_of(db, stop);
+  RETURN_IF_ERROR(store->check_known(kv::KeyRange::of_prefix(query.prefix), query.since));
+  ASSIGN_OR_RETURN(objects, kube::make_plan(*store, request, {.wait_max = kDeletionWaitMax}));
+  ASSIGN_OR_RETURN(kinds, kube::read_kinds(*store, query.prefix, query.since));
+  SharedPlan plan =
+      std::make_shared<ObjectPlan>(std::move(store), std::move(objects), std::move(kinds));
+  RETURN_IF_ERROR(check_plan_size(plan->rows.size(), plan->bytes()));
+  return plan;
+}
+
+}  // namespace paxledger::console

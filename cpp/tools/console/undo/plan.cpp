@@ -1,0 +1,55 @@
+#include "tools/console/undo/plan.hpp"
+
+#include <fmt/format.h>
+
+#include <array>
+
+#include "base/try.hpp"
+
+namespace paxledger::console {
+
+std::size_t Plan::bytes() const {
+  std::size_t sum = 0;
+  for (const PlanRow& row : rows) {
+    sum += row.key.size();
+    if (row.before) sum += row.before->size();
+    if (row.after) sum += row.after->size();
+  }
+  return sum;
+}
+
+Json Plan::json() const {
+  static constexpr std::array kEffects = {"restore", "revert", "delete", "blocked", "none"};
+  Json answer{{"rows", Json::array()}, {"notes", notes}, {"kubernetes_prefixes", Json::array()}};
+  for (std::size_t i = 0; i < rows.size(); ++i) {
+    const PlanRow& row = rows[i];
+    const char* const write = row.before ? "changed" : "created";
+    Json& item = answer["rows"].emplace_back(row.details);
+    item["row"] = i;
+    item["key"] = to_hex(row.key);
+    item["effect"] = kEffects.at(static_cast<std::size_t>(row.effect));
+    item["change"] = row.after ? write : "deleted";
+  }
+  for (const std::string& prefix : kubernetes_prefixes) {
+    answer["kubernetes_prefixes"].push_back(to_hex(prefix));
+  }
+  return answer;
+}
+
+Result<void> check_plan_size(std::size_t rows, std::size_t bytes) {
+  if (rows <= kPlanRowsMax && bytes <= kPlanBytesMax) return {};
+  return Error{ErrorCode::too_large,
+               fmt::format("the console shows plans of up to {} rows and {} MiB; choose a longer "
+                           "prefix or a shorter time, or use the command line",
+                           kPlanRowsMax, kPlanBytesMax >> 20)};
+}
+
+Result<SharedPlan> make_plan(client::Client& db, PlanQuery query, const std::stop_token& stop) {
+  KubernetesPrefixes prefixes(db);
+  ASSIGN_OR_RETURN(kinds, prefixes.find(query.prefix));
+  if (kinds == nullptr) return plan_keys(db, query, prefixes);
+  query.prefix = kinds->prefix();
+  return plan_objects(db, query, stop);
+}
+
+}  // namespace paxledger::console

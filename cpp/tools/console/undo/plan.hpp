@@ -1,0 +1,93 @@
+// The plan of an undo, as a page shows it: numbered rows, of which the user ticks some.
+//
+// There are two kinds. Plain keys go back as with `paxledger undo` (key_plan.cpp), and Kubernetes'
+// objects as with `paxledger kube` (object_plan.cpp).
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "client/transport/client.hpp"
+#include "tools/console/event_log.hpp"
+#include "tools/console/undo/kubernetes_prefixes.hpp"
+
+namespace paxledger::console {
+
+struct PlanQuery {
+  std::string prefix;
+  Revision since;
+  std::optional<Revision> until;    // nothing: now
+  std::optional<std::string> user;  // only for plain keys
+
+  // These apply if the prefix belongs to Kubernetes. An empty name selects all.
+  bool only_undeletes = false;
+  std::string space;
+  std::string kind;
+};
+
+struct PlanRow {
+  // What the undo does. The last two write nothing.
+  enum class Effect : std::uint8_t { restore, revert, remove, blocked, none };
+
+  std::string key;
+  Effect effect = Effect::none;
+  std::optional<SharedBytes> before;
+  std::optional<SharedBytes> after;
+  Json details;  // further members for the page
+
+  [[nodiscard]] bool writes() const { return effect < Effect::blocked; }
+};
+
+// The keys of the ticked rows. There is at least one, and each of these rows writes.
+using Ticked = std::set<std::string>;
+using OnProgress = std::function<void(const std::string&)>;
+
+// Threads: any, since a plan never changes.
+class Plan {
+ public:
+  Plan() = default;
+  virtual ~Plan() = default;
+  Plan(const Plan&) = delete;
+  Plan& operator=(const Plan&) = delete;
+
+  // Returns {command, remark}, or {blocked, remark} if ticked rows need others that are not.
+  // `file` is the configuration that the command names.
+  [[nodiscard]] virtual Result<Json> describe(const Ticked& ticked,
+                                              const std::string& file) const = 0;
+  // Blocks. Returns {count, revision} only if all ticked rows went back.
+  [[nodiscard]] virtual Result<Json> carry_out(const Ticked& ticked,
+                                               const OnProgress& on_progress) const = 0;
+
+  // Returns the bytes of all keys and values.
+  [[nodiscard]] std::size_t bytes() const;
+  // Returns the answer to the command "plan", which has no values.
+  [[nodiscard]] Json json() const;
+
+  std::vector<PlanRow> rows;
+  std::vector<std::string> notes;
+  std::set<std::string> kubernetes_prefixes;  // A plan of plain keys leaves these out.
+};
+
+inline constexpr std::size_t kPlanRowsMax = 20'000;
+inline constexpr std::size_t kPlanBytesMax = std::size_t{128} << 20;
+// Errors: too_large.
+[[nodiscard]] Result<void> check_plan_size(std::size_t rows, std::size_t bytes);
+
+using SharedPlan = std::shared_ptr<const Plan>;
+
+// Blocks, and writes nothing. A request to `stop` ends the pauses of the plan and of its undo.
+[[nodiscard]] Result<SharedPlan> make_plan(client::Client& db, PlanQuery query,
+                                           const std::stop_token& stop);
+
+// The two cases of make_plan().
+[[nodiscard]] Result<SharedPlan> plan_keys(client::Client& db, const PlanQuery& query,
+                                           KubernetesPrefixes& prefixes);
+[[nodiscard]] Result<SharedPlan> plan_objects(client::Client& db, const PlanQuery& query,
+                                              const std::stop_token& stop);
+
+}  // namespace paxledger::console

@@ -1,0 +1,81 @@
+#include "tools/importer/import_filter.hpp"
+
+#include <fmt/format.h>
+
+#include "base/try.hpp"
+#include "core/kv/topics/keys.hpp"
+#include "core/recipes/lock.hpp"
+
+namespace paxledger::importer {
+namespace {
+
+struct RecipeKey {
+  bool is_claim = false;  // of a lock or a message, by a process
+  bool is_of_topic = false;
+  Revision message;  // that it refers to
+};
+
+RecipeKey recipe_key(std::string_view key, std::string_view value) {
+  const std::string_view name = key.substr(0, key.find('#'));
+  if (name.empty() || name == key) return {};
+  const Revision number = recipes::number_in(key);
+  if (recipes::lock_queue(name).contains(key)) return {.is_claim = number != Revision(0)};
+  const kv::TopicKeys topic(name);
+  if (!key.starts_with(topic.prefix)) return {};
+  if (!key.starts_with(topic.groups_prefix()))
+    return {false, true,
+            key.starts_with(topic.time_prefix()) || key.starts_with(topic.id_prefix()) ? Revision(0)
+                                                                                       : number};
+  const std::string_view rest = key.substr(topic.groups_prefix().size());
+  const kv::GroupKeys group{topic, std::string(rest.substr(0, rest.find('#')))};
+  return {key.starts_with(group.held_prefix()), true,
+          key == group.cursor_key() ? kv::GroupKeys::parse_cursor(value) : number};
+}
+
+}  // namespace
+
+Result<bool> ImportFilter::admit(std::string_view key, std::string_view value, bool has_lease) {
+  const RecipeKey kind = recipe_key(key, value);
+  const bool is_unwanted =
+      (has_lease && choices_.leased == "skip") || (kind.is_of_topic && choices_.topics == "skip");
+  if (is_unwanted || kind.is_claim) {
+    if (!is_unwanted) claims_.add(key);
+    ++skipped_;
+    return false;
+  }
+  if (kind.is_of_topic && choices_.topics.empty()) {
+    RETURN_IF_ERROR(check_message_number(key, kind.message));
+    topics_.add(key);
+  }
+  if (has_lease && choices_.leased.empty()) leased_.add(key);
+  return true;
+}
+
+// A new message is numbered by its revision, and must sort after all messages and cursors.
+Result<void> ImportFilter::check_message_number(std::string_view key, Revision number) {
+  if (number <= reached_) return {};
+  ASSIGN_OR_RETURN(revision, read_revision_(key));
+  reached_ = revision;
+  if (number <= reached_) return {};
+  return Error{
+      ErrorCode::bad_request,
+      fmt::format("the topic {} has reached revision {}, and this cluster only {}, so new "
+                  "messages would be lost. Move topics with `backup` and `restore`, or "
+                  "pass --topics skip",
+                  shorten(key.substr(0, key.find('#'))), number.value(), reached_.value())};
+}
+
+void ImportFilter::warn(const Observer& observer) const {
+  const auto tell = [&observer](const Tally& keys, const char* text) {
+    if (keys.count == 0) return;
+    const std::string more = keys.count == 1 ? "" : fmt::format(" and {} more", keys.count - 1);
+    observer.warn(fmt::format("{}{}: {}", shorten(keys.first), more, text));
+  };
+  tell(claims_, "skipped, because a lock or a message would stay held for ever without its lease");
+  tell(leased_, "imported keys lose their lease, and never expire; pass --leased keep or skip");
+  tell(topics_,
+       "if this cluster has a topic of the same name, its groups can miss or repeat messages; pass "
+       "--topics keep or skip");
+}
+
+}  // namespace paxledger::importer

@@ -1,0 +1,148 @@
+#include "tools/kube/plan.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/try.hpp"
+#include "cmdline/arguments/words.hpp"
+#include "tools/kube/early_deletions.hpp"
+#include "tools/kube/object.hpp"
+#include "tools/kube/order.hpp"
+#include "tools/kube/services.hpp"
+#include "tools/kube/verdicts.hpp"
+
+namespace paxledger::kube {
+namespace {
+
+Duration time_between(Timestamp first, Timestamp second) {
+  constexpr std::uint64_t kYearMicroseconds = 31'536'000'000'000;
+  if (second <= first) return {};
+  return std::chrono::microseconds(
+      std::min(second.microseconds() - first.microseconds(), kYearMicroseconds));
+}
+
+Result<void> check_services(Store& store, const Kinds& kinds, std::vector<Row>& rows) {
+  const auto is_service = [](const Row& row) { return row.writes() && row.name.is(kServices); };
+  if (std::ranges::none_of(rows, is_service)) return {};
+  ASSIGN_OR_RETURN(claims, ServiceClaims::read(store, kinds));
+  for (Row& row : rows) {
+    if (!is_service(row)) continue;
+    const std::string_view value = row.old->value.view();
+    if (is_encrypted(value)) row.warn("its address and node ports cannot be checked");
+    if (const std::string conflict = claims.conflict_of(row.name, value); !conflict.empty()) {
+      row.decide(Row::Action::blocked, conflict);
+    } else {
+      claims.add(row.name, value);
+    }
+  }
+  return {};
+}
+
+Result<Plan> plan_at_once(Store& store, const Request& request, Revision since) {
+  ASSIGN_OR_RETURN(until, store.revision_at(request.until));
+  ASSIGN_OR_RETURN(now, store.revision_at({}));
+  if (until < since) return Error{ErrorCode::configuration, "--until is before --since"};
+  ASSIGN_OR_RETURN(kinds, read_kinds(store, request.selection.prefix, request.since ? since : now));
+  if (request.backup) add_kinds_of(*request.backup, kinds);
+  ASSIGN_OR_RETURN(selector, Selector::of(request.selection, kinds));
+  if (!request.since && !request.backup) {
+    if (request.verb == Request::Verb::undelete)
+      return Error{ErrorCode::configuration, "add --since or --backup"};
+    if (selector.named_keys().empty()) {
+      return Error{ErrorCode::configuration, "name an object, or add --since or --backup"};
+    }
+  }
+  ASSIGN_OR_RETURN(rows, find_candidates(store, request, selector, since, until));
+  if (rows.empty()) RETURN_IF_ERROR(selector.check_place(store));
+  RETURN_IF_ERROR(judge(store, request, selector, rows));
+  RETURN_IF_ERROR(block_early_deletions(store, request, selector, since, rows));
+  Plan plan{request, since, now, in_order(std::move(rows))};
+  // A Service that cannot return must not take a port from another one.
+  stop_dependents(plan.rows);
+  RETURN_IF_ERROR(check_services(store, kinds, plan.rows));
+  stop_dependents(plan.rows);
+  return plan;
+}
+
+// Returns what to wait for, or an empty text. `seen` is the newest deletion of the plan before, so
+// the waiting also ends if this machine's clock is behind.
+std::string reason_to_wait(const Plan& plan, Timestamp now, Duration settle, Revision& seen) {
+  const Revision before = seen;
+  std::string reason;
+  for (const Row& row : plan.rows) {
+    if (row.awaits_deletion && (reason.empty() || row.name.is(kNamespaces))) {
+      reason = fmt::format("{}: {}", row.name.text(), row.note);
+    }
+  }
+  for (const Row& row : plan.rows) {
+    if (row.action != Row::Action::restore || row.deleted <= before) continue;
+    seen = std::max(seen, row.deleted);
+    if (reason.empty() && time_between(row.deleted_at, now) < settle)
+      reason = "the deleting to stop";
+  }
+  return reason;
+}
+
+}  // namespace
+
+std::string_view to_string(Row::Action action) {
+  constexpr std::string_view kNames[] = {"restore", "revert", "blocked", "left", "remade", "back"};
+  return kNames[static_cast<std::size_t>(action)];
+}
+
+void Plan::deselect(const std::set<std::string>& keys) {
+  for (Row& row : rows) {
+    const bool is_selected = row.writes() || row.action == Row::Action::blocked;
+    if (is_selected && keys.contains(row.key)) row.decide(Row::Action::left, "it is not selected");
+  }
+  stop_dependents(rows, Row::Action::blocked);
+}
+
+std::size_t Plan::count(Row::Action action) const {
+  return static_cast<std::size_t>(std::ranges::count(rows, action, &Row::action));
+}
+
+std::string Plan::summary() const {
+  usage::Words parts;
+  const auto add = [&](Row::Action action, const char* of_one, const char* of_many) {
+    const std::size_t number = count(action);
+    if (number == 0) return;
+    const char* noun = number == 1 ? "object " : "objects ";
+    parts.push_back(
+        fmt::format("{} {}{}", number, parts.empty() ? noun : "", number == 1 ? of_one : of_many));
+  };
+  add(Row::Action::restore, "returns", "return");
+  add(Row::Action::revert, "gets its old content", "get their old content");
+  if (parts.empty()) {
+    add(Row::Action::blocked, "cannot go back", "cannot go back");
+    if (!parts.empty()) return parts.front() + ". Nothing changes.";
+    return request.verb == Request::Verb::undo ? "Nothing to undo." : "Nothing to undelete.";
+  }
+  add(Row::Action::blocked, "cannot", "cannot");
+  return usage::join(parts, ", ") + ". Nothing else changes.";
+}
+
+Result<Plan> make_plan(Store& store, const Request& request, const Pace& pace) {
+  // A time with whole seconds means the end of that second.
+  if (request.since && request.since->time &&
+      time_between(store.now(), *request.since->time) > std::chrono::seconds(1)) {
+    return Error{ErrorCode::configuration,
+                 fmt::format("--since is in the future: {}. A time without a zone is UTC",
+                             to_utc_text(*request.since->time))};
+  }
+  ASSIGN_OR_RETURN(since, request.since ? store.revision_at(*request.since) : Revision(0));
+  const Duration interval = std::max<Duration>(pace.settle, std::chrono::milliseconds(100));
+  Revision seen;
+  for (Duration waited{0};; waited += interval) {
+    // Planning takes time, and a deletion during that time is not in the plan.
+    const Timestamp started = store.now();
+    ASSIGN_OR_RETURN(plan, plan_at_once(store, request, since));
+    const std::string reason = reason_to_wait(plan, started, pace.settle, seen);
+    if (reason.empty() || waited >= pace.wait_max) return plan;
+    pace.on_wait("waiting for " + reason);
+    RETURN_IF_ERROR(store.pause(interval));
+  }
+}
+
+}  // namespace paxledger::kube

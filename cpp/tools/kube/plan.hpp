@@ -1,0 +1,119 @@
+// Brings Kubernetes' objects back while its controllers run. Start here to understand this module.
+//
+// Setting a prefix back is wrong for Kubernetes: other teams write under it, controllers write all
+// the time, and the garbage collector deletes whatever lacks an owner. So make_plan()
+//  1. waits until the deleting has stopped,
+//  2. finds the selected objects, their dependents, and what they need (candidates.hpp),
+//  3. decides for each whether it returns, cannot, or is left to a controller (verdicts.hpp),
+//  4. and orders them: definitions, owners, dependents, encrypted values (order.hpp).
+// apply_plan() writes them, watches whether they stay, and reports each that did not.
+//
+// Invariants:
+//  1. Nothing is ever deleted.
+//  2. A deleted object returns byte for byte, and only while its key is absent.
+//  3. A changed object gets its old content only while it has the content that the plan saw.
+//  4. The only other keys that are written record which node ports and addresses are in use.
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tools/kube/selection.hpp"
+
+namespace paxledger::kube {
+
+struct Request {
+  enum class Verb : std::uint8_t {
+    undelete,  // Deleted objects return as they were just before their deletion.
+    undo,      // Changed and deleted objects get the content that they had at `since`.
+  };
+  Verb verb = Verb::undelete;
+  Selection selection;
+  // Without it and without a backup, `undo` takes back the last change of each named object.
+  std::optional<kv::Moment> since;
+  kv::Moment until;
+  std::shared_ptr<const Backup> backup;  // If set, it replaces the history and both moments.
+  bool takes_deleted = true;
+  bool takes_changed = true;
+  std::vector<std::string> encryption_keys;  // The user knows that kube-apiserver has these.
+};
+
+struct Pace {
+  // The time that controllers get to react: after the last deletion, between layers, and twice
+  // after the last write.
+  Duration settle = std::chrono::seconds(3);
+  Duration wait_max = std::chrono::minutes(2);  // for the deleting to stop
+  // Is told what each pause waits for.
+  std::function<void(const std::string&)> on_wait = [](const std::string&) {};
+};
+
+struct Row {
+  enum class Action : std::uint8_t {
+    restore,  // It is absent, and returns.
+    revert,   // It gets its old content.
+    blocked,  // It is selected, but cannot go back.
+    left,     // It is left alone.
+    remade,   // It is left to the controllers.
+    back,     // It is back already.
+  };
+
+  std::string key;
+  ObjectName name;
+  Action action = Action::restore;
+  std::string note;  // the reason for `blocked` and `left`, or else a warning; not escaped
+  std::optional<Version> old;
+  std::optional<Version> present;
+
+  Revision deleted;  // 0 if it was not deleted, or if that is unknown
+  Timestamp deleted_at;
+  bool is_named = false;
+  bool was_marked_earlier = false;  // `undelete` has found it terminating at `since`.
+  bool awaits_deletion = false;     // It is blocked by a deletion that is under way.
+  std::vector<std::string> owners;  // the keys of the rows that own it
+  std::vector<std::string> needs;   // the keys of the rows without which it cannot return
+  std::size_t layer = 0;            // There is a pause between two layers.
+
+  [[nodiscard]] bool writes() const {
+    return action == Action::restore || action == Action::revert;
+  }
+  void decide(Action verdict, std::string reason = {}) {
+    action = verdict;
+    note = std::move(reason);
+  }
+  void warn(const std::string& warning) { note += (note.empty() ? "" : "; ") + warning; }
+};
+
+// Returns the name of the enumerator.
+[[nodiscard]] std::string_view to_string(Row::Action action);
+
+struct Plan {
+  Request request;
+  Revision since;         // 0 with a backup
+  Revision revision;      // of the state for which it was made
+  std::vector<Row> rows;  // The rows that write are in the order of their writes.
+
+  // Leaves these keys alone, and blocks the rows that cannot return without them.
+  void deselect(const std::set<std::string>& keys);
+  [[nodiscard]] std::size_t count(Row::Action action) const;
+  // Returns "14 objects return, 1 cannot. Nothing else changes."
+  [[nodiscard]] std::string summary() const;
+};
+
+// Writes nothing. Errors: configuration (the selection, a future moment); not_found (an unknown
+// namespace or named object); pruned; those of the store.
+[[nodiscard]] Result<Plan> make_plan(Store& store, const Request& request, const Pace& pace = {});
+
+struct Applied {
+  std::size_t back = 0;             // So many objects went back, and have stayed.
+  std::size_t remade = 0;           // A controller was faster with so many.
+  std::vector<Row> missing;         // These were blocked, or did not stay. Each has its reason.
+  std::vector<Revision> revisions;  // of the writes
+  std::optional<Error> error;       // It stopped early. A new plan continues.
+
+  [[nodiscard]] bool is_complete() const { return !error && missing.empty(); }
+};
+
+[[nodiscard]] Applied apply_plan(Store& store, const Plan& plan, const Pace& pace = {});
+
+}  // namespace paxledger::kube

@@ -1,0 +1,15 @@
+// Decides what happens to each candidate, and why.
+//
+// Each object is first judged by itself. One that would return is then checked against its
+// surroundings: its namespace, definition, volume and owners, and the key that encrypted it.
+#pragma once
+
+#include "tools/kube/candidates.hpp"
+
+namespace paxledger::kube {
+
+// Sets the action, note, owners and needs of the rows.
+[[nodiscard]] Result<void> judge(Store& store, const Request& request, const Selector& selector,
+                                 RowsByKey& rows);
+
+}  // namespace paxledger::kube

@@ -1,0 +1,2 @@
+paxledger_module(local_cluster QUICK DEPS base client config membership storage wire_peer
+                 PRIVATE_LIBS paxledger::json paxledger::log)

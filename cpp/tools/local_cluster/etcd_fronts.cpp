@@ -1,0 +1,314 @@
+#include "tools/local_cluster/etcd_fronts.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <csignal>
+#include <cstring>
+#include <system_error>
+
+#include "base/text.hpp"
+#include "base/try.hpp"
+#include "client/keys/scan.hpp"
+#include "client/membership/client_options.hpp"
+#include "core/kv/user.hpp"
+#include "network/config/credentials.hpp"
+#include "tools/local_cluster/process.hpp"
+
+namespace paxledger::control {
+namespace {
+
+using std::chrono::steady_clock;
+
+constexpr auto kFrontListenTimeout = std::chrono::seconds(30);
+constexpr auto kFrontEndTimeout = std::chrono::seconds(10);
+
+std::filesystem::path front_file(const config::Configuration& configuration, NodeId node,
+                                 const char* extension) {
+  return configuration.data_dir / fmt::format("etcd-{}.{}", node.value(), extension);
+}
+
+std::vector<std::filesystem::path> front_pid_files(const config::Configuration& configuration) {
+  std::vector<std::filesystem::path> files;
+  std::error_code missing;
+  for (const auto& entry : std::filesystem::directory_iterator(configuration.data_dir, missing)) {
+    const auto& file = entry.path();
+    if (file.filename().string().starts_with("etcd-") && file.extension() == ".pid") {
+      files.push_back(file);
+    }
+  }
+  return files;
+}
+
+// As Configuration::listening(), but a loopback address always stays one.
+net::Address front_listening(const config::Configuration& configuration, NodeId node) {
+  net::Address address = configuration.etcd.addresses.at(node);
+  if (address.is_loopback()) return address;
+  if (address.is_name()) address.host = "::";
+  if (!configuration.listen.empty()) address.host = configuration.listen;
+  if (address.host == "::") address.host = net::wildcard_host();
+  return address;
+}
+
+std::vector<std::string> front_flags(const config::Configuration& configuration, NodeId node) {
+  const config::EtcdSettings& etcd = configuration.etcd;
+  std::vector<std::string> flags{"--file",
+                                 configuration.has_keys() ? etcd.credentials : configuration.file,
+                                 "--listen",
+                                 front_listening(configuration, node).text(),
+                                 "--advertise-client-urls",
+                                 fmt::format("{}", fmt::join(etcd_urls(configuration), ","))};
+  if (!etcd.cert_file.empty()) {
+    flags.insert(flags.end(), {"--cert-file", etcd.cert_file, "--key-file", etcd.key_file});
+  }
+  if (!etcd.trusted_ca_file.empty()) {
+    flags.insert(flags.end(), {"--trusted-ca-file", etcd.trusted_ca_file, "--client-cert-auth"});
+  }
+  if (etcd.insecure) flags.emplace_back("--insecure");
+  flags.insert(flags.end(),
+               {"--ignore-environment", "--member-url", etcd_url(configuration, node)});
+  flags.insert(flags.end(), etcd.options.begin(), etcd.options.end());
+  return flags;
+}
+
+// ok, not_found, or why the cluster does not tell.
+ErrorCode look_up_user(const config::Configuration& configuration, const std::string& key) {
+  const auto options = members::client_options(configuration);
+  if (!options) return options.error().code;
+  const auto client = client::Client::connect(*options);
+  return client ? (*client)->get(key).get().code : client.error().code;
+}
+
+Result<bool> has_user_named(const config::Configuration& configuration, std::string_view name) {
+  ASSIGN_OR_RETURN(options, members::client_options(configuration));
+  ASSIGN_OR_RETURN(connected, client::Client::connect(options));
+  ASSIGN_OR_RETURN(scanned, client::scan(*connected, {std::string(kv::kUserPrefix)}));
+  bool is_found = false;
+  RETURN_IF_ERROR(scanned.pages->drain([&](const kv::ScanItem& item) {
+    const auto user = kv::parse_user(item.value.view());
+    if (user && user->name == name) is_found = true;
+  }));
+  return is_found;
+}
+
+Error front_lacks_user(const config::Configuration& configuration) {
+  const std::string file = shell_word(configuration.file.string());
+  std::string text = "the etcd front needs a user. ";
+  // A restore brings back the user of credentials that were replaced since, perhaps after a leak.
+  const auto is_taken = has_user_named(configuration, "etcd");
+  if (is_taken && *is_taken) {
+    text += fmt::format(
+        "The cluster has a user etcd with other credentials. If other fronts use those, copy them. "
+        "Otherwise, first run `paxledger user remove etcd -f {}`. ",
+        file);
+  }
+  text += fmt::format(
+      "Run `paxledger user add etcd --role write -f {0} > {1}`. Check with `paxledger user "
+      "accounts -f {0}` whether its authentication is on, and then run `paxledger up`",
+      file, shell_word(configuration.etcd.credentials.string()));
+  return {ErrorCode::configuration, text};
+}
+
+bool is_in_folder(const std::filesystem::path& file, const std::filesystem::path& folder) {
+  std::error_code unknown;
+  return std::filesystem::equivalent(std::filesystem::canonical(file, unknown).parent_path(),
+                                     folder, unknown);
+}
+
+// A front would listen with any credentials. Those from before a restore are renewed.
+Result<void> prepare_credentials(const EtcdFronts& fronts) {
+  const config::Configuration& configuration = fronts.configuration;
+  const std::filesystem::path& file = configuration.etcd.credentials;
+  std::error_code missing;
+  if (!std::filesystem::exists(file, missing)) return front_lacks_user(configuration);
+  // A `user add` that fails leaves an empty file.
+  if (std::filesystem::is_empty(file, missing)) return front_lacks_user(configuration);
+  const auto credentials = config::read_configuration(file);
+  if (!credentials || credentials->secret_key.empty()) return {};  // the front judges the file
+  const ErrorCode found = look_up_user(configuration, config::user_key_of(*credentials));
+  if (found == ErrorCode::not_found) return front_lacks_user(configuration);
+  if (credentials->cluster == configuration.cluster) return {};
+  // A file elsewhere may still serve the old cluster, if this restore is a rehearsal.
+  const bool is_ours = is_in_folder(file, configuration.data_dir) ||
+                       is_in_folder(file, configuration.file.parent_path());
+  if (found != ErrorCode::ok || !is_ours) {
+    return Error{ErrorCode::configuration,
+                 fmt::format("{} is for the cluster {}, not {}. Keep its line `secret:`, replace "
+                             "the rest by {}, and run `paxledger up`",
+                             file.string(), credentials->cluster, configuration.cluster,
+                             configuration.nodes_file().string())};
+  }
+  fronts.tell(fmt::format("renewing {} for the cluster {}", file.string(), configuration.cluster));
+  return config::move_credentials(*credentials, configuration);
+}
+
+// The program, if it is there and has a user to act as.
+Result<std::filesystem::path> prepare_fronts(const EtcdFronts& fronts) {
+  const config::Configuration& configuration = fronts.configuration;
+  auto program = fronts.program.empty() ? find_program(kEtcdProgram) : fronts.program;
+  if (!program || ::access(program->c_str(), X_OK) != 0) {
+    return Error{ErrorCode::io,
+                 fmt::format("{} names an etcd front, but {} is not built; run: {}",
+                             configuration.file.string(), kEtcdProgram, kEtcdBuildCommand)};
+  }
+  if (!configuration.has_keys()) return program;
+  RETURN_IF_ERROR(prepare_credentials(fronts));
+  return program;
+}
+
+// Ends the processes of these pid files at the same time, and removes the files.
+Result<void> end_fronts(const EtcdFronts& fronts, const std::vector<std::filesystem::path>& files,
+                        bool kill) {
+  std::vector<Process> left;
+  for (const auto& file : files) {
+    auto process = read_pid_file(file);
+    if (!process) continue;
+    process->stopping = true;  // so that a start does not count on it, if this wait is interrupted
+    (void)write_pid_file(file, *process);
+    left.push_back(*process);
+  }
+  const auto forget_ended = [&left] {
+    std::erase_if(left, [](const Process& process) {
+      if (process.state() != ProcessState::stopped) return false;
+      // Unless the pid is that of another process by now.
+      if (Process::find(process.pid).start_time == process.start_time) (void)process.reap();
+      return true;
+    });
+  };
+  forget_ended();
+  for (const int number : {kill ? SIGKILL : SIGTERM, SIGKILL}) {
+    for (const Process& process : left) {
+      if (::kill(process.pid, number) != 0 && errno != ESRCH) {
+        return Error{ErrorCode::io, fmt::format("cannot signal the etcd front (process {}): {}",
+                                                process.pid, std::strerror(errno))};
+      }
+      ::kill(process.pid, SIGCONT);  // a paused process does not handle SIGTERM
+    }
+    const auto until = steady_clock::now() + kFrontEndTimeout;
+    for (; !left.empty() && steady_clock::now() < until; forget_ended()) {
+      RETURN_IF_ERROR(fronts.sleep());
+    }
+  }
+  if (!left.empty()) {
+    return Error{ErrorCode::io, fmt::format("the etcd front (process {}) did not end when killed",
+                                            left.front().pid)};
+  }
+  std::error_code ignored;
+  for (const auto& file : files) std::filesystem::remove(file, ignored);
+  return {};
+}
+
+// An answer at the address would not do: it may come from another program, such as etcd itself.
+Result<void> await_front(const EtcdFronts& fronts, NodeId node, const Process& process,
+                         std::uintmax_t log_begin) {
+  const std::uint16_t port = fronts.configuration.etcd.addresses.at(node).port;
+  const auto until = steady_clock::now() + kFrontListenTimeout;
+  while (process.state() != ProcessState::stopped && steady_clock::now() < until) {
+    if (process.listens_on(port)) return {};
+    RETURN_IF_ERROR(fronts.sleep());
+  }
+  const std::string what = process.state() == ProcessState::stopped
+                               ? "ended with " + process.reap().value_or("an error")
+                               : "does not listen";
+  (void)end_fronts(fronts, {front_file(fronts.configuration, node, "pid")}, true);
+  const auto log = front_file(fronts.configuration, node, "log");
+  return Error{ErrorCode::io,
+               fmt::format("the etcd front of node {} at {} {}. {}", node.value(),
+                           etcd_url(fronts.configuration, node), what, quote_log(log, log_begin))};
+}
+
+Result<void> start_front(const EtcdFronts& fronts, const std::filesystem::path& program,
+                         NodeId node, bool anew) {
+  const config::Configuration& configuration = fronts.configuration;
+  const auto pid_file = front_file(configuration, node, "pid");
+  const auto earlier = read_pid_file(pid_file);
+  if (!anew && earlier && earlier->state() != ProcessState::stopped && !earlier->is_stopping()) {
+    fronts.tell(fmt::format("the etcd front of node {} is already {} (process {})", node.value(),
+                            to_string(earlier->state()), earlier->pid));
+    return {};
+  }
+  RETURN_IF_ERROR(end_fronts(fronts, {pid_file}, false));
+  const auto log = front_file(configuration, node, "log");
+  const auto log_begin = rotate_log(log);
+  ASSIGN_OR_RETURN(
+      pid,
+      spawn({program, front_flags(configuration, node), fronts.die_with_parent, pid_file}, log));
+  const Process process = Process::find(pid);
+  if (auto written = write_pid_file(pid_file, process); !written) {
+    ::kill(pid, SIGKILL);  // no command could find it again
+    return Error{ErrorCode::io, fmt::format("cannot start the etcd front of node {}: {}",
+                                            node.value(), written.error().message)};
+  }
+  RETURN_IF_ERROR(await_front(fronts, node, process, log_begin));
+  fronts.tell(fmt::format("started the etcd front of node {} (process {})", node.value(), pid));
+  return {};
+}
+
+}  // namespace
+
+std::string etcd_url(const config::Configuration& configuration, NodeId node) {
+  const auto found = configuration.etcd.addresses.find(node);
+  if (found == configuration.etcd.addresses.end()) return {};
+  net::Address address = found->second;
+  if (address.is_wildcard()) address.host = configuration.find(node)->client.host;
+  return configuration.etcd.scheme() + address.text();
+}
+
+std::vector<std::string> etcd_urls(const config::Configuration& configuration) {
+  const auto here = configuration.nodes_here();
+  std::vector<std::string> urls;
+  for (const auto& [node, address] : configuration.etcd.addresses) {
+    if (configuration.find(node) == nullptr) continue;  // it has left the cluster
+    if (address.is_loopback() && std::ranges::find(here, node) == here.end()) continue;
+    urls.push_back(etcd_url(configuration, node));
+  }
+  return urls;
+}
+
+std::map<NodeId, ProcessState> front_states(const config::Configuration& configuration) {
+  std::map<NodeId, ProcessState> states;
+  for (const NodeId node : configuration.nodes_here()) {
+    const auto address = configuration.etcd.addresses.find(node);
+    if (address == configuration.etcd.addresses.end()) continue;
+    if (const auto process = read_pid_file(front_file(configuration, node, "pid"))) {
+      states[node] = process->state();
+    } else {
+      const bool is_open = !listening_sockets(::getpid(), address->second.port).empty();
+      states[node] = is_open ? ProcessState::running : ProcessState::stopped;
+    }
+  }
+  return states;
+}
+
+Result<void> EtcdFronts::start(bool anew) const {
+  std::vector<NodeId> nodes = configuration.nodes_here();
+  std::erase_if(nodes,
+                [this](NodeId node) { return !configuration.etcd.addresses.contains(node); });
+  if (anew) {
+    auto unnamed = front_pid_files(configuration);
+    for (const NodeId node : nodes) std::erase(unnamed, front_file(configuration, node, "pid"));
+    RETURN_IF_ERROR(end_fronts(*this, unnamed, false));
+  }
+  if (nodes.empty()) return {};
+  ASSIGN_OR_RETURN(found, prepare_fronts(*this));
+  std::vector<std::string> problems;
+  for (const NodeId node : nodes) {
+    auto started = start_front(*this, found, node, anew);
+    if (started) continue;
+    // What keeps one front from starting again must not take the others down.
+    if (anew || started.error().code == ErrorCode::shutting_down) return started;
+    problems.push_back(started.error().message);
+  }
+  if (problems.empty()) return {};
+  return Error{ErrorCode::io, fmt::format("{}", fmt::join(problems, "\n"))};
+}
+
+Result<void> EtcdFronts::stop(bool kill) const {
+  return end_fronts(*this, front_pid_files(configuration), kill);
+}
+
+}  // namespace paxledger::control

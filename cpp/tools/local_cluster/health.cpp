@@ -1,0 +1,429 @@
+#include "tools/local_cluster/health.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <tuple>
+#include <utility>
+
+#include "base/invariant.hpp"
+#include "base/json/text.hpp"
+#include "tools/local_cluster/node_report.hpp"
+#include "tools/local_cluster/problem_kinds.hpp"
+#include "tools/local_cluster/upkeep_health.hpp"
+
+namespace paxledger::control {
+namespace {
+
+using Json = nlohmann::ordered_json;
+using client::PeerView;
+
+// In blocks. Heights that a node knows from heartbeats are a little old.
+constexpr std::uint64_t kHearsayLagMax = 1000;
+constexpr double kDataNearLimit = 0.8;
+constexpr std::uint64_t kDiskWarningDays = 7;
+
+template <class Value>
+Json value_or_null(const std::optional<Value>& value) {
+  return value ? Json(*value) : Json(nullptr);
+}
+
+std::string node_list(const std::vector<std::uint32_t>& nodes) {
+  return fmt::format("node{} {}", nodes.size() == 1 ? "" : "s", fmt::join(nodes, ", "));
+}
+
+// The witness is the node whose view of the others counts: the leader, or else a node that hears
+// it. Such a node vouches for a majority too, since a leader without one steps down (rule E3).
+class Assessment {
+ public:
+  explicit Assessment(const std::vector<NodeReport>& reports) {
+    for (const NodeReport& report : reports) {
+      const std::uint32_t node = report.node;
+      if (node == 0) {
+        all_are_stopped_ = false;
+        continue;
+      }
+      listed_[node] = report.process;
+      all_are_stopped_ = all_are_stopped_ && listed_[node] == "stopped";
+      const std::string& front = report.etcd_front;
+      if (!front.empty() && front != "running") add("front_down", node, "etcd front " + front);
+      if (report.is_front_locked) add("front_down", node, "etcd front locked");
+      if (!report.is_reachable) continue;
+      answers_[node] = report;
+      for (const PeerView& peer : report.peers) views_[{node, peer.node}] = peer;
+    }
+  }
+
+  Health run(WallTime now) {
+    if (answers_.empty()) return without_answers();
+    choose_witness();
+    for (const auto& [node, answer] : answers_) check_answer(node, answer);
+    for (const std::uint32_t voter : health_.voters) check_voter(voter);
+    check_data();
+    check_versions();
+    health_.upkeep = summarize_upkeep(answers_, now);
+    judge();
+    advise();
+    return std::move(health_);
+  }
+
+ private:
+  [[nodiscard]] const NodeReport& answer_of(std::uint32_t node) const {
+    const auto found = answers_.find(node);
+    return found == answers_.end() ? no_answer_ : found->second;
+  }
+  [[nodiscard]] const PeerView& view(std::uint32_t of, std::uint32_t by) const {
+    const auto found = views_.find({by, of});
+    return found == views_.end() ? no_view_ : found->second;
+  }
+  // "stopped" or "paused" if that is why the node does not answer; otherwise empty.
+  [[nodiscard]] std::string halted(std::uint32_t node) const {
+    const auto found = listed_.find(node);
+    if (found == listed_.end() || answers_.contains(node)) return {};
+    return found->second == "stopped" || found->second == "paused" ? found->second : "";
+  }
+  [[nodiscard]] std::vector<std::uint32_t> contradicted_by(std::uint32_t node) const {
+    std::vector<std::uint32_t> others;
+    for (const auto& [pair, seen] : views_) {
+      if (pair.first == node && seen.conflicting) others.push_back(pair.second);
+    }
+    return others;
+  }
+  [[nodiscard]] bool is_disputed(std::uint32_t node) const {
+    return answer_of(node).repairing && !contradicted_by(node).empty();
+  }
+  // The leader that a node vouches for; 0 if there is none.
+  [[nodiscard]] std::uint32_t leader_of(std::uint32_t node) const {
+    const NodeReport& answer = answer_of(node);
+    if (answer.role == "leader") {
+      return answer.hears_quorum ? node : 0;
+    }
+    const std::uint32_t leader = answer.leader;
+    return answers_.contains(leader) || !halted(leader).empty() ? 0 : leader;
+  }
+  [[nodiscard]] std::optional<bool> has_full_disk(std::uint32_t node) const {
+    if (const auto own = answer_of(node).disk_full) return own;
+    for (const auto& [pair, seen] : views_) {
+      if (pair.second != node || !seen.is_heard()) continue;
+      if (const auto full = seen.disk_full) return full;
+    }
+    return std::nullopt;
+  }
+
+  void add(const char* kind, std::uint32_t node, std::string text) {
+    health_.attention.push_back({kind, node, std::move(text)});
+  }
+
+  Health without_answers() {
+    for (const auto& [node, process] : listed_) {
+      add("down", node, halted(node).empty() ? "no answer" : process);
+    }
+    health_.verdict = "No node answers, so it is unknown whether the cluster takes writes.";
+    if (all_are_stopped_ && !listed_.empty()) refuse("no node runs");
+    advise();
+    return std::move(health_);
+  }
+
+  void choose_witness() {
+    const auto rank = [this](std::uint32_t node) {
+      const NodeReport& answer = answer_of(node);
+      return std::tuple(leader_of(node) != 0, answer.epoch, leader_of(node) == node, answer.height);
+    };
+    witness_ = answers_.begin()->first;
+    for (const auto& [node, answer] : answers_) {
+      if (rank(node) > rank(witness_)) witness_ = node;
+    }
+    leader_ = leader_of(witness_);
+    health_.voters = answer_of(witness_).voters;
+  }
+
+  // What matters of any node, voter or not.
+  void check_answer(std::uint32_t node, const NodeReport& answer) {
+    if (answer.lost_writes) {
+      add("lost_writes", node, "writes may have been lost, see `paxledger lost show`");
+    }
+    if (const auto others = contradicted_by(node); !others.empty()) {
+      add("history_differs", node, "another history than " + node_list(others));
+    }
+    for (const auto& thread : answer.stalled_threads) {
+      if (thread.stalls_disk()) continue;
+      add("thread_stalled", node, fmt::format("thread `{}` stalled", thread.name));
+    }
+    if (answer.directory_deleted) {
+      // All else that the node says about its disk follows from this.
+      return add("directory_deleted", node,
+                 "data directory or log deleted, run `paxledger backup` before any restart");
+    }
+    std::ranges::move(upkeep_problems(node, answer), std::back_inserter(health_.attention));
+    if (answer.has_full_disk()) add("disk_full", node, "disk full");
+    const std::uint64_t growth = answer.growth_bytes_per_day;
+    const std::uint64_t days =
+        growth > 0 ? answer.disk_free_bytes.value_or(0) / growth : UINT64_MAX;
+    if (days < kDiskWarningDays && !answer.has_full_disk()) {
+      add("disk_fills", node,
+          fmt::format("disk full within {}, see `paxledger prune`",
+                      days == 0 ? "a day" : fmt::format("{} days", days + 1)));
+    }
+    if (answer.disk_stalled) add("disk_stalled", node, "disk stalled");
+    if (answer.version && !answer.reports_lost_writes) {
+      add("old_version", node, "an older version, which reports fewer problems");
+    }
+  }
+
+  // Whether a voter is in touch with the leader, or with the witness if there is no leader.
+  bool check_contact(std::uint32_t node) {
+    const PeerView& seen = view(node, witness_);
+    if (!answers_.contains(node)) {
+      const bool heard = seen.is_heard() && halted(node).empty();
+      if (!listed_.contains(node)) {
+        health_.unlisted.push_back({node, node == leader_, heard, seen.height, seen.head});
+      } else if (heard) {
+        add("unreachable", node, fmt::format("no answer here, but node {} hears it", witness_));
+      }
+      if (!heard) add("down", node, halted(node).empty() ? "down or cut off" : halted(node));
+      return heard;
+    }
+    const bool follows = node == leader_ || answer_of(node).leader == leader_;
+    // A node that reads its directory again ignores its peers.
+    if (leader_ != 0 && !(follows && seen.heard.value_or(true))) {
+      const bool repairs = answer_of(node).repairing;
+      add(repairs ? "repairing" : "cut_off", node, repairs ? "repairing" : "cut off");
+      return false;
+    }
+    for (const std::uint32_t other : health_.voters) {
+      if (!answers_.contains(other) || view(other, node).heard != false) continue;
+      if (leader_ != 0 && !view(other, witness_).is_heard()) continue;  // it is cut off
+      add("unheard", node, fmt::format("no messages from node {}", other));
+    }
+    return true;
+  }
+
+  void check_voter(std::uint32_t node) {
+    if (!check_contact(node)) return;
+    const PeerView& seen = view(node, witness_);
+    const NodeReport& own = answer_of(node);
+    // What a node says of itself is newer than what the witness has heard.
+    const client::NodeBasics* best = &seen;
+    if (answers_.contains(node)) best = &own;
+    const std::uint64_t top = answer_of(witness_).height;
+    const std::uint64_t lag = top - std::min(top, best->height);
+    const auto full = has_full_disk(node);
+    const bool votes = !best->non_voting;
+    const bool differs = seen.conflicting || view(witness_, node).conflicting;
+    const bool stalls = own.disk_stalled;
+    bool works = false;
+    if (own.repairing) {
+      if (!is_disputed(node)) add("repairing", node, "repairing");
+    } else if (!votes) {
+      add("non_voting", node, "not voting yet");
+    } else if (lag > kHearsayLagMax || (leader_ != 0 && own.ready == false)) {
+      add("behind", node, fmt::format("{} blocks behind", lag));
+    } else {
+      works = !differs && full != true && !stalls;
+    }
+    if (leader_ != 0 && differs && !own.lost_writes) {
+      add("lost_writes", node, "blocks that the leader lacks, so writes may have been lost");
+    }
+    if (full == true && !own.has_full_disk()) add("disk_full", node, "disk full");
+    voting_ += votes ? 1 : 0;
+    stalled_ += votes && stalls ? 1 : 0;
+    full_ += full == true ? 1 : 0;
+    deleted_ += own.directory_deleted ? 1 : 0;
+    with_room_ += votes && full != true ? 1 : 0;
+    with_known_room_ += votes && full == false ? 1 : 0;
+    working_ += works ? 1 : 0;
+  }
+
+  // A program that reports no versions has the first.
+  [[nodiscard]] static client::ReportedVersions versions_of(const client::NodeBasics& node) {
+    const auto [program, allowed, cluster] = node.versions.value_or(client::ReportedVersions());
+    return {std::max(program, 1U), std::max(allowed, 1U), std::max(cluster, 1U)};
+  }
+
+  void check_versions() {
+    std::uint32_t& cluster = health_.cluster_version;
+    std::map<std::uint32_t, client::ReportedVersions> nodes;
+    for (const auto& [pair, seen] : views_) {
+      if (seen.is_heard() && seen.versions) nodes[seen.node] = versions_of(seen);
+    }
+    for (const auto& [node, answer] : answers_) nodes[node] = versions_of(answer);
+    std::uint32_t newest = 0;
+    for (const auto& [node, versions] : nodes) {
+      cluster = std::max(cluster, versions.cluster);
+      newest = std::max(newest, versions.program);
+    }
+    std::vector<std::string> reasons;
+    for (const auto& [node, versions] : nodes) {
+      const std::uint32_t program = versions.program;
+      if (program < cluster) add("old_version", node, "a program that is too old for the cluster");
+      if (program < newest) {
+        reasons.push_back(fmt::format("node {} runs an older program", node));
+      } else if (versions.allowed < newest) {
+        reasons.push_back(fmt::format("node {} holds it back with cluster_version", node));
+      }
+    }
+    health_.version_text = fmt::format("Cluster version {}.", cluster);
+    if (cluster == newest) return;
+    if (reasons.empty()) reasons.emplace_back("it rises once all nodes are in touch");
+    health_.version_text =
+        fmt::format("Cluster version {} of {}: {}.", cluster, newest, fmt::join(reasons, "; "));
+  }
+
+  void check_data() {
+    const NodeReport& answer = answer_of(witness_);
+    const auto limit = static_cast<double>(answer.data_bytes_max);
+    const auto used = static_cast<double>(answer.data_bytes + answer.queue_reserve_bytes);
+    const std::uint32_t node = answer.data_limit_node.value_or(witness_);
+    const std::string size = fmt::format("{:.0f} MiB", limit / (1 << 20));
+    if (answer.data_full) {
+      add("data_full", node,
+          "data at the limit of " + size +
+              ", delete keys or add memory (`paxledger topic` shows messages and dead letters)");
+    } else if (limit > 0 && used > kDataNearLimit * limit) {
+      std::string text =
+          fmt::format("data at {:.0f} % of the limit of {}", 100 * used / limit, size);
+      if (answer.queue_reserve_bytes > 0)
+        text += " with the reserve of its topics, and publishes stop at 100 %";
+      add("data_near_limit", node, text);
+    }
+  }
+
+  void refuse(const std::string& reason) {
+    health_.takes_writes = false;
+    health_.verdict = "The cluster takes NO writes: " + reason + ".";
+  }
+
+  void judge() {
+    const std::size_t voters = health_.voters.size();
+    const std::size_t quorum = voters / 2 + 1;
+    if (voting_ < quorum && (leader_ == 0 || leader_ == witness_)) {
+      return refuse(
+          fmt::format("{} of {} voters can vote, and it needs {}", voting_, voters, quorum));
+    }
+    if (deleted_ > 0 && with_room_ < quorum) {
+      return refuse(fmt::format("the files of {} of {} voters were deleted", deleted_, voters));
+    }
+    if (full_ > 0 && voters - full_ < quorum) {
+      return refuse(fmt::format("the disks of {} of {} voters are full", full_, voters));
+    }
+    if (stalled_ > 0 && voting_ - stalled_ < quorum) {
+      return refuse("the majority needs a voter with a stalled disk");
+    }
+    if (is_disputed(witness_)) return refuse("no majority confirms one history");
+    if (leader_ == 0) return refuse("it has no leader");
+    if (full_ > 0 && with_room_ < quorum) {
+      health_.verdict = "Writes can stop at any time: the majority needs a voter with a full disk.";
+      return;
+    }
+    health_.survives = working_ - std::min(working_, quorum);
+    const std::string reserve = health_.survives == 0
+                                    ? "survives no further failure"
+                                    : fmt::format("survives {} more failure{}", health_.survives,
+                                                  health_.survives == 1 ? "" : "s");
+    if (answer_of(witness_).data_full) {
+      health_.takes_writes = false;
+      health_.verdict = "The cluster takes NO writes that grow the data, and " + reserve + ".";
+    } else if (with_known_room_ < std::min(quorum, with_room_)) {
+      health_.verdict = "The cluster takes writes and " + reserve +
+                        ", unless disks are full, which the nodes do not report.";
+    } else {
+      health_.takes_writes = true;
+      health_.verdict = "The cluster takes writes and " + reserve + ".";
+    }
+  }
+
+  void advise() {
+    std::ranges::stable_sort(health_.attention, {}, [](const Health::Problem& problem) {
+      return std::ranges::find(kProblemKinds, problem.kind);
+    });
+    std::vector<std::pair<std::string, std::vector<std::uint32_t>>> groups;
+    for (const Health::Problem& problem : health_.attention) {
+      invariant(std::ranges::count(kProblemKinds, problem.kind) == 1, "each kind is listed");
+      auto group = std::ranges::find(groups, problem.text, [](auto& each) { return each.first; });
+      if (group == groups.end()) group = groups.insert(group, {problem.text, {}});
+      group->second.push_back(problem.node);
+    }
+    std::vector<std::string> parts;
+    parts.reserve(groups.size());
+    for (const auto& [text, nodes] : groups) parts.push_back(node_list(nodes) + ": " + text);
+    if (!parts.empty()) {
+      health_.advice = fmt::format("Needs attention: {}.", fmt::join(parts, "; "));
+    } else if (answers_.empty()) {
+      health_.advice = "Check the addresses.";
+    } else {
+      health_.advice = health_.unlisted.empty()
+                           ? "Nothing needs attention."
+                           : "Nothing needs attention on the nodes that answered.";
+    }
+  }
+
+  const NodeReport no_answer_{};
+  const PeerView no_view_{};
+  std::map<std::uint32_t, std::string> listed_;  // with the state of the process, if known
+  NodeReports answers_;
+  std::map<std::pair<std::uint32_t, std::uint32_t>, PeerView> views_;  // of a node on a peer
+  bool all_are_stopped_ = true;
+  std::uint32_t witness_ = 0;
+  std::uint32_t leader_ = 0;
+  // Numbers of voters that are in touch.
+  std::size_t voting_ = 0;
+  std::size_t stalled_ = 0;  // of the voting ones
+  std::size_t full_ = 0;
+  std::size_t deleted_ = 0;          // of the full ones
+  std::size_t with_room_ = 0;        // voting, and not known to be full
+  std::size_t with_known_room_ = 0;  // voting, and known not to be
+  std::size_t working_ = 0;          // could be part of the majority at once
+  Health health_;
+};
+
+std::string text_member(const Json& object, const char* name) {
+  const auto found = object.find(name);
+  return found != object.end() && found->is_string() ? found->get<std::string>() : "";
+}
+
+}  // namespace
+
+Health assess(const std::vector<NodeReport>& reports, WallTime now) {
+  return Assessment(reports).run(now);
+}
+
+Health assess(std::string_view reports, WallTime now) {
+  const Json list = json::parse<Json>(reports);
+  std::vector<NodeReport> parsed;
+  if (!list.is_array()) return assess(parsed, now);
+  for (const Json& each : list) {
+    NodeReport report{client::NodeStatus::parse(json::to_text(each))};
+    report.is_reachable = each.contains("height");
+    report.process = text_member(each, "process");
+    report.etcd_front = text_member(each, "etcd_front");
+    parsed.push_back(std::move(report));
+  }
+  return assess(parsed, now);
+}
+
+std::string to_json(const Health& health) {
+  Json json;
+  json["takes_writes"] = value_or_null(health.takes_writes);
+  json["survives"] = health.survives;
+  json["voters"] = health.voters;
+  json["cluster_version"] =
+      health.cluster_version > 0 ? Json(health.cluster_version) : Json(nullptr);
+  json["history_copies"] = value_or_null(health.upkeep.history_copies);
+  json["history_since"] = value_or_null(health.upkeep.history_since);
+  json["last_backup"] = value_or_null(health.upkeep.last_backup);
+  json["upkeep"] = Json::array();
+  for (const auto& [topic, text] : health.upkeep.lines) {
+    json["upkeep"].push_back({{"topic", topic}, {"text", text}});
+  }
+  json["attention"] = Json::array();
+  for (const auto& [kind, node, text] : health.attention) {
+    json["attention"].push_back({{"kind", kind}, {"node", node}, {"text", text}});
+  }
+  json["summary"] = health.summary();
+  return json::to_text(json);
+}
+
+}  // namespace paxledger::control

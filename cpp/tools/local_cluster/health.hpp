@@ -1,0 +1,71 @@
+// The verdict on a cluster, from what its nodes report. `paxledger status`, the Python package and
+// the console all show this one.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "tools/local_cluster/node_report.hpp"
+
+namespace paxledger::control {
+
+using WallTime = std::chrono::system_clock::time_point;
+
+struct Health {
+  struct Problem {
+    std::string kind;  // one of tools/local_cluster/problem_kinds.hpp
+    std::uint32_t node = 0;
+    std::string text;
+  };
+  // A voter that is not in the list of reports, as another node sees it.
+  struct UnlistedVoter {
+    std::uint32_t node = 0;
+    bool leads = false;
+    bool heard = false;
+    std::uint64_t height = 0;
+    std::string head;
+  };
+  // All of it is empty if only nodes of earlier releases answered.
+  struct Upkeep {
+    struct Line {
+      std::string topic;  // "history", "lost", "scrub" or "backup"
+      std::string text;
+    };
+    std::optional<std::uint32_t> history_copies;  // the lowest that a node reports
+    std::optional<std::string> history_since;     // the earliest
+    std::optional<std::string> last_backup;       // the latest
+    std::vector<Line> lines;
+  };
+
+  std::optional<bool> takes_writes;  // nothing: the reports do not tell
+  std::size_t survives = 0;          // further failures of voters
+  std::vector<std::uint32_t> voters;
+  std::vector<UnlistedVoter> unlisted;
+  std::vector<Problem> attention;     // the worst first
+  std::uint32_t cluster_version = 0;  // 0: no node answered
+  std::string version_text;           // one sentence on it, or empty
+  std::string verdict;                // one sentence on writes and failures
+  std::string advice;                 // one sentence on `attention`
+  Upkeep upkeep;
+
+  [[nodiscard]] std::string summary() const { return verdict + " " + advice; }
+};
+
+// `reports` has an item for each node that was asked. `now` only serves to tell ages.
+[[nodiscard]] Health assess(const std::vector<NodeReport>& reports,
+                            WallTime now = std::chrono::system_clock::now());
+
+// Does the same for a JSON array, which Python passes. Each item is a node's answer to `status`, or
+// else has only "node", if that is known. It may also have "process" and "etcd_front".
+[[nodiscard]] Health assess(std::string_view reports,
+                            WallTime now = std::chrono::system_clock::now());
+
+// Returns an object with the fields that docs/reference/command-line.md lists for `status`.
+[[nodiscard]] std::string to_json(const Health& health);
+
+}  // namespace paxledger::control

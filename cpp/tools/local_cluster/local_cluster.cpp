@@ -1,0 +1,572 @@
+#include "tools/local_cluster/local_cluster.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <csignal>
+#include <cstring>
+#include <thread>
+#include <utility>
+
+#include "base/text.hpp"
+#include "base/try.hpp"
+#include "client/membership/client_options.hpp"
+#include "client/transport/node_status.hpp"
+#include "disk/storage/directory.hpp"
+#include "tools/local_cluster/voters.hpp"
+
+namespace paxledger::control {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+using Clock = std::chrono::steady_clock;
+
+constexpr auto kPollInterval = milliseconds(10);
+constexpr auto kTermTimeout = seconds(10);
+constexpr auto kKillTimeout = seconds(5);
+constexpr auto kAnswerTimeout = seconds(30);
+constexpr auto kMajorityTimeout = seconds(3);
+constexpr auto kAllReadyTimeout = seconds(10);  // of `up`, once a node is ready
+
+std::string name(NodeId node) {
+  return names({node});
+}
+
+Error error_of(const std::vector<std::string>& problems, ErrorCode code = ErrorCode::io) {
+  return {code, fmt::format("{}", fmt::join(problems, "\n"))};
+}
+
+}  // namespace
+
+Result<void> check_node(const config::Configuration& configuration, NodeId node) {
+  const auto here = configuration.nodes_here();
+  if (std::find(here.begin(), here.end(), node) != here.end()) return {};
+  const bool is_elsewhere = configuration.find(node) != nullptr;
+  return Error{ErrorCode::configuration,
+               is_elsewhere
+                   ? name(node) + " is on another machine"
+                   : fmt::format("unknown {}: {} has {}", name(node), configuration.file.string(),
+                                 names(configuration.node_ids()))};
+}
+
+LocalCluster::LocalCluster(config::Configuration configuration, std::filesystem::path daemon,
+                           Progress progress)
+    : configuration_(std::move(configuration)),
+      daemon_(std::move(daemon)),
+      progress_(std::move(progress)) {}
+
+LocalCluster::~LocalCluster() = default;
+
+// --- Processes ----------------------------------------------------------------------------------
+
+std::filesystem::path LocalCluster::pid_file(NodeId node) const {
+  return configuration_.node_directory(node).string() + ".pid";
+}
+std::filesystem::path LocalCluster::log_file(NodeId node) const {
+  return configuration_.node_directory(node).string() + ".log";
+}
+
+std::optional<Process> LocalCluster::find_recorded(NodeId node) const {
+  const auto recorded = read_pid_file(pid_file(node));
+  if (recorded && recorded->state() != ProcessState::stopped) return recorded;
+  const storage::DirectoryPaths paths{configuration_.node_directory(node).string()};
+  return find_lock_holder(paths.lock(), pid_file(node));
+}
+
+std::optional<Process> LocalCluster::find_process(NodeId node) const {
+  const auto ending = signalled_.find(node);
+  if (ending != signalled_.end() && ending->second.state() != ProcessState::stopped) {
+    return ending->second;
+  }
+  if (const auto recorded = find_recorded(node)) return recorded;
+  for (const Started& each : started_) {
+    if (each.node == node && each.process.state() != ProcessState::stopped) return each.process;
+  }
+  return std::nullopt;
+}
+
+ProcessStatus LocalCluster::process(NodeId node) const {
+  const auto process = find_process(node);
+  const ProcessState state = process ? process->state() : ProcessState::stopped;
+  if (state == ProcessState::stopped) return {node};
+  return {node, state, process->pid, process->is_stopping()};
+}
+
+std::vector<ProcessStatus> LocalCluster::processes() const {
+  std::vector<ProcessStatus> all;
+  for (const NodeId node : configuration_.nodes_here()) all.push_back(process(node));
+  return all;
+}
+
+bool LocalCluster::is_running() const {
+  const auto all = processes();
+  return std::any_of(all.begin(), all.end(), [](const ProcessStatus& each) {
+    return each.state != ProcessState::stopped && !each.stopping;
+  });
+}
+
+EtcdFronts LocalCluster::fronts() const {
+  return {configuration_, daemon_.empty() ? daemon_ : daemon_.parent_path() / kEtcdProgram,
+          die_with_parent_, [this](const std::string& line) { tell(line); },
+          [this] { return sleep(); }};
+}
+
+Result<void> LocalCluster::check_identity(NodeId node) const {
+  const storage::DirectoryPaths paths{configuration_.node_directory(node).string()};
+  // A node whose identity is missing or damaged can be stopped.
+  const auto identity = storage::decode_identity(read_all(paths.identity()));
+  if (!identity || identity->cluster == configuration_.cluster_id) return {};
+  return Error{ErrorCode::bad_request,
+               fmt::format("{} in {} belongs to the cluster \"{}\", but {} describes \"{}\"",
+                           name(node), paths.root, identity->cluster_name,
+                           configuration_.file.string(), configuration_.cluster)};
+}
+
+Result<ControlLock> LocalCluster::lock(const char* file, bool wait) const {
+  if (configuration_.nodes_here().empty()) {
+    return Error{
+        ErrorCode::configuration,
+        fmt::format(
+            "no node of {} is on this machine: the secret keys {} are missing. Put them back. If "
+            "they are lost, run `paxledger member replace N` on a machine that still serves, or "
+            "`paxledger restore FILE` for a backup. For a new node, `paxledger keygen` makes a key",
+            configuration_.file.string(),
+            shell_word((configuration_.data_dir / "node-N.key").string()))};
+  }
+  std::error_code error;
+  std::filesystem::create_directories(configuration_.data_dir, error);
+  if (error) {
+    return Error{ErrorCode::io, fmt::format("cannot create {}: {}",
+                                            configuration_.data_dir.string(), error.message())};
+  }
+  return ControlLock::acquire(configuration_.data_dir / file, wait);
+}
+
+// --- Stopping -----------------------------------------------------------------------------------
+
+Result<void> LocalCluster::signal(NodeId node, int number) {
+  auto process = find_process(node);
+  if (!process) {
+    return Error{ErrorCode::bad_request, name(node) + " is not running"};
+  }
+  RETURN_IF_ERROR(check_identity(node));
+  if (number == SIGTERM || number == SIGKILL) {
+    process->stopping = true;
+    // A full disk must not prevent a stop.
+    if (!write_pid_file(pid_file(node), *process)) signalled_[node] = *process;
+  }
+  if (::kill(process->pid, number) == 0 || errno == ESRCH) return {};
+  return Error{ErrorCode::io, fmt::format("cannot signal {} (process {}): {}", name(node),
+                                          process->pid, std::strerror(errno))};
+}
+
+Result<void> LocalCluster::end(const std::set<NodeId>& nodes, bool kill) {
+  std::vector<NodeId> left(nodes.begin(), nodes.end());
+  const auto wait_until = [&](Clock::time_point until) -> Result<void> {
+    for (;;) {
+      std::erase_if(left, [&](NodeId node) { return process(node).pid == 0; });
+      if (left.empty() || Clock::now() >= until) return {};
+      RETURN_IF_ERROR(sleep());
+    }
+  };
+  for (const int number : {SIGTERM, SIGKILL}) {
+    if (kill && number == SIGTERM) continue;
+    for (const NodeId node : left) {
+      auto sent = signal(node, number);
+      // A node may end by itself at any moment.
+      if (!sent && process(node).pid != 0) return sent;
+      (void)signal(node, SIGCONT);  // a paused process does not handle SIGTERM
+    }
+    const auto timeout = number == SIGTERM ? kTermTimeout : kKillTimeout;
+    RETURN_IF_ERROR(wait_until(Clock::now() + timeout));
+    if (left.empty()) break;
+    if (number == SIGTERM) tell(names(left) + " did not stop within 10 s; killing");
+  }
+  if (!left.empty()) return Error{ErrorCode::io, names(left) + " did not end when killed"};
+  (void)take_ended();
+  for (const NodeId node : nodes) {
+    std::error_code ignored;
+    std::filesystem::remove(pid_file(node), ignored);
+  }
+  return {};
+}
+
+Result<void> LocalCluster::end_all(bool kill) {
+  auto fronts_ended = fronts().stop(kill);
+  const auto nodes = configuration_.node_ids();
+  RETURN_IF_ERROR(end({nodes.begin(), nodes.end()}, kill));
+  return fronts_ended;
+}
+
+Result<void> LocalCluster::stop(NodeId node) {
+  RETURN_IF_ERROR(check_node(configuration_, node));
+  return end({node}, false);
+}
+
+Result<void> LocalCluster::finish_stop(NodeId node) {
+  const ProcessStatus target = process(node);
+  if (!target.stopping) return {};
+  tell(fmt::format("waiting for {} (process {}) to stop", name(node), target.pid));
+  return end({node}, false);
+}
+
+Result<std::size_t> LocalCluster::down() {
+  std::error_code ignored;
+  if (!std::filesystem::exists(configuration_.data_dir, ignored)) return std::size_t{0};
+  ASSIGN_OR_RETURN(control, lock("control.lock"));
+  std::set<NodeId> running;
+  for (const ProcessStatus& each : processes()) {
+    if (each.state == ProcessState::stopped) continue;
+    RETURN_IF_ERROR(check_identity(each.node));
+    running.insert(each.node);
+  }
+  // Fronts first, so that they can close their sessions. One that stays must not keep the nodes up.
+  const auto fronts_ended = fronts().stop(false);
+  RETURN_IF_ERROR(end(running, false));
+  if (!fronts_ended) return fronts_ended.error();
+  RETURN_IF_ERROR(write_fault_record(fault_file(), {}));
+  return running.size();
+}
+
+// --- Starting -----------------------------------------------------------------------------------
+
+Result<StartPlan> LocalCluster::plan(const std::set<NodeId>& wanted, bool is_new) const {
+  std::set<NodeId> running;
+  for (const ProcessStatus& each : processes()) {
+    if (each.state != ProcessState::stopped) running.insert(each.node);
+  }
+  std::vector<NodeData> nodes = inspect_data(configuration_, running);
+  // Nodes with keys may be on several machines, even if this file names only one.
+  bool serves = false;
+  if (configuration_.has_keys()) {
+    const auto here = configuration_.nodes_here();
+    const bool is_empty = std::none_of(nodes.begin(), nodes.end(), [](const NodeData& each) {
+      return each.runs || each.has_data || each.uninitialized;
+    });
+    serves = is_empty && has_majority();
+    const std::string not_new = is_empty && !serves ? why_not_new() : "";
+    if (!not_new.empty()) serves = has_majority();  // the others may have just founded the cluster
+    if (is_empty && !serves) {
+      const bool has_run = configuration_.nodes_version > 0;
+      if (!is_new || has_run || !not_new.empty()) {
+        const std::string advice =
+            has_run ? "If its data is lost, use `paxledger member replace` on another "
+                      "machine, and join again from an empty folder"
+                    : "If no node of this cluster has ever run, use `paxledger up --new` "
+                      "on each machine";
+        return Error{
+            ErrorCode::configuration,
+            fmt::format("there is no data of {} in {}, and no majority of the cluster answers. {}",
+                        names(here), configuration_.data_dir.string(),
+                        not_new.empty() ? advice : not_new)};
+      }
+    } else {
+      for (NodeData& each : nodes) {  // those elsewhere have the history
+        each.runs |= std::find(here.begin(), here.end(), each.node) == here.end();
+      }
+    }
+  }
+  auto plan = plan_start(nodes, wanted, serves);
+  if (!plan.lost.empty() && has_majority()) return plan_start(nodes, wanted, true);
+  if (!plan.is_new) return plan;
+  RETURN_IF_ERROR(mark_uninitialized(configuration_));
+  return plan;
+}
+
+bool LocalCluster::has_majority() const {
+  const auto client = connect();
+  if (!client) return false;
+  const auto outcome = await((*client)->get("paxledger/ready", kv::Consistency::linearizable,
+                                            {.deadline = kMajorityTimeout}));
+  return outcome.ok() || outcome.code == ErrorCode::not_found;
+}
+
+std::string LocalCluster::why_not_new() const {
+  const auto client = connect();
+  if (!client) return {};
+  for (const NodeId node : configuration_.node_ids()) {
+    const auto status = await((*client)->admin("status", {}, call_to(node)));
+    if (status.code == ErrorCode::unauthorized) {
+      return name(node) + " does not know the key of this machine. " +
+             (configuration_.nodes_version > 0
+                  ? "To join again, empty this folder, and use `paxledger member replace` there"
+                  : "Write it into the cluster.yaml there, and run `paxledger restart`");
+    }
+    if (status.height > Height(0)) {
+      return name(node) + " has a history, so the cluster is not new: start the others first";
+    }
+  }
+  return {};
+}
+
+Result<void> LocalCluster::launch(const StartPlan::Step& step, const FaultRecord& record) {
+  const NodeId node = step.node;
+  if (daemon_.empty()) {
+    ASSIGN_OR_RETURN(found, find_program("paxledgerd"));
+    daemon_ = std::move(found);
+  }
+  DaemonArguments arguments{
+      daemon_,
+      {"--config", configuration_.file, "--node", std::to_string(node.value())},
+      die_with_parent_,
+      pid_file(node)};
+  if (step.founds) arguments.flags.emplace_back("--initialise");
+  for (const LinkFaultSetting& fault : record.links) {
+    if (fault.from != node || fault.is_clear() || !configuration_.fault_injection) continue;
+    arguments.flags.insert(arguments.flags.end(), {"--fault", fault.admin_argument()});
+  }
+  const auto log_begin = rotate_log(log_file(node));
+  ASSIGN_OR_RETURN(pid, spawn(arguments, log_file(node)));
+  const Process process = Process::find(pid);
+  started_.push_back({node, process, log_begin});
+  const auto written = write_pid_file(pid_file(node), process);
+  if (!written) tell("warning: " + written.error().message);
+  if (spawned_) spawned_(node, pid);
+  const char* origin = step.has_data ? "" : ", which fetches the history from the others";
+  if (step.founds) origin = ", with an empty history";
+  tell(fmt::format("started {} (process {}){}", name(node), pid, origin));
+  return {};
+}
+
+std::vector<std::string> LocalCluster::take_ended() {
+  std::vector<std::string> ended;
+  std::erase_if(started_, [&](const Started& each) {
+    if (each.process.state() != ProcessState::stopped) return false;
+    const auto how = each.process.reap();
+    ended.push_back(fmt::format("{} ended{}. {}", name(each.node), how ? " with " + *how : "",
+                                quote_log(log_file(each.node), each.log_begin)));
+    return true;
+  });
+  return ended;
+}
+
+Result<void> LocalCluster::record_running() const {
+  if (const auto record = faults(); record && record->empty()) return {};  // the disk may be full
+  return change_faults([this](FaultRecord& record) {
+    for (const ProcessStatus& each : processes()) {
+      if (each.state == ProcessState::running) record.set_running(each.node);
+    }
+  });
+}
+
+Result<void> LocalCluster::up(Duration timeout, bool is_new) {
+  ASSIGN_OR_RETURN(control, lock("control.lock"));
+  if (!is_running()) RETURN_IF_ERROR(write_fault_record(fault_file(), {}));
+  auto served = start_all(configuration_.nodes_here(), Need::ready, timeout, is_new);
+  // Fronts are of use if only some of the nodes have a problem.
+  const bool may_serve = served || (served.error().code == ErrorCode::io && is_running());
+  if (!has_fronts_ || !may_serve) return served;
+  const auto started = fronts().start(false);
+  if (started) return served;
+  return error_of(
+      {started.error().message, served ? "the nodes are ready" : served.error().message},
+      started.error().code);
+}
+
+Result<void> LocalCluster::start(NodeId node) {
+  RETURN_IF_ERROR(check_node(configuration_, node));
+  ASSIGN_OR_RETURN(control, lock("control.lock"));
+  return start_all({node}, Need::answer, kAnswerTimeout);
+}
+
+Result<void> LocalCluster::start_all(const std::vector<NodeId>& nodes, Need need, Duration timeout,
+                                     bool is_new) {
+  std::vector<std::string> problems;
+  std::set<NodeId> startable;
+  for (const NodeId node : nodes) {
+    // The others can serve without a node that does not end.
+    if (auto finished = finish_stop(node); !finished) {
+      if (finished.error().code == ErrorCode::shutting_down) return finished;
+      problems.push_back(finished.error().message);
+      continue;
+    }
+    startable.insert(node);
+    const ProcessStatus now = process(node);
+    if (now.pid == 0) continue;
+    tell(fmt::format("{} is already {} (process {})", name(node), to_string(now.state), now.pid));
+    std::error_code ignored;
+    if (std::filesystem::exists(pid_file(node), ignored) &&
+        std::filesystem::last_write_time(configuration_.file, ignored) >
+            std::filesystem::last_write_time(pid_file(node), ignored)) {
+      tell(configuration_.file.filename().string() +
+           " was changed since then; `paxledger restart` "
+           "applies it");
+    }
+  }
+  (void)take_ended();
+  ASSIGN_OR_RETURN(planned, plan(startable, is_new));
+  if (!planned.lost.empty()) problems.push_back(planned.problem(configuration_));
+  ASSIGN_OR_RETURN(record, faults());
+  for (const StartPlan::Step& step : planned.steps) {
+    if (auto launched = launch(step, record); !launched) {
+      problems.push_back(launched.error().message);
+    }
+  }
+  const auto served = wait_for(nodes, need, timeout, std::min<Duration>(timeout, kAllReadyTimeout));
+  for (std::string& ended : take_ended()) problems.push_back(std::move(ended));
+  for (const Started& each : started_) {
+    if (find_recorded(each.node) || each.process.state() == ProcessState::stopped) continue;
+    problems.push_back(fmt::format(
+        "{} runs as process {}, but there is no room to record that: `paxledger down` may miss it",
+        name(each.node), each.process.pid));
+  }
+  if (served && problems.empty()) {
+    if (need == Need::ready) wait_for_version();
+    return record_running();
+  }
+  const ErrorCode code = problems.empty() ? served.error().code : ErrorCode::io;
+  if (problems.empty() || nodes.size() > 1) {
+    problems.push_back(served ? "the other nodes are ready" : served.error().message);
+  }
+  return error_of(problems, code);
+}
+
+Result<void> LocalCluster::restart(NodeId node) {
+  RETURN_IF_ERROR(stop(node));
+  return start(node);
+}
+
+Result<void> LocalCluster::restart_all(Duration timeout) {
+  // Before a node is stopped.
+  ASSIGN_OR_RETURN(client, connect());
+  for (const NodeId node : configuration_.node_ids()) {
+    const auto status = await(client->admin("status", {}, call_to(node)));
+    RETURN_IF_ERROR(check_peer_protocol(node, client::NodeStatus::parse(status.value.view())));
+  }
+  for (const NodeId node : configuration_.nodes_here()) {
+    RETURN_IF_ERROR(restart(node));
+    RETURN_IF_ERROR(wait_for({node}, Need::ready, timeout, timeout));
+  }
+  ASSIGN_OR_RETURN(control, lock("control.lock"));
+  return fronts().start(true);
+}
+
+Result<void> LocalCluster::set_vote(NodeId node, bool votes, Duration timeout) {
+  ASSIGN_OR_RETURN(client, connect());
+  const auto edit = [=](Voters& voters, const Leader&) {
+    if (votes) {
+      voters.insert(node.value());
+    } else {
+      voters.erase(node.value());
+    }
+  };
+  RETURN_IF_ERROR(change_voters(*client, timeout, edit, interrupted_));
+  return {};
+}
+
+// --- Waiting ------------------------------------------------------------------------------------
+
+Result<void> LocalCluster::wait_for(const std::vector<NodeId>& nodes, Need need, Duration timeout,
+                                    Duration timeout_for_all) {
+  constexpr auto kReportInterval = seconds(2);
+  constexpr auto kSettleTimeout = seconds(2);  // so that the problems of all nodes are known
+  ASSIGN_OR_RETURN(client, connect());
+  const std::size_t quorum = need == Need::ready ? nodes.size() / 2 + 1 : 1;
+  const auto begin = Clock::now();
+  auto next_report = begin + kReportInterval;
+  for (;;) {
+    std::vector<std::pair<NodeId, std::future<client::Outcome>>> answers;
+    for (const NodeId node : nodes) {
+      if (process(node).state != ProcessState::running) continue;
+      answers.emplace_back(
+          node, need == Need::ready
+                    ? client->get("paxledger/ready", kv::Consistency::linearizable, call_to(node))
+                    : client->admin("status", {}, call_to(node)));
+    }
+    std::vector<std::string> missing;
+    Result<void> refusal;
+    for (auto& [node, answer] : answers) {
+      const auto outcome = await(std::move(answer));
+      if (outcome.ok() || outcome.code == ErrorCode::not_found) continue;
+      if (need == Need::ready && is_spare(*client, node)) continue;
+      missing.push_back(fmt::format("{} is not ready: {}", name(node), outcome.error().message));
+      const bool refused =
+          outcome.code == ErrorCode::bad_request || outcome.code == ErrorCode::unauthorized;
+      if (refused) refusal = outcome.error();
+    }
+    RETURN_IF_ERROR(sleep());
+    const auto waited = Clock::now() - begin;
+    const bool settled = missing.empty() || waited >= kSettleTimeout;
+    if (!refusal && settled) return refusal;
+    if (answers.size() < quorum && settled) {
+      return Error{ErrorCode::no_quorum,
+                   fmt::format("no quorum: {} of {} nodes are running, {} are needed",
+                               answers.size(), nodes.size(), quorum)};
+    }
+    if (missing.empty()) return {};
+    if (missing.size() < answers.size() && waited >= timeout_for_all) {
+      for (const std::string& line : missing) tell(line);
+      return {};
+    }
+    if (waited >= timeout) return error_of(missing, ErrorCode::no_quorum);
+    if (Clock::now() >= next_report) {
+      tell(missing.front());
+      next_report += kReportInterval;
+    }
+  }
+}
+
+void LocalCluster::wait_for_version() const {
+  constexpr auto kRiseTimeout = seconds(3);
+  const auto client = connect();
+  if (!client || configuration_.nodes_here().size() < configuration_.nodes.size()) return;
+  for (const auto until = Clock::now() + kRiseTimeout; Clock::now() < until;) {
+    std::uint32_t allowed = UINT32_MAX;
+    std::uint32_t reached = UINT32_MAX;
+    for (const NodeId node : configuration_.node_ids()) {
+      const auto answer = await((*client)->admin("status", {}, call_to(node)));
+      const auto versions = client::NodeStatus::parse(answer.value.view()).versions;
+      if (!versions) return;
+      allowed = std::min(allowed, versions->allowed);
+      reached = std::min(reached, versions->cluster);
+    }
+    if (reached >= allowed || !sleep()) return;
+  }
+}
+
+bool LocalCluster::is_spare(client::Client& client, NodeId node) const {
+  for (const NodeId other : configuration_.node_ids()) {
+    if (other == node) continue;
+    const auto answer = await(client.admin("status", {}, call_to(other)));
+    const auto status = client::NodeStatus::parse(answer.value.view());
+    if (status.is_ready()) return !status.has_voter(node.value());
+  }
+  return false;
+}
+
+Result<void> LocalCluster::sleep() const {
+  if (interrupted_ && interrupted_()) return Error{ErrorCode::shutting_down, "interrupted"};
+  std::this_thread::sleep_for(kPollInterval);
+  return {};
+}
+
+client::Outcome LocalCluster::await(std::future<client::Outcome> answer) const {
+  while (answer.wait_for(kPollInterval) != std::future_status::ready) {
+    if (interrupted_ && interrupted_())
+      return {ErrorCode::shutting_down, {}, {}, {}, "interrupted"};
+  }
+  return answer.get();
+}
+
+void LocalCluster::tell(const std::string& line) const {
+  if (progress_) progress_(line);
+}
+
+Result<std::unique_ptr<client::Client>> LocalCluster::connect() const {
+  ASSIGN_OR_RETURN(options, members::client_options(configuration_));
+  return client::Client::connect(std::move(options));
+}
+
+client::CallOptions LocalCluster::call_to(NodeId node) const {
+  const auto ids = configuration_.node_ids();
+  return {
+      .deadline = milliseconds(500),
+      .endpoint = static_cast<std::size_t>(std::find(ids.begin(), ids.end(), node) - ids.begin())};
+}
+
+}  // namespace paxledger::control

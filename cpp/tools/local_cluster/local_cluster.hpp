@@ -1,0 +1,191 @@
+// Those nodes of a cluster.yaml that are processes of this machine: usually all.
+//
+// The data directory has, for each node N: node-N/, node-N.pid (tools/local_cluster/process.hpp),
+// node-N.log, and node-N.never-started until the node is initialized
+// (tools/local_cluster/start_plan.hpp); and faults.json. The nodes outlive the LocalCluster:
+// another one, in this process or in another, finds them again. What starts or stops all nodes does
+// so with their etcd fronts too (tools/local_cluster/etcd_fronts.hpp).
+//
+// Threads: one at a time.
+#pragma once
+
+#include <filesystem>
+#include <functional>
+#include <future>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/ids.hpp"
+#include "base/result.hpp"
+#include "base/time.hpp"
+#include "client/transport/client.hpp"
+#include "network/config/configuration.hpp"
+#include "tools/local_cluster/etcd_fronts.hpp"
+#include "tools/local_cluster/fault_record.hpp"
+#include "tools/local_cluster/process.hpp"
+#include "tools/local_cluster/start_plan.hpp"
+
+namespace paxledger::control {
+
+struct ProcessStatus {
+  NodeId node;
+  ProcessState state = ProcessState::stopped;
+  pid_t pid = 0;          // 0 if stopped
+  bool stopping = false;  // it was told to end
+};
+
+// Errors: configuration, if cluster.yaml has no such node, or it is on another machine.
+[[nodiscard]] Result<void> check_node(const config::Configuration& configuration, NodeId node);
+
+// Invariants:
+//  1. Only processes that a LocalCluster has started are signalled, and only if their data belongs
+//     to the cluster that the configuration names.
+//  2. A node with an empty directory gets --initialise only if it has never voted.
+class LocalCluster {
+ public:
+  // Called with a line of text for people who wait.
+  using Progress = std::function<void(const std::string&)>;
+
+  // daemon: the paxledgerd to start; if empty, the one next to the running executable or on PATH.
+  LocalCluster(config::Configuration configuration, std::filesystem::path daemon,
+               Progress progress = {});
+  ~LocalCluster();
+
+  // Every wait calls this about every 10 ms. Once it returns true, the call ends with the error
+  // shutting_down.
+  void interrupt_when(std::function<bool()> interrupted) { interrupted_ = std::move(interrupted); }
+  // Called for each process that is started.
+  void on_spawn(std::function<void(NodeId, pid_t)> spawned) { spawned_ = std::move(spawned); }
+  // Whether nodes that are started from now on are killed when this process ends.
+  void die_with_this_process(bool wanted) { die_with_parent_ = wanted; }
+  // Keeps up() from starting etcd fronts, for a cluster that must not have clients yet.
+  void leave_out_fronts() { has_fronts_ = false; }
+
+  [[nodiscard]] const config::Configuration& configuration() const { return configuration_; }
+
+  // Starts every node of this machine that does not run, and waits until they are ready. `is_new`:
+  // no node of the cluster has ever run, which cannot be seen if some are on other machines. Errors
+  // name every node with a problem: io (nodes ended, or lost their data), no_quorum (not ready
+  // within `timeout`), bad_request (nodes of another cluster answer).
+  [[nodiscard]] Result<void> up(Duration timeout, bool is_new = false);
+  // Stops every node and clears all faults. Returns how many nodes ran.
+  [[nodiscard]] Result<std::size_t> down();
+  // Stops every node, without down()'s lock: SIGTERM, and SIGKILL after 10 s, or at once with
+  // `kill`.
+  [[nodiscard]] Result<void> end_all(bool kill);
+
+  // Starts one node as up() does, and waits until it answers.
+  [[nodiscard]] Result<void> start(NodeId node);
+  // Stopping a stopped node is not an error.
+  [[nodiscard]] Result<void> stop(NodeId node);
+  [[nodiscard]] Result<void> restart(NodeId node);
+  // Restarts all nodes, each once the one before is ready: the cluster serves all the time. Errors:
+  // io, no_quorum; the nodes after the one that is named were left alone.
+  [[nodiscard]] Result<void> restart_all(Duration timeout);
+  // SIGKILL. heal() starts the node again.
+  [[nodiscard]] Result<void> kill(NodeId node);
+  [[nodiscard]] Result<void> pause(NodeId node);
+  [[nodiscard]] Result<void> resume(NodeId node);
+  // Removes the directory of a stopped node.
+  [[nodiscard]] Result<void> wipe(NodeId node);
+
+  // Lets a node vote, or ends that. Errors: no_quorum, with the reason, once `timeout` ends.
+  [[nodiscard]] Result<void> set_vote(NodeId node, bool votes, Duration timeout);
+
+  // Replaces the faults of links, at the same time, also on other machines. A node of this machine
+  // that does not run gets them when it is started or resumed. Returns the first error, e.g.
+  // unauthorized without `fault_injection: true`.
+  [[nodiscard]] Result<void> inject(const std::vector<LinkFaultSetting>& faults);
+  // Clears the faults of all links, resumes paused nodes, starts killed ones, and waits until all
+  // running nodes are ready. Errors name everything that could not be healed. Nodes that were
+  // started otherwise, e.g. as services, have their links cleared, too.
+  [[nodiscard]] Result<void> heal(Duration timeout);
+  [[nodiscard]] Result<FaultRecord> faults() const;
+
+  [[nodiscard]] std::vector<ProcessStatus> processes() const;
+  [[nodiscard]] ProcessStatus process(NodeId node) const;
+  // Whether a process of a node runs, and was not told to end.
+  [[nodiscard]] bool is_running() const;
+
+  [[nodiscard]] std::filesystem::path pid_file(NodeId node) const;
+  [[nodiscard]] std::filesystem::path log_file(NodeId node) const;
+
+ private:
+  // A process that this object has started.
+  struct Started {
+    NodeId node;
+    Process process;
+    std::uintmax_t log_begin = 0;  // where its lines begin in the log
+  };
+  enum class Need {
+    answer,  // to a question for the status
+    ready,   // a linearizable read: the node knows the leader and has all decided blocks
+  };
+
+  // The process of a node, unless it has ended.
+  [[nodiscard]] std::optional<Process> find_process(NodeId node) const;
+  // The same, by what other commands can see too.
+  [[nodiscard]] std::optional<Process> find_recorded(NodeId node) const;
+  // Waits until each of the running `nodes` fulfils the need. After `timeout_for_all`, one node
+  // is enough. Errors: no_quorum, bad_request (nodes of another cluster answer).
+  Result<void> wait_for(const std::vector<NodeId>& nodes, Need need, Duration timeout,
+                        Duration timeout_for_all);
+  [[nodiscard]] Result<ControlLock> lock(const char* file, bool wait = false) const;
+  // Changes the record of faults, which other processes change too.
+  Result<void> change_faults(const std::function<void(FaultRecord&)>& change) const;
+  // Nodes that run are not recorded as killed any more.
+  Result<void> record_running() const;
+  [[nodiscard]] Result<StartPlan> plan(const std::set<NodeId>& wanted, bool is_new) const;
+  // Whether the cluster serves, and this node is not among its voters.
+  [[nodiscard]] bool is_spare(client::Client& client, NodeId node) const;
+  // Waits briefly if the cluster version is about to rise. A node that the caller stops right after
+  // the start would otherwise hold it back.
+  void wait_for_version() const;
+  // Whether a majority of the nodes, wherever they are, answers.
+  [[nodiscard]] bool has_majority() const;
+  // What a node that answers says against it; empty if nothing does.
+  [[nodiscard]] std::string why_not_new() const;
+  Result<void> launch(const StartPlan::Step& step, const FaultRecord& record);
+  // Starts what does not run of `nodes`, and waits. Precondition: lock() is held.
+  Result<void> start_all(const std::vector<NodeId>& nodes, Need need, Duration timeout,
+                         bool is_new = false);
+  // As end_all(), for these nodes and no fronts.
+  Result<void> end(const std::set<NodeId>& nodes, bool kill);
+  [[nodiscard]] EtcdFronts fronts() const;
+  // Waits for a node that was told to end, e.g. by a stop() that was interrupted.
+  Result<void> finish_stop(NodeId node);
+  // Which processes of this object have ended since the last call, how, and what they wrote last.
+  std::vector<std::string> take_ended();
+  Result<void> signal(NodeId node, int number);
+  // Errors: bad_request, if the node's data is of another cluster.
+  Result<void> check_identity(NodeId node) const;
+  // Sends an admin request about faults, e.g. {"heal": true}.
+  client::Outcome send_fault(client::Client& client, NodeId node,
+                             const std::string& argument) const;
+
+  [[nodiscard]] std::filesystem::path fault_file() const;
+  [[nodiscard]] Result<std::unique_ptr<client::Client>> connect() const;
+  [[nodiscard]] client::CallOptions call_to(NodeId node) const;
+  void tell(const std::string& line) const;
+  // Errors: shutting_down, when interrupted.
+  [[nodiscard]] Result<void> sleep() const;
+  [[nodiscard]] client::Outcome await(std::future<client::Outcome> answer) const;
+
+  config::Configuration configuration_;
+  std::filesystem::path daemon_;
+  Progress progress_;
+  std::function<bool()> interrupted_;
+  std::function<void(NodeId, pid_t)> spawned_;
+  bool die_with_parent_ = false;
+  bool has_fronts_ = true;
+  std::vector<Started> started_;
+  // Signalled without a pid file. An ending process has no environment, but still holds its lock.
+  std::map<NodeId, Process> signalled_;
+};
+
+}  // namespace paxledger::control

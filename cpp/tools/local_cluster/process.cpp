@@ -1,0 +1,352 @@
+#include "tools/local_cluster/process.hpp"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <spawn.h>
+#include <sys/file.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <csignal>
+#include <cstdlib>
+#include <cstring>
+#include <deque>
+#include <fstream>
+#include <future>
+#include <iterator>
+#include <set>
+#include <sstream>
+#include <system_error>
+#include <thread>
+
+#include "network/net/replace_file.hpp"
+
+extern char** environ;  // NOLINT: of POSIX
+
+namespace paxledger::control {
+namespace {
+
+Error io_error(const std::string& what, int number) {
+  return {ErrorCode::io, what + ": " + std::strerror(number)};
+}
+
+std::string boot_id() {
+  std::string id = read_all("/proc/sys/kernel/random/boot_id");
+  id.erase(std::min(id.find('\n'), id.size()));
+  return id;
+}
+
+constexpr std::string_view kPidFileVariable = "PAXLEDGER_PID_FILE=";
+
+std::string pid_file_entry(const std::filesystem::path& pid_file) {
+  std::error_code error;
+  const auto canonical = std::filesystem::weakly_canonical(pid_file, error);
+  return std::string(kPidFileVariable) + (error ? pid_file : canonical).string();
+}
+
+bool is_out_of_room(int number) {
+  return number == ENOSPC || number == EDQUOT;
+}
+
+// /proc/PID/stat; state 'X' if there is no such process.
+struct ProcessStat {
+  char state = 'X';
+  bool exiting = false;
+  std::uint64_t threads = 0;
+  std::uint64_t start_time = 0;
+
+  explicit ProcessStat(pid_t pid) {
+    // `pid (name) state …`: the name may contain anything, so the last ')' counts.
+    const std::string text = read_all(fmt::format("/proc/{}/stat", pid));
+    std::istringstream in(text.substr(std::min(text.rfind(')'), text.size() - 1) + 1));
+    const std::vector<std::string> words{std::istream_iterator<std::string>(in), {}};
+    if (words.size() < 20) return;
+    constexpr unsigned long kExiting = 0x4;  // PF_EXITING
+    state = words[0][0];
+    exiting = (std::stoul(words[6]) & kExiting) != 0;
+    threads = std::stoull(words[17]);
+    start_time = std::stoull(words[19]);
+  }
+};
+
+// RAII around the C interface of posix_spawn.
+class SpawnPlan {
+ public:
+  SpawnPlan() {
+    posix_spawn_file_actions_init(&actions_);
+    posix_spawnattr_init(&attributes_);
+  }
+  SpawnPlan(const SpawnPlan&) = delete;
+  SpawnPlan& operator=(const SpawnPlan&) = delete;
+  ~SpawnPlan() {
+    posix_spawn_file_actions_destroy(&actions_);
+    posix_spawnattr_destroy(&attributes_);
+  }
+
+  // Returns an errno, 0 for success.
+  int prepare(const std::string& log) {
+    sigset_t none;
+    sigset_t all;
+    sigemptyset(&none);
+    sigfillset(&all);
+    const int steps[] = {
+        posix_spawn_file_actions_addopen(&actions_, 0, "/dev/null", O_RDONLY, 0),
+        posix_spawn_file_actions_addopen(&actions_, 1, log.c_str(), O_WRONLY | O_CREAT | O_APPEND,
+                                         0644),
+        posix_spawn_file_actions_adddup2(&actions_, 1, 2),
+        posix_spawn_file_actions_addclosefrom_np(&actions_, 3),
+        posix_spawnattr_setsigmask(&attributes_, &none),
+        posix_spawnattr_setsigdefault(&attributes_, &all),
+        posix_spawnattr_setflags(
+            &attributes_, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF)};
+    const auto* failed =
+        std::find_if(std::begin(steps), std::end(steps), [](int number) { return number != 0; });
+    return failed == std::end(steps) ? 0 : *failed;
+  }
+
+  int run(pid_t& pid, const std::vector<std::string>& command_line, std::string variable) {
+    std::vector<std::string> arguments = command_line;
+    std::vector<char*> pointers;
+    pointers.reserve(arguments.size() + 1);
+    for (std::string& argument : arguments) pointers.push_back(argument.data());
+    pointers.push_back(nullptr);
+    std::vector<char*> variables = {variable.data()};
+    for (char** each = environ; *each != nullptr; ++each) {
+      if (!std::string_view(*each).starts_with(kPidFileVariable)) variables.push_back(*each);
+    }
+    variables.push_back(nullptr);
+    return posix_spawn(&pid, pointers[0], &actions_, &attributes_, pointers.data(),
+                       variables.data());
+  }
+
+ private:
+  posix_spawn_file_actions_t actions_;
+  posix_spawnattr_t attributes_;
+};
+
+Result<pid_t> spawn_here(const DaemonArguments& arguments, const std::filesystem::path& log) {
+  std::vector<std::string> command = {arguments.daemon.string()};
+  command.insert(command.end(), arguments.flags.begin(), arguments.flags.end());
+  if (arguments.die_with_parent) {
+    command.insert(command.end(), {"--die-with-parent", std::to_string(::getpid())});
+  }
+  SpawnPlan plan;
+  pid_t pid = 0;
+  int error = plan.prepare(log.string());
+  if (error == 0) error = plan.run(pid, command, pid_file_entry(arguments.pid_file));
+  if (is_out_of_room(error) && log != "/dev/null") return spawn_here(arguments, "/dev/null");
+  if (error != 0) {
+    return io_error(fmt::format("cannot start {} with its output to {}", command[0], log.string()),
+                    error);
+  }
+  return pid;
+}
+
+}  // namespace
+
+std::string_view to_string(ProcessState state) {
+  switch (state) {
+    case ProcessState::stopped:
+      return "stopped";
+    case ProcessState::running:
+      return "running";
+    case ProcessState::paused:
+      break;
+  }
+  return "paused";
+}
+
+Process Process::find(pid_t pid) {
+  return {pid, ProcessStat(pid).start_time};
+}
+
+ProcessState Process::state() const {
+  const ProcessStat now(pid);
+  if (now.state == 'X' || now.start_time != start_time) return ProcessState::stopped;
+  // A zombie whose other threads are still ending has its files and locks open.
+  if (now.state == 'Z' && now.threads <= 1) return ProcessState::stopped;
+  return now.state == 'T' || now.state == 't' ? ProcessState::paused : ProcessState::running;
+}
+
+bool Process::is_stopping() const {
+  return stopping || ProcessStat(pid).exiting;
+}
+
+std::vector<std::string> listening_sockets(pid_t pid, std::uint16_t port) {
+  std::vector<std::string> sockets;
+  for (const char* table : {"net/tcp", "net/tcp6"}) {
+    std::ifstream in(fmt::format("/proc/{}/{}", pid, table));
+    for (std::string line; std::getline(in, line);) {
+      // `slot local remote state queues timer retransmits uid timeout inode …`
+      std::istringstream row(line);
+      const std::vector<std::string> words{std::istream_iterator<std::string>(row), {}};
+      if (words.size() < 10 || words[3] != "0A") continue;  // TCP_LISTEN
+      if (words[1].ends_with(fmt::format(":{:04X}", port))) {
+        sockets.push_back("socket:[" + words[9] + "]");
+      }
+    }
+  }
+  return sockets;
+}
+
+bool Process::listens_on(std::uint16_t port) const {
+  const std::string folder = fmt::format("/proc/{}/", pid);
+  std::set<std::string> opened;  // e.g. "socket:[1362]"
+  std::error_code error;
+  for (std::filesystem::directory_iterator each(folder + "fd", error), end; !error && each != end;
+       each.increment(error)) {
+    std::error_code closed;
+    opened.insert(std::filesystem::read_symlink(each->path(), closed));
+  }
+  return std::ranges::any_of(listening_sockets(pid, port),
+                             [&](const std::string& each) { return opened.contains(each); });
+}
+
+std::optional<std::string> Process::reap() const {
+  int status = 0;
+  pid_t reaped = 0;
+  do {
+    reaped = ::waitpid(pid, &status, WNOHANG);
+  } while (reaped < 0 && errno == EINTR);
+  if (reaped != pid) return std::nullopt;
+  if (!WIFSIGNALED(status)) return fmt::format("exit code {}", WEXITSTATUS(status));
+  return fmt::format("signal {} ({})", WTERMSIG(status), ::strsignal(WTERMSIG(status)));
+}
+
+std::optional<Process> read_pid_file(const std::filesystem::path& file) {
+  std::istringstream in(read_all(file));
+  Process process;
+  std::string boot;
+  std::string mark;
+  if (!(in >> process.pid >> process.start_time >> boot) || process.pid <= 0) return std::nullopt;
+  if (boot != boot_id()) return std::nullopt;
+  process.stopping = in >> mark && mark == "stopping";
+  return process;
+}
+
+std::optional<Process> find_lock_holder(const std::filesystem::path& lock_file,
+                                        const std::filesystem::path& pid_file) {
+  pid_t pid = 0;
+  if (!(std::ifstream(lock_file) >> pid) || pid <= 0) return std::nullopt;
+  const Process process = Process::find(pid);
+  std::ifstream variables(fmt::format("/proc/{}/environ", pid), std::ios::binary);
+  std::string first;
+  if (!std::getline(variables, first, '\0') || first != pid_file_entry(pid_file)) {
+    return std::nullopt;
+  }
+  return process;
+}
+
+Result<void> write_pid_file(const std::filesystem::path& file, const Process& process) {
+  return net::replace_file(file,
+                           fmt::format("{} {} {}{}\n", process.pid, process.start_time, boot_id(),
+                                       process.stopping ? " stopping" : ""),
+                           {.sync = net::Sync::nothing});
+}
+
+Result<std::filesystem::path> find_program(const std::string& name) {
+  std::error_code error;
+  const auto self = std::filesystem::read_symlink("/proc/self/exe", error);
+  const char* path = std::getenv("PATH");
+  std::string_view rest = path == nullptr ? "" : path;
+  for (std::filesystem::path folder = self.parent_path();;) {
+    if (::access((folder / name).c_str(), X_OK) == 0) return folder / name;
+    if (rest.empty()) break;
+    const auto end = std::min(rest.find(':'), rest.size());
+    folder = rest.substr(0, end);
+    rest.remove_prefix(std::min(end + 1, rest.size()));
+  }
+  return Error{ErrorCode::io, fmt::format("cannot find {} next to {} or on PATH; build it first",
+                                          name, self.string())};
+}
+
+std::uintmax_t rotate_log(const std::filesystem::path& log) {
+  std::error_code error;
+  const auto size = std::filesystem::file_size(log, error);
+  if (error) return 0;
+  if (size <= kLogBytesMax) return size;
+  std::filesystem::rename(log, log.string() + ".1", error);
+  return error ? size : 0;
+}
+
+Result<pid_t> spawn(const DaemonArguments& arguments, const std::filesystem::path& log) {
+  if (!arguments.die_with_parent) return spawn_here(arguments, log);
+  // For Linux the parent is the thread that started the process. So that thread has to live until
+  // the process ends. It leaves all signals to other threads.
+  std::promise<Result<pid_t>> promise;
+  auto started = promise.get_future();
+  try {
+    std::thread([arguments, log, promise = std::move(promise)]() mutable {
+      sigset_t all;
+      sigfillset(&all);
+      ::pthread_sigmask(SIG_SETMASK, &all, nullptr);
+      const auto pid = spawn_here(arguments, log);
+      promise.set_value(pid);
+      siginfo_t ended;
+      while (pid && ::waitid(P_PID, static_cast<id_t>(*pid), &ended, WEXITED | WNOWAIT) != 0 &&
+             errno == EINTR) {
+      }
+    }).detach();
+  } catch (const std::system_error& error) {
+    return io_error("cannot start a thread", error.code().value());
+  }
+  return started.get();
+}
+
+std::string last_lines(const std::filesystem::path& file, std::size_t lines, std::uintmax_t from) {
+  constexpr std::streamoff kBytesMax = std::streamoff{64} << 10;  // a log may be long
+  std::ifstream in(file, std::ios::binary | std::ios::ate);
+  if (!in) return {};
+  const std::streamoff size = in.tellg();
+  in.seekg(std::max(static_cast<std::streamoff>(from), size - kBytesMax));
+  std::deque<std::string> last;
+  for (std::string line; std::getline(in, line);) {
+    last.push_back(line + "\n");
+    if (last.size() > lines) last.pop_front();
+  }
+  std::string text;
+  for (const std::string& line : last) text += line;
+  return text;
+}
+
+std::string quote_log(const std::filesystem::path& log, std::uintmax_t from) {
+  constexpr std::size_t kLinesShown = 8;
+  std::string lines = last_lines(log, kLinesShown, from);
+  lines.erase(lines.find_last_not_of('\n') + 1);
+  return "Its log " + log.string() + (lines.empty() ? " is empty" : ":\n" + lines);
+}
+
+std::string read_all(const std::filesystem::path& file) {
+  // A file of /proc fails when its process ends. An iterator over the buffer would throw then.
+  std::ostringstream text;
+  text << std::ifstream(file, std::ios::binary).rdbuf();
+  return text ? text.str() : std::string();
+}
+
+Result<ControlLock> ControlLock::acquire(const std::filesystem::path& file, bool wait) {
+  int descriptor = ::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+  if (descriptor < 0 && !wait && (errno == EROFS || is_out_of_room(errno))) {
+    descriptor = ::open(file.c_str(), O_RDONLY | O_CLOEXEC);
+    // If nobody can create the file, all commands lock its folder.
+    if (descriptor < 0) descriptor = ::open(file.parent_path().c_str(), O_RDONLY | O_CLOEXEC);
+  }
+  if (descriptor < 0) return io_error("cannot open " + file.string(), errno);
+  ControlLock lock(descriptor);
+  if (::flock(descriptor, wait ? LOCK_EX : LOCK_EX | LOCK_NB) == 0) return lock;
+  if (errno != EWOULDBLOCK) return io_error("cannot lock " + file.string(), errno);
+  return Error{ErrorCode::bad_request,
+               "another paxledger command is starting or stopping nodes of this cluster; try again "
+               "when it is done"};
+}
+
+ControlLock::~ControlLock() {
+  if (descriptor_ < 0) return;
+  // A process that another thread is starting has the file open too until it runs its program, so
+  // closing alone would not release the lock.
+  ::flock(descriptor_, LOCK_UN);
+  ::close(descriptor_);
+}
+
+}  // namespace paxledger::control

@@ -1,1 +1,0 @@
-paxledger_module(upkeep FOLDERS chores holes peers DEPS base ledger kv engine storage history)

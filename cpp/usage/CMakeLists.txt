@@ -1,1 +1,0 @@
-paxledger_module(usage QUICK DEPS base net config PRIVATE_LIBS paxledger::cli11)
