@@ -160,7 +160,7 @@ std::shared_ptr<ClientBinding> make_client(std::vector<std::string> endpoints,
   client::Options options;
   if (file) {
     const auto configuration = value_or_raise(config::read_configuration(*file));
-    options = value_or_raise(members::client_options(configuration));
+    options = value_or_raise(membership::client_options(configuration));
   }
   options.endpoints = std::move(endpoints);
   if (cluster) options.cluster = ClusterId(*cluster);

@@ -27,10 +27,10 @@ namespace paxledger::bindings {
 namespace py = pybind11;
 namespace {
 
-using control::FaultRecord;
-using control::LinkFaultSetting;
-using control::LocalCluster;
-using control::ProcessStatus;
+using local_cluster::FaultRecord;
+using local_cluster::LinkFaultSetting;
+using local_cluster::LocalCluster;
+using local_cluster::ProcessStatus;
 
 double parse_duration(const std::string& text) {
   const auto duration = config::parse_duration_or_seconds(text);
@@ -99,7 +99,7 @@ py::dict to_python(const FaultRecord& record, const std::vector<ProcessStatus>& 
   all["killed"] = record.killed;
   std::set<NodeId> paused;
   for (const ProcessStatus& each : processes) {
-    if (each.state == control::ProcessState::paused) paused.insert(each.node);
+    if (each.state == local_cluster::ProcessState::paused) paused.insert(each.node);
   }
   all["paused"] = paused;
   return all;
@@ -173,7 +173,7 @@ class ClusterBinding {
     refuse_nested();
     auto result = [&] {
       const py::gil_scoped_release released;
-      const auto until = Clock::now() + kKillPatience;
+      const auto until = Clock::now() + kKillMaxWait;
       const auto hears = [&] { return kill ? Clock::now() >= until : has_exception(); };
       const Turn turn(*this, hears);
       if (!turn.is_ours() || !is_owned()) return Result<void>();
@@ -203,7 +203,7 @@ class ClusterBinding {
   // Nodes die with this interpreter if it started them while none ran. A cluster that ran before is
   // somebody else's, and so is what is started in it here.
   enum class Owner { unknown, here, elsewhere };
-  static constexpr auto kKillPatience = std::chrono::seconds(5);
+  static constexpr auto kKillMaxWait = std::chrono::seconds(5);
 
   // Runs without the GIL. What Python raises is left pending, which ends the call.
   static void tell(const Progress& progress, const std::string& line) {
@@ -327,9 +327,9 @@ void define_cluster(py::module_& module) {
            })
       .def("fronts",
            [](ClusterBinding& self) {
-             using States = std::map<NodeId, control::ProcessState>;
+             using States = std::map<NodeId, local_cluster::ProcessState>;
              const States states = self.look([](const LocalCluster& cluster) {
-               return Result<States>(control::front_states(cluster.configuration()));
+               return Result<States>(local_cluster::front_states(cluster.configuration()));
              });
              py::list list;
              for (const auto& [node, state] : states)

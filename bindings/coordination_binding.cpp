@@ -101,8 +101,8 @@ void hold_lease(Hold& self, const Call& call, std::uint64_t ttl_ms) {
 }
 
 void hold_lock(Hold& self, const Call& call, Key name, const std::optional<py::bytes>& value,
-               std::uint64_t ttl_ms, std::optional<Duration> patience) {
-  client::acquire(*self, name, value, ttl_ms, patience, call.done);
+               std::uint64_t ttl_ms, std::optional<Duration> max_wait) {
+  client::acquire(*self, name, value, ttl_ms, max_wait, call.done);
 }
 
 py::tuple claim_of(Hold& self) {

@@ -60,7 +60,7 @@ PYBIND11_MODULE(_core, module) {
              "Forbids waits to other threads, and waits for theirs; whether none is left.");
   module.def(
       "assess",
-      [](std::string_view reports) { return to_json(paxledger::control::assess(reports)); },
+      [](std::string_view reports) { return to_json(paxledger::local_cluster::assess(reports)); },
       py::arg("reports"), "The verdict on a cluster, as JSON, of the JSON reports of its nodes.");
   module.def(
       "plan_of_case",

@@ -93,8 +93,8 @@ Member make_member(ClientBinding& owner, Key topic, Key group,
 }
 
 void fetch_messages(Member& self, const Call& call, Fetch& fetch,
-                    std::optional<Duration> patience) {
-  self->fetch(fetch.shared(), patience, call.done);
+                    std::optional<Duration> max_wait) {
+  self->fetch(fetch.shared(), max_wait, call.done);
 }
 
 void cancel_fetch(Member& self, const Call& call, Fetch& fetch) {

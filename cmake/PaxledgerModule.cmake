@@ -22,14 +22,28 @@ function(paxledger_library name)
   add_library(paxledger::${name} ALIAS paxledger_${name})
 endfunction()
 
-# paxledger_module(NAME [PART] [QUICK] [FOLDERS subfolder…] [DEPS module…] [LIBS library…] [PRIVATE_LIBS library…])
+# paxledger_split(TARGET UNIT…) compiles the subfolders of each UNIT, such as "keys+proofs", together.
+function(paxledger_split target)
+  set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
+  foreach(unit IN LISTS ARGN)
+    string(REPLACE "+" ";" patterns ${unit})
+    list(GET patterns 0 group)
+    list(TRANSFORM patterns APPEND /*.cpp)
+    file(GLOB sources ${patterns})
+    set_source_files_properties(${sources} PROPERTIES UNITY_GROUP ${group})
+  endforeach()
+endfunction()
+
+# paxledger_module(NAME [PART] [QUICK] [FOLDERS subfolder…] [UNITS subfolder[+subfolder…]…]
+#                  [DEPS module…] [LIBS library…] [PRIVATE_LIBS library…])
 #
 # One folder = one module = one static library `paxledger_NAME` with the alias `paxledger::NAME`,
 # made of every .cpp file of the folder and FOLDERS but main.cpp. DEPS are the modules that it may include
 # (scripts/internal/check_includes.py checks them against its table). A PART has only the files of FOLDERS.
 # A QUICK module is optimised less, to build it sooner (Optimisation.cmake).
+# A module is compiled as one unit. UNITS splits a large one, so that an edit rebuilds only a part of it.
 function(paxledger_module name)
-  cmake_parse_arguments(ARG "PART;QUICK" "" "FOLDERS;DEPS;LIBS;PRIVATE_LIBS" ${ARGN})
+  cmake_parse_arguments(ARG "PART;QUICK" "" "FOLDERS;UNITS;DEPS;LIBS;PRIVATE_LIBS" ${ARGN})
   list(TRANSFORM ARG_FOLDERS APPEND /*.cpp)
   if(NOT ARG_PART)
     list(APPEND ARG_FOLDERS *.cpp)
@@ -42,6 +56,9 @@ function(paxledger_module name)
   paxledger_library(${name} ${sources})
   target_link_libraries(paxledger_${name} PUBLIC paxledger_options)
   paxledger_optimise(paxledger_${name} QUICK ${ARG_QUICK})
+  if(ARG_UNITS)
+    paxledger_split(paxledger_${name} ${ARG_UNITS})
+  endif()
   foreach(dep IN LISTS ARG_DEPS)
     target_link_libraries(paxledger_${name} PUBLIC paxledger::${dep})
   endforeach()

@@ -125,6 +125,18 @@ std::string_view trimmed(std::string_view text) {
   }
 }
 
+std::vector<std::string> split(std::string_view text, char separator) {
+  std::vector<std::string> parts(1);
+  for (const char each : text) {
+    if (each == separator) {
+      parts.emplace_back();
+    } else {
+      parts.back() += each;
+    }
+  }
+  return parts;
+}
+
 std::string lower_ascii(std::string_view text) {
   std::string lower(text);
   for (char& each : lower) {

@@ -39,6 +39,9 @@ class TextDecoder {
 // Without spaces, tabs, line ends and no-break spaces at both ends.
 [[nodiscard]] std::string_view trimmed(std::string_view text);
 
+// The parts between the separators, empty ones too. An empty text has one part.
+[[nodiscard]] std::vector<std::string> split(std::string_view text, char separator);
+
 // Only A to Z change.
 [[nodiscard]] std::string lower_ascii(std::string_view text);
 

@@ -10,12 +10,12 @@
 namespace paxledger::compat {
 
 // Inline, so that this library need not link `usage`.
-inline void add_old_node_flags(usage::Command& program) {
+inline void add_old_node_flags(arguments::Command& program) {
   program.flag("--rejoin", "").hidden().excludes({"--initialise"});
 }
 
 // Call it once the command line is accepted.
-inline void warn_of_old_node_flags(const usage::Command& program) {
+inline void warn_of_old_node_flags(const arguments::Command& program) {
   if (!program.has("--rejoin")) return;
   std::fputs("warning: --rejoin is deprecated; leave it out: an empty node rejoins by itself\n",
              stderr);

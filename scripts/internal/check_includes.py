@@ -119,7 +119,7 @@ IMPURE_HEADERS = frozenset(
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.MULTILINE)
 MODULE_CALL = re.compile(r"paxledger_(module|program)\s*\(([^)]*)\)")
-KEYWORDS = frozenset({"FOLDER", "FOLDERS", "DEPS", "LIBS", "PRIVATE_LIBS"})
+KEYWORDS = frozenset({"FOLDER", "FOLDERS", "UNITS", "DEPS", "LIBS", "PRIVATE_LIBS"})
 
 
 def without_group(file: str) -> str:

@@ -84,12 +84,12 @@ Seeds history_backup_seeds() {
 }
 
 bool fuzz_backup_stretch(std::string_view input) {
-  const auto stretch = backup::Stretch::decode(SharedBytes::copy_of(input));
-  if (!stretch) return false;
-  (void)stretch->check_notes(ClusterId(1));
+  const auto range = backup::HistoryRange::decode(SharedBytes::copy_of(input));
+  if (!range) return false;
+  (void)range->check_notes(ClusterId(1));
   std::size_t visited = 0;
-  stretch->visit([&visited](const kv::Difference&, bool) { ++visited; });
-  invariant(visited == stretch->changes.size(), "each change is visited");
+  range->visit([&visited](const kv::Difference&, bool) { ++visited; });
+  invariant(visited == range->changes.size(), "each change is visited");
   return true;
 }
 

@@ -118,14 +118,15 @@ bool fuzz_option_value(std::string_view input) {
   double share = 0;
   std::uint64_t size = 0;
   std::string choice;
-  const auto accepts = [input](usage::Option option) {
+  const auto accepts = [input](arguments::Option option) {
     return option.accept(std::string(input)).empty();
   };
-  const bool is_port = accepts(usage::Option("--port", &port, "").positive());
-  const bool is_amount = accepts(usage::Option("--amount", &amount, ""));
-  const bool is_share = accepts(usage::Option("--share", &share, "").between(0, 1));
-  const bool is_size = accepts(usage::Option("--size", &size, "").in_bytes());
-  const bool is_choice = accepts(usage::Option("--format", &choice, "").one_of({"json", "yaml"}));
+  const bool is_port = accepts(arguments::Option("--port", &port, "").positive());
+  const bool is_amount = accepts(arguments::Option("--amount", &amount, ""));
+  const bool is_share = accepts(arguments::Option("--share", &share, "").between(0, 1));
+  const bool is_size = accepts(arguments::Option("--size", &size, "").in_bytes());
+  const bool is_choice =
+      accepts(arguments::Option("--format", &choice, "").one_of({"json", "yaml"}));
   invariant(!is_port || (port > 0 && port == amount), "a number does not wrap around");
   invariant(!is_share || (share >= 0 && share <= 1), "a number is within its bounds");
   return is_port || is_amount || is_share || is_size || is_choice;

@@ -60,26 +60,27 @@ Seeds node_status_seeds() {
 }
 
 bool fuzz_fault_record(std::string_view input) {
-  const auto record = control::read_fault_record(MemoryFile(input).path());
+  const auto record = local_cluster::read_fault_record(MemoryFile(input).path());
   if (!record) return false;
-  const auto again = control::read_fault_record(MemoryFile(control::to_json(*record)).path());
+  const auto again =
+      local_cluster::read_fault_record(MemoryFile(local_cluster::to_json(*record)).path());
   invariant(again && again->links == record->links && again->killed == record->killed,
             "a record of faults survives writing");
   return true;
 }
 
 Seeds fault_record_seeds() {
-  control::FaultRecord record;
+  local_cluster::FaultRecord record;
   record.set_link({.from = NodeId(1), .to = NodeId(2), .drop = 0.25, .delay_ms = 50});
-  return {control::to_json(record), R"({"links": [], "killed": [3, 1e1]})"};
+  return {local_cluster::to_json(record), R"({"links": [], "killed": [3, 1e1]})"};
 }
 
 // The first @ stands for the id of this boot, so that a saved input works on any machine.
 bool fuzz_pid_file(std::string_view input) {
-  static const std::string boot = control::read_all("/proc/sys/kernel/random/boot_id");
+  static const std::string boot = local_cluster::read_all("/proc/sys/kernel/random/boot_id");
   std::string text(input);
   if (const std::size_t at = text.find('@'); at != std::string::npos) text.replace(at, 1, boot);
-  const auto process = control::read_pid_file(MemoryFile(text).path());
+  const auto process = local_cluster::read_pid_file(MemoryFile(text).path());
   invariant(!process || process->pid > 0, "a pid never names a group of processes");
   return process.has_value();
 }

@@ -46,7 +46,7 @@ fuzz::Seeds object_seeds() {
   const auto both = [](std::string first, std::string_view second) {
     return first.append(kValueSeparator).append(second);
   };
-  const std::string service = *terminal::from_hex(readable::kServiceHex);
+  const std::string service = *terminal::from_hex(value_diff::kServiceHex);
   const std::string widget =
       R"({"kind":"W","metadata":{"name":"a","uid":"u","generation":1,"annotations":{"a":"b\n"},)"
       R"("ownerReferences":[{"uid":"o"}]},"spec":{"names":{"kind":"W","shortNames":["w"]}}})";

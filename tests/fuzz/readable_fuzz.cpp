@@ -9,7 +9,7 @@
 #include "tools/value_diff/value_diff.hpp"
 #include "unit/value_diff/stored_objects.hpp"
 
-namespace paxledger::readable {
+namespace paxledger::value_diff {
 namespace {
 
 // The first byte has flags, and the second says where the rest divides into two values.
@@ -53,12 +53,12 @@ fuzz::Seeds value_seeds() {
 }
 
 }  // namespace
-}  // namespace paxledger::readable
+}  // namespace paxledger::value_diff
 
 namespace paxledger::fuzz {
 
 Targets readable_targets() {
-  return {{"readable", readable::fuzz_values, readable::value_seeds}};
+  return {{"readable", value_diff::fuzz_values, value_diff::value_seeds}};
 }
 
 }  // namespace paxledger::fuzz

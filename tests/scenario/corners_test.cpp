@@ -51,8 +51,8 @@ TEST(Candidate, GivesUpAlthoughItHearsTheSamePromiseAgainAndAgain) {
     return is<paxos::PreVote>(flight) || (promised != nullptr && promised->first != Slot(99));
   };
   const auto ended = [&] { return play.world().status(runner).role != engine::Role::candidate; };
-  const Instant patience = play.world().now() + 3 * options.timing.election_timeout;
-  while (!ended() && play.world().now() < patience) {
+  const Instant max_wait = play.world().now() + 3 * options.timing.election_timeout;
+  while (!ended() && play.world().now() < max_wait) {
     play.inject(promise->from, runner, answer);
     play.run(milliseconds(20));
   }

@@ -47,8 +47,8 @@ void Play::run(Duration time) {
   world_->set_now(std::max(world_->now(), end));
 }
 
-bool Play::reach(const std::function<bool()>& goal, Duration patience) {
-  return run_until(goal, world_->now() + patience);
+bool Play::reach(const std::function<bool()>& goal, Duration max_wait) {
+  return run_until(goal, world_->now() + max_wait);
 }
 
 bool Play::run_until(const std::function<bool()>& goal, Instant end) {
@@ -101,18 +101,18 @@ void Play::lose_disk(NodeId node) {
   world_->restart(node);
 }
 
-bool Play::votes_again(NodeId node, Duration patience) {
-  return reach([&] { return !world_->status(node).non_voting; }, patience);
+bool Play::votes_again(NodeId node, Duration max_wait) {
+  return reach([&] { return !world_->status(node).non_voting; }, max_wait);
 }
 
-bool Play::agree(Duration patience) {
+bool Play::agree(Duration max_wait) {
   const auto same = [&] {
     const auto all = world_->nodes();
     return std::all_of(all.begin(), all.end(), [&](NodeId node) {
       return world_->status(node).head == world_->status(all.front()).head;
     });
   };
-  return reach(same, patience);
+  return reach(same, max_wait);
 }
 
 void Play::resume(NodeId node) {
@@ -157,10 +157,10 @@ void Play::open(NodeId node) {
 }
 
 RequestKey Play::put(NodeId node, std::uint64_t sequence, const std::string& value,
-                     Duration patience) {
+                     Duration max_wait) {
   const kv::Command command{kv::Put{"key", value}, kSession, Sequence(sequence),
                             Sequence(sequence > 1000 ? sequence - 1000 : 0)};
-  return world_->propose(node, command, patience);
+  return world_->propose(node, command, max_wait);
 }
 
 const kv::CommandResult* Play::result_of(RequestKey key, bool* answered) const {
@@ -171,8 +171,8 @@ const kv::CommandResult* Play::result_of(RequestKey key, bool* answered) const {
   return *answered ? std::get_if<kv::CommandResult>(&found->reply.what) : nullptr;
 }
 
-bool Play::done(RequestKey key, Duration patience) {
-  return reach([&] { return code_of(key) == ErrorCode::ok; }, patience);
+bool Play::done(RequestKey key, Duration max_wait) {
+  return reach([&] { return code_of(key) == ErrorCode::ok; }, max_wait);
 }
 
 std::optional<ErrorCode> Play::code_of(RequestKey key) const {

@@ -46,8 +46,8 @@ class Play {
 
   // --- time passes
   void run(Duration time);
-  // Until `goal` comes true; false if it does not within `patience`.
-  [[nodiscard]] bool reach(const std::function<bool()>& goal, Duration patience);
+  // Until `goal` comes true; false if it does not within `max_wait`.
+  [[nodiscard]] bool reach(const std::function<bool()>& goal, Duration max_wait);
 
   // --- nodes
   // The running node that leads; of several, the one with the lowest id. kNobody if none does.
@@ -57,8 +57,8 @@ class Play {
   // The node runs again, with nothing on its disk.
   void lose_disk(NodeId node);
   // Until the node takes part in votes; until all nodes have the same head.
-  [[nodiscard]] bool votes_again(NodeId node, Duration patience = std::chrono::seconds(5));
-  [[nodiscard]] bool agree(Duration patience = std::chrono::seconds(5));
+  [[nodiscard]] bool votes_again(NodeId node, Duration max_wait = std::chrono::seconds(5));
+  [[nodiscard]] bool agree(Duration max_wait = std::chrono::seconds(5));
   // Neither timers nor messages reach the node. When it resumes, it reads first what has come.
   void pause(NodeId node) { paused_ = node; }
   void resume(NodeId node);
@@ -68,9 +68,9 @@ class Play {
   // --- clients
   void open(NodeId node);  // the session kSession
   RequestKey put(NodeId node, std::uint64_t sequence, const std::string& value,
-                 Duration patience = std::chrono::seconds(10));
+                 Duration max_wait = std::chrono::seconds(10));
   // Until the request is answered with success.
-  [[nodiscard]] bool done(RequestKey key, Duration patience = std::chrono::seconds(5));
+  [[nodiscard]] bool done(RequestKey key, Duration max_wait = std::chrono::seconds(5));
   // Nothing while there is no answer.
   [[nodiscard]] std::optional<ErrorCode> code_of(RequestKey key) const;
   // Waits for the answer. Throws if none comes.

@@ -11,7 +11,7 @@ namespace {
 
 using kv::Consistency;
 
-Duration patience(const std::vector<std::string>& words) {
+Duration max_wait(const std::vector<std::string>& words) {
   const auto asked = option(words, "deadline");
   return asked ? duration(*asked) : Duration(std::chrono::seconds(10));
 }
@@ -47,7 +47,7 @@ void Stage::add_client_commands() {
   commands_["scan"] = [this](const Words& words) { scan(words); };
   commands_["prove"] = [this](const Words& words) {
     (void)world().prove(node_id(words.at(1)), {.range = kv::KeyRange::of_key(words.at(2))},
-                        patience(words));
+                        max_wait(words));
   };
 }
 
@@ -87,7 +87,7 @@ void Stage::propose(const Words& words) {
     client.next = std::max(client.next, command.sequence.value() + 1);
     commands.push_back(command);
   }
-  (void)world().propose(node, commands, patience(words));
+  (void)world().propose(node, commands, max_wait(words));
 }
 
 // read NODE KEY [local] [deadline=T]
@@ -98,7 +98,7 @@ void Stage::read(const Words& words) {
   const bool local = rest.size() > 1 && rest[1] == "local";
   (void)world().read(node, rest.at(0),
                      local ? kv::Consistency::local : kv::Consistency::linearizable,
-                     patience(words));
+                     max_wait(words));
 }
 
 // scan NODE [PREFIX] [max=N] [after=KEY] [local]
@@ -111,7 +111,7 @@ void Stage::scan(const Words& words) {
   (void)world().scan(node, rest.empty() ? "" : rest[0], option(words, "after").value_or(""),
                      number_option(words, "max", 100),
                      local ? kv::Consistency::local : kv::Consistency::linearizable,
-                     patience(words));
+                     max_wait(words));
 }
 
 // --- looking --------------------------------------------------------------------------------

@@ -4,7 +4,7 @@
 
 #include "client/membership/node_list.hpp"
 
-namespace paxledger::members {
+namespace paxledger::membership {
 
 Result<client::Options> client_options(const config::Configuration& configuration) {
   client::Options options = options_to_reach(configuration);
@@ -25,4 +25,4 @@ Result<client::Options> client_options(const config::Configuration& configuratio
           "of the cluster"};
 }
 
-}  // namespace paxledger::members
+}  // namespace paxledger::membership

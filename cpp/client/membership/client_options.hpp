@@ -5,10 +5,10 @@
 #include "client/transport/client.hpp"
 #include "network/config/configuration.hpp"
 
-namespace paxledger::members {
+namespace paxledger::membership {
 
 // With keys, the client is the user whose credentials the file is, or else a node whose secret key
 // this process may read. Errors: configuration (there is no secret key).
 [[nodiscard]] Result<client::Options> client_options(const config::Configuration& configuration);
 
-}  // namespace paxledger::members
+}  // namespace paxledger::membership

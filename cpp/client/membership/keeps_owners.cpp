@@ -3,7 +3,7 @@
 #include "base/byte_reader.hpp"
 #include "core/kv/state_keys.hpp"
 
-namespace paxledger::members {
+namespace paxledger::membership {
 
 Result<bool> keeps_owners(client::Client& client) {
   const client::Outcome version = client.get(kv::kVersionKey).get();
@@ -12,4 +12,4 @@ Result<bool> keeps_owners(client::Client& client) {
   return ByteReader(version.value.view()).id<Version>() >= kv::RecordOwner::need().version;
 }
 
-}  // namespace paxledger::members
+}  // namespace paxledger::membership

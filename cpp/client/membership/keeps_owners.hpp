@@ -4,9 +4,9 @@
 #include "base/result.hpp"
 #include "client/transport/client.hpp"
 
-namespace paxledger::members {
+namespace paxledger::membership {
 
 // Returns whether the cluster version has the commands of core/kv/commands/owners.hpp.
 [[nodiscard]] Result<bool> keeps_owners(client::Client& client);
 
-}  // namespace paxledger::members
+}  // namespace paxledger::membership

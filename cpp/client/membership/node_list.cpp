@@ -9,7 +9,7 @@
 #include "core/kv/user.hpp"
 #include "network/net/replace_file.hpp"
 
-namespace paxledger::members {
+namespace paxledger::membership {
 
 client::Options options_to_reach(const config::Configuration& configuration) {
   client::Options options;
@@ -91,4 +91,4 @@ Result<void> store_nodes(const config::Configuration& replicated) {
   return net::replace_file(file, replicated.nodes_text());
 }
 
-}  // namespace paxledger::members
+}  // namespace paxledger::membership

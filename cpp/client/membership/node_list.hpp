@@ -9,7 +9,7 @@
 #include "client/transport/client.hpp"
 #include "network/config/configuration.hpp"
 
-namespace paxledger::members {
+namespace paxledger::membership {
 
 // The endpoints and keys of the nodes, in their order, without a secret key.
 [[nodiscard]] client::Options options_to_reach(const config::Configuration& configuration);
@@ -33,4 +33,4 @@ using EditNodes = std::function<Result<void>(config::Configuration&)>;
 // Writes nodes_file() durably, unless it has this version or a newer one. Errors: io.
 [[nodiscard]] Result<void> store_nodes(const config::Configuration& replicated);
 
-}  // namespace paxledger::members
+}  // namespace paxledger::membership

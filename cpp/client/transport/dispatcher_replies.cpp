@@ -40,7 +40,7 @@ bool reads_the_past(const Request& request) {
 }
 
 // Remembers a refusal or a timeout, for the error of a request that gets no result.
-void note_setback(Request& request, std::size_t endpoint, Error error) {
+void note_failed_attempt(Request& request, std::size_t endpoint, Error error) {
   const ErrorCode code = error.code;
   const bool is_delay =
       code == ErrorCode::repairing || code == ErrorCode::overloaded || code == ErrorCode::timeout;
@@ -122,8 +122,8 @@ void Dispatcher::on_value(std::size_t endpoint, std::uint64_t id, wire::ValueRep
     if (request.unanswered > 0) --request.unanswered;
   }
   if (is_refused || reply.code == ErrorCode::timeout) {
-    note_setback(request, endpoint,
-                 {reply.code, text_of(reply) + " (" + options_.endpoints[endpoint] + ")"});
+    note_failed_attempt(request, endpoint,
+                        {reply.code, text_of(reply) + " (" + options_.endpoints[endpoint] + ")"});
   }
   if (reply.code == ErrorCode::session_expired) {
     if (request.phase == Phase::needs_session) return;  // Another node has said so before.

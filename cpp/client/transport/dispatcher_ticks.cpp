@@ -35,9 +35,9 @@ Clock::time_point Dispatcher::next_tick_for(const Request& request) const {
 
   const Clock::time_point measurement =
       next_in_series(request.since, request.attempt_timeout / kMeasurementsPerAttempt);
-  const Clock::time_point end_of_patience =
+  const Clock::time_point end_of_wait =
       next_in_series(links_[request.endpoint].last_reply, request.attempt_timeout);
-  return std::min(measurement, end_of_patience);
+  return std::min(measurement, end_of_wait);
 }
 
 Clock::time_point Dispatcher::next_in_series(Clock::time_point start, Duration step) const {

@@ -5,7 +5,7 @@
 
 #include "base/invariant.hpp"
 
-namespace paxledger::usage {
+namespace paxledger::arguments {
 
 Command::Command(std::string_view own_name, std::string_view text)
     : name(own_name), summary(text) {}
@@ -103,4 +103,4 @@ std::vector<Command::Group> Command::all_groups() const {
   return all;
 }
 
-}  // namespace paxledger::usage
+}  // namespace paxledger::arguments

@@ -14,7 +14,7 @@
 #include "cmdline/arguments/option.hpp"
 #include "cmdline/arguments/words.hpp"
 
-namespace paxledger::usage {
+namespace paxledger::arguments {
 
 struct Command {
   struct Example {
@@ -81,4 +81,4 @@ struct Command {
   Option& add_option(std::string_view spellings, Target variable, std::string_view help);
 };
 
-}  // namespace paxledger::usage
+}  // namespace paxledger::arguments

@@ -1,6 +1,6 @@
 #include "cmdline/arguments/completion.hpp"
 
-namespace paxledger::usage {
+namespace paxledger::arguments {
 namespace {
 
 constexpr std::string_view kBashScript = R"sh(# Load with: source <(paxledger completion bash)
@@ -137,4 +137,4 @@ std::string_view completion_script(std::string_view shell) {
   return shell == "zsh" ? kZshScript : kFishScript;
 }
 
-}  // namespace paxledger::usage
+}  // namespace paxledger::arguments

@@ -11,7 +11,7 @@
 
 #include "cmdline/arguments/command.hpp"
 
-namespace paxledger::usage {
+namespace paxledger::arguments {
 
 inline constexpr std::string_view kCompleteWord = "__complete";
 
@@ -26,4 +26,4 @@ struct Completion {
 // Returns the script for `paxledger`. Precondition: `shell` is bash, zsh or fish.
 [[nodiscard]] std::string_view completion_script(std::string_view shell);
 
-}  // namespace paxledger::usage
+}  // namespace paxledger::arguments

@@ -4,7 +4,7 @@
 #include <cctype>
 #include <utility>
 
-namespace paxledger::usage {
+namespace paxledger::arguments {
 namespace {
 
 constexpr std::size_t kHelpColumns = 100;
@@ -115,4 +115,4 @@ std::string help_text(const Command& command) {
   return text;
 }
 
-}  // namespace paxledger::usage
+}  // namespace paxledger::arguments

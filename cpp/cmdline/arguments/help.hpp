@@ -6,7 +6,7 @@
 
 #include "cmdline/arguments/command.hpp"
 
-namespace paxledger::usage {
+namespace paxledger::arguments {
 
 struct Section {
   struct Entry {
@@ -25,4 +25,4 @@ struct Section {
 
 [[nodiscard]] std::string help_text(const Command& command);
 
-}  // namespace paxledger::usage
+}  // namespace paxledger::arguments

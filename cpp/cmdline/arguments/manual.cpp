@@ -4,7 +4,7 @@
 
 #include "cmdline/arguments/help.hpp"
 
-namespace paxledger::usage {
+namespace paxledger::arguments {
 namespace {
 
 // Returns one line of text. Dashes and quotes stay ASCII, so that a reader can copy a command.
@@ -77,4 +77,4 @@ std::string manual_page(const Command& command) {
   return page;
 }
 
-}  // namespace paxledger::usage
+}  // namespace paxledger::arguments

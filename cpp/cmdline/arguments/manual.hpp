@@ -5,11 +5,11 @@
 
 #include "cmdline/arguments/command.hpp"
 
-namespace paxledger::usage {
+namespace paxledger::arguments {
 
 // Returns a name such as "paxledger-lease-grant".
 [[nodiscard]] std::string manual_name(const Command& command);
 
 [[nodiscard]] std::string manual_page(const Command& command);
 
-}  // namespace paxledger::usage
+}  // namespace paxledger::arguments

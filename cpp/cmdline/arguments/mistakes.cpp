@@ -5,7 +5,7 @@
 #include "base/text.hpp"
 #include "cmdline/arguments/help.hpp"
 
-namespace paxledger::usage {
+namespace paxledger::arguments {
 namespace {
 
 Words similar_commands(const Command& command, const std::string& word) {
@@ -51,4 +51,4 @@ Error missing_command(const Command& command) {
           "a command is required\n\n" + std::string(trimmed(help_text(command)))};
 }
 
-}  // namespace paxledger::usage
+}  // namespace paxledger::arguments

@@ -6,7 +6,7 @@
 #include "base/result.hpp"
 #include "cmdline/arguments/command.hpp"
 
-namespace paxledger::usage {
+namespace paxledger::arguments {
 
 [[nodiscard]] Error wrong_usage(const Command& command, const std::string& problem);
 
@@ -16,4 +16,4 @@ namespace paxledger::usage {
 // Lists the commands below this one.
 [[nodiscard]] Error missing_command(const Command& command);
 
-}  // namespace paxledger::usage
+}  // namespace paxledger::arguments

@@ -15,7 +15,7 @@
 #include "network/config/typed_path.hpp"
 #include "network/net/input_file.hpp"
 
-namespace paxledger::usage {
+namespace paxledger::arguments {
 namespace {
 
 std::string number_text(double number) {
@@ -280,4 +280,4 @@ std::string range_text(const Option& option) {
   return number_text(*option.minimum) + " to " + number_text(*option.maximum);
 }
 
-}  // namespace paxledger::usage
+}  // namespace paxledger::arguments

@@ -16,7 +16,7 @@
 
 #include "base/time.hpp"
 
-namespace paxledger::usage {
+namespace paxledger::arguments {
 
 inline constexpr const char* kMustNotBeEmpty = "must not be empty";
 
@@ -98,4 +98,4 @@ struct Option {
 // Returns the allowed numbers as "1 to 9" or "at least 1". Precondition: it has a minimum.
 [[nodiscard]] std::string range_text(const Option& option);
 
-}  // namespace paxledger::usage
+}  // namespace paxledger::arguments

@@ -12,7 +12,7 @@
 #include "cmdline/arguments/manual.hpp"
 #include "cmdline/arguments/mistakes.hpp"
 
-namespace paxledger::usage {
+namespace paxledger::arguments {
 namespace {
 
 // CLI11 takes a word such as `[ -f x ]` for a list, and drops its brackets. So words after -- pass
@@ -140,4 +140,4 @@ Result<Parsed> parse(Command& program, const Words& arguments) {
   return Parsed{&command, std::nullopt};
 }
 
-}  // namespace paxledger::usage
+}  // namespace paxledger::arguments

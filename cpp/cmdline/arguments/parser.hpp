@@ -7,7 +7,7 @@
 #include "base/result.hpp"
 #include "cmdline/arguments/command.hpp"
 
-namespace paxledger::usage {
+namespace paxledger::arguments {
 
 struct Parsed {
   const Command* command = nullptr;
@@ -20,4 +20,4 @@ struct Parsed {
 // Errors: configuration, with a suggestion and the command that shows the help.
 [[nodiscard]] Result<Parsed> parse(Command& program, const Words& arguments);
 
-}  // namespace paxledger::usage
+}  // namespace paxledger::arguments

@@ -4,7 +4,7 @@
 
 #include "base/text.hpp"
 
-namespace paxledger::usage {
+namespace paxledger::arguments {
 namespace {
 
 // Counts inserted, deleted, replaced and swapped letters (the optimal string alignment distance).
@@ -28,18 +28,6 @@ std::string_view without_dashes(std::string_view word) {
 }
 
 }  // namespace
-
-Words split(std::string_view text, char separator) {
-  Words words(1);
-  for (const char each : text) {
-    if (each == separator) {
-      words.emplace_back();
-    } else {
-      words.back() += each;
-    }
-  }
-  return words;
-}
 
 std::string join(const Words& words, std::string_view separator) {
   std::string text;
@@ -73,4 +61,4 @@ std::string did_you_mean(const Words& candidates) {
   return ". Did you mean '" + join(candidates, "' or '") + "'?";
 }
 
-}  // namespace paxledger::usage
+}  // namespace paxledger::arguments

@@ -5,11 +5,12 @@
 #include <string_view>
 #include <vector>
 
-namespace paxledger::usage {
+#include "base/text.hpp"
+
+namespace paxledger::arguments {
 
 using Words = std::vector<std::string>;
 
-[[nodiscard]] Words split(std::string_view text, char separator);
 [[nodiscard]] std::string join(const Words& words, std::string_view separator);
 
 // Returns the known words that are the fewest typing errors away, or that begin with `typed`. The
@@ -19,4 +20,4 @@ using Words = std::vector<std::string>;
 // Returns ". Did you mean 'a' or 'b'?", or an empty string if there are no candidates.
 [[nodiscard]] std::string did_you_mean(const Words& candidates);
 
-}  // namespace paxledger::usage
+}  // namespace paxledger::arguments

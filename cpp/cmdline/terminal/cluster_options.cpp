@@ -69,7 +69,7 @@ Result<NamedCluster> find_cluster(const CommonOptions& options) {
   client::Options& to = cluster.options;
   if (options.endpoints.empty() || !options.file.empty()) {
     ASSIGN_OR_RETURN(configuration, read_configuration(options));
-    ASSIGN_OR_RETURN(its_options, members::client_options(configuration));
+    ASSIGN_OR_RETURN(its_options, membership::client_options(configuration));
     to = std::move(its_options);
     if (configuration.secret_key.empty()) cluster.data_dir = configuration.data_dir;
     if (options.endpoints.empty()) cluster.configuration = std::move(configuration);

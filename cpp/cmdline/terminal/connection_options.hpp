@@ -7,7 +7,7 @@
 namespace paxledger::terminal {
 
 // Adds -f, --endpoint and --timeout, which cmdline/terminal/cluster_options.hpp takes.
-inline void add_connection_options(usage::Command& program, CommonOptions& common) {
+inline void add_connection_options(arguments::Command& program, CommonOptions& common) {
   program
       .option("-f,--file,--credentials", common.file,
               "Configuration of the cluster, or credentials of a user [./cluster.yaml]")

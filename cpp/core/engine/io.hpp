@@ -68,7 +68,7 @@ struct Poll {
   std::size_t bytes_goal = kv::ChangePageWriter::kBytesGoal;
   bool has_waited = false;
   bool is_turn =
-      false;  // of a member (core/engine/watches/turns.hpp); a change is a message to take
+      false;  // of a member (core/engine/watches/idle_members.hpp); a change is a message to take
 };
 struct ClientRead {
   RequestKey request;
@@ -84,7 +84,7 @@ struct Received {
   NodeId from;
   paxos::Message message;
   Incarnation incarnation = kFirstIncarnation;  // of `from` when it sent the message
-  std::uint64_t log_position = 0;  // the same; see core/engine/membership/sightings.hpp
+  std::uint64_t log_position = 0;  // the same; see core/engine/membership/peer_log_positions.hpp
 };
 // This node's clients sent commands. `wall` is the wall-clock time.
 struct CommandsReceived {

@@ -85,7 +85,7 @@ bool Replica::may_hash_slowly(Instant now) const {
 Retention Replica::retention(Instant now) const {
   return impl_->retention(now);
 }
-const std::map<NodeId, paxos::Sighting>& Replica::sightings() const {
+const std::map<NodeId, paxos::PeerLogPosition>& Replica::sightings() const {
   return impl_->sightings().all();
 }
 paxos::DurableState Replica::durable() const {
@@ -121,7 +121,7 @@ Replica::Impl::Impl(paxos::Membership first, Settings settings, Recovered recove
       transfer_(settings.timing),
       gate_(settings, recovered.directory_version, now),
       id_base_(kv::RaiseIds::kBaseMin + derive(seed, 5).value % kv::RaiseIds::kBases),
-      sightings_(settings, recovered.log_position, std::move(recovered.sightings)),
+      peer_log_positions_(settings, recovered.log_position, std::move(recovered.sightings)),
       requests_(settings.limits, derive(seed, 3).value >> 1),
       reads_(settings, derive(seed, 4).value >> 1),
       heartbeat_at_(now),
@@ -181,7 +181,7 @@ void Replica::Impl::on(Received& input) {
     return;
   }
   const bool is_voter = membership().contains(sender);
-  if (is_voter) sightings_.see(sender, input.log_position, membership().epoch());
+  if (is_voter) peer_log_positions_.see(sender, input.log_position, membership().epoch());
   if (const auto* heartbeat = std::get_if<paxos::Heartbeat>(&input.message)) {
     hear_standing(sender, *heartbeat);
   }
@@ -346,7 +346,7 @@ Status Replica::Impl::status(Instant now) const {
   status.snapshot = snapshots_.newest();
   status.disk_full = log_.disk().full;
   status.versions = gate_.own(version());
-  status.awaits_peers = !sightings_.may_vote();
+  status.awaits_peers = !peer_log_positions_.may_vote();
   status.epoch = membership().epoch();
   for (const auto& voter : membership().voters()) status.voters.push_back(voter.node);
   return status;
@@ -385,7 +385,7 @@ void Replica::Impl::check_invariants() const {
 
 void Replica::Impl::send(NodeId to, paxos::Message message) {
   if (auto* heartbeat = std::get_if<paxos::Heartbeat>(&message))
-    heartbeat->seen = sightings_.of(to);
+    heartbeat->seen = peer_log_positions_.of(to);
   if (links_.admit(to, message, now_)) out_->send_now.push_back({to, std::move(message)});
 }
 
@@ -398,7 +398,7 @@ void Replica::Impl::send_to_voters(const paxos::Message& message) {
 }
 
 Ticket Replica::Impl::persist(paxos::DurableRecord record) {
-  sightings_.on_vote();
+  peer_log_positions_.on_vote();
   if (out_->persist.records.empty()) {
     out_->persist.ticket = log_.begin(now_);
   }

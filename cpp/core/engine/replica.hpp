@@ -52,7 +52,7 @@ struct Recovered {
   bool has_first_block = true;  // Its blocks begin at height 1, if it has any.
   Version directory_version = kFirstVersion;
   std::uint64_t log_position = 0;  // rises with each write of the log
-  std::map<NodeId, paxos::Sighting> sightings;
+  std::map<NodeId, paxos::PeerLogPosition> sightings;
 };
 
 class Replica {
@@ -84,7 +84,7 @@ class Replica {
   [[nodiscard]] bool may_hash_slowly(Instant now) const;
   [[nodiscard]] Retention retention(Instant now) const;
   // To be stored now and then, for Recovered::sightings.
-  [[nodiscard]] const std::map<NodeId, paxos::Sighting>& sightings() const;
+  [[nodiscard]] const std::map<NodeId, paxos::PeerLogPosition>& sightings() const;
   // The content of the log once every record is durable. A replica that replaces this one in the
   // same process starts from it.
   [[nodiscard]] paxos::DurableState durable() const;

@@ -21,8 +21,8 @@
 #include "core/engine/consensus/links.hpp"
 #include "core/engine/consensus/log_progress.hpp"
 #include "core/engine/consensus/roles.hpp"
+#include "core/engine/membership/peer_log_positions.hpp"
 #include "core/engine/membership/planned_change.hpp"
-#include "core/engine/membership/sightings.hpp"
 #include "core/engine/membership/version_gate.hpp"
 #include "core/engine/reads/answers.hpp"
 #include "core/engine/reads/reads.hpp"
@@ -57,7 +57,7 @@ class Replica::Impl {
   [[nodiscard]] const AppliedState& applied() const { return applied_; }
   [[nodiscard]] const Checkpoints& checkpoints() const { return checkpoints_; }
   [[nodiscard]] Retention retention(Instant now) const;
-  [[nodiscard]] const Sightings& sightings() const { return sightings_; }
+  [[nodiscard]] const PeerLogPositions& sightings() const { return peer_log_positions_; }
   void check_invariants() const;
   void hash_into(StateHasher& hasher) const;
 
@@ -150,7 +150,7 @@ class Replica::Impl {
   [[nodiscard]] bool is_non_voting() const {
     return !is_member() || blocks_.synced() < applied_.epoch_began() || checkpoints_.wrong_at() ||
            acceptor_.promised().epoch > membership().epoch() ||  // it lost blocks
-           !sightings_.may_vote() || !blocks_.may_vote(applied_.height());
+           !peer_log_positions_.may_vote() || !blocks_.may_vote(applied_.height());
   }
   // Votes count between nodes of one epoch only.
   [[nodiscard]] bool votes_on(const paxos::Ballot& ballot) const {
@@ -297,7 +297,7 @@ class Replica::Impl {
 
   VersionGate gate_;
   std::uint64_t id_base_;  // that this node would propose
-  Sightings sightings_;
+  PeerLogPositions peer_log_positions_;
 
   // Clients.
   Requests requests_;

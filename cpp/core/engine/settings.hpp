@@ -25,7 +25,7 @@ struct Settings {
   std::uint64_t history_bytes_max = UINT64_MAX;  // the setting `history`, if it is a size
 
   // How long after a start a peer may be silent although it runs.
-  [[nodiscard]] Duration peers_patience() const {
+  [[nodiscard]] Duration peers_max_wait() const {
     return std::max(3 * timing.election_timeout, reconnect_time);
   }
 };

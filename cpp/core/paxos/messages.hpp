@@ -40,14 +40,14 @@ struct Versions {
   bool operator==(const Versions&) const = default;
 };
 
-// The last that a node has seen of a voter (core/engine/membership/sightings.hpp). All zero:
-// nothing.
-struct Sighting {
+// The last that a node has seen of a voter (core/engine/membership/peer_log_positions.hpp). All
+// zero: nothing.
+struct PeerLogPosition {
   Incarnation incarnation;
   Epoch epoch;                     // in which that incarnation was a voter
   std::uint64_t log_position = 0;  // its log was durable up to here
 
-  bool operator==(const Sighting&) const = default;
+  bool operator==(const PeerLogPosition&) const = default;
 };
 
 // Every node sends one to every other node, each heartbeat interval.
@@ -65,7 +65,7 @@ struct Heartbeat {
   Height snapshot;         // the newest on the sender's disk
   Versions versions;
   std::uint64_t data_bytes_max = 0;  // the sender's limit; 0: none, or not said
-  Sighting seen;                     // of the receiver
+  PeerLogPosition seen;              // of the receiver
   bool is_watched = false;           // clients of the sender wait for changes
 };
 

@@ -46,8 +46,9 @@ Result<Segment*> Reader::segment(std::size_t part) {
   return &segments_.emplace(part, std::move(opened)).first->second;
 }
 
-Result<void> Reader::visit(std::size_t part, const kv::KeyRange& range, const Stretch& stretch,
-                           const ChangeVisitor& visit, const bool& has_enough) {
+Result<void> Reader::visit(std::size_t part, const kv::KeyRange& range,
+                           const HistoryRange& revisions, const ChangeVisitor& visit,
+                           const bool& has_enough) {
   if (store_.is_segment(part)) {
     ASSIGN_OR_RETURN(opened, segment(part));
     const std::size_t before = opened->bytes_read();
@@ -56,15 +57,16 @@ Result<void> Reader::visit(std::size_t part, const kv::KeyRange& range, const St
     searched_bytes_ += opened->bytes_read() - before;
     return visited;
   }
-  // The table is sorted by revision, so the stretch is a run of its changes.
+  // The table is sorted by revision, so the range of revisions is a run of its changes.
   const Table& table = store_.table();
   const auto place = [&](Revision revision) {
-    return table.count_through(stretch.rises ? Revision(revision.value() - 1) : revision);
+    return table.count_through(revisions.rises ? Revision(revision.value() - 1) : revision);
   };
-  const std::size_t end = place(stretch.end);
+  const std::size_t end = place(revisions.end);
   Revision last;
-  for (std::size_t next = place(stretch.from.revision); stretch.rises ? next < end : next > end;) {
-    const KeyChange change = table.changes()[stretch.rises ? next++ : --next];
+  for (std::size_t next = place(revisions.from.revision);
+       revisions.rises ? next < end : next > end;) {
+    const KeyChange change = table.changes()[revisions.rises ? next++ : --next];
     if (std::exchange(last, change.revision) != change.revision && has_enough) break;
     if (range.contains(change.key)) visit(change);
     charge(1);
@@ -81,8 +83,8 @@ Result<Revision> Reader::scan_part(const kv::KeyRange& range, Revision after, Re
     if (change.revision > after && change.revision <= until && range.contains(change.key))
       visit(change);
   };
-  const Stretch stretch{.from = {after.next(), {}}, .end = until.next(), .rises = true};
-  RETURN_IF_ERROR(this->visit(part, range, stretch, visit_wanted));
+  const HistoryRange revisions{.from = {after.next(), {}}, .end = until.next(), .rises = true};
+  RETURN_IF_ERROR(this->visit(part, range, revisions, visit_wanted));
   return store_.is_segment(part) ? std::min(store_.span(part).revision, until) : until;
 }
 
@@ -236,12 +238,13 @@ Result<Revision> Reader::revision_at(Timestamp time, Revision floor) {
 // A segment gives its changes by key, but the answer needs them by revision. So this collects
 // candidates, and now and then keeps only the first `count`, which bounds its memory.
 Result<std::vector<Reader::Found>> Reader::search(std::size_t part, const kv::KeyRange& range,
-                                                  const Stretch& stretch, std::size_t count) {
-  const auto comes_before = [&stretch](Revision revision, std::string_view key, Revision other,
-                                       std::string_view other_key) {
-    return revision != other ? (revision < other) == stretch.rises : key < other_key;
+                                                  const HistoryRange& revisions,
+                                                  std::size_t count) {
+  const auto comes_before = [&revisions](Revision revision, std::string_view key, Revision other,
+                                         std::string_view other_key) {
+    return revision != other ? (revision < other) == revisions.rises : key < other_key;
   };
-  const kv::PastPlace& from = stretch.from;
+  const kv::PastPlace& from = revisions.from;
   const auto order = [&](const Found& a, const Found& b) {
     return comes_before(a.change.revision, a.key, b.change.revision, b.key);
   };
@@ -256,7 +259,7 @@ Result<std::vector<Reader::Found>> Reader::search(std::size_t part, const kv::Ke
   std::size_t taken = 0;  // It counts anew for each piece of the range.
   bool has_enough = false;
   const auto take = [&](const KeyChange& change) {
-    if (!comes_before(change.revision, {}, stretch.end, {}) ||
+    if (!comes_before(change.revision, {}, revisions.end, {}) ||
         comes_before(change.revision, change.key, from.revision, from.key) ||
         (is_cut && comes_before(found[count - 1].change.revision, found[count - 1].key,
                                 change.revision, change.key))) {
@@ -270,7 +273,7 @@ Result<std::vector<Reader::Found>> Reader::search(std::size_t part, const kv::Ke
   for (const kv::KeyRange& keys : range.visible_parts()) {
     taken = 0;
     has_enough = false;
-    RETURN_IF_ERROR(visit(part, keys, stretch, take, has_enough));
+    RETURN_IF_ERROR(visit(part, keys, revisions, take, has_enough));
   }
   cut();
   std::ranges::sort(found, order);

@@ -167,7 +167,7 @@ class Reader {
     }
   };
   // The changes from a place on, towards older revisions unless it `rises`. `end` is excluded.
-  struct Stretch {
+  struct HistoryRange {
     kv::PastPlace from;
     Revision end;
     bool rises = false;
@@ -196,9 +196,9 @@ class Reader {
   }
   Result<Segment*> segment(std::size_t part);
   // Visits a part's changes of the range. A segment is sorted by key, so it gives them all, and the
-  // caller must filter by revision. The table gives only the stretch, in its order, and stops at
-  // the next revision once `visit` has set `has_enough`.
-  Result<void> visit(std::size_t part, const kv::KeyRange& range, const Stretch& stretch,
+  // caller must filter by revision. The table gives only the range of revisions, in its order, and
+  // stops at the next revision once `visit` has set `has_enough`.
+  Result<void> visit(std::size_t part, const kv::KeyRange& range, const HistoryRange& revisions,
                      const ChangeVisitor& visit, const bool& has_enough = false);
   // Each part has pages of block summaries. These two list them, and load one into `page_`.
   Result<std::vector<Span>> spans(std::size_t part);
@@ -211,9 +211,9 @@ class Reader {
   [[nodiscard]] std::size_t part_of(Revision revision) const;
   // Returns the revision after the last block whose time is not later than `time`.
   Result<Revision> revision_at(Timestamp time, Revision floor);
-  // Returns a part's first `count` changes of the range, in the order of the stretch.
+  // Returns a part's first `count` changes of the range, in the order of the range of revisions.
   Result<std::vector<Found>> search(std::size_t part, const kv::KeyRange& range,
-                                    const Stretch& stretch, std::size_t count);
+                                    const HistoryRange& revisions, std::size_t count);
   Result<kv::PastPage> list(const kv::PastQuery& query, kv::PastPlace from, Revision floor);
   Result<kv::PastPage> look_up(const kv::KeyRange& key, Revision at, Revision floor,
                                const Present& present);

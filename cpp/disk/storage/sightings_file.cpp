@@ -16,13 +16,13 @@ constexpr std::uint64_t kSightingsBytesMax = 8192;
 
 }  // namespace
 
-std::map<NodeId, paxos::Sighting> read_sightings(Disk& disk, const DirectoryPaths& paths) {
+std::map<NodeId, paxos::PeerLogPosition> read_sightings(Disk& disk, const DirectoryPaths& paths) {
   const auto bytes = read_file(disk, paths.sightings(), kSightingsBytesMax);
   if (!bytes) return {};
   ByteReader in(*bytes);
   const auto format = in.number<std::uint8_t>();
   const std::size_t count = in.number<std::uint8_t>();
-  std::map<NodeId, paxos::Sighting> sightings;
+  std::map<NodeId, paxos::PeerLogPosition> sightings;
   for (std::size_t i = 0; i < count; ++i) {
     const auto node = in.id<NodeId>();
     sightings[node] = {in.id<Incarnation>(), in.id<Epoch>(), in.number<std::uint64_t>()};
@@ -34,7 +34,7 @@ std::map<NodeId, paxos::Sighting> read_sightings(Disk& disk, const DirectoryPath
 }
 
 Result<void> write_sightings(Disk& disk, const DirectoryPaths& paths,
-                             const std::map<NodeId, paxos::Sighting>& sightings) {
+                             const std::map<NodeId, paxos::PeerLogPosition>& sightings) {
   const auto count = static_cast<std::uint8_t>(std::min<std::size_t>(sightings.size(), UINT8_MAX));
   std::string bytes;
   append_le(bytes, kSightingsFormat);

@@ -1,5 +1,5 @@
 // <dir>/sightings: how far a node has seen the logs of its peers
-// (core/engine/membership/sightings.hpp).
+// (core/engine/membership/peer_log_positions.hpp).
 //
 //   file     := 1:u8 count:u8 sighting* crc32c:u32      further bytes are ignored
 //   sighting := node:u32 incarnation:u64 epoch:u32 log_position:u64
@@ -17,9 +17,9 @@
 namespace paxledger::storage {
 
 // Empty if the file is missing or cannot be used.
-[[nodiscard]] std::map<NodeId, paxos::Sighting> read_sightings(Disk& disk,
-                                                               const DirectoryPaths& paths);
+[[nodiscard]] std::map<NodeId, paxos::PeerLogPosition> read_sightings(Disk& disk,
+                                                                      const DirectoryPaths& paths);
 Result<void> write_sightings(Disk& disk, const DirectoryPaths& paths,
-                             const std::map<NodeId, paxos::Sighting>& sightings);
+                             const std::map<NodeId, paxos::PeerLogPosition>& sightings);
 
 }  // namespace paxledger::storage

@@ -44,8 +44,8 @@ std::optional<Timestamp> Reporter::time_of(Height height) {
 
 void Reporter::describe_holes(const std::vector<Need>& needs) {
   Status& status = context_.status;
-  status.holes = mender_.holes(needs);
-  status.repair_error = mender_.error();
+  status.holes = repairer_.holes(needs);
+  status.repair_error = repairer_.error();
   for (Hole& hole : status.holes) {
     if (hole.part != Hole::Part::base) hole.after = time_of(height_below(hole.first));
     hole.before = time_of(hole.last.next());

@@ -4,17 +4,17 @@
 #include <map>
 
 #include "disk/upkeep/peers/lag.hpp"
-#include "disk/upkeep/repair/mender.hpp"
+#include "disk/upkeep/repair/repairer.hpp"
 #include "disk/upkeep/stamp.hpp"
 
 namespace paxledger::upkeep {
 
 class Reporter {
  public:
-  Reporter(Context& context, Peers& peers, const Mender& mender)
+  Reporter(Context& context, Peers& peers, const Repairer& repairer)
       : context_(context),
         peers_(peers),
-        mender_(mender),
+        repairer_(repairer),
         last_backup_(context.disk, context.paths.root, ".backed-up") {}
 
   // Updates the sizes in Context::status.
@@ -32,7 +32,7 @@ class Reporter {
 
   Context& context_;
   Peers& peers_;
-  const Mender& mender_;
+  const Repairer& repairer_;
   Stamp last_backup_;
   Lag lag_;
   std::map<Height, Timestamp> times_;  // of the blocks that recent reports have named

@@ -10,7 +10,7 @@
 #include "disk/upkeep/peers/answerer.hpp"
 #include "disk/upkeep/repair/detached_feeder.hpp"
 #include "disk/upkeep/repair/hole_marks.hpp"
-#include "disk/upkeep/repair/mender.hpp"
+#include "disk/upkeep/repair/repairer.hpp"
 #include "disk/upkeep/reporter.hpp"
 #include "disk/upkeep/safety.hpp"
 
@@ -25,7 +25,7 @@ struct Upkeep::Chores {
     tasks.push_back(feed_detached_blocks(context));
     tasks.push_back(snapshotter.run());
     tasks.push_back(pruner.run());
-    tasks.push_back(mender.run());
+    tasks.push_back(repairer.run());
     tasks.push_back(scrubber.run());
     tasks.push_back(compress_block_files(context));
     for (Task<>& task : tasks) task.start();
@@ -95,8 +95,8 @@ struct Upkeep::Chores {
   Pruner pruner{context};
   Scrubber scrubber{context};
   HoleMarks hole_marks{context};
-  Mender mender{context, peers};
-  Reporter reporter{context, peers, mender};
+  Repairer repairer{context, peers};
+  Reporter reporter{context, peers, repairer};
   std::vector<Task<>> tasks;  // They refer to the members above, so they are destroyed first.
 };
 

@@ -38,7 +38,7 @@ struct Options {
   pid_t parent = 0;
 };
 
-void declare(usage::Command& command, Options& options) {
+void declare(arguments::Command& command, Options& options) {
   const auto read_host = [](std::string& text) {
     const auto host = net::parse_host(text);
     if (!host) return text + ": " + host.error().message;
@@ -199,9 +199,9 @@ int run(Options options) {
 
 int main(int argc, char** argv) {
   Options options;
-  usage::Command program("paxledgerd", "Run one node of a Paxledger cluster");
+  arguments::Command program("paxledgerd", "Run one node of a Paxledger cluster");
   declare(program, options);
-  const auto parsed = usage::parse(program, {argv + 1, argv + argc});
+  const auto parsed = arguments::parse(program, {argv + 1, argv + argc});
   if (!parsed) {
     std::fprintf(stderr, "paxledgerd: %s\n", parsed.error().message.c_str());
     return node::kExitUsage;

@@ -26,7 +26,7 @@ constexpr Duration kStopTimeout = milliseconds(500);
 constexpr Duration kReconnectTime = milliseconds(1000);
 // After this time without a block, hashing has no writes to make way for.
 constexpr Duration kIdleTime = milliseconds(200);
-constexpr Duration kSightingsInterval = milliseconds(100);
+constexpr Duration kPeerLogPositionsInterval = milliseconds(100);
 static_assert(storage::kDirectoryVersionMax == kv::kVersionMax);
 static_assert(wire::peer_protocol_of(kv::kVersionMax) == wire::kPeerProtocolVersion);
 
@@ -154,7 +154,7 @@ void Node::start_replica(NodeStorage::Opened opened) {
   if (!repairs_.damage.empty()) ++counters_.repairs;
   storage_ = std::move(opened.node_storage);
   log_writes_ = LogWrites();
-  sightings_.on_disk = opened.recovered.sightings;
+  peer_log_positions_.on_disk = opened.recovered.sightings;
   room_.reported = {};
   repairs_.first_missing = opened.recovered.applied.height().next();
   const storage::Identity& identity = storage_->identity();
@@ -293,13 +293,13 @@ void Node::stop_for_version(Version unknown) {
   ::_exit(kExitDirectory);
 }
 
-void Node::store_sightings() {
-  sightings_.next_look = now_ + kSightingsInterval;
+void Node::store_peer_log_positions() {
+  peer_log_positions_.next_look = now_ + kPeerLogPositionsInterval;
   // Only directories of later versions have the file.
   if (replica_->applied().store().version() == kFirstVersion) return;
-  if (replica_->sightings() == sightings_.on_disk) return;
-  sightings_.on_disk = replica_->sightings();
-  storage_->store_sightings(sightings_.on_disk);
+  if (replica_->sightings() == peer_log_positions_.on_disk) return;
+  peer_log_positions_.on_disk = replica_->sightings();
+  storage_->store_peer_log_positions(peer_log_positions_.on_disk);
 }
 
 void Node::carry_out(engine::Output& out) {
@@ -319,7 +319,7 @@ void Node::carry_out(engine::Output& out) {
     storage_->submit(out.persist.ticket, std::move(out.persist.records));
   }
   if (out.raise_directory) storage_->raise_directory(*out.raise_directory);
-  if (now_ >= sightings_.next_look) store_sightings();
+  if (now_ >= peer_log_positions_.next_look) store_peer_log_positions();
   if (!out.new_blocks.empty()) {
     counters_.blocks_applied += out.new_blocks.size();
     for (const ledger::Block& block : out.new_blocks) {
@@ -410,7 +410,7 @@ void Node::stop() {
   report_requests_.close();
   static_cast<void>(events_->take_all());
   http_->close();
-  store_sightings();
+  store_peer_log_positions();
   storage_->stop();
   logging::info("stopped at height {}", height().value());
 }

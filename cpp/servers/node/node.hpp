@@ -90,8 +90,8 @@ class Node {
   static constexpr std::size_t kAdminBytesPerPoll = std::size_t{1} << 20;
 
   // The file of sightings says how far each peer's log had come (disk/storage/sightings_file.hpp).
-  struct StoredSightings {
-    std::map<NodeId, paxos::Sighting> on_disk;
+  struct StoredPeerLogPositions {
+    std::map<NodeId, paxos::PeerLogPosition> on_disk;
     Instant next_look;
   };
 
@@ -146,7 +146,7 @@ class Node {
   void sign(engine::StateCopy copy);
   void report_disk_state(engine::Output& out);
   void stop_for_version(Version unknown);
-  void store_sightings();
+  void store_peer_log_positions();
   void begin_to_stop(engine::Output& out);
   [[nodiscard]] bool has_work() const;
   void stop();
@@ -257,7 +257,7 @@ class Node {
   upkeep::Status::Counters upkeep_counters_;  // They pass from the old storage to the new one.
   std::future<std::variant<NodeStorage::Opened, StartFailure>> reopened_;
   LogWrites log_writes_;
-  StoredSightings sightings_;
+  StoredPeerLogPositions peer_log_positions_;
   UpkeepLink upkeep_link_;
   DiskRoom room_;
   Repairs repairs_;

@@ -251,7 +251,7 @@ bool NodeDisk::raise_version() {
   return !failure_ && check(storage_->directory.raise_version(*disk_, wanted_version_));
 }
 
-void NodeDisk::store_sightings(const std::map<NodeId, paxos::Sighting>& sightings) {
+void NodeDisk::store_peer_log_positions(const std::map<NodeId, paxos::PeerLogPosition>& sightings) {
   if (!failure_) (void)storage::write_sightings(*disk_, paths(), sightings);
 }
 

@@ -124,7 +124,7 @@ class NodeDisk {
   [[nodiscard]] Version wanted_version() const { return wanted_version_; }
   // Does that now. False if it failed, or there was no room.
   bool raise_version();
-  void store_sightings(const std::map<NodeId, paxos::Sighting>& sightings);
+  void store_peer_log_positions(const std::map<NodeId, paxos::PeerLogPosition>& sightings);
   // The next start finds a new incarnation.
   void start_over();
 

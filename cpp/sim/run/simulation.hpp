@@ -165,7 +165,7 @@ class Simulation {
   // Returns whether it has sent one.
   bool write_large(NodeId node);
   void await_upgrade();
-  void await_sighting(NodeId seen);
+  void await_peer_log_position(NodeId seen);
   void await_restore();
 
   // --- a new cluster, and the clients of the old one (simulation_successor.cpp)

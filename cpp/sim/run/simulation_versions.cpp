@@ -74,7 +74,7 @@ void Simulation::await_upgrade() {
 }
 
 // Writes until each peer has seen a vote of the node that the copy lacks.
-void Simulation::await_sighting(NodeId seen) {
+void Simulation::await_peer_log_position(NodeId seen) {
   const std::uint64_t copied = world_->disk(seen).log_position();
   Instant writes_at = world_->now();
   probed_.clear();
@@ -106,7 +106,7 @@ void Simulation::await_restore() {
   world_->kill(restored, nullptr);
   auto copy = world_->disk(restored).disk().copy();
   world_->restart(restored);
-  await_sighting(restored);
+  await_peer_log_position(restored);
   if (failed()) return;
   const Incarnation before = world_->disk(restored).identity().incarnation;
   world_->kill(restored, nullptr);

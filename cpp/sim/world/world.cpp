@@ -88,7 +88,7 @@ void World::set_clock_rate(NodeId id, std::int64_t ppm) {
   n.deadline = n.replica ? n.to_world(n.replica->next_deadline()) : Instant::never();
   for (auto& [key, request] : open_) {
     if (request.node != id || request.deadline == Instant::never()) continue;
-    request.deadline = n.to_world(request.patience_ends);
+    request.deadline = n.to_world(request.wait_ends);
     first_deadline_ = std::min(first_deadline_, request.deadline);
   }
 }

@@ -64,8 +64,8 @@ struct Request {
   NodeId node;
   std::uint64_t start = 0;  // which start of the node
   Instant invoked;
-  Instant patience_ends;  // by the node's clock, once the node has it
-  Instant deadline;       // the same in the world's time, at the rate of that clock now
+  Instant wait_ends;  // by the node's clock, once the node has it
+  Instant deadline;   // the same in the world's time, at the rate of that clock now
   // A command:
   std::optional<SessionId> session;
   Sequence sequence;
@@ -229,23 +229,23 @@ class World {
   [[nodiscard]] RequestKey next_request() const { return RequestKey(next_request_ + 1); }
   // A paused node takes no requests. They wait until it resumes, and their timeouts start then.
   void set_paused(NodeId node, bool paused);
-  RequestKey propose(NodeId node, const kv::Command& command, Duration patience);
+  RequestKey propose(NodeId node, const kv::Command& command, Duration max_wait);
   std::vector<RequestKey> propose(NodeId node, const std::vector<kv::Command>& commands,
-                                  Duration patience);
+                                  Duration max_wait);
   RequestKey read(NodeId node, const std::string& key, kv::Consistency consistency,
-                  Duration patience);
+                  Duration max_wait);
   RequestKey scan(NodeId node, const std::string& prefix, const std::string& after,
-                  std::size_t count_max, kv::Consistency consistency, Duration patience,
+                  std::size_t count_max, kv::Consistency consistency, Duration max_wait,
                   Height at = {});
-  RequestKey view(NodeId node, const engine::View& what, Duration patience);  // linearizable
+  RequestKey view(NodeId node, const engine::View& what, Duration max_wait);  // linearizable
   // It waits up to `wait` for a change.
-  RequestKey poll(NodeId node, engine::Poll what, Duration wait, Duration patience);
+  RequestKey poll(NodeId node, engine::Poll what, Duration wait, Duration max_wait);
   // A client has heard that what it sent at `sent` has granted or renewed the lease.
   void lease_confirmed(LeaseId lease, Instant sent, Duration ttl);
   // A linearizable read with a proof.
-  RequestKey prove(NodeId node, const engine::Prove& what, Duration patience);
+  RequestKey prove(NodeId node, const engine::Prove& what, Duration max_wait);
   // An operator asks `node` to make these the voters.
-  RequestKey change_voters(NodeId node, std::vector<NodeId> voters, Duration patience);
+  RequestKey change_voters(NodeId node, std::vector<NodeId> voters, Duration max_wait);
   // The process of `node` is about to stop.
   void hand_over(NodeId node);
   // To be called whenever time has moved, before anything else happens: every request of a running
@@ -315,7 +315,7 @@ class World {
   void check_change_is_safe(NodeId answered);
   void check_forged_reply(const Node& node, const Answered& answered);
   Request& open_request(Node& node);
-  Instant begin_patience(Node& node, RequestKey key, Duration patience);
+  Instant begin_wait(Node& node, RequestKey key, Duration max_wait);
   // Calls `input` when the node takes the request: now, or when it resumes.
   void hand_in(Node& node, std::function<engine::Input()> input);
   [[nodiscard]] Instant local_now(const Node& node) const;

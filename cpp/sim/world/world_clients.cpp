@@ -20,12 +20,12 @@ Request& World::open_request(Node& n) {
 }
 
 // The node has the request now. Its timeout starts.
-Instant World::begin_patience(Node& n, RequestKey key, Duration patience) {
+Instant World::begin_wait(Node& n, RequestKey key, Duration max_wait) {
   Request& request = open_.at(key);
-  request.patience_ends = local_now(n) + patience;
-  request.deadline = n.to_world(request.patience_ends);
+  request.wait_ends = local_now(n) + max_wait;
+  request.deadline = n.to_world(request.wait_ends);
   first_deadline_ = std::min(first_deadline_, request.deadline);
-  return request.patience_ends;
+  return request.wait_ends;
 }
 
 void World::hand_in(Node& n, std::function<engine::Input()> input) {
@@ -47,12 +47,12 @@ void World::set_paused(NodeId id, bool paused) {
   }
 }
 
-RequestKey World::propose(NodeId id, const kv::Command& command, Duration patience) {
-  return propose(id, std::vector<kv::Command>{command}, patience).front();
+RequestKey World::propose(NodeId id, const kv::Command& command, Duration max_wait) {
+  return propose(id, std::vector<kv::Command>{command}, max_wait).front();
 }
 
 std::vector<RequestKey> World::propose(NodeId id, const std::vector<kv::Command>& commands,
-                                       Duration patience) {
+                                       Duration max_wait) {
   Node& n = node(id);
   invariant(n.replica.has_value(), "requests go to a node that runs");
   std::vector<RequestKey> keys;
@@ -64,11 +64,11 @@ std::vector<RequestKey> World::propose(NodeId id, const std::vector<kv::Command>
     encoded.emplace_back(kv::encode_command(command));
     keys.push_back(request.key);
   }
-  hand_in(n, [this, &n, keys, encoded = std::move(encoded), patience]() -> engine::Input {
+  hand_in(n, [this, &n, keys, encoded = std::move(encoded), max_wait]() -> engine::Input {
     engine::CommandsReceived proposed;
     proposed.wall = wall(n);
     for (std::size_t i = 0; i < keys.size(); ++i) {
-      proposed.commands.push_back({keys[i], encoded[i], begin_patience(n, keys[i], patience)});
+      proposed.commands.push_back({keys[i], encoded[i], begin_wait(n, keys[i], max_wait)});
     }
     return proposed;
   });
@@ -76,22 +76,22 @@ std::vector<RequestKey> World::propose(NodeId id, const std::vector<kv::Command>
 }
 
 RequestKey World::read(NodeId id, const std::string& key, kv::Consistency consistency,
-                       Duration patience) {
+                       Duration max_wait) {
   Node& n = node(id);
   invariant(n.replica.has_value(), "requests go to a node that runs");
   Request& request = open_request(n);
   const RequestKey name = request.key;
   request.read_key = key;
   request.linearizable = consistency == kv::Consistency::linearizable;
-  hand_in(n, [this, &n, name, key, consistency, patience]() -> engine::Input {
-    const Instant ends = begin_patience(n, name, patience);
+  hand_in(n, [this, &n, name, key, consistency, max_wait]() -> engine::Input {
+    const Instant ends = begin_wait(n, name, max_wait);
     return engine::ReadsRequested{{{name, consistency, engine::Lookup{SharedBytes(key)}, ends}}};
   });
   return name;
 }
 
 RequestKey World::scan(NodeId id, const std::string& prefix, const std::string& after,
-                       std::size_t count_max, kv::Consistency consistency, Duration patience,
+                       std::size_t count_max, kv::Consistency consistency, Duration max_wait,
                        Height at) {
   Node& n = node(id);
   invariant(n.replica.has_value(), "requests go to a node that runs");
@@ -103,8 +103,8 @@ RequestKey World::scan(NodeId id, const std::string& prefix, const std::string& 
   request.scan_max = count_max;
   request.linearizable = consistency == kv::Consistency::linearizable;
   hand_in(n,
-          [this, &n, name, prefix, after, count_max, consistency, patience, at]() -> engine::Input {
-            const Instant ends = begin_patience(n, name, patience);
+          [this, &n, name, prefix, after, count_max, consistency, max_wait, at]() -> engine::Input {
+            const Instant ends = begin_wait(n, name, max_wait);
             engine::Scan scan{SharedBytes(prefix), SharedBytes(after), count_max,
                               std::size_t{1} << 20, at};
             return engine::ReadsRequested{{{name, consistency, std::move(scan), ends}}};
@@ -112,21 +112,21 @@ RequestKey World::scan(NodeId id, const std::string& prefix, const std::string& 
   return name;
 }
 
-RequestKey World::view(NodeId id, const engine::View& what, Duration patience) {
+RequestKey World::view(NodeId id, const engine::View& what, Duration max_wait) {
   Node& n = node(id);
   invariant(n.replica.has_value(), "requests go to a node that runs");
   Request& request = open_request(n);
   const RequestKey name = request.key;
   request.view = what;
   request.linearizable = !what.revision;
-  hand_in(n, [this, &n, name, what, patience]() -> engine::Input {
-    const Instant ends = begin_patience(n, name, patience);
+  hand_in(n, [this, &n, name, what, max_wait]() -> engine::Input {
+    const Instant ends = begin_wait(n, name, max_wait);
     return engine::ReadsRequested{{{name, kv::Consistency::linearizable, what, ends}}};
   });
   return name;
 }
 
-RequestKey World::poll(NodeId id, engine::Poll what, Duration wait, Duration patience) {
+RequestKey World::poll(NodeId id, engine::Poll what, Duration wait, Duration max_wait) {
   Node& n = node(id);
   invariant(n.replica.has_value(), "requests go to a node that runs");
   Request& request = open_request(n);
@@ -134,10 +134,10 @@ RequestKey World::poll(NodeId id, engine::Poll what, Duration wait, Duration pat
   request.poll = what.query;
   request.is_turn = what.is_turn;
   request.newest = Revision(history().model().revision());
-  hand_in(n, [this, &n, name, what = std::move(what), wait, patience]() mutable -> engine::Input {
+  hand_in(n, [this, &n, name, what = std::move(what), wait, max_wait]() mutable -> engine::Input {
     what.waits_until = local_now(n) + wait;
     return engine::ReadsRequested{
-        {{name, kv::Consistency::linearizable, what, begin_patience(n, name, patience)}}};
+        {{name, kv::Consistency::linearizable, what, begin_wait(n, name, max_wait)}}};
   });
   return name;
 }
@@ -147,29 +147,29 @@ void World::lease_confirmed(LeaseId lease, Instant sent, Duration ttl) {
   report_violation(node(NodeId(1)), coordination_.violation());
 }
 
-RequestKey World::prove(NodeId id, const engine::Prove& what, Duration patience) {
+RequestKey World::prove(NodeId id, const engine::Prove& what, Duration max_wait) {
   Node& n = node(id);
   invariant(n.replica.has_value(), "requests go to a node that runs");
   Request& request = open_request(n);
   const RequestKey name = request.key;
   request.proof = what;
   request.floor = history().height();
-  hand_in(n, [this, &n, name, what, patience]() -> engine::Input {
-    const Instant ends = begin_patience(n, name, patience);
+  hand_in(n, [this, &n, name, what, max_wait]() -> engine::Input {
+    const Instant ends = begin_wait(n, name, max_wait);
     return engine::ReadsRequested{{{name, kv::Consistency::linearizable, what, ends}}};
   });
   return name;
 }
 
-RequestKey World::change_voters(NodeId id, std::vector<NodeId> voters, Duration patience) {
+RequestKey World::change_voters(NodeId id, std::vector<NodeId> voters, Duration max_wait) {
   Node& n = node(id);
   invariant(n.replica.has_value(), "requests go to a node that runs");
   Request& request = open_request(n);
   const RequestKey name = request.key;
   request.voters = true;
-  hand_in(n, [this, &n, name, voters = std::move(voters), patience]() -> engine::Input {
+  hand_in(n, [this, &n, name, voters = std::move(voters), max_wait]() -> engine::Input {
     const Epoch epoch = n.replica->applied().membership().epoch();
-    return engine::VotersWanted{name, epoch, voters, begin_patience(n, name, patience)};
+    return engine::VotersWanted{name, epoch, voters, begin_wait(n, name, max_wait)};
   });
   return name;
 }

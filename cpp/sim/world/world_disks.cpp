@@ -82,7 +82,7 @@ void World::serve_sync(NodeId id) {
 void World::sync_blocks(NodeId id) {
   Node& n = node(id);
   if (n.replica && n.replica->applied().store().version() > kFirstVersion) {
-    n.disk.store_sightings(n.replica->sightings());
+    n.disk.store_peer_log_positions(n.replica->sightings());
   }
   n.disk.sync_blocks();
   if (!end_if_failed(n)) tell_disk(n);

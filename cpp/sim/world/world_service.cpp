@@ -41,7 +41,7 @@ void World::submit(NodeId id, std::vector<engine::ClientCommand> commands) {
     request.session = layout.session;
     request.sequence = layout.sequence;
     command.request = request.key;
-    begin_patience(n, request.key, command.deadline - local_now(n));
+    begin_wait(n, request.key, command.deadline - local_now(n));
   }
   step(n, {engine::CommandsReceived{std::move(commands), wall(n)}});
 }
@@ -53,7 +53,7 @@ void World::submit(NodeId id, std::vector<engine::ClientRead> reads) {
     note_question(request, read);
     request.newest = Revision(history().model().revision());
     read.request = request.key;
-    begin_patience(n, request.key, read.deadline - local_now(n));
+    begin_wait(n, request.key, read.deadline - local_now(n));
   }
   step(n, {engine::ReadsRequested{std::move(reads)}});
 }

@@ -129,12 +129,12 @@ int parse_and_run(const std::vector<std::string>& arguments) {
   describe_program(line.program, common);
   add_all_commands(line);
   accept_old_names(line, common);
-  const auto parsed = usage::parse(line.program, common.arguments);
+  const auto parsed = arguments::parse(line.program, common.arguments);
   if (!parsed) return refuse_usage(parsed.error());
   const Command& command = *parsed->command;
   if (parsed->answer) {
     // If the other program is not built, the common options are still completed.
-    if (!command.delegate.empty() && arguments.front() == usage::kCompleteWord)
+    if (!command.delegate.empty() && arguments.front() == arguments::kCompleteWord)
       (void)become_program(command.delegate.c_str(), arguments, "");
     std::cout << *parsed->answer;
     return static_cast<int>(ExitCode::ok);

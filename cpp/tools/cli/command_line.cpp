@@ -18,7 +18,7 @@
 namespace paxledger::cli {
 
 Command& CommandLine::add(std::string_view path, std::string_view summary, Action action) {
-  const usage::Words words = usage::split(path, ' ');
+  const arguments::Words words = split(path, ' ');
   Command* parent = &program;
   for (std::size_t i = 0; i + 1 < words.size(); ++i) parent = &parent->command_named(words[i]);
   Command& command = parent->command(words.back(), summary);
@@ -34,8 +34,8 @@ void CommandLine::add_delegate(const char* name, const char* summary, const char
 }
 
 Result<bool> claim_streams(const Command& command) {
-  usage::Words readers;
-  usage::Words writers;
+  arguments::Words readers;
+  arguments::Words writers;
   for (const Option* const option : command.visible_options()) {
     if (option->given.empty()) continue;
     const std::string& file = option->given.front();
@@ -45,8 +45,8 @@ Result<bool> claim_streams(const Command& command) {
     if (option->stream == Option::Stream::output && is_standard_output(file))
       writers.push_back(option->name());
   }
-  const auto conflict = [&command](const usage::Words& names, const char* stream) {
-    return usage::wrong_usage(
+  const auto conflict = [&command](const arguments::Words& names, const char* stream) {
+    return arguments::wrong_usage(
         command, fmt::format("{} and {} cannot both use standard {}", names[0], names[1], stream));
   };
   if (readers.size() > 1) return conflict(readers, "input");

@@ -17,8 +17,8 @@
 
 namespace paxledger::cli {
 
-using usage::Command;
-using usage::Option;
+using arguments::Command;
+using arguments::Option;
 
 // The descriptions of all commands, and the function of each.
 struct CommandLine {

@@ -112,7 +112,7 @@ Result<std::vector<std::size_t>> Connection::select(const std::optional<std::uin
   if (configuration) {
     // A node of another machine can be asked too, so only an unknown one is refused.
     if (configuration->find(NodeId(*node)) == nullptr) {
-      return control::check_node(*configuration, NodeId(*node)).error();
+      return local_cluster::check_node(*configuration, NodeId(*node)).error();
     }
     return std::vector{*std::find_if(all.begin(), all.end(), [&](std::size_t endpoint) {
       return configuration->nodes[endpoint].id == NodeId(*node);
@@ -181,15 +181,16 @@ Result<void> check_is_file(const CommonOptions& options) {
                "file, not a pipe"};
 }
 
-Result<std::unique_ptr<control::LocalCluster>> local_cluster(const CommonOptions& options) {
+Result<std::unique_ptr<local_cluster::LocalCluster>> local_cluster(const CommonOptions& options) {
   RETURN_IF_ERROR(check_is_file(options));
   if (!options.endpoints.empty()) {
     return Error{ErrorCode::configuration,
                  "--endpoint: this command manages processes of this machine; use -f FILE"};
   }
   ASSIGN_OR_RETURN(configuration, read_configuration(options));
-  return std::make_unique<control::LocalCluster>(std::move(configuration), std::filesystem::path(),
-                                                 [](const std::string& line) { say(line); });
+  return std::make_unique<local_cluster::LocalCluster>(std::move(configuration),
+                                                       std::filesystem::path(),
+                                                       [](const std::string& line) { say(line); });
 }
 
 }  // namespace paxledger::cli

@@ -68,7 +68,7 @@ struct Connection {
 
 // Returns the cluster of -f as processes of this machine; progress goes to standard error. Errors:
 // configuration, io.
-[[nodiscard]] Result<std::unique_ptr<control::LocalCluster>> local_cluster(
+[[nodiscard]] Result<std::unique_ptr<local_cluster::LocalCluster>> local_cluster(
     const CommonOptions& options);
 
 }  // namespace paxledger::cli

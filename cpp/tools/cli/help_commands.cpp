@@ -13,13 +13,13 @@ namespace paxledger::cli {
 namespace {
 
 struct HelpArguments {
-  usage::Words path;
+  arguments::Words path;
   std::string folder;
 };
 
 Result<void> write_manual_pages(const Command& command, const std::filesystem::path& folder) {
-  RETURN_IF_ERROR(
-      write_output(folder / (usage::manual_name(command) + ".1"), usage::manual_page(command)));
+  RETURN_IF_ERROR(write_output(folder / (arguments::manual_name(command) + ".1"),
+                               arguments::manual_page(command)));
   for (const Command& below : command.commands) RETURN_IF_ERROR(write_manual_pages(below, folder));
   return {};
 }
@@ -28,7 +28,7 @@ Result<ExitCode> show_help(const Command& program, const HelpArguments& argument
   const Command* command = &program;
   for (const std::string& word : arguments.path) {
     const Command* const below = command->find_command(word);
-    if (below == nullptr) return usage::unknown_word(*command, word);
+    if (below == nullptr) return arguments::unknown_word(*command, word);
     command = below;
   }
   if (!arguments.folder.empty()) {
@@ -37,12 +37,12 @@ Result<ExitCode> show_help(const Command& program, const HelpArguments& argument
     return ExitCode::ok;
   }
   if (!command->delegate.empty()) return static_cast<ExitCode>(run({command->name, "--help"}));
-  std::cout << usage::help_text(*command);
+  std::cout << arguments::help_text(*command);
   return ExitCode::ok;
 }
 
 Result<ExitCode> print_completion(const CommonOptions& /*options*/, const std::string& shell) {
-  std::cout << usage::completion_script(shell);
+  std::cout << arguments::completion_script(shell);
   return ExitCode::ok;
 }
 

@@ -59,9 +59,9 @@ NodeId node_of(const Json& command) {
   return to_node(command.at("node"));
 }
 
-std::vector<control::LinkFaultSetting> link_faults_of(const Json& command) {
+std::vector<local_cluster::LinkFaultSetting> link_faults_of(const Json& command) {
   const Json& fault = command.at("fault");
-  std::vector<control::LinkFaultSetting> settings;
+  std::vector<local_cluster::LinkFaultSetting> settings;
   for (const Json& link : command.at("links").get_ref<const Json::array_t&>()) {
     settings.push_back({to_node(link.at(0)), to_node(link.at(1)), fault.value("block", false),
                         fault.value("drop", 0.0), fault.value("delay_ms", 0.0),

@@ -24,7 +24,7 @@ namespace paxledger::console {
                                                   const char* name = "revision");
 
 [[nodiscard]] NodeId node_of(const Json& command);
-[[nodiscard]] std::vector<control::LinkFaultSetting> link_faults_of(const Json& command);
+[[nodiscard]] std::vector<local_cluster::LinkFaultSetting> link_faults_of(const Json& command);
 
 struct CommandWrites {
   std::string transaction;

@@ -43,8 +43,8 @@ struct Context {
   OpenPlans& plans;
   const std::atomic<bool>& ended;
 
-  [[nodiscard]] control::LocalCluster cluster() const {
-    control::LocalCluster cluster(configuration, {});
+  [[nodiscard]] local_cluster::LocalCluster cluster() const {
+    local_cluster::LocalCluster cluster(configuration, {});
     cluster.interrupt_when([&ended = ended] { return ended.load(); });
     return cluster;
   }
@@ -58,7 +58,7 @@ Result<Json> done(const Result<void>& result) {
   return Json::object();
 }
 
-using NodeAction = Result<void> (control::LocalCluster::*)(NodeId);
+using NodeAction = Result<void> (local_cluster::LocalCluster::*)(NodeId);
 
 template <NodeAction action>
 Result<Json> order_node(const Context& context) {
@@ -80,7 +80,7 @@ Result<Json> set_links(const Context& context) {
 
 // Starts what was stopped, too.
 Result<Json> heal(const Context& context) {
-  control::LocalCluster cluster = context.cluster();
+  local_cluster::LocalCluster cluster = context.cluster();
   const auto healed = cluster.heal(kHealTimeout);
   const auto started = cluster.up(kHealTimeout);
   // Without a quorum, only what was started now could help.
@@ -135,7 +135,7 @@ Result<Json> get(const Context& context) {
   Json entry{{"value", to_hex(outcome.value.view())}, {"revision", outcome.revision.value()}};
   if (outcome.lease != kNoLease) entry["lease"] = outcome.lease.value();
   add_summary(entry, key, outcome.value.view());
-  if (entry.contains("summary")) entry["text"] = readable::text_of(key, outcome.value.view());
+  if (entry.contains("summary")) entry["text"] = value_diff::text_of(key, outcome.value.view());
   return entry;
 }
 
@@ -306,7 +306,7 @@ struct Action {
 };
 
 const std::map<std::string, Action>& actions() {
-  using control::LocalCluster;
+  using local_cluster::LocalCluster;
   static const std::map<std::string, Action> all = {
       {"kill", {order_node<&LocalCluster::kill>}},
       {"pause", {order_node<&LocalCluster::pause>}},

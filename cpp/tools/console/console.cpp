@@ -8,7 +8,7 @@
 namespace paxledger::console {
 
 Result<std::unique_ptr<Console>> Console::open(const config::Configuration& configuration) {
-  ASSIGN_OR_RETURN(options, members::client_options(configuration));
+  ASSIGN_OR_RETURN(options, membership::client_options(configuration));
   ASSIGN_OR_RETURN(db, client::Client::connect(std::move(options)));
   return std::unique_ptr<Console>(new Console(configuration, std::move(db)));
 }

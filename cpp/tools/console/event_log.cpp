@@ -78,9 +78,9 @@ void EventLog::Reader::append(const std::string& event) {
   changed_.notify_all();
 }
 
-std::optional<std::string> EventLog::Reader::next(std::chrono::milliseconds patience) {
+std::optional<std::string> EventLog::Reader::next(std::chrono::milliseconds max_wait) {
   std::unique_lock locked(log_.mutex_);
-  changed_.wait_for(locked, patience, [this] { return ended_ || !unread_.empty(); });
+  changed_.wait_for(locked, max_wait, [this] { return ended_ || !unread_.empty(); });
   if (ended_) return std::nullopt;
   return std::exchange(unread_, {});
 }

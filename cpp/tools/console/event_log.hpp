@@ -69,9 +69,9 @@ class EventLog::Reader {
  public:
   explicit Reader(EventLog& log) : log_(log) {}
 
-  // What was not read yet, as text of server-sent events; empty if nothing happens for `patience`.
+  // What was not read yet, as text of server-sent events; empty if nothing happens for `max_wait`.
   // Nothing at the end.
-  [[nodiscard]] std::optional<std::string> next(std::chrono::milliseconds patience);
+  [[nodiscard]] std::optional<std::string> next(std::chrono::milliseconds max_wait);
   // The reader gets no more events.
   void end();
 

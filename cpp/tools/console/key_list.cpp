@@ -101,9 +101,9 @@ Result<Json> read_rows(client::Client& db, KeyListQuery& query, std::size_t comm
 }  // namespace
 
 void add_summary(Json& entry, std::string_view key, std::string_view value) {
-  const bool is_secret = readable::hides_secrets(key, value);
-  if (!is_secret && !value.starts_with(readable::kKubernetesMagic)) return;
-  entry["summary"] = readable::summary_of(key, value, kSummaryColumns);
+  const bool is_secret = value_diff::hides_secrets(key, value);
+  if (!is_secret && !value.starts_with(value_diff::kKubernetesMagic)) return;
+  entry["summary"] = value_diff::summary_of(key, value, kSummaryColumns);
   entry["secret"] = is_secret;
 }
 

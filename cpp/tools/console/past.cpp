@@ -45,7 +45,7 @@ Json difference_json(const kv::Difference& difference, std::size_t& compared_byt
 Json lines_json(std::string_view key, std::optional<std::string_view> before,
                 std::optional<std::string_view> after, std::size_t lines_max) {
   Json lines = Json::array();
-  for (const readable::Line& line : readable::diff_lines(key, before, after)) {
+  for (const value_diff::Line& line : value_diff::diff_lines(key, before, after)) {
     if (lines.size() == lines_max) {
       lines.push_back({"@", "more is not shown"});
       break;

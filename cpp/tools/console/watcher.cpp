@@ -127,16 +127,17 @@ void Watcher::add_messages(std::size_t endpoint, Json& messages) {
   node.sent = std::move(sent);
 }
 
-void Watcher::add_nodes(const control::FaultRecord& faults) {
+void Watcher::add_nodes(const local_cluster::FaultRecord& faults) {
   Json heights = heights_;
   for (std::size_t i = 0; i < nodes_.size(); ++i) {
     const NodeId id = configuration_.nodes[i].id;
     Node& node = nodes_[i];
-    const control::ProcessState process = cluster_.process(id).state;
-    const bool is_killed = process == control::ProcessState::stopped && faults.killed.contains(id);
+    const local_cluster::ProcessState process = cluster_.process(id).state;
+    const bool is_killed =
+        process == local_cluster::ProcessState::stopped && faults.killed.contains(id);
     // A node without a process of its own here may run as a service.
-    const bool is_running = process == control::ProcessState::running ||
-                            (process == control::ProcessState::stopped && node.answering);
+    const bool is_running = process == local_cluster::ProcessState::running ||
+                            (process == local_cluster::ProcessState::stopped && node.answering);
     const bool is_answering = is_running && !is_killed && node.answering;
     std::string problem;
     if (is_answering) problem = node.status.repair_reason;
@@ -144,7 +145,7 @@ void Watcher::add_nodes(const control::FaultRecord& faults) {
       problem = node.status.not_ready_reason;
     }
     if (is_running && !is_answering) problem = "does not answer";
-    std::string state(control::to_string(process));
+    std::string state(local_cluster::to_string(process));
     if (is_running) state = "running";
     if (is_killed) state = "killed";
     Json event{{"node", id.value()},
@@ -175,11 +176,11 @@ void Watcher::add_voters() {
 
 // The page sees stopped nodes and cut links sooner than the nodes do. This adds what it cannot see.
 void Watcher::add_health() {
-  const auto fronts = control::front_states(configuration_);
-  std::vector<control::NodeReport> reports;
+  const auto fronts = local_cluster::front_states(configuration_);
+  std::vector<local_cluster::NodeReport> reports;
   for (std::size_t i = 0; i < nodes_.size(); ++i) {
     const Node& node = nodes_[i];
-    control::NodeReport& report = reports.emplace_back();
+    local_cluster::NodeReport& report = reports.emplace_back();
     if (node.event.at("role").get<std::string>().empty()) {
       report.node = configuration_.nodes[i].id.value();
       report.process = node.event.at("state").get<std::string>();
@@ -187,9 +188,9 @@ void Watcher::add_health() {
       report = {node.status, /*is_reachable=*/true};
     }
     const auto front = fronts.find(NodeId(report.node));
-    if (front != fronts.end()) report.etcd_front = control::to_string(front->second);
+    if (front != fronts.end()) report.etcd_front = local_cluster::to_string(front->second);
   }
-  const control::Health health = control::assess(reports);
+  const local_cluster::Health health = local_cluster::assess(reports);
   // These kinds do not replace the page's own headline.
   static constexpr auto kNotShown =
       std::to_array<std::string_view>({"down", "cut_off", "repairing", "non_voting", "behind",
@@ -224,9 +225,9 @@ void Watcher::add_checkpoints() {
   events_.add("checkpoints", {{"checkpoints", std::move(all)}}, Keep::latest, "checkpoints");
 }
 
-void Watcher::add_links(const control::FaultRecord& faults) {
+void Watcher::add_links(const local_cluster::FaultRecord& faults) {
   Json links = Json::array();
-  for (const control::LinkFaultSetting& link : faults.links) {
+  for (const local_cluster::LinkFaultSetting& link : faults.links) {
     if (link.is_clear()) continue;
     links.push_back({{"from", link.from.value()},
                      {"to", link.to.value()},

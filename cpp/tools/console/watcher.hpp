@@ -58,18 +58,18 @@ class Watcher {
   void look();
   void take_answers();
   void ask();
-  void add_nodes(const control::FaultRecord& faults);
+  void add_nodes(const local_cluster::FaultRecord& faults);
   void add_voters();
   void add_health();
   void add_checkpoints();
-  void add_links(const control::FaultRecord& faults);
+  void add_links(const local_cluster::FaultRecord& faults);
   void add_messages(std::size_t endpoint, Json& messages);
   void add_blocks();
   void ask_for_blocks();
   void add_sample(Clock::time_point now);
 
   const config::Configuration configuration_;
-  const control::LocalCluster cluster_;
+  const local_cluster::LocalCluster cluster_;
   client::Client& db_;
   EventLog& events_;
   DemoWorkload workload_;

@@ -25,12 +25,12 @@ struct Manager {
 
 std::vector<Manager> managers_of(const std::optional<SharedBytes>& value) {
   const auto document = value ? document_of(value->view()) : std::nullopt;
-  const readable::Node* metadata = document ? document->find("metadata") : nullptr;
-  const readable::Node* entries = metadata != nullptr ? metadata->find("managedFields") : nullptr;
+  const value_diff::Node* metadata = document ? document->find("metadata") : nullptr;
+  const value_diff::Node* entries = metadata != nullptr ? metadata->find("managedFields") : nullptr;
   if (entries == nullptr) return {};
   std::vector<Manager> managers;
-  for (const readable::Node& entry : entries->children) {
-    const readable::Node* time = entry.find("time");
+  for (const value_diff::Node& entry : entries->children) {
+    const value_diff::Node* time = entry.find("time");
     managers.push_back({std::string(entry.string_at("manager")),
                         std::string(entry.string_at("subresource")),
                         time != nullptr ? time->text : ""});
@@ -73,30 +73,29 @@ std::string_view to_string(Change::Type type) {
   return kNames[static_cast<std::size_t>(type)];
 }
 
-std::vector<readable::Line> diff_objects(std::string_view key,
-                                         const std::optional<SharedBytes>& before,
-                                         const SharedBytes& after, const DiffStyle& style) {
+std::vector<value_diff::Line> diff_objects(std::string_view key,
+                                           const std::optional<SharedBytes>& before,
+                                           const SharedBytes& after, const DiffStyle& style) {
   std::string remark;
   const auto read = [&](std::string_view value) {
     auto document = document_of(value);
     if (!document) {
-      const std::string name =
-          terminal::shorten(usage::split(encryption_key_of(value), ':').back());
+      const std::string name = terminal::shorten(split(encryption_key_of(value), ':').back());
       remark =
           is_encrypted(value)
               ? fmt::format("encrypted with key {}: its content and its tool cannot be seen", name)
               : "the value cannot be decoded";
-      return readable::Node();
+      return value_diff::Node();
     }
     remove_bookkeeping(*document);
     if (!style.has_status) keep_content(*document);
     if (!style.show_secrets) hide_secret_data(key, *document);
     return std::move(*document);
   };
-  const readable::Node first = before ? read(before->view()) : readable::Node();
-  const readable::Node second = read(after.view());
-  if (!remark.empty()) return {{readable::Line::Mark::gap, remark}};
-  return readable::diff_yaml(first, second);
+  const value_diff::Node first = before ? read(before->view()) : value_diff::Node();
+  const value_diff::Node second = read(after.view());
+  if (!remark.empty()) return {{value_diff::Line::Mark::gap, remark}};
+  return value_diff::diff_yaml(first, second);
 }
 
 ChangeList::ChangeList(Store& store, const Selector& selector, Revision since, Revision until)

@@ -37,10 +37,10 @@ struct DiffStyle {
   bool has_status = false;  // It also shows what is not content.
 };
 // Returns the changed lines as YAML, or a remark on why they cannot be shown.
-[[nodiscard]] std::vector<readable::Line> diff_objects(std::string_view key,
-                                                       const std::optional<SharedBytes>& before,
-                                                       const SharedBytes& after,
-                                                       const DiffStyle& style);
+[[nodiscard]] std::vector<value_diff::Line> diff_objects(std::string_view key,
+                                                         const std::optional<SharedBytes>& before,
+                                                         const SharedBytes& after,
+                                                         const DiffStyle& style);
 
 class ChangeList {
  public:

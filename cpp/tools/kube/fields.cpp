@@ -17,8 +17,8 @@ constexpr std::uint64_t kFixed64 = 1;
 constexpr std::uint64_t kSized = 2;
 constexpr std::uint64_t kFixed32 = 5;
 
-const readable::MessageSchema& entry_schema() {
-  static const readable::MessageSchema schema{{1, {"key"}}, {2, {"value"}}};
+const value_diff::MessageSchema& entry_schema() {
+  static const value_diff::MessageSchema schema{{1, {"key"}}, {2, {"value"}}};
   return schema;
 }
 
@@ -70,7 +70,7 @@ std::optional<Fields> Fields::of_json(std::string_view text) {
 }
 
 std::optional<Fields> Fields::of_protobuf(std::string_view bytes,
-                                          const readable::MessageSchema& schema) {
+                                          const value_diff::MessageSchema& schema) {
   Fields result;
   result.schema_ = &schema;
   for (ByteReader in(bytes); !in.empty();) {
@@ -126,7 +126,7 @@ Fields Fields::part_from(std::string_view name, std::string_view value) const {
     if (entry.second.name == name) type = entry.second.type;
   }
   Fields empty;
-  empty.schema_ = &readable::schema_of(type);
+  empty.schema_ = &value_diff::schema_of(type);
   return of_protobuf(value, *empty.schema_).value_or(empty);
 }
 

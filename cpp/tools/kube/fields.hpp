@@ -25,7 +25,7 @@ class Fields {
   // Both return nothing if this level is malformed. The schema must outlive the result.
   static std::optional<Fields> of_json(std::string_view text);
   static std::optional<Fields> of_protobuf(std::string_view bytes,
-                                           const readable::MessageSchema& schema);
+                                           const value_diff::MessageSchema& schema);
 
   [[nodiscard]] bool is_json() const { return schema_ == nullptr; }
   [[nodiscard]] bool has(std::string_view name) const { return !raw(name).empty(); }
@@ -65,7 +65,7 @@ class Fields {
   [[nodiscard]] Fields part_from(std::string_view name, std::string_view value) const;
   void add(std::string_view name, std::uint64_t wire_type, std::string value);
 
-  const readable::MessageSchema* schema_ = nullptr;
+  const value_diff::MessageSchema* schema_ = nullptr;
   std::vector<Field> fields_;
 };
 

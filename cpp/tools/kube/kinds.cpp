@@ -73,9 +73,9 @@ std::string plural_of(const std::string& singular) {
 }
 
 Kind built_in_kind(std::string_view group, std::string_view names, Kind::Scope scope) {
-  const std::string singular(readable::take_until(names, ','));
+  const std::string singular(value_diff::take_until(names, ','));
   Kind kind{plural_of(singular), singular, plural_of(singular), std::string(group), scope};
-  if (!names.empty()) kind.aliases = usage::split(names, ',');
+  if (!names.empty()) kind.aliases = split(names, ',');
   if (std::ranges::count(kCategoryAll, singular) > 0) kind.categories = {"all"};
   for (const auto& [name, folder] : kOtherFolders) {
     if (name == singular) kind.folder = folder;
@@ -87,7 +87,7 @@ Kind built_in_kind(std::string_view group, std::string_view names, Kind::Scope s
 bool is_in_group(const Kind& kind, std::string_view qualifier) {
   if (qualifier.empty() || (kind.group + ".").starts_with(std::string(qualifier) + "."))
     return true;
-  const std::string_view version = readable::take_until(qualifier, '.');
+  const std::string_view version = value_diff::take_until(qualifier, '.');
   return version.size() > 1 && version[0] == 'v' &&
          std::isdigit(static_cast<unsigned char>(version[1])) != 0 && qualifier == kind.group;
 }
@@ -99,12 +99,12 @@ std::string Kind::text() const {
 }
 
 Kinds::Kinds(std::string_view prefix) : prefix_("/") {
-  for (const std::string& part : usage::split(prefix, '/')) {
+  for (const std::string& part : split(prefix, '/')) {
     if (!part.empty()) prefix_.append(part).push_back('/');
   }
   const auto add = [this](std::string_view group, std::string_view list, Kind::Scope scope) {
     while (!list.empty()) {
-      const Kind kind = built_in_kind(group, readable::take_until(list, ' '), scope);
+      const Kind kind = built_in_kind(group, value_diff::take_until(list, ' '), scope);
       kinds_.emplace(kind.folder, kind);
     }
   };
@@ -116,7 +116,7 @@ Kinds::Kinds(std::string_view prefix) : prefix_("/") {
 
 void Kinds::define(std::string_view key, std::string_view value) {
   std::string_view group = key.substr(key.rfind('/') + 1);
-  const std::string plural(readable::take_until(group, '.'));
+  const std::string plural(value_diff::take_until(group, '.'));
   if (plural.empty() || group.find('.') == std::string_view::npos) return;
   Kind kind{fmt::format("{}/{}", group, plural), plural, plural, std::string(group)};
   kind.is_custom = true;
@@ -133,7 +133,7 @@ void Kinds::define(std::string_view key, std::string_view value) {
 
 std::optional<ObjectName> Kinds::name_of(std::string_view key) const {
   if (!key.starts_with(prefix_)) return {};
-  const usage::Words parts = usage::split(key.substr(prefix_.size()), '/');
+  const arguments::Words parts = split(key.substr(prefix_.size()), '/');
   if (std::ranges::count(parts, std::string()) > 0) return {};
   if (std::ranges::count(kInternalFolders, parts[0]) > 0) return {};
   const bool has_group = parts[0].find('.') != std::string::npos;
@@ -158,10 +158,10 @@ std::string Kinds::key_of(std::string_view folder, std::string_view space,
 Result<std::vector<Kind>> Kinds::resolve(std::string_view word) const {
   const std::string lower = lower_ascii(word);
   std::string_view qualifier = lower;
-  const std::string name(readable::take_until(qualifier, '.'));
+  const std::string name(value_diff::take_until(qualifier, '.'));
   std::vector<Kind> named;
   std::vector<Kind> category;
-  usage::Words known;
+  arguments::Words known;
   for (const auto& [folder, kind] : kinds_) {
     known.push_back(kind.plural);
     if (std::ranges::count(kind.categories, lower) > 0) category.push_back(kind);
@@ -175,14 +175,14 @@ Result<std::vector<Kind>> Kinds::resolve(std::string_view word) const {
   if (named.size() == 1) return named;
   if (named.empty() && !category.empty()) return category;
   if (named.empty()) {
-    return Error{
-        ErrorCode::configuration,
-        fmt::format("unknown kind '{}'{}", word, usage::did_you_mean(usage::closest(name, known)))};
+    return Error{ErrorCode::configuration,
+                 fmt::format("unknown kind '{}'{}", word,
+                             arguments::did_you_mean(arguments::closest(name, known)))};
   }
   known.clear();
   for (const Kind& kind : named) known.push_back(kind.text());
-  return Error{ErrorCode::configuration,
-               fmt::format("several kinds are called '{}'{}", word, usage::did_you_mean(known))};
+  return Error{ErrorCode::configuration, fmt::format("several kinds are called '{}'{}", word,
+                                                     arguments::did_you_mean(known))};
 }
 
 const Kind* Kinds::find(std::string_view api_version, std::string_view kind) const {

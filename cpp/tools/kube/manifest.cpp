@@ -17,7 +17,7 @@
 namespace paxledger::kube {
 namespace {
 
-using readable::Node;
+using value_diff::Node;
 using MemberNames = std::initializer_list<std::string_view>;
 
 Node* member_at(Node& root, MemberNames path) {
@@ -133,7 +133,7 @@ void append_yaml(std::string& out, const Node& parent, std::size_t indent, bool 
     } else if (fits_a_block(node)) {
       out += node.text.ends_with('\n') ? " |\n" : " |-\n";
       for (std::string_view rest = node.text; !rest.empty();) {
-        out.append(indent + 2, ' ').append(readable::take_until(rest, '\n')).push_back('\n');
+        out.append(indent + 2, ' ').append(value_diff::take_until(rest, '\n')).push_back('\n');
       }
     } else {
       out.append(" ").append(leaf_text(node, Syntax::yaml)).push_back('\n');
@@ -144,10 +144,11 @@ void append_yaml(std::string& out, const Node& parent, std::size_t indent, bool 
 }  // namespace
 
 std::optional<Node> document_of(std::string_view value) {
-  std::size_t nodes_left = readable::kNodesMax;
-  auto document = value.starts_with(readable::kKubernetesMagic)
-                      ? readable::read_kubernetes(value.substr(readable::kKubernetesMagic.size()))
-                      : readable::read_json(value, nodes_left);
+  std::size_t nodes_left = value_diff::kNodesMax;
+  auto document =
+      value.starts_with(value_diff::kKubernetesMagic)
+          ? value_diff::read_kubernetes(value.substr(value_diff::kKubernetesMagic.size()))
+          : value_diff::read_json(value, nodes_left);
   if (!Object(value).metadata().has("name")) return {};
   return document;
 }
@@ -177,8 +178,8 @@ void keep_content(Node& document) {
 }
 
 bool hide_secret_data(std::string_view key, Node& document) {
-  if (!readable::is_key_of_secret(key) || document.string_at("kind") == "Secret")
-    return readable::hide_secrets(document);
+  if (!value_diff::is_key_of_secret(key) || document.string_at("kind") == "Secret")
+    return value_diff::hide_secrets(document);
   // It is stored as a Secret, but has another form.
   for (Node& child : document.children) child.conceal(Node::Kind::hidden);
   return true;

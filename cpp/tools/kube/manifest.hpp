@@ -10,19 +10,19 @@
 namespace paxledger::kube {
 
 // Returns nothing if the value is encrypted, malformed, or not an object.
-[[nodiscard]] std::optional<readable::Node> document_of(std::string_view value);
+[[nodiscard]] std::optional<value_diff::Node> document_of(std::string_view value);
 
 // Removes what only tools read: `managedFields`, and the copy that `kubectl apply` keeps.
-void remove_bookkeeping(readable::Node& document);
+void remove_bookkeeping(value_diff::Node& document);
 // Also removes what the cluster has added, such as the status, the UID and the owners.
-void keep_content(readable::Node& document);
+void keep_content(value_diff::Node& document);
 
 // Hides the data of Secrets. Returns whether it hid anything.
-bool hide_secret_data(std::string_view key, readable::Node& document);
+bool hide_secret_data(std::string_view key, value_diff::Node& document);
 
 // Both are safe to print, and a parser reads every string back exactly. Bytes are base64. A hidden
 // value is the list ["hidden"], which kube-apiserver refuses in the place of a string.
-[[nodiscard]] std::string to_yaml(const readable::Node& document);
-[[nodiscard]] std::string to_json(const readable::Node& document);
+[[nodiscard]] std::string to_yaml(const value_diff::Node& document);
+[[nodiscard]] std::string to_json(const value_diff::Node& document);
 
 }  // namespace paxledger::kube

@@ -29,19 +29,19 @@ std::string content_fields(const Object& object) {
 }  // namespace
 
 Object::Object(std::string_view value) {
-  using readable::MessageSchema;
+  using value_diff::MessageSchema;
   static const MessageSchema envelope_schema{{1, {"type"}}, {2, {"object"}}};
   static const MessageSchema type_schema{{1, {"apiVersion"}}, {2, {"kind"}}};
   std::optional<Fields> fields;
   std::optional<Fields> type;
-  if (value.starts_with(readable::kKubernetesMagic)) {
-    value.remove_prefix(readable::kKubernetesMagic.size());
+  if (value.starts_with(value_diff::kKubernetesMagic)) {
+    value.remove_prefix(value_diff::kKubernetesMagic.size());
     envelope_ = Fields::of_protobuf(value, envelope_schema).value_or(Fields());
     type = Fields::of_protobuf(envelope_.raw("type"), type_schema);
     if (!type) return;
     const MessageSchema& own =
-        readable::schema_of(type->text("apiVersion") + "." + type->text("kind"));
-    const MessageSchema& common = readable::schema_of("meta.k8s.io/v1.PartialObjectMetadata");
+        value_diff::schema_of(type->text("apiVersion") + "." + type->text("kind"));
+    const MessageSchema& common = value_diff::schema_of("meta.k8s.io/v1.PartialObjectMetadata");
     fields = Fields::of_protobuf(envelope_.raw("object"), own.empty() ? common : own);
   } else {
     fields = Fields::of_json(value);
@@ -56,7 +56,7 @@ Object::Object(std::string_view value) {
 
 bool Object::is_known() const {
   return is_readable() &&
-         (fields_.is_json() || !readable::schema_of(api_version_ + "." + kind_).empty());
+         (fields_.is_json() || !value_diff::schema_of(api_version_ + "." + kind_).empty());
 }
 
 std::vector<Owner> Object::owners() const {
@@ -105,7 +105,7 @@ std::string Object::with_fields(const Fields& fields) const {
   if (fields.is_json()) return fields.encode() + "\n";
   Fields envelope = envelope_;
   envelope.set_part("object", fields);
-  return std::string(readable::kKubernetesMagic) + envelope.encode();
+  return std::string(value_diff::kKubernetesMagic) + envelope.encode();
 }
 
 bool has_same_content(std::string_view first, std::string_view second) {
@@ -137,9 +137,9 @@ std::string encryption_key_of(std::string_view value) {
   constexpr std::size_t kHeaderBytesMax = 300;
   if (!is_encrypted(value)) return "identity";
   std::string_view header = value.substr(std::string_view("k8s:enc:").size(), kHeaderBytesMax);
-  const std::string_view provider = readable::take_until(header, ':');
-  const std::string_view version = readable::take_until(header, ':');
-  return fmt::format("{}:{}:{}", provider, version, readable::take_until(header, ':'));
+  const std::string_view provider = value_diff::take_until(header, ':');
+  const std::string_view version = value_diff::take_until(header, ':');
+  return fmt::format("{}:{}:{}", provider, version, value_diff::take_until(header, ':'));
 }
 
 }  // namespace paxledger::kube

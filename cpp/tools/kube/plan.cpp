@@ -104,7 +104,7 @@ std::size_t Plan::count(Row::Action action) const {
 }
 
 std::string Plan::summary() const {
-  usage::Words parts;
+  arguments::Words parts;
   const auto add = [&](Row::Action action, const char* of_one, const char* of_many) {
     const std::size_t number = count(action);
     if (number == 0) return;
@@ -120,7 +120,7 @@ std::string Plan::summary() const {
     return request.verb == Request::Verb::undo ? "Nothing to undo." : "Nothing to undelete.";
   }
   add(Row::Action::blocked, "cannot", "cannot");
-  return usage::join(parts, ", ") + ". Nothing else changes.";
+  return arguments::join(parts, ", ") + ". Nothing else changes.";
 }
 
 Result<Plan> make_plan(Store& store, const Request& request, const Pace& pace) {

@@ -91,7 +91,7 @@ Result<void> Selector::add_objects(const std::vector<std::string>& words) {
   // In the form `KIND NAME…`, the first word has the kinds of all others.
   const bool has_kind_first = words.size() > 1 && words[0].find('/') == std::string::npos;
   for (std::size_t i = has_kind_first ? 1 : 0; i < words.size(); ++i) {
-    usage::Words parts = usage::split(words[i], '/');
+    arguments::Words parts = split(words[i], '/');
     if (has_kind_first) parts.insert(parts.begin(), words[0]);
     if (parts.size() > 2 || parts.back().empty() || (parts.size() == 1 && words.size() > 1)) {
       return Error{ErrorCode::configuration,
@@ -99,7 +99,7 @@ Result<void> Selector::add_objects(const std::vector<std::string>& words) {
                                words[i])};
     }
     const std::string name = parts.size() == 2 ? parts[1] : "";
-    for (const std::string& word : usage::split(parts[0], ',')) {
+    for (const std::string& word : split(parts[0], ',')) {
       ASSIGN_OR_RETURN(found, kinds_.resolve(word));
       for (const Kind& kind : found) terms_.push_back({kind, name});
     }
@@ -115,7 +115,7 @@ Result<void> Selector::add_objects(const std::vector<std::string>& words) {
 }
 
 Result<void> Selector::add_exclusion(const std::string& word) {
-  usage::Words parts = usage::split(word, '/');
+  arguments::Words parts = split(word, '/');
   if (parts.size() > 3 || parts.back().empty()) {
     return Error{
         ErrorCode::configuration,
@@ -124,7 +124,7 @@ Result<void> Selector::add_exclusion(const std::string& word) {
   const bool has_content = parts.size() == 2;
   if (parts.size() < 3) parts.insert(parts.begin(), "");
   parts.resize(3);
-  for (const std::string& each : usage::split(parts[1], ',')) {
+  for (const std::string& each : split(parts[1], ',')) {
     ASSIGN_OR_RETURN(found, kinds_.resolve(each));
     for (const Kind& kind : found) excluded_.push_back({kind, parts[2], parts[0], has_content});
   }
@@ -236,9 +236,9 @@ Result<void> Selector::check_place(Store& store) const {
         fmt::format("there is no Kubernetes under {}; pass the --etcd-prefix of kube-apiserver",
                     kinds_.prefix())};
   }
-  const usage::Words similar = usage::closest(space_, {known.begin(), known.end()});
+  const arguments::Words similar = arguments::closest(space_, {known.begin(), known.end()});
   return Error{ErrorCode::not_found,
-               fmt::format("unknown namespace '{}'{}", space_, usage::did_you_mean(similar))};
+               fmt::format("unknown namespace '{}'{}", space_, arguments::did_you_mean(similar))};
 }
 
 }  // namespace paxledger::kube

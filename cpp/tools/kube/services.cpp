@@ -63,13 +63,13 @@ std::set<std::uint64_t> bits_of(const Fields& spec, const std::string& range) {
     return std::strtoull(text.c_str(), nullptr, 10);
   };
   std::set<std::uint64_t> bits;
-  if (const usage::Words ends = usage::split(range, '-'); ends.size() == 2) {
+  if (const arguments::Words ends = split(range, '-'); ends.size() == 2) {
     for (const std::uint64_t port : node_ports_of(spec)) {
       if (port >= number(ends[0]) && port <= number(ends[1]) && port <= UINT16_MAX)
         bits.insert(port - number(ends[0]));
     }
   }
-  if (const usage::Words network = usage::split(range, '/'); network.size() == 2) {
+  if (const arguments::Words network = split(range, '/'); network.size() == 2) {
     for (const std::string& address : addresses_of(spec)) {
       const std::uint64_t place =
           place_in_network(address, network[0], number(network[1])).value_or(0);

@@ -22,9 +22,10 @@ void skip(Row& row, Row::Action action, const char* reason) {
 }
 
 void await_deletion(Row& row, const std::string& subject, const Version& terminating) {
-  const usage::Words finalizers = Object(terminating.value.view()).metadata().texts("finalizers");
+  const arguments::Words finalizers =
+      Object(terminating.value.view()).metadata().texts("finalizers");
   const std::string holders =
-      finalizers.empty() ? "" : ", and waits for " + usage::join(finalizers, ", ");
+      finalizers.empty() ? "" : ", and waits for " + arguments::join(finalizers, ", ");
   row.decide(Row::Action::blocked, fmt::format("{} is still being deleted{}", subject, holders));
   row.awaits_deletion = true;
 }
@@ -183,7 +184,7 @@ class Surroundings {
       check_volume(row, object, name, Object(version->value.view()));
     } else if (name.is(kDefinitions) && object.is_readable()) {
       const std::vector<std::string>& defined = needed_[key].versions;
-      const std::string stored = usage::split(object.api_version(), '/').back();
+      const std::string stored = split(object.api_version(), '/').back();
       if (!defined.empty() && std::ranges::count(defined, stored) == 0) {
         row.decide(Row::Action::blocked, "its definition no longer has the version " + stored);
       }
@@ -267,7 +268,7 @@ class Surroundings {
   // is not in the store, but a key is only retired after all objects were written with another.
   Result<void> check_encryption(Row& row) {
     const std::string key = encryption_key_of(row.old->value.view());
-    const std::string name = usage::split(key, ':').back();
+    const std::string name = split(key, ':').back();
     const bool is_plain = !is_encrypted(row.old->value.view());
     const std::string how = is_plain ? "stored without encryption" : "encrypted with key " + name;
     ASSIGN_OR_RETURN(use, use_of(row.name.kind.folder, key));

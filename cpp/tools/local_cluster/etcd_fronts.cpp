@@ -19,7 +19,7 @@
 #include "network/config/credentials.hpp"
 #include "tools/local_cluster/process.hpp"
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 namespace {
 
 using std::chrono::steady_clock;
@@ -77,14 +77,14 @@ std::vector<std::string> front_flags(const config::Configuration& configuration,
 
 // ok, not_found, or why the cluster does not tell.
 ErrorCode look_up_user(const config::Configuration& configuration, const std::string& key) {
-  const auto options = members::client_options(configuration);
+  const auto options = membership::client_options(configuration);
   if (!options) return options.error().code;
   const auto client = client::Client::connect(*options);
   return client ? (*client)->get(key).get().code : client.error().code;
 }
 
 Result<bool> has_user_named(const config::Configuration& configuration, std::string_view name) {
-  ASSIGN_OR_RETURN(options, members::client_options(configuration));
+  ASSIGN_OR_RETURN(options, membership::client_options(configuration));
   ASSIGN_OR_RETURN(connected, client::Client::connect(options));
   ASSIGN_OR_RETURN(scanned, client::scan(*connected, {std::string(kv::kUserPrefix)}));
   bool is_found = false;
@@ -311,4 +311,4 @@ Result<void> EtcdFronts::stop(bool kill) const {
   return end_fronts(*this, front_pid_files(configuration), kill);
 }
 
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

@@ -16,7 +16,7 @@
 #include "network/config/configuration.hpp"
 #include "tools/local_cluster/process.hpp"
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 
 inline constexpr const char* kEtcdProgram = "paxledger-etcd";
 inline constexpr const char* kEtcdBuildCommand = "make etcd";
@@ -49,4 +49,4 @@ struct EtcdFronts {
   [[nodiscard]] Result<void> stop(bool kill) const;
 };
 
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

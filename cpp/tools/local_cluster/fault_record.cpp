@@ -11,7 +11,7 @@
 #include "base/json/text.hpp"
 #include "network/net/replace_file.hpp"
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 namespace {
 
 using Json = nlohmann::ordered_json;
@@ -145,4 +145,4 @@ Result<void> write_fault_record(const std::filesystem::path& file, const FaultRe
   return {};
 }
 
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

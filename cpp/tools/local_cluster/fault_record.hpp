@@ -16,7 +16,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 
 // The faults of one direction of a link, as the user sets them. A node applies them in its
 // net::LinkFilter.
@@ -63,4 +63,4 @@ struct FaultRecord {
 [[nodiscard]] Result<void> write_fault_record(const std::filesystem::path& file,
                                               const FaultRecord& record);
 
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

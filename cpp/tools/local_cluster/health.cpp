@@ -15,7 +15,7 @@
 #include "tools/local_cluster/problem_kinds.hpp"
 #include "tools/local_cluster/upkeep_health.hpp"
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 namespace {
 
 using Json = nlohmann::ordered_json;
@@ -426,4 +426,4 @@ std::string to_json(const Health& health) {
   return json::to_text(json);
 }
 
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

@@ -12,7 +12,7 @@
 
 #include "tools/local_cluster/node_report.hpp"
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 
 using WallTime = std::chrono::system_clock::time_point;
 
@@ -68,4 +68,4 @@ struct Health {
 // Returns an object with the fields that docs/reference/command-line.md lists for `status`.
 [[nodiscard]] std::string to_json(const Health& health);
 
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

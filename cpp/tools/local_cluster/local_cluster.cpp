@@ -19,7 +19,7 @@
 #include "disk/storage/directory.hpp"
 #include "tools/local_cluster/voters.hpp"
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 namespace {
 
 using std::chrono::milliseconds;
@@ -558,7 +558,7 @@ void LocalCluster::tell(const std::string& line) const {
 }
 
 Result<std::unique_ptr<client::Client>> LocalCluster::connect() const {
-  ASSIGN_OR_RETURN(options, members::client_options(configuration_));
+  ASSIGN_OR_RETURN(options, membership::client_options(configuration_));
   return client::Client::connect(std::move(options));
 }
 
@@ -569,4 +569,4 @@ client::CallOptions LocalCluster::call_to(NodeId node) const {
       .endpoint = static_cast<std::size_t>(std::find(ids.begin(), ids.end(), node) - ids.begin())};
 }
 
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

@@ -30,7 +30,7 @@
 #include "tools/local_cluster/process.hpp"
 #include "tools/local_cluster/start_plan.hpp"
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 
 struct ProcessStatus {
   NodeId node;
@@ -188,4 +188,4 @@ class LocalCluster {
   std::map<NodeId, Process> signalled_;
 };
 
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

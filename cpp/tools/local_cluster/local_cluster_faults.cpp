@@ -13,7 +13,7 @@
 #include "base/try.hpp"
 #include "tools/local_cluster/local_cluster.hpp"
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 namespace {
 
 using Clock = std::chrono::steady_clock;
@@ -202,4 +202,4 @@ Result<void> LocalCluster::heal(Duration timeout) {
   return Error{ErrorCode::io, fmt::format("{}", fmt::join(problems, "\n"))};
 }
 
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 
 bool full_disks_stop_writes(const std::vector<NodeReport>& nodes) {
   const auto full = std::ranges::find_if(nodes, &NodeReport::has_full_disk);
@@ -24,4 +24,4 @@ bool full_disks_stop_writes(const std::vector<NodeReport>& nodes) {
   return 2 * with_room.size() <= full->voters.size();
 }
 
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

@@ -8,7 +8,7 @@
 
 #include "client/transport/node_status.hpp"
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 
 // Without an answer, the status has its defaults, but `node` is set if the caller knows the id.
 struct NodeReport : client::NodeStatus {
@@ -30,4 +30,4 @@ using NodeReports = std::map<std::uint32_t, NodeReport>;
 // Tells whether a voter has a full disk, and too few others that run have room.
 [[nodiscard]] bool full_disks_stop_writes(const std::vector<NodeReport>& nodes);
 
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

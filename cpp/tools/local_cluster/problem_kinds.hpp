@@ -4,7 +4,7 @@
 #include <array>
 #include <string_view>
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 
 // The worst comes first. Each kind has a section in docs/guide/alerts.md, which names its alert.
 inline constexpr auto kProblemKinds = std::to_array<std::string_view>({
@@ -37,4 +37,4 @@ inline constexpr auto kProblemKinds = std::to_array<std::string_view>({
     "old_version",
 });
 
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

@@ -25,7 +25,7 @@
 
 extern char** environ;  // NOLINT: of POSIX
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 namespace {
 
 Error io_error(const std::string& what, int number) {
@@ -349,4 +349,4 @@ ControlLock::~ControlLock() {
   ::close(descriptor_);
 }
 
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

@@ -21,7 +21,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 
 // A log file larger than this is renamed before a node is started.
 inline constexpr std::uintmax_t kLogBytesMax = std::uintmax_t{64} << 20;
@@ -100,4 +100,4 @@ class ControlLock {
   int descriptor_;
 };
 
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

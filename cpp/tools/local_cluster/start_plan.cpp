@@ -12,7 +12,7 @@
 #include "network/wire/peer/peer_messages.hpp"
 #include "tools/local_cluster/process.hpp"
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 namespace {
 
 storage::DirectoryPaths paths_of(const config::Configuration& configuration, NodeId node) {
@@ -119,4 +119,4 @@ std::string StartPlan::problem(const config::Configuration& configuration) const
       names(lost), configuration.data_dir.string(), kept, configuration.nodes.size());
 }
 
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

@@ -21,7 +21,7 @@
 #include "client/transport/node_status.hpp"
 #include "network/config/configuration.hpp"
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 
 // What a node has before it is started.
 struct NodeData {
@@ -66,4 +66,4 @@ struct StartPlan {
 // "node 2", "nodes 2, 3".
 [[nodiscard]] std::string names(const std::vector<NodeId>& nodes);
 
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

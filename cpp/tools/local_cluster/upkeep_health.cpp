@@ -11,7 +11,7 @@
 
 #include "network/config/moments.hpp"
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 namespace {
 
 using Hole = NodeReport::Hole;
@@ -224,4 +224,4 @@ std::optional<std::string> last_copy_warning(const NodeReports& reports, std::ui
   return std::nullopt;
 }
 
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

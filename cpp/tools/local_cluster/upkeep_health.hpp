@@ -9,7 +9,7 @@
 #include "tools/local_cluster/health.hpp"
 #include "tools/local_cluster/node_report.hpp"
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 
 // Returns the holes, wrong peers and failed chores that one node reports.
 [[nodiscard]] std::vector<Health::Problem> upkeep_problems(std::uint32_t node,
@@ -22,4 +22,4 @@ namespace paxledger::control {
 [[nodiscard]] std::optional<std::string> last_copy_warning(const NodeReports& reports,
                                                            std::uint32_t node);
 
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

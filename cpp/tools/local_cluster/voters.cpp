@@ -12,7 +12,7 @@
 #include "base/try.hpp"
 #include "client/transport/node_status.hpp"
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 namespace {
 
 using Json = nlohmann::ordered_json;
@@ -88,4 +88,4 @@ Result<Voters> change_voters(client::Client& client, Duration timeout, const Edi
   }
 }
 
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

@@ -11,7 +11,7 @@
 #include "base/time.hpp"
 #include "client/transport/client.hpp"
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 
 using Voters = std::set<std::uint32_t>;
 // Every wait calls this between its steps, which take a second at most. Once it returns true, the
@@ -43,4 +43,4 @@ using EditVoters = std::function<void(Voters&, const Leader&)>;
                                            const EditVoters& edit,
                                            const Interrupted& interrupted = {});
 
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-namespace paxledger::readable {
+namespace paxledger::value_diff {
 namespace {
 
 struct NumberedLine {
@@ -92,4 +92,4 @@ std::vector<LinePair> common_lines(const TextLines& before, const TextLines& aft
   return pairs;
 }
 
-}  // namespace paxledger::readable
+}  // namespace paxledger::value_diff

@@ -6,7 +6,7 @@
 
 #include "tools/value_diff/text_lines.hpp"
 
-namespace paxledger::readable {
+namespace paxledger::value_diff {
 
 struct LinePair {
   std::size_t before = 0;
@@ -17,4 +17,4 @@ struct LinePair {
 // takes too long. Then only those at the beginning and the end are paired.
 [[nodiscard]] std::vector<LinePair> common_lines(const TextLines& before, const TextLines& after);
 
-}  // namespace paxledger::readable
+}  // namespace paxledger::value_diff

@@ -4,7 +4,7 @@
 
 #include "base/byte_reader.hpp"
 
-namespace paxledger::readable {
+namespace paxledger::value_diff {
 namespace {
 
 void append_content(std::string& out, const Node& node) {
@@ -26,4 +26,4 @@ void Node::conceal(Kind as) {
   children.clear();
 }
 
-}  // namespace paxledger::readable
+}  // namespace paxledger::value_diff

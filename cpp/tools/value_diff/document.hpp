@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-namespace paxledger::readable {
+namespace paxledger::value_diff {
 
 // The readers give up beyond these limits, so all other code may recurse.
 inline constexpr std::size_t kDepthMax = 100;
@@ -51,4 +51,4 @@ inline constexpr std::string_view kKubernetesMagic{"k8s\0", 4};
 // numbers. Nothing if it is damaged, or beyond the limits.
 [[nodiscard]] std::optional<Node> read_kubernetes(std::string_view envelope);
 
-}  // namespace paxledger::readable
+}  // namespace paxledger::value_diff

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-namespace paxledger::readable {
+namespace paxledger::value_diff {
 namespace {
 
 // The members that enclose a line of JSON or YAML, as the indentation tells.
@@ -76,4 +76,4 @@ std::vector<Line> with_gaps(const std::vector<Line>& lines) {
   return kept;
 }
 
-}  // namespace paxledger::readable
+}  // namespace paxledger::value_diff

@@ -5,9 +5,9 @@
 
 #include "tools/value_diff/value_diff.hpp"
 
-namespace paxledger::readable {
+namespace paxledger::value_diff {
 
 // A gap says where the next line is: "12 equal lines, then in spec.template".
 [[nodiscard]] std::vector<Line> with_gaps(const std::vector<Line>& lines);
 
-}  // namespace paxledger::readable
+}  // namespace paxledger::value_diff

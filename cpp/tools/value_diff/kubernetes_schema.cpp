@@ -4,7 +4,7 @@
 
 #include "tools/value_diff/text_lines.hpp"
 
-namespace paxledger::readable {
+namespace paxledger::value_diff {
 namespace {
 
 constexpr const char* kSchemaRows[] = {
@@ -34,4 +34,4 @@ const MessageSchema& schema_of(std::string_view message) {
   return found == schemas.end() ? unknown : found->second;
 }
 
-}  // namespace paxledger::readable
+}  // namespace paxledger::value_diff

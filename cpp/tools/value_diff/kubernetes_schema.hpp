@@ -11,7 +11,7 @@
 #include <map>
 #include <string_view>
 
-namespace paxledger::readable {
+namespace paxledger::value_diff {
 
 struct FieldSchema {
   enum class Shape : char { single = '=', single_unless_zero = '?', list = '*', map = '%' };
@@ -26,4 +26,4 @@ using MessageSchema = std::map<std::uint64_t, FieldSchema>;
 // For a name such as "apps/v1.Deployment". An unknown message has no fields.
 [[nodiscard]] const MessageSchema& schema_of(std::string_view message);
 
-}  // namespace paxledger::readable
+}  // namespace paxledger::value_diff

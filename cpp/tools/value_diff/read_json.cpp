@@ -3,7 +3,7 @@
 
 #include "tools/value_diff/document.hpp"
 
-namespace paxledger::readable {
+namespace paxledger::value_diff {
 namespace {
 
 // Takes the parser's events. Its own tree would round numbers, and drop repeated names.
@@ -64,4 +64,4 @@ std::optional<Node> read_json(std::string_view text, std::size_t& nodes_left) {
   return events.take();
 }
 
-}  // namespace paxledger::readable
+}  // namespace paxledger::value_diff

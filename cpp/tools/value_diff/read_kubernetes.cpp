@@ -13,7 +13,7 @@
 #include "tools/value_diff/kubernetes_schema.hpp"
 #include "tools/value_diff/text_lines.hpp"
 
-namespace paxledger::readable {
+namespace paxledger::value_diff {
 namespace {
 
 struct WireField {
@@ -183,4 +183,4 @@ std::optional<Node> read_kubernetes(std::string_view envelope) {
   return root;
 }
 
-}  // namespace paxledger::readable
+}  // namespace paxledger::value_diff

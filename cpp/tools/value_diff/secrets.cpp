@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cctype>
 
-namespace paxledger::readable {
+namespace paxledger::value_diff {
 namespace {
 
 constexpr std::string_view kLastApplied = "kubectl.kubernetes.io/last-applied-configuration";
@@ -85,4 +85,4 @@ bool hide_secrets(Node& node) {
   return hide_within(node, false);
 }
 
-}  // namespace paxledger::readable
+}  // namespace paxledger::value_diff

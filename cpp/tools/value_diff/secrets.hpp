@@ -5,7 +5,7 @@
 
 #include "tools/value_diff/document.hpp"
 
-namespace paxledger::readable {
+namespace paxledger::value_diff {
 
 // Whether it has the form /PREFIX/secrets/NAMESPACE/NAME.
 [[nodiscard]] bool is_key_of_secret(std::string_view key);
@@ -18,4 +18,4 @@ namespace paxledger::readable {
 // entries stay. Returns whether it hid anything.
 bool hide_secrets(Node& node);
 
-}  // namespace paxledger::readable
+}  // namespace paxledger::value_diff

@@ -9,7 +9,7 @@
 #include "cmdline/terminal/escape.hpp"
 #include "cmdline/terminal/format.hpp"
 
-namespace paxledger::readable {
+namespace paxledger::value_diff {
 namespace {
 
 void add_line(TextLines& lines, std::size_t indent, const std::string& shown,
@@ -131,4 +131,4 @@ std::string describe_binary(std::string_view bytes) {
   return fmt::format("(binary data, {}: {})", size, terminal::escape(bytes));
 }
 
-}  // namespace paxledger::readable
+}  // namespace paxledger::value_diff

@@ -9,7 +9,7 @@
 
 #include "tools/value_diff/document.hpp"
 
-namespace paxledger::readable {
+namespace paxledger::value_diff {
 
 // Two lines are equal if `shown` and `unshown` are.
 struct TextLine {
@@ -41,4 +41,4 @@ inline std::string_view take_until(std::string_view& text, char separator) {
   return taken;
 }
 
-}  // namespace paxledger::readable
+}  // namespace paxledger::value_diff

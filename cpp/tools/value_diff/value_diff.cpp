@@ -12,7 +12,7 @@
 #include "tools/value_diff/secrets.hpp"
 #include "tools/value_diff/text_lines.hpp"
 
-namespace paxledger::readable {
+namespace paxledger::value_diff {
 namespace {
 
 constexpr std::string_view kEncryptedMagic = "k8s:enc:";
@@ -143,4 +143,4 @@ std::vector<Line> diff_yaml(const Node& before, const Node& after) {
   return with_gaps(all_lines(lines_of_yaml(before), lines_of_yaml(after)));
 }
 
-}  // namespace paxledger::readable
+}  // namespace paxledger::value_diff

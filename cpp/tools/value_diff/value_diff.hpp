@@ -15,7 +15,7 @@
 
 #include "tools/value_diff/document.hpp"
 
-namespace paxledger::readable {
+namespace paxledger::value_diff {
 
 struct Options {
   bool show_secrets = false;
@@ -53,4 +53,4 @@ struct Line {
 // The same for two documents, as YAML. It hides nothing by itself.
 [[nodiscard]] std::vector<Line> diff_yaml(const Node& before, const Node& after);
 
-}  // namespace paxledger::readable
+}  // namespace paxledger::value_diff

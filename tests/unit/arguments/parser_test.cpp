@@ -6,7 +6,7 @@
 #include "cmdline/arguments/completion.hpp"
 #include "cmdline/arguments/manual.hpp"
 
-namespace paxledger::usage {
+namespace paxledger::arguments {
 namespace {
 
 using testing::HasSubstr;
@@ -111,4 +111,4 @@ TEST(Description, CompletesByThePlaceInTheLine) {
 }
 
 }  // namespace
-}  // namespace paxledger::usage
+}  // namespace paxledger::arguments

@@ -160,7 +160,7 @@ class BackupFixture : public testing::Test {
   struct Beginning {
     Height height;
     std::vector<std::string> pages;
-    std::vector<Stretch> stretches;
+    std::vector<HistoryRange> ranges;
   };
   Beginning begin_here() {
     ledger_.take_checkpoint();
@@ -175,7 +175,7 @@ class BackupFixture : public testing::Test {
     const auto file = disk.open(path_, storage::Disk::Access::write);
     HistoryBackupWriter writer(**file);
     for (const std::string& page : beginning.pages) ASSERT_TRUE(writer.add_page(page));
-    for (const Stretch& stretch : beginning.stretches) ASSERT_TRUE(writer.add_stretch(stretch));
+    for (const HistoryRange& range : beginning.ranges) ASSERT_TRUE(writer.add_range(range));
     for (Height at = beginning.height.next(); at <= ledger_.checkpoint_height(); at = at.next()) {
       if (at == omitted_block) continue;
       ASSERT_TRUE(writer.add_block(ledger_.block(at)));

@@ -144,7 +144,7 @@ TEST_F(DamagedHistory, NeedsTheSignaturesOfItsLastGoodSeal) {
 
 TEST_F(DamagedHistory, LosesOnlyTheChangesOfADamagedStretch) {
   Beginning beginning = begin_here();
-  beginning.stretches = {{Revision(0), runs_[1].revision}, {runs_[1].revision, runs_[2].revision}};
+  beginning.ranges = {{Revision(0), runs_[1].revision}, {runs_[1].revision, runs_[2].revision}};
   const Revision last = ledger_.put({{"run", "3"}});
   write_history(beginning);
   bytes_ = *net::read_whole_file(path_);

@@ -1,12 +1,12 @@
 // The parts that fetch the history from before the first state.
 #include "backup_fixture.hpp"
-#include "tools/backup/save/stretch_reader.hpp"
+#include "tools/backup/save/range_reader.hpp"
 #include "tools/backup/save/timeouts.hpp"
 
 namespace paxledger::backup {
 namespace {
 
-Stretch::Change change_of(std::string_view key, std::uint64_t revision, const char* value) {
+HistoryRange::Change change_of(std::string_view key, std::uint64_t revision, const char* value) {
   kv::PastChange change{.key = SharedBytes::copy_of(key), .revision = Revision(revision)};
   if (value != nullptr) change.value = SharedBytes::copy_of(value);
   return {{std::nullopt, change}};

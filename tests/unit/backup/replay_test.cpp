@@ -111,12 +111,12 @@ TEST_F(Replay, ShowsAKeyThatWasChangedBackOnlyInTheHistory) {
 
 TEST_F(Replay, LeavesOutUnsignedEarlierChangesIfItHasKeys) {
   const Revision first = ledger_.put({{"a", "1"}});
-  Stretch stretch{Revision(0), first};
+  HistoryRange range{Revision(0), first};
   const kv::PastChange change{SharedBytes::copy_of("a"), SharedBytes::copy_of("1"), first, first,
                               1};
-  stretch.changes.push_back({{std::nullopt, change}});
+  range.changes.push_back({{std::nullopt, change}});
   Beginning beginning = begin_here();
-  beginning.stretches.push_back(stretch);
+  beginning.ranges.push_back(range);
   ledger_.put({{"a", "2"}});
   write_history(beginning);
 

@@ -20,7 +20,7 @@ class Restore : public BackupFixture {
 };
 
 TEST_F(Restore, RefusesANodeThatHasData) {
-  const control::LocalCluster cluster(configure(), {});
+  const local_cluster::LocalCluster cluster(configure(), {});
   EXPECT_EQ(message_of(check_unused(cluster)), "");
   write_file(folder_ / "data/node-1/identity", "old");
   EXPECT_EQ(code_of(check_unused(cluster)), ErrorCode::bad_request);

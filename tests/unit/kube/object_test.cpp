@@ -10,7 +10,7 @@ namespace paxledger::kube {
 namespace {
 
 TEST(KubeObject, AnEditOfProtobufKeepsAllOtherBytes) {
-  const std::string stored = *terminal::from_hex(readable::kServiceHex);
+  const std::string stored = *terminal::from_hex(value_diff::kServiceHex);
   const Object service(stored);
   Fields spec = service.spec();
   spec.set_text_map("selector", {{"app", "other"}});
@@ -36,7 +36,7 @@ TEST(KubeObject, MalformedValuesHaveNoFields) {
 }
 
 TEST(KubeManifest, BytesAreBase64UnlessTheyAreHidden) {
-  auto secret = document_of(*terminal::from_hex(readable::kSecretHex));
+  auto secret = document_of(*terminal::from_hex(value_diff::kSecretHex));
   ASSERT_TRUE(secret);
   keep_content(*secret);
   EXPECT_THAT(to_yaml(*secret), testing::HasSubstr("password: aHVudGVyMg==\n"));

@@ -7,7 +7,7 @@
 #include <filesystem>
 #include <fstream>
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 namespace {
 
 class FaultRecordTest : public testing::Test {
@@ -71,4 +71,4 @@ TEST(LinkFault, IsCheckedBeforeItIsSent) {
 }
 
 }  // namespace
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

@@ -5,7 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 namespace {
 
 using nlohmann::json;
@@ -201,4 +201,4 @@ TEST_F(HealthTest, KnowsNothingWithoutAnswersUnlessAllNodesAreStopped) {
 }
 
 }  // namespace
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

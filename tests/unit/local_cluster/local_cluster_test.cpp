@@ -18,7 +18,7 @@
 #include "unit/client/fake_node.hpp"
 #include "unit/local_cluster/scripted_cluster.hpp"
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 namespace {
 
 using std::chrono::seconds;
@@ -177,4 +177,4 @@ TEST_F(LocalClusterTest, HealClearsLinksOfNodesThatWereStartedOtherwise) {
 }
 
 }  // namespace
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

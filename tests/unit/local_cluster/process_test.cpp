@@ -10,7 +10,7 @@
 #include <fstream>
 #include <thread>
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 namespace {
 
 class ProcessTest : public testing::Test {
@@ -106,4 +106,4 @@ TEST(ReadAll, GivesNothingIfAReadFails) {
 }
 
 }  // namespace
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

@@ -13,7 +13,7 @@
 
 #include "tools/local_cluster/local_cluster.hpp"
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 
 class ScriptedClusterTest : public testing::Test {
  protected:
@@ -48,4 +48,4 @@ class ScriptedClusterTest : public testing::Test {
   std::filesystem::path directory_;
 };
 
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

@@ -9,7 +9,7 @@
 
 #include "network/wire/peer/peer_messages.hpp"
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 namespace {
 
 enum class Is { data, running, uninitialized, nothing };
@@ -143,4 +143,4 @@ TEST(PeerProtocol, OfRunningNodesMustBeTheInstalledOne) {
 }
 
 }  // namespace
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

@@ -5,7 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace paxledger::control {
+namespace paxledger::local_cluster {
 namespace {
 
 // The reports of three nodes with a whole history, at noon on 2026-02-01.
@@ -87,4 +87,4 @@ TEST_F(UpkeepHealth, WarnsOfALastCopyThatANodeHasOrMayHave) {
 }
 
 }  // namespace
-}  // namespace paxledger::control
+}  // namespace paxledger::local_cluster

@@ -6,7 +6,7 @@
 #include "unit/value_diff/shown.hpp"
 #include "unit/value_diff/stored_objects.hpp"
 
-namespace paxledger::readable {
+namespace paxledger::value_diff {
 namespace {
 
 using testing::AllOf;
@@ -135,4 +135,4 @@ TEST(ReadableSecrets, AReferenceToOneHidesNothing) {
 }
 
 }  // namespace
-}  // namespace paxledger::readable
+}  // namespace paxledger::value_diff

@@ -8,7 +8,7 @@
 #include "base/byte_reader.hpp"
 #include "tools/value_diff/value_diff.hpp"
 
-namespace paxledger::readable {
+namespace paxledger::value_diff {
 
 inline std::string shown_diff(std::optional<std::string_view> before,
                               std::optional<std::string_view> after, const Options& options = {}) {
@@ -44,4 +44,4 @@ inline std::string stored(std::string_view version, std::string_view kind, std::
   return std::string("k8s\0", 4) + field(1, field(1, version) + field(2, kind)) + field(2, body);
 }
 
-}  // namespace paxledger::readable
+}  // namespace paxledger::value_diff

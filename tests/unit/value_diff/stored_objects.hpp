@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-namespace paxledger::readable {
+namespace paxledger::value_diff {
 
 inline constexpr std::string_view kServiceHex =
     "6b3873000a0d0a02763112075365727669636512b5070aa5060a0377656212001a0764656661756c7422002a2463"
@@ -45,4 +45,4 @@ inline constexpr std::string_view kSecretHex =
     "7d7d7d2c22663a74797065223a7b7d7d420012130a0870617373776f7264120768756e74657232120b0a04757365"
     "7212036170701a064f70617175651a002200";
 
-}  // namespace paxledger::readable
+}  // namespace paxledger::value_diff

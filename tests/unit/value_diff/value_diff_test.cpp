@@ -8,7 +8,7 @@
 #include "base/prng.hpp"
 #include "unit/value_diff/shown.hpp"
 
-namespace paxledger::readable {
+namespace paxledger::value_diff {
 namespace {
 
 using testing::EndsWith;
@@ -137,4 +137,4 @@ TEST(ReadableLimits, TooManyEditsReplaceAllBetweenTheEqualEnds) {
 }
 
 }  // namespace
-}  // namespace paxledger::readable
+}  // namespace paxledger::value_diff

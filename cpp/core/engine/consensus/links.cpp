@@ -34,7 +34,7 @@ bool Links::admit(NodeId to, const paxos::Message& message, Instant now) {
   if (!subject) return true;
   const auto [entry, is_first] = answers_.try_emplace({to, message.index()});
   Answer& last = entry->second;
-  const bool is_repeated = !is_first && last.subject == *subject && now - last.sent_at < patience_;
+  const bool is_repeated = !is_first && last.subject == *subject && now - last.sent_at < max_wait_;
   if (is_repeated && is_sending(to, now)) return false;
   last = {*subject, now};
   return true;

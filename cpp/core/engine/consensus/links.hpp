@@ -27,7 +27,7 @@ namespace paxledger::engine {
 class Links {
  public:
   explicit Links(const Timing& timing)
-      : busy_for_(timing.resend_interval), patience_(150 * timing.election_timeout) {}
+      : busy_for_(timing.resend_interval), max_wait_(150 * timing.election_timeout) {}
 
   void on_busy(const LinkBusy& busy, Instant now);
 
@@ -35,7 +35,7 @@ class Links {
   [[nodiscard]] bool is_receiving(NodeId from, Instant now) const;
   // Whether the answer to a request of `asked_at` may be what arrives from this peer.
   [[nodiscard]] bool may_bring_answer(NodeId from, Instant asked_at, Instant now) const {
-    return is_receiving(from, now) && now - asked_at < patience_;
+    return is_receiving(from, now) && now - asked_at < max_wait_;
   }
 
   // Call before a message is sent. False if it answers a repeated request, and the first answer may
@@ -52,7 +52,7 @@ class Links {
   static std::optional<Subject> subject_of(const paxos::Message& message);
 
   Duration busy_for_;
-  Duration patience_;
+  Duration max_wait_;
   std::map<NodeId, Instant> sending_until_;
   std::map<NodeId, Instant> receiving_until_;
   std::map<std::pair<NodeId, std::size_t>, Answer> answers_;  // the last, by peer and kind

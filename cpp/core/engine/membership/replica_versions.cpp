@@ -1,5 +1,5 @@
 // What heartbeats say about programs and directories: core/engine/membership/version_gate.hpp and
-// core/engine/membership/sightings.hpp have the rules.
+// core/engine/membership/peer_log_positions.hpp have the rules.
 #include <string>
 
 #include "core/engine/replica_impl.hpp"
@@ -14,7 +14,7 @@ void Replica::Impl::hear_standing(paxos::Member from, const paxos::Heartbeat& he
   if (leads && heartbeat.versions.cluster > settings_.program_version) {
     out_->unknown_version = heartbeat.versions.cluster;
   }
-  if (sightings_.hear(from.node, heartbeat.seen, membership())) {
+  if (peer_log_positions_.hear(from.node, heartbeat.seen, membership())) {
     out_->outdated = true;
     notice(Notice::Level::warning,
            "its data directory is older than what " + node_name(from.node) +
@@ -24,7 +24,7 @@ void Replica::Impl::hear_standing(paxos::Member from, const paxos::Heartbeat& he
 }
 
 void Replica::Impl::watch_versions() {
-  sightings_.end_wait_if_due(membership(), election_, now_);
+  peer_log_positions_.end_wait_if_due(membership(), election_, now_);
   if (version() > settings_.program_version) out_->unknown_version = version();
   if (const auto raised = gate_.raise_directory(version(), election_, now_)) {
     out_->raise_directory = raised;
@@ -65,7 +65,7 @@ void Replica::Impl::propose_version() {
 bool Replica::Impl::awaits_id_base() const {
   return applied_.store().last_session() == SessionId(0) &&
          !gate_.is_held_below(kv::RaiseIds::need().version) &&
-         leader_->led_for < settings_.peers_patience();
+         leader_->led_for < settings_.peers_max_wait();
 }
 
 bool Replica::Impl::refuse_for_version(const Origin& origin, const kv::Command& command) {

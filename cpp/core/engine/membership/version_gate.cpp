@@ -10,7 +10,7 @@ VersionGate::VersionGate(const Settings& settings, Version directory, Instant no
       allowed_(std::min(settings.program_version, settings.allowed_version)),
       directory_(directory),
       requested_(directory),
-      all_expected_at_(now + settings.peers_patience()) {}
+      all_expected_at_(now + settings.peers_max_wait()) {}
 
 void VersionGate::hear(paxos::Member from, const paxos::Versions& versions) {
   if (program_ > kFirstVersion) peers_[from.node] = {from.incarnation, versions};

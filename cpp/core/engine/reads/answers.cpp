@@ -294,12 +294,13 @@ void Answers::answer_turn(const ClientRead& read, const Poll& poll, const Step& 
   constexpr std::uint64_t kWorkPerTurn = 100;
   const kv::StateMachine& store = step.applied.store();
   const bool may_wait = step.now < poll.waits_until;
-  Turns& turns = watches_.turns;
-  if (may_wait && !poll.has_waited && turns.has_line(poll.query.range.from)) return turns.add(read);
+  Turns& idle_members = watches_.idle_members;
+  if (may_wait && !poll.has_waited && idle_members.has_line(poll.query.range.from))
+    return idle_members.add(read);
   backlog_.charge(kWorkPerTurn, step.now);
   const auto group = kv::GroupKeys::of(poll.query.range.from);
   const std::vector<Revision> ready = kv::ready_messages(store.tree(), group, 1);
-  if (may_wait && ready.empty()) return turns.add(read);
+  if (may_wait && ready.empty()) return idle_members.add(read);
   kv::ChangePageWriter page;
   if (!ready.empty()) page.add({{.key = group.prefix, .revision = store.revision()}});
   step.reply(read.request, page.finish(store.revision()));

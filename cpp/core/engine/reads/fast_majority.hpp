@@ -28,20 +28,20 @@ class FastMajority {
   void forget() { known_.reset(); }
 
   [[nodiscard]] bool is_known(Instant now) const {
-    return known_ && now < known_->until && known_->patience < lifetime_;
+    return known_ && now < known_->until && known_->max_wait < lifetime_;
   }
   // Precondition of these two: is_known() was true when the round began.
   [[nodiscard]] const std::set<NodeId>& voters() const { return known_->voters; }
-  [[nodiscard]] Duration patience() const { return known_->patience; }
+  [[nodiscard]] Duration max_wait() const { return known_->max_wait; }
 
   void hash_into(StateHasher& hasher) const {
-    if (known_) hasher.add(known_->voters, known_->patience.count(), known_->until);
+    if (known_) hasher.add(known_->voters, known_->max_wait.count(), known_->until);
   }
 
  private:
   struct Known {
     std::set<NodeId> voters;
-    Duration patience;  // until the others are asked
+    Duration max_wait;  // until the others are asked
     Instant until;
   };
 

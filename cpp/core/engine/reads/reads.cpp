@@ -79,7 +79,7 @@ const Reads::Round& Reads::begin(Round round) {
 
 const Reads::Round& Reads::begin_probe(Slot index, Instant now) {
   Round probe{.is_probe = true, .index = index, .sent_at = now};
-  if (rounds_.empty() && fastest_.is_known(now)) probe.widens_at = now + fastest_.patience();
+  if (rounds_.empty() && fastest_.is_known(now)) probe.widens_at = now + fastest_.max_wait();
   return begin(std::move(probe));
 }
 

@@ -161,7 +161,7 @@ void Replica::Impl::await_checkpoint(const ClientRead& read, Height needed) {
 
 void Replica::Impl::answer_watches() {
   std::vector<ClientRead> woken = answers_.watches().take_woken();
-  answers_.watches().turns.call(applied_.store().tree(), now_, woken);
+  answers_.watches().idle_members.call(applied_.store().tree(), now_, woken);
   for (ClientRead& read : woken) route_read(std::move(read), false);
   if (!leader_ || std::exchange(told_applied_, applied_slot()) == applied_slot()) return;
   // Else they would hear of it only with the next Accept or heartbeat.

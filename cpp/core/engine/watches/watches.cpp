@@ -34,7 +34,7 @@ ClientRead Watches::take(kv::RangeIndex::Handle handle, Revision unchanged_throu
 }
 
 void Watches::wake(const kv::BlockRecord& record) {
-  turns.note(record);
+  idle_members.note(record);
   if (index_.empty()) return;
   const Revision before = kv::revision_before(record.outcomes);
   std::vector<kv::RangeIndex::Handle> found;
@@ -53,7 +53,7 @@ void Watches::wake(const kv::BlockRecord& record) {
 
 std::vector<ClientRead> Watches::take_due(Instant now, Revision newest) {
   std::vector<ClientRead> due;
-  turns.take_due(now, due);
+  idle_members.take_due(now, due);
   while (!by_end_.empty() && by_end_.begin()->first <= now) {
     due.push_back(take(by_end_.begin()->second, newest));
   }

@@ -8,7 +8,7 @@
 
 #include "base/state_hasher.hpp"
 #include "core/engine/io.hpp"
-#include "core/engine/watches/turns.hpp"
+#include "core/engine/watches/idle_members.hpp"
 #include "core/kv/changes/range_index.hpp"
 #include "core/kv/changes/recent_changes.hpp"
 
@@ -18,7 +18,7 @@ namespace paxledger::engine {
 // waiting, its place moves up to the present, however much else was written.
 class Watches {
  public:
-  [[nodiscard]] std::size_t size() const { return by_end_.size() + turns.size(); }
+  [[nodiscard]] std::size_t size() const { return by_end_.size() + idle_members.size(); }
   // Limits the wait of a new poll. Returns whether it can be answered without a majority.
   [[nodiscard]] bool begin_poll(Poll& poll, Instant deadline, Revision newest, Instant now);
   // Precondition: it is a Poll, and has no changes yet.
@@ -30,7 +30,7 @@ class Watches {
   // Those whose time to wait ends by `now`.
   [[nodiscard]] std::vector<ClientRead> take_due(Instant now, Revision newest);
   [[nodiscard]] Instant next_deadline() const {
-    return std::min(turns.next_deadline(),
+    return std::min(idle_members.next_deadline(),
                     by_end_.empty() ? Instant::never() : by_end_.begin()->first);
   }
 
@@ -44,7 +44,7 @@ class Watches {
   // No exploration watches.
   void hash_into(StateHasher& hasher) const { hasher.add(size()); }
 
-  Turns turns;  // wake(), take_due() and the counts include them
+  IdleMembers idle_members;  // wake(), take_due() and the counts include them
 
  private:
   ClientRead take(kv::RangeIndex::Handle handle, Revision unchanged_through);

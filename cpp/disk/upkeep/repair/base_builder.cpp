@@ -53,7 +53,7 @@ class BaseBuilder {
   using State = OldValues::State;
   using Votes = std::map<NodeId, OldValues::Value>;
 
-  // A repair must not wait, whether it is this base or the next work of the mender.
+  // A repair must not wait, whether it is this base or the next work of the repairer.
   [[nodiscard]] bool may_wait() const {
     return std::ranges::none_of(context_.status.holes, [](const Hole& hole) {
       return hole.part == Hole::Part::base || hole.state == Hole::State::filling;

@@ -17,7 +17,7 @@ constexpr Duration kConnectTimeout = std::chrono::seconds(2);
 // For the other addresses of a name while one is known to have worked.
 constexpr Duration kOtherAddressTimeout = std::chrono::milliseconds(600);
 // How long a round waits for fresh addresses if it has older ones.
-constexpr Duration kLookupPatience = std::chrono::milliseconds(100);
+constexpr Duration kLookupMaxWait = std::chrono::milliseconds(100);
 constexpr Duration kLookupPollMin = std::chrono::milliseconds(1);
 constexpr Duration kLookupPollMax = std::chrono::milliseconds(50);
 
@@ -183,9 +183,9 @@ std::optional<DialEvent> Dialer::on_time(Clock::time_point now) {
 std::optional<DialEvent> Dialer::await_addresses(Clock::time_point now) {
   const auto found = look_up();
   const Duration waited = now - since_;
-  if (!found && (addresses_.empty() || waited < kLookupPatience)) {
+  if (!found && (addresses_.empty() || waited < kLookupMaxWait)) {
     wake_after(now, std::clamp(waited / 4, kLookupPollMin, kLookupPollMax));
-    if (waited < kLookupPatience || std::exchange(lookup_reported_, true)) return std::nullopt;
+    if (waited < kLookupMaxWait || std::exchange(lookup_reported_, true)) return std::nullopt;
     return DialEvent{DialEvent::Kind::resolving, {}};
   }
   if (found && found->ok()) addresses_ = found->value();

@@ -80,7 +80,8 @@ void put(Packer& out, const T& value) {
 }
 
 bool has_tail(const Heartbeat& m) {
-  return m.versions != Versions() || m.data_bytes_max != 0 || m.seen != Sighting() || m.is_watched;
+  return m.versions != Versions() || m.data_bytes_max != 0 || m.seen != PeerLogPosition() ||
+         m.is_watched;
 }
 
 ForwardReply tail_of(const Heartbeat& m) {

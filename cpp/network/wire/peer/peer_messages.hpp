@@ -44,7 +44,7 @@ struct PeerHeader {
   Incarnation incarnation;  // of `from`
   std::uint64_t protocol = kFirstPeerProtocolVersion;
   std::uint64_t log_position =
-      0;  // of `from` (core/engine/membership/sightings.hpp); not in the first protocol
+      0;  // of `from` (core/engine/membership/peer_log_positions.hpp); not in the first protocol
   bool operator==(const PeerHeader&) const = default;
 };
 

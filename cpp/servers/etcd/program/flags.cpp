@@ -12,11 +12,11 @@
 namespace paxledger::etcd {
 namespace {
 
-void add_own_flags(usage::Command& program, Flags& flags) {
+void add_own_flags(arguments::Command& program, Flags& flags) {
   terminal::add_connection_options(program, flags.common);
   program.option_named("--timeout").help =
       "How long to wait for an answer [" + config::format_duration(kRequestTime) + "]";
-  usage::Option& listen = program.option(
+  arguments::Option& listen = program.option(
       "--listen", flags.listen,
       "Address for clients of etcd; off loopback it needs TLS and client certificates");
   listen.type = "HOST:PORT";
@@ -52,7 +52,7 @@ const char* placeholder_of(EtcdOption::Type type) {
 }
 
 // These appear in the help, but take_etcd_arguments() keeps them from the parser.
-void describe_etcd_options(usage::Command& program) {
+void describe_etcd_options(arguments::Command& program) {
   for (const EtcdOption& option : etcd_options()) {
     if (option.verdict != Verdict::obeyed) continue;
     const std::string name = std::string("--").append(option.name);
@@ -70,21 +70,21 @@ void describe_etcd_options(usage::Command& program) {
 }  // namespace
 
 std::optional<int> parse_flags(Flags& flags, std::vector<std::string> arguments) {
-  usage::Command program("paxledger etcd",
-                         "Serve etcd's API, for programs that were written for etcd");
+  arguments::Command program("paxledger etcd",
+                             "Serve etcd's API, for programs that were written for etcd");
   program.example("Serve the cluster of this folder", "paxledger etcd --listen 127.0.0.1:2379");
   add_own_flags(program, flags);
   flags.own_names = {"help", "help-man"};
-  for (const usage::Option& option : program.options) {
+  for (const arguments::Option& option : program.options) {
     for (const std::string& name : option.names) {
       if (name.starts_with("--")) flags.own_names.push_back(name.substr(2));
     }
   }
   describe_etcd_options(program);
   std::vector<GivenOption> of_etcd;
-  if (arguments.empty() || arguments.front() != usage::kCompleteWord)
+  if (arguments.empty() || arguments.front() != arguments::kCompleteWord)
     of_etcd = take_etcd_arguments(arguments, flags.own_names);
-  const auto parsed = usage::parse(program, arguments);
+  const auto parsed = arguments::parse(program, arguments);
   if (!parsed) {
     std::cerr << "paxledger etcd: " << terminal::escape_message(parsed.error().message) << "\n";
     return static_cast<int>(terminal::ExitCode::usage);

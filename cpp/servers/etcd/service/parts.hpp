@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "client/transport/file_thread.hpp"
+#include "servers/etcd/auth/one_at_a_time.hpp"
 #include "servers/etcd/auth/passwords.hpp"
 #include "servers/etcd/auth/tokens.hpp"
-#include "servers/etcd/auth/turns.hpp"
 #include "servers/etcd/service/feed.hpp"
 #include "servers/etcd/service/monitor.hpp"
 #include "servers/etcd/service/renewals.hpp"
@@ -52,7 +52,7 @@ struct Parts {
   Renewals renewals{backend};
   Tokens tokens{backend.options().secret_key, options.token_ttl};
   Passwords passwords{backend.loop(), options.bcrypt_cost};
-  Turns account_changes{backend.loop()};
+  OneAtATime account_changes{backend.loop()};
   client::FileThread snapshot_thread{"snapshots"};
   std::size_t snapshots = 0;  // This many snapshots are under way.
 };

@@ -28,7 +28,7 @@ bool needs_no_list(client::Client& client, const config::Configuration& known) {
 Result<void> forget_moves(const config::Configuration& replicated,
                           const std::vector<config::Move>& settled) {
   // Store the list first, or a power loss would bring the old addresses back.
-  if (replicated.nodes_version > 0) RETURN_IF_ERROR(members::store_nodes(replicated));
+  if (replicated.nodes_version > 0) RETURN_IF_ERROR(membership::store_nodes(replicated));
   // Read the book again, because a command may have added moves.
   ASSIGN_OR_RETURN(book, config::AddressBook::read(replicated.book_file()));
   std::erase_if(book.moves, [&](const config::Move& move) {
@@ -72,7 +72,7 @@ void AddressKeeper::retry_store() {
 }
 
 void AddressKeeper::write_list() {
-  const auto stored = members::store_nodes(list_);
+  const auto stored = membership::store_nodes(list_);
   if (!std::exchange(has_logged_failure_, !stored)) log_failure(stored);
   is_retry_due_ = !stored;
 }
@@ -89,7 +89,7 @@ void AddressKeeper::publish_until_settled(const std::stop_token& stop,
   const watchdog::WatchedThread watched("moves", std::chrono::minutes(5));
   const auto secret_key = known.read_secret_key(self_);
   if (!secret_key) return log_failure(secret_key.error());
-  const auto client = members::connect_with(known, *secret_key);
+  const auto client = membership::connect_with(known, *secret_key);
   if (!client) return log_failure(client.error());
   const std::stop_callback interrupt(stop, [&] { (*client)->begin_close(true); });
   std::mutex mutex;
@@ -98,7 +98,7 @@ void AddressKeeper::publish_until_settled(const std::stop_token& stop,
   bool has_warned = false;
   for (Duration pause = kPublishPauseMin;; pause = std::min(2 * pause, kPublishPauseMax)) {
     const auto replicated =
-        needs_no_list(**client, known) ? known : members::publish_moves(**client, known, self_);
+        needs_no_list(**client, known) ? known : membership::publish_moves(**client, known, self_);
     if (replicated) settle(known, *replicated);
     if (known.book.moves.empty() || stop.stop_requested()) return;
     if (!replicated && !std::exchange(has_warned, true)) {

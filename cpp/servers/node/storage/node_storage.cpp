@@ -252,14 +252,14 @@ void NodeStorage::raise_directory(Version version) {
 }
 
 // At most one task waits, however slow the disk is.
-void NodeStorage::store_sightings(std::map<NodeId, paxos::Sighting> sightings) {
+void NodeStorage::store_peer_log_positions(std::map<NodeId, paxos::PeerLogPosition> sightings) {
   {
-    const std::lock_guard lock(sightings_mutex_);
-    if (std::exchange(sightings_, std::move(sightings))) return;
+    const std::lock_guard lock(peer_log_positions_mutex_);
+    if (std::exchange(peer_log_positions_, std::move(sightings))) return;
   }
   blocks_->call([this](storage::BlockStore& /*store*/) -> Result<void> {
-    std::unique_lock lock(sightings_mutex_);
-    const auto newest = *std::exchange(sightings_, std::nullopt);
+    std::unique_lock lock(peer_log_positions_mutex_);
+    const auto newest = *std::exchange(peer_log_positions_, std::nullopt);
     lock.unlock();
     (void)storage::write_sightings(disk_, directory_.paths(), newest);
     return {};

@@ -84,7 +84,7 @@ class NodeStorage {
   // engine::DirectoryRaised event.
   void raise_directory(Version version);
   // A failure is ignored (disk/storage/sightings_file.hpp).
-  void store_sightings(std::map<NodeId, paxos::Sighting> sightings);
+  void store_peer_log_positions(std::map<NodeId, paxos::PeerLogPosition> sightings);
 
   void append(std::vector<ledger::Block> blocks, std::vector<kv::BlockRecord> records);
   [[nodiscard]] engine::DiskChanged disk_state() const;
@@ -141,9 +141,9 @@ class NodeStorage {
   std::atomic<bool> has_failed_ = false;
   std::size_t bytes_since_failure_ = 0;  // They count as a backlog, since their records pile up.
   std::atomic<std::uint64_t> durable_ = 0;
-  std::mutex sightings_mutex_;
+  std::mutex peer_log_positions_mutex_;
   // These wait for the block thread. Newer ones replace them.
-  std::optional<std::map<NodeId, paxos::Sighting>> sightings_;
+  std::optional<std::map<NodeId, paxos::PeerLogPosition>> peer_log_positions_;
   LoggedBlocks logged_;
   std::size_t queued_block_bytes_max_ = 0;
   std::atomic<bool> is_receiving_ = false;

@@ -25,7 +25,7 @@ namespace {
 constexpr char kPageRecord = 1;
 constexpr char kBlocksRecord = 2;
 constexpr char kSealRecord = 3;
-constexpr char kStretchRecord = 4;
+constexpr char kRangeRecord = 4;
 constexpr std::size_t kRecordHeaderBytes = 5;
 constexpr std::size_t kBlocksRecordBytes = std::size_t{4} << 20;
 constexpr std::size_t kRecordBytesMax = std::size_t{1} << 29;  // more than the largest block
@@ -104,7 +104,7 @@ class HistoryReader {
         continue;
       }
       const Error damage = invalid_backup(concat("a record is damaged, at byte ", record_at));
-      if (kind != kStretchRecord || !takes_stretches_) return damage;
+      if (kind != kRangeRecord || !takes_ranges_) return damage;
       note_damage(damage);
     }
     if (kind != kSealRecord) return invalid_backup("it does not end with a checkpoint");
@@ -144,10 +144,10 @@ class HistoryReader {
       chain_.emplace(backup_.start->height, start_head_);
       backup_.start_revision = pages_.summary().revision;
     }
-    if (kind == kStretchRecord && backup_.version >= 2 && backup_.start && takes_stretches_) {
-      return take_stretch(content);
+    if (kind == kRangeRecord && backup_.version >= 2 && backup_.start && takes_ranges_) {
+      return take_range(content);
     }
-    takes_stretches_ = false;
+    takes_ranges_ = false;
     if (kind == kSealRecord) return take_seal(content.view());
     if (kind != kBlocksRecord) return invalid_backup("a record is out of place");
     for (ByteReader in(content.view()); !in.empty();) {
@@ -173,21 +173,21 @@ class HistoryReader {
     return {};
   }
 
-  Result<void> take_stretch(const SharedBytes& content) {
-    ASSIGN_OR_RETURN(stretch, Stretch::decode(content));
-    if (stretch.since < stretches_end_ || stretch.until > backup_.start_revision) {
+  Result<void> take_range(const SharedBytes& content) {
+    ASSIGN_OR_RETURN(range, HistoryRange::decode(content));
+    if (range.since < ranges_end_ || range.until > backup_.start_revision) {
       return invalid_backup("a record is out of place");
     }
-    stretches_end_ = stretch.until;
-    RETURN_IF_ERROR(stretch.check_notes(backup_.start->cluster));
-    if (keys_ && !has_majority(stretch.changes_note)) return {};
-    if (keys_ && !has_majority(stretch.differences_note)) stretch.forget_earlier_values();
-    if (!backup_.kept.empty() && backup_.kept.back().second == stretch.since) {
-      backup_.kept.back().second = stretch.until;
+    ranges_end_ = range.until;
+    RETURN_IF_ERROR(range.check_notes(backup_.start->cluster));
+    if (keys_ && !has_majority(range.changes_note)) return {};
+    if (keys_ && !has_majority(range.differences_note)) range.forget_earlier_values();
+    if (!backup_.kept.empty() && backup_.kept.back().second == range.since) {
+      backup_.kept.back().second = range.until;
     } else {
-      backup_.kept.emplace_back(stretch.since, stretch.until);
+      backup_.kept.emplace_back(range.since, range.until);
     }
-    if (visit_.stretch) visit_.stretch(stretch);
+    if (visit_.range) visit_.range(range);
     return {};
   }
 
@@ -229,8 +229,8 @@ class HistoryReader {
   bool has_begun_ = false;             // All pages were read.
   Digest start_head_;
   std::map<NodeId, std::string> first_signers_;  // the keys in the first state
-  bool takes_stretches_ = true;
-  Revision stretches_end_;
+  bool takes_ranges_ = true;
+  Revision ranges_end_;
   std::optional<ledger::Chain> chain_;
 };
 
@@ -337,9 +337,9 @@ Result<void> HistoryBackupWriter::add_page(std::string_view proof) {
   return write_record(kPageRecord, proof);
 }
 
-Result<void> HistoryBackupWriter::add_stretch(const Stretch& stretch) {
+Result<void> HistoryBackupWriter::add_range(const HistoryRange& range) {
   require_version_2();
-  return write_record(kStretchRecord, stretch.encode());
+  return write_record(kRangeRecord, range.encode());
 }
 
 Result<void> HistoryBackupWriter::write_blocks() {

@@ -1,11 +1,11 @@
 // The file of `backup --history` (docs/reference/proof-format.md#backups-with-history).
 //
 //   file   := "paxledger/history/1\n" length:u64 crc:u32 page* { blocks* seal }+
-//           | "paxledger/history/2\n" length:u64 crc:u32 [ page+ stretch* ] { blocks* seal }+
+//           | "paxledger/history/2\n" length:u64 crc:u32 [ page+ range* ] { blocks* seal }+
 //   page   := record of kind 1        a proof, as in a backup: the state before the first block
 //   blocks := record of kind 2        { length:u32 block }+
 //   seal   := record of kind 3        a proof of the head of the chain, at a signed checkpoint
-//   stretch := record of kind 4       changes before the first state (stretch.hpp)
+//   range := record of kind 4       changes before the first state (range.hpp)
 //   record := kind:u8 length:u32 zstd(content)
 //
 // Only the first `length` bytes count. So a continuation is atomic, and a cut file is found.
@@ -25,7 +25,7 @@
 #include "core/ledger/block.hpp"
 #include "disk/storage/disk/disk.hpp"
 #include "tools/backup/files/backup_file.hpp"
-#include "tools/backup/files/stretch.hpp"
+#include "tools/backup/files/history_range.hpp"
 
 namespace paxledger::backup {
 
@@ -51,7 +51,7 @@ struct HistoryBackup {
   std::uint64_t length = 0;  // of the file, as far as it counts
   unsigned version = 1;
   bool is_start_logged = false;  // One of its blocks has the checkpoint `start`.
-  // Its stretches have the changes after the first of two revisions, up to the second. The pairs
+  // Its ranges have the changes after the first of two revisions, up to the second. The pairs
   // rise, and there is a gap between each two.
   std::vector<std::pair<Revision, Revision>> kept;
   // The first problem of a damaged file. The other members then describe its intact part.
@@ -77,18 +77,18 @@ struct HistoryBackup {
 struct HistoryVisitor {
   EntryVisitor entry;  // of the state before the first block
   std::function<Result<void>(const ledger::Block&)> block;
-  std::function<void(const Stretch&)> stretch;
+  std::function<void(const HistoryRange&)> range;
 };
 
 // Verifies the whole file. With `keys`, it also checks the signatures of the last seal, and leaves
-// out the stretches that no majority has signed. Errors: io, unverified, configuration (a newer
+// out the ranges that no majority has signed. Errors: io, unverified, configuration (a newer
 // format), those of `visit`.
 [[nodiscard]] Result<HistoryBackup> read_history_backup(
     net::InputFile& file, const std::optional<ledger::ClusterKeys>& keys, const Observer& observer,
     const HistoryVisitor& visit = {});
 
 // Does the same, but accepts a damaged file if a seal precedes the damage. It then ends at the last
-// such seal, and sets `damage`. A stretch with a wrong checksum is left out, and the reading
+// such seal, and sets `damage`. A range with a wrong checksum is left out, and the reading
 // continues, since nothing else depends on it.
 [[nodiscard]] Result<HistoryBackup> read_intact_part(net::InputFile& file,
                                                      const std::optional<ledger::ClusterKeys>& keys,
@@ -106,7 +106,7 @@ class HistoryBackupWriter {
   void require_version_2() { version_ = 2; }
 
   Result<void> add_page(std::string_view proof);
-  Result<void> add_stretch(const Stretch& stretch);
+  Result<void> add_range(const HistoryRange& range);
   Result<void> add_block(const ledger::Block& block);
   // Commits all that was added, durably.
   Result<void> seal(std::string_view proof);

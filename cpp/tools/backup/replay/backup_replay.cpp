@@ -62,13 +62,13 @@ class BackupReplay {
       }
       return {};
     };
-    const auto note_stretch = [this](const Stretch& stretch) {
+    const auto note_range = [this](const HistoryRange& range) {
       for (BackupMoment* const moment : {&since, &until}) {
-        if (moment->asked.time) moment->kept.pass(stretch, *moment->asked.time);
+        if (moment->asked.time) moment->kept.pass(range, *moment->asked.time);
       }
     };
     keys_ = keys;
-    const HistoryVisitor visitor{.block = note_time, .stretch = note_stretch};
+    const HistoryVisitor visitor{.block = note_time, .range = note_range};
     ASSIGN_OR_RETURN(read, read_intact_part(file_, keys, observer_, visitor));
     backup = std::move(read);
     if (backup.damage) {
@@ -100,7 +100,7 @@ class BackupReplay {
   // Passes the changes of `range` between the two moments to `visit`, which may be empty.
   using Visitor = std::function<void(kv::PastChange)>;
   Result<void> run(const kv::KeyRange& range, const Visitor& visit,
-                   const std::function<void(const Stretch&)>& visit_stretch = {}) {
+                   const std::function<void(const HistoryRange&)>& visit_range = {}) {
     RETURN_IF_ERROR(check(since));
     RETURN_IF_ERROR(check(until));
     RETURN_IF_ERROR(file_.rewind());
@@ -119,7 +119,7 @@ class BackupReplay {
       if (was_restoring) restored = state_->store().revision();
       return {};
     };
-    const HistoryVisitor visitor{add_entry, add_block, visit_stretch};
+    const HistoryVisitor visitor{add_entry, add_block, visit_range};
     ASSIGN_OR_RETURN(again, read_intact_part(file_, keys_, observer_, visitor));
     if (again.end.checkpoint != backup.end.checkpoint || again.start != backup.start ||
         again.kept != backup.kept) {
@@ -293,7 +293,7 @@ Result<EarlyPart> split_off_early_part(BackupReplay& replay, const kv::DiffQuery
   ASSIGN_OR_RETURN(since, replay.move_to_first_state(replay.since));
   ASSIGN_OR_RETURN(until, replay.move_to_first_state(replay.until));
   if (since > until) return Error{ErrorCode::bad_request, "the first moment is after the second"};
-  // Stretches have no system keys.
+  // Ranges have no system keys.
   const Revision floor = kv::is_system_key(query.range.from) ? replay.backup.start_revision
                                                              : replay.backup.floor_below(until);
   if (since >= floor) return EarlyPart{since, until};
@@ -363,8 +363,8 @@ Result<BackupAnswer> query_backup(net::InputFile& file,
 
   BackupAnswer answer{replay.backup};
   BackupRows rows(query);
-  const auto add_stretch = [&](const Stretch& stretch) {
-    stretch.visit([&](const kv::Difference& row, bool is_before_lost) {
+  const auto add_range = [&](const HistoryRange& range) {
+    range.visit([&](const kv::Difference& row, bool is_before_lost) {
       const Revision revision = row.last.revision;
       if (revision <= early.since || revision > early.until) return;
       if (!query.range.contains(row.last.key.view())) return;
@@ -386,7 +386,7 @@ Result<BackupAnswer> query_backup(net::InputFile& file,
     row.last = std::move(change);
     rows.add(std::move(row));
   };
-  RETURN_IF_ERROR(replay.run(query.range, add, add_stretch));
+  RETURN_IF_ERROR(replay.run(query.range, add, add_range));
   if (!query.every_change && !answer.lost.empty()) {
     const auto& [revision, key] = *answer.lost.begin();
     return Error{ErrorCode::pruned, concat("the backup lacks the value that \"", printable(key),

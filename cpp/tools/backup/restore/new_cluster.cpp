@@ -115,12 +115,12 @@ Result<void> copy_key(WritePipeline& writes, const kv::Entry& entry,
   return writes.add(kv::Transaction{kv::TransactionWriter().then(put).encode()});
 }
 
-Result<void> start_and_write(control::LocalCluster& cluster, const EarlierData& data,
+Result<void> start_and_write(local_cluster::LocalCluster& cluster, const EarlierData& data,
                              const Observer& observer) {
   observer.progress("starting the new cluster");
-  RETURN_IF_ERROR(control::mark_uninitialized(cluster.configuration()));
+  RETURN_IF_ERROR(local_cluster::mark_uninitialized(cluster.configuration()));
   RETURN_IF_ERROR(cluster.up(kClusterStartTimeout));
-  ASSIGN_OR_RETURN(options, members::client_options(cluster.configuration()));
+  ASSIGN_OR_RETURN(options, membership::client_options(cluster.configuration()));
   options.session_ttl = std::chrono::seconds(30);
   ASSIGN_OR_RETURN(client, client::Client::connect(std::move(options)));
   return write_earlier_data(*client, data, observer);
@@ -131,7 +131,7 @@ Result<void> start_and_write(control::LocalCluster& cluster, const EarlierData& 
 Result<void> fill_cluster(const std::filesystem::path& file, const EarlierData& data,
                           const Observer& observer, bool& still_runs) {
   ASSIGN_OR_RETURN(configuration, config::read_configuration(file));
-  control::LocalCluster cluster(std::move(configuration), {}, observer.note);
+  local_cluster::LocalCluster cluster(std::move(configuration), {}, observer.note);
   cluster.die_with_this_process(true);
   cluster.leave_out_fronts();
   auto written = start_and_write(cluster, data, observer);
@@ -190,7 +190,7 @@ Result<void> write_earlier_data(client::Client& client, const EarlierData& data,
         "warning: below cluster version 3, the new cluster cannot tell clients of the old one from "
         "its own; restart all clients");
   }
-  ASSIGN_OR_RETURN(has_records, members::keeps_owners(client));
+  ASSIGN_OR_RETURN(has_records, membership::keeps_owners(client));
   const std::string total = data.keys > 0 ? concat(" of ", data.keys) : "";
   std::uint64_t keys = 0;
   const auto put = [&](const kv::Entry& entry,
@@ -232,7 +232,7 @@ Result<std::string> create_cluster(const config::Configuration& old, const Earli
   if (!replaced) return roll_back(old, replaced.error(), change, still_runs);
   RETURN_IF_ERROR(disk.sync_directory(old.file.parent_path()));
   ASSIGN_OR_RETURN(configuration, config::read_configuration(old.file));
-  control::LocalCluster cluster(std::move(configuration), {}, observer.note);
+  local_cluster::LocalCluster cluster(std::move(configuration), {}, observer.note);
   const auto served = cluster.up(kClusterStartTimeout);
   if (!served) {
     return Error{

@@ -23,7 +23,7 @@ bool is_restored(const kv::Entry& entry) {
 
 }  // namespace
 
-Result<void> check_unused(const control::LocalCluster& cluster) {
+Result<void> check_unused(const local_cluster::LocalCluster& cluster) {
   const config::Configuration& configuration = cluster.configuration();
   if (configuration.nodes_here().empty()) {
     return Error{
@@ -36,7 +36,7 @@ Result<void> check_unused(const control::LocalCluster& cluster) {
                "&& paxledger down && rm -r data/node-[123]`\n"
                "For several machines: `paxledger init --no-start`")};
   }
-  for (const control::NodeData& each : control::inspect_data(configuration, {})) {
+  for (const local_cluster::NodeData& each : local_cluster::inspect_data(configuration, {})) {
     if (!each.has_data && cluster.process(each.node).pid == 0) continue;
     return Error{ErrorCode::bad_request,
                  concat("node ", each.node.value(),

@@ -18,7 +18,7 @@ namespace paxledger::backup {
 
 // Checks that a restore overwrites nothing. Errors: configuration, bad_request (a node of this
 // machine runs or has data).
-[[nodiscard]] Result<void> check_unused(const control::LocalCluster& cluster);
+[[nodiscard]] Result<void> check_unused(const local_cluster::LocalCluster& cluster);
 
 // The verified content of a backup.
 struct RestoreSource {

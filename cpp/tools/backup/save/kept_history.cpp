@@ -1,6 +1,6 @@
-// The stretches are fetched from the oldest on, to stay ahead of the pruning. The number of
+// The ranges are fetched from the oldest on, to stay ahead of the pruning. The number of
 // revisions in each adapts to their bytes, which bounds the memory here and the time that a node
-// needs to sign. A stretch ends where the history of a node begins, so that as many nodes as
+// needs to sign. A range ends where the history of a node begins, so that as many nodes as
 // possible can sign the next one.
 #include "tools/backup/save/kept_history.hpp"
 
@@ -15,12 +15,12 @@
 #include "client/keys/diff.hpp"
 #include "tools/backup/concat.hpp"
 #include "tools/backup/save/joint_note.hpp"
-#include "tools/backup/save/stretch_reader.hpp"
+#include "tools/backup/save/range_reader.hpp"
 
 namespace paxledger::backup {
 namespace {
 
-constexpr std::uint64_t kFirstStretchRevisions = 1024;
+constexpr std::uint64_t kFirstRangeRevisions = 1024;
 
 class KeptHistory {
  public:
@@ -36,26 +36,26 @@ class KeptHistory {
     while (since < end_) {
       source_.observer().progress(
           concat("fetching: revision ", since.value(), " of ", end_.value()));
-      const Revision until = end_of_stretch(since);
-      const auto stretch = fetch_with_retry(since, until);
+      const Revision until = end_of_range(since);
+      const auto range = fetch_with_retry(since, until);
       // The errors of a cancelled run must not count as gaps in the history.
       RETURN_IF_ERROR(source_.observer().check_not_cancelled());
-      if (stretch) {
-        RETURN_IF_ERROR(writer.add_stretch(*stretch));
-        known_.add(*stretch);
+      if (range) {
+        RETURN_IF_ERROR(writer.add_range(*range));
+        known_.add(*range);
         has_saved_ = true;
         if (has_met_hole_ &&
-            std::ranges::any_of(stretch->changes, &Stretch::Change::is_before_lost)) {
+            std::ranges::any_of(range->changes, &HistoryRange::Change::is_before_lost)) {
           lacks_values_through_ = until;
         }
-      } else if (is_worth_narrowing(stretch.error(), since, until)) {
+      } else if (is_worth_narrowing(range.error(), since, until)) {
         width_ = std::max<std::uint64_t>((until.value() - since.value()) / 4, 1);
         continue;
       } else if (const Revision floor = find_floors(); floor > since) {
         since = floor;  // The nodes have pruned meanwhile.
         continue;
       } else {
-        note_gap(since, until, stretch.error());
+        note_gap(since, until, range.error());
       }
       since = until;
     }
@@ -118,7 +118,7 @@ class KeptHistory {
     return floors_.empty() ? Revision(0) : *floors_.begin();
   }
 
-  [[nodiscard]] Revision end_of_stretch(Revision since) const {
+  [[nodiscard]] Revision end_of_range(Revision since) const {
     const auto floor = floors_.upper_bound(since);
     return std::min(since.plus(width_), floor == floors_.end() ? end_ : *floor);
   }
@@ -142,13 +142,13 @@ class KeptHistory {
     widen();
   }
 
-  // Aims at two thirds of the limit. Each stretch makes the nodes sign two values for each of its
+  // Aims at two thirds of the limit. Each range makes the nodes sign two values for each of its
   // keys, so few large ones cost less than many small ones.
-  void fit_width(const ReadStretch& read) {
-    const std::uint64_t width = read.stretch.until.value() - read.stretch.since.value();
+  void fit_width(const ReadRange& read) {
+    const std::uint64_t width = read.range.until.value() - read.range.since.value();
     const std::size_t bytes_of_revision = read.bytes / width;
     if (bytes_of_revision == 0) return widen();
-    width_ = std::clamp<std::uint64_t>(2 * kStretchBytesMax / 3 / bytes_of_revision, 1, 4 * width);
+    width_ = std::clamp<std::uint64_t>(2 * kRangeBytesMax / 3 / bytes_of_revision, 1, 4 * width);
   }
 
   // Returns the time of the node's first block if its history reaches back to that, or else 0.
@@ -166,10 +166,10 @@ class KeptHistory {
 
   // Returns the note with the signature of each node that has this answer. Errors: unverified, if
   // they are no majority, and a node has signed another answer.
-  Result<std::string> collect_signatures(const Stretch& stretch, Stretch::Answer answer) {
-    kv::DiffQuery query = stretch.question(answer);
+  Result<std::string> collect_signatures(const HistoryRange& range, HistoryRange::Answer answer) {
+    kv::DiffQuery query = range.question(answer);
     query.signs = true;
-    JointNote note(stretch.signed_text(source_.cluster(), answer), source_.keys());
+    JointNote note(range.signed_text(source_.cluster(), answer), source_.keys());
     bool is_disputed = false;
     NodeChoice::Answered answered;
     while (!note.has_majority() && signers_.next(answered)) {
@@ -188,43 +188,43 @@ class KeptHistory {
     if (is_disputed) {
       return Error{ErrorCode::unverified, "the nodes disagree about them; run `paxledger verify`"};
     }
-    unsigned_through_ = stretch.until;
+    unsigned_through_ = range.until;
     return note.text();
   }
 
-  Result<Stretch> fetch_from(const client::CallOptions& call, Revision since, Revision until) {
-    const StretchRequest request{since, until, /*accepts_holes=*/has_waited_};
-    ASSIGN_OR_RETURN(read, read_stretch(client_, call, request, known_));
-    Stretch& stretch = read.stretch;
+  Result<HistoryRange> fetch_from(const client::CallOptions& call, Revision since, Revision until) {
+    const RangeRequest request{since, until, /*accepts_holes=*/has_waited_};
+    ASSIGN_OR_RETURN(read, read_range(client_, call, request, known_));
+    HistoryRange& range = read.range;
     if (read.has_met_hole) has_met_hole_ = true;
     if (!has_saved_) {
       const auto began = first_time(call, since);
       if (!began && has_timed_out(began.error())) return began.error();
-      if (began) stretch.began = *began;
+      if (began) range.began = *began;
     }
-    ASSIGN_OR_RETURN(changes_note, collect_signatures(stretch, Stretch::Answer::changes));
-    stretch.changes_note = std::move(changes_note);
-    if (std::ranges::none_of(stretch.changes, &Stretch::Change::is_before_lost)) {
-      ASSIGN_OR_RETURN(note, collect_signatures(stretch, Stretch::Answer::differences));
-      stretch.differences_note = std::move(note);
+    ASSIGN_OR_RETURN(changes_note, collect_signatures(range, HistoryRange::Answer::changes));
+    range.changes_note = std::move(changes_note);
+    if (std::ranges::none_of(range.changes, &HistoryRange::Change::is_before_lost)) {
+      ASSIGN_OR_RETURN(note, collect_signatures(range, HistoryRange::Answer::differences));
+      range.differences_note = std::move(note);
     }
     fit_width(read);
-    return std::move(stretch);
+    return std::move(range);
   }
 
   // Prefers a node that has all values at `since`.
-  Result<Stretch> fetch(Revision since, Revision until) {
-    Result<Stretch> best = Error{ErrorCode::pruned, "no node keeps them"};
+  Result<HistoryRange> fetch(Revision since, Revision until) {
+    Result<HistoryRange> best = Error{ErrorCode::pruned, "no node keeps them"};
     NodeChoice::Answered answered;
     while (const auto call = readers_.next(answered)) {
-      auto stretch = fetch_from(*call, since, until);
-      readers_.note(*call, stretch, answered);
+      auto range = fetch_from(*call, since, until);
+      readers_.note(*call, range, answered);
       const bool is_final =
-          stretch ? std::ranges::none_of(stretch->changes, &Stretch::Change::is_before_lost)
-                  : stretch.error().code == ErrorCode::too_large;
-      if (is_final) return stretch;
-      if (!stretch && has_timed_out(stretch.error())) continue;
-      if (!best && (stretch || best.error().code == ErrorCode::pruned)) best = std::move(stretch);
+          range ? std::ranges::none_of(range->changes, &HistoryRange::Change::is_before_lost)
+                : range.error().code == ErrorCode::too_large;
+      if (is_final) return range;
+      if (!range && has_timed_out(range.error())) continue;
+      if (!best && (range || best.error().code == ErrorCode::pruned)) best = std::move(range);
     }
     // A node that was given up may have what the others have pruned.
     if (!best && best.error().code == ErrorCode::pruned && readers_.silence()) {
@@ -234,12 +234,12 @@ class KeptHistory {
   }
 
   // Gives the nodes time to repair themselves, unless that was in vain before.
-  Result<Stretch> fetch_with_retry(Revision since, Revision until) {
+  Result<HistoryRange> fetch_with_retry(Revision since, Revision until) {
     const auto limit = std::chrono::steady_clock::now() + client_.options().deadline;
     for (;;) {
-      auto stretch = fetch(since, until);
-      const bool may_heal = !stretch && stretch.error().code == ErrorCode::repairing;
-      if (!may_heal || has_waited_) return stretch;
+      auto range = fetch(since, until);
+      const bool may_heal = !range && range.error().code == ErrorCode::repairing;
+      if (!may_heal || has_waited_) return range;
       has_waited_ = std::chrono::steady_clock::now() >= limit;
       std::this_thread::sleep_for(kBackupRetryPause);
     }
@@ -253,7 +253,7 @@ class KeptHistory {
   NodeChoice signers_;
   KnownValues known_;
   std::set<Revision> floors_;
-  std::uint64_t width_ = kFirstStretchRevisions;
+  std::uint64_t width_ = kFirstRangeRevisions;
   bool has_saved_ = false;
   bool has_waited_ = false;    // A repair did not come in time.
   bool has_met_hole_ = false;  // A node could not read an earlier value.

@@ -9,7 +9,7 @@
 
 namespace paxledger::backup {
 
-// Adds the changes up to `until` as stretches. Returns a sentence for each part that a node should
+// Adds the changes up to `until` as ranges. Returns a sentence for each part that a node should
 // keep, and that none can read. Errors: those of the writer.
 [[nodiscard]] Result<std::vector<std::string>> save_kept_history(BackupSource& source,
                                                                  Revision until,

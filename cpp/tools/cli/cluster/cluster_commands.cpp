@@ -62,16 +62,16 @@ Result<ExitCode> up(const CommonOptions& options, const UpArguments& arguments) 
   std::size_t running = 0;
   for (const auto& process : cluster->processes()) {
     const auto* entry = configuration.find(process.node);
-    running += process.state == control::ProcessState::running ? 1 : 0;
+    running += process.state == local_cluster::ProcessState::running ? 1 : 0;
     nodes.push_back({{"node", process.node.value()},
-                     {"process", control::to_string(process.state)},
+                     {"process", local_cluster::to_string(process.state)},
                      {"pid", process.pid},
                      {"client", entry->client.tcp()},
                      {"http", entry->http.http()}});
-    const std::string url = control::etcd_url(configuration, process.node);
+    const std::string url = local_cluster::etcd_url(configuration, process.node);
     if (!url.empty()) nodes.back()["etcd"] = url;
   }
-  const auto urls = control::etcd_urls(configuration);
+  const auto urls = local_cluster::etcd_urls(configuration);
   std::string fronts =
       urls.empty() ? "" : fmt::format("\netcd endpoints: {}", fmt::join(urls, ","));
   fronts += report_front_access(configuration);

@@ -17,12 +17,12 @@ void add_etcd_command(CommandLine& line) {
     if (options.timeout > Duration::zero()) {
       arguments.push_back("--timeout=" + config::format_duration(options.timeout));
     }
-    const usage::Words& rest = line.program.command_named("etcd").rest;
+    const arguments::Words& rest = line.program.command_named("etcd").rest;
     arguments.insert(arguments.end(), rest.begin(), rest.end());
-    return become_program(control::kEtcdProgram, arguments, control::kEtcdBuildCommand);
+    return become_program(local_cluster::kEtcdProgram, arguments, local_cluster::kEtcdBuildCommand);
   };
   line.add_delegate("etcd", "Serve the API of etcd, for Kubernetes and other clients",
-                    control::kEtcdProgram, start);
+                    local_cluster::kEtcdProgram, start);
 }
 
 }  // namespace paxledger::cli

@@ -29,19 +29,19 @@ Result<NodeId> find_node(const CommonOptions& options, const std::string& name) 
                  fmt::format("invalid node '{}': expected an id or 'leader'", name)};
   }
   ASSIGN_OR_RETURN(connection, connect(options));
-  ASSIGN_OR_RETURN(leader, control::find_leader(*connection.client));
+  ASSIGN_OR_RETURN(leader, local_cluster::find_leader(*connection.client));
   return connection.configuration->nodes[leader.endpoint].id;
 }
 
 // Calls a method of LocalCluster for a node: an id, or "leader".
-using NodeAction = Result<void> (control::LocalCluster::*)(NodeId);
+using NodeAction = Result<void> (local_cluster::LocalCluster::*)(NodeId);
 
 Result<ExitCode> fault_node(const CommonOptions& options, const std::string& name,
                             NodeAction action) {
   ASSIGN_OR_RETURN(cluster, local_cluster(options));
   ASSIGN_OR_RETURN(node, find_node(options, name));
   RETURN_IF_ERROR(((*cluster).*action)(node));
-  const auto state = control::to_string(cluster->process(node).state);
+  const auto state = local_cluster::to_string(cluster->process(node).state);
   return print(options, {{"node", node.value()}, {"process", state}},
                fmt::format("node {} is {}", node.value(), state));
 }
@@ -55,14 +55,14 @@ struct LinkArguments {
   double probability = 0;
 };
 // Adds a fault to those that the link has.
-using LinkChange = std::function<void(control::LinkFaultSetting&)>;
+using LinkChange = std::function<void(local_cluster::LinkFaultSetting&)>;
 
-void cut_link(control::LinkFaultSetting& setting) {
+void cut_link(local_cluster::LinkFaultSetting& setting) {
   setting.block = true;
 }
 
-Result<ExitCode> change_links(const CommonOptions& options, control::LocalCluster& cluster,
-                              std::vector<control::LinkFaultSetting> directions,
+Result<ExitCode> change_links(const CommonOptions& options, local_cluster::LocalCluster& cluster,
+                              std::vector<local_cluster::LinkFaultSetting> directions,
                               const LinkChange& change) {
   ASSIGN_OR_RETURN(connection, connect(options));
   const auto nodes = node_status(connection);
@@ -71,8 +71,8 @@ Result<ExitCode> change_links(const CommonOptions& options, control::LocalCluste
   }
   ASSIGN_OR_RETURN(record, cluster.faults());
   Rows rows = {{"LINK", "FAULT"}};
-  for (control::LinkFaultSetting& direction : directions) {
-    for (const control::LinkFaultSetting& present : record.links) {
+  for (local_cluster::LinkFaultSetting& direction : directions) {
+    for (const local_cluster::LinkFaultSetting& present : record.links) {
       if (present.from == direction.from && present.to == direction.to) direction = present;
     }
     change(direction);
@@ -81,7 +81,7 @@ Result<ExitCode> change_links(const CommonOptions& options, control::LocalCluste
   }
   RETURN_IF_ERROR(cluster.inject(directions));
   ASSIGN_OR_RETURN(now, cluster.faults());
-  return print(options, parse(control::to_json(now)), format_table(rows));
+  return print(options, parse(local_cluster::to_json(now)), format_table(rows));
 }
 
 Result<ExitCode> fault_link(const CommonOptions& options, const LinkArguments& arguments,
@@ -96,9 +96,9 @@ Result<ExitCode> fault_link(const CommonOptions& options, const LinkArguments& a
     others = {b};
   }
   for (const NodeId node : {a, others.front()}) {
-    RETURN_IF_ERROR(control::check_node(cluster->configuration(), node));
+    RETURN_IF_ERROR(local_cluster::check_node(cluster->configuration(), node));
   }
-  std::vector<control::LinkFaultSetting> directions;
+  std::vector<local_cluster::LinkFaultSetting> directions;
   for (const NodeId other : others) {
     directions.push_back({a, other});
     if (!arguments.one_way) directions.push_back({other, a});
@@ -107,7 +107,7 @@ Result<ExitCode> fault_link(const CommonOptions& options, const LinkArguments& a
 }
 
 struct PartitionArguments {
-  usage::Words groups;
+  arguments::Words groups;
   bool one_way = false;
 };
 using NodeGroups = std::vector<std::set<NodeId>>;
@@ -115,13 +115,13 @@ using NodeGroups = std::vector<std::set<NodeId>>;
 // A single group gets all other nodes as a second one.
 Result<NodeGroups> find_groups(const CommonOptions& options,
                                const config::Configuration& configuration,
-                               const usage::Words& lists) {
+                               const arguments::Words& lists) {
   NodeGroups groups;
   for (const std::string& names : lists) {
     groups.emplace_back();
-    for (const std::string& name : usage::split(names, ',')) {
+    for (const std::string& name : split(names, ',')) {
       ASSIGN_OR_RETURN(node, find_node(options, std::string(trimmed(name))));
-      RETURN_IF_ERROR(control::check_node(configuration, node));
+      RETURN_IF_ERROR(local_cluster::check_node(configuration, node));
       groups.back().insert(node);
     }
   }
@@ -150,7 +150,7 @@ Result<ExitCode> fault_partition(const CommonOptions& options,
   ASSIGN_OR_RETURN(cluster, local_cluster(options));
   ASSIGN_OR_RETURN(groups, find_groups(options, cluster->configuration(), arguments.groups));
   const std::vector<NodeId> nodes = cluster->configuration().node_ids();
-  std::vector<control::LinkFaultSetting> directions;
+  std::vector<local_cluster::LinkFaultSetting> directions;
   for (const NodeId from : nodes) {
     for (const NodeId to : nodes) {
       if (is_split_from(groups, from, to) ||
@@ -195,7 +195,7 @@ Result<ExitCode> fault_heal(const CommonOptions& options, Duration wait) {
   if (!stopped.empty()) {
     return Error{ErrorCode::io, fmt::format("{} stopped without `paxledger fault`; `paxledger up` "
                                             "starts what is stopped",
-                                            control::names(stopped))};
+                                            local_cluster::names(stopped))};
   }
   return print(options, {{"healed", true}}, "healed; all nodes are ready");
 }
@@ -205,8 +205,8 @@ Result<ExitCode> fault_list(const CommonOptions& options) {
   ASSIGN_OR_RETURN(record, cluster->faults());
   // A cleared link stays in the record until a paused node has been told.
   std::erase_if(record.links,
-                [](const control::LinkFaultSetting& link) { return link.is_clear(); });
-  Json json = parse(control::to_json(record));
+                [](const local_cluster::LinkFaultSetting& link) { return link.is_clear(); });
+  Json json = parse(local_cluster::to_json(record));
   json["paused"] = Json::array();
   Rows rows = {{"WHERE", "FAULT"}};
   for (const auto& link : record.links) {
@@ -216,7 +216,7 @@ Result<ExitCode> fault_list(const CommonOptions& options) {
     rows.push_back({fmt::format("node {}", node.value()), "killed"});
   }
   for (const auto& process : cluster->processes()) {
-    if (process.state != control::ProcessState::paused) continue;
+    if (process.state != local_cluster::ProcessState::paused) continue;
     json["paused"].push_back(process.node.value());
     rows.push_back({fmt::format("node {}", process.node.value()), "paused"});
   }
@@ -232,7 +232,7 @@ void add_node_faults(CommandLine& line) {
     command.option("node", *node, "Its id, or `leader`").required();
     return command;
   };
-  using control::LocalCluster;
+  using local_cluster::LocalCluster;
   add("fault kill", "Kill a node, as `kill -9` does", &LocalCluster::kill)
       .example("Force an election", "paxledger fault kill leader");
   add("fault restart", "Start a node, after stopping it if it runs", &LocalCluster::restart)
@@ -245,7 +245,7 @@ void add_node_faults(CommandLine& line) {
 }
 
 void add_link_faults(CommandLine& line) {
-  using Setting = control::LinkFaultSetting;
+  using Setting = local_cluster::LinkFaultSetting;
   const auto link = std::make_shared<LinkArguments>();
   const auto add = [&](const char* path, const char* summary,
                        const LinkChange& change) -> Command& {

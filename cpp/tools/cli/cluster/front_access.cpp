@@ -62,7 +62,7 @@ Result<FrontAccess> read_front_access(const Connection& connection) {
 }
 
 std::string report_front_access(const config::Configuration& configuration) {
-  if (control::front_states(configuration).empty()) return {};
+  if (local_cluster::front_states(configuration).empty()) return {};
   warn_of_etcd_variables();
   const auto access = connect_and_read_front_access(configuration);
   if (access) return "\n" + access->text;

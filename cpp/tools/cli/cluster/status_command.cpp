@@ -26,7 +26,7 @@ std::vector<std::uint32_t> unheard_by(const NodeReport& node,
   return unheard;
 }
 
-const char* unlisted_text(const control::Health::UnlistedVoter& voter) {
+const char* unlisted_text(const local_cluster::Health::UnlistedVoter& voter) {
   return voter.heard ? "not asked; another node hears it" : "not asked; down or cut off";
 }
 
@@ -65,7 +65,7 @@ std::string state_text(const NodeReport& node, const std::vector<NodeReport>& no
 }
 
 std::string status_table(const Connection& connection, const std::vector<NodeReport>& nodes,
-                         const control::Health& health) {
+                         const local_cluster::Health& health) {
   std::uint64_t top = 0;
   for (const NodeReport& node : nodes) top = std::max(top, node.height);
   for (const auto& voter : health.unlisted) top = std::max(top, voter.height);
@@ -115,7 +115,7 @@ std::string disk_text(std::vector<NodeReport> nodes) {
                      format_size(*first->disk_free_bytes));
 }
 
-std::string upkeep_text(const control::Health::Upkeep& upkeep) {
+std::string upkeep_text(const local_cluster::Health::Upkeep& upkeep) {
   std::string lines;
   for (const auto& [topic, text] : upkeep.lines) lines += fmt::format("{:<10}{}\n", topic, text);
   return lines.empty() ? "" : escape_message(lines) + "\n";
@@ -141,7 +141,7 @@ Json nodes_json(const Connection& connection, const std::vector<NodeReport>& nod
 void mark_locked_fronts(const Connection& connection, std::vector<NodeReport>& nodes) {
   const auto has_front = [](const NodeReport& node) { return node.etcd_front == "running"; };
   if (std::ranges::none_of(nodes, has_front)) return;
-  if (!control::assess(nodes).takes_writes.value_or(false)) return;
+  if (!local_cluster::assess(nodes).takes_writes.value_or(false)) return;
   const auto access = read_front_access(connection);
   if (!access || !access->serves_nobody) return;
   say(access->text);
@@ -165,11 +165,11 @@ Result<ExitCode> show_status(const CommonOptions& options, Connection& connectio
   mark_locked_fronts(connection, nodes);
   for (const NodeReport& node : nodes) {
     if (!node.is_reachable) continue;
-    const auto fits = control::check_peer_protocol(NodeId(node.node), node);
+    const auto fits = local_cluster::check_peer_protocol(NodeId(node.node), node);
     if (!fits) std::cerr << "warning: " << escape_message(fits.error().message) << "\n";
   }
   Json json{{"nodes", nodes_json(connection, nodes)}};
-  const control::Health health = control::assess(nodes);
+  const local_cluster::Health health = local_cluster::assess(nodes);
   for (const auto& voter : health.unlisted) {
     json["nodes"].push_back({{"endpoint", ""},
                              {"node", voter.node},
@@ -178,7 +178,7 @@ Result<ExitCode> show_status(const CommonOptions& options, Connection& connectio
                              {"unheard", Json::array()},
                              {"heard", voter.heard}});
   }
-  json.update(parse(control::to_json(health)));
+  json.update(parse(local_cluster::to_json(health)));
   const std::string version = health.version_text.empty() ? "" : health.version_text + "\n";
   print(options, json,
         status_table(connection, nodes, health) + "\n" + upkeep_text(health.upkeep) +
@@ -195,7 +195,7 @@ Result<ExitCode> show_status(const CommonOptions& options, Connection& connectio
 std::vector<NodeReport> node_status(Connection& connection) {
   const auto endpoints = *connection.select(std::nullopt);
   const auto answers = connection.ask("status", endpoints);
-  std::optional<control::LocalCluster> local;
+  std::optional<local_cluster::LocalCluster> local;
   if (connection.configuration) {
     local.emplace(*connection.configuration, std::filesystem::path());
   }
@@ -203,8 +203,8 @@ std::vector<NodeReport> node_status(Connection& connection) {
     const auto here = connection.configuration->nodes_here();
     return std::find(here.begin(), here.end(), id) != here.end();
   };
-  std::map<NodeId, control::ProcessState> fronts;
-  if (local) fronts = control::front_states(*connection.configuration);
+  std::map<NodeId, local_cluster::ProcessState> fronts;
+  if (local) fronts = local_cluster::front_states(*connection.configuration);
   std::vector<NodeReport> nodes;
   for (const std::size_t endpoint : endpoints) {
     const client::Outcome& answer = answers[endpoint];
@@ -217,8 +217,8 @@ std::vector<NodeReport> node_status(Connection& connection) {
     if (!local) continue;
     const NodeId id = connection.configuration->nodes[endpoint].id;
     if (node.node == 0) node.node = id.value();
-    if (is_here(id)) node.process = control::to_string(local->process(id).state);
-    if (fronts.contains(id)) node.etcd_front = control::to_string(fronts.at(id));
+    if (is_here(id)) node.process = local_cluster::to_string(local->process(id).state);
+    if (fronts.contains(id)) node.etcd_front = local_cluster::to_string(fronts.at(id));
   }
   return nodes;
 }

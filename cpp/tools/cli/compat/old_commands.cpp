@@ -139,27 +139,27 @@ struct OldLinkArguments {
   bool one_way = false;
   Duration delay{0};
   Duration jitter{0};
-  control::LinkFaultSetting setting;
+  local_cluster::LinkFaultSetting setting;
 };
 
 Result<ExitCode> set_old_link(const CommonOptions& options, const OldLinkArguments& arguments) {
   ASSIGN_OR_RETURN(cluster, local_cluster(options));
-  control::LinkFaultSetting setting = arguments.setting;
+  local_cluster::LinkFaultSetting setting = arguments.setting;
   setting.from = NodeId(arguments.a);
   setting.to = NodeId(arguments.b);
   setting.delay_ms = 1000 * seconds_of(arguments.delay);
   setting.jitter_ms = 1000 * seconds_of(arguments.jitter);
-  if (const auto checked = control::check(setting); !checked) {
+  if (const auto checked = local_cluster::check(setting); !checked) {
     return Error{ErrorCode::configuration, checked.error().message};
   }
   for (const NodeId node : {setting.from, setting.to}) {
-    RETURN_IF_ERROR(control::check_node(cluster->configuration(), node));
+    RETURN_IF_ERROR(local_cluster::check_node(cluster->configuration(), node));
   }
   ASSIGN_OR_RETURN(connection, connect(options));
   if (std::ranges::all_of(node_status(connection), &NodeReport::is_stopped)) {
     return Error{ErrorCode::bad_request, "no node is running; start them with `paxledger up`"};
   }
-  std::vector<control::LinkFaultSetting> directions(arguments.one_way ? 1 : 2, setting);
+  std::vector<local_cluster::LinkFaultSetting> directions(arguments.one_way ? 1 : 2, setting);
   if (!arguments.one_way) std::swap(directions.back().from, directions.back().to);
   RETURN_IF_ERROR(cluster->inject(directions));
   return print(options, Json::object(),

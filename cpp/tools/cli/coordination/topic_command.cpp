@@ -254,7 +254,7 @@ Result<ExitCode> show_topic(const CommonOptions& options, const TopicEdits& argu
 }
 
 // Each excludes the other two, and the options in `others`.
-void add_delay_and_purge_options(Command& command, TopicEdits& topic, usage::Words others) {
+void add_delay_and_purge_options(Command& command, TopicEdits& topic, arguments::Words others) {
   others.emplace_back("--message");
   command.option("--delayed", topic.lists_delayed, "List the messages that are not due yet")
       .needs("topic")
@@ -300,7 +300,7 @@ void add_topic_command(CommandLine& line) {
       .excludes({"--keep", "--keep-for", "--until-acked"})
       .needs("topic");
 
-  usage::Words earlier;
+  arguments::Words earlier;
   const auto add = [&](const char* name, std::optional<client::Topic::Action> action,
                        const char* help) {
     Option& option = command.option(name, topic->group, help).shown_as("GROUP").needs("topic");

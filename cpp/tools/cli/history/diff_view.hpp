@@ -20,9 +20,9 @@ struct ValueChange {
 
 // Each line has its mark (' ', '-', '+', or '@' for a remark), a space, its text and a newline. So
 // no value can pass for a heading.
-[[nodiscard]] std::string diff_text(const ValueChange& change, const readable::Options& options);
+[[nodiscard]] std::string diff_text(const ValueChange& change, const value_diff::Options& options);
 
 // Returns the same lines as {"diff": […]}, with "previous_pruned": true where that applies.
-[[nodiscard]] Json diff_json(const ValueChange& change, const readable::Options& options);
+[[nodiscard]] Json diff_json(const ValueChange& change, const value_diff::Options& options);
 
 }  // namespace paxledger::cli

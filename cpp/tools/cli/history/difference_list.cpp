@@ -11,8 +11,8 @@ namespace paxledger::cli {
 namespace {
 
 void set_side(Json& json, const std::string& name, std::string_view key,
-              std::optional<std::string_view> value, const readable::Options& options) {
-  if (value && readable::hides_secrets(key, *value, options)) {
+              std::optional<std::string_view> value, const value_diff::Options& options) {
+  if (value && value_diff::hides_secrets(key, *value, options)) {
     json[name + "_hidden"] = true;
   } else if (value) {
     set_bytes(json, name, *value);
@@ -53,9 +53,9 @@ std::string short_time(Timestamp time) {
 std::string DifferenceList::cell(std::string_view key, std::string_view value) const {
   constexpr std::size_t kColumns = 24;
   if (value.empty()) return "\"\"";
-  const bool is_whole = style_.full && !readable::hides_secrets(key, value, style_.readable);
+  const bool is_whole = style_.full && !value_diff::hides_secrets(key, value, style_.readable);
   std::string text =
-      is_whole ? escape(value) : readable::summary_of(key, value, kColumns, style_.readable);
+      is_whole ? escape(value) : value_diff::summary_of(key, value, kColumns, style_.readable);
   // Escape the arrow, or one value could look like an old and a new one.
   for (std::size_t at = 0; (at = text.find("→", at)) != std::string::npos;)
     text.replace(at, std::string_view("→").size(), "\\u{2192}");

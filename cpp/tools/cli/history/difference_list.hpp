@@ -12,7 +12,7 @@ namespace paxledger::cli {
 struct DifferenceStyle {
   bool full = false;
   bool by_lines = false;
-  readable::Options readable;
+  value_diff::Options readable;
   bool is_backwards = false;    // shows what an undo does
   bool is_history = false;      // the values before are unknown
   bool is_from_backup = false;  // times and users are unknown

@@ -1,8 +1,8 @@
 // The index of the history is derived from the blocks, but no hash of the chain covers it. So each
 // node computes a digest of its index (disk/history/audit.hpp), and this file compares the digests.
 //
-// Nodes have pruned different amounts, so the heights are split into stretches that the same nodes
-// have. If their digests differ, or only one node has a stretch, the blocks are applied here to get
+// Nodes have pruned different amounts, so the heights are split into ranges that the same nodes
+// have. If their digests differ, or only one node has a range, the blocks are applied here to get
 // the true digest. If no node has all blocks, the majority decides.
 #include "tools/cli/history/history_check.hpp"
 
@@ -40,11 +40,11 @@ class HistoryCheck {
       last = std::min(last, get_or(json, "last", std::uint64_t{0}));
       until = std::min(until, Revision(get_or(json, "until", std::uint64_t{0})));
     }
-    // Each stretch is compared among the nodes that have it.
+    // Each range is compared among the nodes that have it.
     for (auto start = starts.begin(); start != starts.end() && start->first <= last; ++start) {
       const auto next = std::next(start);
-      check_stretch(start->first, next == starts.end() ? last : std::min(next->first - 1, last),
-                    always_derives);
+      check_range(start->first, next == starts.end() ? last : std::min(next->first - 1, last),
+                  always_derives);
       if (start->first > 1) compare_bases(start->first, start->second, until);
     }
   }
@@ -102,7 +102,7 @@ class HistoryCheck {
     findings[node].problems.push_back(text + std::string(kHistoryAdvice));
   }
 
-  void check_stretch(std::uint64_t first, std::uint64_t last, bool always_derives) {
+  void check_range(std::uint64_t first, std::uint64_t last, bool always_derives) {
     show_progress(
         fmt::format("waiting while the nodes check the history of blocks {} to {}", first, last));
     Digests digests;

@@ -30,7 +30,7 @@ struct HistoryArguments {
   std::optional<std::uint32_t> node;
   bool full = false;
   bool diff = false;
-  readable::Options readable;
+  value_diff::Options readable;
   VerifyAnswerArguments verification;
 };
 

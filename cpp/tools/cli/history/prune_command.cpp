@@ -160,7 +160,7 @@ Result<void> check_can_make_room(const Connection& connection, const std::vector
       reasons += fmt::format("{}: {}. ", connection.name(endpoint), obstacle);
     }
   }
-  if (!control::full_disks_stop_writes(at_best)) return {};
+  if (!local_cluster::full_disks_stop_writes(at_best)) return {};
   return Error{ErrorCode::disk_full, "pruning cannot make room. " + reasons +
                                          "Enlarge the disks or free other space, and prune again"};
 }
@@ -180,14 +180,14 @@ Result<kv::PruneMark> log_prune(Connection& connection, const Horizon& horizon, 
   for (;;) {
     const std::vector<NodeReport> nodes = node_status(connection);
     RETURN_IF_ERROR(free_full_disks(connection, nodes, horizon.first));
-    if (control::full_disks_stop_writes(nodes) && Clock::now() < until) {
+    if (local_cluster::full_disks_stop_writes(nodes) && Clock::now() < until) {
       RETURN_IF_ERROR(check_can_make_room(connection, nodes, watch));
     } else {
       const kv::Prune command = prune_command_for(horizon, nodes);
       const client::Outcome logged = connection.client->execute(command).get();
       if (logged.ok()) break;
       const bool was_full = std::ranges::any_of(nodes, &NodeReport::has_full_disk) ||
-                            control::full_disks_stop_writes(node_status(connection));
+                            local_cluster::full_disks_stop_writes(node_status(connection));
       if (!was_full || Clock::now() >= until) return logged.error();
     }
     show_progress("waiting for room on the disks");

@@ -42,7 +42,7 @@ Result<Clients> open_clients(Connection& connection, const BenchArguments& argum
   };
   // At the leader no request is forwarded.
   if (!arguments.any_node) {
-    const auto leader = control::find_leader(*connection.client);
+    const auto leader = local_cluster::find_leader(*connection.client);
     begin_with(leader ? leader->endpoint : 0);
   }
   Clients clients;

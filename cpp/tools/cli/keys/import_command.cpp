@@ -106,8 +106,7 @@ void add_import_command(CommandLine& line) {
   const auto arguments = std::make_shared<ImportArguments>();
   importer::ImportFormat& format = arguments->plan.format;
   const auto set_columns = [&format](const std::string& text) {
-    for (const std::string& each : usage::split(text, ','))
-      format.columns.emplace_back(trimmed(each));
+    for (const std::string& each : split(text, ',')) format.columns.emplace_back(trimmed(each));
     return format.columns.size() == 2 ? "" : "expected two titles or numbers, such as 1,2";
   };
   const auto is_encoding = [](const std::string& name) {

@@ -89,10 +89,10 @@ std::string object_text(const kube::ObjectName& name, const kube::Selection& sel
   return escape(is_obvious ? name.text() : name.text() + " -n " + name.space);
 }
 
-usage::Words marked(const std::vector<readable::Line>& lines) {
-  usage::Words texts;
+arguments::Words marked(const std::vector<value_diff::Line>& lines) {
+  arguments::Words texts;
   texts.reserve(lines.size());
-  for (const readable::Line& line : lines)
+  for (const value_diff::Line& line : lines)
     texts.push_back(std::string{static_cast<char>(line.mark), ' '} + line.text);
   return texts;
 }

@@ -32,7 +32,7 @@ struct KubeBackupArguments {
 [[nodiscard]] std::string object_text(const kube::ObjectName& name,
                                       const kube::Selection& selection);
 // Returns each line with its mark and a space.
-[[nodiscard]] usage::Words marked(const std::vector<readable::Line>& lines);
+[[nodiscard]] arguments::Words marked(const std::vector<value_diff::Line>& lines);
 
 void add_kube_undo_commands(CommandLine& line);     // undelete and undo
 void add_kube_history_commands(CommandLine& line);  // changes and history

@@ -34,10 +34,10 @@ struct KubeHistoryArguments {
   }
 };
 
-usage::Words kube_change_diff(const kube::Change& change, const kube::DiffStyle& style) {
+arguments::Words kube_change_diff(const kube::Change& change, const kube::DiffStyle& style) {
   if (!change.write.value || (change.type == KubeChangeType::deleting && !style.has_status))
     return {};
-  usage::Words lines = marked(
+  arguments::Words lines = marked(
       kube::diff_objects(change.write.key.view(), change.before, *change.write.value, style));
   if (!change.before && change.type != KubeChangeType::created) {
     lines.insert(lines.begin(), "@ the version before is pruned; this is the whole object");
@@ -51,8 +51,8 @@ void list_kube_change(const CommonOptions& options, const KubeHistoryArguments& 
   const std::string tool = change.tool();
   const std::string type(to_string(change.type));
   const bool is_encrypted = write.value && kube::is_encrypted(write.value->view());
-  const usage::Words diff =
-      arguments.has_diffs ? kube_change_diff(change, arguments.style) : usage::Words();
+  const arguments::Words diff =
+      arguments.has_diffs ? kube_change_diff(change, arguments.style) : arguments::Words();
   if (options.json()) {
     Json json = object_json(write.key.view(), change.name);
     json["revision"] = write.revision.value();
@@ -66,8 +66,8 @@ void list_kube_change(const CommonOptions& options, const KubeHistoryArguments& 
     listing.add_text(fmt::format("revision {}  {}  {} {}{}\n{}{}\n", write.revision.value(),
                                  short_time(write.time),
                                  object_text(change.name, arguments.selection), type,
-                                 tool.empty() ? "" : " by " + escape(tool), usage::join(diff, "\n"),
-                                 diff.empty() ? "" : "\n"));
+                                 tool.empty() ? "" : " by " + escape(tool),
+                                 arguments::join(diff, "\n"), diff.empty() ? "" : "\n"));
   } else {
     const auto cell = [](const std::string& text) { return text.empty() ? "-" : escape(text); };
     listing.add_row({std::to_string(write.revision.value()), short_time(write.time),

@@ -12,7 +12,7 @@ namespace {
 
 Result<bool> is_known_exclusion(kube::Store& store, const kube::Plan& plan,
                                 const kube::Kinds& kinds, const std::string& word) {
-  const usage::Words parts = usage::split(word, '/');
+  const arguments::Words parts = split(word, '/');
   if (parts.size() == 1) return true;  // The plan has refused a mistyped kind.
   kube::Selection selection = plan.request.selection;
   selection.objects = {parts[parts.size() - 2]};

@@ -90,7 +90,7 @@ kube::Pace kube_pace_of(const KubeUndoArguments& arguments) {
   return pace;
 }
 
-usage::Words kube_row_diff(const kube::Row& row, const KubeUndoArguments& arguments) {
+arguments::Words kube_row_diff(const kube::Row& row, const KubeUndoArguments& arguments) {
   if (row.action != KubeAction::revert) return {};
   return marked(kube::diff_objects(row.key, row.present->value, row.old->value, arguments.style));
 }
@@ -129,12 +129,12 @@ std::string kube_counts_text(const kube::Plan& plan, KubeAction action, const ch
   for (const kube::Row& row : plan.rows) {
     if (row.action == action) ++counts[{row.name.kind.singular, row.name.kind.plural}];
   }
-  usage::Words parts;
+  arguments::Words parts;
   parts.reserve(counts.size());
   for (const auto& [names, count] : counts) {
     parts.push_back(fmt::format("{} {}", count, escape(count == 1 ? names.first : names.second)));
   }
-  return parts.empty() ? "" : fmt::format("  {}: {}\n", title, usage::join(parts, ", "));
+  return parts.empty() ? "" : fmt::format("  {}: {}\n", title, arguments::join(parts, ", "));
 }
 
 std::string kube_plan_text(const kube::Plan& plan, const KubeUndoArguments& arguments) {
@@ -159,7 +159,7 @@ ExitCode report_applied(const CommonOptions& options, const KubeUndoArguments& a
   json["remade"] = applied.remade;
   json["missing"] = kube_rows_json(applied.missing, arguments);
   json["revisions"] = Json::array();
-  usage::Words revisions;
+  arguments::Words revisions;
   revisions.reserve(applied.revisions.size());
   for (const Revision revision : applied.revisions) {
     json["revisions"].push_back(revision.value());
@@ -187,7 +187,7 @@ ExitCode report_applied(const CommonOptions& options, const KubeUndoArguments& a
   if (!applied.is_complete()) text += fmt::format(", {} NOT", applied.missing.size());
   if (!revisions.empty())
     text += fmt::format(" (revision{} {})", revisions.size() == 1 ? "" : "s",
-                        usage::join(revisions, ", "));
+                        arguments::join(revisions, ", "));
   const ExitCode printed = print(options, json, text);
   return applied.is_complete() ? printed : ExitCode::compare_failed;
 }

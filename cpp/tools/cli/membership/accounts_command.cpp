@@ -109,7 +109,7 @@ Result<ExitCode> print_change(const CommonOptions& options, const Connection& co
 }
 
 Result<void> forget_owner(client::Client& client, const Owner& removed) {
-  ASSIGN_OR_RETURN(has_records, members::keeps_owners(client));
+  ASSIGN_OR_RETURN(has_records, membership::keeps_owners(client));
   if (has_records) return run_command(client, kv::RecordOwner{removed.key, {}});
   return run_command(client, kv::ConfigureFronts{removed.key, etcd::Settings().encode()});
 }
@@ -146,7 +146,7 @@ Result<ExitCode> adopt_accounts(const CommonOptions& options, const Connection& 
   ASSIGN_OR_RETURN(old, choose_owner(owners, *arguments.adopt, "other user", is_other));
   RETURN_IF_ERROR(check_adoption(heir, old));
   client::Client& client = *connection.client;
-  ASSIGN_OR_RETURN(has_records, members::keeps_owners(client));
+  ASSIGN_OR_RETURN(has_records, membership::keeps_owners(client));
   const bool replaces = can_replace(heir, old);
   const bool moves = replaces && has_records && !heir.key.empty() && !old.key.empty();
   if (moves && !old.is_removed) {
@@ -197,7 +197,7 @@ Result<ExitCode> open_front(const CommonOptions& options, const Connection& conn
                           "this lets the front serve EVERYBODY, until `etcdctl auth enable`");
   }
   client::Client& client = *connection.client;
-  ASSIGN_OR_RETURN(has_records, members::keeps_owners(client));
+  ASSIGN_OR_RETURN(has_records, membership::keeps_owners(client));
   if (has_records || owner.key.empty()) {
     const std::string record = kv::encode_user(owner.user.value_or(kv::User()));
     RETURN_IF_ERROR(run_command(client, kv::RecordOwner{owner.key, record}));

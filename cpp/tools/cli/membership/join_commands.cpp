@@ -36,7 +36,7 @@
 namespace paxledger::cli {
 namespace {
 
-using control::Voters;
+using local_cluster::Voters;
 
 struct Machine {
   std::string listen;
@@ -82,8 +82,8 @@ Result<void> write_configuration(const config::Configuration& configuration,
   return net::replace_file(configuration.file, text);
 }
 
-Result<std::unique_ptr<control::LocalCluster>> start(const CommonOptions& options,
-                                                     const Machine& machine) {
+Result<std::unique_ptr<local_cluster::LocalCluster>> start(const CommonOptions& options,
+                                                           const Machine& machine) {
   ASSIGN_OR_RETURN(cluster, local_cluster(options));
   RETURN_IF_ERROR(cluster->up(machine.wait_for_node()));
   return cluster;
@@ -108,7 +108,7 @@ Result<ExitCode> init(const CommonOptions& options, const Machine& machine,
   configuration.nodes_version = 1;
   ASSIGN_OR_RETURN(keys, net::read_or_make_key(configuration.secret_key_file(NodeId(1))));
   configuration.nodes = {machine.entry(address.host, keys.public_key)};
-  RETURN_IF_ERROR(control::mark_uninitialized(configuration));
+  RETURN_IF_ERROR(local_cluster::mark_uninitialized(configuration));
   RETURN_IF_ERROR(write_configuration(configuration));
   if (!machine.starts) {
     return print(options, {{"cluster", configuration.cluster}},
@@ -163,7 +163,7 @@ Result<void> add_this_machine(config::Configuration& list, const Token& token, c
 // Takes `own` out of the list again, so that the same token works for the next try.
 Error give_up(client::Client& client, const config::Configuration& joined,
               const config::NodeEntry& own) {
-  const auto left = members::change_nodes(client, joined, [&](config::Configuration& list) {
+  const auto left = membership::change_nodes(client, joined, [&](config::Configuration& list) {
     std::erase_if(list.nodes, [&](const auto& each) { return each.key == own.key; });
     return Result<void>();
   });
@@ -228,10 +228,10 @@ Result<void> register_machine(config::Configuration configuration, const Machine
   const config::NodeEntry own = machine.entry(address.host, keys.public_key);
   const config::Configuration alone{.nodes = {own}, .listen = address.listen};
   ASSIGN_OR_RETURN(probe, PeerProbe::open(alone.listening(own.id).peer));
-  ASSIGN_OR_RETURN(joined,
-                   members::change_nodes(*client, configuration, [&](config::Configuration& list) {
-                     return add_this_machine(list, token, voters, own);
-                   }));
+  ASSIGN_OR_RETURN(
+      joined, membership::change_nodes(*client, configuration, [&](config::Configuration& list) {
+        return add_this_machine(list, token, voters, own);
+      }));
   const bool checks = machine.starts || machine.wait_for_peers() > Duration::zero();
   show_progress("waiting until the cluster reaches " + own.peer.text());
   if (checks && !probe.is_reached(machine.wait_for_peers())) {
@@ -262,7 +262,7 @@ Result<void> wait_for_contact(Connection& connection, std::uint32_t id, Duration
   ASSIGN_OR_RETURN(own, connection.select(id));
   const auto until = std::chrono::steady_clock::now() + timeout;
   do {
-    ASSIGN_OR_RETURN(leader, control::find_leader(*connection.client));
+    ASSIGN_OR_RETURN(leader, local_cluster::find_leader(*connection.client));
     const bool is_heard = std::ranges::any_of(
         leader.nodes, [&](const auto& node) { return node.id == id && node.heard; });
     const std::uint32_t leads = leader.nodes.front().id;
@@ -284,7 +284,7 @@ Result<void> wait_for_contact(Connection& connection, std::uint32_t id, Duration
 // survive more failures. Waits a while for those that are not heard, which may be starting.
 Result<Voters> let_vote(client::Client& client, std::uint32_t own, Duration max_wait) {
   const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(15);
-  return control::change_voters(client, max_wait, [&](Voters& voters, const auto& leader) {
+  return local_cluster::change_voters(client, max_wait, [&](Voters& voters, const auto& leader) {
     Voters all = voters;
     all.insert(own);
     for (const auto& node : leader.nodes) {

@@ -31,14 +31,14 @@
 namespace paxledger::cli {
 namespace {
 
-using control::Voters;
+using local_cluster::Voters;
 
 Duration max_wait_of(const CommonOptions& options) {
   return options.timeout > Duration::zero() ? options.timeout : std::chrono::seconds(5);
 }
 
 Result<ExitCode> list(const CommonOptions& options, Connection& connection) {
-  ASSIGN_OR_RETURN(leader, control::find_leader(*connection.client));
+  ASSIGN_OR_RETURN(leader, local_cluster::find_leader(*connection.client));
   const auto [leads, heard, height] = leader.nodes.front();
   std::sort(leader.nodes.begin(), leader.nodes.end());
   Rows rows = {{"NODE", "VOTES", "BEHIND", "STATE"}};
@@ -92,9 +92,10 @@ Result<ExitCode> trust_keys(const CommonOptions& options, TrustArguments argumen
   return print(options, {{"trust_file", arguments.file}}, "replaced the keys in " + arguments.file);
 }
 
-Result<ExitCode> change(const CommonOptions& options, const control::EditVoters& edit) {
+Result<ExitCode> change(const CommonOptions& options, const local_cluster::EditVoters& edit) {
   ASSIGN_OR_RETURN(connection, connect(options));
-  ASSIGN_OR_RETURN(voters, control::change_voters(*connection.client, max_wait_of(options), edit));
+  ASSIGN_OR_RETURN(voters,
+                   local_cluster::change_voters(*connection.client, max_wait_of(options), edit));
   return print(options, {{"voters", voters}},
                fmt::format("the voters are now {}", fmt::join(voters, ", ")));
 }
@@ -124,7 +125,7 @@ Result<ExitCode> add(const CommonOptions& options, const Voters& nodes) {
 }
 
 // Errors: bad_request (there is no such node); no_quorum, if the cluster cannot serve without it.
-Result<void> check_dispensable(const control::Leader& leader, std::uint32_t node) {
+Result<void> check_dispensable(const local_cluster::Leader& leader, std::uint32_t node) {
   const Voters& voters = leader.voters;
   if (std::none_of(leader.nodes.begin(), leader.nodes.end(),
                    [&](const auto& each) { return each.id == node; })) {
@@ -148,9 +149,9 @@ Result<void> remove_from_list(Connection& connection, std::uint32_t node) {
     return {};
   };
   ASSIGN_OR_RETURN(
-      changed, members::change_nodes(*connection.client, *connection.configuration, erase_node));
+      changed, membership::change_nodes(*connection.client, *connection.configuration, erase_node));
   // The next command needs the new list. This machine's node would store it only a moment later.
-  if (changed.secret_key.empty()) (void)members::store_nodes(changed);
+  if (changed.secret_key.empty()) (void)membership::store_nodes(changed);
   return {};
 }
 
@@ -172,13 +173,13 @@ struct LeavingNode {
 // Warns if history may leave the cluster with the node. Only a person at a terminal is asked: a
 // script, which may be revoking a stolen key, goes ahead.
 Result<void> check_last_copy(Connection& connection, const LeavingNode& leaving) {
-  control::NodeReports reports;
+  local_cluster::NodeReports reports;
   for (const auto& answer : connection.ask("status", *connection.select(std::nullopt))) {
     if (!answer.ok()) continue;
-    const control::NodeReport report{status_in(answer), /*is_reachable=*/true};
+    const local_cluster::NodeReport report{status_in(answer), /*is_reachable=*/true};
     reports[report.node] = report;
   }
-  const auto warning = control::last_copy_warning(reports, leaving.id);
+  const auto warning = local_cluster::last_copy_warning(reports, leaving.id);
   if (!warning) return {};
   std::cerr << "warning: " << escape_message(*warning) << "; keep its data directory\n";
   const bool is_attended = ::isatty(STDIN_FILENO) == 1 && ::isatty(STDERR_FILENO) == 1;
@@ -190,7 +191,7 @@ Result<ExitCode> replace(const CommonOptions& options, const LeavingNode& leavin
   const std::uint32_t node = leaving.id;
   ASSIGN_OR_RETURN(connection, connect_to_secured(options));
   RETURN_IF_ERROR(check_elsewhere(connection, node));
-  ASSIGN_OR_RETURN(leader, control::find_leader(*connection.client));
+  ASSIGN_OR_RETURN(leader, local_cluster::find_leader(*connection.client));
   RETURN_IF_ERROR(check_dispensable(leader, node));
   RETURN_IF_ERROR(check_last_copy(connection, leaving));
   RETURN_IF_ERROR(remove_from_list(connection, node));
@@ -225,19 +226,19 @@ Result<ExitCode> renew_key(const CommonOptions& options) {
   const bool was_interrupted = std::filesystem::exists(next);
   ASSIGN_OR_RETURN(keys, net::read_or_make_key(next));
   if (was_interrupted) {
-    ASSIGN_OR_RETURN(client, members::connect_with(configuration, keys.secret_key));
+    ASSIGN_OR_RETURN(client, membership::connect_with(configuration, keys.secret_key));
     if (client->admin("status").get().ok()) connection.client = std::move(client);
   }
   ASSIGN_OR_RETURN(changed,
-                   members::change_nodes(*connection.client, configuration,
-                                         [&](config::Configuration& nodes) -> Result<void> {
-                                           for (auto& each : nodes.nodes) {
-                                             if (each.id == node) each.key = keys.public_key;
-                                           }
-                                           return {};
-                                         }));
+                   membership::change_nodes(*connection.client, configuration,
+                                            [&](config::Configuration& nodes) -> Result<void> {
+                                              for (auto& each : nodes.nodes) {
+                                                if (each.id == node) each.key = keys.public_key;
+                                              }
+                                              return {};
+                                            }));
   // Until it hears of the change, the node would start with its old key.
-  RETURN_IF_ERROR(members::store_nodes(changed));
+  RETURN_IF_ERROR(membership::store_nodes(changed));
   std::error_code error;
   std::filesystem::rename(next, file, error);
   if (error) return Error{ErrorCode::io, "cannot write " + file.string() + ": " + error.message()};

@@ -63,10 +63,10 @@ void set_addresses(config::Configuration& list, const std::vector<config::NodeEn
 
 // Finds out which nodes answer at the addresses of a connection.
 struct Census {
-  control::Voters answering;
+  local_cluster::Voters answering;
   // Both are empty unless the cluster serves.
-  control::Voters voters;
-  control::Voters heard;  // by a node that serves
+  local_cluster::Voters voters;
+  local_cluster::Voters heard;  // by a node that serves
 
   explicit Census(Connection& connection) {
     for (const auto& answer : connection.ask("status", *connection.select(std::nullopt))) {
@@ -74,7 +74,7 @@ struct Census {
       const client::NodeStatus status = status_in(answer);
       answering.insert(status.node);
       if (!status.is_ready()) continue;
-      voters = control::Voters(status.voters.begin(), status.voters.end());
+      voters = local_cluster::Voters(status.voters.begin(), status.voters.end());
       heard.insert(status.node);
       for (const client::PeerView& peer : status.peers) {
         if (peer.is_heard()) heard.insert(peer.node);
@@ -129,8 +129,8 @@ Result<std::optional<config::Configuration>> move_in_list(
                              "a majority; move one node after another, or stop all nodes first",
                              reached, voters)};
   };
-  ASSIGN_OR_RETURN(list, members::change_nodes(*(serves_there ? after : before).client,
-                                               *before.configuration, edit));
+  ASSIGN_OR_RETURN(list, membership::change_nodes(*(serves_there ? after : before).client,
+                                                  *before.configuration, edit));
   return std::optional(std::move(list));
 }
 
@@ -138,7 +138,7 @@ Result<std::optional<config::Configuration>> move_in_list(
 Result<void> note_move(const config::Configuration& known,
                        const std::optional<config::Configuration>& list,
                        const std::vector<config::NodeEntry>& moved) {
-  if (list) RETURN_IF_ERROR(members::store_nodes(*list));
+  if (list) RETURN_IF_ERROR(membership::store_nodes(*list));
   config::AddressBook book = known.book;
   // From here on, an address of cluster.yaml that differs is outdated, not edited.
   book.seen = known.written_nodes;
@@ -192,7 +192,7 @@ Result<ExitCode> move_nodes(const CommonOptions& options, const MoveArguments& a
   config::Configuration next = known;
   set_addresses(next, moved);
   RETURN_IF_ERROR(config::parse_configuration(next.nodes_text(), "the new list of nodes"));
-  ASSIGN_OR_RETURN(client, members::connect_with(next, before.client->options().secret_key));
+  ASSIGN_OR_RETURN(client, membership::connect_with(next, before.client->options().secret_key));
   Connection after{next, std::move(client), before.status_timeout};
   ASSIGN_OR_RETURN(list, move_in_list(before, after, moved));
 

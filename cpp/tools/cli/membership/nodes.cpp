@@ -70,7 +70,7 @@ Result<Token> Token::parse(std::string_view text) {
 Result<std::string> invite(client::Client& client, const config::Configuration& known,
                            std::uint32_t node) {
   // The new machine reads the replicated list, which must therefore have the newest addresses.
-  ASSIGN_OR_RETURN(nodes, members::publish_moves(client, known, kNobody));
+  ASSIGN_OR_RETURN(nodes, membership::publish_moves(client, known, kNobody));
   const auto status = client.admin("status").get();
   if (!status.ok()) return status.error();
   const client::NodeStatus answer = status_in(status);

@@ -14,7 +14,7 @@ struct Ports {
   std::uint16_t peer = 0;
   std::uint16_t http = 0;
 
-  void add_options(usage::Command& command) {
+  void add_options(arguments::Command& command) {
     command.option("--client-port", client, "Port for clients").between(1, 65'535);
     command.option("--peer-port", peer, "Port for other nodes").between(1, 65'535);
     command.option("--http-port", http, "Port for /metrics").between(1, 65'535);

@@ -183,7 +183,7 @@ Result<ExitCode> add_user(const CommonOptions& options, const kv::User& user) {
 // left.
 Result<Owner> record_removal(const Connection& connection, const std::string& key,
                              const kv::User& user) {
-  ASSIGN_OR_RETURN(has_records, members::keeps_owners(*connection.client));
+  ASSIGN_OR_RETURN(has_records, membership::keeps_owners(*connection.client));
   if (has_records) {
     RETURN_IF_ERROR(run_command(*connection.client, kv::RecordOwner{key, kv::encode_user(user)}));
   }

@@ -129,7 +129,7 @@ bool is_majority(const std::vector<Survivor>& survivors, bool with_stopped) {
 // Returns the survivors, the highest first, once it is clear that they form no majority. Starts
 // nodes only if they could form one. Errors: those of find_survivors(); bad_request.
 Result<std::vector<Survivor>> rule_out_majority(const CommonOptions& options,
-                                                control::LocalCluster& cluster) {
+                                                local_cluster::LocalCluster& cluster) {
   ASSIGN_OR_RETURN(survivors, find_survivors(options));
   if (is_majority(survivors, true) && !is_majority(survivors, false)) {
     for (const Survivor& each : survivors) {

@@ -1,4 +1,4 @@
-#include "disk/upkeep/repair/mender.hpp"
+#include "disk/upkeep/repair/repairer.hpp"
 
 #include <algorithm>
 
@@ -26,7 +26,7 @@ std::vector<HeightRange> lacking_heights(const Need& need) {
 
 }  // namespace
 
-Task<> Mender::run() {
+Task<> Repairer::run() {
   for (;;) {
     const std::optional<Need> need = next_need();
     if (!need) {
@@ -46,10 +46,10 @@ Task<> Mender::run() {
     const bool is_progress = outcome && *outcome == Outcome::progress;
     if (is_progress) {
       ++steps_;
-      setbacks_.erase({need->part, need->heights});
+      failed_attempts_.erase({need->part, need->heights});
       if (need->cause != Need::Cause::pruning) has_filled_ = true;
     } else {
-      note_setback(*need, outcome, began, changes_before);
+      note_failed_attempt(*need, outcome, began, changes_before);
     }
     const bool lacks_room = !outcome && outcome.error().code == ErrorCode::disk_full;
     if (need->cause == Need::Cause::damage && (is_progress || lacks_room))
@@ -59,20 +59,20 @@ Task<> Mender::run() {
   }
 }
 
-Task<Outcome> Mender::attempt(const Need& need) {
+Task<Outcome> Repairer::attempt(const Need& need) {
   if (need.part == Hole::Part::blocks) co_return co_await fill_blocks(context_, peers_, need);
   if (need.part == Hole::Part::base)
     co_return co_await build_base(context_, peers_, need.heights.last);
   co_return co_await fill_index(context_, peers_, need);
 }
 
-std::optional<Need> Mender::next_need() {
+std::optional<Need> Repairer::next_need() {
   const std::vector<Need> needs = find_needs(context_, peers_);
   assert_are_safe(context_, needs);
   log_news(needs);
   std::set<Key> keys;
   for (const Need& need : needs) keys.emplace(need.part, need.heights);
-  std::erase_if(setbacks_, [&keys](const auto& each) { return !keys.contains(each.first); });
+  std::erase_if(failed_attempts_, [&keys](const auto& each) { return !keys.contains(each.first); });
   if (std::ranges::count(needs, Hole::Part::base, &Need::part) == 0) context_.base_error.reset();
 
   // A base needs the whole index above it.
@@ -90,17 +90,17 @@ std::optional<Need> Mender::next_need() {
   return std::nullopt;
 }
 
-void Mender::note_blocked_pruning(const Need& base) {
-  for (const auto& [key, setback] : setbacks_) {
+void Repairer::note_blocked_pruning(const Need& base) {
+  for (const auto& [key, attempt] : failed_attempts_) {
     const auto& [part, heights] = key;
     if (part != Hole::Part::index || heights.last <= base.heights.last) continue;
-    if (setback.outcome != Outcome::lost) continue;
+    if (attempt.outcome != Outcome::lost) continue;
     context_.base_error = {ErrorCode::damaged,
                            "no node has " + name_of(part, heights) + "; prune past it"};
   }
 }
 
-bool Mender::is_due(const Need& need) const {
+bool Repairer::is_due(const Need& need) const {
   const Situation& situation = context_.situation;
   const Instant now = context_.host.now();
   if (need.part == Hole::Part::base && situation.is_disk_full) return false;
@@ -109,28 +109,28 @@ bool Mender::is_due(const Need& need) const {
   } else if (situation.is_catching_up && !need.damage.is_flawed) {
     return false;  // Voting comes first, and the node may not know the last prune mark yet.
   }
-  const auto setback = setbacks_.find({need.part, need.heights});
-  if (setback == setbacks_.end()) return true;
-  const Setback& last = setback->second;
+  const auto attempt = failed_attempts_.find({need.part, need.heights});
+  if (attempt == failed_attempts_.end()) return true;
+  const FailedAttempt& last = attempt->second;
   return now >= (last.changes == changes() ? last.due_at : last.not_before);
 }
 
-void Mender::note_setback(const Need& need, const Result<Outcome>& outcome, Instant began,
-                          std::uint64_t changes) {
+void Repairer::note_failed_attempt(const Need& need, const Result<Outcome>& outcome, Instant began,
+                                   std::uint64_t changes) {
   constexpr int kPauseDoublingsMax = 6;
   constexpr std::uint64_t kTicksToHearPeers = 2;
-  Setback& setback = setbacks_[{need.part, need.heights}];
+  FailedAttempt& attempt = failed_attempts_[{need.part, need.heights}];
   const std::string name = name_of(need.part, need.heights);
   if (outcome || need.cause == Need::Cause::pruning) {
-    setback.error.clear();
+    attempt.error.clear();
   } else {
-    context_.report(setback.error, "cannot restore " + name + ": " + outcome.error().message);
+    context_.report(attempt.error, "cannot restore " + name + ": " + outcome.error().message);
   }
-  const Outcome before = std::exchange(setback.outcome, outcome ? *outcome : Outcome::waiting);
-  setback.is_premature = outcome && *outcome == Outcome::waiting &&
+  const Outcome before = std::exchange(attempt.outcome, outcome ? *outcome : Outcome::waiting);
+  attempt.is_premature = outcome && *outcome == Outcome::waiting &&
                          context_.ticks <= kTicksToHearPeers &&
                          peers_.reachable().size() < peers_.all().size();
-  if (setback.outcome == Outcome::lost && before != Outcome::lost &&
+  if (attempt.outcome == Outcome::lost && before != Outcome::lost &&
       need.cause == Need::Cause::damage) {
     for (const HeightRange& heights : lacking_heights(need)) {
       context_.error("no node has " + name_of(need.part, heights) + " any more");
@@ -141,10 +141,10 @@ void Mender::note_setback(const Need& need, const Result<Outcome>& outcome, Inst
   const Instant now = context_.host.now();
   const Duration took =
       need.part == Hole::Part::base ? now - began - context_.base_waited : Duration(0);
-  const int factor = 1 << std::min(setback.count++, kPauseDoublingsMax);
-  setback.changes = changes;
-  setback.not_before = now + took;
-  setback.due_at = now + factor * std::max(context_.options.tick, kRestPerAttempt * took);
+  const int factor = 1 << std::min(attempt.count++, kPauseDoublingsMax);
+  attempt.changes = changes;
+  attempt.not_before = now + took;
+  attempt.due_at = now + factor * std::max(context_.options.tick, kRestPerAttempt * took);
 
   // A start could not apply the blocks after this hole, and a peer could not catch up through it.
   if (need.part == Hole::Part::blocks && need.heights.last > context_.snapshots.newest()) {
@@ -155,14 +155,14 @@ void Mender::note_setback(const Need& need, const Result<Outcome>& outcome, Inst
 
 // Evidence must not take the room that a repair or the log needs. While the replica catches up, the
 // quarantine may hold more than evidence, and stays.
-void Mender::limit_quarantine(bool lacks_room) {
+void Repairer::limit_quarantine(bool lacks_room) {
   if (context_.situation.is_catching_up) return;
   const bool is_tight = lacks_room || context_.host.free_bytes() < context_.options.reserve_bytes;
   (void)storage::clean_quarantine(context_.disk, context_.paths.quarantine(),
                                   is_tight ? 0 : storage::kQuarantineBytesMax);
 }
 
-void Mender::log_news(const std::vector<Need>& needs) {
+void Repairer::log_news(const std::vector<Need>& needs) {
   std::set<std::string> texts;
   for (const Need& need : needs) {
     if (need.cause != Need::Cause::damage) continue;
@@ -185,7 +185,7 @@ void Mender::log_news(const std::vector<Need>& needs) {
   }
 }
 
-std::vector<Hole> Mender::holes(const std::vector<Need>& needs) const {
+std::vector<Hole> Repairer::holes(const std::vector<Need>& needs) const {
   std::vector<Hole> holes;
   bool is_index_stuck = false;
   for (const Need& need : needs) {
@@ -194,9 +194,9 @@ std::vector<Hole> Mender::holes(const std::vector<Need>& needs) const {
     Hole::State state = Hole::State::filling;
     if (is_base && (is_index_stuck || context_.situation.is_disk_full))
       state = Hole::State::waiting;
-    if (const auto setback = setbacks_.find({need.part, need.heights});
-        setback != setbacks_.end() && !setback->second.is_premature) {
-      state = setback->second.outcome == Outcome::lost ? Hole::State::lost : Hole::State::waiting;
+    if (const auto attempt = failed_attempts_.find({need.part, need.heights});
+        attempt != failed_attempts_.end() && !attempt->second.is_premature) {
+      state = attempt->second.outcome == Outcome::lost ? Hole::State::lost : Hole::State::waiting;
       if (need.part == Hole::Part::index) is_index_stuck = true;
     }
     if (need.cause == Need::Cause::confirmation) state = Hole::State::unconfirmed;
@@ -212,9 +212,9 @@ std::vector<Hole> Mender::holes(const std::vector<Need>& needs) const {
   return holes;
 }
 
-std::string Mender::error() const {
-  for (const auto& [key, setback] : setbacks_) {
-    if (!setback.error.empty()) return setback.error;
+std::string Repairer::error() const {
+  for (const auto& [key, attempt] : failed_attempts_) {
+    if (!attempt.error.empty()) return attempt.error;
   }
   return {};
 }

@@ -7,9 +7,9 @@
 
 namespace paxledger::etcd {
 
-class Turns {
+class OneAtATime {
  public:
-  explicit Turns(Loop& loop) : loop_(&loop) {}
+  explicit OneAtATime(Loop& loop) : loop_(&loop) {}
 
   // Awaits work() once all earlier calls have ended.
   template <class Work>

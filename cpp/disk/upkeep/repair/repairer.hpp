@@ -10,9 +10,9 @@
 
 namespace paxledger::upkeep {
 
-class Mender {
+class Repairer {
  public:
-  Mender(Context& context, Peers& peers) : context_(context), peers_(peers) {}
+  Repairer(Context& context, Peers& peers) : context_(context), peers_(peers) {}
 
   Task<> run();
   // Returns the holes, without their times.
@@ -21,7 +21,7 @@ class Mender {
   [[nodiscard]] std::string error() const;
 
  private:
-  struct Setback {
+  struct FailedAttempt {
     Outcome outcome = Outcome::waiting;
     std::string error;
     bool is_premature = false;  // The node had just started, and had not heard all peers yet.
@@ -35,8 +35,8 @@ class Mender {
   std::optional<Need> next_need();
   [[nodiscard]] bool is_due(const Need& need) const;
   Task<Outcome> attempt(const Need& need);
-  void note_setback(const Need& need, const Result<Outcome>& outcome, Instant began,
-                    std::uint64_t changes);
+  void note_failed_attempt(const Need& need, const Result<Outcome>& outcome, Instant began,
+                           std::uint64_t changes);
   void note_blocked_pruning(const Need& base);
   void log_news(const std::vector<Need>& needs);
   void limit_quarantine(bool lacks_room);
@@ -44,7 +44,7 @@ class Mender {
 
   Context& context_;
   Peers& peers_;
-  std::map<Key, Setback> setbacks_;
+  std::map<Key, FailedAttempt> failed_attempts_;
   std::uint64_t steps_ = 0;       // that made progress
   Instant next_base_at_;          // for pruning
   std::set<std::string> logged_;  // the damage that the log has named

@@ -1,4 +1,4 @@
-#include "core/engine/watches/turns.hpp"
+#include "core/engine/watches/idle_members.hpp"
 
 #include <algorithm>
 
@@ -6,14 +6,14 @@
 
 namespace paxledger::engine {
 
-void Turns::add(ClientRead read) {
+void IdleMembers::add(ClientRead read) {
   const Poll& poll = std::get<Poll>(read.what);
   by_end_[{poll.waits_until, ++tickets_}] = poll.query.range.from;
   Line& line = lines_[poll.query.range.from];
   line.waiting.emplace(tickets_, std::move(read));
 }
 
-void Turns::note_key(std::string_view key, bool is_deleted) {
+void IdleMembers::note_key(std::string_view key, bool is_deleted) {
   const std::string_view topic = kv::topic_of(key);
   const bool is_of_group = !kv::group_of(key).empty();
   if (topic.empty() || (is_deleted && !is_of_group)) return;
@@ -21,7 +21,7 @@ void Turns::note_key(std::string_view key, bool is_deleted) {
   if (!touched_.contains(prefix)) touched_.emplace(prefix);
 }
 
-void Turns::note(const kv::BlockRecord& record) {
+void IdleMembers::note(const kv::BlockRecord& record) {
   if (lines_.empty()) return;
   for (std::size_t i = 0; i < record.changes.size(); ++i)
     note_key(record.changes.key(i), record.changes[i].deleted);
@@ -31,7 +31,7 @@ void Turns::note(const kv::BlockRecord& record) {
   }
 }
 
-void Turns::call(const kv::Tree& tree, Instant now, std::vector<ClientRead>& called) {
+void IdleMembers::call(const kv::Tree& tree, Instant now, std::vector<ClientRead>& called) {
   while (!touched_.empty()) {
     const std::string prefix = std::move(touched_.extract(touched_.begin()).value());
     while (!touched_.empty() && touched_.begin()->starts_with(prefix))
@@ -44,8 +44,8 @@ void Turns::call(const kv::Tree& tree, Instant now, std::vector<ClientRead>& cal
     look(lines_.find(unserved_.begin()->second), tree, now, called);
 }
 
-void Turns::look(Lines::iterator line, const kv::Tree& tree, Instant now,
-                 std::vector<ClientRead>& called) {
+void IdleMembers::look(Lines::iterator line, const kv::Tree& tree, Instant now,
+                       std::vector<ClientRead>& called) {
   constexpr auto kPause = std::chrono::milliseconds(20);
   Line& its = line->second;
   const std::size_t wanted =
@@ -65,12 +65,12 @@ void Turns::look(Lines::iterator line, const kv::Tree& tree, Instant now,
     called.push_back(take(line, its.waiting.begin()->first));
 }
 
-void Turns::schedule(Lines::iterator line, Instant at) {
+void IdleMembers::schedule(Lines::iterator line, Instant at) {
   unserved_.erase({std::exchange(line->second.calls_at, at), line->first});
   if (at != Instant::never()) unserved_.emplace(at, line->first);
 }
 
-ClientRead Turns::take(Lines::iterator line, std::uint64_t ticket) {
+ClientRead IdleMembers::take(Lines::iterator line, std::uint64_t ticket) {
   ClientRead read = std::move(line->second.waiting.extract(ticket).mapped());
   Poll& poll = std::get<Poll>(read.what);
   poll.has_waited = true;
@@ -81,12 +81,12 @@ ClientRead Turns::take(Lines::iterator line, std::uint64_t ticket) {
   return read;
 }
 
-void Turns::take_due(Instant now, std::vector<ClientRead>& due) {
+void IdleMembers::take_due(Instant now, std::vector<ClientRead>& due) {
   while (!by_end_.empty() && by_end_.begin()->first.first <= now)
     due.push_back(take(lines_.find(by_end_.begin()->second), by_end_.begin()->first.second));
 }
 
-Instant Turns::next_deadline() const {
+Instant IdleMembers::next_deadline() const {
   if (by_end_.empty()) return Instant::never();
   return std::min(by_end_.begin()->first.first,
                   unserved_.empty() ? Instant::never() : unserved_.begin()->first);

@@ -4,7 +4,7 @@
 // state. So the backup stores what the nodes answer: each change, and the value that each changed
 // key had at the beginning. The nodes sign both as answers (client/proofs/answer.hpp).
 //
-//   stretch := since:u64 until:u64 began:u64 changes_note:str differences_note:str rows:str
+//   range := since:u64 until:u64 began:u64 changes_note:str differences_note:str rows:str
 //              { height:u64 is_before_lost:u8 }*         one for each row
 //              (core/kv/changes/diff.hpp)
 #pragma once
@@ -22,7 +22,7 @@ namespace paxledger::backup {
 //  1. It has all changes above `since` and up to `until`, the newest first, except of system keys.
 //  2. Only the oldest change of each key says what was before it.
 //  3. With a `differences_note`, no such value is lost.
-struct Stretch {
+struct HistoryRange {
   struct Change {
     kv::Difference row;
     bool is_before_lost = false;
@@ -50,16 +50,16 @@ struct Stretch {
 
   [[nodiscard]] std::string encode() const;
   // Errors: unverified.
-  [[nodiscard]] static Result<Stretch> decode(const SharedBytes& bytes);
+  [[nodiscard]] static Result<HistoryRange> decode(const SharedBytes& bytes);
 };
 
 // Returns what the key had after this change.
 [[nodiscard]] std::optional<kv::Difference::Before> value_after(const kv::PastChange& change);
 
-// Finds the revision of a time in rising stretches.
+// Finds the revision of a time in rising ranges.
 class KeptTime {
  public:
-  void pass(const Stretch& stretch, Timestamp time);
+  void pass(const HistoryRange& range, Timestamp time);
   // `end` is the revision of the first state. Returns nothing if the time may be in a gap.
   [[nodiscard]] std::optional<Revision> revision(Revision end) const;
 

@@ -22,11 +22,11 @@
 
 namespace paxledger::engine {
 
-class Sightings {
+class PeerLogPositions {
  public:
   // `log_position`: at the start. `stored`: what all() gave before.
-  Sightings(const Settings& settings, std::uint64_t log_position,
-            std::map<NodeId, paxos::Sighting> stored);
+  PeerLogPositions(const Settings& settings, std::uint64_t log_position,
+                   std::map<NodeId, paxos::PeerLogPosition> stored);
 
   // --- of peers ---
 
@@ -34,13 +34,13 @@ class Sightings {
   void see(paxos::Member voter, std::uint64_t log_position, Epoch epoch) {
     if (log_position > 0) seen_[voter.node] = {voter.incarnation, epoch, log_position};
   }
-  [[nodiscard]] paxos::Sighting of(NodeId peer) const;
-  [[nodiscard]] const std::map<NodeId, paxos::Sighting>& all() const { return seen_; }
+  [[nodiscard]] paxos::PeerLogPosition of(NodeId peer) const;
+  [[nodiscard]] const std::map<NodeId, paxos::PeerLogPosition>& all() const { return seen_; }
 
   // --- of this node ---
 
   // S4. Returns whether this has just shown that the node is outdated.
-  [[nodiscard]] bool hear(NodeId from, const paxos::Sighting& seen,
+  [[nodiscard]] bool hear(NodeId from, const paxos::PeerLogPosition& seen,
                           const paxos::Membership& membership);
   // S3. Call it after hear(), and as time passes.
   void end_wait_if_due(const paxos::Membership& membership, const paxos::Election& election,
@@ -57,11 +57,11 @@ class Sightings {
 
   paxos::Member self_;
   std::uint64_t log_position_;
-  Duration patience_;
+  Duration max_wait_;
   State state_;
   std::set<NodeId> reported_;
   Instant waits_until_ = Instant::never();
-  std::map<NodeId, paxos::Sighting> seen_;
+  std::map<NodeId, paxos::PeerLogPosition> seen_;
 };
 
 }  // namespace paxledger::engine

@@ -14,7 +14,7 @@ namespace paxledger::engine {
 // so while messages stay ready, twice as many are called after each pause.
 //
 // Invariant: no line is empty, and each one that has ready messages is in `unserved_`.
-class Turns {
+class IdleMembers {
  public:
   [[nodiscard]] std::size_t size() const { return by_end_.size(); }
   [[nodiscard]] bool has_line(const std::string& group) const { return lines_.contains(group); }

@@ -1,4 +1,4 @@
-#include "tools/backup/files/stretch.hpp"
+#include "tools/backup/files/history_range.hpp"
 
 #include <ranges>
 #include <unordered_map>
@@ -16,13 +16,13 @@ std::optional<kv::Difference::Before> value_after(const kv::PastChange& change) 
   return {{*change.value, change.created, change.revision, change.version, change.lease}};
 }
 
-kv::DiffQuery Stretch::question(Answer answer) const {
+kv::DiffQuery HistoryRange::question(Answer answer) const {
   return {.since = {.revision = since},
           .until = {.revision = until},
           .every_change = answer == Answer::changes};
 }
 
-std::string Stretch::signed_text(ClusterId cluster, Answer answer) const {
+std::string HistoryRange::signed_text(ClusterId cluster, Answer answer) const {
   const kv::DiffQuery query = question(answer);
   kv::AnswerDigest digest(query, since, until);
   if (answer == Answer::changes) {
@@ -42,7 +42,7 @@ std::string Stretch::signed_text(ClusterId cluster, Answer answer) const {
   return ledger::answer_text(cluster, digest.digest());
 }
 
-Result<void> Stretch::check_notes(ClusterId cluster) const {
+Result<void> HistoryRange::check_notes(ClusterId cluster) const {
   const auto fits = [&](const std::string& note, Answer answer) {
     return note.empty() || ledger::text_of_note(note) == signed_text(cluster, answer);
   };
@@ -51,7 +51,7 @@ Result<void> Stretch::check_notes(ClusterId cluster) const {
                         " are not those that the nodes signed");
 }
 
-void Stretch::visit(const std::function<void(const kv::Difference&, bool)>& visitor) const {
+void HistoryRange::visit(const std::function<void(const kv::Difference&, bool)>& visitor) const {
   std::unordered_map<std::string_view, const kv::PastChange*> newest;
   for (const auto& [row, is_before_lost] : changes | std::views::reverse) {
     const kv::PastChange* const previous = std::exchange(newest[row.last.key.view()], &row.last);
@@ -63,7 +63,7 @@ void Stretch::visit(const std::function<void(const kv::Difference&, bool)>& visi
   }
 }
 
-void Stretch::forget_earlier_values() {
+void HistoryRange::forget_earlier_values() {
   differences_note.clear();
   for (auto& [row, is_before_lost] : changes) {
     row.before.reset();
@@ -71,7 +71,7 @@ void Stretch::forget_earlier_values() {
   }
 }
 
-std::string Stretch::encode() const {
+std::string HistoryRange::encode() const {
   std::string rows;
   for (const Change& change : changes) kv::append_row(rows, change.row);
   std::string bytes;
@@ -88,42 +88,42 @@ std::string Stretch::encode() const {
   return bytes;
 }
 
-Result<Stretch> Stretch::decode(const SharedBytes& bytes) {
+Result<HistoryRange> HistoryRange::decode(const SharedBytes& bytes) {
   ByteReader in(bytes.view());
-  Stretch stretch{in.id<Revision>(), in.id<Revision>(), Timestamp(in.number<std::uint64_t>())};
-  stretch.changes_note = in.sized();
-  stretch.differences_note = in.sized();
+  HistoryRange range{in.id<Revision>(), in.id<Revision>(), Timestamp(in.number<std::uint64_t>())};
+  range.changes_note = in.sized();
+  range.differences_note = in.sized();
   auto rows = kv::decode_rows(SharedBytes::copy_of(in.sized()));
   if (!rows) return invalid_backup(rows.error().message);
-  Revision newer = stretch.until;
+  Revision newer = range.until;
   for (kv::Difference& row : *rows) {
-    if (row.last.revision > newer || row.last.revision <= stretch.since) in.fail();
+    if (row.last.revision > newer || row.last.revision <= range.since) in.fail();
     newer = row.last.revision;
     row.last.height = in.id<Height>();
     const bool is_before_lost = in.number<std::uint8_t>() != 0;
-    if (is_before_lost && !stretch.differences_note.empty()) in.fail();
-    // A row that an answer keeps must not hold the memory of the whole stretch.
+    if (is_before_lost && !range.differences_note.empty()) in.fail();
+    // A row that an answer keeps must not hold the memory of the whole range.
     row.last.key = SharedBytes::copy_of(row.last.key.view());
     if (row.last.value) row.last.value = SharedBytes::copy_of(row.last.value->view());
     if (row.before) row.before->value = SharedBytes::copy_of(row.before->value.view());
-    stretch.changes.push_back({std::move(row), is_before_lost});
+    range.changes.push_back({std::move(row), is_before_lost});
   }
-  if (in.failed() || !in.empty() || stretch.since >= stretch.until) {
+  if (in.failed() || !in.empty() || range.since >= range.until) {
     return invalid_backup("a record of its earlier changes is malformed");
   }
-  return stretch;
+  return range;
 }
 
-void KeptTime::pass(const Stretch& stretch, Timestamp time) {
-  found_ = revision(stretch.since);
-  reached_ = stretch.until;
+void KeptTime::pass(const HistoryRange& range, Timestamp time) {
+  found_ = revision(range.since);
+  reached_ = range.until;
   const bool has_begun =
-      stretch.since == Revision(0) || (stretch.began != Timestamp(0) && stretch.began <= time);
+      range.since == Revision(0) || (range.began != Timestamp(0) && range.began <= time);
   if (!found_ && has_begun) {
-    found_ = stretch.since;
+    found_ = range.since;
     is_followed_ = false;
   }
-  for (const Stretch::Change& change : stretch.changes | std::views::reverse) {
+  for (const HistoryRange::Change& change : range.changes | std::views::reverse) {
     is_followed_ = change.row.last.time > time;
     if (!is_followed_) found_ = change.row.last.revision;
   }

@@ -1,27 +1,27 @@
-#include "core/engine/membership/sightings.hpp"
+#include "core/engine/membership/peer_log_positions.hpp"
 
 #include <algorithm>
 #include <utility>
 
 namespace paxledger::engine {
 
-Sightings::Sightings(const Settings& settings, std::uint64_t log_position,
-                     std::map<NodeId, paxos::Sighting> stored)
+PeerLogPositions::PeerLogPositions(const Settings& settings, std::uint64_t log_position,
+                                   std::map<NodeId, paxos::PeerLogPosition> stored)
     : self_{settings.self, settings.incarnation},
       log_position_(log_position),
-      patience_(settings.peers_patience()),
+      max_wait_(settings.peers_max_wait()),
       // A program of the first version checks nothing.
       state_(settings.program_version > kFirstVersion ? State::waits : State::has_voted),
       reported_{settings.self},
       seen_(std::move(stored)) {}
 
-paxos::Sighting Sightings::of(NodeId peer) const {
+paxos::PeerLogPosition PeerLogPositions::of(NodeId peer) const {
   const auto found = seen_.find(peer);
-  return found == seen_.end() ? paxos::Sighting() : found->second;
+  return found == seen_.end() ? paxos::PeerLogPosition() : found->second;
 }
 
-bool Sightings::hear(NodeId from, const paxos::Sighting& seen,
-                     const paxos::Membership& membership) {
+bool PeerLogPositions::hear(NodeId from, const paxos::PeerLogPosition& seen,
+                            const paxos::Membership& membership) {
   // After a vote the log has moved on, so that positions say nothing about its start.
   if (state_ == State::has_voted || state_ == State::outdated) return false;
   reported_.insert(from);
@@ -32,16 +32,16 @@ bool Sightings::hear(NodeId from, const paxos::Sighting& seen,
   return is_outdated;
 }
 
-void Sightings::end_wait_if_due(const paxos::Membership& membership,
-                                const paxos::Election& election, Instant now) {
+void PeerLogPositions::end_wait_if_due(const paxos::Membership& membership,
+                                       const paxos::Election& election, Instant now) {
   if (state_ != State::waits) return;
-  if (membership.is_quorum(reported_)) waits_until_ = std::min(waits_until_, now + patience_);
+  if (membership.is_quorum(reported_)) waits_until_ = std::min(waits_until_, now + max_wait_);
   const bool has_all = std::ranges::all_of(
       election.peers(), [this](const auto& peer) { return reported_.contains(peer.first); });
   if (has_all || now >= waits_until_) state_ = State::may_vote;
 }
 
-void Sightings::hash_into(StateHasher& hasher) const {
+void PeerLogPositions::hash_into(StateHasher& hasher) const {
   hasher.add(state_, reported_, waits_until_, seen_.size());
   for (const auto& [node, seen] : seen_) {
     hasher.add(node, seen.incarnation, seen.epoch, seen.log_position);
