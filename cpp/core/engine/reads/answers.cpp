@@ -294,7 +294,7 @@ void Answers::answer_turn(const ClientRead& read, const Poll& poll, const Step& 
   constexpr std::uint64_t kWorkPerTurn = 100;
   const kv::StateMachine& store = step.applied.store();
   const bool may_wait = step.now < poll.waits_until;
-  Turns& idle_members = watches_.idle_members;
+  IdleMembers& idle_members = watches_.idle_members;
   if (may_wait && !poll.has_waited && idle_members.has_line(poll.query.range.from))
     return idle_members.add(read);
   backlog_.charge(kWorkPerTurn, step.now);
