@@ -25,7 +25,7 @@ Result<client::Options> connection_of_file(const std::string& file,
                                            std::vector<std::uint32_t>& nodes) {
   ASSIGN_OR_RETURN(configuration, config::read_configuration(file));
   for (const auto& node : configuration.nodes) nodes.push_back(node.id.value());
-  return members::client_options(configuration);
+  return membership::client_options(configuration);
 }
 
 std::string endpoint_of(std::string_view typed) {
