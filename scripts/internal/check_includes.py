@@ -25,8 +25,8 @@ GROUPS = {
     "tools": "cli console local_cluster backup importer kube value_diff",
 }
 
-# Which folder may include what, from low to high: a module, a subfolder or one header
-# (docs/decisions/0002). A subfolder without a row follows that of its module.
+# Which folder may include what, from low to high: a module, a subfolder or one header.
+# A subfolder without a row follows that of its module.
 # docs/internals/architecture.md describes the modules.
 NET = (
     "net/addresses net/polling net/sockets net/input_file.hpp net/key_file.hpp net/replace_file.hpp"
