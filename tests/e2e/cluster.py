@@ -1,4 +1,4 @@
-"""A cluster of real processes for tests: starts, breaks, mends and inspects them.
+"""A cluster of real processes for tests and benchmarks: starts, breaks, mends and inspects them.
 
 The daemon and the command line come from build/bin, or from PAXLEDGER_BIN_DIR, so that builds with
 sanitizers are tested by the same tests.
@@ -14,7 +14,7 @@ import re
 import shutil
 import signal
 import subprocess
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -33,50 +33,39 @@ _SANITIZER = re.compile(
 Status = dict[str, Any]
 
 
-class Node:
-    """One node: its files, its process, its doors. Owned by a Cluster."""
+def http_request(
+    port: int, path: str, body: str | None = None, timeout: float = 3.0
+) -> tuple[int, str]:
+    """The status and the body of an answer on loopback. A request with a body is a POST."""
+    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=scaled(timeout))
+    with contextlib.closing(connection):
+        try:
+            connection.request("GET" if body is None else "POST", path, body)
+            response = connection.getresponse()
+            return response.status, response.read().decode()
+        except http.client.HTTPException as failure:
+            raise ConnectionError(f"{path} at port {port}: {failure!r}") from failure
 
-    def __init__(self, identity: int, cluster: Cluster, ports: PortBlock) -> None:
-        self.id = identity
-        self._cluster = cluster
-        self.peer_port = ports.take()
-        self.client_port = ports.take()
-        self.http_port = ports.take()
-        self.endpoint = f"tcp://127.0.0.1:{self.client_port}"
-        self.directory = cluster.data_dir / f"node-{identity}"
-        self.log_file = cluster.root / f"node-{identity}.log"
-        self.daemon = DAEMON
+
+class Server:
+    """A process that writes to a log file: a node, or a server that a benchmark compares."""
+
+    def __init__(self, name: str, log_file: Path) -> None:
+        self.name = name
+        self.log_file = log_file
         self.process: subprocess.Popen[bytes] | None = None
 
-    # --- the process
-
-    def start(self, *flags: str, wrapper: Sequence[str] = ()) -> Node:
-        """Starts the daemon; does not wait for it. `wrapper` is a command that executes it."""
-        assert self.process is None or self.process.poll() is not None, f"node {self.id} runs"
-        command = [
-            # Whatever becomes of the tests, no daemon outlives them.
-            *("setpriv", "--pdeathsig", "KILL"),
-            *wrapper,
-            *(str(self.daemon), "--config", str(self._cluster.config), "--node", str(self.id)),
-            *flags,
-        ]
-        # A node whose disk fails ends at once and joins no thread, which is not a bug.
-        # Nor can leaks be looked for under strace.
-        leaks = ":detect_leaks=0" if wrapper else ""
-        environment = {
-            **os.environ,
-            "TSAN_OPTIONS": os.environ.get("TSAN_OPTIONS", "") + ":report_thread_leaks=0",
-            "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + leaks,
-        }
+    def launch(self, command: Sequence[str], environment: Mapping[str, str] | None = None) -> None:
+        """Starts the process; does not wait for it. It never outlives this program."""
+        assert not self.running, f"{self.name} runs"
         with self.log_file.open("ab") as log:
             self.process = subprocess.Popen(
-                command,
+                ["setpriv", "--pdeathsig", "KILL", *command],
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=subprocess.STDOUT,
                 env=environment,
             )
-        return self
 
     @property
     def running(self) -> bool:
@@ -88,7 +77,7 @@ class Node:
         return self.process.pid
 
     def _signal(self, number: int) -> None:
-        assert self.running, f"node {self.id} does not run"
+        assert self.running, f"{self.name} does not run"
         os.kill(self.pid, number)
 
     def kill(self) -> None:
@@ -113,9 +102,44 @@ class Node:
         try:
             code = self.process.wait(scaled(timeout))
         except subprocess.TimeoutExpired:
-            raise AssertionError(f"node {self.id} does not end within {timeout:g} s") from None
+            raise AssertionError(f"{self.name} does not end within {timeout:g} s") from None
         self.process = None
         return code
+
+
+class Node(Server):
+    """One node: its files, its process, its doors. Owned by a Cluster."""
+
+    def __init__(self, identity: int, cluster: Cluster, ports: PortBlock) -> None:
+        super().__init__(f"node {identity}", cluster.root / f"node-{identity}.log")
+        self.id = identity
+        self._cluster = cluster
+        self.peer_port = ports.take()
+        self.client_port = ports.take()
+        self.http_port = ports.take()
+        self.endpoint = f"tcp://127.0.0.1:{self.client_port}"
+        self.directory = cluster.data_dir / f"node-{identity}"
+        self.daemon = DAEMON
+
+    # --- the process
+
+    def start(self, *flags: str, wrapper: Sequence[str] = ()) -> Node:
+        """Starts the daemon; does not wait for it. `wrapper` is a command that executes it."""
+        command = [
+            *wrapper,
+            *(str(self.daemon), "--config", str(self._cluster.config), "--node", str(self.id)),
+            *flags,
+        ]
+        # A node whose disk fails ends at once and joins no thread, which is not a bug.
+        # Nor can leaks be looked for under strace.
+        leaks = ":detect_leaks=0" if wrapper else ""
+        environment = {
+            **os.environ,
+            "TSAN_OPTIONS": os.environ.get("TSAN_OPTIONS", "") + ":report_thread_leaks=0",
+            "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + leaks,
+        }
+        self.launch(command, environment)
+        return self
 
     def wipe(self) -> None:
         """The disk is lost."""
@@ -134,14 +158,7 @@ class Node:
         return "".join(texts)
 
     def http(self, path: str) -> tuple[int, str]:
-        connection = http.client.HTTPConnection("127.0.0.1", self.http_port, timeout=scaled(3))
-        with contextlib.closing(connection):
-            try:
-                connection.request("GET", path)
-                response = connection.getresponse()
-                return response.status, response.read().decode()
-            except http.client.HTTPException as failure:
-                raise ConnectionError(f"{path} of node {self.id}: {failure!r}") from failure
+        return http_request(self.http_port, path)
 
     def status(self) -> Status:
         code, body = self.http("/status")
@@ -258,6 +275,10 @@ class Cluster:
         self.nodes.append(Node(len(self.nodes) + 1, self, self._ports))
         self.config.write_text(self.yaml(*self._settings), encoding="utf-8")
         return self.nodes[-1]
+
+    def take_port(self) -> int:
+        """A free port for another server of this cluster, such as a front."""
+        return self._ports.take()
 
     def yaml(self, fault_injection: bool, settings: str) -> str:
         def key(node: Node) -> str:
