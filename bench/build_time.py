@@ -7,7 +7,6 @@ compiled once, and its time is added to every build that needs it.
 
 from __future__ import annotations
 
-import argparse
 import os
 import shutil
 import subprocess
@@ -15,8 +14,8 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-import results
-from clusters import ROOT
+from option_types import Options
+from results import FOLDER, ROOT, Figure, Figures
 
 JOBS = max(1, (os.cpu_count() or 1) // 2)
 
@@ -44,7 +43,7 @@ def build(tree: Path, options: list[str], *targets: str) -> float:
 
 def measure(name: str, commit: str) -> dict[str, float]:
     """Return the processor time of each of the three builds of a commit."""
-    tree = results.FOLDER / f"build-{name}"
+    tree = FOLDER / f"build-{name}"
     shutil.rmtree(tree, ignore_errors=True)
     tree.mkdir(parents=True)
     archive = subprocess.check_output(["git", "-C", ROOT, "archive", commit])
@@ -74,18 +73,12 @@ def measure(name: str, commit: str) -> dict[str, float]:
     }
 
 
-def main() -> None:
-    """Print a table of the times and their ratios."""
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("before", help="the earlier commit")
-    parser.add_argument("after", nargs="?", default="HEAD", help="default: HEAD")
-    options = parser.parse_args()
+def build_times(_: Path, options: Options) -> Figures:
+    """Build both commits side by side."""
+    earlier, later = [*options.commits, "HEAD"][:2]
     with ThreadPoolExecutor() as pool:
-        before, after = pool.map(measure, ("before", "after"), (options.before, options.after))
-    print(f"| processor seconds | {options.before} | {options.after} | ratio |\n|---|---|---|---|")
-    for name, seconds in after.items():
-        print(f"| {name} | {before[name]:.0f} | {seconds:.0f} | {seconds / before[name]:.2f} |")
-
-
-if __name__ == "__main__":
-    main()
+        before, after = pool.map(measure, ("before", "after"), (earlier, later))
+    for name in after:
+        row = f"{name}, processor seconds"
+        yield Figure(row, after[name], f"after: {later}")
+        yield Figure(row, before[name], f"before: {earlier}")

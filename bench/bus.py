@@ -1,14 +1,10 @@
-#!/usr/bin/env python3
 """Compare topics with NATS JetStream, both from asyncio in this process.
-
-    scripts/bench --bus [OPTION…] [PART…]
 
 Each has three nodes that sync their files, and the client is connected to the leader.
 """
 
 from __future__ import annotations
 
-import argparse
 import asyncio
 import contextlib
 import itertools
@@ -24,23 +20,24 @@ from typing import Any
 import nats
 from nats.js.api import ConsumerConfig, StorageType
 
-import features
 import paxledger
-from clusters import ROOT, Paxledger, System, free_port, http_answer
-from features import VALUE, Figures, address, wait_for_transactions
+from clusters import OtherSystem, Paxledger, http_answer
+from features import VALUE
+from option_types import Options
+from results import ROOT, Figures, compared
 
 WORKERS = 8
 NAMES = (f"jobs{number}" for number in itertools.count())
 Batch = tuple[list[bytes], Callable[[], Awaitable[Any]]]  # the values, and what acknowledges them
 
 
-class Nats(System):
+class Nats(OtherSystem):
     """Three servers with JetStream."""
 
     def __init__(self, folder: Path) -> None:
         super().__init__(folder)
-        self.http = {node: free_port() for node in self.ports}
-        routes = {node: f"127.0.0.1:{free_port()}" for node in self.ports}
+        self.http = {node: self.port_block.take() for node in self.ports}
+        routes = {node: f"127.0.0.1:{self.port_block.take()}" for node in self.ports}
         for node, port in self.ports.items():
             others = [f"nats://{each}" for each in routes.values()]
             settings = {
@@ -117,7 +114,7 @@ Queue = OwnQueue | NatsQueue
 @contextlib.asynccontextmanager
 async def own_queue(system: Paxledger) -> AsyncIterator[OwnQueue]:
     """An empty one."""
-    async with paxledger.AsyncClient(address(system), timeout=60) as db:
+    async with paxledger.AsyncClient(system.address(), timeout=60) as db:
         topic = db.topic(next(NAMES))
         await topic.add_group("workers")
         await topic.retain(until_acked=True)
@@ -227,7 +224,7 @@ async def delay_ms(queue: Queue, seconds: float) -> float:
     return 1000 * statistics.quantiles(delays[warm_up:], n=100)[98]
 
 
-async def round_trips(queue: Queue, workers: int, count: int = 3000) -> float:
+async def round_trips(queue: Queue, workers: int, count: int) -> float:
     """Jobs per second while each handler causes the next one, so that all but 8 workers idle."""
     left, handled = iter(range(count)), asyncio.Semaphore(0)
 
@@ -253,74 +250,70 @@ def measure(opening: Any, load: Callable[[Queue], Awaitable[float]]) -> float:
     return asyncio.run(run())
 
 
-def against_nats(folder: Path, options: argparse.Namespace) -> Figures:
+def against_nats(folder: Path, options: Options) -> Figures:
     """NATS keeps acknowledged messages, which spares it the work of deleting them."""
+    single, batched = (100, 800) if options.tiny else (3000, 8000)
     loads: dict[str, Callable[[Queue], Awaitable[float]]] = {
         "publishes per second, 64 outstanding": partial(publishes, seconds=options.seconds),
-        "taken and acknowledged per second, one by one": partial(takes, count=3000),
-        "the same, asking for the next meanwhile": partial(takes, count=3000, overlaps=True),
-        "the same in batches of 100": partial(takes, count=8000, batch=100),
+        "taken and acknowledged per second, one by one": partial(takes, count=single),
+        "the same, asking for the next meanwhile": partial(takes, count=single, overlaps=True),
+        "the same in batches of 100": partial(takes, count=batched, batch=100),
         "99th percentile from publish to handler, ms": partial(delay_ms, seconds=options.seconds),
     }
     with Paxledger(folder / "own") as own, Nats(folder / "nats") as other:
-        wait_for_transactions(own)
+        own.wait_for_transactions()
         for _, (row, load) in itertools.product(range(options.rounds), loads.items()):
             queues = own_queue(own), nats_queue(other)
-            yield f"{row}; NATS", measure(queues[0], load), measure(queues[1], load)
+            yield from compared(row, measure(queues[0], load), "NATS", measure(queues[1], load))
 
 
-def idle(folder: Path, options: argparse.Namespace) -> Figures:
+def idle(folder: Path, options: Options) -> Figures:
     """Further members of the same group."""
+    jobs = partial(round_trips, count=100 if options.tiny else 3000)
     with Paxledger(folder / "own") as own:
-        wait_for_transactions(own)
+        own.wait_for_transactions()
         for _ in range(options.rounds):
             many, few = (
-                measure(own_queue(own), partial(round_trips, workers=WORKERS + n)) for n in (200, 0)
+                measure(own_queue(own), partial(jobs, workers=WORKERS + n)) for n in (200, 0)
             )
-            yield "jobs per second with 200 idle workers; without", many, few
+            yield from compared("jobs per second with 200 idle workers", many, "without", few)
 
 
-def backlog(folder: Path, options: argparse.Namespace) -> Figures:
+def backlog(folder: Path, options: Options) -> Figures:
     """Two clusters, one with a million further messages in its topic."""
+    waiting, taken = (1000, 100) if options.tiny else (1_000_000, 5000)
 
     async def run(full: Paxledger, empty: Paxledger) -> list[tuple[float, float]]:
         async with own_queue(full) as long, own_queue(empty) as short:
-            await long.fill(1_000_000)
+            await long.fill(waiting)
             await asyncio.sleep(15)  # for the snapshots and the compression that this causes
             return [
-                (await takes(long, 5000), await takes(short, 5000)) for _ in range(options.rounds)
+                (await takes(long, taken), await takes(short, taken)) for _ in range(options.rounds)
             ]
 
     with Paxledger(folder / "full") as full, Paxledger(folder / "empty") as empty:
-        wait_for_transactions(full)
-        wait_for_transactions(empty)
+        full.wait_for_transactions()
+        empty.wait_for_transactions()
         for long, short in asyncio.run(run(full, empty)):
-            yield "one by one per second with a backlog of a million; without", long, short
+            row = f"one by one per second with a backlog of {waiting:,}"
+            yield from compared(row, long, "without", short)
 
 
-def memory(folder: Path, _: argparse.Namespace) -> Figures:
+def memory(folder: Path, options: Options) -> Figures:
     """Once, for it does not depend on the load of the machine."""
+    step = 10 if options.tiny else 10_000
 
     async def run(own: Paxledger) -> list[float]:
         sizes = []
         async with own_queue(own) as queue, working(queue, 2, 1000) as until:
-            for count in range(10_000, 2_000_001, 10_000):
-                await queue.fill(10_000)
+            for count in range(step, 200 * step + 1, step):
+                await queue.fill(step)
                 await until(count)
                 sizes.append(own.memory_mib())
         return sizes
 
     with Paxledger(folder / "own", nodes=1) as own:
-        wait_for_transactions(own)
+        own.wait_for_transactions()
         sizes = asyncio.run(run(own))
-        yield "MiB of a node after 2,000,000 jobs; after 200,000", sizes[-1], sizes[19]
-
-
-if __name__ == "__main__":
-    PARTS: features.Parts = {
-        "nats": against_nats,
-        "idle": idle,
-        "backlog": backlog,
-        "memory": memory,
-    }
-    features.main(PARTS, "Compare topics with NATS JetStream.")
+        row = f"MiB of a node after {200 * step:,} jobs"
+        yield from compared(row, sizes[-1], "a tenth", sizes[19])

@@ -1,7 +1,4 @@
-#!/usr/bin/env python3
 """Compare Celery on three nodes with Celery on one Redis that syncs every write.
-
-    scripts/bench --celery [--rounds N] [--seconds S] [speed] [crash] [memory]
 
 One worker with two processes runs empty tasks, and stores their results. `--seconds` scales the
 number of tasks: the default of 4 stands for 2,000 in each round.
@@ -9,11 +6,9 @@ number of tasks: the default of 4 stands for 2,000 in each round.
 
 from __future__ import annotations
 
-import argparse
 import contextlib
 import os
 import signal
-import socket
 import statistics
 import subprocess
 import sys
@@ -21,17 +16,17 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-import features
 from celery_app import make_app
-from clusters import ROOT, Paxledger, System, wait_for
-from features import Figures, wait_for_transactions
+from clusters import Paxledger, SingleServer, System, wait_for
+from option_types import Options
+from results import ROOT, Figures, compared
 
 TASKS_PER_SECOND = 500
 TTL_S = 10
 PATIENCE_S = 600
 
 
-class Redis(System):
+class Redis(SingleServer):
     """One server with `appendfsync always`."""
 
     def command(self, node: int) -> list[str]:
@@ -41,15 +36,6 @@ class Redis(System):
         )
         return ["redis-server", *options.split(), "--dir", str(self.folder)]
 
-    def is_ready(self, node: int) -> bool:
-        """Whether it accepts connections."""
-        with socket.socket() as probe:
-            return probe.connect_ex(("127.0.0.1", self.ports[node])) == 0
-
-    def is_leader(self, node: int) -> bool:
-        """It is alone."""
-        return True
-
     def generator(self, nodes: list[int]) -> list[str]:
         """The load comes from this process."""
         raise NotImplementedError
@@ -58,7 +44,7 @@ class Redis(System):
 def url_of(system: System) -> str:
     """The URL of the broker and the backend. It names all nodes, as a user would."""
     if isinstance(system, Paxledger):
-        wait_for_transactions(system)
+        system.wait_for_transactions()
         return f"paxledger://{system.folder}/cluster.yaml?ttl={TTL_S}"
     return f"redis://127.0.0.1:{system.ports[1]}"
 
@@ -107,19 +93,19 @@ def measure(system: System, count: int) -> dict[str, float]:
     }
 
 
-def speed(folder: Path, options: argparse.Namespace) -> Figures:
+def speed(folder: Path, options: Options) -> Figures:
     """Each round has new servers."""
     count = round(TASKS_PER_SECOND * options.seconds)
     for number in range(options.rounds):
         with Paxledger(folder / f"own-{number}") as own:
             ours = measure(own, count)
-        with Redis(folder / f"redis-{number}", nodes=1) as redis:
+        with Redis(folder / f"redis-{number}") as redis:
             theirs = measure(redis, count)
         for row in ours:
-            yield f"{row}; Redis", ours[row], theirs[row]
+            yield from compared(row, ours[row], "Redis", theirs[row])
 
 
-def crash(folder: Path, options: argparse.Namespace) -> Figures:
+def crash(folder: Path, options: Options) -> Figures:
     """Redis is not measured: it waits for `visibility_timeout`, by default an hour."""
     for number in range(options.rounds):
         started = folder / f"started-{number}"
@@ -134,10 +120,10 @@ def crash(folder: Path, options: argparse.Namespace) -> Figures:
             killed = time.monotonic()
             wait_for(started.exists, "the task to run again")
             taken = time.monotonic() - killed
-        yield "seconds until a killed worker's task runs again; the ttl", taken, TTL_S
+        yield from compared("seconds until a killed worker's task runs again", taken, "ttl", TTL_S)
 
 
-def memory(folder: Path, options: argparse.Namespace) -> Figures:
+def memory(folder: Path, options: Options) -> Figures:
     """Once, with five times the tasks of a round, and then with fifty times."""
     batch = round(TASKS_PER_SECOND * options.seconds / 2)
     sizes = []
@@ -150,9 +136,4 @@ def memory(folder: Path, options: argparse.Namespace) -> Figures:
                 results[-1].get(PATIENCE_S)
             wait_for(lambda: not store.db.count(store.key("result")), "results to expire")
             sizes.append(own.memory_mib())
-    yield f"MiB of a node after {100 * batch:,} tasks; after {10 * batch:,}", sizes[1], sizes[0]
-
-
-if __name__ == "__main__":
-    PARTS: features.Parts = {"speed": speed, "crash": crash, "memory": memory}
-    features.main(PARTS, "Compare Celery on Paxledger with Celery on Redis.")
+    yield from compared(f"MiB of a node after {100 * batch:,} tasks", sizes[1], "a tenth", sizes[0])

@@ -6,36 +6,61 @@ within 2 s, and judging takes less time than the run.
 
 from __future__ import annotations
 
-import argparse
-import statistics
 import sys
+from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 
 from mistakes import PAIRS
+from option_types import Options
 from paxledger import Client, lab
+from results import Figure, Figures, GoalMissedError
 
 _FOUND_MIN = 0.9
 _START_MAX_S = 2.0
 _BURST = 200
 
 
-def measure(name: str, seeds: range, duration: float, reports: list[lab.Report]) -> bool:
-    """Print the row of a pair, and return whether it meets the goals."""
-    runs = [
+@dataclass
+class Outcome:
+    """The reports of a pair, with one of each program for each seed."""
+
+    name: str
+    mistaken: list[lab.Report]
+    repaired: list[lab.Report]
+
+    @property
+    def finds(self) -> list[lab.Report]:
+        """The reports that name the mistake with its expected cause."""
+        return [each for each in self.mistaken if PAIRS[self.name].is_found_by(each)]
+
+    @property
+    def meets_goals(self) -> bool:
+        """Whether the mistake is found often enough, and its twin is always ok."""
+        is_found = len(self.finds) >= _FOUND_MIN * len(self.mistaken)
+        return is_found and all(each.ok for each in self.repaired)
+
+    def figures(self) -> Figures:
+        """Yield the rows of this pair."""
+        seeds = len(self.mistaken)
+        yield Figure(f"{self.name}: found, of {seeds} seeds", len(self.finds))
+        for report in self.finds:
+            yield Figure(f"{self.name}: found after, s", report.duration)
+        yield Figure(f"{self.name}: twin ok, of {seeds}", sum(each.ok for each in self.repaired))
+        for report in self.repaired:
+            yield Figure(f"{self.name}: revisions of the twin", report.revisions)
+
+
+def check_pair(name: str, seeds: range, duration: float) -> Outcome:
+    """Check both programs, and print each report that blames the repaired one."""
+    mistaken, twins = (
         [PAIRS[name].check(repaired=repaired, seed=seed, duration=duration) for seed in seeds]
         for repaired in (False, True)
-    ]
-    reports += runs[0] + runs[1]
-    times = [each.duration for each in runs[0] if PAIRS[name].is_found_by(each)]
-    passed = [each for each in runs[1] if each.ok]
-    after = f"{statistics.median(times):.2f} s" if times else "-"
-    revisions = statistics.median(each.revisions for each in runs[1])
-    cells = f"{len(times)} of {len(seeds)}", after, f"{len(passed)} of {len(seeds)}"
-    print(f"| {name} | {' | '.join(cells)} | {revisions:,.0f} |", flush=True)
-    for report in runs[1]:
+    )
+    for report in twins:
         if not report.ok:
             print(report, file=sys.stderr)
-    return len(times) >= _FOUND_MIN * len(seeds) and len(passed) == len(seeds)
+    return Outcome(name, mistaken, twins)
 
 
 def _burst(db: Client) -> None:
@@ -49,37 +74,36 @@ def measure_judging(duration: float) -> lab.Report:
     def counts(state: Any) -> bool:
         return all(value > 0 for value in state.values())
 
-    report = lab.check(_burst, always=counts, codec="json", duration=duration, seed=1)
-    print(
-        f"Pipelined writes: {report.revisions:,} revisions in {report.duration:.1f} s, "
-        f"judged in {report.judged_in:.1f} s: {report.verdict}"
-    )
-    return report
+    return lab.check(_burst, always=counts, codec="json", duration=duration, seed=1)
 
 
-def main() -> int:
-    """Run the pairs, and return the exit code."""
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("pairs", nargs="*", metavar="PAIR", help=f"of {', '.join(PAIRS)}")
-    parser.add_argument("--seeds", type=int, default=10, help="how many; default: 10")
-    parser.add_argument("--first-seed", type=int, default=1)
-    parser.add_argument("--duration", type=float, default=10.0, help="seconds; default: 10")
-    options = parser.parse_args()
-    if options.seeds < 1 or set(options.pairs) - PAIRS.keys():
-        parser.error(f"give at least one seed, and pairs of {', '.join(PAIRS)}")
+def find_mistakes(_: Path, options: Options) -> Figures:
+    """Check the chosen pairs, and then a program with pipelined writes."""
+    if unknown := set(options.pairs) - PAIRS.keys():
+        sys.exit(f"unknown pair {min(unknown)!r}; choose from {', '.join(PAIRS)}")
     seeds = range(options.first_seed, options.first_seed + options.seeds)
     reports: list[lab.Report] = []
-    print("| mistake | found | after | twin ok | revisions of the twin |\n|---|---|---|---|---|")
-    met = [measure(name, seeds, options.duration, reports) for name in options.pairs or PAIRS]
-    starts = [each.started_in for each in reports]
-    print(f"\nStart: median {statistics.median(starts):.2f} s, at most {max(starts):.2f} s")
-    whole = [each for each in reports if each.ok]
-    share = max((each.judged_in / each.duration for each in whole), default=0.0)
-    print(f"Judging: at most {share:.0%} of the time of a run")
+    missed = []
+    for name in options.pairs or list(PAIRS)[: 1 if options.tiny else None]:
+        outcome = check_pair(name, seeds, options.duration)
+        yield from outcome.figures()
+        reports += outcome.mistaken + outcome.repaired
+        if not outcome.meets_goals:
+            missed.append(name)
+
+    for report in reports:
+        yield Figure("start of a check, s", report.started_in)
+    share = max((each.judged_in / each.duration for each in reports if each.ok), default=0.0)
+    yield Figure("longest judging, × the time of its run", share)
     fast = measure_judging(options.duration)
-    is_quick = max(starts) < _START_MAX_S and share < 1 and fast.judged_in < fast.duration
-    return 0 if all(met) and is_quick and fast.ok else 1
+    yield Figure("pipelined writes: revisions", fast.revisions)
+    yield Figure("pipelined writes: judging, × the time of the run", fast.judged_in / fast.duration)
 
-
-if __name__ == "__main__":
-    sys.exit(main())
+    if max(each.started_in for each in reports) >= _START_MAX_S:
+        missed.append("the time to start")
+    if share >= 1 or fast.judged_in >= fast.duration:
+        missed.append("the time to judge")
+    if not fast.ok:
+        missed.append(f"pipelined writes ({fast.verdict})")
+    if missed:
+        raise GoalMissedError(f"these miss their goals: {', '.join(missed)}")

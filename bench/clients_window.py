@@ -27,7 +27,7 @@ from clusters import System
 
 OTHER_PROCESSES = "other processes, % of a core"
 PATIENCE_SECONDS = 600  # Thousands of clients need minutes to start on a small machine.
-Figures = dict[str, float]
+Values = dict[str, float]
 
 
 class Report(NamedTuple):
@@ -125,7 +125,7 @@ class Usage(NamedTuple):
         """Return the growth of each counter."""
         return Usage(*(now - then for now, then in zip(self, earlier, strict=True)))
 
-    def per_request(self, requests: float) -> Figures:
+    def per_request(self, requests: float) -> Values:
         """Return the rate and the costs of the requests that caused this usage."""
         if requests <= 0:
             raise RuntimeError("no request was completed in the measured window")
@@ -139,7 +139,7 @@ class Usage(NamedTuple):
             OTHER_PROCESSES: 100 * other_seconds / self.seconds,
         }
 
-    def per_second(self) -> Figures:
+    def per_second(self) -> Values:
         """Return the costs of clients that make no requests of their own."""
         return {
             "servers, % of a core": 100 * self.server_seconds / self.seconds,
@@ -149,7 +149,7 @@ class Usage(NamedTuple):
         }
 
 
-def processor_seconds(processes: Iterable[psutil.Popen]) -> float:
+def processor_seconds(processes: Iterable[psutil.Process]) -> float:
     """Return the time of all their threads, in user mode and in the kernel."""
     return float(sum(sum(process.cpu_times()[:2]) for process in processes))
 
@@ -191,7 +191,7 @@ def require_connections(system: System, expected: int) -> None:
 
 def measure_window(
     system: System, generators: Sequence[Generator], warm_up: int, seconds: int
-) -> Figures:
+) -> Values:
     """Measure generators that have just started, once each has worked for `warm_up` seconds."""
     read_until(generators, lambda: all(len(each.reports) >= warm_up for each in generators))
     last = max(generators, key=lambda each: each.reports[-1].moment)

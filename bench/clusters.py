@@ -1,34 +1,39 @@
-"""Clusters of Paxledger and of etcd on this machine, with the same methods.
+"""Clusters of Paxledger and of other systems on this machine, with the same methods.
 
-All nodes listen on loopback and keep their data in one folder. Both systems sync a write on a
-majority of the nodes before they acknowledge it, which is their default.
+All nodes listen on loopback and keep their data in one folder. Paxledger and etcd sync a write on a
+majority of the nodes before they acknowledge it, which is their default. Processes, ports and waits
+are those of the tests (tests/e2e/cluster.py), and this file adds what measures them.
 """
 
 from __future__ import annotations
 
-import http.client
 import json
 import re
 import resource
 import socket
 import statistics
 import subprocess
+import tempfile
 import time
 from abc import ABC, abstractmethod
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
-from types import TracebackType
 from typing import Any, TypeVar
 
 import psutil  # type: ignore[import-untyped]
 
-ROOT = Path(__file__).resolve().parents[1]
+from cluster import Cluster, Server, http_request
+from ports import PortBlock
+from results import ROOT
+from waiting import wait_until
+
+PROGRAMS = ROOT / "build/bin"
 ETCD = ROOT / "build/bench/etcd"
 ETCD_LOAD = ROOT / "build/bench/etcd_load"
 START_SECONDS_MAX = 120.0
-# Below the ports that the system gives to outgoing connections.
-PORTS = iter(range(24_000, 32_000))
+FRONT = 0  # This is the place of the front among the servers of a cluster.
 
 Value = TypeVar("Value")
 
@@ -60,37 +65,25 @@ class Load:
         ]
 
 
-def free_port() -> int:
-    """A loopback port on which nobody listens. Each call returns another one."""
-    for port in PORTS:
-        with socket.socket() as probe:
-            if probe.connect_ex(("127.0.0.1", port)) != 0:
-                return port
-    raise RuntimeError("no free port between 24000 and 32000")
+@contextmanager
+def new_folder(parent: Path = ROOT / "build") -> Iterator[Path]:
+    """Make a folder for the time of a block. It is not in /tmp, which may be in memory."""
+    with tempfile.TemporaryDirectory(prefix="bench-", dir=parent.resolve()) as folder:
+        yield Path(folder)
 
 
 def http_answer(port: int, path: str, body: str | None = None) -> str:
     """The body of a successful answer, otherwise an empty text."""
-    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=5)
     try:
-        connection.request("GET" if body is None else "POST", path, body)
-        answer = connection.getresponse()
-        text = answer.read().decode()
-        return text if answer.status == 200 else ""
-    except (OSError, http.client.HTTPException):
+        status, text = http_request(port, path, body, timeout=5)
+    except OSError:
         return ""
-    finally:
-        connection.close()
+    return text if status == 200 else ""
 
 
 def wait_for(condition: Callable[[], Value], what: str) -> Value:
-    """Call a function until its result is true; return that."""
-    end = time.monotonic() + START_SECONDS_MAX
-    while not (found := condition()):
-        if time.monotonic() > end:
-            raise RuntimeError(f"waited {START_SECONDS_MAX:.0f} s for {what}")
-        time.sleep(0.005)
-    return found
+    """Wait as the tests do, but longer, and in steps that are short enough to time the wait."""
+    return wait_until(what, condition, timeout=START_SECONDS_MAX, interval=0.005)
 
 
 AnySystem = TypeVar("AnySystem", bound="System")
@@ -102,15 +95,14 @@ class System(ABC):
     first_start_options: tuple[str, ...] = ()
     failover_options: tuple[str, ...] = ()  # of the load generator
 
-    def __init__(self, folder: Path, nodes: int = 3) -> None:
-        folder.mkdir(parents=True)
+    def __init__(self, folder: Path, servers: dict[int, Server], ports: dict[int, int]) -> None:
         self.folder = folder
-        self.ports = {node: free_port() for node in range(1, nodes + 1)}  # for clients
-        self.processes: dict[int, psutil.Popen] = {}
+        self.servers = servers
+        self.ports = ports  # Clients connect to these.
 
     @abstractmethod
-    def command(self, node: int) -> list[str]:
-        """The command that runs a node."""
+    def start(self, node: int, *options: str) -> None:
+        """Start a node. Do not wait until it is ready."""
 
     @abstractmethod
     def is_ready(self, node: int) -> bool:
@@ -125,47 +117,70 @@ class System(ABC):
         """The load generator, connected to these nodes."""
 
     def __enter__(self: AnySystem) -> AnySystem:
-        """Start the nodes with empty disks."""
+        """Start the cluster."""
+        with ExitStack() as on_failure:
+            on_failure.callback(self.close)
+            self.start_first()
+            on_failure.pop_all()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        """End the cluster."""
+        self.close()
+
+    def start_first(self) -> None:
+        """Start the nodes with empty disks, and wait for them."""
         for node in self.ports:
             self.start(node, *self.first_start_options)
         self.wait_until_ready()
-        return self
 
-    def __exit__(
-        self,
-        kind: type[BaseException] | None,
-        error: BaseException | None,
-        trace: TracebackType | None,
-    ) -> None:
-        """Kill the nodes."""
-        for node in list(self.processes):
-            self.kill(node)
-
-    def start(self, node: int, *options: str) -> None:
-        """Start a node, which ends with this program. Do not wait until it is ready."""
-        with (self.folder / f"node-{node}.log").open("ab") as log:
-            self.processes[node] = psutil.Popen(
-                ["setpriv", "--pdeathsig", "KILL", *self.command(node), *options],
-                stdin=subprocess.DEVNULL,
-                stdout=log,
-                stderr=log,
-            )
+    def close(self) -> None:
+        """Kill the servers."""
+        for server in self.servers.values():
+            if server.running:
+                server.kill()
 
     def kill(self, node: int) -> None:
         """Kill a node with SIGKILL."""
-        process = self.processes.pop(node)
-        process.kill()
-        process.wait()
+        self.servers[node].kill()
+
+    @property
+    def processes(self) -> dict[int, psutil.Process]:
+        """The processes that were started, and not killed since."""
+        started = {node: server for node, server in self.servers.items() if server.process}
+        return {node: psutil.Process(server.pid) for node, server in started.items()}
+
+    def processor_seconds(self) -> dict[int, float]:
+        """The processor time of each server so far."""
+        return {node: sum(process.cpu_times()[:2]) for node, process in self.processes.items()}
+
+    def require_running(self) -> None:
+        """Fail with the log of a server that has ended by itself."""
+        for server in self.servers.values():
+            if server.process and not server.running:
+                log = server.log_file.read_text("utf-8", errors="replace")
+                raise RuntimeError(f"{server.name} has ended:\n{log[-2000:]}")
 
     def wait_until_ready(self) -> None:
         """Wait until all nodes serve requests."""
-        wait_for(lambda: all(map(self.is_ready, self.ports)), f"all nodes; see {self.folder}")
+
+        def are_ready() -> bool:
+            self.require_running()
+            return all(map(self.is_ready, self.ports))
+
+        wait_for(are_ready, "all nodes")
 
     def leader(self) -> int:
         """The leader. Wait until there is one."""
-        return wait_for(
-            lambda: next(filter(self.is_leader, self.ports), 0), f"a leader; see {self.folder}"
-        )
+        return wait_for(lambda: next(filter(self.is_leader, self.ports), 0), "a leader")
+
+    def client_port(self) -> int:
+        """The port at which one client gets the best service."""
+        return self.ports[self.leader()]
+
+    def address(self) -> str:
+        """The address of the leader."""
+        return f"127.0.0.1:{self.ports[self.leader()]}"
 
     def follower(self) -> int:
         """A node that is not the leader."""
@@ -174,7 +189,7 @@ class System(ABC):
 
     def cpu_seconds(self) -> float:
         """Processor time of the nodes, and of load generators that have ended."""
-        nodes = sum(sum(process.cpu_times()[:2]) for process in self.processes.values())
+        nodes = sum(self.processor_seconds().values())
         ended = resource.getrusage(resource.RUSAGE_CHILDREN)
         return float(nodes + ended.ru_utime + ended.ru_stime)
 
@@ -216,7 +231,7 @@ class System(ABC):
         begin = time.perf_counter()
         for node in self.ports:
             self.start(node)
-        wait_for(lambda: any(map(self.is_ready, self.ports)), f"a node; see {self.folder}")
+        wait_for(lambda: any(map(self.is_ready, self.ports)), "a node")
         taken = time.perf_counter() - begin
         self.wait_until_ready()
         return 1000 * taken
@@ -233,23 +248,31 @@ class Paxledger(System):
     first_start_options = ("--initialise",)
 
     def __init__(
-        self, folder: Path, nodes: int = 3, programs: Path = ROOT / "build/bin", settings: str = ""
+        self, folder: Path, nodes: int = 3, programs: Path = PROGRAMS, settings: str = ""
     ) -> None:
-        super().__init__(folder, nodes)
+        self.cluster = Cluster(
+            folder, nodes, name="bench", fault_injection=False, settings=f"{settings}\n"
+        )
         self.programs = programs.resolve()
-        self.http = {node: free_port() for node in self.ports}
-        lines = [
-            f'  - {{id: {node}, peer: "127.0.0.1:{free_port()}", client: "127.0.0.1:{port}", '
-            f'http: "127.0.0.1:{self.http[node]}"}}'
-            for node, port in self.ports.items()
-        ]
-        text = "\n".join(["cluster: bench", "data_dir: data", settings, "nodes:", *lines])
-        (folder / "cluster.yaml").write_text(text + "\n", encoding="utf-8")
+        self.http = {node.id: node.http_port for node in self.cluster.nodes}
+        servers: dict[int, Server] = {node.id: node for node in self.cluster.nodes}
+        super().__init__(
+            folder, servers, {node.id: node.client_port for node in self.cluster.nodes}
+        )
 
-    def command(self, node: int) -> list[str]:
-        """The command that runs a node."""
-        configuration = str(self.folder / "cluster.yaml")
-        return [str(self.programs / "paxledgerd"), "--config", configuration, "--node", str(node)]
+    def start(self, node: int, *options: str) -> None:
+        """Start a node with the current `programs`."""
+        self.cluster.node(node).daemon = self.programs / "paxledgerd"
+        self.cluster.node(node).start(*options)
+
+    def close(self) -> None:
+        """Kill the servers, and release their ports."""
+        super().close()
+        self.cluster.close(check=False)
+
+    def wait_for_transactions(self) -> None:
+        """Wait until a new cluster has raised its version, which it does first."""
+        wait_for(lambda: self.cluster.node(self.leader()).version("cluster") > 1, "the version")
 
     def is_ready(self, node: int) -> bool:
         """Whether the node serves requests."""
@@ -266,7 +289,71 @@ class Paxledger(System):
         return [str(self.programs / "paxledger"), "bench", "-o", "json", "--endpoints", endpoints]
 
 
-class Etcd(System):
+class WithFront(Paxledger):
+    """Nodes of Paxledger, and one etcd front that all load goes through."""
+
+    def __init__(self, folder: Path, programs: Path = PROGRAMS, settings: str = "") -> None:
+        super().__init__(folder, programs=programs, settings=settings)
+        self.front_port = self.cluster.take_port()
+        self.servers[FRONT] = Server("the front", folder / "front.log")
+
+    def start_first(self) -> None:
+        """Start the nodes with empty disks, and then the front."""
+        super().start_first()
+        options = [f"--file={self.cluster.config}", f"--listen=127.0.0.1:{self.front_port}"]
+        self.servers[FRONT].launch([str(self.programs / "paxledger-etcd"), *options])
+        wait_for(lambda: http_answer(self.front_port, "/health"), "the front")
+
+    def client_port(self) -> int:
+        """The port of the front."""
+        return self.front_port
+
+    def generator(self, nodes: list[int]) -> list[str]:
+        """The load generator for etcd, connected to the front."""
+        return [str(ETCD_LOAD), "--endpoints", f"127.0.0.1:{self.front_port}"]
+
+
+class OtherSystem(System):
+    """Servers that Paxledger is compared with."""
+
+    def __init__(self, folder: Path, nodes: int = 3) -> None:
+        folder.mkdir(parents=True)
+        self.port_block = PortBlock()
+        ports = {node: self.port_block.take() for node in range(1, nodes + 1)}
+        servers = {node: Server(f"node {node}", folder / f"node-{node}.log") for node in ports}
+        super().__init__(folder, servers, ports)
+
+    @abstractmethod
+    def command(self, node: int) -> list[str]:
+        """The command that runs a node."""
+
+    def start(self, node: int, *options: str) -> None:
+        """Start a node with its `command`."""
+        self.servers[node].launch([*self.command(node), *options])
+
+    def close(self) -> None:
+        """Kill the servers, and release their ports."""
+        super().close()
+        self.port_block.close()
+
+
+class SingleServer(OtherSystem):
+    """One server without replicas."""
+
+    def __init__(self, folder: Path) -> None:
+        super().__init__(folder, nodes=1)
+
+    def is_ready(self, node: int) -> bool:
+        """Whether the server accepts connections."""
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", self.ports[node])) == 0
+
+    def is_leader(self, node: int) -> bool:
+        """The only server counts as the leader."""
+        return True
+
+
+class Etcd(OtherSystem):
     """Nodes of etcd, with default settings except for the space quota."""
 
     # A member that lost its leader keeps a request for up to seven seconds.
@@ -274,7 +361,7 @@ class Etcd(System):
 
     def __init__(self, folder: Path, nodes: int = 3) -> None:
         super().__init__(folder, nodes)
-        self.peers = {node: f"http://127.0.0.1:{free_port()}" for node in self.ports}
+        self.peers = {node: f"http://127.0.0.1:{self.port_block.take()}" for node in self.ports}
 
     def command(self, node: int) -> list[str]:
         """The command that runs a node."""

@@ -1,174 +1,106 @@
-#!/usr/bin/env python3
-"""Compare Paxledger with etcd, or with another build of Paxledger, on this machine.
-
-    .venv/bin/python bench/compare.py [OPTION…] [SYSTEM…]
-
-A SYSTEM is `etcd`, the release `85e0529`, or a folder with the programs of Paxledger; the default
-is `build/bin etcd 85e0529`. To see what a change does to speed, copy build/bin before it, and
-compare `build/bin build/before`.
+"""Compare Paxledger with etcd, or with another build of Paxledger.
 
 Each round puts every load on each system in turn, so other work on the machine affects all of them.
-Ratios are taken within a round. `make bench` builds what is needed.
 """
 
 from __future__ import annotations
 
-import argparse
-import itertools
-import statistics
-import sys
-import tempfile
-from collections import defaultdict
-from collections.abc import Callable
-from contextlib import ExitStack
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-import results
-from clients_systems import RELEASE
-from clusters import ROOT, Etcd, Load, Paxledger, System
-from turns import in_turn, release_build
+from candidates import Candidate, candidates_named
+from clusters import Load, System, new_folder
+from option_types import Options
+from results import Figure, Figures, save_plot
+from turns import in_turn, in_turns
 
 OUTSTANDING = (1, 4, 16, 64, 256, 1000)
 
-
-class Table:
-    """Values by row and system."""
-
-    def __init__(self) -> None:
-        self.rows: dict[str, dict[str, list[float]]] = defaultdict(lambda: defaultdict(list))
-
-    def add(self, row: str, system: str, value: float) -> None:
-        """Add the value of one round."""
-        self.rows[row][system].append(value)
-        print(f"  {row:<50} {system:<12} {value:>10,.1f}", file=sys.stderr, flush=True)
-
-    def markdown(self, systems: list[str]) -> str:
-        """The table, with the ratio of the first system to each other one."""
-        first, *others = systems
-        heads = ["", *systems, *(f"ratio to {other}" for other in others)]
-        lines = [heads, ["---"] * len(heads)]
-        for row, values in self.rows.items():
-            ratios = [
-                statistics.median(a / b for a, b in zip(values[first], values[other], strict=True))
-                for other in others
-            ]
-            cells = [results.spread(values[system]) for system in systems]
-            lines.append([row, *cells, *(f"{ratio:.2f}" for ratio in ratios)])
-        return "\n".join(f"| {' | '.join(line)} |" for line in lines)
+Systems = dict[str, System]
+Curves = dict[str, dict[str, Any]]  # These are a generator's results by system and point.
 
 
-def new_system(name: str, folder: Path) -> System:
-    """The system of this name, not started yet."""
-    if name == RELEASE:
-        return Paxledger(folder, programs=release_build().folder)
-    return Etcd(folder) if name == "etcd" else Paxledger(folder, programs=Path(name))
+@contextmanager
+def side_by_side(candidates: list[Candidate]) -> Iterator[Systems]:
+    """Run a cluster of each candidate, all at the same time."""
+    with new_folder() as folder, ExitStack() as stack:
+        yield {
+            candidate.name: stack.enter_context(candidate.new_system(folder / str(number)))
+            for number, candidate in enumerate(candidates)
+        }
+
+
+def put_load(seconds: float) -> Load:
+    """Return 64 outstanding puts, after a quarter of their time as a warm-up."""
+    return Load(seconds=seconds, warm_up=seconds / 4)
+
+
+def puts(
+    systems: Systems, round_number: int, seconds: float, outstanding: int, curves: Curves
+) -> Figures:
+    """Put one load on each system, and add its point to their curves."""
+    for name, system in in_turn(systems.items(), round_number):
+        found = system.run(replace(put_load(seconds), outstanding=outstanding))
+        curves.setdefault(name, {})[f"{outstanding:,}"] = found
+        yield Figure(f"puts per second, {outstanding:,} outstanding", found["per_second"], name)
+        if outstanding == 64:
+            yield Figure("99th percentile of these, ms", found["latency_ms"]["p99"], name)
 
 
 def with_paused_follower(system: System, load: Load) -> dict[str, Any]:
     """Run a load while one follower does not answer."""
-    process = system.processes[system.follower()]
-    process.suspend()
+    follower = system.servers[system.follower()]
+    follower.pause()
     try:
         return system.run(load)
     finally:
-        process.resume()
+        follower.resume()
 
 
-def measure_round(systems: dict[str, System], seconds: float, table: Table) -> dict[str, Any]:
-    """Put every load on each system. Return the curve of each."""
-    put = Load(seconds=seconds, warm_up=seconds / 4)
-    curves: dict[str, Any] = {name: {} for name in systems}
-    for count in OUTSTANDING:
-        for name, system in systems.items():
-            found = system.run(replace(put, outstanding=count))
-            curves[name][f"{count:,}"] = found
-            table.add(f"puts per second, {count:,} outstanding", name, found["per_second"])
-            if count == 64:
-                p99 = found["latency_ms"]["p99"]
-                table.add("99th percentile of these, ms", name, p99)
-    others: dict[str, Callable[[System], dict[str, Any]]] = {
-        "the same through a follower": lambda system: system.run(put, system.follower()),
-        "the same while a follower is paused": lambda system: with_paused_follower(system, put),
-        "linearizable gets per second, 64 outstanding": lambda system: system.run(
-            replace(put, workload="get")
-        ),
+def other_loads(systems: Systems, round_number: int, seconds: float) -> Figures:
+    """Put the loads on each system that involve a follower, and then gets."""
+    put, title = put_load(seconds), "puts per second, 64 outstanding"
+    get = replace(put, workload="get")
+    runs: dict[str, Callable[[System], dict[str, Any]]] = {
+        f"{title}, through a follower": lambda system: system.run(put, system.follower()),
+        f"{title}, while a follower is paused": lambda system: with_paused_follower(system, put),
+        "linearizable gets per second, 64 outstanding": lambda system: system.run(get),
     }
-    for row, run in others.items():
-        for name, system in systems.items():
-            table.add(
-                row.replace("the same", "puts per second, 64 outstanding,"),
-                name,
-                run(system)["per_second"],
-            )
-    return curves
+    for row, run in runs.items():
+        for name, system in in_turn(systems.items(), round_number):
+            yield Figure(row, run(system)["per_second"], name)
 
 
-def measure_with_many_keys(options: argparse.Namespace, folder: Path, table: Table) -> None:
+def failovers(systems: Systems, count: int) -> Figures:
+    """Kill the leader of each system so many times."""
+    for name, system in in_turns(systems.items(), count):
+        yield Figure("longest write while the leader is killed, ms", system.failover_ms(), name)
+
+
+def loads(_: Path, options: Options) -> Figures:
+    """Measure all loads in each round, and then the failovers. Plot the last round."""
+    curves: Curves = {}
+    with side_by_side(candidates_named(options.systems, options.against)) as systems:
+        for number in range(options.rounds):
+            for outstanding in OUTSTANDING:
+                yield from puts(systems, number, options.seconds, outstanding, curves)
+            yield from other_loads(systems, number, options.seconds)
+        yield from failovers(systems, options.failovers)
+    if curves:
+        save_plot("compare", "puts outstanding", curves)
+
+
+def many_keys(_: Path, options: Options) -> Figures:
     """Measure memory and restarts of clusters that hold many keys."""
-    turns = (in_turn(options.systems, number) for number in range(options.key_rounds))
-    for name in itertools.chain.from_iterable(turns):
-        with (
-            tempfile.TemporaryDirectory(dir=folder) as data,
-            new_system(name, Path(data) / "large") as system,
-        ):
+    keys = f"{options.keys:,} keys"
+    for each in in_turns(candidates_named(options.systems, options.against), options.key_rounds):
+        with new_folder() as folder, each.new_system(folder / "large") as system:
             # Before a load of gets, the generator writes every key.
             system.run(Load(workload="get", keys=options.keys, seconds=1, warm_up=0))
-            table.add(
-                f"memory of a node with {options.keys:,} keys, MiB", name, system.memory_mib()
-            )
-            for _ in range(options.restarts):
-                row = f"restart of all nodes with {options.keys:,} keys, ms"
-                table.add(row, name, system.restart_ms())
-
-
-def options_of() -> argparse.Namespace:
-    """Parse the command line."""
-    parser = argparse.ArgumentParser(description="Compare Paxledger with etcd or another build.")
-    parser.add_argument(
-        "systems", nargs="*", default=["build/bin", "etcd", RELEASE], metavar="SYSTEM"
-    )
-    parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--seconds", type=float, default=4, help="of each load")
-    parser.add_argument("--failovers", type=int, default=10, help="number of leaders to kill")
-    parser.add_argument("--restarts", type=int, default=3, help="number of restarts")
-    parser.add_argument("--keys", type=int, default=1_000_000, help="for restarts and memory")
-    parser.add_argument("--key-rounds", type=int, default=1, help="rounds of restarts and memory")
-    parser.add_argument("--quick", action="store_true", help="one short round, as a test")
-    options = parser.parse_args()
-    if options.quick:
-        options.rounds, options.seconds, options.keys = 1, 1, 100_000
-        options.failovers, options.restarts = 1, 1
-    return options
-
-
-def main() -> None:
-    """Run the program."""
-    options = options_of()
-    found: dict[str, Any] = {"machine": results.machine(), "options": vars(options)}
-    table = Table()
-    curves: dict[str, Any] = {}
-    with tempfile.TemporaryDirectory(prefix="bench-", dir=ROOT / "build") as name:
-        folder = Path(name)
-        with ExitStack() as stack:
-            systems = {
-                name: stack.enter_context(new_system(name, folder / str(number)))
-                for number, name in enumerate(options.systems)
-            }
-            for number in range(options.rounds):
-                print(f"round {number + 1} of {options.rounds}", file=sys.stderr)
-                curves = measure_round(
-                    dict(in_turn(systems.items(), number)), options.seconds, table
-                )
-            for number in range(options.failovers):
-                for name, system in in_turn(systems.items(), number):
-                    row = "longest write while the leader is killed, ms"
-                    table.add(row, name, system.failover_ms())
-        measure_with_many_keys(options, folder, table)
-    print(table.markdown(options.systems))
-    results.save("compare", {**found, "rows": table.rows}, {"puts outstanding": curves})
-
-
-if __name__ == "__main__":
-    main()
+            yield Figure(f"memory of a node with {keys}, MiB", system.memory_mib(), each.name)
+            for _restart in range(options.restarts):
+                row = f"restart of all nodes with {keys}, ms"
+                yield Figure(row, system.restart_ms(), each.name)

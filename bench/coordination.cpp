@@ -2,7 +2,7 @@
 //
 //   paxledger_coordination WHAT LEADER WATCHED SECONDS
 //
-// bench/etcd/etcd_coordination does the same with etcd; bench/README.md describes the loads.
+// bench/etcd/etcd_coordination does the same with etcd; bench/methods.md describes the loads.
 #include <algorithm>
 #include <cstdlib>
 #include <iostream>

@@ -1,15 +1,11 @@
-#!/usr/bin/env python3
 """Measure watches, leases and locks.
 
-    .venv/bin/python bench/coordination.py [OPTION…] [PART…]
-
-Each figure is a ratio within a round: to etcd, or to Paxledger itself. The last release runs every
-part too (turns.py). `make bench` builds what is needed.
+Each figure is a ratio within a round: to etcd, or to Paxledger itself. The parts yield whole
+rounds, so that another commit can take turns with them (turns.py).
 """
 
 from __future__ import annotations
 
-import argparse
 import contextlib
 import shutil
 import subprocess
@@ -18,11 +14,11 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-import features
 import paxledger
-import turns
-from clusters import ROOT, Load, Paxledger, System, http_answer, wait_for
-from features import address, etcd_beside, nodes_of, wait_for_transactions
+from clusters import Load, Paxledger, System, http_answer, wait_for
+from features import etcd_beside, nodes_of
+from option_types import Options
+from results import ROOT, compared
 from turns import Rounds
 
 AGAINST_ETCD = {
@@ -47,19 +43,19 @@ def measure(system: System, what: str, seconds: float) -> float:
     return float(subprocess.check_output([program, what, *nodes, str(seconds)]))
 
 
-def against_etcd(folder: Path, options: argparse.Namespace) -> Rounds:
+def against_etcd(folder: Path, options: Options) -> Rounds:
     """Each load on new clusters, so that none pays for what another has left."""
     for what in options.load or AGAINST_ETCD:
         with (
             nodes_of(folder / f"own-{what}", options) as own,
             etcd_beside(folder / f"etcd-{what}", options) as etcd,
         ):
-            wait_for_transactions(own)
+            own.wait_for_transactions()
             for _ in range(options.rounds):
                 value = measure(own, what, options.seconds)
-                other = measure(etcd, what, options.seconds) if etcd else 0
+                other = measure(etcd, what, options.seconds) if etcd else None
                 time.sleep(3 * (what == "hand-overs"))  # the last holders' leases expire
-                yield [(f"{AGAINST_ETCD[what]}; etcd", value, other)]
+                yield compared(AGAINST_ETCD[what], value, "etcd", other)
 
 
 def metric(system: Paxledger, name: str, node: int | None = None) -> float:
@@ -74,7 +70,7 @@ def watching(system: Paxledger, prefixes: list[str]) -> Iterator[None]:
     with contextlib.ExitStack() as stack:
         watches: list[paxledger.Watch] = []
         for first in range(0, len(prefixes), 10_000):
-            db = stack.enter_context(paxledger.Client(address(system), timeout=30))
+            db = stack.enter_context(paxledger.Client(system.address(), timeout=30))
             with ThreadPoolExecutor(16) as pool:
                 watches += pool.map(db.watch, prefixes[first : first + 10_000])
         yield
@@ -85,12 +81,13 @@ def idle_prefixes(count: int) -> list[str]:
     return [f"bench/{number % 10_000:08}/{number}" for number in range(count)]
 
 
-def beside_watchers(folder: Path, options: argparse.Namespace) -> Rounds:
+def beside_watchers(folder: Path, options: Options) -> Rounds:
     """What watchers that get nothing, or read nothing, cost a put."""
     load = Load(seconds=options.seconds, warm_up=options.seconds / 4)
-    cases = {"10,000 idle watchers": idle_prefixes(10_000), "one that never reads": ["bench/"]}
+    idle = 100 if options.tiny else 10_000
+    cases = {f"{idle:,} idle watchers": idle_prefixes(idle), "one that never reads": ["bench/"]}
     with nodes_of(folder / "own", options) as system:
-        wait_for_transactions(system)
+        system.wait_for_transactions()
         for _ in range(options.rounds):
             figures = []
             for case, prefixes in cases.items():
@@ -98,46 +95,47 @@ def beside_watchers(folder: Path, options: argparse.Namespace) -> Rounds:
                 with watching(system, prefixes):
                     value = system.run(load)["per_second"]
                 wait_for(lambda: metric(system, "watches") == 0, "the last watches to end")
-                figures.append((f"puts per second with {case}; without", value, without))
+                figures += compared(f"puts per second with {case}", value, "without", without)
             yield figures
 
 
 def put_expiring(system: Paxledger, count: int, end: float) -> None:
     """Put keys, each with a lease of its own that is due at `end`."""
-    with paxledger.Client(address(system), timeout=30) as db:
+    with paxledger.Client(system.address(), timeout=30) as db:
         for first in range(0, count, 2000):
             keys = (f"expiring/{number:08}" for number in range(first, first + 2000))
             for put in [db.futures.put(key, b"v", ttl=end - time.monotonic()) for key in keys]:
                 put.result()
 
 
-def mass_expiry(folder: Path, options: argparse.Namespace) -> Rounds:
+def mass_expiry(folder: Path, options: Options) -> Rounds:
     """100,000 leases expire at once during 1,000 puts per second; none may fail."""
 
     def elections() -> float:
         return sum(metric(system, "elections_total", node) for node in system.ports)
 
+    count = 2000 if options.tiny else 100_000
     load = Load(rate=1000, seconds=4, warm_up=0)
     with nodes_of(folder / "own", options) as system:
-        wait_for_transactions(system)
+        system.wait_for_transactions()
         for _ in range(options.rounds):
             before, end = elections(), time.monotonic() + 12
-            put_expiring(system, 100_000, end)
+            put_expiring(system, count, end)
             quiet = system.run(load)
             time.sleep(max(0, end - 1 - time.monotonic()))
             leases = metric(system, "leases")
             found = system.run(load)
             problems = elections() - before, found["failed"], metric(system, "leases")
-            if leases != 100_000 or any(problems):
+            if leases != count or any(problems):
                 raise RuntimeError(f"{leases} leases; elections, failed, left: {problems}")
-            row = "slowest put while 100,000 leases expire, ms; before"
-            yield [(row, found["latency_ms"]["max"], quiet["latency_ms"]["max"])]
+            row = f"slowest put while {count:,} leases expire, ms"
+            yield compared(row, found["latency_ms"]["max"], "before", quiet["latency_ms"]["max"])
 
 
-def bytes_each(folder: Path, what: str, count: int, options: argparse.Namespace) -> float:
+def bytes_each(folder: Path, what: str, count: int, options: Options) -> float:
     """By how much the memory of a new leader grows for each watcher or lease."""
     with nodes_of(folder, options) as system:
-        wait_for_transactions(system)
+        system.wait_for_transactions()
         leader = system.processes[system.leader()]
         before = leader.memory_info().rss
         with watching(system, idle_prefixes(count * (what == "watches"))):
@@ -146,26 +144,13 @@ def bytes_each(folder: Path, what: str, count: int, options: argparse.Namespace)
             return float(leader.memory_info().rss - before) / count
 
 
-def memory(folder: Path, options: argparse.Namespace) -> Rounds:
+def memory(folder: Path, options: Options) -> Rounds:
     """It must grow no faster than watchers and leases."""
-    for what, count in (("watches", 10_000), ("leases", 100_000)):
+    watches, leases = (100, 2000) if options.tiny else (10_000, 100_000)
+    for what, count in (("watches", watches), ("leases", leases)):
         for _ in range(options.rounds):
             many = bytes_each(folder / what / "many", what, 10 * count, options)
             few = bytes_each(folder / what / "few", what, count, options)
             shutil.rmtree(folder / what)
-            yield [(f"bytes of memory for each of {10 * count:,} {what}; of a tenth", many, few)]
-
-
-PARTS: dict[str, turns.Part] = {
-    "etcd": against_etcd,
-    "idle": beside_watchers,
-    "expiry": mass_expiry,
-    "memory": memory,
-}
-
-if __name__ == "__main__":
-    parser = argparse.ArgumentParser(description="Measure watches, leases and locks.")
-    parser.add_argument(
-        "--load", action="append", choices=AGAINST_ETCD, help="of the part etcd; can be repeated"
-    )
-    turns.measure_parts(PARTS, features.options_of(PARTS, parser))
+            row = f"bytes of memory for each of {10 * count:,} {what}"
+            yield compared(row, many, "a tenth", few)

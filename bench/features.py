@@ -1,86 +1,68 @@
-#!/usr/bin/env python3
 """Measure transactions, ranges, the history and the Python client.
 
-    .venv/bin/python bench/features.py [OPTION…] [PART…]
-
 Each figure is a ratio within a round: to etcd, to release a7a69db, or to Paxledger itself.
-The last release runs every part too (turns.py). `make bench` builds what is needed.
+The parts yield whole rounds, so that another commit can take turns with them (turns.py).
 """
 
 from __future__ import annotations
 
-import argparse
 import asyncio
 import os
 import statistics
 import subprocess
 import sys
-import tempfile
 import time
-from collections import defaultdict, deque
-from collections.abc import Callable, Collection, Iterator
+from collections import deque
+from collections.abc import Iterator
 from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import paxledger
-import results
-import turns
-from clusters import ROOT, Etcd, Load, Paxledger
+from clusters import Etcd, Load, Paxledger
+from option_types import Options
+from results import ROOT, compared
 from turns import Rounds
 
 RELEASE = ROOT / "build/releases/a7a69db"
 VALUE = bytes(256)
 BATCH_KEYS = 1800  # of `paxledger bench --workload batch`
-Figures = Iterator[tuple[str, float, float]]  # the row, the value, and what it is compared with
 
 
-def address(system: Paxledger) -> str:
-    """That of the leader."""
-    return f"127.0.0.1:{system.ports[system.leader()]}"
-
-
-def wait_for_transactions(system: Paxledger) -> None:
-    """A new cluster raises its version first."""
-    while True:
-        with paxledger.Client(address(system)) as db:
-            if db.admin("status", node=0)["versions"]["cluster"] > 1:
-                return
-        time.sleep(0.1)
-
-
-def nodes_of(folder: Path, options: argparse.Namespace) -> Paxledger:
+def nodes_of(folder: Path, options: Options) -> Paxledger:
     """Return nodes of the build that this process measures."""
     return Paxledger(folder, programs=options.build.folder)
 
 
-def etcd_beside(folder: Path, options: argparse.Namespace) -> Etcd | nullcontext[None]:
-    """Return etcd, except beside the last release: it is measured once in each round."""
-    return nullcontext() if options.is_release else Etcd(folder)
+def etcd_beside(folder: Path, options: Options) -> Etcd | nullcontext[None]:
+    """Return etcd, except beside another commit: it is measured once in each round."""
+    return nullcontext() if options.build.is_commit else Etcd(folder)
 
 
-def measures_a7a69db(options: argparse.Namespace) -> bool:
+def measures_a7a69db(options: Options) -> bool:
     """Whether this process measures that release too."""
-    return not (options.is_release or options.without_a7a69db)
+    return not (options.build.is_commit or options.without_a7a69db)
 
 
-def against_etcd(folder: Path, options: argparse.Namespace) -> Rounds:
+def against_etcd(folder: Path, options: Options) -> Rounds:
     """Transactions and ranges."""
     load = Load(seconds=options.seconds, warm_up=options.seconds / 4)
     loads = {
-        "transactions per second, 64 outstanding; etcd": replace(load, workload="txn"),
-        "ranges of 1,000 keys per second, 16 outstanding; etcd": replace(
+        "transactions per second, 64 outstanding": replace(load, workload="txn"),
+        "ranges of 1,000 keys per second, 16 outstanding": replace(
             load, workload="range", outstanding=16
         ),
     }
     with nodes_of(folder / "own", options) as own, etcd_beside(folder / "etcd", options) as etcd:
-        wait_for_transactions(own)
+        own.wait_for_transactions()
         for _ in range(options.rounds):
-            yield [
-                (row, own.run(each)["per_second"], etcd.run(each)["per_second"] if etcd else 0)
-                for row, each in loads.items()
-            ]
+            figures = []
+            for row, each in loads.items():
+                value = own.run(each)["per_second"]
+                other = etcd.run(each)["per_second"] if etcd else None
+                figures += compared(row, value, "etcd", other)
+            yield figures
 
 
 def ledger_bytes(system: Paxledger) -> int:
@@ -89,7 +71,7 @@ def ledger_bytes(system: Paxledger) -> int:
     return sum(each.stat().st_size for each in files if each.suffix in (".blocks", ".history"))
 
 
-def against_release(folder: Path, options: argparse.Namespace) -> Rounds:
+def against_release(folder: Path, options: Options) -> Rounds:
     """What the history costs a plain put."""
     load = Load(seconds=options.seconds, warm_up=options.seconds / 4)
     with (
@@ -106,25 +88,22 @@ def against_release(folder: Path, options: argparse.Namespace) -> Rounds:
             return float(run["per_second"])
 
         for _ in range(options.rounds):
-            yield [
-                (
-                    f"puts per second, {count:,} outstanding; a7a69db",
-                    put(own, count),
-                    put(release, count) if release else 0,
-                )
-                for count in (64, 1000)
-            ]
+            figures = []
+            for count in (64, 1000):
+                row, value = f"puts per second, {count:,} outstanding", put(own, count)
+                figures += compared(row, value, "a7a69db", put(release, count) if release else None)
+            yield figures
         while writes[own] < options.writes:  # the history of the last ones is still in memory
             put(own, 1000)
-        other = ledger_bytes(release) / writes[release] if release else 0
-        yield [("bytes on disk per put; a7a69db", ledger_bytes(own) / writes[own], other)]
+        other = ledger_bytes(release) / writes[release] if release else None
+        yield compared("bytes on disk per put", ledger_bytes(own) / writes[own], "a7a69db", other)
 
 
-def history_ms(folder: Path, writes: int, options: argparse.Namespace) -> Iterator[float]:
+def history_ms(folder: Path, writes: int, options: Options) -> Iterator[float]:
     """Of a key whose ten changes are spread over a ledger with deletes, in each round."""
     with nodes_of(folder, options) as system:
-        wait_for_transactions(system)
-        with paxledger.Client(address(system), timeout=60) as db:
+        system.wait_for_transactions()
+        with paxledger.Client(system.address(), timeout=60) as db:
             for number in range(10):
                 db.put("watched", str(number))
                 db.put_many((f"k/{i * 7919 % 100_000}", b"v") for i in range(writes // 10))
@@ -138,13 +117,13 @@ def history_ms(folder: Path, writes: int, options: argparse.Namespace) -> Iterat
                 yield statistics.median(times)
 
 
-def history(folder: Path, options: argparse.Namespace) -> Rounds:
+def history(folder: Path, options: Options) -> Rounds:
     """How the history of a key depends on the length of the ledger."""
-    row = f"history of ten changes among {10 * options.writes:,} writes, ms; a tenth"
+    row = f"history of ten changes among {10 * options.writes:,} writes, ms"
     short = list(history_ms(folder / "short", options.writes, options))
     long = history_ms(folder / "long", 10 * options.writes, options)
     for value, other in zip(long, short, strict=True):
-        yield [(row, value, other)]
+        yield compared(row, value, "a tenth", other)
 
 
 def put_with_futures(node: str, count: int) -> None:
@@ -180,13 +159,13 @@ def print_processor_us(kind: str, node: str, count: int) -> None:
     print(1e6 * (time.process_time() - began) / count)
 
 
-def python(folder: Path, options: argparse.Namespace) -> Rounds:
+def python(folder: Path, options: Options) -> Rounds:
     """Many puts from Python."""
 
     def processor_us(kind: str, package: Path) -> float:
-        arguments = (kind, address(system), options.writes // 10)
+        arguments = (kind, system.address(), options.writes // 10)
         code = f"import features; features.print_processor_us{arguments!r}"
-        path = os.pathsep.join(str(each) for each in (package, ROOT / "bench"))
+        path = os.pathsep.join(str(each) for each in (package, ROOT / "bench", ROOT / "tests/e2e"))
         return float(
             subprocess.check_output(
                 [sys.executable, "-c", code], env={**os.environ, "PYTHONPATH": path}
@@ -194,70 +173,24 @@ def python(folder: Path, options: argparse.Namespace) -> Rounds:
         )
 
     with nodes_of(folder / "own", options) as system:
-        wait_for_transactions(system)
+        system.wait_for_transactions()
         batches = Load(
             workload="batch", outstanding=1, connections=1, seconds=options.seconds / 2, warm_up=0
         )
         for _ in range(options.rounds):
             found = system.run(batches)
-            with paxledger.Client(address(system)) as db:
+            with paxledger.Client(system.address()) as db:
                 began = time.perf_counter()
                 count = db.put_many(
                     (f"bench/{i % 10_000:08}", VALUE) for i in range(options.writes // 2)
                 )
                 rate = count / (time.perf_counter() - began)
-            row = "keys per second of put_many in Python; C++"
-            figures = [(row, rate, found["per_second"] * BATCH_KEYS)]
+            row = "keys per second of put_many in Python"
+            figures = compared(row, rate, "C++", found["per_second"] * BATCH_KEYS)
             for kind in ("futures", "asyncio"):
-                row = f"processor time of a put through {kind}, µs; a7a69db"
+                row = f"processor time of a put through {kind}, µs"
                 value = processor_us(kind, options.build.python_path)
-                other = processor_us(kind, RELEASE / "package") if measures_a7a69db(options) else 0
-                figures.append((row, value, other))
+                has_other = measures_a7a69db(options)
+                other = processor_us(kind, RELEASE / "package") if has_other else None
+                figures += compared(row, value, "a7a69db", other)
             yield figures
-
-
-Parts = dict[str, Callable[[Path, argparse.Namespace], Figures]]
-PARTS: dict[str, turns.Part] = {
-    "etcd": against_etcd,
-    "release": against_release,
-    "history": history,
-    "python": python,
-}
-
-
-def main(parts: Parts, description: str) -> None:
-    """Measure the parts that the command line names, and print a table."""
-    measure_parts(parts, options_of(parts, argparse.ArgumentParser(description=description)))
-
-
-def options_of(parts: Collection[str], parser: argparse.ArgumentParser) -> argparse.Namespace:
-    """Add the common options, and parse the command line."""
-    parser.add_argument("parts", nargs="*", metavar="PART", help=", ".join(parts))
-    parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--seconds", type=float, default=4, help="of each load")
-    parser.add_argument("--writes", type=int, default=1_000_000, help="of the shorter ledger")
-    options = parser.parse_args()
-    if unknown := set(options.parts) - set(parts):
-        parser.error(f"unknown part: {unknown.pop()}")
-    return options
-
-
-def measure_parts(parts: Parts, options: argparse.Namespace) -> None:
-    """Measure the chosen parts, or all, and print a table."""
-    rows: dict[str, list[tuple[float, float]]] = defaultdict(list)
-    for part in options.parts or parts:
-        with tempfile.TemporaryDirectory(prefix="bench-", dir=ROOT / "build") as folder:
-            for row, value, other in parts[part](Path(folder), options):
-                print(f"  {row:<64} {value:>12,.2f} {other:>12,.2f}", file=sys.stderr, flush=True)
-                rows[row].append((value, other))
-    print("| figure; compared with | Paxledger | the other | ratio |\n|---|---|---|---|")
-    for row, pairs in rows.items():
-        ratio = statistics.median(value / other for value, other in pairs)
-        values, others = zip(*pairs, strict=True)
-        print(f"| {row} | {results.spread(values)} | {results.spread(others)} | {ratio:.2f} |")
-
-
-if __name__ == "__main__":
-    parser = argparse.ArgumentParser(description="Measure transactions, ranges, history, Python.")
-    parser.add_argument("--without-a7a69db", action="store_true", help="leave that release out")
-    turns.measure_parts(PARTS, options_of(PARTS, parser))

@@ -1,20 +1,13 @@
-#!/usr/bin/env python3
 """Compare three nodes behind the etcd front with three members of etcd, through the same clients.
 
-    scripts/bench --etcd-front [OPTION…] [PART…]
-
 etcd's Go client sends puts and transactions; kube-apiserver updates ConfigMaps. Both talk to one
-endpoint: the front, or etcd's leader. Each round starts each system anew and alone, in changing
-order. Ratios are taken within a round. The last release takes part with its own nodes and front.
+endpoint: the front, or etcd's leader. Each round starts each system anew and alone.
 """
 
 from __future__ import annotations
 
-import argparse
 import contextlib
 import json
-import sys
-import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
@@ -22,62 +15,16 @@ from http.client import HTTPSConnection
 from pathlib import Path
 from typing import Any
 
-import results
-from clients_systems import RELEASE
-from clusters import (
-    ETCD_LOAD,
-    ROOT,
-    Etcd,
-    Load,
-    Paxledger,
-    System,
-    free_port,
-    http_answer,
-    wait_for,
-)
-from compare import Table
+from candidates import Candidate, candidates_named
+from clusters import FRONT, Load, System, new_folder
 from kube_apiserver import ApiServer
-from turns import in_turn, release_build
+from option_types import Options
+from results import Figure, Figures, figures_of
+from turns import in_turns
 
-FRONT = 0  # its place among the processes of the nodes
-PARTS = ("load", "kubernetes")
 WORKLOADS = {"put": "puts", "update": "Kubernetes-style transactions"}
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
 CONFIG_MAP_BYTES = 1024
-
-
-class WithFront(Paxledger):
-    """Nodes of Paxledger, and one front that all load goes through."""
-
-    def __init__(self, folder: Path, programs: Path, settings: str = "") -> None:
-        super().__init__(folder, programs=programs, settings=settings)
-        self.front_port = free_port()
-
-    def __enter__(self) -> WithFront:
-        """Start the nodes with empty disks, and the front."""
-        super().__enter__()
-        self.start(FRONT)
-        wait_for(lambda: http_answer(self.front_port, "/health"), f"the front; see {self.folder}")
-        return self
-
-    def command(self, node: int) -> list[str]:
-        """The command that runs a node, or the front."""
-        if node != FRONT:
-            return super().command(node)
-        return [
-            str(self.programs / "paxledger-etcd"),
-            f"--file={self.folder / 'cluster.yaml'}",
-            f"--listen=127.0.0.1:{self.front_port}",
-        ]
-
-    def generator(self, nodes: list[int]) -> list[str]:
-        """The load generator for etcd, connected to the front."""
-        return [str(ETCD_LOAD), "--endpoints", f"127.0.0.1:{self.front_port}"]
-
-
-def processor_seconds(system: System) -> dict[int, float]:
-    """The processor time of each process of a system so far."""
-    return {node: sum(process.cpu_times()[:2]) for node, process in system.processes.items()}
 
 
 def send(api: ApiServer, connection: HTTPSConnection, method: str, path: str, body: Any) -> Any:
@@ -97,13 +44,12 @@ def update(api: ApiServer, document: dict[str, Any], count: int) -> None:
             document = send(api, connection, "PUT", path, document)
 
 
-def measure_kubernetes(system: System, options: argparse.Namespace) -> dict[int, float]:
+def measure_kubernetes(system: System, options: Options) -> dict[int, float]:
     """Return the processor time that each process of a system spends on the updates."""
-    port = system.front_port if isinstance(system, WithFront) else system.ports[system.leader()]
     names = [f"bench-{number}" for number in range(options.writers)]
     shares = [len(range(first, options.updates, len(names))) for first in range(len(names))]
     with (
-        ApiServer(system.folder / "api", f"http://127.0.0.1:{port}") as api,
+        ApiServer(system.folder / "api", f"http://127.0.0.1:{system.client_port()}") as api,
         ThreadPoolExecutor(len(names)) as pool,
     ):
         with contextlib.closing(api.connect()) as connection:
@@ -112,78 +58,43 @@ def measure_kubernetes(system: System, options: argparse.Namespace) -> dict[int,
                 for name in names
             ]
         time.sleep(2)  # kube-apiserver still fills its caches
-        before = processor_seconds(system)
+        before = system.processor_seconds()
         list(pool.map(partial(update, api), documents, shares))
         time.sleep(0.3)  # etcd commits to its database every 100 ms
-        return {node: now - before[node] for node, now in processor_seconds(system).items()}
+        return {node: now - before[node] for node, now in system.processor_seconds().items()}
 
 
-def measure(name: str, folder: Path, options: argparse.Namespace, table: Table) -> dict[str, Any]:
-    """Run one round on one system. Return all that was measured."""
-
-    def new_system(part: str) -> System:
-        if name == RELEASE:
-            return WithFront(folder / part, release_build().folder)
-        return Etcd(folder / part) if name == "etcd" else WithFront(folder / part, options.programs)
-
-    found: dict[str, Any] = {"system": name}
-    if "load" in options.parts:
-        with new_system("load") as system:
-            for workload, title in WORKLOADS.items():
+def workloads(candidates: list[Candidate], options: Options, chosen: list[str]) -> Figures:
+    """Run these workloads of etcd's Go client, one after the other on the same servers."""
+    for candidate in in_turns(candidates, options.rounds):
+        with new_folder() as folder, candidate.new_system_with_etcd_api(folder / "load") as system:
+            for workload in chosen:
                 load = Load(workload, connections=options.connections, seconds=options.seconds)
-                run = found[workload] = system.run(load)
-                table.add(f"{title} per second, 64 outstanding", name, run["per_second"])
-                table.add(f"{title}: 99th percentile, ms", name, run["latency_ms"]["p99"])
-                row = f"{title}: load generator, % of all processors"
-                table.add(row, name, 100 * run["generator_share"])
-    if "kubernetes" not in options.parts:
-        return found
-    with new_system("kubernetes") as system:
-        seconds = found["processor_seconds"] = measure_kubernetes(system, options)
-    table.add(
-        f"{options.updates:,} ConfigMap updates: processor time, s", name, sum(seconds.values())
-    )
-    if FRONT in seconds:
-        print(f"    the front took {seconds[FRONT]:.2f} s of it", file=sys.stderr)
-    return found
+                found, title = system.run(load), f"{WORKLOADS[workload]} of etcd's client"
+                values = {
+                    f"{title} per second, 64 outstanding": found["per_second"],
+                    f"{title}: 99th percentile, ms": found["latency_ms"]["p99"],
+                    f"{title}: load generator, % of all processors": 100 * found["generator_share"],
+                }
+                yield from figures_of(values, candidate.name)
 
 
-def options_of() -> argparse.Namespace:
-    """Parse the command line."""
-    parser = argparse.ArgumentParser(description="Compare the etcd front with etcd.")
-    parser.add_argument("parts", nargs="*", default=PARTS, metavar="PART", help=", ".join(PARTS))
-    parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--seconds", type=float, default=4, help="of each load")
-    parser.add_argument("--connections", type=int, default=16, help="of the load generator")
-    parser.add_argument("--updates", type=int, default=5000, help="of ConfigMaps, in all")
-    parser.add_argument("--writers", type=int, default=16, help="ConfigMaps updated at a time")
-    parser.add_argument("--programs", type=Path, default=ROOT / "build/bin", help="of Paxledger")
-    options = parser.parse_args()
-    if unknown := set(options.parts) - set(PARTS):
-        parser.error(f"unknown part: {unknown.pop()}")
-    if min(options.rounds, options.connections, options.writers) < 1 or options.seconds <= 0:
-        parser.error("rounds, seconds, connections and writers must be positive")
-    if options.updates < options.writers:
-        parser.error("each writer needs at least one update")
-    return options
+def candidates_of(options: Options) -> list[Candidate]:
+    """Return the chosen build, etcd, and the commit of `--against`."""
+    return candidates_named([str(options.programs), "etcd"], options.against)
 
 
-def main() -> None:
-    """Run the program."""
-    options = options_of()
-    systems = ["Paxledger", "etcd", RELEASE]
-    settings = {**vars(options), "programs": str(options.programs)}
-    found: dict[str, Any] = {"machine": results.machine(), "options": settings, "rounds": []}
-    table = Table()
-    for number in range(options.rounds):
-        print(f"round {number + 1} of {options.rounds}", file=sys.stderr)
-        for name in in_turn(systems, number):
-            with tempfile.TemporaryDirectory(prefix="bench-", dir=ROOT / "build") as folder:
-                found["rounds"].append(measure(name, Path(folder), options, table))
-    print(table.markdown(systems))
-    path = results.FOLDER / f"front-{time.strftime('%Y%m%d-%H%M%S')}.json"
-    path.write_text(json.dumps({**found, "rows": table.rows}, indent=1) + "\n", encoding="utf-8")
+def loads(_: Path, options: Options) -> Figures:
+    """Measure puts and transactions."""
+    return workloads(candidates_of(options), options, list(WORKLOADS))
 
 
-if __name__ == "__main__":
-    main()
+def kubernetes(_: Path, options: Options) -> Figures:
+    """Measure what updates through kube-apiserver cost the servers."""
+    row = f"{options.updates:,} ConfigMap updates: processor time, s"
+    for candidate in in_turns(candidates_of(options), options.rounds):
+        with new_folder() as folder, candidate.new_system_with_etcd_api(folder / "nodes") as system:
+            seconds = measure_kubernetes(system, options)
+        yield Figure(row, sum(seconds.values()), candidate.name)
+        if FRONT in seconds:
+            yield Figure("the front's part of that time, s", seconds[FRONT], candidate.name)

@@ -1,17 +1,7 @@
-#!/usr/bin/env python3
-"""Measure what a long history and a large state cost, on three nodes.
-
-    .venv/bin/python bench/history.py start | snapshot | transfer | soak [--minutes N]
-
-start     how long a node takes to start with a million keys and 10 million commands
-snapshot  the latency of writes while a million keys are written to a snapshot, and without one
-transfer  the latency of writes while a node fetches a snapshot, and before
-soak      disk, memory, latency and start-up time during an hour of writing, with `history: 1GB`
-"""
+"""Measure what a long history and a large state cost, on three nodes."""
 
 from __future__ import annotations
 
-import argparse
 import contextlib
 import math
 import os
@@ -22,23 +12,59 @@ import subprocess
 import tempfile
 import time
 from collections.abc import Iterable, Iterator
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from itertools import accumulate
 from pathlib import Path
 
 import matplotlib.pyplot as plt
 import psutil  # type: ignore[import-untyped]
 
-from clusters import ROOT, Load, Paxledger, http_answer, wait_for
+from clusters import Load, Paxledger, http_answer, wait_for
+from option_types import Options
+from results import FOLDER, Figure, Figures, compared, figures_of
 
 MILLION_KEYS = Load(keys=1_000_000, outstanding=1000, warm_up=0)
 STEADY = Load(keys=1_000_000, rate=10_000, connections=4, warm_up=0.2)
 CHECKPOINT_SECONDS = 10.4  # from one checkpoint to the next under this load
 
 
-def fill(system: Paxledger) -> None:
-    """Write a million keys: before a load of gets, the generator writes every key."""
-    system.run(replace(MILLION_KEYS, workload="get", seconds=0.1))
+@dataclass(frozen=True)
+class Size:
+    """The loads of a run, and the settings that make snapshots follow them."""
+
+    full: Load = MILLION_KEYS
+    steady: Load = STEADY
+    commands_before_start: int = 10_000_000
+    checkpoint_seconds: float = CHECKPOINT_SECONDS
+    soak_seconds: float = 60  # The soak pauses and restarts a node after this time.
+    settings: str = ""
+
+
+TINY = Size(
+    full=replace(MILLION_KEYS, keys=10_000, seconds=0.5),
+    steady=replace(STEADY, keys=10_000, rate=1000),
+    commands_before_start=0,
+    checkpoint_seconds=0.5,
+    soak_seconds=1,
+    settings="limits: {block_file: 1MiB, checkpoint_bytes: 1MiB}",
+)
+
+
+@contextlib.contextmanager
+def filled(folder: Path, options: Options, settings: str = "") -> Iterator[tuple[Paxledger, Size]]:
+    """Run three nodes that have all keys: before a load of gets, the generator writes each."""
+    size = TINY if options.tiny else Size()
+    with Paxledger(folder / "nodes", 3, options.programs, f"{settings}\n{size.settings}") as system:
+        system.run(replace(size.full, workload="get", seconds=0.1))
+        yield system, size
+
+
+def timed_rounds(options: Options, default_minutes: int) -> Iterator[None]:
+    """Yield until the minutes are over. A tiny run has one round."""
+    end = time.monotonic() + 60 * (options.minutes or default_minutes)
+    yield
+    while not options.tiny and time.monotonic() < end:
+        yield
 
 
 def start_seconds(system: Paxledger) -> float:
@@ -86,24 +112,23 @@ def summary(values: Iterable[float]) -> str:
     )
 
 
-def measure_start(system: Paxledger) -> None:
+def start(folder: Path, options: Options) -> Figures:
     """Start a node at several distances from its newest snapshot."""
-    fill(system)
-    commands = MILLION_KEYS.keys
-    while commands < 10_000_000:
-        commands += system.run(MILLION_KEYS)["completed"]
     times: dict[str, list[float]] = {}
-    for is_idle in [False, False, True] * 6:
-        commands += system.run(MILLION_KEYS)["completed"]
-        for _ in range(2 * is_idle):  # the next snapshot may be due at once
-            time.sleep(1)
-            wait_for(lambda: not is_writing_snapshot(system), "the snapshots")
-        when = "when idle" if is_idle else "right after full load"
-        taken = start_seconds(system)
-        print(f"{commands:,} commands, killed {when}: starts in {taken:.2f} s", flush=True)
-        times.setdefault(when, []).append(taken)
-    for when, seconds in times.items():
-        print(f"seconds, killed {when}:", summary(seconds))
+    with filled(folder, options) as (system, size):
+        commands = size.full.keys
+        while commands < size.commands_before_start:
+            commands += system.run(size.full)["completed"]
+        for is_idle in [False, False, True] * (1 if options.tiny else 6):
+            system.run(size.full)
+            for _ in range(2 * is_idle):  # the next snapshot may be due at once
+                time.sleep(1)
+                wait_for(lambda: not is_writing_snapshot(system), "the snapshots")
+            row = f"start of a node killed {'when idle' if is_idle else 'right after full load'}, s"
+            times.setdefault(row, []).append(start_seconds(system))
+            yield Figure(row, times[row][-1])
+    for row, seconds in times.items():
+        print(f"{row}:", summary(seconds))
 
 
 @contextlib.contextmanager
@@ -120,60 +145,61 @@ def busy_processors() -> Iterator[None]:
         yield
 
 
-def load_next_snapshot(system: Paxledger) -> dict[str, float]:
+def load_next_snapshot(system: Paxledger, size: Size) -> dict[str, float]:
     """Write until a snapshot is due; return the latency of the 21 s after that."""
     begun = count_in_logs(system, "begins the snapshot")
     while count_in_logs(system, "begins the snapshot") == begun:
-        system.run(replace(STEADY, seconds=0.5))
+        system.run(replace(size.steady, seconds=0.5))
+    seconds = 2 * size.checkpoint_seconds
     stolen = psutil.cpu_times().steal
-    found = system.run(replace(STEADY, seconds=2 * CHECKPOINT_SECONDS))
-    stolen = (psutil.cpu_times().steal - stolen) / psutil.cpu_count() / (2 * CHECKPOINT_SECONDS)
+    found = system.run(replace(size.steady, seconds=seconds))
+    stolen = (psutil.cpu_times().steal - stolen) / psutil.cpu_count() / seconds
     wait_for(lambda: not is_writing_snapshot(system), "the snapshots")
     return dict(found["latency_ms"], stolen=stolen)
 
 
-def measure_snapshot(system: Paxledger, minutes: float) -> None:
+def snapshot(root: Path, options: Options) -> Figures:
     """Let every second snapshot fail at once, by moving its folder away, and compare."""
-    fill(system)
-    load_next_snapshot(system)
-    folders = list(system.folder.glob("data/*/snapshots"))
     rounds = []
-    end = time.monotonic() + 60 * minutes
-    while time.monotonic() < end:
-        during = load_next_snapshot(system)
-        for folder in folders:
-            folder.rename(folder.with_suffix(".moved"))
-        without = load_next_snapshot(system)
-        for folder in folders:
-            folder.with_suffix(".moved").rename(folder)
-        rounds.append((during, without))
-        print(
-            f"p99 {during['p99']:g} ms with a snapshot, {without['p99']:g} without; a hypervisor "
-            f"took {during['stolen']:.1%} and {without['stolen']:.1%} of the processors",
-            flush=True,
-        )
+    with busy_processors(), filled(root, options) as (system, size):
+        load_next_snapshot(system, size)
+        folders = list(system.folder.glob("data/*/snapshots"))
+        for _ in timed_rounds(options, default_minutes=24):
+            during = load_next_snapshot(system, size)
+            for folder in folders:
+                folder.rename(folder.with_suffix(".moved"))
+            without = load_next_snapshot(system, size)
+            for folder in folders:
+                folder.with_suffix(".moved").rename(folder)
+            rounds.append((during, without))
+            for name in ("p50", "p99"):
+                row = f"{name} during a snapshot, ms"
+                yield from compared(row, during[name], "without", without[name])
+            row = "what a hypervisor took of the processors, %"
+            yield from compared(row, 100 * during["stolen"], "without", 100 * without["stolen"])
+        yield Figure("memory of a node, MiB", system.memory_mib())
     for name in ("p50", "p99"):
         print(f"{name}:", summary(during[name] / without[name] for during, without in rounds))
-    print(f"memory of a node: {system.memory_mib():.0f} MiB")
 
 
-def measure_transfer(system: Paxledger, minutes: float) -> None:
+def transfer(root: Path, options: Options) -> Figures:
     """Compare a light load while a follower is down, and while it fetches a million keys.
 
     A real follower has its own machine. This one writes to memory, and has the lowest priority.
     """
-    fill(system)
-    while count_in_logs(system, "pruned the blocks") < 3:
-        system.run(MILLION_KEYS)
-    load, node = replace(STEADY, rate=1000, seconds=2, warm_up=0.1), system.follower()
-    folder = system.folder / f"data/node-{node}"
     rounds = []
-    end = time.monotonic() + 60 * minutes
-    with tempfile.TemporaryDirectory(dir="/dev/shm") as memory:
+    with (
+        tempfile.TemporaryDirectory(dir="/dev/shm") as memory,
+        filled(root, options, "history: 1MB") as (system, size),
+    ):
+        while count_in_logs(system, "pruned the blocks") < 3:
+            system.run(size.full)
+        load, node = replace(size.steady, rate=1000, seconds=2, warm_up=0.1), system.follower()
+        folder = system.folder / f"data/node-{node}"
         system.kill(node)
         folder.rename(folder.with_suffix(".moved"))
         folder.symlink_to(memory)
-        while time.monotonic() < end:
+        for _ in timed_rounds(options, default_minutes=3):
             wait_for(lambda: not is_writing_snapshot(system), "the snapshots")
             before = system.run(load)["latency_ms"]
             system.start(node)
@@ -184,12 +210,15 @@ def measure_transfer(system: Paxledger, minutes: float) -> None:
             subprocess.run(["find", memory, "-mindepth", "1", "-delete"], check=True)
             log = (system.folder / f"node-{node}.log").read_text("utf-8")
             sender = int(re.findall(r"fetches the snapshot .* from node (\d+)", log)[-1])
-            if sender == system.leader():
+            leader_sends = sender == system.leader()
+            if leader_sends:
                 rounds.append((before, during))
-            print(f"from node {sender}: p99 {before['p99']:g} to {during['p99']:g} ms", flush=True)
-    for name in ("p50", "p99", "max"):
-        added = summary(during[name] - before[name] for before, during in rounds)
-        print(f"ms added to {name} if the leader sends:", added)
+            row = f"p99 while {'the leader' if leader_sends else 'a follower'} sends, ms"
+            yield from compared(row, during["p99"], "before", before["p99"])
+    if rounds:
+        for name in ("p50", "p99", "max"):
+            added = summary(during[name] - before[name] for before, during in rounds)
+            print(f"ms added to {name} if the leader sends:", added)
 
 
 def disk_gb(system: Paxledger) -> float:
@@ -201,50 +230,30 @@ def disk_gb(system: Paxledger) -> float:
     return size / 1e9
 
 
-def measure_soak(system: Paxledger, minutes: int) -> None:
-    """Print one line per minute, and draw them. One follower is restarted each minute."""
-    names = ("disk of a node, GB", "most memory of a node, MiB", "p50, ms", "p99, ms", "start, s")
-    print("minute | failed |", " | ".join(names))
-    fill(system)
-    rows = []
-    for minute in range(1, minutes + 1):
-        found = system.run(replace(STEADY, seconds=60))
-        memory = max(process.memory_info().rss for process in system.processes.values()) / 2**20
-        latency = found["latency_ms"]
-        rows.append(
-            (disk_gb(system), memory, latency["p50"], latency["p99"], start_seconds(system))
-        )
-        print(minute, found["failed"], *(f"{each:.2f}" for each in rows[-1]), sep=" | ", flush=True)
-    figure, axes = plt.subplots(1, len(names), figsize=(14, 2.6), layout="constrained")
-    for axis, name, values in zip(axes, names, zip(*rows, strict=True), strict=True):
-        axis.plot(range(1, minutes + 1), values)
+def plot_minutes(minutes: list[dict[str, float]]) -> None:
+    """Draw a panel for each figure."""
+    figure, axes = plt.subplots(1, len(minutes[0]), figsize=(14, 2.6), layout="constrained")
+    for axis, name in zip(axes, minutes[0], strict=True):
+        values = [minute[name] for minute in minutes]
+        axis.plot(range(1, len(values) + 1), values)
         axis.set(title=name, xlabel="minute", ylim=(0, 1.2 * max(values)))
-    (ROOT / "build/bench").mkdir(exist_ok=True)
-    figure.savefig(ROOT / "build/bench/soak.png", dpi=90)
+    figure.savefig(FOLDER / "soak.png", dpi=90)
 
 
-def main() -> None:
-    """Run the program."""
-    parser = argparse.ArgumentParser(description="Measure what a long history costs.")
-    parser.add_argument("what", choices=("start", "snapshot", "transfer", "soak"))
-    parser.add_argument("--minutes", type=int, help="default: snapshot 24, transfer 3, soak 60")
-    parser.add_argument("--programs", type=Path, default=ROOT / "build/bin")
-    options = parser.parse_args()
-    settings = {"soak": "history: 1GB", "transfer": "history: 1MB"}.get(options.what, "")
-    with (
-        tempfile.TemporaryDirectory(prefix="bench-", dir=ROOT / "build") as folder,
-        Paxledger(Path(folder) / "nodes", 3, options.programs, settings) as system,
-    ):
-        if options.what == "start":
-            measure_start(system)
-        elif options.what == "snapshot":
-            with busy_processors():
-                measure_snapshot(system, options.minutes or 24)
-        elif options.what == "transfer":
-            measure_transfer(system, options.minutes or 3)
-        else:
-            measure_soak(system, options.minutes or 60)
-
-
-if __name__ == "__main__":
-    main()
+def soak(folder: Path, options: Options) -> Figures:
+    """Measure each minute as a round, and draw them. One follower is restarted each minute."""
+    minutes = []
+    with filled(folder, options, "history: 1GB") as (system, size):
+        for _ in range(1 if options.tiny else options.minutes or 60):
+            found = system.run(replace(size.steady, seconds=size.soak_seconds))
+            memory = max(process.memory_info().rss for process in system.processes.values())
+            minute = {
+                "disk of a node, GB": disk_gb(system),
+                "most memory of a node, MiB": memory / 2**20,
+                "p50, ms": found["latency_ms"]["p50"],
+                "p99, ms": found["latency_ms"]["p99"],
+                "start, s": start_seconds(system),
+            }
+            minutes.append(minute)
+            yield from figures_of({"failed writes": found["failed"], **minute})
+    plot_minutes(minutes)

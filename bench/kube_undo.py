@@ -1,7 +1,4 @@
-#!/usr/bin/env python3
 """Measure `kube undelete` against `kubectl apply`, and how it depends on changes elsewhere.
-
-    scripts/bench --kube [OPTION…] [PART…]
 
 The other namespaces are written directly into the store, as JSON. No controllers run, so the
 pauses for them are set to a millisecond.
@@ -9,7 +6,6 @@ pauses for them are set to a millisecond.
 
 from __future__ import annotations
 
-import argparse
 import json
 import subprocess
 import time
@@ -18,13 +14,13 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any, NamedTuple
 
-import features
 import paxledger
-from clusters import ROOT, Paxledger, wait_for
-from features import Figures, address, wait_for_transactions
-from front import WithFront, send
+from clusters import Paxledger, WithFront, wait_for
+from front import send
 from kube_apiserver import PROGRAMS, ApiServer
 from kube_objects import stored
+from option_types import Options
+from results import Figures, compared
 
 SHOP = "/registry/configmaps/shop/"
 DATA = {"text": "x" * 256}
@@ -65,7 +61,7 @@ def elsewhere(objects: int, changes: int) -> Iterator[tuple[str, str]]:
         yield stored("ConfigMap", f"map-{number}", namespace, data={**DATA, "change": str(change)})
 
 
-def against_apply(folder: Path, options: argparse.Namespace) -> Figures:
+def against_apply(folder: Path, options: Options) -> Figures:
     """The undelete counts until kube-apiserver lists all objects."""
     count, others = options.deleted, options.objects - options.deleted
     items = [
@@ -75,10 +71,10 @@ def against_apply(folder: Path, options: argparse.Namespace) -> Figures:
     file = folder / "shop.json"
     file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
     with (
-        WithFront(folder / "own", ROOT / "build/bin") as system,
-        paxledger.Client(address(system), timeout=60) as db,
+        WithFront(folder / "own") as system,
+        paxledger.Client(system.address(), timeout=60) as db,
     ):
-        wait_for_transactions(system)
+        system.wait_for_transactions()
         db.put_many(elsewhere(others, others))
         with ApiServer(folder / "api", f"http://127.0.0.1:{system.front_port}") as api:
             kubectl = [
@@ -118,20 +114,15 @@ def against_apply(folder: Path, options: argparse.Namespace) -> Figures:
                 wait_for(lambda: listed() == count, "the objects")
                 undeleting = time.perf_counter() - began
                 delete_all()
-                yield (
-                    f"undelete of {count:,} objects among {options.objects:,}, ms; kubectl apply",
-                    1000 * undeleting,
-                    1000 * applying,
-                )
+                row = f"undelete of {count:,} objects among {options.objects:,}, ms"
+                yield from compared(row, 1000 * undeleting, "kubectl apply", 1000 * applying)
 
 
-def reading_costs(
-    folder: Path, changes: int, options: argparse.Namespace
-) -> Iterator[tuple[str, float]]:
+def reading_costs(folder: Path, changes: int, options: Options) -> Iterator[tuple[str, float]]:
     """All changes elsewhere are within the time that the commands ask about."""
     with Paxledger(folder, nodes=1) as system:
-        wait_for_transactions(system)
-        with paxledger.Client(address(system), timeout=60) as db:
+        system.wait_for_transactions()
+        with paxledger.Client(system.address(), timeout=60) as db:
             db.put_many(
                 stored("ConfigMap", f"map-{n}", "shop", data=DATA) for n in range(options.deleted)
             )
@@ -146,30 +137,10 @@ def reading_costs(
                 yield f"kube {line}, peak MiB", run.peak_mib
 
 
-def growth(folder: Path, options: argparse.Namespace) -> Figures:
+def growth(folder: Path, options: Options) -> Figures:
     """How the plan and the list of changes depend on other namespaces."""
     many = list(reading_costs(folder / "many", options.writes, options))
     few = list(reading_costs(folder / "few", options.writes // 10, options))
     for (row, value), (_, other) in zip(many, few, strict=True):
-        yield f"{row}, with {options.writes:,} changes elsewhere; a tenth", value, other
-
-
-def main() -> None:
-    """Measure the parts that the command line names."""
-    parts: features.Parts = {"apply": against_apply, "growth": growth}
-    parser = argparse.ArgumentParser(description="Measure the undo for Kubernetes.")
-    parser.add_argument("parts", nargs="*", metavar="PART", help=", ".join(parts))
-    parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--objects", type=int, default=100_000, help="in all namespaces")
-    parser.add_argument("--deleted", type=int, default=1000, help="objects that return")
-    parser.add_argument("--writes", type=int, default=1_000_000, help="changes elsewhere")
-    options = parser.parse_args()
-    if unknown := set(options.parts) - set(parts):
-        parser.error(f"unknown part: {unknown.pop()}")
-    if not 0 < options.deleted < options.objects:
-        parser.error("--deleted must be above 0, and below --objects")
-    features.measure_parts(parts, options)
-
-
-if __name__ == "__main__":
-    main()
+        title = f"{row}, with {options.writes:,} changes elsewhere"
+        yield from compared(title, value, "a tenth", other)

@@ -1,30 +1,24 @@
-#!/usr/bin/env python3
 """Compare three nodes behind the etcd front with etcd, under a load shaped like Kubernetes.
 
-    scripts/bench --kubernetes [OPTION…] [SYSTEM…]
-
-A SYSTEM is `etcd` or a folder with the programs of Paxledger; the default is `build/bin etcd`. Each
-round starts each system anew and alone, in changing order. Ratios are taken within a round.
-bench/etcd/etcd_kubernetes has the load, and fails if an event is lost.
+Each round starts each system anew and alone. bench/etcd/etcd_kubernetes has the load, and fails if
+an event is lost.
 """
 
 from __future__ import annotations
 
-import argparse
+import itertools
 import json
 import os
-import statistics
 import subprocess
 import sys
-import tempfile
 import time
 from pathlib import Path
-from typing import Any
 
-import results
-from clusters import ROOT, Etcd, System
-from compare import Table
-from front import WithFront, processor_seconds
+from candidates import candidates_named
+from clusters import System, new_folder
+from option_types import Options
+from results import ROOT, Figure, Figures
+from turns import in_turn
 
 GENERATOR = ROOT / "build/bench/etcd_kubernetes"
 PROCESSOR_TIME = "processor time of all servers per write, µs"
@@ -43,7 +37,7 @@ def device_bytes(folder: Path) -> int:
 def settle(system: System) -> tuple[float, int]:
     """Wait until the work in the background has ended; return processor time and bytes so far."""
     seconds = -1.0
-    while (now := sum(processor_seconds(system).values())) > seconds + 0.15:
+    while (now := sum(system.processor_seconds().values())) > seconds + 0.15:
         seconds = now
         time.sleep(1.2)
     return now, device_bytes(system.folder)
@@ -51,7 +45,7 @@ def settle(system: System) -> tuple[float, int]:
 
 def measure(system: System, objects: int, seconds: float) -> dict[str, float]:
     """Fill a new system, and run the load. Return the figures by their titles."""
-    port = system.front_port if isinstance(system, WithFront) else system.ports[system.leader()]
+    port = system.client_port()
     options = [f"--endpoint=127.0.0.1:{port}", f"--objects={objects}", f"--duration={seconds}s"]
     with subprocess.Popen(
         [GENERATOR, *options], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
@@ -75,49 +69,22 @@ def measure(system: System, objects: int, seconds: float) -> dict[str, float]:
     }
 
 
-def options_of() -> argparse.Namespace:
-    """Parse the command line."""
-    parser = argparse.ArgumentParser(description="Compare with etcd under a load like Kubernetes'.")
-    parser.add_argument("systems", nargs="*", default=["build/bin", "etcd"], metavar="SYSTEM")
-    parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--seconds", type=float, default=30, help="of each load")
-    parser.add_argument(
-        "--objects",
-        type=lambda text: [int(each) for each in text.split(",")],
-        default=[20_000, 200_000],
-        help="numbers of leases, and of pods, separated by commas",
-    )
-    parser.add_argument("--folder", type=Path, default=ROOT / "build", help="for the data")
-    options = parser.parse_args()
-    if options.rounds < 1 or options.seconds <= 0:
-        parser.error("rounds and seconds must be positive")
-    return options
-
-
-def main() -> None:
-    """Run the program."""
-    options = options_of()
-    settings = {**vars(options), "folder": str(options.folder)}
-    found: dict[str, Any] = {"machine": results.machine(), "options": settings}
-    table = Table()
+def loads(_: Path, options: Options) -> Figures:
+    """Measure each number of objects, and how the processor time grows from the first."""
+    candidates = candidates_named(options.systems, options.against)
+    first = options.objects[0]
     for number in range(options.rounds):
-        print(f"round {number + 1} of {options.rounds}", file=sys.stderr)
-        for objects in options.objects:
-            for name in reversed(options.systems) if number % 2 else options.systems:
-                with tempfile.TemporaryDirectory(prefix="bench-", dir=options.folder) as temporary:
-                    folder = Path(temporary) / "cluster"
-                    with Etcd(folder) if name == "etcd" else WithFront(folder, Path(name)) as new:
-                        for title, value in measure(new, objects, options.seconds).items():
-                            table.add(f"{objects:,} objects: {title}", name, value)
-    print(table.markdown(options.systems))
-    fewest, *others = (table.rows[f"{n:,} objects: {PROCESSOR_TIME}"] for n in options.objects)
-    for objects, row in zip(options.objects[1:], others, strict=True):
-        for name, values in row.items():
-            ratio = statistics.median(a / b for a, b in zip(values, fewest[name], strict=True))
-            print(f"{name}: {ratio:.2f} times the processor time per write at {objects:,} objects")
-    path = results.FOLDER / f"kubernetes-{time.strftime('%Y%m%d-%H%M%S')}.json"
-    path.write_text(json.dumps({**found, "rows": table.rows}, indent=1) + "\n", encoding="utf-8")
-
-
-if __name__ == "__main__":
-    main()
+        time_at_first = {}
+        for objects, each in itertools.product(options.objects, in_turn(candidates, number)):
+            with (
+                new_folder(options.folder) as folder,
+                each.new_system_with_etcd_api(folder / "cluster") as system,
+            ):
+                values = measure(system, objects, options.seconds)
+            if objects == first:
+                time_at_first[each.name] = values[PROCESSOR_TIME]
+            else:
+                growth = values[PROCESSOR_TIME] / time_at_first[each.name]
+                values[f"processor time per write, × at {first:,} objects"] = growth
+            for title, value in values.items():
+                yield Figure(f"{objects:,} objects: {title}", value, each.name)

@@ -1,34 +1,28 @@
-#!/usr/bin/env python3
 """Measure a move from etcd, and what authentication costs at the front.
-
-    scripts/bench --etcd-move [OPTION…] [restore] [authentication]
 
 Ratios are taken within a round, and the order changes from round to round.
 """
 
 from __future__ import annotations
 
-import argparse
 import base64
 import contextlib
 import json
 import os
 import subprocess
-import sys
-import tempfile
 import time
 from pathlib import Path
 from typing import Any
 
 import psutil  # type: ignore[import-untyped]
 
-import results
-from clusters import ROOT, Etcd, Load, Paxledger, http_answer
-from front import WithFront
+from clusters import Etcd, Load, Paxledger, WithFront, http_answer, new_folder
+from option_types import Options
+from results import ROOT, Figure, Figures, compared
+from turns import in_turn
 
 TOOLS = ROOT / "build/etcd/bin"
 VALUE_BYTES = 4096
-Figures = dict[str, float]
 
 
 def call(port: int, method: str, **request: Any) -> None:
@@ -48,7 +42,7 @@ def make_snapshot(folder: Path, data_bytes: int) -> Path:
     return folder / "etcd.db"
 
 
-def restore_etcd(folder: Path, snapshot: Path, nodes: int) -> Figures:
+def restore_etcd(folder: Path, snapshot: Path, nodes: int) -> dict[str, float]:
     """Restore all members side by side, and start them."""
     etcd, begin = Etcd(folder, nodes), time.perf_counter()
     shared = ("--name", "--data-dir", "--initial-")
@@ -64,9 +58,10 @@ def restore_etcd(folder: Path, snapshot: Path, nodes: int) -> Figures:
         return {"etcd": time.perf_counter() - begin}
 
 
-def restore_paxledger(folder: Path, snapshot: Path, nodes: int) -> Figures:
+def restore_paxledger(folder: Path, snapshot: Path, nodes: int) -> dict[str, float]:
     """The time until the nodes serve, and the peak memory of the command and of a node."""
-    program = Paxledger(folder, nodes).programs / "paxledger"
+    system = Paxledger(folder, nodes)  # The restore starts its nodes.
+    program = system.programs / "paxledger"
     peaks, begin = {"paxledger": 0.0, "paxledgerd": 0.0}, time.perf_counter()
     command = psutil.Popen([program, "restore", snapshot], cwd=folder, stdout=subprocess.DEVNULL)
     try:
@@ -81,29 +76,29 @@ def restore_paxledger(folder: Path, snapshot: Path, nodes: int) -> Figures:
         return {"Paxledger": time.perf_counter() - begin, **peaks}
     finally:
         subprocess.run([program, "down"], cwd=folder, capture_output=True, check=False)
+        system.close()
 
 
-def measure_restore(snapshot: Path, options: argparse.Namespace, number: int) -> Figures:
-    """One round."""
-    found: Figures = {}
-    for restore in [restore_etcd, restore_paxledger][:: -1 if number % 2 else 1]:
-        os.sync()
-        with tempfile.TemporaryDirectory(dir=snapshot.parent) as folder:
-            found |= restore(Path(folder, "new"), snapshot, options.nodes)
-    return {
-        "etcdutl snapshot restore and etcd's start, s": found["etcd"],
-        "paxledger restore, to that time": found["Paxledger"] / found["etcd"],
-        "peak memory of the command, to the data": found["paxledger"] / options.bytes,
-        "peak memory of a node, to the data": found["paxledgerd"] / options.bytes,
-    }
+def restore(folder: Path, options: Options) -> Figures:
+    """Restore the same snapshot into both systems."""
+    snapshot = (options.snapshot or make_snapshot(folder, options.bytes)).resolve()
+    for number in range(options.rounds):
+        found: dict[str, float] = {}
+        for restore_one in in_turn([restore_etcd, restore_paxledger], number):
+            os.sync()
+            with new_folder(snapshot.parent) as target:
+                found |= restore_one(target / "new", snapshot, options.nodes)
+        yield from compared("restore and start, s", found["Paxledger"], "etcd", found["etcd"])
+        yield Figure("peak memory of the command, × the data", found["paxledger"] / options.bytes)
+        yield Figure("peak memory of a node, × the data", found["paxledgerd"] / options.bytes)
 
 
 class WithUser(WithFront):
     """The load comes from a user who may write its keys, and is not root."""
 
-    def __enter__(self) -> WithUser:
+    def start_first(self) -> None:
         """Start the nodes and the front, and enable authentication."""
-        super().__enter__()
+        super().start_first()
         rights = {"permType": "READWRITE", "key": b"bench/", "range_end": b"bench0"}
         for name in ("root", "app"):
             call(self.front_port, "auth/user/add", name=name, password="secret")
@@ -111,51 +106,20 @@ class WithUser(WithFront):
             call(self.front_port, "auth/role/grant", name=name, perm=rights)
             call(self.front_port, "auth/user/grant", user=name, role=name)
         call(self.front_port, "auth/enable")
-        return self
 
     def generator(self, nodes: list[int]) -> list[str]:
         """The load generator, which logs in."""
         return [*super().generator(nodes), "--user=app"]
 
 
-def measure_authentication(folder: Path, number: int) -> Figures:
-    """One round."""
-    rates = {}
-    for kind in [WithFront, WithUser][:: -1 if number % 2 else 1]:
-        with kind(folder / f"{kind.__name__}-{number}", ROOT / "build/bin") as system:
-            rates[kind] = system.run(Load())["per_second"]
-    return {
-        "puts per second without authentication": rates[WithFront],
-        "puts with authentication, to that rate": rates[WithUser] / rates[WithFront],
-    }
-
-
-def main() -> None:
-    """Run the program."""
-    parser = argparse.ArgumentParser(description="Measure a move from etcd, and authentication.")
-    parser.add_argument("parts", nargs="*", default=["restore", "authentication"])
-    parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--nodes", type=int, default=3, help="of both restored clusters")
-    parser.add_argument("--bytes", type=int, default=10**9, help="of all values")
-    parser.add_argument(
-        "--snapshot", type=Path, help="one with so many bytes, instead of a new one"
-    )
-    options = parser.parse_args()
-    if options.rounds < 1 or set(options.parts) - {"restore", "authentication"}:
-        parser.error("expected at least one round, and the parts restore and authentication")
-    rounds: list[Figures] = [{} for _ in range(options.rounds)]
-    with tempfile.TemporaryDirectory(prefix="bench-", dir=ROOT / "build") as folder:
-        for number, figures in enumerate(rounds):
-            if "authentication" in options.parts:
-                os.sync()
-                figures |= measure_authentication(Path(folder), number)
-            if "restore" in options.parts:
-                options.snapshot = options.snapshot or make_snapshot(Path(folder), options.bytes)
-                figures |= measure_restore(options.snapshot.resolve(), options, number)
-            print(f"round {number + 1}: {figures}", file=sys.stderr)
-    for name in rounds[0]:
-        print(f"| {name} | {results.spread([each[name] for each in rounds])} |")
-
-
-if __name__ == "__main__":
-    main()
+def authentication(folder: Path, options: Options) -> Figures:
+    """Put through a front that asks for a user, and through one that does not."""
+    load = Load(seconds=0.5) if options.tiny else Load()
+    for number in range(options.rounds):
+        os.sync()
+        rates = {}
+        for kind in in_turn([WithFront, WithUser], number):
+            with kind(folder / f"{kind.__name__}-{number}") as system:
+                rates[kind] = system.run(load)["per_second"]
+        row = "puts per second with authentication"
+        yield from compared(row, rates[WithUser], "without", rates[WithFront])

@@ -1,14 +1,10 @@
-#!/usr/bin/env python3
 """Measure reads of the past, the undo, `activity`, and the disk.
-
-    scripts/bench --past [OPTION…] [PART…]
 
 Each figure is a ratio within a round: to etcd, or to Paxledger itself.
 """
 
 from __future__ import annotations
 
-import argparse
 import base64
 import http.client
 import json
@@ -20,16 +16,16 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-import features
 import kubelets
 import paxledger
 from chain_files import is_compressed, plain_bytes
-from clusters import ROOT, Etcd, Paxledger, wait_for
-from features import VALUE, Figures, address, wait_for_transactions
-from front import WithFront
+from clusters import Etcd, Paxledger, WithFront, wait_for
+from features import VALUE
 from kube_apiserver import ApiServer
+from option_types import Options
+from results import Figures, compared
 
-KEYS, PAGE, CHANGES = 20_000, 500, 200_000
+KEYS, PAGE = 20_000, 500
 TRANSACTION_KEYS = 100  # etcd allows 128
 
 
@@ -38,6 +34,11 @@ def seconds(work: Callable[[], object]) -> float:
     began = time.perf_counter()
     work()
     return time.perf_counter() - began
+
+
+def later_changes(options: Options) -> int:
+    """How many changes follow the state that is read."""
+    return KEYS if options.tiny else 200_000
 
 
 def pods(count: int) -> Iterator[str]:
@@ -79,27 +80,28 @@ def list_pods(port: int, revision: int, value: bytes) -> None:
     assert [each["value"] for each in found] == [encoded(value)] * KEYS
 
 
-def against_etcd(folder: Path, options: argparse.Namespace) -> Figures:
+def against_etcd(folder: Path, options: Options) -> Figures:
     """A paged list of an old revision."""
-    old = b"o" * len(VALUE)
-    with WithFront(folder / "own", ROOT / "build/bin") as own, Etcd(folder / "etcd") as etcd:
-        wait_for_transactions(own)
+    old, changes = b"o" * len(VALUE), later_changes(options)
+    with WithFront(folder / "own") as own, Etcd(folder / "etcd") as etcd:
+        own.wait_for_transactions()
         lists = []
-        for port in (own.front_port, etcd.ports[etcd.leader()]):
+        for port in (own.client_port(), etcd.client_port()):
             lists.append(partial(list_pods, port, write_pods(port, KEYS, old), old))
-            write_pods(port, CHANGES, VALUE)
+            write_pods(port, changes, VALUE)
         for _ in range(options.rounds):
-            row = f"list of {KEYS:,} keys, {CHANGES:,} changes ago, ms; etcd"
-            yield row, 1000 * seconds(lists[0]), 1000 * seconds(lists[1])
+            row = f"list of {KEYS:,} keys, {changes:,} changes ago, ms"
+            yield from compared(row, 1000 * seconds(lists[0]), "etcd", 1000 * seconds(lists[1]))
 
 
-def page_costs(folder: Path, writes: int, rounds: int) -> list[dict[str, float]]:
+def page_costs(folder: Path, writes: int, options: Options) -> list[dict[str, float]]:
     """Of a ledger with so many writes, in each round."""
+    changes = later_changes(options)
     with Paxledger(folder, nodes=1) as system:
-        wait_for_transactions(system)
-        with paxledger.Client(address(system), timeout=60) as db:
+        system.wait_for_transactions()
+        with paxledger.Client(system.address(), timeout=60) as db:
             marks = []
-            for count in (KEYS, writes - KEYS - CHANGES, CHANGES):
+            for count in (KEYS, writes - KEYS - changes, changes):
                 db.put_many((key, VALUE) for key in pods(count))
                 marks.append(db.put("mark", ""))
 
@@ -115,32 +117,33 @@ def page_costs(folder: Path, writes: int, rounds: int) -> list[dict[str, float]]
 
             return [
                 {
-                    f"page of the past, {CHANGES:,} changes ago, ms": ms(past(marks[1])),
+                    f"page of the past, {changes:,} changes ago, ms": ms(past(marks[1])),
                     "page of the past, at the ledger's beginning, ms": ms(past(marks[0])),
                     "page of a prefix's history, ms": ms(
                         lambda _: db.history(prefix="pod/", revision=marks[1], limit=PAGE)
                     ),
                     "memory of the node, MiB": system.memory_mib(),
                 }
-                for _ in range(rounds)
+                for _ in range(options.rounds)
             ]
 
 
-def growth(folder: Path, options: argparse.Namespace) -> Figures:
+def growth(folder: Path, options: Options) -> Figures:
     """How pages depend on the length of the ledger."""
-    long = page_costs(folder / "long", 10 * options.writes, options.rounds)
-    short = page_costs(folder / "short", options.writes, options.rounds)
+    long = page_costs(folder / "long", 10 * options.writes, options)
+    short = page_costs(folder / "short", options.writes, options)
     for one, other in zip(long, short, strict=True):
         for row, value in one.items():
-            yield f"{row}, among {10 * options.writes:,} writes; a tenth", value, other[row]
+            title = f"{row}, among {10 * options.writes:,} writes"
+            yield from compared(title, value, "a tenth", other[row])
 
 
-def undo(folder: Path, options: argparse.Namespace) -> Figures:
+def undo(folder: Path, options: Options) -> Figures:
     """Of many keys that were overwritten."""
-    count = 100_000
+    count = 1000 if options.tiny else 100_000
     with Paxledger(folder / "own") as system:
-        wait_for_transactions(system)
-        with paxledger.Client(address(system), timeout=60) as db:
+        system.wait_for_transactions()
+        with paxledger.Client(system.address(), timeout=60) as db:
 
             def write(value: bytes) -> None:
                 db.put_many((f"config/{number:06}", value) for number in range(count))
@@ -154,12 +157,13 @@ def undo(folder: Path, options: argparse.Namespace) -> Figures:
                 writing = seconds(partial(write, b"b" * len(VALUE)))
                 undoing = seconds(partial(take_back, since))
                 assert not list(db.diff("config/", since=since))
-                yield f"undo of {count:,} keys, ms; their put_many", 1000 * undoing, 1000 * writing
+                row = f"undo of {count:,} keys, ms"
+                yield from compared(row, 1000 * undoing, "their put_many", 1000 * writing)
 
 
 def activity_costs(system: Paxledger, changes: int) -> dict[str, float]:
     """Of one run over the whole history. GNU time keeps this process out of the memory."""
-    command = [str(ROOT / "build/bin/paxledger"), "--endpoint", address(system), "activity"]
+    command = [str(system.programs / "paxledger"), "--endpoint", system.address(), "activity"]
     began = time.perf_counter()
     done = subprocess.run(
         ["time", "-f", "%M", *command, "--since", "0", "--json"], capture_output=True, check=True
@@ -170,47 +174,35 @@ def activity_costs(system: Paxledger, changes: int) -> dict[str, float]:
     return {"ms": 1000 * elapsed, "peak MiB": int(done.stderr.split()[-1]) / 1024}
 
 
-def activity(folder: Path, options: argparse.Namespace) -> Figures:
+def activity(folder: Path, options: Options) -> Figures:
     """How `activity` depends on the number of changes, which go to 100 prefixes."""
     costs = []
     for changes in (10 * options.writes, options.writes):
         with Paxledger(folder / str(changes), nodes=1) as system:
-            wait_for_transactions(system)
-            with paxledger.Client(address(system), timeout=60) as db:
+            system.wait_for_transactions()
+            with paxledger.Client(system.address(), timeout=60) as db:
                 db.put_many((f"team-{key[-2:]}/{key}", VALUE) for key in pods(changes))
             costs.append([activity_costs(system, changes) for _ in range(options.rounds)])
     for long, short in zip(*costs, strict=True):
         for unit, value in long.items():
-            yield (
-                f"activity over {10 * options.writes:,} changes, {unit}; a tenth",
-                value,
-                short[unit],
-            )
+            row = f"activity over {10 * options.writes:,} changes, {unit}"
+            yield from compared(row, value, "a tenth", short[unit])
 
 
-def disk(folder: Path, options: argparse.Namespace) -> Figures:
+def disk(folder: Path, options: Options) -> Figures:
     """Of the closed block files and the index. Small files keep the run short."""
-    settings = "limits: {block_file: 4MiB, checkpoint_bytes: 4MiB}"
+    size, duration = ("1MiB", 200) if options.tiny else ("4MiB", 900)
+    settings = f"limits: {{block_file: {size}, checkpoint_bytes: {size}}}"
     for number in range(options.rounds):
-        with WithFront(folder / str(number), ROOT / "build/bin", settings) as own:
-            wait_for_transactions(own)
+        with WithFront(folder / str(number), settings=settings) as own:
+            own.wait_for_transactions()
             with ApiServer(own.folder / "api", f"http://127.0.0.1:{own.front_port}") as api:
-                kubelets.run(api, seconds=900)
+                kubelets.run(api, seconds=duration)
             node = own.folder / "data/node-1"
             closed = sorted(node.glob("blocks/*.blocks"))[:-1]
             wait_for(partial(is_compressed, closed[-1]), "the compression")
             index = sum(file.stat().st_size for file in node.glob("history/*"))
             stored = index + sum(file.stat().st_size for file in closed)
             plain = index + sum(len(plain_bytes(file)) for file in closed)
-            yield "disk for a ledger of kube-apiserver, MB; uncompressed", stored / 1e6, plain / 1e6
-
-
-if __name__ == "__main__":
-    PARTS: features.Parts = {
-        "etcd": against_etcd,
-        "growth": growth,
-        "undo": undo,
-        "activity": activity,
-        "disk": disk,
-    }
-    features.main(PARTS, "Measure the past.")
+            row = "disk for a ledger of kube-apiserver, MB"
+            yield from compared(row, stored / 1e6, "uncompressed", plain / 1e6)

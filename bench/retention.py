@@ -1,7 +1,4 @@
-#!/usr/bin/env python3
 """Check that the block files keep the bound of docs/guide/production.md, on three nodes.
-
-    scripts/bench --retention [OPTION…]
 
 Clients overwrite their keys at a fixed rate until each node has pruned ten times. The exit code is
 1 if the folder `blocks` of a node was ever above the bound.
@@ -9,17 +6,15 @@ Clients overwrite their keys at a fixed rate until each node has pruned ten time
 
 from __future__ import annotations
 
-import argparse
 import contextlib
-import sys
-import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from clusters import ROOT, Load
-from results import machine, save_json, spread
+from clusters import Load
+from option_types import Options
+from results import Figure, Figures, GoalMissedError
 from upkeep_ledger import EVERY_KEY, Ledger
 
 MIB = 1 << 20
@@ -73,31 +68,13 @@ def write_and_watch(ledger: Ledger, load: Load, folders: list[BlockFolder]) -> f
     return float(running.result()["per_second"]) * VALUE_BYTES / 1e6
 
 
-def parse_options() -> argparse.Namespace:
-    """Read the command line."""
-    parser = argparse.ArgumentParser(description="Measure the block files under a retention.")
-    parser.add_argument("--history", type=int, default=100, help="the retention in MB")
-    parser.add_argument("--data", type=int, default=150, help="MB of values")
-    parser.add_argument("--rate", type=float, default=10, help="MB/s of values")
-    parser.add_argument("--prunings", type=int, default=10)
-    parser.add_argument("--programs", type=Path, default=ROOT / "build/bin")
-    options = parser.parse_args()
-    if min(options.history, options.data, options.rate, options.prunings) <= 0:
-        parser.error("--history, --data, --rate and --prunings must be above 0")
-    return options
-
-
-def main() -> int:
-    """Run the program, and return its exit code."""
-    options = parse_options()
+def within_bound(root: Path, options: Options) -> Figures:
+    """Write until each node has pruned often enough, and compare the peaks with the bound."""
     keys = options.data * 1_000_000 // VALUE_BYTES
     rate = max(1, round(options.rate * 1e6 / VALUE_BYTES))
     load = Load(keys=keys, value_bytes=VALUE_BYTES, rate=rate, seconds=LOAD_SECONDS, warm_up=0)
     settings = f"history: {options.history}MB"
-    with (
-        tempfile.TemporaryDirectory(prefix="bench-", dir=ROOT / "build") as root,
-        Ledger(Path(root) / "nodes", options.programs, settings) as ledger,
-    ):
+    with Ledger(root / "nodes", options.programs, settings) as ledger:
         ledger.run(replace(EVERY_KEY, keys=keys, value_bytes=VALUE_BYTES))
         ledger.wait_until_idle()
         folders = [
@@ -105,29 +82,19 @@ def main() -> int:
             for node in ledger.ports
         ]
         began = time.monotonic()
-        rates = []
         while min(folder.prunings for folder in folders) < options.prunings:
             if time.monotonic() - began > SECONDS_MAX:
                 raise RuntimeError(f"too few prunings in {SECONDS_MAX} s; raise --rate")
-            rates.append(write_and_watch(ledger, load, folders))
-        seconds = time.monotonic() - began
+            yield Figure("values written, MB/s", write_and_watch(ledger, load, folders))
         data_bytes = ledger.status(1)["data_bytes"]
 
     limit = bound(options.history * 1_000_000, data_bytes)
-    peaks = [peak for folder in folders for peak in folder.peaks[:-1]]
+    for folder in folders:
+        yield Figure("prunings of a node", folder.prunings)
+        for peak in folder.peaks[:-1]:
+            yield Figure(f"blocks before a pruning with `{settings}`, MiB", peak / MIB)
+    yield Figure("data, MiB", data_bytes / MIB)
+    yield Figure("the bound, MiB", limit / MIB)
     highest = max(max(folder.peaks) for folder in folders)
-    print(f"`{settings}`, {data_bytes / MIB:.0f} MiB of data, {seconds:.0f} s")
-    print("\n| figure | median [range] |\n|---|---|")
-    print(f"| values written, MB/s | {spread(rates)} |")
-    print(f"| prunings of a node | {spread([folder.prunings for folder in folders])} |")
-    print(f"| blocks before a pruning, MiB | {spread([peak / MIB for peak in peaks])} |")
-    print(f"| the bound, MiB | {limit / MIB:.0f} |")
-    found = {"machine": machine(), "settings": settings, "data_bytes": data_bytes, "bound": limit}
-    path = save_json("retention", {**found, "peaks": peaks, "megabytes_per_second": rates})
-    print(f"\nThe bound {'held' if highest <= limit else 'was exceeded'}.")
-    print(f"Written to {path.relative_to(ROOT)}")
-    return 0 if highest <= limit else 1
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+    if highest > limit:
+        raise GoalMissedError(f"the block files reached {highest / MIB:.0f} MiB, above the bound")

@@ -1,33 +1,30 @@
-"""Measure this build and the last release in turns.
+"""The order of a benchmark's rounds, and the drivers that most benchmarks use.
 
-A process can import only one Python module of Paxledger, so each build runs a part in a process of
-its own. A part is a generator of rounds, and only one of the processes advances at a time.
+A process can import only one Python module of Paxledger. To compare two builds, each therefore runs
+a part in a process of its own. Such a part is a generator of rounds, and only one of the processes
+advances at a time.
 """
 
 from __future__ import annotations
 
-import argparse
-import functools
 import itertools
 import multiprocessing
-import statistics
 import sys
-import tempfile
-from collections import defaultdict
 from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
 from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import TypeVar
 
-import results
-from clients_systems import RELEASE, Build, candidate_named, check_optimised
-from clusters import ROOT
+from benchmarks import THIS_BUILD
+from candidates import Build, build_of_commit
+from clusters import new_folder
+from option_types import Options
+from results import OWN, ROOT, Figure, Figures
 
 Item = TypeVar("Item")
-Figure = tuple[str, float, float]  # the row, the value, and what it is compared with, or 0
 Rounds = Generator[list[Figure], None, None]
-Part = Callable[[Path, argparse.Namespace], Rounds]
+Part = Callable[[Path, Options], Rounds]
 
 
 def in_turn(items: Iterable[Item], round_number: int) -> list[Item]:
@@ -35,16 +32,20 @@ def in_turn(items: Iterable[Item], round_number: int) -> list[Item]:
     return list(items)[:: -1 if round_number % 2 else 1]
 
 
-@functools.cache
-def release_build() -> Build:
-    """Return the optimised release, and build what it lacks."""
-    release = candidate_named(RELEASE)
-    assert isinstance(release, Build)
-    check_optimised(release, allow_unoptimised=False)
-    return release
+def in_turns(items: Iterable[Item], rounds: int) -> Iterator[Item]:
+    """Yield each item once in each round."""
+    for number in range(rounds):
+        yield from in_turn(items, number)
 
 
-def serve_rounds(pipe: Connection, part: Part, folder: Path, options: argparse.Namespace) -> None:
+def in_new_folders(parts: list[Callable[[Path, Options], Figures]], options: Options) -> Figures:
+    """Run each part in a folder of its own."""
+    for part in parts:
+        with new_folder() as folder:
+            yield from part(folder, options)
+
+
+def serve_rounds(pipe: Connection, part: Part, folder: Path, options: Options) -> None:
     """Measure one round for each request, until the pipe closes. No figures mean the end."""
     with closing(part(folder, options)) as rounds, suppress(EOFError):
         pipe.send("ready")
@@ -53,14 +54,14 @@ def serve_rounds(pipe: Connection, part: Part, folder: Path, options: argparse.N
 
 
 @contextmanager
-def worker(build: Build, part: Part, options: argparse.Namespace) -> Iterator[Connection]:
+def worker(build: Build, part: Part, options: Options) -> Iterator[Connection]:
     """Run `serve_rounds` with a build's Python package. The options tell the part which build."""
-    options = argparse.Namespace(**vars(options), build=build, is_release=build.name == RELEASE)
+    options = Options(**vars(options), build=build)
     context = multiprocessing.get_context("spawn")
     ours, theirs = context.Pipe()
-    with tempfile.TemporaryDirectory(prefix="bench-", dir=ROOT / "build") as folder:
-        build.assemble_package(Path(folder) / "package")
-        process = context.Process(target=serve_rounds, args=(theirs, part, Path(folder), options))
+    with new_folder() as folder:
+        build.assemble_package(folder / "package")
+        process = context.Process(target=serve_rounds, args=(theirs, part, folder, options))
         # The new process takes over this path before it imports the part.
         sys.path.insert(0, str(build.python_path))
         process.start()
@@ -75,7 +76,7 @@ def worker(build: Build, part: Part, options: argparse.Namespace) -> Iterator[Co
 
 
 def figures_in_turns(
-    builds: list[Build], part: Part, options: argparse.Namespace
+    builds: list[Build], part: Part, options: Options
 ) -> Iterator[tuple[str, Figure]]:
     """Yield each figure of a part with the name of its build."""
     with ExitStack() as stack:
@@ -89,27 +90,14 @@ def figures_in_turns(
                 yield from ((name, figure) for figure in figures)
 
 
-def comparison(values: list[float], others: list[float]) -> str:
-    """Return two cells: the other values, and the median of the ratios within a round."""
-    if not all(others):
-        return "- | -"
-    ratio = statistics.median(a / b for a, b in zip(values, others, strict=True))
-    return f"{results.spread(others)} | {ratio:.2f}"
-
-
-def measure_parts(parts: dict[str, Part], options: argparse.Namespace) -> None:
-    """Measure the chosen parts, or all, on both builds, and print a table."""
-    builds = [Build("Paxledger", ROOT / "build/bin"), release_build()]
-    rows: dict[str, dict[str, list[float]]] = defaultdict(lambda: defaultdict(list))
-    for part in options.parts or parts:
-        for name, (row, value, other) in figures_in_turns(builds, parts[part], options):
-            print(f"  {row:<64} {name:<10} {value:>12,.2f}", file=sys.stderr, flush=True)
-            rows[row][name].append(value)
-            if name != RELEASE:
-                rows[row]["other"].append(other)
-    heads = f"Paxledger | the other | ratio | {RELEASE} | ratio to {RELEASE}"
-    print(f"| figure; compared with | {heads} |\n|---|---|---|---|---|---|")
-    for row, columns in rows.items():
-        values = columns["Paxledger"]
-        cells = " | ".join(comparison(values, columns[name]) for name in ("other", RELEASE))
-        print(f"| {row} | {results.spread(values)} | {cells} |")
+def on_each_build(parts: list[Part], options: Options) -> Figures:
+    """Run each part on this build, and in turns on the commit of `--against`."""
+    builds = [Build(OWN, ROOT / THIS_BUILD)]
+    if options.against:
+        builds.append(build_of_commit(options.against))
+    for part in parts:
+        for name, figure in figures_in_turns(builds, part, options):
+            if name == OWN:
+                yield figure
+            elif figure.system == OWN:  # What the commit compares itself with is left out.
+                yield figure._replace(system=name)

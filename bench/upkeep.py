@@ -1,32 +1,21 @@
-#!/usr/bin/env python3
-"""Measure what repairs, new nodes and the scrub cost, on three nodes (bench/README.md).
-
-    scripts/bench --upkeep [OPTION…] [PART…]
-
-repair  the bytes fetched and the extra disk for one flipped bit, and the writes that fail
-memory  the memory of a scrub and of a copy, as a multiple of that for a tenth of the ledger
-join    the time until a new node votes, as a multiple of that of release 0.3.0
-scrub   puts per second during a scrub, as a multiple of those without
-copy    the same while a new node copies the history
-"""
+"""Measure what repairs, new nodes and the scrub cost, on three nodes."""
 
 from __future__ import annotations
 
-import argparse
 import json
 import random
 import subprocess
-import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from clusters import ROOT, Load, wait_for
-from results import FOLDER, machine, spread
+from clusters import Load, new_folder, wait_for
+from option_types import Options
+from results import ROOT, Figure, Figures, compared, figures_of
 from upkeep_ledger import Ledger
 
-Round = dict[str, float]  # The figures of one round, by their titles.
+RELEASE = "85e0529"  # This is 0.3.0, which `join` compares with.
 NEW_NODE = 3  # Only this node loses its disk, so two others always have the history.
 
 
@@ -59,7 +48,7 @@ def is_compressed(file: Path) -> bool:
         return stream.read(6) == b"PXLK\x02\x00"
 
 
-def repair_once(ledger: Ledger, node: int) -> Round:
+def repair_once(ledger: Ledger, node: int) -> dict[str, float]:
     """Damage one of the older block files, and write until the node has repaired it."""
     files = sorted(ledger.directory(node).glob("blocks/*.blocks"))
     file = random.choice(files[: len(files) // 2])
@@ -87,12 +76,12 @@ def repair_once(ledger: Ledger, node: int) -> Round:
     }
 
 
-def measure_repair(ledger: Ledger, options: argparse.Namespace) -> Iterator[Round]:
+def repair(ledger: Ledger, options: Options) -> Figures:
     """Let a follower scrub without a pause, so that it finds each damage soon."""
     node = ledger.follower()
     ledger.restart(node, scrub="1s")
     for _ in range(options.rounds):
-        yield repair_once(ledger, node)
+        yield from figures_of(repair_once(ledger, node))
     ledger.restart(node)
 
 
@@ -101,33 +90,31 @@ def peak_memory(ledger: Ledger) -> dict[str, int]:
     ledger.restart()
     ledger.restart(NEW_NODE, scrub="1s")
     end = ledger.counter(NEW_NODE, "scrub_bytes") + ledger.status(NEW_NODE)["history_bytes"]
-    (scrub,) = peaks(
+    (scrubbing,) = peaks(
         lambda: wait_for(lambda: ledger.counter(NEW_NODE, "scrub_bytes") >= end, "a scrub"),
         lambda: ledger.memory(NEW_NODE),
     )
     ledger.configure(scrub="off")
     ledger.start_empty(NEW_NODE)
-    copy, peers = peaks(
+    copying, peers = peaks(
         lambda: ledger.wait_until_copied(NEW_NODE),
         lambda: ledger.memory(NEW_NODE),
         lambda: max(ledger.memory(node) for node in ledger.ports if node != NEW_NODE),
     )
     if ledger.counter(NEW_NODE, "repair_bytes_fetched") == 0:
         raise RuntimeError("the new node had no history to copy; raise --megabytes")
-    return {"a node that scrubs": scrub, "a node that copies": copy, "its peers": peers}
+    return {"a node that scrubs": scrubbing, "a node that copies": copying, "its peers": peers}
 
 
-def measure_memory(ledger: Ledger, options: argparse.Namespace) -> Iterator[Round]:
+def memory(ledger: Ledger, options: Options) -> Figures:
     """Compare with a second cluster that has the same keys, and a tenth of the ledger."""
     with Ledger(ledger.folder.with_name("tenth"), options.programs) as tenth:
         tenth.fill(options.megabytes * 100_000)
         for _ in range(options.rounds):
             small, large = peak_memory(tenth), peak_memory(ledger)
-            figures = {}
             for name, size in large.items():
-                figures[f"memory of {name}, × at a tenth of the ledger"] = size / small[name]
-                figures[f"memory of {name}, MiB"] = size / 2**20
-            yield figures
+                row = f"memory of {name}, MiB"
+                yield from compared(row, size / 2**20, "a tenth", small[name] / 2**20)
 
 
 def seconds_to_vote(ledger: Ledger, programs: Path) -> float:
@@ -140,15 +127,12 @@ def seconds_to_vote(ledger: Ledger, programs: Path) -> float:
     return time.perf_counter() - begin
 
 
-def measure_join(ledger: Ledger, options: argparse.Namespace) -> Iterator[Round]:
+def join(ledger: Ledger, options: Options) -> Figures:
     """Let both releases take turns on the same files."""
     for _ in range(options.rounds):
         before = seconds_to_vote(ledger, options.before)
         today = seconds_to_vote(ledger, options.programs)
-        yield {
-            "time until a new node votes, × 0.3.0": today / before,
-            "time until a new node votes, s": today,
-        }
+        yield from compared("time until a new node votes, s", today, "0.3.0", before)
     ledger.wait_until_copied(NEW_NODE)
 
 
@@ -166,7 +150,7 @@ def put_beside(ledger: Ledger, load: Load, counter: str, nodes: list[int]) -> tu
         return running.result()["per_second"], progress / 1e6 / (0.9 * load.seconds)
 
 
-def measure_scrub(ledger: Ledger, options: argparse.Namespace) -> Iterator[Round]:
+def scrub(ledger: Ledger, options: Options) -> Figures:
     """Load the cluster with the scrub off, and while all nodes scrub at the default pace."""
     load = Load(seconds=options.seconds)
     for _ in range(options.rounds):
@@ -176,10 +160,11 @@ def measure_scrub(ledger: Ledger, options: argparse.Namespace) -> Iterator[Round
         during, pace = put_beside(ledger, load, "scrub_bytes", list(ledger.ports))
         if any(map(ledger.has_scrubbed, ledger.ports)):
             raise RuntimeError("the scrub ended before the load; raise --megabytes")
-        yield {"puts during a scrub, × without": during / without, "pace of that scrub, MB/s": pace}
+        yield from compared("puts per second during a scrub", during, "without", without)
+        yield Figure("pace of that scrub, MB/s", pace)
 
 
-def measure_copy(ledger: Ledger, options: argparse.Namespace) -> Iterator[Round]:
+def copy(ledger: Ledger, options: Options) -> Figures:
     """Load the cluster while a new node copies the history, and afterwards."""
     load = Load(seconds=options.seconds)
     ledger.restart()
@@ -192,62 +177,17 @@ def measure_copy(ledger: Ledger, options: argparse.Namespace) -> Iterator[Round]
         ledger.wait_until_copied(NEW_NODE)
         ledger.wait_until_idle()
         without = ledger.run(load)["per_second"]
-        yield {"puts during a copy, × without": during / without, "pace of that copy, MB/s": pace}
+        yield from compared("puts per second during a copy", during, "without", without)
+        yield Figure("pace of that copy, MB/s", pace)
 
 
-# The parts that add much to the ledger come last.
-PARTS = {
-    "repair": measure_repair,
-    "memory": measure_memory,
-    "join": measure_join,
-    "scrub": measure_scrub,
-    "copy": measure_copy,
-}
-
-
-def parse_options() -> argparse.Namespace:
-    """Read the command line, and build the earlier release if it is needed."""
-    parser = argparse.ArgumentParser(description="Measure repairs, new nodes and the scrub.")
-    parser.add_argument("parts", nargs="*", metavar="PART", help=", ".join(PARTS))
-    parser.add_argument("--megabytes", type=int, default=1000, help="of the ledger")
-    parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--seconds", type=float, default=4, help="of each load")
-    parser.add_argument("--programs", type=Path, default=ROOT / "build/bin")
-    parser.add_argument("--before", type=Path, help="the programs of 0.3.0; default: build them")
-    options = parser.parse_args()
-    if unknown := set(options.parts) - set(PARTS):
-        parser.error(f"unknown part {min(unknown)}; choose from {', '.join(PARTS)}")
-    if options.megabytes < 100:
-        parser.error("--megabytes must be at least 100, so that there is an old block file")
-    options.parts = [part for part in PARTS if part in (options.parts or PARTS)]
-    if "join" in options.parts and not options.before:
-        built = subprocess.check_output([ROOT / "scripts/build-release", "85e0529"], text=True)
+def on_one_ledger(parts: list[Callable[[Ledger, Options], Figures]], options: Options) -> Figures:
+    """Fill a ledger, and run the parts on it. Build the earlier release first, if it is needed."""
+    if join in parts and not options.before:
+        built = subprocess.check_output([ROOT / "scripts/build-release", RELEASE], text=True)
         options.before = Path(built.strip())
-    return options
-
-
-def main() -> None:
-    """Run the program."""
-    options = parse_options()
-    FOLDER.mkdir(parents=True, exist_ok=True)
-    path = FOLDER / f"upkeep-{time.strftime('%Y%m%d-%H%M%S')}.json"
-    found = {"machine": machine(), "megabytes": options.megabytes}
-    with (
-        tempfile.TemporaryDirectory(prefix="bench-", dir=ROOT / "build") as folder,
-        Ledger(Path(folder) / "nodes", options.programs) as ledger,
-    ):
+    with new_folder() as folder, Ledger(folder / "nodes", options.programs) as ledger:
         ledger.fill(options.megabytes * 1_000_000)
-        print(f"The block files of a node have {ledger.status(1)['history_bytes'] / 1e6:.0f} MB.")
-        print("\n| part | figure | median [range] |\n|---|---|---|")
-        for part in options.parts:
-            rounds = list(PARTS[part](ledger, options))
-            for title in rounds[0]:
-                values = [each[title] for each in rounds]
-                print(f"| `{part}` | {title} | {spread(values)} |", flush=True)
-            found[part] = rounds
-            path.write_text(json.dumps(found, indent=1) + "\n", encoding="utf-8")
-    print(f"\nWritten to {path.relative_to(ROOT)}")
-
-
-if __name__ == "__main__":
-    main()
+        yield Figure("block files of a node, MB", ledger.status(1)["history_bytes"] / 1e6)
+        for part in parts:
+            yield from part(ledger, options)

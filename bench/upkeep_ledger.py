@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import json
 import shutil
 import subprocess
 import time
@@ -11,7 +10,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from clusters import Load, Paxledger, http_answer, wait_for
+from clusters import Load, Paxledger, wait_for
+from waiting import wait_until
 
 # Before a load of gets, the generator writes each key once.
 EVERY_KEY = Load("get", outstanding=1, connections=1, keys=100_000, seconds=0.01, warm_up=0)
@@ -26,17 +26,16 @@ class Ledger(Paxledger):
 
     def __init__(self, folder: Path, programs: Path, settings: str = "cluster_version: 3") -> None:
         super().__init__(folder, 3, programs, settings)
-        self._file = folder / "cluster.yaml"
+        self._file = self.cluster.config
         self._configuration = self._file.read_text(encoding="utf-8")
 
     def directory(self, node: int) -> Path:
         """Return the data directory of a node."""
-        return self.folder / f"data/node-{node}"
+        return self.cluster.node(node).directory
 
     def status(self, node: int) -> dict[str, Any]:
         """Return the status of a node, once it answers."""
-        text = wait_for(lambda: http_answer(self.http[node], "/status"), f"node {node}")
-        return dict(json.loads(text))
+        return wait_for(self.cluster.node(node).status, f"node {node}")
 
     def counter(self, node: int, name: str) -> int:
         """Return a counter of a node, which begins at 0 with each start."""
@@ -121,8 +120,5 @@ class Ledger(Paxledger):
     def wait_until_copied(self, node: int) -> None:
         """Wait until a new node votes and has the whole history."""
         self.wait_until_voting(node)
-        end = time.monotonic() + COPY_SECONDS_MAX
-        while not self.has_all_history(node):
-            if time.monotonic() > end:
-                raise RuntimeError(f"node {node} still lacks {self.status(node)['holes']}")
-            time.sleep(0.1)
+        promise = f"node {node} has the whole history"
+        wait_until(promise, lambda: self.has_all_history(node), COPY_SECONDS_MAX, interval=0.1)

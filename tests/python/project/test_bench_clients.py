@@ -11,9 +11,12 @@ import pytest
 from cluster import ROOT
 
 sys.path.insert(0, str(ROOT / "bench"))
-from clients import PARTS, Options, idle, markdown, measure_parts, shares  # noqa: E402
-from clients_systems import Build, slow_build_reason, slow_symbols_reason  # noqa: E402
+import command_line  # noqa: E402
+import runner  # noqa: E402
+from candidates import Build, slow_build_reason, slow_symbols_reason  # noqa: E402
+from clients import idle, shares, titled  # noqa: E402
 from clients_window import Report, Usage, completed_at, reported_count, running  # noqa: E402
+from results import Figure, Results  # noqa: E402
 
 
 def test_a_report_counts_unless_requests_have_failed():
@@ -46,8 +49,12 @@ def test_costs_leave_out_what_was_used_before_the_window():
 
 
 def test_ratios_are_taken_within_the_rounds_that_have_one():
-    table = markdown("puts", {"rate": {"new": [2, 30, 8, 5, 5], "old": [1, 3, 4, 0]}})
-    assert table.startswith("| puts | new | old | × old |")
+    results = Results()
+    for system, values in {"new": [2, 30, 8, 5, 5], "old": [1, 3, 4, 0]}.items():
+        for value in values:
+            results.add(Figure("rate", value, system))
+    table = results.markdown()
+    assert table.startswith("| | new | old | × old |")
     assert table.endswith("| 2.00 |")
 
 
@@ -60,16 +67,18 @@ def test_a_system_that_fails_with_idle_clients_does_not_stop_the_others(monkeypa
     def idle_round(database, options):
         if database.name == "old":
             raise RuntimeError("a lease has expired")
-        yield "puts", database, {"rate": 7}
+        yield from titled("puts", database, {"rate": 7})
 
     monkeypatch.setattr("clients.idle_round", idle_round)
     builds = [Build("old", tmp_path), Build("new", tmp_path)]
-    found = idle(builds, Namespace(rounds=2, idle_clients=1))
-    assert [(build.name, figures) for _, build, figures in found] == [
-        ("new", {"rate": 7}),
-        ("new", {"rate": 7}),
-        ("old", {"completed rounds of 2": 0}),
-        ("new", {"completed rounds of 2": 2}),
+    found = []
+    with pytest.raises(SystemExit, match="a system has failed"):
+        found.extend(idle(builds, Namespace(rounds=2, idle_clients=1)))
+    assert found == [
+        Figure("puts: rate", 7, "new"),
+        Figure("puts: rate", 7, "new"),
+        Figure("FAILURES with 1 idle clients: completed rounds of 2", 0, "old"),
+        Figure("FAILURES with 1 idle clients: completed rounds of 2", 2, "new"),
     ]
 
 
@@ -97,10 +106,20 @@ def test_a_failed_generator_shows_its_output_and_ends_the_others():
 
 
 def test_a_failed_system_fails_the_run_after_its_tables(monkeypatch, capsys, tmp_path):
-    failure = ("FAILURES with 9 idle clients", Options(name="weak"), {"completed rounds of 1": 0})
-    monkeypatch.setitem(PARTS, "idle", lambda *_: [failure])
+    def idle_round(database, options):
+        raise RuntimeError("a lease has expired")
+
+    monkeypatch.setattr("clients.idle_round", idle_round)
+    monkeypatch.setattr("clients.upkeep", lambda *_: [Figure("a later part", 1)])
+    monkeypatch.setattr("clients.PARTS_WITH_PYTHON", set())
+    monkeypatch.setattr("clients.check_optimised", lambda *_: None)
     monkeypatch.setattr("results.FOLDER", tmp_path)
-    monkeypatch.setattr("clients.ROOT", tmp_path)
+    monkeypatch.setattr("runner.ROOT", tmp_path)
+    (weak := tmp_path / "weak").mkdir()
+    _, (run,) = command_line.parse(["--clients", "idle", "upkeep", "--tiny", f"--systems={weak}"])
     with pytest.raises(SystemExit, match="a system has failed"):
-        measure_parts([], Options(parts=["idle"]))
-    assert "weak" in capsys.readouterr().out
+        runner.measure(run)
+    printed = capsys.readouterr().out
+    assert f"| | {weak} |" in printed
+    assert "FAILURES" in printed
+    assert "a later part" in printed

@@ -1,24 +1,23 @@
-"""What bench/clients.py compares: builds of Paxledger, etcd, and ZeroMQ's echo."""
+"""What the benchmarks compare: builds of Paxledger, etcd, and ZeroMQ's echo."""
 
 from __future__ import annotations
 
 import compileall
-import json
 import re
 import shutil
-import socket
 import subprocess
 import sys
 import sysconfig
-import tempfile
 from abc import ABC, abstractmethod
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from clusters import ETCD, ETCD_LOAD, ROOT, Etcd, Paxledger, System, http_answer, wait_for
+from benchmarks import THIS_BUILD
+from clusters import ETCD, ETCD_LOAD, Etcd, Paxledger, SingleServer, System, WithFront, new_folder
+from command_line import commit_named
+from results import OWN, ROOT
 
-RELEASE = "85e0529"
 ECHO = ROOT / "build/release/bench/paxledger_echo"
 MODULE = f"_core{sysconfig.get_config_var('EXT_SUFFIX')}"
 
@@ -50,8 +49,7 @@ def slow_symbols_reason(symbols: str) -> str | None:
 
 def python_command(kind: str, system: System) -> list[str]:
     """Return the command of a Python process that connects to the leader."""
-    address = f"127.0.0.1:{system.ports[system.leader()]}"
-    return [sys.executable, str(ROOT / "bench/clients_python.py"), kind, address]
+    return [sys.executable, str(ROOT / "bench/clients_python.py"), kind, system.address()]
 
 
 class Candidate(ABC):
@@ -62,12 +60,12 @@ class Candidate(ABC):
         self.programs = programs
 
     @abstractmethod
-    def new_system(self, folder: Path, settings: str) -> System:
+    def new_system(self, folder: Path, settings: str = "") -> System:
         """Return servers that are not started yet."""
 
-    def is_settled(self, system: System) -> bool:
-        """Whether new servers offer all their features."""
-        return True
+    def new_system_with_etcd_api(self, folder: Path) -> System:
+        """Return servers for the clients of etcd."""
+        return self.new_system(folder)
 
     def native_client(self, system: System) -> list[str]:
         """Return the command of the load generator in C++ or Go."""
@@ -76,11 +74,9 @@ class Candidate(ABC):
     @contextmanager
     def started(self, settings: str = "") -> Iterator[System]:
         """Run new servers, so that no load inherits sessions or upkeep from an earlier one."""
-        with (
-            tempfile.TemporaryDirectory(prefix="bench-", dir=ROOT / "build") as folder,
-            self.new_system(Path(folder) / "nodes", settings) as system,
-        ):
-            wait_for(lambda: self.is_settled(system), f"the cluster version of {self.name}")
+        with new_folder() as folder, self.new_system(folder / "nodes", settings) as system:
+            if isinstance(system, Paxledger):
+                system.wait_for_transactions()
             yield system
 
 
@@ -99,7 +95,8 @@ class Database(Candidate):
 class Build(Database):
     """A folder with the programs of Paxledger, and with its Python module."""
 
-    def __init__(self, name: str, folder: Path) -> None:
+    def __init__(self, name: str, folder: Path, is_commit: bool = False) -> None:
+        self.is_commit = is_commit
         self.folder = folder.resolve()
         self.python_path: Path | None = None
         super().__init__(name, [self.folder / "paxledgerd", self.folder / "paxledger"])
@@ -119,15 +116,13 @@ class Build(Database):
         self.programs.append(module)
         self.python_path = destination
 
-    def new_system(self, folder: Path, settings: str) -> System:
+    def new_system(self, folder: Path, settings: str = "") -> System:
         """Return three nodes of this build."""
         return Paxledger(folder, programs=self.folder, settings=settings)
 
-    def is_settled(self, system: System) -> bool:
-        """Whether the new cluster has raised its version."""
-        assert isinstance(system, Paxledger)
-        status = http_answer(system.http[system.leader()], "/status")
-        return status != "" and json.loads(status)["versions"]["cluster"] > 1
+    def new_system_with_etcd_api(self, folder: Path) -> System:
+        """Return three nodes and a front."""
+        return WithFront(folder, self.folder)
 
     def python_client(self, system: System) -> list[str]:
         """Return a command that imports the package of `assemble_package`."""
@@ -145,7 +140,7 @@ class EtcdCandidate(Database):
     def __init__(self) -> None:
         super().__init__("etcd", [ETCD, ETCD_LOAD])
 
-    def new_system(self, folder: Path, settings: str) -> System:
+    def new_system(self, folder: Path, settings: str = "") -> System:
         """Return three members."""
         return Etcd(folder)
 
@@ -162,21 +157,12 @@ class EtcdCandidate(Database):
         return self.native_client(system)
 
 
-class Echo(System):
+class Echo(SingleServer):
     """The server of bench/echo.cpp."""
 
     def command(self, node: int) -> list[str]:
         """The command that runs the server."""
         return [str(ECHO), "serve", str(self.ports[node])]
-
-    def is_ready(self, node: int) -> bool:
-        """Whether the server listens."""
-        with socket.socket() as probe:
-            return probe.connect_ex(("127.0.0.1", self.ports[node])) == 0
-
-    def is_leader(self, node: int) -> bool:
-        """The only server counts as the leader."""
-        return True
 
     def generator(self, nodes: list[int]) -> list[str]:
         """The load generator, connected to the server."""
@@ -189,21 +175,39 @@ class EchoCandidate(Candidate):
     def __init__(self) -> None:
         super().__init__("echo", [ECHO])
 
-    def new_system(self, folder: Path, settings: str) -> System:
+    def new_system(self, folder: Path, settings: str = "") -> System:
         """Return one server."""
-        return Echo(folder, nodes=1)
+        return Echo(folder)
+
+
+def build_of_commit(commit: str) -> Build:
+    """Return the optimised build of a commit, and build what it lacks."""
+    command = [str(ROOT / "scripts/build-release"), commit, "bench"]
+    folder = Path(subprocess.check_output(command, text=True).strip())
+    build = Build(commit, folder, is_commit=True)
+    check_optimised(build, allow_unoptimised=False)
+    return build
 
 
 def candidate_named(name: str) -> Candidate:
-    """Return what the command line names. The release is built when it is first needed."""
+    """Return what the command line names: etcd, the echo, a folder of programs, or a commit."""
     if name == "etcd":
         return EtcdCandidate()
     if name == "echo":
         return EchoCandidate()
-    if name == RELEASE:
-        command = [str(ROOT / "scripts/build-release"), RELEASE, "bench"]
-        return Build(name, Path(subprocess.check_output(command, text=True).strip()))
-    return Build(name, Path(name))
+    if name == THIS_BUILD:
+        return Build(OWN, ROOT / THIS_BUILD)
+    if Path(name).is_dir():
+        return Build(name, Path(name))
+    if commit := commit_named(name):
+        return build_of_commit(commit)
+    sys.exit(f"cannot measure {name}: it is neither etcd, nor a folder, nor a commit")
+
+
+def candidates_named(names: list[str], against: str | None) -> list[Candidate]:
+    """Return these candidates and the commit of `--against`, each once."""
+    candidates = map(candidate_named, [*names, against] if against else names)
+    return list({each.name: each for each in candidates}.values())
 
 
 def check_optimised(candidate: Candidate, allow_unoptimised: bool) -> None:

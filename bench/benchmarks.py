@@ -1,0 +1,426 @@
+"""The table of all benchmarks, with their parts and their options.
+
+It names functions as texts and imports none of them. The runner can therefore list the parts and
+check a command line before anything is built.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+
+from option_types import (
+    Option,
+    Options,
+    connection_shapes,
+    count,
+    names,
+    positive,
+    positive_float,
+    positives,
+    window_seconds,
+    workloads,
+)
+
+THIS_BUILD = "build/bin"
+
+
+@dataclass(frozen=True)
+class Part:
+    """A function that yields figures. It gets what the driver prepares, and the options."""
+
+    name: str
+    function: str
+    summary: str
+    needs: str = ""  # These are names of prerequisites.py, beyond those of its benchmark.
+
+
+@dataclass(frozen=True)
+class Benchmark:
+    """Parts that share their options. The command line chooses it with `--NAME`."""
+
+    name: str
+    summary: str
+    parts: tuple[Part, ...]
+    options: tuple[Option, ...]
+    needs: str = "programs"
+    driver: str = "turns.in_new_folders"  # It runs the chosen parts.
+    operands: Option | None = None  # Without this, the words of the command line name parts.
+    takes_against: bool = False
+    in_all: str | None = ""  # `--all` runs it with these options. None leaves it out.
+    # This returns a message if the options do not fit together.
+    objection: Callable[[Options], str | None] = lambda _: None
+
+
+ROUNDS = Option("--rounds", positive, 5, "measurements of each figure", tiny=1)
+SECONDS = Option("--seconds", positive_float, 4, "length of each load", tiny=0.5)
+WRITES = Option("--writes", positive, 1_000_000, "writes to the shorter ledger", tiny=10_000)
+PROGRAMS = Option("--programs", Path, Path(THIS_BUILD), "folder with the programs of Paxledger")
+FAILOVERS = Option("--failovers", count, 10, "leaders to kill", tiny=1)
+PROCESSES = Option("--processes", positive, 32, "processes with one request each", tiny=2)
+UNOPTIMISED = Option("--allow-unoptimised", bool, False, "mark such builds, do not refuse them")
+SYSTEMS = Option("systems", str, [THIS_BUILD, "etcd"], "etcd, a commit, or a folder of programs")
+# Many benchmarks have always taken these three, although some of their parts need none.
+COMMON = (ROUNDS, SECONDS, WRITES)
+
+SPEED = Benchmark(
+    "speed",
+    "the speed figures of the README, against etcd",
+    (
+        Part("puts", "speed.puts", "64 puts on 16 connections, and then kills of the leader"),
+        Part("processes", "speed.processes", "puts of 32 separate processes"),
+        Part("front", "speed.through_front", "puts of etcd's own client", "front"),
+    ),
+    (
+        ROUNDS,
+        Option("--seconds", window_seconds, 2, "length of each load", tiny=1),
+        FAILOVERS,
+        PROCESSES,
+        UNOPTIMISED,
+    ),
+    needs="programs etcd",
+    driver="speed.on_candidates",
+    takes_against=True,
+)
+
+COMPARE = Benchmark(
+    "compare",
+    "puts, gets, failover, memory and restarts of each SYSTEM",
+    (
+        Part("loads", "compare.loads", "puts and gets, and then kills of the leader"),
+        Part("keys", "compare.many_keys", "memory and restarts with many keys"),
+    ),
+    (
+        Option("--rounds", count, 5, "rounds of the loads", tiny=1),
+        SECONDS,
+        FAILOVERS,
+        Option("--restarts", count, 3, "restarts of all nodes", tiny=1),
+        Option("--keys", positive, 1_000_000, "keys for restarts and memory", tiny=1000),
+        Option("--key-rounds", count, 1, "rounds of restarts and memory"),
+        Option("--quick", bool, False, "one short round, as a test"),
+    ),
+    needs="programs etcd",
+    operands=SYSTEMS,
+    takes_against=True,
+    in_all="--seconds 2 --keys 300000 --key-rounds 5 --restarts 1",
+)
+
+CLIENTS = Benchmark(
+    "clients",
+    "many separate clients, each with a connection of its own",
+    (
+        Part("processes", "clients.processes", "32 processes in C++ or Go"),
+        Part("python", "clients.python", "32 processes in Python"),
+        Part("connections", "clients.connections", "one process with many connections"),
+        Part("blocking", "clients.blocking", "one Python process that waits for each answer"),
+        Part("idle", "clients.idle", "5,000 clients with a lease and a watch, beside puts"),
+        Part("upkeep", "clients.upkeep", "latency over ten minutes with snapshots"),
+    ),
+    (
+        Option("--systems", names, f"{THIS_BUILD},etcd,echo", "these, commits, or folders"),
+        Option("--workloads", workloads, "put,get", "kinds of requests"),
+        ROUNDS,
+        Option("--seconds", window_seconds, 4, "length of a measured window", tiny=1),
+        Option("--warm-up", window_seconds, 2, "seconds of work before the window", tiny=1),
+        Option("--keys", positive, 500, "keys, which each process writes before its gets"),
+        PROCESSES,
+        Option("--connections", connection_shapes, "64,256,16x4", "`idle` has the first", tiny="2"),
+        Option("--idle-clients", positive, 5000, "idle clients in all", tiny=4),
+        Option("--idle-processes", positive, 10, "processes that hold them", tiny=1),
+        Option("--idle-seconds", window_seconds, 20, "shorter windows miss renewals", tiny=1),
+        Option("--upkeep-seconds", positive, 600, "length of the load of `upkeep`", tiny=1),
+        Option("--upkeep-keys", positive, 1_000_000, "keys of that load", tiny=1000),
+        Option("--history", str, "1GB", "history that the nodes keep during that load"),
+        Option("--rate", positive, None, "its puts per second, instead of a third of the highest"),
+        UNOPTIMISED,
+    ),
+    needs="programs etcd module echo",
+    driver="clients.on_candidates",
+    takes_against=True,
+    in_all="--seconds 2 --warm-up 1",
+)
+
+FEATURES = Benchmark(
+    "features",
+    "transactions, ranges, the history and the Python client",
+    (
+        Part("etcd", "features.against_etcd", "transactions and ranges", "etcd"),
+        Part("release", "features.against_release", "what the history costs a put", "a7a69db"),
+        Part("history", "features.history", "the history of a key in a long ledger"),
+        Part("python", "features.python", "many puts from Python", "a7a69db"),
+    ),
+    (*COMMON, Option("--without-a7a69db", bool, False, "leave that release out")),
+    needs="python",
+    driver="turns.on_each_build",
+    takes_against=True,
+    in_all="--without-a7a69db --seconds 2",
+)
+
+COORDINATION_LOADS = (
+    *("events", "many-events", "delay", "lone-delay"),
+    *("hand-overs", "renewals", "single-renewals"),
+)
+COORDINATION = Benchmark(
+    "coordination",
+    "watches, leases and locks",
+    (
+        Part("etcd", "coordination.against_etcd", "events, locks, renewals", "etcd coordination"),
+        Part("idle", "coordination.beside_watchers", "puts beside idle watchers"),
+        Part("expiry", "coordination.mass_expiry", "100,000 leases that expire at once"),
+        Part("memory", "coordination.memory", "the memory of a watch and of a lease"),
+    ),
+    (*COMMON, Option("--load", COORDINATION_LOADS, None, "a load of `etcd`; can be repeated")),
+    needs="python",
+    driver="turns.on_each_build",
+    takes_against=True,
+    in_all="--seconds 2",
+)
+
+ETCD_FRONT = Benchmark(
+    "etcd-front",
+    "the etcd front against etcd, through the same clients",
+    (
+        Part("load", "front.loads", "puts and transactions of etcd's Go client"),
+        Part("kubernetes", "front.kubernetes", "updates through kube-apiserver", "kubernetes"),
+    ),
+    (
+        ROUNDS,
+        SECONDS,
+        Option("--connections", positive, 16, "connections of the load generator"),
+        Option("--updates", positive, 5000, "updates of ConfigMaps, in all", tiny=160),
+        Option("--writers", positive, 16, "ConfigMaps that are updated at a time"),
+        PROGRAMS,
+    ),
+    needs="programs front etcd",
+    takes_against=True,
+    in_all="--seconds 2",
+    objection=lambda options: (
+        "--updates must be at least --writers" if options.updates < options.writers else None
+    ),
+)
+
+KUBERNETES = Benchmark(
+    "kubernetes",
+    "a load shaped like Kubernetes, on each SYSTEM",
+    (Part("load", "kubernetes.loads", "guarded writes with watchers, lists and compactions"),),
+    (
+        ROUNDS,
+        Option("--seconds", positive_float, 30, "length of each load", tiny=1),
+        Option("--objects", positives, "20000,200000", "leases, and pods", tiny="500,1000"),
+        Option("--folder", Path, Path("build"), "folder for the data"),
+    ),
+    needs="programs front etcd",
+    operands=SYSTEMS,
+    takes_against=True,
+    in_all="--seconds 12",
+)
+
+ETCD_MOVE = Benchmark(
+    "etcd-move",
+    "the move from etcd",
+    (
+        Part("restore", "move.restore", "the restore of etcd's snapshot", "etcd-tools"),
+        Part("authentication", "move.authentication", "puts through the front as a user"),
+    ),
+    (
+        ROUNDS,
+        Option("--nodes", positive, 3, "nodes of both restored clusters"),
+        Option("--bytes", positive, 10**9, "bytes of all values", tiny=10**6),
+        Option("--snapshot", Path, None, "a snapshot with so many bytes, instead of a new one"),
+    ),
+    needs="programs front etcd",
+)
+
+PAST = Benchmark(
+    "past",
+    "reads of the past, the undo, and the disk",
+    (
+        Part("etcd", "past.against_etcd", "a paged list of an old revision", "etcd"),
+        Part("growth", "past.growth", "pages of a long ledger"),
+        Part("undo", "past.undo", "the undo of 100,000 keys"),
+        Part("activity", "past.activity", "`activity` over many changes"),
+        Part("disk", "past.disk", "the compression of what kubelets write", "kubernetes"),
+    ),
+    (ROUNDS, SECONDS, Option("--writes", positive, 1_000_000, WRITES.help, tiny=50_000)),
+    needs="python",
+)
+
+KUBE = Benchmark(
+    "kube",
+    "the undo for Kubernetes",
+    (
+        Part("apply", "kube_undo.against_apply", "`kube undelete` against kubectl", "kubernetes"),
+        Part("growth", "kube_undo.growth", "its plan and `kube changes` after many changes"),
+    ),
+    (
+        ROUNDS,
+        Option("--objects", positive, 100_000, "objects in all namespaces", tiny=1000),
+        Option("--deleted", positive, 1000, "objects that return", tiny=10),
+        Option("--writes", positive, 1_000_000, "changes in other namespaces", tiny=10_000),
+    ),
+    needs="python",
+    objection=lambda options: (
+        "--deleted must be below --objects" if options.deleted >= options.objects else None
+    ),
+)
+
+BUS = Benchmark(
+    "bus",
+    "topics, from Python",
+    (
+        Part("nats", "bus.against_nats", "publishes and deliveries against JetStream", "nats"),
+        Part("idle", "bus.idle", "jobs beside idle workers"),
+        Part("backlog", "bus.backlog", "deliveries with a long backlog"),
+        Part("memory", "bus.memory", "memory after many jobs"),
+    ),
+    COMMON,
+    needs="python",
+)
+
+CELERY = Benchmark(
+    "celery",
+    "Celery on Paxledger",
+    (
+        Part("speed", "celery_tasks.speed", "empty tasks against Redis", "redis"),
+        Part("crash", "celery_tasks.crash", "the task of a killed worker"),
+        Part("memory", "celery_tasks.memory", "memory after many tasks"),
+    ),
+    (ROUNDS, Option("--seconds", positive_float, 4, "500 tasks for each", tiny=0.02), WRITES),
+    needs="python",
+)
+
+CURVES = Benchmark(
+    "curves",
+    "what the speed of puts depends on",
+    (
+        Part("outstanding", "curves.outstanding", "1 to 4,096 outstanding requests"),
+        Part("value-bytes", "curves.value_bytes", "values of 16 bytes to 1 MiB"),
+        Part("keys", "curves.keys", "10,000 keys and more"),
+        Part("nodes", "curves.nodes", "1 to 9 nodes"),
+        Part("percent-of-gets", "curves.percent_of_gets", "no gets, half, and only gets"),
+        Part("connections", "curves.connections", "1 to 64 connections"),
+    ),
+    (SECONDS, Option("--keys-max", positive, 1_000_000, "the most keys of a point")),
+)
+
+HISTORY = Benchmark(
+    "history",
+    "what a long history and a million keys cost",
+    (
+        Part("start", "history.start", "the start of a node after 10 million commands"),
+        Part("snapshot", "history.snapshot", "latency during a snapshot, for 24 minutes"),
+        Part("transfer", "history.transfer", "latency while a node fetches one, for 3 minutes"),
+        Part("soak", "history.soak", "disk, memory, latency and starts, for 60 minutes"),
+    ),
+    (Option("--minutes", count, None, "length of a part"), PROGRAMS),
+)
+
+OPERATIONS = Benchmark(
+    "operations",
+    "what encryption and maintenance cost",
+    (
+        Part("keys", "operations.keys", "writes with keys and without"),
+        Part("hand-over", "operations.hand_over", "the slowest write while the leader stops"),
+        Part("replace", "operations.replace", "latency while a machine with 1 GB is replaced"),
+    ),
+    (Option("--rounds", positive, 9, ROUNDS.help, tiny=1),),
+)
+
+UPKEEP = Benchmark(
+    "upkeep",
+    "repairs, new nodes and the scrub",
+    # The parts share a ledger, so those that add much to it come last.
+    (
+        Part("repair", "upkeep.repair", "the repair of a flipped bit"),
+        Part("memory", "upkeep.memory", "the memory of a scrub and of a copy"),
+        Part("join", "upkeep.join", "the time until a new node votes, against release 0.3.0"),
+        Part("scrub", "upkeep.scrub", "puts during a scrub"),
+        Part("copy", "upkeep.copy", "puts while a new node copies the history"),
+    ),
+    (
+        Option("--megabytes", positive, 1000, "size of the ledger", tiny=200),
+        ROUNDS,
+        Option("--seconds", positive_float, 4, "length of each load"),
+        PROGRAMS,
+        Option("--before", Path, None, "the programs of 0.3.0, which `join` builds otherwise"),
+    ),
+    driver="upkeep.on_one_ledger",
+    objection=lambda options: (
+        "--megabytes must be at least 100, so that there is an old block file"
+        if options.megabytes < 100
+        else None
+    ),
+)
+
+NEW_NODE = Benchmark(
+    "new-node",
+    "the time until a new node votes",
+    (Part("vote", "new_node.time_to_vote", "with a ledger, and with ten times as much"),),
+    (Option("--megabytes", positive, 50, "least size of the small one", tiny=1), ROUNDS, PROGRAMS),
+)
+
+RETENTION = Benchmark(
+    "retention",
+    "the block files under a retention by size",
+    (Part("bound", "retention.within_bound", "their peak before each pruning"),),
+    (
+        Option("--history", positive, 100, "the retention in MB", tiny=1),
+        Option("--data", positive, 150, "MB of values", tiny=1),
+        Option("--rate", positive_float, 10, "MB/s of values"),
+        Option("--prunings", positive, 10, "prunings of each node", tiny=1),
+        PROGRAMS,
+    ),
+)
+
+BACKUP = Benchmark(
+    "backup",
+    "the processor time of a new backup file",
+    (Part("file", "backup.new_file", "of a pruned ledger, against an unpruned one"),),
+    (
+        Option("--changes", positive, 200_000, "changes in the history", tiny=2000),
+        Option("--keys", positive, 10_000, "keys that are changed", tiny=1000),
+        Option("--value-bytes", count, 256, "size of a value"),
+        Option("--same-values", bool, False, "each write repeats the value"),
+        ROUNDS,
+        PROGRAMS,
+    ),
+    objection=lambda options: (
+        "--changes must be at least --keys" if options.changes < options.keys else None
+    ),
+)
+
+CHECKS = Benchmark(
+    "checks",
+    "which classic mistakes `lab.check` finds",
+    (Part("mistakes", "checks.find_mistakes", "each PAIR of a mistake and its repaired twin"),),
+    (
+        Option("--seeds", positive, 10, "seeds for each program", tiny=1),
+        Option("--first-seed", int, 1, "the first of them"),
+        Option("--duration", positive_float, 10, "seconds of each check", tiny=3),
+    ),
+    needs="python",
+    operands=Option("pairs", str, [], "pairs of bench/mistakes.py, instead of all"),
+)
+
+BUILD = Benchmark(
+    "build",
+    "the time to build HEAD, beside that of an earlier COMMIT",
+    (Part("times", "build_time.build_times", "`make up`, the tests, and `pip install`"),),
+    (),
+    needs="",
+    operands=Option("commits", str, [], "the earlier commit, and a later one instead of HEAD"),
+    in_all=None,
+    objection=lambda options: (
+        None if len(options.commits) in (1, 2) else "give one commit, or an earlier and a later one"
+    ),
+)
+
+BENCHMARKS = {
+    each.name: each
+    for each in (
+        *(SPEED, COMPARE, CLIENTS, FEATURES, COORDINATION),
+        *(ETCD_FRONT, KUBERNETES, ETCD_MOVE, PAST, KUBE, BUS, CELERY),
+        *(CURVES, HISTORY, OPERATIONS, UPKEEP, NEW_NODE, RETENTION, BACKUP, CHECKS, BUILD),
+    )
+}
