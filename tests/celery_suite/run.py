@@ -7,8 +7,8 @@ The tests come from the source package of the installed Celery, which pip downlo
 build/celery. Each job runs its share in a network namespace that has only loopback, with three
 nodes of its own. It also has a Redis, because the tasks of the tests report through one.
 
-Some tests assume an idle machine, and Celery repeats many up to five times. Here, those that have
-failed run once more at the end, in a single job.
+Some tests assume an idle machine; retries.py lists them. If only such tests have failed, they run
+once more at the end, in a single job. Any other failure is final.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+from retries import MAY_BE_RETRIED, choose_retries
 from selection import SOME_FAILED
 
 import paxledger
@@ -113,9 +114,10 @@ def run_all(count: int, options: list[str]) -> int:
     FAILURES.write_text("")
     codes = run_jobs("job", count, options)
     if codes - {0} == {SOME_FAILED}:
-        failed = sorted(set(FAILURES.read_text().split()))
-        print("Once more:", *failed)
-        codes = run_jobs("again", 1, [*options, "-k", " or ".join(failed)])
+        retries = choose_retries(FAILURES.read_text().splitlines())
+        for name in retries:
+            print(f"Once more: {name} ({MAY_BE_RETRIED[name]})")
+        codes = run_jobs("again", 1, [*options, *(f"--only={name}" for name in retries)])
     return int(codes != {0})
 
 

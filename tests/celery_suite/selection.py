@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 from celery.app.backends import BACKEND_ALIASES
+from retries import name_of
 
 # Many tests suit any backend, but skip themselves unless its URL begins with "redis".
 BACKEND_ALIASES["redis-in-name-only"] = "paxledger.celery:Backend"
@@ -24,8 +25,14 @@ LEFT_OUT = {
 }
 
 
+def pytest_addoption(parser):
+    parser.addoption("--only", action="append", help="run this test of retries.py; repeatable")
+
+
 @pytest.hookimpl(trylast=True)
-def pytest_collection_modifyitems(items):
+def pytest_collection_modifyitems(config, items):
+    if only := config.getoption("only"):
+        items[:] = [item for item in items if name_of(item.nodeid) in only]
     number, count = map(int, os.environ["SUITE_SHARE"].split("/"))
     items[:] = items[number::count]
     for item in items:
@@ -35,9 +42,8 @@ def pytest_collection_modifyitems(items):
 
 def pytest_runtest_logreport(report):
     if report.failed:
-        name = report.nodeid.partition("[")[0].rpartition("::")[2]
         with Path(os.environ["SUITE_FAILURES"]).open("a") as failures:
-            failures.write(f"{name}\n")
+            failures.write(f"{report.nodeid}\n")
 
 
 @pytest.hookimpl(trylast=True)
