@@ -78,6 +78,23 @@ TEST(PrunedHistory, OutlivesAllDisks) {
   play.expect_whole_history();
 }
 
+// Such a node may apply the erased blocks again, from a peer that has not pruned yet.
+TEST(PrunedHistory, IsNotClaimedByANodeThatHasLostItsSnapshots) {
+  KeptHistory play;
+  World& world = play.world();
+  ASSERT_GT(world.upkeep_status(kThree).pruned, Height(0));
+  world.kill(kThree, nullptr);
+  NodeDisk& disk = world.disk(kThree);
+  for (const std::string& path : disk.disk().paths()) {
+    if (path.ends_with(".snapshot")) disk.suffer({.kind = Rot::Kind::deleted, .path = path});
+  }
+  world.restart(kThree);
+  EXPECT_EQ(world.upkeep_status(kThree).pruned, Height(0));
+  play.run(std::chrono::seconds(30));
+  EXPECT_GT(world.upkeep_status(kThree).pruned, Height(0));
+  play.expect_no_violations();
+}
+
 TEST(PrunedHistory, IsMissedByTheCheckerWhenNoDiskHasAPart) {
   KeptHistory play;
   std::vector<Inventory> disks = play.world().inventories();

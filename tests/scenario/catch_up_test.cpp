@@ -1,0 +1,116 @@
+// A node fetches blocks at a moment when its heartbeats do not tell it all.
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <map>
+#include <variant>
+
+#include "scenario/long_ledger.hpp"
+
+namespace paxledger::sim {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+// The peers have noticed a dispute since their last heartbeats, so only their blocks tell of it.
+TEST(CatchUp, TakesNoBlocksThatTheirSenderCallsDisputed) {
+  Options options = nodes(3);
+  options.limits.catch_up_bytes = 1;
+  Serving play(options);
+  const Height had = play.world().status(kThree).head.height;
+  play.loses = across({kThree});
+  for (std::uint64_t sequence = 1; sequence <= 5; ++sequence) {
+    ASSERT_TRUE(play.done(play.put(kOne, sequence, "v")));
+  }
+
+  int answers = 0;
+  play.loses = [&](const InFlight& flight) {
+    const auto* const blocks = std::get_if<paxos::Blocks>(&flight.message);
+    if (blocks == nullptr || blocks->disputed) return is<paxos::Accept>(flight);
+    paxos::Blocks disputed = *blocks;
+    disputed.disputed = true;
+    play.inject(flight.from, flight.to, disputed);
+    ++answers;
+    return true;
+  };
+  play.run(seconds(2));
+  EXPECT_GT(answers, 0);
+  EXPECT_EQ(play.world().status(kThree).head.height, had);
+
+  play.loses = {};
+  EXPECT_TRUE(play.agree());
+  play.expect_no_violations();
+}
+
+// Node 3 holds a value of the former leader. The new leader's Accept for that slot is on a slow
+// link, and the heartbeats overtake it.
+TEST(CatchUp, WaitsForAnAcceptAlthoughItHoldsAValueOfAnEarlierBallot) {
+  Serving play(nodes(3));
+  play.loses = [](const InFlight& flight) { return is<paxos::Accepted>(flight); };
+  play.put(kOne, 1, "v");
+  play.run(milliseconds(20));
+
+  int fetches = 0;
+  play.loses = [&](const InFlight& flight) {
+    fetches += is<paxos::FetchBlocks>(flight) && flight.from == kThree ? 1 : 0;
+    if (is<paxos::PreVote>(flight)) return flight.from != kTwo;
+    return is<paxos::Accept>(flight) && flight.to == kThree;
+  };
+  play.world().sync_blocks(kOne);
+  play.world().kill(kOne, nullptr);
+  play.world().restart(kOne);
+  for (int i = 0; i < 300; ++i) {
+    play.world().report_busy(kThree, {.peer = kTwo, .receiving = true});
+    play.run(milliseconds(10));
+  }
+  ASSERT_EQ(play.leader(), kTwo);
+  EXPECT_EQ(fetches, 0);
+  EXPECT_LT(play.world().status(kThree).head.height, play.world().status(kTwo).head.height);
+
+  EXPECT_TRUE(play.agree()) << "it fetches once the link is idle";
+  play.expect_no_violations();
+}
+
+// Node 3 has a new disk, and hears only late heartbeats from before an upgrade. The block that
+// raises the version has further commands after that one.
+TEST(CatchUp, RaisesTheDirectoryWithTheBlockThatRaisesTheVersion) {
+  Options options = nodes(3);
+  options.program_version = Version(kv::kVersionMax.value() - 1);
+  LongLedger play(options);
+  World& world = play.world();
+  std::map<NodeId, InFlight> old_heartbeats;
+  play.on_sent = [&](const InFlight& flight) {
+    if (is<paxos::Heartbeat>(flight) && flight.to == kThree) old_heartbeats[flight.from] = flight;
+  };
+  play.run(milliseconds(200));
+  play.on_sent = {};
+
+  for (const NodeId node : world.nodes()) {
+    world.kill(node, nullptr);
+    world.install(node, kv::kVersionMax);
+    world.restart(node);
+  }
+  const auto is_raised = [&] { return world.status(kThree).versions.cluster == kv::kVersionMax; };
+  ASSERT_TRUE(play.reach(is_raised, seconds(10)));
+  play.run(milliseconds(200));
+
+  play.loses = [](const InFlight& flight) {
+    const auto* const heartbeat = std::get_if<paxos::Heartbeat>(&flight.message);
+    return heartbeat != nullptr && flight.to == kThree &&
+           heartbeat->versions.cluster == kv::kVersionMax;
+  };
+  play.lose_disk(kThree);
+  for (int i = 0; i < 40; ++i) {
+    for (auto [from, flight] : old_heartbeats) {
+      flight.sent = world.now();
+      world.resubmit(flight);
+    }
+    play.run(milliseconds(50));
+  }
+  EXPECT_TRUE(is_raised());
+  EXPECT_EQ(world.disk(kThree).identity().version, kv::kVersionMax);
+}
+
+}  // namespace
+}  // namespace paxledger::sim

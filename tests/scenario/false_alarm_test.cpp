@@ -1,0 +1,104 @@
+// The simulator blames no correct node, also in situations that only a rare seed reaches.
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <string>
+
+#include "disk/storage/disk/height_files.hpp"
+#include "scenario/long_ledger.hpp"
+#include "sim/checks/promptness.hpp"
+
+namespace paxledger::sim {
+namespace {
+
+using std::chrono::milliseconds;
+
+// Node 3 has promised node 2, and then hears node 1 lead with a higher ballot. A late copy of the
+// Prepare makes it forget that leader, so it may grant a pre-vote.
+TEST(FalseAlarm, IsNotRaisedForAPreVoteAfterARepeatedPrepare) {
+  Serving play(nodes(3));
+  const paxos::Ballot promised = play.world().replica(kThree).promised();
+  play.loses = [](const InFlight& flight) {
+    return flight.to == kThree && !is<paxos::Heartbeat>(flight);
+  };
+  play.world().kill(kOne, nullptr);
+  play.world().restart(kOne);
+  play.elect(kTwo);
+  ASSERT_EQ(play.world().replica(kThree).promised(), promised);
+  ASSERT_EQ(play.world().status(kThree).leader, kTwo);
+
+  bool is_granted = false;
+  play.loses = [](const InFlight& flight) { return is<paxos::Heartbeat>(flight); };
+  play.on_sent = [&](const InFlight& flight) {
+    const auto* const reply = std::get_if<paxos::PreVoteReply>(&flight.message);
+    if (reply != nullptr) is_granted = reply->granted;
+  };
+  paxos::Ballot next = promised;
+  next.round = next.round.plus(10);
+  play.inject(kOne, kThree, paxos::Prepare{promised, Slot(1)});
+  play.inject(kOne, kThree, paxos::PreVote{next});
+  play.run(milliseconds(5));
+  EXPECT_TRUE(is_granted);
+  play.expect_no_violations();
+}
+
+// A block with a sector of zeros and a flipped bit looks like a write that a crash cut short.
+TEST(FalseAlarm, IsNotRaisedForDamageThatLooksLikeACrash) {
+  Serving play(nodes(3));
+  NodeDisk& disk = play.world().disk(kThree);
+  const Height before = play.world().history().height();
+  ASSERT_TRUE(play.done(play.put(kOne, 1, "marker" + std::string(2000, '\0') + "end")));
+  ASSERT_TRUE(play.agree());
+  disk.disk().fail_sync_of("/log/");  // So the log does not record that the block is synced.
+  disk.sync_blocks();
+  play.world().crash(kThree, nullptr);
+
+  const std::string file = disk.paths().blocks() + "/" + storage::height_name(Height(1), ".blocks");
+  disk.disk().flip(file, disk.disk().content(file).find("marker"), 1);
+  play.world().restart(kThree);
+  EXPECT_EQ(play.world().status(kThree).head.height, before);
+  EXPECT_TRUE(play.agree());
+  play.expect_no_violations();
+}
+
+// The next start removes such a file. If it counted, the simulator would damage the last copy.
+TEST(FalseAlarm, IsNotRaisedBecauseAnUnfinishedReplacementCountsAsACopy) {
+  Serving play(nodes(3));
+  NodeDisk& disk = play.world().disk(kThree);
+  play.world().sync_blocks(kThree);
+  ASSERT_TRUE(disk.inventory().blocks.contains(Height(1)));
+
+  const auto file = [&disk](std::string_view suffix) {
+    return disk.paths().blocks() + "/" + storage::height_name(Height(1), suffix);
+  };
+  disk.disk().overwrite(file(".repaired"), disk.disk().content(file(".blocks")));
+  disk.disk().overwrite(file(".blocks"), "");
+  EXPECT_FALSE(disk.inventory().blocks.contains(Height(1)));
+}
+
+// Node 3 has no snapshot, so one damaged block detaches all later files. It applies them in many
+// batches, and a simulated disk that stored one batch in each tick would make that look stuck.
+TEST(FalseAlarm, IsNotRaisedWhileANodeAppliesManyDetachedBlocks) {
+  Options options = nodes(3);
+  options.program_version = kv::kVersionMax;
+  options.limits.catch_up_bytes = 400;
+  options.disk = {.block_file_bytes = 1000, .repair_message_bytes = 400};
+  LongLedger play(options);
+  play.write(LongLedger::kManyWrites);
+  const Height had = play.world().history().height();
+  play.leave();
+  play.world().disk(kThree).damage_blocks(Height(5));
+  play.world().restart(kThree);
+  ASSERT_TRUE(play.world().disk(kThree).inventory().has_detached_blocks);
+
+  // Peers supply the damaged block and no more, so that the time is that of the own blocks.
+  play.loses = [](const InFlight& flight) {
+    const auto* const blocks = std::get_if<paxos::Blocks>(&flight.message);
+    return blocks != nullptr && blocks->first > Height(6);
+  };
+  const auto has_all = [&] { return play.world().status(kThree).head.height >= had; };
+  EXPECT_TRUE(play.reach(has_all, 3 * play.world().upkeep_tick()));
+}
+
+}  // namespace
+}  // namespace paxledger::sim
