@@ -30,7 +30,7 @@ def planted_bugs() -> str:
     masked: list[list[str]] = []
     for bug in json.loads((ROOT / "tests/planted/bugs.json").read_text(encoding="utf-8")):
         cells = [bug["name"], f"`{bug['file']}`", bug["why"]]
-        if bug["seeds_max"] > 0:
+        if "masked_by" not in bug:
             caught.append([*cells, ", ".join(bug["caught_by"]), str(bug.get("caught_at", ""))])
         else:
             masked.append([*cells, bug["masked_by"]])

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import TypedDict
 
 # tests/planted/CMakeLists.txt copies the same folders. The modules inside them stay as they are.
-FOLDERS = ("base", "core", "network/wire", "disk", "client", "sim")
+FOLDERS = ("base", "core", "network/wire", "disk", "client", "servers/node/service", "sim")
 LEFT_OUT = ("base/json/", "base/logging/", "base/watchdog/", "client/membership/")
 IS = "::paxledger::planted::is"
 
@@ -32,6 +32,7 @@ class Bug(TypedDict, total=False):
     why: str
     caught_at: int | str
     caught_by: list[str]
+    test: str
     seeds_max: int
     masked_by: str
 

@@ -1,12 +1,12 @@
 # The simulator over generated copies of the sources, which can have any one of the bugs of bugs.json
-# (scripts/internal/plant.py): as the program planted_sim, and as the Python module paxledger._planted. Nothing links them.
+# (scripts/internal/plant.py): as the programs planted_sim and planted_scenarios, and as the Python module paxledger._planted.
 #
 # The library `planted` comes first when they are linked, so the ordinary libraries after it use its copies of the core.
-# Only planted_sim has a copy of the client. The Python module takes the ordinary one, which a package has built anyway.
+# Only the programs have a copy of the client. The Python module takes the ordinary one, which a package has built anyway.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(generated ${PROJECT_BINARY_DIR}/planted)
 set(originals)
-foreach(folder base core network/wire disk client sim)
+foreach(folder base core network/wire disk client servers/node/service sim)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cpp/${folder}/*.[ch]pp)
   list(APPEND originals ${sources})
 endforeach()
@@ -33,17 +33,23 @@ endif()
 target_include_directories(planted BEFORE PUBLIC ${generated} ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(planted PUBLIC paxledger_options OpenSSL::Crypto Threads::Threads
                                      paxledger::crc32c paxledger::zstd paxledger::msgpack paxledger::json paxledger::sodium
-                                     paxledger::node_service paxledger::client)
+                                     paxledger::config paxledger::watchdog)
+target_link_libraries(planted INTERFACE $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,MODULE_LIBRARY>:paxledger::client>)
 # A planted bug may deserve its warning.
 target_compile_options(planted PUBLIC -w)
 # The exercises of the course play a few seeds, but the hunt of planted_sim plays thousands.
 paxledger_optimise(planted QUICK "${SKBUILD}")
-# The files of each module are one unit, as the originals are.
+# The copies form the same units as the originals: a module, or a part of a module that is split.
 set_target_properties(planted PROPERTIES UNITY_BUILD_MODE GROUP)
-foreach(copy IN LISTS copies)
+foreach(copy IN LISTS copies client_copies)
   file(RELATIVE_PATH path ${PROJECT_BINARY_DIR}/planted ${copy})
-  string(REGEX REPLACE "^((core|network|disk)/)?([a-z]+)/.*" "\\3" module ${path})
-  set_source_files_properties(${copy} PROPERTIES UNITY_GROUP ${module})
+  string(REGEX MATCH "^((core|network|disk|servers)/)?[a-z]+" module ${path})
+  get_source_file_property(part ${PROJECT_SOURCE_DIR}/cpp/${path} DIRECTORY ${PROJECT_SOURCE_DIR}/cpp/${module} UNITY_GROUP)
+  cmake_path(GET module FILENAME unit)
+  if(part)
+    string(APPEND unit _${part})
+  endif()
+  set_source_files_properties(${copy} PROPERTIES UNITY_GROUP ${unit})
 endforeach()
 # Failures name the original files.
 target_compile_options(planted PUBLIC -fmacro-prefix-map=${generated}/=cpp/)
@@ -51,9 +57,25 @@ target_compile_options(planted PUBLIC -fmacro-prefix-map=${generated}/=cpp/)
 set_target_properties(planted PROPERTIES CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
 
 if(NOT DEFINED SKBUILD)
-  add_executable(planted_sim main.cpp ${client_copies})
-  target_link_libraries(planted_sim PRIVATE planted)
-  set_target_properties(planted_sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
+  set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
+  add_library(planted_client OBJECT ${client_copies})
+  target_link_libraries(planted_client PUBLIC planted)
+  set_target_properties(planted_client PROPERTIES UNITY_BUILD_MODE GROUP)
+  paxledger_optimise(planted_client)
+  add_executable(planted_sim main.cpp)
+  target_link_libraries(planted_sim PRIVATE planted_client)
+
+  # A machine that only makes wheels may lack GoogleTest.
+  find_package(GTest 1.12)
+  if(GTest_FOUND)
+    file(GLOB scenarios CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/scenario/*.cpp)
+    add_executable(planted_scenarios scenarios.cpp ${scenarios})
+    target_link_libraries(planted_scenarios PRIVATE planted_client GTest::gtest)
+    target_include_directories(planted_scenarios PRIVATE ${PROJECT_SOURCE_DIR}/tests)
+    target_compile_definitions(planted_scenarios PRIVATE PAXLEDGER_TESTS_DIR="${PROJECT_SOURCE_DIR}/tests")
+    target_compile_options(planted_scenarios PRIVATE -O0)
+    add_dependencies(planted_sim planted_scenarios)  # run.py needs both
+  endif()
 endif()
 
 if(PAXLEDGER_PYTHON)
