@@ -98,3 +98,5 @@ if(scenario_sources AND TARGET paxledger::sim)
   paxledger_test_program(scenario_test SOURCES ${scenario_sources} LABELS scenario
                          LIBS paxledger::sim)
 endif()
+
+add_subdirectory(planted/quick)
