@@ -53,7 +53,7 @@ function(paxledger_test module)
                          LIBS paxledger::${module} ${ARG_DEPS} ${ARG_LIBS})
 endfunction()
 
-paxledger_test(base)
+paxledger_test(base DEPS json)
 paxledger_test(watchdog LABELS threads)
 paxledger_test(logging LABELS threads)
 paxledger_test(ledger LIBS paxledger::json)

@@ -35,7 +35,7 @@ PACK = "base wire/pack.hpp wire/unpack.hpp"
 CLIENT = f"{PACK} {NET} json wire/client ledger kv"
 ROWS = {
     "base": "",
-    "json": "",
+    "json": "base",
     "watchdog": "",
     "logging": "base watchdog",
     "ledger": "base",
@@ -60,7 +60,7 @@ ROWS = {
     "arguments": "base net/input_file.hpp config",
     "terminal": f"base json {NET} client config membership arguments",
     "importer": "base net/input_file.hpp kv recipes client config terminal",
-    "value_diff": "base terminal/escape.hpp terminal/format.hpp",
+    "value_diff": "base json terminal/escape.hpp terminal/format.hpp",
     "kube": "base kv client value_diff terminal arguments/words.hpp",
     "node": "base json watchdog logging ledger paxos kv engine wire storage history upkeep net "
     "config membership arguments compat/old_node.hpp",

@@ -19,6 +19,10 @@ std::string to_text(const Value& value, int indent) {
   return value.dump(indent, ' ', false, Value::error_handler_t::replace);
 }
 
+std::string quoted(std::string_view text) {
+  return to_text(nlohmann::json(text));
+}
+
 template nlohmann::json parse(std::string_view);
 template nlohmann::json parse_or_throw(std::string_view);
 template std::string to_text(const nlohmann::json&, int);

@@ -21,4 +21,7 @@ template <class Value>
 template <class Value>
 [[nodiscard]] std::string to_text(const Value& value, int indent = -1);
 
+// Returns the text as a string of JSON. Bytes that are not UTF-8 become U+FFFD.
+[[nodiscard]] std::string quoted(std::string_view text);
+
 }  // namespace paxledger::json

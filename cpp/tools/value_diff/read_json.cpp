@@ -1,67 +1,45 @@
-#include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/json/tree.hpp"
 #include "tools/value_diff/document.hpp"
 
 namespace paxledger::value_diff {
 namespace {
 
-// Takes the parser's events. Its own tree would round numbers, and drop repeated names.
-class JsonEvents {
- public:
-  explicit JsonEvents(std::size_t& nodes_left) : nodes_left_(&nodes_left) {}
-
-  bool null() { return add(Node::Kind::literal, "null"); }
-  bool boolean(bool value) { return add(Node::Kind::literal, value ? "true" : "false"); }
-  bool number_integer(std::int64_t n) { return add(Node::Kind::literal, std::to_string(n)); }
-  bool number_unsigned(std::uint64_t n) { return add(Node::Kind::literal, std::to_string(n)); }
-  bool number_float(double, const std::string& digits) { return add(Node::Kind::literal, digits); }
-  bool string(std::string& text) { return add(Node::Kind::string, text); }
-  bool binary(nlohmann::json::binary_t&) { return false; }
-  bool key(std::string& name) {
-    name_ = name;
-    return true;
+// Takes the texts out of `parsed`, which is inside of `depth` others. Returns nothing if it is too
+// deep.
+std::optional<Node> node_of_json(json::Node& parsed, std::size_t depth) {
+  using Kind = json::Node::Kind;
+  Node node{.name = std::move(parsed.name)};
+  if (parsed.kind == Kind::string) {
+    node.kind = Node::Kind::string;
+    node.text = std::move(parsed.string);
+  } else if (parsed.kind == Kind::object || parsed.kind == Kind::array) {
+    if (depth == kDepthMax) return {};
+    node.kind = parsed.kind == Kind::object ? Node::Kind::map : Node::Kind::list;
+  } else {
+    node.kind = Node::Kind::literal;
+    node.text = parsed.source == "-0" ? "0" : parsed.source;  // An integer has only one zero.
   }
-  bool start_object(std::size_t) { return open(Node::Kind::map); }
-  bool start_array(std::size_t) { return open(Node::Kind::list); }
-  bool end_object() { return close(); }
-  bool end_array() { return close(); }
-  bool parse_error(std::size_t, const std::string&, const std::exception&) { return false; }
-
-  Node take() { return std::move(top_.children.front()); }
-
- private:
-  bool add(Node::Kind kind, std::string text) {
-    if (*nodes_left_ == 0) return false;
-    --*nodes_left_;
-    open_.back()->children.push_back({kind, std::move(text), std::exchange(name_, {})});
-    return true;
+  node.children.reserve(parsed.children.size());
+  for (json::Node& each : parsed.children) {
+    auto child = node_of_json(each, depth + 1);
+    if (!child) return {};
+    node.children.push_back(std::move(*child));
   }
-  bool open(Node::Kind kind) {
-    if (open_.size() > kDepthMax || !add(kind, {})) return false;
-    open_.push_back(&open_.back()->children.back());
-    return true;
-  }
-  bool close() {
-    open_.pop_back();
-    return true;
-  }
-
-  std::size_t* nodes_left_;
-  Node top_;
-  std::vector<Node*> open_{&top_};  // only the last one gets children, so none of them moves
-  std::string name_;
-};
+  return node;
+}
 
 }  // namespace
 
 std::optional<Node> read_json(std::string_view text, std::size_t& nodes_left) {
   const std::size_t first = text.find_first_not_of(" \t\r\n");
   if (first == std::string_view::npos || (text[first] != '{' && text[first] != '[')) return {};
-  if (text.find('\0') != std::string_view::npos) return {};  // the parser takes it for the end
-  JsonEvents events(nodes_left);
-  if (!nlohmann::json::sax_parse(text, &events)) return {};
-  return events.take();
+  if (text.find('\0') != std::string_view::npos) return {};  // The parser takes it for the end.
+  json::Tree tree = json::parse_tree(text, nodes_left, kDepthMax);
+  nodes_left -= tree.node_count;
+  if (!tree.ok()) return {};
+  return node_of_json(tree.root, 0);
 }
 
 }  // namespace paxledger::value_diff

@@ -3,6 +3,7 @@
 #include <cmath>
 
 #include "base/bytes.hpp"
+#include "base/json/tree.hpp"
 #include "servers/etcd/api/codec.hpp"
 #include "servers/etcd/api/json_text.hpp"
 #include "servers/etcd/api/tables.hpp"
@@ -10,7 +11,7 @@
 namespace paxledger::etcd {
 namespace {
 
-using JsonKind = JsonValue::Kind;
+using JsonKind = json::Node::Kind;
 
 // Whether `name` is the field's name, as it is or in lowerCamelCase.
 bool names_field(std::string_view name, std::string_view field) {
@@ -47,11 +48,11 @@ class JsonDecoder {
   std::string error;
 
   template <class Message>
-  void read_object(JsonValue& json, Message& message) {
+  void read_object(json::Node& json, Message& message) {
     if (json.kind != JsonKind::object) return unexpected(json);
     if (++depth_ > kDepthMax) is_too_complex = true;
     fields(message, [&](const Field& field, auto&& member) {
-      if (JsonValue* value = find(json, field)) read(*value, field, member);
+      if (json::Node* value = find(json, field)) read(*value, field, member);
     });
     --depth_;
   }
@@ -59,9 +60,9 @@ class JsonDecoder {
  private:
   [[nodiscard]] bool has_failed() const { return is_too_complex || !error.empty(); }
 
-  JsonValue* find(JsonValue& object, const Field& field) {
-    JsonValue* found = nullptr;
-    for (JsonValue& child : object.children) {
+  json::Node* find(json::Node& object, const Field& field) {
+    json::Node* found = nullptr;
+    for (json::Node& child : object.children) {
       if (child.kind == JsonKind::null || !names_field(child.name, field.name)) continue;
       if (found != nullptr) fail(child, "duplicate field \"" + child.name + '"');
       found = &child;
@@ -70,7 +71,7 @@ class JsonDecoder {
   }
 
   template <class T>
-  void read(JsonValue& json, const Field& field, T& member) {
+  void read(json::Node& json, const Field& field, T& member) {
     const bool is_string = json.kind == JsonKind::string;
     if constexpr (Is<T, bool>) {
       if (json.kind != JsonKind::boolean) return invalid(json, field, "bool");
@@ -91,7 +92,7 @@ class JsonDecoder {
       if (json.kind != JsonKind::array) return unexpected(json);
       elements += json.children.size();
       if (elements > kElementsMax) is_too_complex = true;
-      for (JsonValue& child : json.children) {
+      for (json::Node& child : json.children) {
         if (!has_failed()) read(child, field, member.emplace_back());
       }
     } else if constexpr (IsOptional<T>) {
@@ -104,7 +105,7 @@ class JsonDecoder {
     }
   }
 
-  void read_string(JsonValue& json, const Field& field, std::string& member) {
+  void read_string(json::Node& json, const Field& field, std::string& member) {
     const bool is_text = field.form == Field::text;
     std::optional<std::string> value;
     if (json.kind == JsonKind::string) {
@@ -114,16 +115,16 @@ class JsonDecoder {
     member = *std::move(value);
   }
 
-  void unexpected(const JsonValue& json) {
+  void unexpected(const json::Node& json) {
     fail(json, "unexpected token " + printable(json.source));
   }
 
-  void invalid(const JsonValue& json, const Field& field, std::string_view type) {
+  void invalid(const json::Node& json, const Field& field, std::string_view type) {
     fail(json, "invalid value for " + std::string(type) + " field " + std::string(field.name) +
                    ": " + printable(json.source));
   }
 
-  void fail(const JsonValue& json, const std::string& what) {
+  void fail(const json::Node& json, const std::string& what) {
     if (has_failed()) return;
     const std::string_view before(text_.data(), json.source.data());
     const auto line = std::count(before.begin(), before.end(), '\n') + 1;
@@ -140,7 +141,7 @@ class JsonDecoder {
 Decoded decode_json(std::string_view text, Request& request) {
   if (text.find_first_not_of(" \t\r\n") == std::string_view::npos) return {};
   // A repeated field adds a level, and an element has some fields.
-  ParsedJson json = parse_json(text, 8 * kElementsMax, 2 * kDepthMax);
+  json::Tree json = json::parse_tree(text, 8 * kElementsMax, 2 * kDepthMax);
   if (json.is_too_complex) return {too_complex(request)};
   if (!json.error.empty()) return {{Code::invalid_argument, "proto: " + json.error}};
 
