@@ -1,10 +1,10 @@
-"""Writes cpp/tools/value_diff/kubernetes_fields.inc: the numbers, names and types of Kubernetes' fields.
+"""Writes cpp/core/kubernetes/schema_rows.inc: the numbers, names and types of Kubernetes' fields.
 
 Usage: kubernetes_fields.py [--check]     --check: only compare the file with what would be written
 
 It reads the Go modules k8s.io/api and k8s.io/apimachinery, in the version that tests/etcd/go.mod
 names. Their .proto files give numbers and types. The tags of their Go structs give the names that
-kubectl shows. cpp/tools/value_diff/kubernetes_schema.hpp has the grammar of the table.
+kubectl shows. cpp/core/kubernetes/schema.hpp has the grammar of the table.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
-TABLE = ROOT / "cpp/tools/value_diff/kubernetes_fields.inc"
+TABLE = ROOT / "cpp/core/kubernetes/schema_rows.inc"
 META = "k8s.io.apimachinery.pkg.apis.meta.v1"
 
 # Types that the reader knows by itself.

@@ -42,6 +42,9 @@ class TextDecoder {
 // The parts between the separators, empty ones too. An empty text has one part.
 [[nodiscard]] std::vector<std::string> split(std::string_view text, char separator);
 
+// Removes the text up to the first separator, or all, and returns it without the separator.
+std::string_view take_until(std::string_view& text, char separator);
+
 // Only A to Z change.
 [[nodiscard]] std::string lower_ascii(std::string_view text);
 

@@ -16,7 +16,7 @@ from pathlib import Path
 # The folders of cpp/ that hold modules. The tables below name a module without its group.
 GROUPS = {
     "base": "json logging watchdog",
-    "core": "ledger paxos kv recipes engine",
+    "core": "ledger paxos kv recipes engine kubernetes",
     "network": "wire net config",
     "disk": "storage history upkeep",
     "client": "membership",
@@ -43,6 +43,7 @@ ROWS = {
     "kv": "base ledger",
     "recipes": "base kv",
     "engine": "base ledger paxos kv recipes/recipe.hpp",
+    "kubernetes": "base json",
     "wire": "base paxos kv ledger",
     "wire/client": f"{PACK} kv ledger",
     "storage": "base watchdog ledger wire/log paxos/records.hpp",
@@ -51,26 +52,28 @@ ROWS = {
     "net": "base watchdog wire paxos/messages.hpp",
     "net/sockets": f"{PACK} {NET}",
     "config": f"base ledger {NET} kv/user.hpp kv/changes/moment.hpp",
-    "client": f"{CLIENT} recipes",
+    "client": f"{CLIENT} recipes kubernetes",
     "client/compat": CLIENT,
     "client/transport": f"{CLIENT} client/compat",
     "client/proofs": f"{CLIENT} client/transport",
-    "client/keys": f"{CLIENT} client/transport client/proofs client/compat recipes/undo.hpp",
+    "client/keys": f"{CLIENT} client/transport client/proofs client/compat recipes/undo.hpp "
+    "kubernetes",
     "membership": "base kv client config net/replace_file.hpp",
     "arguments": "base net/input_file.hpp config",
     "terminal": f"base json {NET} client config membership arguments",
     "importer": "base net/input_file.hpp kv recipes client config terminal",
-    "value_diff": "base json terminal/escape.hpp terminal/format.hpp",
-    "kube": "base kv client value_diff terminal arguments/words.hpp",
+    "value_diff": "base json kubernetes terminal/escape.hpp terminal/format.hpp",
+    "kube": "base kv kubernetes client value_diff terminal arguments/words.hpp",
     "node": "base json watchdog logging ledger paxos kv engine wire storage history upkeep net "
     "config membership arguments compat/old_node.hpp",
     "node/service": "base json kv engine wire/client history upkeep config/configuration.hpp "
     "net/clients/connection_id.hpp node/counters.hpp",
-    "local_cluster": "base json client kv/user.hpp net/addresses config membership storage/directory.hpp "
-    "storage/disk/posix_disk.hpp wire/peer/peer_messages.hpp net/replace_file.hpp",
+    "local_cluster": "base json client kv/user.hpp net/addresses config membership "
+    "storage/directory.hpp storage/disk/posix_disk.hpp wire/peer/peer_messages.hpp "
+    "net/replace_file.hpp",
     "paxledger": "base kv client ledger config membership",
-    "console": "base json client local_cluster ledger kv recipes net/addresses config membership value_diff "
-    "kube",
+    "console": "base json client local_cluster ledger kv kubernetes recipes net/addresses config "
+    "membership value_diff kube",
     "sim": "base json ledger paxos kv recipes engine wire storage history upkeep client "
     "node/service",
     "compat": "base json logging ledger kv engine wire storage net/clients/translator.hpp "
@@ -80,9 +83,10 @@ ROWS = {
     "backup": "base net/input_file.hpp ledger kv client config membership local_cluster etcd/store "
     "engine/state/applied_state.hpp engine/checkpoints/snapshot.hpp storage/recovery storage/disk "
     "history/reader.hpp terminal/format.hpp terminal/streams.hpp net/replace_file.hpp",
-    "cli": f"base json {NET} ledger kv recipes client config membership terminal local_cluster console sim "
-    "kube compat engine/state/applied_state.hpp engine/checkpoints/snapshot.hpp storage/recovery "
-    "storage/disk value_diff history/audit.hpp history/reader.hpp etcd/store arguments importer backup",
+    "cli": f"base json {NET} ledger kv kubernetes recipes client config membership terminal "
+    "local_cluster console sim kube compat engine/state/applied_state.hpp "
+    "engine/checkpoints/snapshot.hpp storage/recovery storage/disk value_diff history/audit.hpp "
+    "history/reader.hpp etcd/store arguments importer backup",
 }
 MAY_INCLUDE = {folder: frozenset(row.split()) for folder, row in ROWS.items()}
 
@@ -106,7 +110,7 @@ COMPAT_HOOKS = {
 }
 
 # The modules that are a function of their inputs alone.
-PURE = frozenset({"base", "ledger", "paxos", "kv", "recipes", "engine"})
+PURE = frozenset({"base", "ledger", "paxos", "kv", "recipes", "engine", "kubernetes"})
 
 # Headers that a pure module has no use for: clocks, threads, files, sockets, randomness. The
 # header <chrono> is allowed for its durations; check_purity.py sees the call of a clock.

@@ -15,7 +15,15 @@ import subprocess
 import sys
 from pathlib import Path
 
-FOLDERS = ("base", "core/ledger", "core/paxos", "core/kv", "core/recipes", "core/engine")
+FOLDERS = (
+    "base",
+    "core/ledger",
+    "core/paxos",
+    "core/kv",
+    "core/recipes",
+    "core/engine",
+    "core/kubernetes",
+)
 
 # Symbols as the linker sees them, whole; C++ names are mangled.
 FORBIDDEN = {

@@ -54,7 +54,7 @@ fuzz_unit(configuration network/config/* network/config/compat/* network/net/* n
           network/net/sockets/frame_meter servers/etcd/program/option_file servers/etcd/program/option_table
           servers/etcd/program/option_values)
 fuzz_unit(text base/json/* cmdline/terminal/* tools/importer/* tools/value_diff/*)
-fuzz_unit(kube cmdline/arguments/words tools/kube/fields tools/kube/kinds tools/kube/manifest tools/kube/object
+fuzz_unit(kube core/kubernetes/* cmdline/arguments/words tools/kube/kinds tools/kube/manifest
           tools/kube/rules tools/kube/services)
 fuzz_unit(commands tools/cli/history/export_file tools/cli/history/block_view tools/cli/keys/transaction_json
           tools/cli/membership/nodes servers/node/*/admin servers/node/*/prove_argument cmdline/arguments/option

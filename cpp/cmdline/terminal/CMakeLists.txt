@@ -1,2 +1,2 @@
 paxledger_module(terminal QUICK DEPS base net client config membership arguments
-                 PRIVATE_LIBS paxledger::json paxledger::log OpenSSL::Crypto)
+                 PRIVATE_LIBS paxledger::json paxledger::log)

@@ -1,20 +1,9 @@
 #include "cmdline/terminal/json.hpp"
 
-#include <openssl/evp.h>
-
 #include "base/json/text.hpp"
 #include "base/utf8.hpp"
 
 namespace paxledger::terminal {
-
-std::string to_base64(std::string_view bytes) {
-  std::string text((bytes.size() + 2) / 3 * 4 + 1, '\0');  // EVP_EncodeBlock() adds a NUL
-  const int length = EVP_EncodeBlock(reinterpret_cast<unsigned char*>(text.data()),
-                                     reinterpret_cast<const unsigned char*>(bytes.data()),
-                                     static_cast<int>(bytes.size()));
-  text.resize(static_cast<std::size_t>(length));
-  return text;
-}
 
 void set_bytes(Json& json, const std::string& name, std::string_view bytes) {
   if (utf8_length(bytes) == bytes.size()) {
@@ -36,21 +25,9 @@ Result<std::string> need_bytes(const Json& json, const std::string& name) {
   if (!member.is_string()) return invalid(is_encoded ? encoded_name : name, "must be a string");
   const auto& text = member.get_ref<const std::string&>();
   if (!is_encoded) return text;
-  // OpenSSL would skip blanks, and take padding anywhere.
-  const std::size_t digits = std::min(
-      text.size(),
-      text.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"));
-  const std::size_t padding = text.size() - digits;
-  if (text.size() % 4 != 0 || padding > 2 ||
-      text.find_first_not_of('=', digits) != std::string::npos) {
-    return invalid(encoded_name, "is not base64");
-  }
-  std::string bytes(text.size() / 4 * 3, '\0');
-  EVP_DecodeBlock(reinterpret_cast<unsigned char*>(bytes.data()),
-                  reinterpret_cast<const unsigned char*>(text.data()),
-                  static_cast<int>(text.size()));
-  bytes.resize(bytes.size() - padding);
-  return bytes;
+  auto bytes = json::from_base64(text);
+  if (!bytes) return invalid(encoded_name, "is not base64");
+  return std::move(*bytes);
 }
 
 std::string dump(const Json& json) {

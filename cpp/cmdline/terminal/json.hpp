@@ -8,13 +8,15 @@
 #include <string>
 #include <string_view>
 #include <type_traits>
+
+#include "base/json/base64.hpp"
 #include "base/result.hpp"
 
 namespace paxledger::terminal {
 
 using Json = nlohmann::ordered_json;
 
-[[nodiscard]] std::string to_base64(std::string_view bytes);
+using json::to_base64;
 
 void set_bytes(Json& json, const std::string& name, std::string_view bytes);
 

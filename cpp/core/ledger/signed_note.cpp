@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/byte_reader.hpp"
+#include "base/text.hpp"
 #include "base/try.hpp"
 #include "base/utf8.hpp"
 #include "core/ledger/merkle.hpp"
@@ -44,13 +45,6 @@ std::string from_base64(std::string_view text, std::size_t size) {
   sodium_base642bin(output(bytes), size, text.data(), text.size(), nullptr, nullptr, nullptr,
                     sodium_base64_VARIANT_ORIGINAL);
   return bytes;
-}
-
-// Removes and returns the text before the next `separator`, and removes that, too.
-std::string_view take_until(std::string_view& text, char separator) {
-  const std::string_view taken = text.substr(0, text.find(separator));
-  text.remove_prefix(std::min(taken.size() + 1, text.size()));
-  return taken;
 }
 
 template <class Id>

@@ -7,7 +7,7 @@
 #include "base/try.hpp"
 #include "client/keys/reads.hpp"
 #include "client/keys/scan.hpp"
-#include "tools/value_diff/document.hpp"
+#include "core/kubernetes/stored_value.hpp"
 #include "tools/value_diff/value_diff.hpp"
 
 namespace paxledger::console {
@@ -102,7 +102,7 @@ Result<Json> read_rows(client::Client& db, KeyListQuery& query, std::size_t comm
 
 void add_summary(Json& entry, std::string_view key, std::string_view value) {
   const bool is_secret = value_diff::hides_secrets(key, value);
-  if (!is_secret && !value.starts_with(value_diff::kKubernetesMagic)) return;
+  if (!is_secret && !kubernetes::is_protobuf(value)) return;
   entry["summary"] = value_diff::summary_of(key, value, kSummaryColumns);
   entry["secret"] = is_secret;
 }

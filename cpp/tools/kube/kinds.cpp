@@ -73,7 +73,7 @@ std::string plural_of(const std::string& singular) {
 }
 
 Kind built_in_kind(std::string_view group, std::string_view names, Kind::Scope scope) {
-  const std::string singular(value_diff::take_until(names, ','));
+  const std::string singular(take_until(names, ','));
   Kind kind{plural_of(singular), singular, plural_of(singular), std::string(group), scope};
   if (!names.empty()) kind.aliases = split(names, ',');
   if (std::ranges::count(kCategoryAll, singular) > 0) kind.categories = {"all"};
@@ -87,7 +87,7 @@ Kind built_in_kind(std::string_view group, std::string_view names, Kind::Scope s
 bool is_in_group(const Kind& kind, std::string_view qualifier) {
   if (qualifier.empty() || (kind.group + ".").starts_with(std::string(qualifier) + "."))
     return true;
-  const std::string_view version = value_diff::take_until(qualifier, '.');
+  const std::string_view version = take_until(qualifier, '.');
   return version.size() > 1 && version[0] == 'v' &&
          std::isdigit(static_cast<unsigned char>(version[1])) != 0 && qualifier == kind.group;
 }
@@ -104,7 +104,7 @@ Kinds::Kinds(std::string_view prefix) : prefix_("/") {
   }
   const auto add = [this](std::string_view group, std::string_view list, Kind::Scope scope) {
     while (!list.empty()) {
-      const Kind kind = built_in_kind(group, value_diff::take_until(list, ' '), scope);
+      const Kind kind = built_in_kind(group, take_until(list, ' '), scope);
       kinds_.emplace(kind.folder, kind);
     }
   };
@@ -116,7 +116,7 @@ Kinds::Kinds(std::string_view prefix) : prefix_("/") {
 
 void Kinds::define(std::string_view key, std::string_view value) {
   std::string_view group = key.substr(key.rfind('/') + 1);
-  const std::string plural(value_diff::take_until(group, '.'));
+  const std::string plural(take_until(group, '.'));
   if (plural.empty() || group.find('.') == std::string_view::npos) return;
   Kind kind{fmt::format("{}/{}", group, plural), plural, plural, std::string(group)};
   kind.is_custom = true;
@@ -158,7 +158,7 @@ std::string Kinds::key_of(std::string_view folder, std::string_view space,
 Result<std::vector<Kind>> Kinds::resolve(std::string_view word) const {
   const std::string lower = lower_ascii(word);
   std::string_view qualifier = lower;
-  const std::string name(value_diff::take_until(qualifier, '.'));
+  const std::string name(take_until(qualifier, '.'));
   std::vector<Kind> named;
   std::vector<Kind> category;
   arguments::Words known;

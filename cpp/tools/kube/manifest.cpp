@@ -133,7 +133,7 @@ void append_yaml(std::string& out, const Node& parent, std::size_t indent, bool 
     } else if (fits_a_block(node)) {
       out += node.text.ends_with('\n') ? " |\n" : " |-\n";
       for (std::string_view rest = node.text; !rest.empty();) {
-        out.append(indent + 2, ' ').append(value_diff::take_until(rest, '\n')).push_back('\n');
+        out.append(indent + 2, ' ').append(take_until(rest, '\n')).push_back('\n');
       }
     } else {
       out.append(" ").append(leaf_text(node, Syntax::yaml)).push_back('\n');
@@ -145,10 +145,8 @@ void append_yaml(std::string& out, const Node& parent, std::size_t indent, bool 
 
 std::optional<Node> document_of(std::string_view value) {
   std::size_t nodes_left = value_diff::kNodesMax;
-  auto document =
-      value.starts_with(value_diff::kKubernetesMagic)
-          ? value_diff::read_kubernetes(value.substr(value_diff::kKubernetesMagic.size()))
-          : value_diff::read_json(value, nodes_left);
+  auto document = kubernetes::is_protobuf(value) ? value_diff::read_kubernetes(value)
+                                                 : value_diff::read_json(value, nodes_left);
   if (!Object(value).metadata().has("name")) return {};
   return document;
 }

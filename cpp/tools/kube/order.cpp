@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "core/kubernetes/owner_order.hpp"
 #include "tools/kube/object.hpp"
 
 namespace paxledger::kube {
@@ -40,40 +41,46 @@ std::size_t layer_of_dependents(const Row& row, const Place& place) {
   return place.layer + (needs_pause ? 1 : 0);
 }
 
-// Gives each row its place once all that it follows have theirs. A circle gets none.
+// Lists for each row the rows that it needs, and its owners. Only those in `rows` count.
+kubernetes::OwnerLists earlier_rows(const std::vector<const Row*>& rows) {
+  std::map<std::string_view, std::size_t> by_key;
+  for (std::size_t i = 0; i < rows.size(); ++i) by_key[rows[i]->key] = i;
+  kubernetes::OwnerLists earlier(rows.size());
+  for (std::size_t i = 0; i < rows.size(); ++i) {
+    std::set<std::string_view> keys(rows[i]->needs.begin(), rows[i]->needs.end());
+    keys.insert(rows[i]->owners.begin(), rows[i]->owners.end());
+    for (const std::string_view key : keys) {
+      if (by_key.contains(key)) earlier[i].push_back(by_key.at(key));
+    }
+  }
+  return earlier;
+}
+
+// Gives each row that writes a place behind all that it follows. A circle gets none.
 std::map<std::string, Place> places_of(const RowsByKey& rows, const Place& of_encrypted) {
-  std::map<std::string, std::vector<const Row*>> followers;
-  std::map<std::string, std::size_t> awaited;
-  std::map<std::string, Place> places;
-  std::vector<const Row*> ready;
+  std::vector<const Row*> writing;
   for (const auto& [key, row] : rows) {
-    if (!row.writes()) continue;
+    if (row.writes()) writing.push_back(&row);
+  }
+  const kubernetes::OwnerLists earlier = earlier_rows(writing);
+  std::vector<std::size_t> dependents_layer(writing.size());
+  std::map<std::string, Place> places;
+  for (const std::size_t i : kubernetes::owners_first(earlier)) {
+    const Row& row = *writing[i];
     const bool is_last = is_encrypted(row.old->value.view()) && !row.name.is(kNamespaces) &&
                          !row.name.is(kDefinitions);
-    places[key] = is_last ? of_encrypted : own_place(row);
-    std::set<std::string> earlier(row.needs.begin(), row.needs.end());
-    earlier.insert(row.owners.begin(), row.owners.end());
-    for (const std::string& other : earlier) {
-      if (!rows.at(other).writes()) continue;
-      followers[other].push_back(&row);
-      ++awaited[key];
+    Place place = is_last ? of_encrypted : own_place(row);
+    for (const std::size_t j : earlier[i]) {
+      const Row& other = *writing[j];
+      Place behind = places.at(other.key);
+      ++behind.depth;
+      const bool is_owner = std::ranges::count(row.owners, other.key) > 0;
+      if (is_owner || other.name.is(kDefinitions)) behind.layer = dependents_layer[j];
+      place = std::max(place, behind);
     }
-    if (awaited[key] == 0) ready.push_back(&row);
+    dependents_layer[i] = layer_of_dependents(row, place);
+    places[row.key] = std::move(place);
   }
-  while (!ready.empty()) {
-    const Row& row = *ready.back();
-    ready.pop_back();
-    Place behind = places[row.key];
-    ++behind.depth;
-    const std::size_t later = layer_of_dependents(row, behind);
-    for (const Row* follower : followers[row.key]) {
-      const bool is_owned = std::ranges::count(follower->owners, row.key) > 0;
-      behind.layer = is_owned || row.name.is(kDefinitions) ? later : places[row.key].layer;
-      places[follower->key] = std::max(places[follower->key], behind);
-      if (--awaited[follower->key] == 0) ready.push_back(follower);
-    }
-  }
-  std::erase_if(places, [&awaited](const auto& each) { return awaited[each.first] > 0; });
   return places;
 }
 

@@ -1,1 +1,1 @@
-paxledger_module(value_diff QUICK DEPS base terminal PRIVATE_LIBS paxledger::json paxledger::log)
+paxledger_module(value_diff QUICK DEPS base kubernetes terminal PRIVATE_LIBS paxledger::json paxledger::log)

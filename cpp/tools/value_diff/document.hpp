@@ -45,10 +45,8 @@ struct Node {
 // takes one from `nodes_left`. Nothing for other text, or beyond the limits.
 [[nodiscard]] std::optional<Node> read_json(std::string_view text, std::size_t& nodes_left);
 
-inline constexpr std::string_view kKubernetesMagic{"k8s\0", 4};
-
-// What follows kKubernetesMagic, as kubectl would show it. Unknown fields are named by their
-// numbers. Nothing if it is damaged, or beyond the limits.
-[[nodiscard]] std::optional<Node> read_kubernetes(std::string_view envelope);
+// Returns an object in Kubernetes' protobuf as kubectl would show it. Unknown fields are named by
+// their numbers. Returns nothing if it is damaged, or beyond the limits.
+[[nodiscard]] std::optional<Node> read_kubernetes(std::string_view value);
 
 }  // namespace paxledger::value_diff

@@ -1,7 +1,4 @@
-// Kubernetes stores "k8s\0" and a protobuf message, its runtime.Unknown:
-//
-//   envelope = 1:{ 1:apiVersion 2:kind } 2:object
-
+// Turns all fields of an object in protobuf into a document, with the values that kubectl shows.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -9,57 +6,21 @@
 
 #include "base/byte_reader.hpp"
 #include "cmdline/terminal/format.hpp"
+#include "core/kubernetes/protobuf.hpp"
+#include "core/kubernetes/schema.hpp"
+#include "core/kubernetes/stored_value.hpp"
 #include "tools/value_diff/document.hpp"
-#include "tools/value_diff/kubernetes_schema.hpp"
 #include "tools/value_diff/text_lines.hpp"
 
 namespace paxledger::value_diff {
 namespace {
 
-struct WireField {
-  std::uint64_t number = 0;
-  bool has_bytes = true;
-  std::string_view bytes;
-  std::int64_t integer = 0;
-};
-
-WireField read_field(ByteReader& in) {
-  const std::uint64_t tag = in.varint();
-  WireField field{.number = tag >> 3U, .has_bytes = (tag & 7U) == 2};
-  switch (field.number == 0 ? 7 : tag & 7U) {
-    case 0:
-      field.integer = static_cast<std::int64_t>(in.varint());
-      break;
-    case 1:
-      field.integer = static_cast<std::int64_t>(in.number<std::uint64_t>());
-      break;
-    case 2:
-      field.bytes = in.varint_sized();
-      break;
-    case 5:
-      field.integer = in.number<std::uint32_t>();
-      break;
-    default:
-      in.fail();
-  }
-  return field;
-}
-
-// The last field with this number, or a zero.
-WireField field_of(std::string_view message, std::uint64_t number) {
-  WireField found;
-  for (ByteReader in(message); !in.empty();) {
-    const WireField field = read_field(in);
-    if (field.number == number) found = field;
-  }
-  return found;
-}
-
-bool is_message(std::string_view bytes) {
-  ByteReader in(bytes);
-  while (!in.empty()) read_field(in);
-  return !in.failed();
-}
+using kubernetes::field_of;
+using kubernetes::FieldSchema;
+using kubernetes::is_message;
+using kubernetes::MessageSchema;
+using kubernetes::schema_of;
+using kubernetes::WireField;
 
 Node literal_node(std::string text) {
   return {Node::Kind::literal, std::move(text)};
@@ -72,8 +33,8 @@ Node string_node(std::string_view text) {
 Node time_node(std::string_view message) {
   constexpr std::int64_t kYear10000 = 253'402'300'800;
   if (message.empty()) return literal_node("null");
-  const std::int64_t seconds = field_of(message, 1).integer;
-  const std::int64_t nanos = field_of(message, 2).integer;
+  const std::int64_t seconds = field_of(message, 1).integer();
+  const std::int64_t nanos = field_of(message, 2).integer();
   if (seconds < 0 || seconds >= kYear10000 || nanos < 0 || nanos >= 1'000'000'000) {
     return literal_node(fmt::format("{} s and {} ns after 1970", seconds, nanos));
   }
@@ -84,10 +45,10 @@ Node time_node(std::string_view message) {
 }
 
 bool fits(const FieldSchema& schema, const WireField& field) {
-  if (schema.shape == FieldSchema::Shape::map) return field.has_bytes && is_message(field.bytes);
-  if (schema.type == "int" || schema.type == "bool") return !field.has_bytes;
-  return field.has_bytes &&
-         (schema.type == "string" || schema.type == "bytes" || is_message(field.bytes));
+  if (schema.shape == FieldSchema::Shape::map) return field.is_sized() && is_message(field.bytes());
+  if (schema.type == "int" || schema.type == "bool") return !field.is_sized();
+  return field.is_sized() &&
+         (schema.type == "string" || schema.type == "bytes" || is_message(field.bytes()));
 }
 
 class ObjectReader {
@@ -98,7 +59,7 @@ class ObjectReader {
     if (depth > kDepthMax) nodes_left_ = 0;
     for (ByteReader in(bytes); !in.empty() && nodes_left_ > 0;) {
       --nodes_left_;
-      const WireField field = read_field(in);
+      const WireField field = kubernetes::read_field(in);
       const auto known = schema.find(field.number);
       if (known != schema.end() && fits(known->second, field)) {
         add_known(map, field, known->second, depth);
@@ -114,12 +75,14 @@ class ObjectReader {
  private:
   void add_known(Node& map, const WireField& field, const FieldSchema& schema, std::size_t depth) {
     using Shape = FieldSchema::Shape;
-    if (schema.name.empty()) return add_fields(map, field.bytes, schema_of(schema.type), depth + 1);
-    if (schema.shape == Shape::single_unless_zero && field.bytes.empty() && field.integer == 0) {
+    if (schema.name.empty())
+      return add_fields(map, field.bytes(), schema_of(schema.type), depth + 1);
+    if (schema.shape == Shape::single_unless_zero && field.bytes().empty() &&
+        field.integer() == 0) {
       return;
     }
     const bool is_map = schema.shape == Shape::map;
-    Node node = typed(is_map ? field_of(field.bytes, 2) : field, schema.type, depth);
+    Node node = typed(is_map ? field_of(field.bytes(), 2) : field, schema.type, depth);
     if (!is_map && schema.shape != Shape::list) {
       node.name = schema.name;
       return map.children.push_back(std::move(node));
@@ -128,28 +91,28 @@ class ObjectReader {
       map.children.push_back(
           {is_map ? Node::Kind::map : Node::Kind::list, {}, std::string(schema.name)});
     }
-    if (is_map) node.name = field_of(field.bytes, 1).bytes;
+    if (is_map) node.name = field_of(field.bytes(), 1).bytes();
     map.children.back().children.push_back(std::move(node));
   }
 
   Node typed(const WireField& field, std::string_view type, std::size_t depth) {
-    const auto part = [&field](std::uint64_t number) { return field_of(field.bytes, number); };
-    if (type == "int") return literal_node(std::to_string(field.integer));
-    if (type == "bool") return literal_node(field.integer == 0 ? "false" : "true");
+    const auto part = [&field](std::uint64_t number) { return field_of(field.bytes(), number); };
+    if (type == "int") return literal_node(std::to_string(field.integer()));
+    if (type == "bool") return literal_node(field.integer() == 0 ? "false" : "true");
     if (type == "bytes")
-      return {.kind = Node::Kind::string, .text = std::string(field.bytes), .is_bytes = true};
-    if (type == "string" || !is_message(field.bytes)) return string_node(field.bytes);
-    if (type == "time") return time_node(field.bytes);
-    if (type == "quantity") return string_node(part(1).bytes);
+      return {.kind = Node::Kind::string, .text = std::string(field.bytes()), .is_bytes = true};
+    if (type == "string" || !is_message(field.bytes())) return string_node(field.bytes());
+    if (type == "time") return time_node(field.bytes());
+    if (type == "quantity") return string_node(part(1).bytes());
     if (type == "intorstring") {
-      return part(1).integer == 0 ? typed(part(2), "int", depth) : string_node(part(3).bytes);
+      return part(1).integer() == 0 ? typed(part(2), "int", depth) : string_node(part(3).bytes());
     }
     if (type == "json") {
-      auto json = read_json(part(1).bytes, nodes_left_);
-      return json ? std::move(*json) : string_node(part(1).bytes);
+      auto json = read_json(part(1).bytes(), nodes_left_);
+      return json ? std::move(*json) : string_node(part(1).bytes());
     }
     Node map;
-    add_fields(map, field.bytes, schema_of(type), depth + 1);
+    add_fields(map, field.bytes(), schema_of(type), depth + 1);
     // Protobuf has no map of lists, so Kubernetes wraps each list in this message.
     if (type.ends_with(".ExtraValue") && map.children.size() == 1) return map.children.front();
     return map;
@@ -158,9 +121,9 @@ class ObjectReader {
   // Without a schema, bytes can be text, a message or neither. Most messages have a control
   // character: the tag of field 1 is a newline.
   Node guess(const WireField& field, std::size_t depth) {
-    if (!field.has_bytes) return typed(field, "int", depth);
+    if (!field.is_sized()) return typed(field, "int", depth);
     const auto is_control = [](char c) { return static_cast<unsigned char>(c) < ' '; };
-    const bool is_plain = std::ranges::none_of(field.bytes, is_control) && is_text(field.bytes);
+    const bool is_plain = std::ranges::none_of(field.bytes(), is_control) && is_text(field.bytes());
     return typed(field, is_plain ? "string" : "", depth);
   }
 
@@ -169,16 +132,14 @@ class ObjectReader {
 
 }  // namespace
 
-std::optional<Node> read_kubernetes(std::string_view envelope) {
-  const std::string_view type = field_of(envelope, 1).bytes;
-  const std::string version(field_of(type, 1).bytes);
-  const std::string kind(field_of(type, 2).bytes);
-  const std::string_view object = field_of(envelope, 2).bytes;
-  if (!is_message(envelope) || !is_message(type) || !is_message(object) || kind.empty()) return {};
+std::optional<Node> read_kubernetes(std::string_view value) {
+  const auto envelope = kubernetes::read_envelope(value);
+  if (!envelope) return {};
   Node root;
-  root.children = {{Node::Kind::string, version, "apiVersion"}, {Node::Kind::string, kind, "kind"}};
+  root.children = {{Node::Kind::string, std::string(envelope->api_version), "apiVersion"},
+                   {Node::Kind::string, std::string(envelope->kind), "kind"}};
   ObjectReader reader;
-  reader.add_fields(root, object, schema_of(version + "." + kind), 0);
+  reader.add_fields(root, envelope->object, schema_of(envelope->api_version, envelope->kind), 0);
   if (reader.is_beyond_limits()) return {};
   return root;
 }

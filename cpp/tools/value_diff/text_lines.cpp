@@ -5,6 +5,7 @@
 #include <array>
 #include <utility>
 
+#include "base/text.hpp"
 #include "base/utf8.hpp"
 #include "cmdline/terminal/escape.hpp"
 #include "cmdline/terminal/format.hpp"

@@ -1,7 +1,6 @@
 // The lines in which a value is shown.
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
 #include <string>
 #include <string_view>
@@ -33,12 +32,5 @@ inline constexpr std::size_t kLinesMax = 100'000;
 
 // "(gzip data, 1.2 KiB)". A few bytes of no known format are shown, escaped.
 [[nodiscard]] std::string describe_binary(std::string_view bytes);
-
-// Removes the text up to the first separator, or all, and returns it without the separator.
-inline std::string_view take_until(std::string_view& text, char separator) {
-  const std::string_view taken = text.substr(0, text.find(separator));
-  text.remove_prefix(std::min(text.size(), taken.size() + 1));
-  return taken;
-}
 
 }  // namespace paxledger::value_diff

@@ -7,6 +7,7 @@
 
 #include "cmdline/terminal/escape.hpp"
 #include "cmdline/terminal/format.hpp"
+#include "core/kubernetes/stored_value.hpp"
 #include "tools/value_diff/common_lines.hpp"
 #include "tools/value_diff/gaps.hpp"
 #include "tools/value_diff/secrets.hpp"
@@ -15,7 +16,6 @@
 namespace paxledger::value_diff {
 namespace {
 
-constexpr std::string_view kEncryptedMagic = "k8s:enc:";
 constexpr std::string_view kHiddenValue = "(hidden: it may hold a Secret)";
 
 // What a value is: a document, or something that is only described, or else text.
@@ -25,15 +25,11 @@ struct Reading {
   std::string description;
 };
 
-// k8s:enc:PROVIDER:VERSION:NAME:ciphertext
 std::string describe_encrypted(std::string_view value) {
-  std::string_view rest = value.substr(kEncryptedMagic.size());
-  const auto next = [&rest] { return terminal::shorten(take_until(rest, ':')); };
-  const std::string provider = next();
-  const std::string version = next();
-  return fmt::format("(encrypted by Kubernetes with {} {}, {} {}, {})", provider, version,
-                     provider == "kms" ? "plugin" : "key", next(),
-                     terminal::format_size(value.size()));
+  const auto [provider, version, key] = kubernetes::read_encryption(value);
+  return fmt::format("(encrypted by Kubernetes with {} {}, {} {}, {})", terminal::shorten(provider),
+                     terminal::shorten(version), provider == "kms" ? "plugin" : "key",
+                     terminal::shorten(key), terminal::format_size(value.size()));
 }
 
 // Kubernetes notes which client owns each field. That is often longer than the rest of the object.
@@ -47,11 +43,10 @@ void fold_field_owners(Node& node) {
 
 Reading read_value(std::string_view key, std::string_view value, const Options& options) {
   if (value.empty()) return {.description = "(empty)"};
-  if (value.starts_with(kEncryptedMagic)) return {.description = describe_encrypted(value)};
-  const bool is_protobuf = value.starts_with(kKubernetesMagic);
+  if (kubernetes::is_encrypted(value)) return {.description = describe_encrypted(value)};
+  const bool is_protobuf = kubernetes::is_protobuf(value);
   std::size_t nodes_left = kNodesMax;
-  auto document = is_protobuf ? read_kubernetes(value.substr(kKubernetesMagic.size()))
-                              : read_json(value, nodes_left);
+  auto document = is_protobuf ? read_kubernetes(value) : read_json(value, nodes_left);
   if (is_protobuf && !document) {
     return {.description = fmt::format("(Kubernetes protobuf that is damaged or too complex, {})",
                                        terminal::format_size(value.size()))};
@@ -72,7 +67,7 @@ TextLines lines_of(std::string_view key, std::string_view value, const Options& 
   if (!reading.description.empty()) return {{std::move(reading.description), std::string(value)}};
   if (!reading.document) return lines_of_text(value);
   fold_field_owners(*reading.document);
-  return (value.starts_with(kKubernetesMagic) ? lines_of_yaml : lines_of_json)(*reading.document);
+  return (kubernetes::is_protobuf(value) ? lines_of_yaml : lines_of_json)(*reading.document);
 }
 
 // "Deployment default/web"; empty if it is no object of Kubernetes.

@@ -4,11 +4,11 @@
 #include <iostream>
 #include <set>
 
+#include "core/kubernetes/object.hpp"
 #include "tools/cli/history/past_options.hpp"
 #include "tools/cli/kube/kube_commands.hpp"
 #include "tools/cli/kube/kube_mistakes.hpp"
 #include "tools/kube/manifest.hpp"
-#include "tools/kube/object.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -36,8 +36,8 @@ class ManifestPrinter {
     if (!name) return;
     unseen_.erase(std::string(key));
     auto document = kube::document_of(value);
-    if (!document || !kube::Object(value).is_known()) {
-      const char* why = kube::is_encrypted(value)
+    if (!document || !kubernetes::Object(value).is_known()) {
+      const char* why = kubernetes::is_encrypted(value)
                             ? "it is encrypted, and only kube-apiserver has the key"
                             : "its value cannot be decoded";
       say(fmt::format("cannot show {}: {}", name->text(), why));

@@ -3,10 +3,10 @@
 
 #include <algorithm>
 
+#include "core/kubernetes/object.hpp"
 #include "tools/cli/history/difference_list.hpp"
 #include "tools/cli/history/past_options.hpp"
 #include "tools/cli/kube/kube_commands.hpp"
-#include "tools/kube/object.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -50,7 +50,7 @@ void list_kube_change(const CommonOptions& options, const KubeHistoryArguments& 
   const kv::PastChange& write = change.write;
   const std::string tool = change.tool();
   const std::string type(to_string(change.type));
-  const bool is_encrypted = write.value && kube::is_encrypted(write.value->view());
+  const bool is_encrypted = write.value && kubernetes::is_encrypted(write.value->view());
   const arguments::Words diff =
       arguments.has_diffs ? kube_change_diff(change, arguments.style) : arguments::Words();
   if (options.json()) {

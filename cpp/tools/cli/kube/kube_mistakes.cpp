@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
+#include "core/kubernetes/object.hpp"
 #include "tools/cli/history/past_options.hpp"
-#include "tools/kube/object.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -50,7 +50,7 @@ std::optional<KubeDeletion> find_kube_deletion(kube::Store& store, const std::st
   if (!page || page->changes.empty() || page->changes.front().value) return {};
   KubeDeletion deletion{page->changes.front().revision, page->changes.front().time};
   for (const kv::PastChange& change : page->changes) {
-    if (change.value && !kube::Object(change.value->view()).is_terminating()) break;
+    if (change.value && !kubernetes::Object(change.value->view()).is_terminating()) break;
     deletion.last_whole = Revision(change.revision.value() - 1);
   }
   return deletion;

@@ -5,11 +5,11 @@
 #include <iostream>
 
 #include "client/keys/undo_start.hpp"
+#include "core/kubernetes/object.hpp"
 #include "tools/cli/history/past_options.hpp"
 #include "tools/cli/kube/interruption.hpp"
 #include "tools/cli/kube/kube_commands.hpp"
 #include "tools/cli/kube/kube_mistakes.hpp"
-#include "tools/kube/object.hpp"
 #include "tools/kube/plan.hpp"
 
 namespace paxledger::cli {
@@ -44,7 +44,7 @@ Result<Revision> find_kube_start(client::Client& client, const KubeUndoArguments
       return false;
     if (!each.last.value) return true;
     return arguments.is_undo() &&
-           !kube::has_same_content(each.before->value.view(), each.last.value->view());
+           !kubernetes::has_same_content(each.before->value.view(), each.last.value->view());
   };
   ASSIGN_OR_RETURN(start, client::await<Result<client::UndoStart>>([&](const auto& done) {
                      client::find_undo_start(
@@ -142,7 +142,7 @@ std::string kube_plan_text(const kube::Plan& plan, const KubeUndoArguments& argu
                      kube_counts_text(plan, KubeAction::remade, "left to the controllers") +
                      kube_counts_text(plan, KubeAction::back, "in place already");
   const auto is_unseen = [](const kube::Row& row) {
-    return row.writes() && kube::is_encrypted(row.old->value.view());
+    return row.writes() && kubernetes::is_encrypted(row.old->value.view());
   };
   if (std::ranges::any_of(plan.rows, is_unseen)) {
     text +=

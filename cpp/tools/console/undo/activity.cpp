@@ -14,8 +14,8 @@
 
 #include "base/try.hpp"
 #include "client/keys/activity.hpp"
+#include "core/kubernetes/object.hpp"
 #include "tools/console/undo/kubernetes_prefixes.hpp"
-#include "tools/kube/object.hpp"
 #include "tools/kube/store.hpp"
 
 namespace paxledger::console {
@@ -166,7 +166,7 @@ class ActivityReport {
       }
       // The deletion of a namespace or a definition begins with the write that marks it.
       ObjectGroup group = group_of(kinds, one);
-      group.deletes = !change.value || kube::Object(change.value->view()).is_terminating();
+      group.deletes = !change.value || kubernetes::Object(change.value->view()).is_terminating();
       join(group, one);
     };
     const auto range = kv::KeyRange::of_prefix(tally.prefix);

@@ -2,7 +2,7 @@
 //
 // A message is split into its fields, whose bytes are not decoded until somebody asks for them. So
 // an edit keeps all other fields exactly, also those that this program does not know. Fields have
-// the names that kubectl shows (tools/value_diff/kubernetes_schema.hpp).
+// the names that kubectl shows (core/kubernetes/schema.hpp).
 //
 // A field that is absent, malformed or of another type reads as empty or 0.
 #pragma once
@@ -14,9 +14,10 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/value_diff/kubernetes_schema.hpp"
+#include "core/kubernetes/protobuf.hpp"
+#include "core/kubernetes/schema.hpp"
 
-namespace paxledger::kube {
+namespace paxledger::kubernetes {
 
 class Fields {
  public:
@@ -24,15 +25,14 @@ class Fields {
 
   // Both return nothing if this level is malformed. The schema must outlive the result.
   static std::optional<Fields> of_json(std::string_view text);
-  static std::optional<Fields> of_protobuf(std::string_view bytes,
-                                           const value_diff::MessageSchema& schema);
+  static std::optional<Fields> of_protobuf(std::string_view bytes, const MessageSchema& schema);
 
   [[nodiscard]] bool is_json() const { return schema_ == nullptr; }
   [[nodiscard]] bool has(std::string_view name) const { return !raw(name).empty(); }
-  // Returns the encoded value. Of a list in protobuf, that is the last item.
+  // Returns the encoded value. For a list in protobuf, that is the last item.
   [[nodiscard]] std::string_view raw(std::string_view name) const;
   [[nodiscard]] std::string text(std::string_view name) const;
-  // As text(), for a field that is base64 in JSON.
+  // Reads a field that is base64 in JSON.
   [[nodiscard]] std::string bytes(std::string_view name) const;
   // True is 1.
   [[nodiscard]] std::uint64_t number(std::string_view name) const;
@@ -55,18 +55,19 @@ class Fields {
 
  private:
   struct Field {
-    std::uint64_t tag = 0;  // only in protobuf
-    std::string name;       // in JSON still escaped; in protobuf empty if it is unknown
+    std::uint64_t number = 0;  // JSON has no numbers.
+    WireType type = WireType::sized;
+    std::string name;  // In JSON it is still escaped. In protobuf it is empty if it is unknown.
     std::string value;
   };
 
   [[nodiscard]] std::vector<std::string_view> items(std::string_view name) const;
   [[nodiscard]] std::string text_from(std::string_view value) const;
   [[nodiscard]] Fields part_from(std::string_view name, std::string_view value) const;
-  void add(std::string_view name, std::uint64_t wire_type, std::string value);
+  void add(std::string_view name, WireType type, std::string value);
 
-  const value_diff::MessageSchema* schema_ = nullptr;
+  const MessageSchema* schema_ = nullptr;
   std::vector<Field> fields_;
 };
 
-}  // namespace paxledger::kube
+}  // namespace paxledger::kubernetes

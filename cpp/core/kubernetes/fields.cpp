@@ -1,24 +1,20 @@
-#include "tools/kube/fields.hpp"
+#include "core/kubernetes/fields.hpp"
 
 #include <algorithm>
 #include <charconv>
 #include <tuple>
 
 #include "base/byte_reader.hpp"
+#include "base/json/base64.hpp"
+#include "base/json/text.hpp"
+#include "base/json/tree.hpp"
 #include "base/text.hpp"
-#include "cmdline/terminal/json.hpp"
 
-namespace paxledger::kube {
+namespace paxledger::kubernetes {
 namespace {
 
-// The wire types of protobuf are the lowest three bits of a tag.
-constexpr std::uint64_t kVarint = 0;
-constexpr std::uint64_t kFixed64 = 1;
-constexpr std::uint64_t kSized = 2;
-constexpr std::uint64_t kFixed32 = 5;
-
-const value_diff::MessageSchema& entry_schema() {
-  static const value_diff::MessageSchema schema{{1, {"key"}}, {2, {"value"}}};
+const MessageSchema& entry_schema() {
+  static const MessageSchema schema{{1, {"key"}}, {2, {"value"}}};
   return schema;
 }
 
@@ -53,6 +49,15 @@ std::optional<std::vector<std::string_view>> split_json(std::string_view text, c
   return pieces;
 }
 
+std::string json_object_of(const Fields::TextMap& map) {
+  std::string members;
+  for (const auto& [key, value] : map) {
+    if (!members.empty()) members += ',';
+    members.append(json::quoted(key)).append(":").append(json::quoted(value));
+  }
+  return '{' + members + '}';
+}
+
 }  // namespace
 
 std::optional<Fields> Fields::of_json(std::string_view text) {
@@ -64,31 +69,21 @@ std::optional<Fields> Fields::of_json(std::string_view text) {
     const std::size_t end = closing_quote(member, 0);
     const std::string_view rest = trimmed(member.substr(end + 1));
     if (!rest.starts_with(':') || rest.size() == 1) return {};
-    result.add(member.substr(1, end - 1), kSized, std::string(trimmed(rest.substr(1))));
+    result.add(member.substr(1, end - 1), WireType::sized, std::string(trimmed(rest.substr(1))));
   }
   return result;
 }
 
-std::optional<Fields> Fields::of_protobuf(std::string_view bytes,
-                                          const value_diff::MessageSchema& schema) {
+std::optional<Fields> Fields::of_protobuf(std::string_view bytes, const MessageSchema& schema) {
   Fields result;
   result.schema_ = &schema;
   for (ByteReader in(bytes); !in.empty();) {
-    Field field{in.varint()};
-    const std::uint64_t wire_type = field.tag & 7U;
-    if (wire_type == kVarint) {
-      append_varint(field.value, in.varint());
-    } else if (wire_type == kSized) {
-      field.value = in.varint_sized();
-    } else if (wire_type == kFixed64 || wire_type == kFixed32) {
-      field.value = in.bytes(wire_type == kFixed64 ? 8 : 4);
-    } else {
-      return {};
-    }
+    const WireField field = read_field(in);
     if (in.failed()) return {};
-    const auto known = schema.find(field.tag >> 3U);
-    if (known != schema.end()) field.name = known->second.name;
-    result.fields_.push_back(std::move(field));
+    const auto known = schema.find(field.number);
+    const std::string_view name = known == schema.end() ? "" : known->second.name;
+    result.fields_.push_back(
+        {field.number, field.type, std::string(name), std::string(field.payload)});
   }
   return result;
 }
@@ -115,8 +110,8 @@ std::vector<std::string_view> Fields::items(std::string_view name) const {
 std::string Fields::text_from(std::string_view value) const {
   if (!is_json()) return std::string(value);
   if (!value.starts_with('"')) return {};
-  const terminal::Json parsed = terminal::parse(value);
-  return parsed.is_string() ? parsed.get<std::string>() : std::string();
+  json::Tree parsed = json::parse_tree(value, 1, 0);
+  return parsed.ok() ? std::move(parsed.root.string) : std::string();
 }
 
 Fields Fields::part_from(std::string_view name, std::string_view value) const {
@@ -126,7 +121,7 @@ Fields Fields::part_from(std::string_view name, std::string_view value) const {
     if (entry.second.name == name) type = entry.second.type;
   }
   Fields empty;
-  empty.schema_ = &value_diff::schema_of(type);
+  empty.schema_ = &schema_of(type);
   return of_protobuf(value, *empty.schema_).value_or(empty);
 }
 
@@ -136,8 +131,7 @@ std::string Fields::text(std::string_view name) const {
 
 std::string Fields::bytes(std::string_view name) const {
   if (!is_json()) return text(name);
-  const auto decoded = terminal::need_bytes({{"value_base64", text(name)}}, "value");
-  return decoded ? *decoded : std::string();
+  return json::from_base64(text(name)).value_or(std::string());
 }
 
 std::uint64_t Fields::number(std::string_view name) const {
@@ -178,15 +172,15 @@ Fields::TextMap Fields::text_map(std::string_view name) const {
 
 // --- editing ------------------------------------------------------------------------------------
 
-void Fields::add(std::string_view name, std::uint64_t wire_type, std::string value) {
-  std::uint64_t tag = 0;
+void Fields::add(std::string_view name, WireType type, std::string value) {
+  std::uint64_t number = 0;
   if (!is_json()) {
     for (const auto& entry : *schema_) {
-      if (entry.second.name == name) tag = (entry.first << 3U) | wire_type;
+      if (entry.second.name == name) number = entry.first;
     }
-    if (tag == 0) return;
+    if (number == 0) return;
   }
-  fields_.push_back({tag, std::string(name), std::move(value)});
+  fields_.push_back({number, type, std::string(name), std::move(value)});
 }
 
 void Fields::erase(std::string_view name) {
@@ -195,31 +189,31 @@ void Fields::erase(std::string_view name) {
 
 void Fields::set_bytes(std::string_view name, std::string_view value) {
   erase(name);
-  add(name, kSized, is_json() ? '"' + terminal::to_base64(value) + '"' : std::string(value));
+  add(name, WireType::sized, is_json() ? '"' + json::to_base64(value) + '"' : std::string(value));
 }
 
 void Fields::set_number(std::string_view name, std::uint64_t value) {
   std::string varint;
   append_varint(varint, value);
   erase(name);
-  add(name, kVarint, is_json() ? std::to_string(value) : varint);
+  add(name, WireType::varint, is_json() ? std::to_string(value) : varint);
 }
 
 void Fields::set_part(std::string_view name, const Fields& value) {
   erase(name);
-  add(name, kSized, value.encode());
+  add(name, WireType::sized, value.encode());
 }
 
 void Fields::set_text_map(std::string_view name, const TextMap& map) {
   erase(name);
   if (map.empty()) return;
-  if (is_json()) return add(name, kSized, terminal::dump(map));
+  if (is_json()) return add(name, WireType::sized, json_object_of(map));
   for (const auto& [key, value] : map) {
     Fields entry;
     entry.schema_ = &entry_schema();
-    entry.add("key", kSized, key);
-    entry.add("value", kSized, value);
-    add(name, kSized, entry.encode());
+    entry.add("key", WireType::sized, key);
+    entry.add("value", WireType::sized, value);
+    add(name, WireType::sized, entry.encode());
   }
 }
 
@@ -234,20 +228,18 @@ std::string Fields::encode() const {
   // The index keeps the items of a list in their order.
   std::vector<std::tuple<std::uint64_t, std::string_view, std::size_t>> order;
   order.reserve(fields_.size());
-  for (const Field& field : fields_) order.emplace_back(field.tag >> 3U, field.name, order.size());
+  for (const Field& field : fields_) order.emplace_back(field.number, field.name, order.size());
   std::ranges::sort(order);
   std::string out;
   for (const auto& place : order) {
     const Field& field = fields_[std::get<2>(place)];
     if (is_json()) {
-      out.append(out.empty() ? "\"" : ",\"").append(field.name).append("\":");
+      out.append(out.empty() ? "\"" : ",\"").append(field.name).append("\":").append(field.value);
     } else {
-      append_varint(out, field.tag);
-      if ((field.tag & 7U) == kSized) append_varint(out, field.value.size());
+      append_field(out, {field.number, field.type, field.value});
     }
-    out += field.value;
   }
   return is_json() ? '{' + out + '}' : out;
 }
 
-}  // namespace paxledger::kube
+}  // namespace paxledger::kubernetes

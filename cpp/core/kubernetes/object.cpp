@@ -1,14 +1,9 @@
-#include "tools/kube/object.hpp"
-
-#include <fmt/format.h>
+#include "core/kubernetes/object.hpp"
 
 #include <algorithm>
 #include <cstdlib>
 
-#include "tools/value_diff/document.hpp"
-#include "tools/value_diff/text_lines.hpp"
-
-namespace paxledger::kube {
+namespace paxledger::kubernetes {
 namespace {
 
 constexpr const char* kTemplateGeneration = "deprecated.daemonset.template.generation";
@@ -26,37 +21,29 @@ std::string content_fields(const Object& object) {
   return fields.encode();
 }
 
+// Every kind has its metadata in the same field, so that of an unknown kind can be read too.
+std::optional<Fields> fields_in(const Envelope& envelope) {
+  const MessageSchema& own = schema_of(envelope.api_version, envelope.kind);
+  const MessageSchema& common = schema_of("meta.k8s.io/v1.PartialObjectMetadata");
+  return Fields::of_protobuf(envelope.object, own.empty() ? common : own);
+}
+
 }  // namespace
 
 Object::Object(std::string_view value) {
-  using value_diff::MessageSchema;
-  static const MessageSchema envelope_schema{{1, {"type"}}, {2, {"object"}}};
-  static const MessageSchema type_schema{{1, {"apiVersion"}}, {2, {"kind"}}};
-  std::optional<Fields> fields;
-  std::optional<Fields> type;
-  if (value.starts_with(value_diff::kKubernetesMagic)) {
-    value.remove_prefix(value_diff::kKubernetesMagic.size());
-    envelope_ = Fields::of_protobuf(value, envelope_schema).value_or(Fields());
-    type = Fields::of_protobuf(envelope_.raw("type"), type_schema);
-    if (!type) return;
-    const MessageSchema& own =
-        value_diff::schema_of(type->text("apiVersion") + "." + type->text("kind"));
-    const MessageSchema& common = value_diff::schema_of("meta.k8s.io/v1.PartialObjectMetadata");
-    fields = Fields::of_protobuf(envelope_.raw("object"), own.empty() ? common : own);
-  } else {
-    fields = Fields::of_json(value);
-  }
+  const std::optional<Envelope> envelope = read_envelope(value);
+  auto fields = envelope ? fields_in(*envelope) : Fields::of_json(value);
   if (!fields || !fields->has("metadata")) return;
-  api_version_ = (type ? *type : *fields).text("apiVersion");
-  kind_ = (type ? *type : *fields).text("kind");
+  api_version_ = envelope ? std::string(envelope->api_version) : fields->text("apiVersion");
+  kind_ = envelope ? std::string(envelope->kind) : fields->text("kind");
   if (kind_.empty()) return;
+  if (envelope) envelope_ = replace_object(value, {});
   fields_ = std::move(*fields);
   metadata_ = fields_.part("metadata");
 }
 
 bool Object::is_known() const {
-  return is_readable() &&
-         (fields_.is_json() || !value_diff::schema_of(api_version_ + "." + kind_).empty());
+  return is_readable() && (fields_.is_json() || !schema_of(api_version_, kind_).empty());
 }
 
 std::vector<Owner> Object::owners() const {
@@ -103,9 +90,7 @@ std::string Object::with_content_of(const Object& old) const {
 
 std::string Object::with_fields(const Fields& fields) const {
   if (fields.is_json()) return fields.encode() + "\n";
-  Fields envelope = envelope_;
-  envelope.set_part("object", fields);
-  return std::string(value_diff::kKubernetesMagic) + envelope.encode();
+  return replace_object(envelope_, fields.encode());
 }
 
 bool has_same_content(std::string_view first, std::string_view second) {
@@ -133,13 +118,4 @@ bool is_controller_annotation(std::string_view name) {
                              [name](std::string_view each) { return name.starts_with(each); });
 }
 
-std::string encryption_key_of(std::string_view value) {
-  constexpr std::size_t kHeaderBytesMax = 300;
-  if (!is_encrypted(value)) return "identity";
-  std::string_view header = value.substr(std::string_view("k8s:enc:").size(), kHeaderBytesMax);
-  const std::string_view provider = value_diff::take_until(header, ':');
-  const std::string_view version = value_diff::take_until(header, ':');
-  return fmt::format("{}:{}:{}", provider, version, value_diff::take_until(header, ':'));
-}
-
-}  // namespace paxledger::kube
+}  // namespace paxledger::kubernetes

@@ -1,6 +1,6 @@
 // The fields of Kubernetes' built-in kinds (docs/decisions/0059).
 //
-// kubernetes_fields.inc has a row for each message:
+// schema_rows.inc has a row for each message:
 //
 //   row   = message { " " number ":" name ":" shape type }
 //   type  = message | "string" | "bytes" | "int" | "bool" | "time" | "quantity" | "intorstring"
@@ -11,19 +11,20 @@
 #include <map>
 #include <string_view>
 
-namespace paxledger::value_diff {
+namespace paxledger::kubernetes {
 
 struct FieldSchema {
   enum class Shape : char { single = '=', single_unless_zero = '?', list = '*', map = '%' };
 
-  std::string_view name;  // empty: its fields are shown as those of the outer message
+  std::string_view name;  // Without one, its fields are shown as those of the outer message.
   Shape shape = Shape::single;
-  std::string_view type;  // of a map, that of the values
+  std::string_view type;  // For a map, this is the type of the values.
 };
 
 using MessageSchema = std::map<std::uint64_t, FieldSchema>;
 
-// For a name such as "apps/v1.Deployment". An unknown message has no fields.
+// Takes a name such as "apps/v1.Deployment". An unknown message has no fields.
 [[nodiscard]] const MessageSchema& schema_of(std::string_view message);
+[[nodiscard]] const MessageSchema& schema_of(std::string_view api_version, std::string_view kind);
 
-}  // namespace paxledger::value_diff
+}  // namespace paxledger::kubernetes

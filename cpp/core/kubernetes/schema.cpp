@@ -1,14 +1,14 @@
-#include "tools/value_diff/kubernetes_schema.hpp"
+#include "core/kubernetes/schema.hpp"
 
 #include <string>
 
-#include "tools/value_diff/text_lines.hpp"
+#include "base/text.hpp"
 
-namespace paxledger::value_diff {
+namespace paxledger::kubernetes {
 namespace {
 
 constexpr const char* kSchemaRows[] = {
-#include "tools/value_diff/kubernetes_fields.inc"
+#include "core/kubernetes/schema_rows.inc"
 };
 
 std::map<std::string_view, MessageSchema> read_schemas() {
@@ -34,4 +34,8 @@ const MessageSchema& schema_of(std::string_view message) {
   return found == schemas.end() ? unknown : found->second;
 }
 
-}  // namespace paxledger::value_diff
+const MessageSchema& schema_of(std::string_view api_version, std::string_view kind) {
+  return schema_of(std::string(api_version).append(".").append(kind));
+}
+
+}  // namespace paxledger::kubernetes

@@ -1,0 +1,1 @@
+paxledger_module(kubernetes QUICK DEPS base json)
