@@ -33,9 +33,11 @@ def save(cluster, backup, export):
     cluster.json("backup", backup, "--history")
     cluster.json("export", export)
     assert cluster.json("verify", export)["ok"]
-    return int(first_line(backup).split(b"/")[-1]), json.loads(first_line(export))[
-        "paxledger_chain"
-    ]
+    # A file gets its version while it is written, and a pipe before.
+    piped = json.loads(cluster.command("export", "-").stdout.partition("\n")[0])
+    version = json.loads(first_line(export))["paxledger_chain"]
+    assert piped["paxledger_chain"] == version
+    return int(first_line(backup).split(b"/")[-1]), version
 
 
 @pytest.mark.parametrize("name", NEW_COMMANDS)

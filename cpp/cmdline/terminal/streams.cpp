@@ -63,7 +63,7 @@ Result<void> Output::check() {
 Result<void> Output::finish() {
   stream().flush();
   RETURN_IF_ERROR(check());
-  if (is_standard_ || is_stream(file_)) return {};
+  if (!can_seek_) return {};
   RETURN_IF_ERROR(net::sync_path(file_));
   (void)net::sync_folder_of(file_);  // a folder may be writable but not readable
   return {};

@@ -165,7 +165,8 @@ Result<Height> first_to_export(client::Client& client, const client::CallOptions
                "the node has only a snapshot yet; choose another one with --node"};
 }
 
-// The version is in the first line, and the output may be a pipe. So this reads the blocks ahead.
+// The first line has the version, and a pipe cannot take that line back. So for a pipe this reads
+// ahead, up to the first new command.
 Result<ExportVersion> find_export_version(client::Client& client, const client::CallOptions& call,
                                           Height first, Height last, bool shows_progress) {
   bool has_new_command = false;
@@ -182,6 +183,13 @@ Result<ExportVersion> find_export_version(client::Client& client, const client::
   if (has_new_command) return ExportVersion::new_commands;
   if (!read) return read.error();
   return ExportVersion::old_commands;
+}
+
+// Writes the first line of a file again. Its length does not depend on the version.
+void raise_export_version(std::ostream& file, std::string_view cluster, Height first, Height last) {
+  file.seekp(0);
+  write_export_header(file, cluster, first, last, ExportVersion::new_commands);
+  file.seekp(0, std::ios::end);
 }
 
 Result<ExitCode> export_chain(const CommonOptions& options, const std::string& file,
@@ -206,8 +214,9 @@ Result<ExitCode> export_chain(const CommonOptions& options, const std::string& f
 
   ASSIGN_OR_RETURN(output, Output::open(file));
   const bool fills_terminal = options.is_output_taken && ::isatty(STDOUT_FILENO) == 1;
-  ASSIGN_OR_RETURN(version,
-                   find_export_version(*connection.client, call, oldest, head, !fills_terminal));
+  ASSIGN_OR_RETURN(version, output.can_seek() ? Result<ExportVersion>(ExportVersion::old_commands)
+                                              : find_export_version(*connection.client, call,
+                                                                    oldest, head, !fills_terminal));
   // The node may have pruned meanwhile.
   ASSIGN_OR_RETURN(first, first_to_export(*connection.client, call, head));
   write_export_header(output.stream(), cluster, first, head, version);
@@ -217,6 +226,11 @@ Result<ExitCode> export_chain(const CommonOptions& options, const std::string& f
     RETURN_IF_ERROR(link_exported(chain, first, block));
     if (!fills_terminal) {
       show_progress(fmt::format("exporting block {} of {}", chain.height().value(), head.value()));
+    }
+    const bool may_rise = output.can_seek() && version == ExportVersion::old_commands;
+    if (may_rise && backup::exceeds_cluster_version_3(block)) {
+      version = ExportVersion::new_commands;
+      raise_export_version(output.stream(), cluster, first, head);
     }
     write_export_block(output.stream(), block, outcomes);
     return output.check();
