@@ -12,8 +12,8 @@
 #include <memory>
 #include <optional>
 
-#include "client/transport/async.hpp"
 #include "client/transport/background.hpp"
+#include "client/transport/pending.hpp"
 #include "client/transport/spool.hpp"
 
 namespace paxledger::client {

@@ -11,7 +11,7 @@
 #include "client/keys/reads.hpp"
 #include "client/keys/scan.hpp"
 #include "client/keys/writes.hpp"
-#include "client/transport/async.hpp"
+#include "client/transport/pending.hpp"
 #include "client/transport/request.hpp"
 
 namespace paxledger::client {

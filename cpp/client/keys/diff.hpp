@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "client/keys/diff_filter.hpp"
-#include "client/transport/async.hpp"
 #include "client/transport/client.hpp"
+#include "client/transport/pending.hpp"
 
 namespace paxledger::client {
 

@@ -18,8 +18,8 @@
 #include <vector>
 
 #include "client/proofs/trust.hpp"
-#include "client/transport/async.hpp"
 #include "client/transport/client.hpp"
+#include "client/transport/pending.hpp"
 #include "client/transport/spool.hpp"
 #include "core/kv/tree/proof.hpp"
 #include "core/ledger/signed_note.hpp"

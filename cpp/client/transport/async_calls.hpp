@@ -1,8 +1,8 @@
-// The calls of a Client, in the form that a coroutine awaits (client/transport/async.hpp).
+// The calls of a Client, in the form that a coroutine awaits (base/async.hpp).
 #pragma once
 
-#include "client/transport/async.hpp"
 #include "client/transport/client.hpp"
+#include "client/transport/pending.hpp"
 
 namespace paxledger::client {
 

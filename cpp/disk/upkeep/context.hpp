@@ -10,19 +10,23 @@
 #include <type_traits>
 #include <vector>
 
+#include "base/async.hpp"
 #include "disk/history/past_keys.hpp"
 #include "disk/history/reader.hpp"
 #include "disk/storage/blocks/detached_blocks.hpp"
 #include "disk/upkeep/host.hpp"
 #include "disk/upkeep/inputs.hpp"
 #include "disk/upkeep/pace.hpp"
-#include "disk/upkeep/task.hpp"
 
 namespace paxledger::upkeep {
 
 using storage::height_below;
 using storage::HeightRange;
 using storage::kHeightMax;
+
+// Every step of a chore can fail. base/async.hpp has the rules for co_await.
+template <class Value = void>
+using Task = Async<Result<Value>>;
 
 class Context {
  public:

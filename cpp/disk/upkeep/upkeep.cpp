@@ -28,7 +28,7 @@ struct Upkeep::Chores {
     tasks.push_back(repairer.run());
     tasks.push_back(scrubber.run());
     tasks.push_back(compress_block_files(context));
-    for (Task<>& task : tasks) task.start();
+    for (const Task<>& task : tasks) task.handle().resume();
   }
 
   void publish() {

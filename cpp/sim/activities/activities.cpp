@@ -4,7 +4,7 @@ namespace paxledger::sim {
 namespace {
 
 struct Activity {
-  using Part = client::Async<void> (*)(Program&);
+  using Part = Async<void> (*)(Program&);
 
   const char* name;  // It completes "the program still …".
   bool ProgramProfile::*is_wanted;
@@ -28,7 +28,7 @@ constexpr Activity kActivities[] = {
     {"administers", &ProgramProfile::administration, 3, administer},
 };
 
-client::Async<void> carry_out(Program& program, const Activity& activity) {
+Async<void> carry_out(Program& program, const Activity& activity) {
   while (program.world().history().version().value() < activity.version) {
     if (program.is_finishing()) co_return;
     co_await program.think();

@@ -2,7 +2,7 @@
 // opens with the rules that it checks.
 //
 // An activity compares what the client tells it with the model (sim/checks/model.hpp), which has
-// run every decided command. The rules for co_await in client/transport/async.hpp apply.
+// run every decided command. The rules for co_await in base/async.hpp apply.
 #pragma once
 
 #include <string>
@@ -24,24 +24,24 @@ inline constexpr std::size_t kSingleMember = 0;
 void start_activities(Program& program);
 
 // Each of these is one turn, which is repeated until the faults have ended.
-client::Async<void> write_a_key(Program& program);
-client::Async<void> run_a_transaction(Program& program);
-client::Async<void> read_a_key(Program& program);
-client::Async<void> read_the_past(Program& program);
-client::Async<void> follow_a_watch(Program& program);
-client::Async<void> hold_the_lock(Program& program);
-client::Async<void> publish_jobs(Program& program);
-client::Async<void> change_or_undo(Program& program);
-client::Async<void> administer(Program& program);
+Async<void> write_a_key(Program& program);
+Async<void> run_a_transaction(Program& program);
+Async<void> read_a_key(Program& program);
+Async<void> read_the_past(Program& program);
+Async<void> follow_a_watch(Program& program);
+Async<void> hold_the_lock(Program& program);
+Async<void> publish_jobs(Program& program);
+Async<void> change_or_undo(Program& program);
+Async<void> administer(Program& program);
 
 // These end only when they have shown progress after the faults.
-client::Async<void> write_until_it_succeeds(Program& program);
-client::Async<void> outlive_a_lease(Program& program);
-client::Async<void> work_in_shared_group(Program& program);
-client::Async<void> work_in_single_group(Program& program);
+Async<void> write_until_it_succeeds(Program& program);
+Async<void> outlive_a_lease(Program& program);
+Async<void> work_in_shared_group(Program& program);
+Async<void> work_in_single_group(Program& program);
 
 // Keeps a lease, a lock or a message for a while, and checks that it is as certain as it says.
-client::Async<void> keep_holding(Program& program, const client::Hold& hold, std::uint64_t ms);
+Async<void> keep_holding(Program& program, const client::Hold& hold, std::uint64_t ms);
 
 // Returns the value of a key, or nothing if it is absent.
 [[nodiscard]] inline std::optional<std::string> value_in(const Model::State& state,

@@ -63,7 +63,7 @@ void send_front_command(Program& program, const SendCommand& send) {
 
 }  // namespace
 
-client::Async<void> administer(Program& program) {
+Async<void> administer(Program& program) {
   const auto begin = [&](const auto& done) {
     const SendCommand send = [&](const kv::Operation& operation, std::string_view via) {
       program.client().execute(operation, {}, done, via);

@@ -21,7 +21,7 @@ QueueCheck& updated_check(Program& program) {
 }
 
 // Both groups must exist before the first job, because a job is deleted once all groups have it.
-client::Async<void> prepare_topic(Program& program, const client::Topic& topic) {
+Async<void> prepare_topic(Program& program, const client::Topic& topic) {
   static constexpr std::string_view kGroups[] = {kSharedGroup, kSingleGroup};
   for (const std::string_view group : kGroups) {
     const auto add = [&](const auto& done) { topic.edit_group(program.client(), group, {}, done); };
@@ -48,8 +48,7 @@ client::MemberSettings draw_member_settings(Prng& prng, std::string_view group) 
 }
 
 // A job is still held after an acknowledgement without an answer, so it is sent again.
-client::Async<void> acknowledge(Program& program, client::Message& job,
-                                const QueueCheck::Place& place) {
+Async<void> acknowledge(Program& program, client::Message& job, const QueueCheck::Place& place) {
   const auto send = [&](const auto& done) {
     if (program.prng().chance(2, 3)) return job.settle({}, done);
     const auto attempt = std::make_shared<client::Attempt>(
@@ -70,7 +69,7 @@ client::Async<void> acknowledge(Program& program, client::Message& job,
 }
 
 // Waits until the cluster has said whether the job is still held.
-client::Async<void> outlast_doubt(Program& program, client::Message& job) {
+Async<void> outlast_doubt(Program& program, client::Message& job) {
   while (job.is_in_doubt()) co_await program.sleep(20);
   if (job.ending()) co_return;
   program.record("keep a job", client::Outcome());
@@ -83,7 +82,7 @@ void check_none_in_doubt(Program& program, const client::Messages& jobs) {
   }
 }
 
-client::Async<void> work_on(Program& program, client::Message& job, std::string_view group) {
+Async<void> work_on(Program& program, client::Message& job, std::string_view group) {
   Prng& prng = program.prng();
   const recipes::Claim claim = job.claim();
   const QueueCheck::Place place(group, claim.message.value());
@@ -105,7 +104,7 @@ client::Async<void> work_on(Program& program, client::Message& job, std::string_
   program.record("fail a job", outcome);
 }
 
-client::Async<void> work_in(Program& program, std::string_view group) {
+Async<void> work_in(Program& program, std::string_view group) {
   Prng& prng = program.prng();
   const auto member = client::Member::open(program.client(), kProgramsTopic, group,
                                            draw_member_settings(prng, group));
@@ -137,7 +136,7 @@ client::Async<void> work_in(Program& program, std::string_view group) {
   co_await program.call(close);
 }
 
-client::Async<void> work_through_inbox(Program& program) {
+Async<void> work_through_inbox(Program& program) {
   Prng& prng = program.prng();
   const std::size_t prefetch = prng.between(1, 4);
   const auto inbox = client::Inbox::open(program.client());
@@ -172,7 +171,7 @@ client::Async<void> work_through_inbox(Program& program) {
 
 }  // namespace
 
-client::Async<void> publish_jobs(Program& program) {
+Async<void> publish_jobs(Program& program) {
   constexpr std::size_t kBacklogMax = 12;  // The model is slow with many keys.
   const client::Topic topic(kProgramsTopic);
   if (!program.observations().is_topic_prepared) {
@@ -189,12 +188,12 @@ client::Async<void> publish_jobs(Program& program) {
   if (program.record("publish", outcome)) updated_check(program).published(value);
 }
 
-client::Async<void> work_in_shared_group(Program& program) {
+Async<void> work_in_shared_group(Program& program) {
   if (program.prng().chance(1, 3)) return work_through_inbox(program);
   return work_in(program, kSharedGroup);
 }
 
-client::Async<void> work_in_single_group(Program& program) {
+Async<void> work_in_single_group(Program& program) {
   if (program.number() == kSingleMember) co_await work_in(program, kSingleGroup);
 }
 

@@ -25,7 +25,7 @@ void check_deadline(Program& program, Instant begun) {
   }
 }
 
-client::Async<ErrorCode> write_a_number(Program& program) {
+Async<ErrorCode> write_a_number(Program& program) {
   WriteCheck& check = program.observations().writes;
   const std::uint64_t number = check.next_number();
   const std::string key = draw_value_key(program);
@@ -52,7 +52,7 @@ client::Async<ErrorCode> write_a_number(Program& program) {
 
 }  // namespace
 
-client::Async<void> write_a_key(Program& program) {
+Async<void> write_a_key(Program& program) {
   if (program.prng().chance(5, 6)) {
     co_await write_a_number(program);
     co_return;
@@ -65,7 +65,7 @@ client::Async<void> write_a_key(Program& program) {
   program.record("delete", outcome);
 }
 
-client::Async<void> write_until_it_succeeds(Program& program) {
+Async<void> write_until_it_succeeds(Program& program) {
   while (true) {
     const ErrorCode code = co_await write_a_number(program);
     if (code == ErrorCode::ok || code == ErrorCode::too_large) co_return;
@@ -73,7 +73,7 @@ client::Async<void> write_until_it_succeeds(Program& program) {
   }
 }
 
-client::Async<void> run_a_transaction(Program& program) {
+Async<void> run_a_transaction(Program& program) {
   client::Client& db = program.client();
   const std::vector<std::string> keys(1, std::string(kTransactionsKey));
   auto attempt = std::make_shared<client::Attempt>(std::vector<client::Guard>(),
@@ -94,7 +94,7 @@ client::Async<void> run_a_transaction(Program& program) {
   }
 }
 
-client::Async<void> read_a_key(Program& program) {
+Async<void> read_a_key(Program& program) {
   const std::string key = draw_value_key(program);
   const auto mode =
       program.prng().chance(1, 3) ? kv::Consistency::ledger : kv::Consistency::linearizable;

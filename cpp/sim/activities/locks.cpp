@@ -43,7 +43,7 @@ bool is_first_in_queue(const Model::State& state, const std::string& key) {
 }
 
 // It writes even if the lock may be lost, as a program does that was paused after its last look.
-client::Async<void> write_under_guard(Program& program, const client::Hold& hold) {
+Async<void> write_under_guard(Program& program, const client::Hold& hold) {
   const recipes::Claim claim = hold.claim();
   const auto write = [&](const auto& done) {
     client::write_key(program.client(), {kv::Step::Kind::put, {"work/app/guarded"}, claim.key},
@@ -57,7 +57,7 @@ client::Async<void> write_under_guard(Program& program, const client::Hold& hold
   }
 }
 
-client::Async<void> release_hold(Program& program, client::Hold& hold) {
+Async<void> release_hold(Program& program, client::Hold& hold) {
   const auto release = [&](const auto& done) { hold.release(done); };
   const client::Outcome outcome = co_await program.call(release);
   program.record("release", outcome);
@@ -65,7 +65,7 @@ client::Async<void> release_hold(Program& program, client::Hold& hold) {
 
 }  // namespace
 
-client::Async<void> keep_holding(Program& program, const client::Hold& hold, std::uint64_t ms) {
+Async<void> keep_holding(Program& program, const client::Hold& hold, std::uint64_t ms) {
   const Instant until = program.world().now() + std::chrono::milliseconds(ms);
   check_claim(program, hold);
   while (program.world().now() < until) {
@@ -74,7 +74,7 @@ client::Async<void> keep_holding(Program& program, const client::Hold& hold, std
   }
 }
 
-client::Async<void> hold_the_lock(Program& program) {
+Async<void> hold_the_lock(Program& program) {
   Prng& prng = program.prng();
   const std::uint64_t ttl_ms = prng.between(150, 700);
   std::optional<Duration> max_wait;
@@ -105,7 +105,7 @@ client::Async<void> hold_the_lock(Program& program) {
   co_await release_hold(program, *hold);
 }
 
-client::Async<void> outlive_a_lease(Program& program) {
+Async<void> outlive_a_lease(Program& program) {
   // Where the window has only a few bytes, many writes wait for a resend, even without faults.
   // The shortest lease cannot last there, so each further attempt takes a longer one.
   constexpr std::size_t kTinyWindowBytesMax = 1000;

@@ -9,7 +9,7 @@
 namespace paxledger::sim {
 namespace {
 
-client::Async<void> scan_at(Program& program, Revision revision) {
+Async<void> scan_at(Program& program, Revision revision) {
   const auto scan = [&](const auto& done) {
     client::scan(program.client(), {.prefix = std::string(kProgramsPrefix), .revision = revision},
                  {}, done);
@@ -31,7 +31,7 @@ client::Async<void> scan_at(Program& program, Revision revision) {
   }
 }
 
-client::Async<void> get_at(Program& program, const std::string& key, Revision revision) {
+Async<void> get_at(Program& program, const std::string& key, Revision revision) {
   const auto get = [&](const auto& done) {
     client::read_key(program.client(), {.key = key, .moment = {revision, {}}}, {}, done);
   };
@@ -46,7 +46,7 @@ client::Async<void> get_at(Program& program, const std::string& key, Revision re
   }
 }
 
-client::Async<void> list_history(Program& program, const std::string& key, Revision newest) {
+Async<void> list_history(Program& program, const std::string& key, Revision newest) {
   std::vector<Model::Change> expected;  // The pages begin at its end.
   std::ranges::copy_if(program.model().changes(), std::back_inserter(expected),
                        [&](const Model::Change& change) {
@@ -78,7 +78,7 @@ client::Async<void> list_history(Program& program, const std::string& key, Revis
 
 }  // namespace
 
-client::Async<void> read_the_past(Program& program) {
+Async<void> read_the_past(Program& program) {
   const auto& changes = program.model().changes();
   const Revision revision = program.draw_revision();
   if (changes.empty() || revision == Revision(0)) co_return;

@@ -23,7 +23,7 @@ std::string setting_key(std::uint64_t number) {
 }
 
 // There are few values, so that some keys return to an earlier one.
-client::Async<void> change_a_setting(Program& program) {
+Async<void> change_a_setting(Program& program) {
   const std::string key = setting_key(program.prng().below(kSettings));
   const std::string value = std::to_string(program.prng().below(4));
   kv::Operation operation = kv::Put{key, value};
@@ -101,7 +101,7 @@ bool was_restored(const Model& model, const OldValues::value_type& wanted, Revis
 }
 
 // Only megabytes need several steps, so this gives each key of a small plan a step of its own.
-client::Async<void> undo_in_steps(Program& program, const client::Undo& whole) {
+Async<void> undo_in_steps(Program& program, const client::Undo& whole) {
   const auto undo = std::make_shared<client::Undo>(whole);
   recipes::UndoPlan& plan = undo->plan;
   plan.steps.resize(plan.changes.size());
@@ -127,7 +127,7 @@ client::Async<void> undo_in_steps(Program& program, const client::Undo& whole) {
 
 }  // namespace
 
-client::Async<void> change_or_undo(Program& program) {
+Async<void> change_or_undo(Program& program) {
   if (program.prng().chance(3, 5)) {
     co_await change_a_setting(program);
     co_return;

@@ -86,7 +86,7 @@ bool take_changes(Program& program, client::Watch& watch, ExpectedChanges& expec
 
 }  // namespace
 
-client::Async<void> follow_a_watch(Program& program) {
+Async<void> follow_a_watch(Program& program) {
   client::WatchQuery query{.range = kv::KeyRange::of_prefix(kProgramsPrefix)};
   query.initial = program.prng().chance(1, 3);
   if (!query.initial && program.prng().chance(2, 3)) query.after = program.draw_revision();

@@ -44,13 +44,13 @@ Program::Program(Environment& environment, Observations& observations, std::size
 // --- its life -----------------------------------------------------------------------------------
 
 // No coroutine awaits the activity. The program owns it, and so can destroy it where it waits.
-void Program::start(client::Async<void> activity, const std::string& name) {
+void Program::start(Async<void> activity, const std::string& name) {
   running_.insert(name);
   activities_.push_back(run(std::move(activity), name));
-  tasks_.post(activities_.back().await_suspend(std::noop_coroutine()), {});
+  tasks_.post(activities_.back().handle(), {});
 }
 
-client::Async<void> Program::run(client::Async<void> activity, std::string name) {
+Async<void> Program::run(Async<void> activity, std::string name) {
   co_await activity;
   running_.erase(running_.find(name));
 }

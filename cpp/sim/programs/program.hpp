@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "client/transport/async.hpp"
+#include "client/transport/pending.hpp"
 #include "sim/checks/queue_check.hpp"
 #include "sim/checks/write_check.hpp"
 #include "sim/programs/simulated_driver.hpp"
@@ -36,7 +36,7 @@ class Program {
   Program(Environment& environment, Observations& observations, std::size_t number,
           const std::vector<NodeServer*>& servers, const std::string& key);
 
-  void start(client::Async<void> activity, const std::string& name);
+  void start(Async<void> activity, const std::string& name);
   // Returns the name of an activity that still runs, or nothing.
   [[nodiscard]] std::string unfinished() const { return running_.empty() ? "" : *running_.begin(); }
   // Both end the activities where they are. With exit(), the client then closes in good order.
@@ -100,7 +100,7 @@ class Program {
       });
     });
   }
-  client::Async<void> run(client::Async<void> activity, std::string name);
+  Async<void> run(Async<void> activity, std::string name);
   void end_activities();
   void note_end(const std::string& operation, const Error& end);
   // Returns whether the error may happen in this run.
@@ -114,7 +114,7 @@ class Program {
   SimulatedDriver* driver_ = nullptr;  // The client owns it.
   std::unique_ptr<client::Client> client_;
   std::multiset<std::string> running_;
-  std::vector<client::Async<void>> activities_;
+  std::vector<Async<void>> activities_;
 };
 
 }  // namespace paxledger::sim

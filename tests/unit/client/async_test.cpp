@@ -1,5 +1,5 @@
 // Where and when coroutines continue, and that they are freed.
-#include "client/transport/async.hpp"
+#include "client/transport/pending.hpp"
 
 #include <gmock/gmock.h>
 

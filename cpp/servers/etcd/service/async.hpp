@@ -1,5 +1,5 @@
 // What the front's coroutines can wait for. They always continue on the loop's thread, so they need
-// no locks. client/transport/async.hpp has the coroutine types, and the rules for co_await.
+// no locks. base/async.hpp has the coroutine types, and the rules for co_await.
 #pragma once
 
 #include <coroutine>
@@ -7,13 +7,10 @@
 #include <utility>
 #include <vector>
 
-#include "client/transport/async.hpp"
+#include "base/async.hpp"
 #include "servers/etcd/server/loop.hpp"
 
 namespace paxledger::etcd {
-
-using client::Async;
-using client::Detached;
 
 // Awaits the callback of a function that has been called, on whichever thread it comes.
 template <class Value>
