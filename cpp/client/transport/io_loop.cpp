@@ -175,7 +175,7 @@ void IoLoop::schedule(Job& job, Clock::time_point time) {
 void IoLoop::set_muted(Job& job, bool is_muted) {
   if (job.descriptor < 0 || job.is_muted == is_muted) return;
   job.is_muted = is_muted;
-  selector_.set_muted(job.descriptor, job.id, is_muted);
+  selector_.change(job.descriptor, job.id, is_muted ? 0 : net::Selector::kReadable);
 }
 
 void IoLoop::wake_if_late() {
@@ -201,12 +201,12 @@ void IoLoop::wait_for_work(Lock& lock) {
   if (first_due() != kNever) timeout = first_due() - Clock::now();
   sleeps_until_ = first_due();
   lock.unlock();
-  const std::vector<JobId>& readable = selector_.wait(timeout);
+  const std::vector<net::Selector::Ready>& readable = selector_.wait(timeout);
   lock.lock();
   sleeps_until_.reset();
 
   const Clock::time_point now = Clock::now();
-  for (const JobId id : readable) {
+  for (const auto& [id, events] : readable) {
     if (id == kWakeupTag) wakeup_.clear();
     const auto found = jobs_.find(id);
     if (found == jobs_.end()) continue;

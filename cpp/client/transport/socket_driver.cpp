@@ -125,14 +125,14 @@ Clock::time_point SocketDriver::serve(const std::function<bool()>& has_ended,
 }
 
 void SocketDriver::take_input(Duration timeout) {
-  const std::vector<net::Selector::Tag>& readable = selector_.wait(timeout);
+  const std::vector<net::Selector::Ready>& readable = selector_.wait(timeout);
   {
     // From here on submitters, especially callbacks, see the driver as busy.
     const std::lock_guard lock(mutex_);
     asleep_ = false;
     if (ended_) return wakeup_.clear();
   }
-  for (const net::Selector::Tag tag : readable) {
+  for (const auto& [tag, events] : readable) {
     if (tag == kWakeupTag) {
       wakeup_.clear();
     } else if (tag >= kFirstDialerTag) {

@@ -1,6 +1,5 @@
 #include "network/net/polling/selector.hpp"
 
-#include <sys/epoll.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -36,8 +35,8 @@ Selector::~Selector() {
   if (epoll_ >= 0) ::close(epoll_);
 }
 
-Result<void> Selector::add(int descriptor, Tag tag) const {
-  epoll_event event{.events = EPOLLIN, .data = {.u64 = tag}};
+Result<void> Selector::add(int descriptor, Tag tag, Events wanted) const {
+  epoll_event event{.events = wanted, .data = {.u64 = tag}};
   if (::epoll_ctl(epoll_, EPOLL_CTL_ADD, descriptor, &event) != 0) return selector_error();
   return {};
 }
@@ -46,20 +45,21 @@ void Selector::remove(int descriptor) const {
   ::epoll_ctl(epoll_, EPOLL_CTL_DEL, descriptor, nullptr);
 }
 
-void Selector::set_muted(int descriptor, Tag tag, bool is_muted) const {
-  epoll_event event{.events = is_muted ? 0 : std::uint32_t{EPOLLIN}, .data = {.u64 = tag}};
+void Selector::change(int descriptor, Tag tag, Events wanted) const {
+  epoll_event event{.events = wanted, .data = {.u64 = tag}};
   const int failure = ::epoll_ctl(epoll_, EPOLL_CTL_MOD, descriptor, &event);
-  invariant(failure == 0, "only a descriptor of the set is muted");
+  invariant(failure == 0, "only a descriptor of the set is changed");
 }
 
-const std::vector<Selector::Tag>& Selector::wait(std::optional<Duration> timeout) {
+const std::vector<Selector::Ready>& Selector::wait(std::optional<Duration> timeout) {
   constexpr int kEventsMax = 256;
   std::array<epoll_event, kEventsMax> events;
   const int count = ::epoll_wait(epoll_, events.data(), kEventsMax, epoll_timeout(timeout));
   invariant(count >= 0 || errno == EINTR, "waiting fails only when it is interrupted");
-  readable_.resize(static_cast<std::size_t>(std::max(count, 0)));
-  for (std::size_t i = 0; i < readable_.size(); ++i) readable_[i] = events[i].data.u64;
-  return readable_;
+  ready_.resize(static_cast<std::size_t>(std::max(count, 0)));
+  for (std::size_t i = 0; i < ready_.size(); ++i)
+    ready_[i] = {events[i].data.u64, events[i].events};
+  return ready_;
 }
 
 }  // namespace paxledger::net

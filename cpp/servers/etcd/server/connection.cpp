@@ -1,7 +1,5 @@
 #include "servers/etcd/server/connection.hpp"
 
-#include <sys/epoll.h>
-
 #include "servers/etcd/server/connection_pool.hpp"
 
 namespace paxledger::etcd {
@@ -22,7 +20,7 @@ Connection::Connection(ConnectionPool& pool, int descriptor, ssl_ctx_st* tls, Li
       idle_since_(pool.loop().now()) {}
 
 void Connection::start() {
-  events_ = EPOLLIN | EPOLLRDHUP;
+  events_ = Selector::kReadable | Selector::kHungUp;
   if (!pool_.loop().watch(channel_.descriptor(), events_, *this)) drop("epoll refuses it");
 }
 
@@ -65,12 +63,13 @@ bool Connection::wants_input() const {
          (!protocol_ || protocol_->wants_input());
 }
 
-void Connection::on_ready(std::uint32_t events) {
+void Connection::on_ready(Selector::Events events) {
   if (is_closed()) return;
-  if ((events & EPOLLOUT) != 0 && !unsent_.empty()) unsent_.take(write_some(unsent_.view()));
+  if ((events & Selector::kWritable) != 0 && !unsent_.empty())
+    unsent_.take(write_some(unsent_.view()));
   if (wants_input()) {
     read();
-  } else if ((events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0) {
+  } else if ((events & Selector::kHungUp) != 0) {
     close();
   }
   flush_later();
@@ -164,9 +163,9 @@ void Connection::wake_waiters() {
 }
 
 void Connection::update_events() {
-  std::uint32_t events = EPOLLRDHUP;
-  if (wants_input() && !channel_.read_waits_to_write()) events |= EPOLLIN;
-  if (!unsent_.empty() || channel_.read_waits_to_write()) events |= EPOLLOUT;
+  Selector::Events events = Selector::kHungUp;
+  if (wants_input() && !channel_.read_waits_to_write()) events |= Selector::kReadable;
+  if (!unsent_.empty() || channel_.read_waits_to_write()) events |= Selector::kWritable;
   if (std::exchange(events_, events) != events) {
     pool_.loop().change(channel_.descriptor(), events, *this);
   }

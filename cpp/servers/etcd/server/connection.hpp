@@ -53,7 +53,7 @@ class Connection final : public Loop::Watcher {
   // Returns since when it has had no exchange, or never() if it has one.
   [[nodiscard]] Instant idle_since() const;
 
-  void on_ready(std::uint32_t events) override;
+  void on_ready(Selector::Events events) override;
 
  private:
   // A lingering connection has ended its output, and discards input for a moment. Closing it at
@@ -84,7 +84,7 @@ class Connection final : public Loop::Watcher {
   std::size_t charged_unread_bytes_ = 0;
   Instant idle_since_;
   Timer closing_;
-  std::uint32_t events_ = 0;
+  Selector::Events events_ = 0;
   State state_ = State::serving;
   Protocol::Then then_ = Protocol::Then::go_on;
   bool is_established_ = false;

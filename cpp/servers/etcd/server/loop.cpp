@@ -1,11 +1,6 @@
 #include "servers/etcd/server/loop.hpp"
 
-#include <sys/epoll.h>
-#include <sys/eventfd.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <array>
 
 #include "base/invariant.hpp"
 
@@ -14,6 +9,20 @@ namespace {
 
 // Deferred functions may defer others. Beyond this many rounds they wait for the next turn.
 constexpr int kDeferRoundsMax = 16;
+
+// The tag of any other descriptor is the address of its watcher.
+constexpr Selector::Tag kLoopWakeupTag = 0;
+
+Selector::Tag tag_of(Loop::Watcher& watcher) {
+  return reinterpret_cast<std::uintptr_t>(&watcher);
+}
+
+template <class Descriptor>
+Descriptor create_at_start() {
+  Result<Descriptor> created = Descriptor::create();
+  invariant(created.ok(), "a process that starts has two free descriptors");
+  return std::move(*created);
+}
 
 Instant read_clock() {
   return Instant(std::chrono::steady_clock::now().time_since_epoch());
@@ -40,13 +49,13 @@ bool Timer::is_pending() const {
 }
 
 Loop::Loop()
-    : epoll_(epoll_create1(EPOLL_CLOEXEC)),
-      wakeup_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
+    : selector_(create_at_start<Selector>()),
+      wakeup_(create_at_start<net::Wakeup>()),
       now_(read_clock()) {
-  // Each write is an edge, so the counter is never read.
-  epoll_event event{.events = EPOLLIN | EPOLLET, .data = {.ptr = nullptr}};
-  invariant(epoll_ctl(epoll_, EPOLL_CTL_ADD, wakeup_, &event) == 0,
-            "a process that starts has two free descriptors");
+  // Each wake() is an edge, so the wakeup is never cleared.
+  const auto added =
+      selector_.add(wakeup_.fd(), kLoopWakeupTag, Selector::kReadable | Selector::kEdgeTriggered);
+  invariant(added.ok(), "a process that starts can watch a descriptor");
 }
 
 Loop::~Loop() {
@@ -55,8 +64,6 @@ Loop::~Loop() {
   deferred_.clear();
   flushes_.clear();
   while (!timers_.empty()) timers_.extract(timers_.begin());
-  close(wakeup_);
-  close(epoll_);
 }
 
 void Loop::run() {
@@ -64,12 +71,10 @@ void Loop::run() {
 }
 
 void Loop::turn(Duration wait_max) {
-  std::array<epoll_event, 256> events;
-  const int count = epoll_wait(epoll_, events.data(), events.size(), wait_ms(wait_max));
+  const std::vector<Selector::Ready>& ready = selector_.wait(time_to_wait(wait_max));
   now_ = read_clock();
-  for (int i = 0; i < count; ++i) {
-    const epoll_event& event = events[static_cast<std::size_t>(i)];
-    if (auto* watcher = static_cast<Watcher*>(event.data.ptr)) watcher->on_ready(event.events);
+  for (const auto& [tag, events] : ready) {
+    if (tag != kLoopWakeupTag) reinterpret_cast<Watcher*>(tag)->on_ready(events);
   }
   run_posted();
   run_timers();
@@ -79,7 +84,7 @@ void Loop::turn(Duration wait_max) {
 
 void Loop::stop() {
   is_stopping_ = true;
-  wake();
+  wakeup_.wake();
 }
 
 void Loop::post(Task task) {
@@ -89,7 +94,7 @@ void Loop::post(Task task) {
     is_first = posted_.empty();
     posted_.push_back(std::move(task));
   }
-  if (is_first) wake();
+  if (is_first) wakeup_.wake();
 }
 
 Timer Loop::after(Duration delay, Task task) {
@@ -98,26 +103,18 @@ Timer Loop::after(Duration delay, Task task) {
   return {this, key};
 }
 
-bool Loop::watch(int descriptor, std::uint32_t events, Watcher& watcher) {
-  epoll_event event{.events = events, .data = {.ptr = &watcher}};
-  return epoll_ctl(epoll_, EPOLL_CTL_ADD, descriptor, &event) == 0;
+bool Loop::watch(int descriptor, Selector::Events events, Watcher& watcher) {
+  return selector_.add(descriptor, tag_of(watcher), events).ok();
 }
 
-void Loop::change(int descriptor, std::uint32_t events, Watcher& watcher) {
-  epoll_event event{.events = events, .data = {.ptr = &watcher}};
-  invariant(epoll_ctl(epoll_, EPOLL_CTL_MOD, descriptor, &event) == 0, "the descriptor is watched");
+void Loop::change(int descriptor, Selector::Events events, Watcher& watcher) {
+  selector_.change(descriptor, tag_of(watcher), events);
 }
 
-int Loop::wait_ms(Duration wait_max) const {
-  if (!deferred_.empty() || !flushes_.empty()) return 0;
-  Duration wait = std::min<Duration>(wait_max, std::chrono::hours(1));
-  if (!timers_.empty()) wait = std::min(wait, timers_.begin()->first.first - read_clock());
-  wait = std::max(wait, Duration::zero());
-  return static_cast<int>(std::chrono::ceil<std::chrono::milliseconds>(wait).count());
-}
-
-void Loop::wake() {
-  eventfd_write(wakeup_, 1);
+Duration Loop::time_to_wait(Duration wait_max) const {
+  if (!deferred_.empty() || !flushes_.empty()) return Duration::zero();
+  const Duration wait = std::min<Duration>(wait_max, std::chrono::hours(1));
+  return timers_.empty() ? wait : std::min(wait, timers_.begin()->first.first - read_clock());
 }
 
 void Loop::run_posted() {

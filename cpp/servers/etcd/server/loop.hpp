@@ -10,8 +10,12 @@
 #include <vector>
 
 #include "base/time.hpp"
+#include "network/net/polling/selector.hpp"
+#include "network/net/polling/wakeup.hpp"
 
 namespace paxledger::etcd {
+
+using net::Selector;
 
 class Loop;
 
@@ -38,8 +42,9 @@ class Timer {
   Key key_;
 };
 
-// One thread on epoll. A turn runs, in this order: ready descriptors, posted functions, timers,
-// deferred functions, and the flush of output. Only post() and stop() are for other threads.
+// One thread waits on a Selector. A turn runs, in this order: ready descriptors, posted functions,
+// timers, deferred functions, and the flush of output. Only post() and stop() are for other
+// threads.
 class Loop {
  public:
   using Task = std::function<void()>;
@@ -48,7 +53,7 @@ class Loop {
   class Watcher {
    public:
     virtual ~Watcher() = default;
-    virtual void on_ready(std::uint32_t events) = 0;
+    virtual void on_ready(Selector::Events events) = 0;
   };
 
   Loop();
@@ -74,22 +79,21 @@ class Loop {
   // Returns the monotonic time at which this turn began.
   [[nodiscard]] Instant now() const { return now_; }
 
-  // `events` are those of epoll, level-triggered. False if the system refuses. A watcher must live
-  // until the deferred functions of the turn in which its descriptor is closed.
-  [[nodiscard]] bool watch(int descriptor, std::uint32_t events, Watcher& watcher);
-  void change(int descriptor, std::uint32_t events, Watcher& watcher);
+  // Returns false if the system refuses, and errno says why. A watcher must live until
+  // the deferred functions of the turn in which its descriptor is closed.
+  [[nodiscard]] bool watch(int descriptor, Selector::Events events, Watcher& watcher);
+  void change(int descriptor, Selector::Events events, Watcher& watcher);
 
  private:
   friend class Timer;
 
-  [[nodiscard]] int wait_ms(Duration wait_max) const;
-  void wake();
+  [[nodiscard]] Duration time_to_wait(Duration wait_max) const;
   void run_posted();
   void run_timers();
   void run_all(std::vector<Task>& tasks);
 
-  int epoll_ = -1;
-  int wakeup_ = -1;
+  Selector selector_;
+  net::Wakeup wakeup_;
   std::atomic<bool> is_stopping_ = false;
   Instant now_;
 

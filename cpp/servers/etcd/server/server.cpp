@@ -2,7 +2,6 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <sys/epoll.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -97,7 +96,7 @@ class Acceptor final : public Loop::Watcher {
     if (descriptor_ >= 0) close(std::exchange(descriptor_, -1));
   }
 
-  void on_ready(std::uint32_t) override {
+  void on_ready(Selector::Events) override {
     for (int i = 0; i < kAcceptsPerTurn && descriptor_ >= 0; ++i) {
       const int accepted = accept4(descriptor_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
       if (accepted >= 0) {
@@ -118,7 +117,8 @@ class Acceptor final : public Loop::Watcher {
   void pause(int error) {
     pool_.note("cannot accept connections: " + std::generic_category().message(error));
     loop_.change(descriptor_, 0, *this);
-    pause_ = loop_.after(kAcceptPause, [this] { loop_.change(descriptor_, EPOLLIN, *this); });
+    pause_ = loop_.after(kAcceptPause,
+                         [this] { loop_.change(descriptor_, Selector::kReadable, *this); });
   }
 
   Loop& loop_;
@@ -142,7 +142,7 @@ class Acceptors final : public Server {
     local.length = sizeof local.storage;
     getsockname(descriptor, local.raw(), &local.length);
     if (port_ == 0) port_ = local.address().port;
-    if (pool_.loop().watch(descriptor, EPOLLIN, acceptor)) return {};
+    if (pool_.loop().watch(descriptor, Selector::kReadable, acceptor)) return {};
     return Error{ErrorCode::io,
                  "cannot watch the socket: " + std::generic_category().message(errno)};
   }
