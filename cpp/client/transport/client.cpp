@@ -69,7 +69,8 @@ std::function<void(Ended)> to_outcome(Client::Callback done) {
           .leader = value->leader,
           .outcome_unknown = ended.outcome_unknown,
           .endpoint = ended.endpoint,
-          .reason = value->reason});
+          .reason = value->reason,
+          .cause = std::move(ended.cause)});
   };
 }
 
@@ -220,7 +221,8 @@ void Client::commit(std::string_view transaction, const CallOptions& call, Callb
   const kv::Transaction operation{transaction};
   if (const auto checked = operation.check(); !checked) {
     return done({.code = checked.error().code,
-                 .message = checked.error().message + "; nothing was written"});
+                 .message = checked.error().message + "; nothing was written",
+                 .cause = checked.error().message});
   }
   if (kv::only_reads(operation)) {
     return view({.transaction = SharedBytes::copy_of(transaction)}, call, std::move(done));

@@ -125,6 +125,9 @@ struct Outcome {
   std::uint64_t count = 0;
   LeaseId lease;
   Reason reason = Reason::none;
+  // If the message ends by saying that nothing was written, this has the rest of it. It serves
+  // callers whose earlier requests did write.
+  std::string cause;
 
   [[nodiscard]] static Outcome of(const Error& error) {
     return {.code = error.code, .message = error.message, .reason = error.reason};

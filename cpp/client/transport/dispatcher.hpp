@@ -228,7 +228,8 @@ class Dispatcher {
   // Ends (dispatcher_ends.cpp).
   void expire(std::uint64_t id, Clock::time_point now);
   void fail(std::uint64_t id, Error error, Clock::time_point now);
-  void finish(std::uint64_t id, wire::ClientReply reply, Clock::time_point now);
+  void finish(std::uint64_t id, wire::ClientReply reply, Clock::time_point now,
+              std::string cause = {});
   [[nodiscard]] const Answers& answers_to(const Request& request) const;
   [[nodiscard]] Error explain(const Request& request, ErrorCode code) const;
   // Adds the nodes that have not answered to the message of `error`.

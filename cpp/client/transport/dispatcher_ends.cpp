@@ -109,6 +109,7 @@ void Dispatcher::fail(std::uint64_t id, Error error, Clock::time_point now) {
   const Request& request = requests_.at(id);
   auto& [code, message, reason] = error;
   if (message.empty()) message = to_string(code);
+  std::string cause;
   if (id == opening_) {
     // The writes that wait for the session get this message, and add their own outcome.
   } else if (request.is_unknown()) {
@@ -116,14 +117,16 @@ void Dispatcher::fail(std::uint64_t id, Error error, Clock::time_point now) {
     code = ErrorCode::timeout;
     message = "timeout, outcome unknown: " + message + "; it may or may not have been written";
   } else if (!request.is_admin()) {
+    if (request.changes_something()) cause = message;
     message += request.changes_something() ? "; nothing was written" : "; nothing was read";
   }
   auto reply = wire::ValueReply::of(error);
   reply.leader = answers_to(request).leader;
-  finish(id, std::move(reply), now);
+  finish(id, std::move(reply), now, std::move(cause));
 }
 
-void Dispatcher::finish(std::uint64_t id, wire::ClientReply reply, Clock::time_point now) {
+void Dispatcher::finish(std::uint64_t id, wire::ClientReply reply, Clock::time_point now,
+                        std::string cause) {
   auto node = requests_.extract(id);
   invariant(!node.empty(), "a request ends once");
   Request& request = node.mapped();
@@ -138,7 +141,7 @@ void Dispatcher::finish(std::uint64_t id, wire::ClientReply reply, Clock::time_p
     const auto* value = std::get_if<wire::ValueReply>(&reply);
     const bool is_unknown =
         value != nullptr && value->code == ErrorCode::timeout && request.is_unknown();
-    request.done({std::move(reply), is_unknown, request.answers.endpoint});
+    request.done({std::move(reply), is_unknown, request.answers.endpoint, std::move(cause)});
   }
   release_waiting(now);
 }

@@ -111,8 +111,9 @@ void Dispatcher::on_value(std::size_t endpoint, std::uint64_t id, wire::ValueRep
   }
   // A refusal of the state machine has a value. That is the result of all its copies.
   if (request.is_write() && reply.code != ErrorCode::ok && !reply.value.empty()) {
+    std::string cause = reply.message;
     reply.message += "; nothing was written";
-    return finish(id, std::move(reply), now);
+    return finish(id, std::move(reply), now, std::move(cause));
   }
   const bool is_refused = is_refusal(reply.code);
   // A denial is final, but another copy may have been applied.

@@ -81,6 +81,7 @@ struct Ended {
   wire::ClientReply reply;
   bool outcome_unknown = false;  // as Outcome's
   std::size_t endpoint = 0;      // that answered, if one did
+  std::string cause;             // as Outcome's
 };
 
 [[nodiscard]] inline wire::ValueReply failure(ErrorCode code, std::string message) {

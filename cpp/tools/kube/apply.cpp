@@ -81,7 +81,7 @@ class Applier {
   }
 
   Applied run() {
-    if (const auto ended = write_and_watch(); !ended) stop_with(ended.error());
+    if (const auto ended = write_and_watch(); !ended) applied_.error = ended.error();
     for (const Row* row : order_) {
       if (row->action == Row::Action::blocked) applied_.missing.push_back(*row);
       if (row->action == Row::Action::remade) ++applied_.remade;
@@ -96,12 +96,13 @@ class Applier {
     std::set<std::string> alive;
   };
 
-  // The client's message speaks only of its last request.
-  void stop_with(Error error) {
-    constexpr std::string_view kNoWrite = "; nothing was written";
-    if (!applied_.revisions.empty() && error.message.ends_with(kNoWrite))
-      error.message.resize(error.message.size() - kNoWrite.size());
-    applied_.error = std::move(error);
+  // Returns nothing if a key has changed since it was read.
+  Result<std::optional<Revision>> commit(const std::vector<Write>& writes) {
+    Commit ended = store_.commit(writes);
+    if (!ended.error) return ended.revision;
+    if (ended.is_refused && applied_.revisions.empty())
+      ended.error->message += "; nothing was written";
+    return *ended.error;
   }
 
   Result<void> wait(int pauses, const char* reason) {
@@ -158,7 +159,7 @@ class Applier {
     for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
       ASSIGN_OR_RETURN(writes, writes_for(rows));
       if (writes.empty()) return {};
-      ASSIGN_OR_RETURN(revision, store_.commit(writes));
+      ASSIGN_OR_RETURN(revision, commit(writes));
       if (!revision) continue;
       applied_.revisions.push_back(*revision);
       for (const Write& write : writes) written_[write.key] = *revision;

@@ -93,7 +93,7 @@ class ClusterStore final : public Store {
     return {};
   }
 
-  Result<std::optional<Revision>> commit(const std::vector<Write>& writes) override {
+  Commit commit(const std::vector<Write>& writes) override {
     kv::TransactionWriter writer;
     for (const Write& write : writes) {
       const kv::Keys key{write.key};
@@ -101,9 +101,12 @@ class ClusterStore final : public Store {
       if (write.value) writer.then({kv::Step::Kind::put, key, write.value->view()});
     }
     const client::Outcome outcome = client_.commit(writer.encode(), call_).get();
-    if (!outcome.ok()) return outcome.error();
-    if (kv::choices_of(outcome.value.view()).starts_with('\0')) return std::optional<Revision>();
-    return std::optional(outcome.revision);
+    if (!outcome.cause.empty()) {
+      return {.error = Error{outcome.code, outcome.cause, outcome.reason}, .is_refused = true};
+    }
+    if (!outcome.ok()) return {.error = outcome.error()};
+    if (kv::choices_of(outcome.value.view()).starts_with('\0')) return {};
+    return {.revision = outcome.revision};
   }
 
   [[nodiscard]] Timestamp now() const override {

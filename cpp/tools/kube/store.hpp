@@ -34,6 +34,14 @@ struct Write {
   std::optional<SharedBytes> value;  // nothing: it is only a condition
 };
 
+// It has neither a revision nor an error if a key did not have its expected revision.
+struct Commit {
+  std::optional<Revision> revision;
+  std::optional<Error> error;
+  // The error had no effect. Its message leaves that out, since earlier commits may have had one.
+  bool is_refused = false;
+};
+
 // Errors of all calls: those of the client; pruned, for the past.
 class Store {
  public:
@@ -55,8 +63,8 @@ class Store {
   virtual Result<kv::PastPage> history(const kv::PastQuery& query) = 0;
   virtual Result<void> diff(const kv::KeyRange& range, Revision since, Revision until,
                             const DifferenceVisitor& visit) = 0;
-  // Writes all or nothing. Returns nothing if a key does not have its expected revision.
-  virtual Result<std::optional<Revision>> commit(const std::vector<Write>& writes) = 0;
+  // Writes all or nothing.
+  virtual Commit commit(const std::vector<Write>& writes) = 0;
 
   [[nodiscard]] virtual Timestamp now() const = 0;
   // Errors: shutting_down.

@@ -1,6 +1,7 @@
 // A store in memory, whose time passes only in pauses. Hooks play the controllers.
 #pragma once
 
+#include <climits>
 #include <utility>
 
 #include "tools/kube/store.hpp"
@@ -60,17 +61,18 @@ class MemoryStore : public Store {
     }
     return {};
   }
-  Result<std::optional<Revision>> commit(const std::vector<Write>& writes) override {
+  Commit commit(const std::vector<Write>& writes) override {
     if (before_next_commit) std::exchange(before_next_commit, {})();
+    if (commits_left-- == 0)
+      return {.error = Error{ErrorCode::no_quorum, "no quorum"}, .is_refused = true};
     for (const Write& write : writes) {
-      if (get(write.key)->value_or(Version()).revision != write.expected)
-        return std::optional<Revision>();
+      if (get(write.key)->value_or(Version()).revision != write.expected) return {};
     }
     newest = newest.next();
     for (const Write& write : writes) {
       if (write.value) append(write.key, write.value);
     }
-    return std::optional(newest);
+    return {.revision = newest};
   }
   [[nodiscard]] Timestamp now() const override {
     return Timestamp(static_cast<std::uint64_t>(elapsed_ / std::chrono::microseconds(1)));
@@ -84,6 +86,7 @@ class MemoryStore : public Store {
 
   Revision newest;
   std::function<void()> before_next_commit;
+  int commits_left = INT_MAX;  // The one after them is refused.
   std::function<void()> in_next_pause;
   bool fails_next_pause = false;
 

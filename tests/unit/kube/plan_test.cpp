@@ -96,6 +96,15 @@ TEST_F(KubePlan, WritesDefinitionsThenOwnersThenEncryptedValues) {
   EXPECT_EQ(version("secrets/shop/secret").value.view(), "k8s:enc:aescbc:v1:one:\xff");
 }
 
+TEST_F(KubePlan, AnErrorSaysThatNothingWasWrittenOnlyBeforeTheFirstWrite) {
+  lose(std::string(kDefinitions) + "/widgets.example.com");
+  lose("example.com/widgets/shop/w");
+  store.commits_left = 0;
+  EXPECT_EQ(run().error.value().message, "no quorum; nothing was written");
+  store.commits_left = 1;
+  EXPECT_EQ(run().error.value().message, "no quorum");
+}
+
 TEST_F(KubePlan, WaitsForANamespaceAndWritesNothingIntoOneThatHangs) {
   put("namespaces/shop", kMarked);
   lose("configmaps/shop/a");
