@@ -52,7 +52,7 @@ enum class ErrorCode : std::uint8_t {
 enum class Reason : std::uint8_t {
   none = 0,
 
-  // Of the state machine, which stores these numbers (core/kv/commands/refusal.hpp).
+  // The state machine gives these, and stores their numbers (core/kv/commands/refusal.hpp).
   key_written_twice = 1,
   too_many_keys_read = 2,
   too_many_bytes_read = 3,
@@ -74,12 +74,12 @@ enum class Reason : std::uint8_t {
   front_locked = 19,
   too_many_groups_to_purge = 20,
 
-  // Of a node.
+  // A node gives these.
   data_limit = 64,
   results_lost = 65,  // the transaction has run, but what it read is no longer kept
   bad_sector = 66,    // the drive cannot read these bytes; never leaves a process
 
-  // Of a client. These never leave a process.
+  // A client gives these. They never leave a process.
   node_too_old = 128,  // no node that could be asked knows requests of this kind
   cannot_connect = 129,
   lock_lost = 130,  // or a message is no longer held
@@ -88,7 +88,7 @@ enum class Reason : std::uint8_t {
   history_changed = 133,  // two signed checkpoints contradict each other
   closed = 134,           // the watch, subscription or cache was closed, or its client
 
-  // From 192 on: of the etcd front (servers/etcd/service/errors.cpp).
+  // The numbers from 192 on belong to the etcd front (servers/etcd/service/errors.cpp).
 };
 
 struct Error {

@@ -5,7 +5,7 @@
 namespace paxledger {
 namespace {
 
-// Of the character that begins `bytes`, which are not empty; 0 if none does.
+// Returns the length of the first character, or 0 if it is malformed. `bytes` must not be empty.
 std::size_t character_length(std::string_view bytes) {
   const auto first = static_cast<unsigned char>(bytes[0]);
   const std::size_t length = first < 0x80   ? 1

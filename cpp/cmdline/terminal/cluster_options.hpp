@@ -15,7 +15,7 @@ struct NamedCluster {
 
 // --endpoint wins over -f, -f over ./cluster.yaml. Errors: configuration, io.
 [[nodiscard]] Result<NamedCluster> find_cluster(const CommonOptions& options);
-// Of -f alone.
+// Reads the file that -f names, or cluster.yaml. It ignores the other options.
 [[nodiscard]] Result<config::Configuration> read_configuration(const CommonOptions& options);
 [[nodiscard]] bool is_piped(const CommonOptions& options);
 

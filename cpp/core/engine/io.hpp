@@ -60,8 +60,8 @@ struct View {
   std::optional<Revision> revision;  // nothing: the newest
   std::size_t page_bytes = 0;        // as in core/kv/transactions/evaluation.hpp
 };
-// Of a watch. The reply is a kv::ChangePage; or `pruned` with the newest revision, if the changes
-// are too old for the memory.
+// A watch asks for its next changes. The reply is a kv::ChangePage, or `pruned` with the newest
+// revision if the changes are too old for the memory.
 struct Poll {
   kv::ChangeQuery query;  // its place is at revision 1 or above
   Instant waits_until;    // for a change

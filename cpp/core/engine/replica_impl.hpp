@@ -203,7 +203,7 @@ class Replica::Impl {
   void send_probe();
   void count_ack(std::uint64_t probe, NodeId from);
   void confirm_reads(std::uint64_t round, Slot index);
-  // Those that new blocks have woken. A leader lets its followers answer theirs.
+  // Answers the watches that new blocks have woken. A leader lets its followers answer theirs.
   void answer_watches();
   void answer_read(const ClientRead& read);
   void await_checkpoint(const ClientRead& read, Height needed);

@@ -117,7 +117,7 @@ class StateMachine {
 
   Keyspace space_;
   Sessions sessions_;
-  // Of the last command.
+  // These members describe the last command.
   std::vector<Change> changes_;
   std::string owner_;
   bool repeated_ = false;

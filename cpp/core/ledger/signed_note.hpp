@@ -50,7 +50,8 @@ struct ClusterKeys {
 [[nodiscard]] std::string answer_text(ClusterId cluster, const Digest& digest);
 // A note with one signature.
 [[nodiscard]] std::string sign_text(const std::string& text, NodeId node, const Digest& secret);
-// Of any note: the text that is signed, and the nodes whose signature of it is valid, rising.
+// Both take any note. The first returns the text that is signed, and the second the nodes whose
+// signature of it is valid, in rising order.
 [[nodiscard]] std::string_view text_of_note(std::string_view note);
 [[nodiscard]] std::vector<NodeId> signers_of(std::string_view note, const ClusterKeys& keys,
                                              std::size_t enough = SIZE_MAX);

@@ -8,10 +8,10 @@
 //   <dir>/history/     outcomes, and an index of the changes of keys (disk/history/segment.hpp)
 //   <dir>/quarantine/  damaged or diverged files, never read again
 //   <dir>/detached/    blocks behind damage, during a repair
-//   (disk/storage/blocks/detached_blocks.hpp) <dir>/lost/        blocks that the majority lacks
-//   (disk/storage/recovery/lost_blocks.hpp) <dir>/sightings    from format 4 on: what it has seen
-//   of peers (disk/storage/sightings_file.hpp) <dir>/N.pruned     empty; the node has carried out
-//   the `prune` of block N
+//                      (disk/storage/blocks/detached_blocks.hpp)
+//   <dir>/lost/        blocks that the majority lacks (disk/storage/recovery/lost_blocks.hpp)
+//   <dir>/sightings    from format 4 on: its peers' log positions (disk/storage/sightings_file.hpp)
+//   <dir>/N.pruned     empty; the node has carried out the `prune` of block N
 //
 //   identity := "paxledger-data-directory " decimal LF     format: 2 + the cluster version
 //               "cluster-id " hex[16] LF

@@ -48,7 +48,7 @@ struct Configuration {
   // Rises with each command that changes the nodes of a secured cluster. They are replicated
   // then, and each node keeps the newest in nodes_file(); that of the highest version counts.
   std::uint64_t nodes_version = 0;
-  // Those of the file itself; `nodes` may be newer, or have moved.
+  // These are the nodes that the file itself lists. `nodes` may be newer, or have moved.
   std::vector<NodeEntry> written_nodes;
   std::uint64_t written_version = 0;
   AddressBook book;              // `nodes` has its moves
@@ -116,7 +116,7 @@ struct Configuration {
 [[nodiscard]] Result<Configuration> parse_configuration(std::string_view bytes,
                                                         const std::filesystem::path& file);
 
-// Of a cluster or a user: 1 to 64 letters, digits, '-', '_' and '.'.
+// The name of a cluster or a user has 1 to 64 letters, digits, '-', '_' and '.'.
 [[nodiscard]] bool is_plain_name(std::string_view name);
 
 }  // namespace paxledger::config

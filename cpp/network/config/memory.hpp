@@ -17,7 +17,7 @@ struct MemoryLimits {
   std::optional<std::uint64_t> process;  // the lower of RLIMIT_AS and RLIMIT_DATA
 };
 [[nodiscard]] MemoryLimits read_memory_limits();
-// Of cgroup v1 or v2. `root` has the folders proc and sys.
+// Reads the limit of cgroup v1 or v2. `root` has the folders proc and sys.
 [[nodiscard]] std::optional<std::uint64_t> read_cgroup_limit(const std::filesystem::path& root);
 
 struct MemoryShare {

@@ -13,7 +13,8 @@
 namespace paxledger::config {
 namespace {
 
-// Of this process if `user` is empty. Empty if there is none.
+// Returns the home of `user`, or that of this process if `user` is empty. The result is empty if
+// there is none.
 std::string home_of(const std::string& user) {
   const char* const own = std::getenv("HOME");
   if (user.empty() && own != nullptr && *own == '/') return own;

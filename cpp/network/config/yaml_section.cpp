@@ -72,7 +72,8 @@ std::string_view slip_in(std::string_view line) {
   return is_tight ? "needs a space after the colon" : "";
 }
 
-// Of the line with that index, or one next to it: YAML may notice a slip early or late.
+// Describes a slip in the line with that index, or in one next to it: YAML may notice a slip early
+// or late.
 std::string slip_near(std::string_view text, int wanted) {
   for (int index = 0; index <= wanted + 1 && !text.empty(); ++index) {
     const std::string_view line = text.substr(0, text.find('\n'));

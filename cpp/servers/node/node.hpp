@@ -89,7 +89,7 @@ class Node {
 
   static constexpr std::size_t kAdminBytesPerPoll = std::size_t{1} << 20;
 
-  // The file of sightings says how far each peer's log had come (disk/storage/sightings_file.hpp).
+  // The file `sightings` says how far each peer's log had come (disk/storage/sightings_file.hpp).
   struct StoredPeerLogPositions {
     std::map<NodeId, paxos::PeerLogPosition> on_disk;
     Instant next_look;

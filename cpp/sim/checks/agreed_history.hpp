@@ -17,9 +17,9 @@
 
 namespace paxledger::sim {
 
-// Of the keys of sim/run/bank.hpp.
+// The keys of sim/run/bank.hpp begin with this.
 inline constexpr std::string_view kBankPrefix = "bank/";
-// Of those of sim/run/operator.hpp.
+// The keys of sim/run/operator.hpp begin with this.
 inline constexpr std::string_view kSecretsPrefix = "secret/";
 
 // What one key held from a height on.

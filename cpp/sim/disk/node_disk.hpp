@@ -156,7 +156,8 @@ class NodeDisk {
   bool begin_snapshot(const engine::StateCopy& copy);
   // Updates snapshot().
   void note_snapshots();
-  // Those that the node has reason to count on: it cannot know of rot before it has looked.
+  // Returns the snapshots that the node has reason to count on: it cannot know of rot before it has
+  // looked.
   [[nodiscard]] std::vector<Height> trusted_snapshots() const;
   Result<paxos::SnapshotPiece> load_piece(Height height, std::uint64_t offset);
   // Returns the offset that is wanted next.

@@ -15,7 +15,7 @@ namespace {
 
 using Action = SmallAction::Kind;
 
-// Those who decide what follows `block`, if `voters` decided it.
+// Returns the voters that decide what follows `block`, if `voters` decided it.
 paxos::Membership voters_after(const ledger::Block& block, paxos::Membership voters) {
   const auto ops = ledger::split_ops(block.ops.view(), block.header.op_count);
   for (const auto op : *ops) {

@@ -71,7 +71,7 @@ struct WorkProfile {
   std::uint64_t session_ms = 0;
   std::uint64_t close_permille = 0;  // a client with nothing to do closes its session
   std::uint64_t timeout_ms_max = 1000;
-  // Of the turns of the operator (run/operator.hpp). If both are 0, there is none.
+  // These are shares of the turns of the operator (run/operator.hpp). If both are 0, there is none.
   std::uint64_t prunes_permille = 0;
   std::uint64_t audits_permille = 0;
   bool full_queue = false;  // at the end (run/simulation_full_queue.cpp)

@@ -40,7 +40,7 @@ struct Options {
   std::uint8_t work_bits = 0;
   DiskOptions disk;
   Seed seed{1};
-  // Of all nodes at the start. With the first one, the log has only what is asked for.
+  // All nodes start with this version. With the first one, the log has only what is asked for.
   Version program_version = kFirstVersion;
 };
 
@@ -277,7 +277,7 @@ class World {
   [[nodiscard]] const VersionCheck& versions() const { return versions_; }
   [[nodiscard]] const std::vector<std::string>& violations() const { return safety_.violations(); }
   [[nodiscard]] ClusterId cluster() const { return cluster_; }
-  // Of everything that has happened so far.
+  // Returns a hash of everything that has happened so far.
   [[nodiscard]] std::uint64_t trace_hash() const { return hash_.value(); }
   // Reports a fault to the listeners and the trace hash.
   void note_fault(NodeId node, std::string_view name, const std::string& text);

@@ -17,8 +17,9 @@ struct KeyListQuery {
   std::size_t limit = 0;  // of rows
   std::optional<Revision> revision;
   bool counts = false;
-  // The keys of a lock or a topic share a row. If the others need more than one page, so do those
-  // that are equal up to the first "/" at which not all are.
+  // If it is set, the keys of a lock or a topic share one row. If the list is longer than a page,
+  // other keys share a row for each folder. A folder ends at the first "/" after the prefix that
+  // all keys of the list have in common.
   bool folds = false;
 };
 

@@ -124,7 +124,7 @@ class JsonEvents final : public Json::json_sax_t {
  private:
   bool add(Element element) { return tree_.admit(element) && tree_.add(std::move(element)); }
   bool literal(const std::string& text) { return add({Element::Kind::literal, line(), text}); }
-  // Of the last character that the parser has read.
+  // Returns the line of the last character that the parser has read.
   std::uint64_t line() {
     const auto unread =
         static_cast<std::size_t>(std::max<std::streamsize>(stream_.rdbuf()->in_avail(), 0));

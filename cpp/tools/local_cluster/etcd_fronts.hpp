@@ -24,11 +24,11 @@ inline constexpr const char* kEtcdBuildCommand = "make etcd";
 // Where clients find the front of a node; empty if it has none.
 [[nodiscard]] std::string etcd_url(const config::Configuration& configuration, NodeId node);
 
-// Those of all fronts, but for loopback addresses of other machines.
+// Returns the URLs of all fronts, except for loopback addresses of other machines.
 [[nodiscard]] std::vector<std::string> etcd_urls(const config::Configuration& configuration);
 
-// Of the fronts of this machine. One without a pid file, such as a service, runs if its port is
-// open.
+// Returns the states of the fronts of this machine. One without a pid file, such as a service, runs
+// if its port is open.
 [[nodiscard]] std::map<NodeId, ProcessState> front_states(
     const config::Configuration& configuration);
 

@@ -1,4 +1,4 @@
-// Those nodes of a cluster.yaml that are processes of this machine: usually all.
+// Controls the nodes of a cluster.yaml that are processes of this machine, which is usually all.
 //
 // The data directory has, for each node N: node-N/, node-N.pid (tools/local_cluster/process.hpp),
 // node-N.log, and node-N.never-started until the node is initialized

@@ -103,7 +103,7 @@ WRITES = ("put", "delete", "compare_and_put")
 # Kinds of faults (cpp/sim/faults/fault.hpp) that take a node down, now or with its next write.
 DOWN = ("crash", "kill", "lose_disk", "damage")
 _FAILING = ("fail_sync", "fail_write")
-# Those that the table of faults leaves out: they end other faults, or nothing ends them.
+# The table of faults leaves these out: they end other faults, or nothing ends them.
 _UNLISTED = (
     "mend",
     "start",

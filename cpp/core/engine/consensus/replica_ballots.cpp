@@ -198,7 +198,8 @@ void Replica::Impl::resend_prepares() {
   if (candidate_->own_promise) return;
   if (now_ - candidate_->sent_at < settings_.timing.resend_interval) return;
   candidate_->sent_at = now_;
-  // Those who have promised would run themselves while a long promise of another voter arrives.
+  // While the long promise of one voter arrives, the voters that have promised must hear from us.
+  // Otherwise they would become candidates themselves.
   const bool asks_all = !candidate_->has_quorum(membership()) && candidate_receives();
   for (const NodeId voter : voters_) {
     if (asks_all || !candidate_->has_vote_of(voter)) send(voter, candidate_->prepare_for(voter));

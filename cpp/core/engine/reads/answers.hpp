@@ -33,7 +33,7 @@ class Answers {
   // Refuses the read, and returns false, if too many wait.
   [[nodiscard]] bool await_checkpoint(const ClientRead& read, Height needed, const Step& step);
   void answer_waiting_proofs(const Step& step);
-  // Those that wait for a checkpoint, and expire by `until`.
+  // Refuses the proofs that wait for a checkpoint, and expire by `until`.
   void refuse_proofs(Instant until, ErrorCode code, std::string_view why, const Step& step);
   // More proofs may follow the last one.
   [[nodiscard]] bool expects_proofs(Instant now) const { return now < expects_proofs_until_; }

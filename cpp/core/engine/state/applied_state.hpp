@@ -61,11 +61,11 @@ class AppliedState {
   void keep_recent_changes(std::size_t bytes_max) { recent_bytes_max_ = bytes_max; }
   // For a node that gets no blocks. Takes about a millisecond.
   void sweep_leases() { store_.sweep_leases(4096); }
-  // Of a next block with this proposal.
+  // Returns the time that the next block would have with this proposal.
   [[nodiscard]] ClusterTime time_of(const ledger::Proposal& proposal) const {
     return ledger::ClusterClock(clock_).advance(proposal);
   }
-  // Of epoch 0 before the first block.
+  // Before the first block, this is the membership of epoch 0.
   [[nodiscard]] const paxos::Membership& membership() const { return membership_; }
   // The block that began this epoch; 0 in the first one.
   [[nodiscard]] Height epoch_began() const { return epoch_began_; }
@@ -85,7 +85,7 @@ class AppliedState {
   void drop_logged_tree(Height height) {
     if (logged_ && logged_->height() == height) logged_->tree = {};
   }
-  // Of the newer of these; 0 if there is none.
+  // Returns the height of the open checkpoint, or else of the logged one, or else 0.
   [[nodiscard]] Height checkpoint_height() const {
     if (open_) return open_->height();
     return logged_ ? logged_->height() : Height(0);

@@ -25,9 +25,9 @@ class Watches {
   void add(ClientRead read);
   // For each block.
   void wake(const kv::BlockRecord& record);
-  // Those that wake() has found.
+  // Takes the watches that wake() has found.
   [[nodiscard]] std::vector<ClientRead> take_woken() { return std::exchange(woken_, {}); }
-  // Those whose time to wait ends by `now`.
+  // Takes the watches whose time to wait ends by `now`.
   [[nodiscard]] std::vector<ClientRead> take_due(Instant now, Revision newest);
   [[nodiscard]] Instant next_deadline() const {
     return std::min(idle_members.next_deadline(),

@@ -29,7 +29,7 @@ class DataLimit {
     // Why a write is refused, and what to do.
     [[nodiscard]] std::string explain(std::uint64_t queue_reserve = 0) const;
   };
-  // Of this node and these others.
+  // Returns the lowest limit among this node and these voters.
   [[nodiscard]] Limit lowest(const std::vector<NodeId>& voters) const;
 
   void hear(NodeId from, std::uint64_t bytes);

@@ -142,7 +142,8 @@ class Requests {
 
   Request& at(std::uint64_t id);
   Request remove(Place place);
-  // Of the request at the front of the queue; null if that has ended or is queued no more.
+  // Returns the place of the request at the front of the queue, or null if that request has ended
+  // or is no longer queued.
   [[nodiscard]] const Place* place_of_first() const;
   // Calls visit(request) for each copy of a command, the oldest first.
   template <class Visit>

@@ -69,10 +69,11 @@ struct KeyAccess {
   bool receipt = false;
   std::optional<std::string_view> to;  // of a range that begins at `key`
   std::uint32_t reads_max = 0;         // entries that it may copy or compare
-  // Of a put.
+  // Only a put has the next two fields.
   LeaseId lease;
   bool has_ttl = false;
-  // From the state. Of an access: the key keeps its lease, and `value` is the longest it may get.
+  // The value is computed from the state. The key keeps its lease, and `value` is the longest that
+  // it may get.
   bool is_computed = false;
 
   [[nodiscard]] Keys keys() const { return {key, to}; }

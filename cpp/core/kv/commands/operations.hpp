@@ -99,7 +99,7 @@ struct Transaction {
   [[nodiscard]] Result<void> check() const { return check_transaction(body); }
   [[nodiscard]] std::string text(const TextContext& context) const;
   [[nodiscard]] Fields fields() const;
-  // Those of all branches.
+  // Visits the accesses of all branches.
   void accesses(const AccessVisitor& visit) const;
   // The block has only the amounts of increments, so Outcome::puts begins with what they wrote:
   //   sums := { value:varstr lease:var }*

@@ -19,7 +19,7 @@ namespace paxledger::kv {
 inline constexpr std::string_view kIdBaseKey = "\xffpaxledger/state/id_base";
 inline constexpr std::string_view kOriginKey = "\xffpaxledger/state/origin";
 
-// Of RaiseIds. All zero before that.
+// RaiseIds sets these fields. They are all zero before that.
 struct IdBase {
   std::uint64_t base = 0;
   LeaseId last_lease;  // that the cluster had given out by then

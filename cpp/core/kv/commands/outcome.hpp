@@ -31,7 +31,7 @@ struct Outcome {
   std::string user;
   std::string choices;  // of a transaction (core/kv/transactions/transaction.hpp)
   LeaseId lease;        // the first that it granted
-  // Of the key whose value it computed, if there is one.
+  // If the command computed the value of a key, these are that value and the key's lease.
   std::string value;
   LeaseId kept_lease;
   std::string puts;  // Transaction::sums_in(), and then core/kv/topics/computed_puts.hpp

@@ -24,7 +24,8 @@ inline constexpr std::uint64_t kLeaseMillisecondsMax = 365ULL * 24 * 60 * 60 * 1
 inline constexpr std::size_t kLeasesMax = 1'000'000;
 inline constexpr std::size_t kLeaseKeysMax = 16'384;
 inline constexpr std::size_t kLeasesPerCommandMax = 4096;
-// Of an adopted lease, which every user without a prefix may use. No public key is so short.
+// This is the owner of an adopted lease, which every user without a prefix may use. No public key
+// is so short.
 inline constexpr std::string_view kSharedOwner = "(etcd)";
 
 // Errors: bad_request, which names the limits.
@@ -44,7 +45,7 @@ struct Lease {
   std::string owner;           // as that of a session
 };
 
-// Of an entry below kLeasePrefix; nothing if it is malformed.
+// Parses the value of an entry below kLeasePrefix. Returns nothing if it is malformed.
 [[nodiscard]] std::optional<Lease> parse_lease(std::string_view bytes);
 
 // Indexes over the leases in a tree. Each function takes that tree.
@@ -100,9 +101,9 @@ class Leases {
 
   // Precondition: !empty().
   [[nodiscard]] ClusterTime first_deadline() const { return expiry_.begin()->first; }
-  // Of those past their deadline, as many as one block ends in a few milliseconds.
+  // Returns leases that are past their deadline, as many as one block ends in a few milliseconds.
   [[nodiscard]] std::vector<LeaseId> due(ClusterTime now) const;
-  // The same of the orphans that were found.
+  // Returns the orphans that were found, with the same limit.
   [[nodiscard]] std::vector<LeaseId> orphans() const;
 
   void save(Tree& tree) const;

@@ -13,14 +13,14 @@
 
 namespace paxledger::kv {
 
-// Of one transaction, and of those of one block together. They are part of the replicated
-// behaviour: changing one needs a cluster version.
+// These limit the work of one transaction, and of all transactions of one block together. They are
+// part of the replicated behaviour: changing one needs a cluster version.
 inline constexpr ReadWork kTransactionWorkMax{100'000, std::size_t{4} << 20};
 inline constexpr ReadWork kBlockWorkMax{8 * kTransactionWorkMax.keys,
                                         8 * kTransactionWorkMax.bytes};
 
-// Of ReadWork::levels, for views and from cluster version 3 on. One range always fits. Once a block
-// has passed so many, its further transactions may pass none.
+// This limits ReadWork::levels, for views and from cluster version 3 on. One range always fits.
+// Once a block has passed so many, its further transactions may pass none.
 inline constexpr std::uint64_t kDeepLevelsMax = 250'000;
 
 // The value of the result is that of core/kv/transactions/transaction_results.hpp, or after a
@@ -33,8 +33,8 @@ struct Viewed {
   ReadWork work;
   bool more = false;  // a range has further keys, or steps were left out
 };
-// Of a transaction without writes. If `page_bytes` is not 0, the results end at about that size,
-// after at least one entry.
+// Evaluates a transaction without writes. If `page_bytes` is not 0, the results end at about that
+// size, after at least one entry.
 [[nodiscard]] Viewed evaluate(std::string_view transaction, const Tree& tree,
                               std::size_t page_bytes);
 

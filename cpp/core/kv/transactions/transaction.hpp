@@ -28,13 +28,14 @@
 
 namespace paxledger::kv {
 
-// Of one transaction, over all branches. Its bytes are limited as those of a value.
+// These limits count all branches of one transaction. Its bytes are limited as those of a value.
 inline constexpr std::size_t kTransactionPartsMax = 16'384;  // conditions and steps
 inline constexpr std::size_t kTransactionRangesMax = 512;
 inline constexpr std::size_t kTransactionDepthMax = 128;
 inline constexpr std::uint32_t kNoLimit = UINT32_MAX;
 
-// Of a range, it must hold for each key. Without a key, numbers are 0 and no value compares.
+// A condition on a range must hold for each key. Without a key, numbers are 0 and no value
+// compares.
 struct Condition {
   // `count` is the number of keys; of one key, 0 or 1.
   enum class Target : std::uint8_t { value = 1, revision, created, version, count, lease };
@@ -54,12 +55,12 @@ struct Step {
   Keys keys;
   std::string_view value;  // of a put; or the nested transaction
   bool previous = false;   // of a put or a delete: return the entries that it replaces
-  // Of a get.
+  // Only a get has these fields.
   bool reverse = false;
   bool keys_only = false;
   bool count = false;  // all keys of the range, not only those within the limit
   std::uint32_t limit = kNoLimit;
-  // Of a put.
+  // Only a put has these fields.
   LeaseId lease;
   std::uint64_t ttl_ms = 0;  // instead: the key gets a lease of its own
   bool numbered = false;     // the key is with_number() of the revision

@@ -19,11 +19,11 @@ namespace paxledger::kv {
 // Does not own its bytes.
 struct StepResult {
   Step step;
-  // Of a get or a delete.
+  // A get or a delete fills in these fields.
   std::uint64_t count = 0;   // keys that were found or deleted
   bool more = false;         // the range has further keys
   std::string_view entries;  // found, replaced, or incremented
-  // Of a transaction.
+  // A nested transaction fills in these fields.
   bool succeeded = false;
   std::vector<StepResult> results;
 

@@ -78,7 +78,7 @@ struct Keyspace {
   Leases leases;
   TopicIndex topics;
   Version version = kFirstVersion;  // of the cluster
-  // Of the current block.
+  // These fields describe the current block.
   Height height;
   Timestamp timestamp;
   ClusterTime now;

@@ -29,7 +29,7 @@ namespace paxledger::kv {
 class Tree {
  public:
   Tree() = default;
-  // Of the result of cut().
+  // Makes a tree from the result of cut().
   explicit Tree(NodePointer top);
 
   [[nodiscard]] std::size_t size() const { return size_; }

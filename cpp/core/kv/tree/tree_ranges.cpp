@@ -84,7 +84,8 @@ Subtrees subtrees_beside(const BoundPath& path, std::size_t side, std::size_t sk
 
 // The subtrees that have exactly the keys of a range.
 struct RangeCover {
-  // Those along the path to the start and those along the path to the end, from the top down.
+  // One side has the subtrees along the path to the start, and the other those along the path to
+  // the end. Both go from the top down.
   std::array<Subtrees, 2> sides;
   std::size_t shared_turns = 0;  // of the two paths
 

@@ -76,7 +76,7 @@ class BlockThread {
   void stop();
 
   [[nodiscard]] const SyncCounters& counters() const { return counters_; }
-  // Of blocks that are not written yet.
+  // Returns the size of the blocks that are not written yet.
   [[nodiscard]] std::size_t queued_bytes() const { return queued_bytes_; }
   [[nodiscard]] bool is_disk_full() const { return disk_full_; }
 

@@ -60,7 +60,7 @@ class Salvage {
   Disk* disk_;
   ClusterId cluster_;
   std::vector<Snapshot> snapshots_;
-  std::vector<Source> sources_;  // Those in a quarantine come last.
+  std::vector<Source> sources_;  // The sources in a quarantine come last.
   Height known_through_;
   std::set<std::string> warnings_;
 };

@@ -144,7 +144,8 @@ class SnapshotRecovery {
   Height first_;                                                              // as found
   std::set<std::pair<Height, std::string_view>, std::greater<>> candidates_;  // with their suffix
   std::vector<std::string> rejected_;
-  bool is_unreadable_ = false;  // a snapshot is
+  // A snapshot could not be read, and the node must not go on without it.
+  bool is_unreadable_ = false;
   RecoveredSnapshots result_;
 };
 

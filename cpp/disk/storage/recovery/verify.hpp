@@ -31,7 +31,8 @@ struct VerifyReport {
   Digest hash;                     // of the last intact block, or genesis
   std::vector<Problem> problems;   // at most kProblemsMax; the last one tells if there are more
   std::vector<std::string> notes;  // harmless, e.g. a torn tail
-  // Of the intact blocks in order, to compare several nodes. Only from verify_directory.
+  // These are the hashes of the intact blocks in order, to compare several nodes. Only
+  // verify_directory fills them in.
   std::vector<Digest> hashes;
   [[nodiscard]] bool intact() const { return problems.empty(); }
 };

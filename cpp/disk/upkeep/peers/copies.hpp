@@ -9,7 +9,7 @@ namespace paxledger::upkeep {
 
 struct Copies {
   std::uint32_t lowest = 0;
-  bool has_last = false;  // Of some part, this node has the only copy.
+  bool has_last = false;  // This node has the only copy of some part.
 };
 
 // Counts for the blocks from `first` on, for their index, and for the base.

@@ -88,7 +88,7 @@ class ClientListener {
   [[nodiscard]] const DropCounter& drops_out() const { return drops_out_; }
   [[nodiscard]] const ClientTraffic& traffic() const { return traffic_; }
   [[nodiscard]] std::size_t connections() const { return by_id_.size(); }
-  // Of replies that clients have not read yet.
+  // Returns the size of the replies that clients have not read yet.
   [[nodiscard]] std::size_t queued_bytes() const { return queued_->bytes(); }
   [[nodiscard]] std::string endpoint() const { return listener_.endpoint(); }
 

@@ -50,9 +50,10 @@ struct DialEvent {
   };
   Kind kind = Kind::up;
   std::string detail;  // for people, with `unresolved` and `local_failure`
-  // Of an event that is_down(): when its round began. The other side may have started since.
+  // For an event that is_down(), this is when its round began. The other side may have started
+  // since.
   std::chrono::steady_clock::time_point began = std::chrono::steady_clock::time_point::max();
-  // Of `accepted`: it comes again, because a slow handshake has received further bytes. So the
+  // The event `accepted` comes again, because a slow handshake has received further bytes. So the
   // other process is far away, and not paused.
   bool is_progress = false;
 

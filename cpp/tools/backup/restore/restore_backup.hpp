@@ -1,7 +1,7 @@
 // Creates a cluster from a backup of either format.
 //
 // Opening a backup verifies all of it. So nothing changes before the data is known to be good.
-// Of a damaged file with history, only a named moment before the damage can be opened.
+// A damaged file with history can be opened only at a named moment before the damage.
 #pragma once
 
 #include <cstdint>
