@@ -19,7 +19,7 @@ namespace {
 constexpr std::string_view kStateBackupMagic = "paxledger/backup/1\n";
 constexpr std::string_view kHistoryMagic = "paxledger/history/2\n";
 constexpr std::size_t kHistoryHeadBytes = kHistoryMagic.size() + 12;
-constexpr std::uint8_t kStretchKind = 4;
+constexpr std::uint8_t kRangeKind = 4;
 constexpr std::size_t kUserEntryBytesMax = 4096;  // It keeps the seeds of states small.
 
 std::string compressed(std::string_view plain) {
@@ -83,7 +83,7 @@ Seeds history_backup_seeds() {
   return {records, history_file_of(records)};
 }
 
-bool fuzz_backup_stretch(std::string_view input) {
+bool fuzz_backup_range(std::string_view input) {
   const auto range = backup::HistoryRange::decode(SharedBytes::copy_of(input));
   if (!range) return false;
   (void)range->check_notes(ClusterId(1));
@@ -93,13 +93,13 @@ bool fuzz_backup_stretch(std::string_view input) {
   return true;
 }
 
-Seeds backup_stretch_seeds() {
+Seeds backup_range_seeds() {
   const std::string records = sample_history_records();
   Seeds seeds;
   for (ByteReader in(records); !in.empty();) {
     const auto kind = in.number<std::uint8_t>();
     const std::string_view content = in.sized();
-    if (kind == kStretchKind) seeds.emplace_back(content);
+    if (kind == kRangeKind) seeds.emplace_back(content);
   }
   return seeds;
 }
@@ -147,7 +147,7 @@ Seeds forged_state_seeds() {
 Targets backup_targets() {
   return {{"backup", fuzz_backup, backup_seeds},
           {"history_backup", fuzz_history_backup, history_backup_seeds},
-          {"backup_stretch", fuzz_backup_stretch, backup_stretch_seeds},
+          {"backup_stretch", fuzz_backup_range, backup_range_seeds},
           {"forged_state", fuzz_forged_state, forged_state_seeds, /*quick_inputs=*/500}};
 }
 

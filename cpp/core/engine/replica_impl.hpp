@@ -232,7 +232,7 @@ class Replica::Impl {
   // Asks for the next piece if that is due. Returns whether a snapshot is being fetched.
   bool fetch_snapshot();
 
-  // --- versions and sightings (replica_versions.cpp) ---
+  // --- versions and the log positions of peers (replica_versions.cpp) ---
   void on(DirectoryRaised& input);
   void hear_standing(paxos::Member from, const paxos::Heartbeat& heartbeat);
   void watch_versions();

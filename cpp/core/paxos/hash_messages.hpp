@@ -20,7 +20,7 @@ inline void hash_into(StateHasher& hasher, const Heartbeat& heartbeat) {
   const auto& [promised, leading, hears_leader, leader, non_voting, head, confirmed, repairing,
                disputed, disk_full, snapshot, versions, data_bytes_max, seen, is_watched] =
       heartbeat;
-  // The engine keeps the versions, the limit and the sighting, and hashes them there.
+  // The engine keeps the versions, the limit and the log position, and hashes them there.
   hasher.add(promised, leading, hears_leader, leader, non_voting, head, confirmed, repairing,
              disputed, disk_full, snapshot, is_watched);
 }

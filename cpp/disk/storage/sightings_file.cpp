@@ -11,7 +11,7 @@ namespace paxledger::storage {
 namespace {
 
 constexpr std::uint8_t kSightingsFormat = 1;
-constexpr std::size_t kSightingBytes = 24;
+constexpr std::size_t kPeerBytes = 24;
 constexpr std::uint64_t kSightingsBytesMax = 8192;
 
 }  // namespace
@@ -22,24 +22,24 @@ std::map<NodeId, paxos::PeerLogPosition> read_sightings(Disk& disk, const Direct
   ByteReader in(*bytes);
   const auto format = in.number<std::uint8_t>();
   const std::size_t count = in.number<std::uint8_t>();
-  std::map<NodeId, paxos::PeerLogPosition> sightings;
+  std::map<NodeId, paxos::PeerLogPosition> positions;
   for (std::size_t i = 0; i < count; ++i) {
     const auto node = in.id<NodeId>();
-    sightings[node] = {in.id<Incarnation>(), in.id<Epoch>(), in.number<std::uint64_t>()};
+    positions[node] = {in.id<Incarnation>(), in.id<Epoch>(), in.number<std::uint64_t>()};
   }
-  const std::string_view covered = std::string_view(*bytes).substr(0, 2 + count * kSightingBytes);
+  const std::string_view covered = std::string_view(*bytes).substr(0, 2 + count * kPeerBytes);
   const bool is_intact = in.number<std::uint32_t>() == crc32c(covered) && !in.failed();
   if (!is_intact || format != kSightingsFormat) return {};
-  return sightings;
+  return positions;
 }
 
 Result<void> write_sightings(Disk& disk, const DirectoryPaths& paths,
-                             const std::map<NodeId, paxos::PeerLogPosition>& sightings) {
-  const auto count = static_cast<std::uint8_t>(std::min<std::size_t>(sightings.size(), UINT8_MAX));
+                             const std::map<NodeId, paxos::PeerLogPosition>& positions) {
+  const auto count = static_cast<std::uint8_t>(std::min<std::size_t>(positions.size(), UINT8_MAX));
   std::string bytes;
   append_le(bytes, kSightingsFormat);
   append_le(bytes, count);
-  auto each = sightings.begin();
+  auto each = positions.begin();
   for (std::size_t i = 0; i < count; ++i, ++each) {
     append_le(bytes, each->first.value());
     append_le(bytes, each->second.incarnation.value());

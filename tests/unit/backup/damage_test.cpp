@@ -142,7 +142,7 @@ TEST_F(DamagedHistory, NeedsTheSignaturesOfItsLastGoodSeal) {
   EXPECT_EQ(code_of(read_intact_part(file, other, observer_)), ErrorCode::unverified);
 }
 
-TEST_F(DamagedHistory, LosesOnlyTheChangesOfADamagedStretch) {
+TEST_F(DamagedHistory, LosesOnlyTheChangesOfADamagedRange) {
   Beginning beginning = begin_here();
   beginning.ranges = {{Revision(0), runs_[1].revision}, {runs_[1].revision, runs_[2].revision}};
   const Revision last = ledger_.put({{"run", "3"}});

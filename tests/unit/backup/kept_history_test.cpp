@@ -12,7 +12,7 @@ HistoryRange::Change change_of(std::string_view key, std::uint64_t revision, con
   return {{std::nullopt, change}};
 }
 
-TEST(KnownValues, HasTheNewestValuesOnlyAtTheEndOfUnbrokenStretches) {
+TEST(KnownValues, HasTheNewestValuesOnlyAtTheEndOfUnbrokenRanges) {
   KnownValues known;
   known.add({Revision(0), Revision(2), {}, {change_of("b", 2, "2"), change_of("a", 1, "1")}});
   known.add({Revision(2), Revision(4), {}, {change_of("b", 4, nullptr), change_of("b", 3, "3")}});

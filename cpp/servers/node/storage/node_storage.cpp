@@ -252,10 +252,10 @@ void NodeStorage::raise_directory(Version version) {
 }
 
 // At most one task waits, however slow the disk is.
-void NodeStorage::store_peer_log_positions(std::map<NodeId, paxos::PeerLogPosition> sightings) {
+void NodeStorage::store_peer_log_positions(std::map<NodeId, paxos::PeerLogPosition> positions) {
   {
     const std::lock_guard lock(peer_log_positions_mutex_);
-    if (std::exchange(peer_log_positions_, std::move(sightings))) return;
+    if (std::exchange(peer_log_positions_, std::move(positions))) return;
   }
   blocks_->call([this](storage::BlockStore& /*store*/) -> Result<void> {
     std::unique_lock lock(peer_log_positions_mutex_);

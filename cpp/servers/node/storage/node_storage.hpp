@@ -84,7 +84,7 @@ class NodeStorage {
   // engine::DirectoryRaised event.
   void raise_directory(Version version);
   // A failure is ignored (disk/storage/sightings_file.hpp).
-  void store_peer_log_positions(std::map<NodeId, paxos::PeerLogPosition> sightings);
+  void store_peer_log_positions(std::map<NodeId, paxos::PeerLogPosition> positions);
 
   void append(std::vector<ledger::Block> blocks, std::vector<kv::BlockRecord> records);
   [[nodiscard]] engine::DiskChanged disk_state() const;

@@ -55,7 +55,7 @@ struct ReadRange {
   bool has_met_hole = false;  // The node could not read an earlier value.
 };
 
-// Errors: too_large, above kStretchBytesMax, unless it has one revision; those of calls.
+// Errors: too_large, above kRangeBytesMax, unless it has one revision; those of calls.
 [[nodiscard]] Result<ReadRange> read_range(client::Client& client, const client::CallOptions& call,
                                            const RangeRequest& request, const KnownValues& known);
 
