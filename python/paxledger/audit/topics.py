@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from enum import IntEnum
 
 from .reader import Damage, Reader
 from .transactions import DELETE, PUT, TTL_MS, Step, _read_parts, check_transaction
@@ -13,6 +14,33 @@ MESSAGES_MAX = 1000
 LABEL_BYTES_MAX = 300
 TOPIC = re.compile(rb"(?!%s)[^#]{1,1024}#topic/" % SYSTEM_PREFIX)
 GROUP = re.compile(TOPIC.pattern + rb"group/[^#]{1,1024}#")
+
+
+class _Verdict(IntEnum):
+    """What `settle` says of a message."""
+
+    DONE = 1
+    FAILED = 2
+    DEAD = 3
+    UNSEEN = 4
+    DROPPED = 5
+
+
+class _Action(IntEnum):
+    """What `edit_topic` does."""
+
+    ADD_GROUP = 1
+    DELETE_GROUP = 2
+    REWIND = 3
+    RETRY_DEAD = 4
+    DROP_DEAD = 5
+    GRANT = 6
+    RETAIN = 7
+    RETAIN_UNTIL_ACKED = 8
+    PURGE = 9
+
+
+_TOPIC_ACTIONS = (_Action.RETAIN, _Action.RETAIN_UNTIL_ACKED, _Action.PURGE)
 
 
 def _interferes(step: Step, topic: bytes) -> bool:
@@ -43,10 +71,23 @@ def _is_publish(transaction: bytes, body: Reader) -> bool:
 
 
 def _is_settlement(body: Reader) -> bool:
-    verdict, _ = body.integer(1), body.take(24)
-    if verdict == 2:
-        return body.integer(8) < TTL_MS.stop
-    return len(body.string()) <= LABEL_BYTES_MAX if verdict == 3 else 1 <= verdict <= 5
+    verdict = body.integer(1)
+    _message, _token, _lease = body.integer(8), body.integer(8), body.integer(8)
+    if verdict == _Verdict.FAILED:
+        delay_ms = body.integer(8)
+        return delay_ms < TTL_MS.stop
+    if verdict == _Verdict.DEAD:
+        error = body.string()
+        return len(error) <= LABEL_BYTES_MAX
+    return _Verdict.DONE <= verdict <= _Verdict.DROPPED
+
+
+def _is_edit(action: int, first: int, second: int) -> bool:
+    if action == _Action.GRANT:  # The first number is the lease's time to live.
+        return first in TTL_MS
+    if action in (_Action.RETAIN, _Action.RETAIN_UNTIL_ACKED):  # The second is an age, or 0.
+        return second == 0 or second in TTL_MS
+    return _Action.ADD_GROUP <= action <= _Action.PURGE
 
 
 def _is_valid(kind: str, key: bytes, body: Reader) -> bool:
@@ -58,9 +99,8 @@ def _is_valid(kind: str, key: bytes, body: Reader) -> bool:
         subject, fits = GROUP, all(_is_settlement(body) for _ in range(MESSAGES_MAX) if body.left)
     elif kind == "edit_topic":
         action, first, second = (body.integer(size) for size in (1, 8, 8))
-        subject = GROUP if action < 7 else TOPIC
-        ttl_ms = first if action == 6 else second if action in (7, 8) and second else TTL_MS.start
-        fits = 1 <= action <= 9 and ttl_ms in TTL_MS
+        subject = TOPIC if action in _TOPIC_ACTIONS else GROUP
+        fits = _is_edit(action, first, second)
     else:
         subject, fits = TOPIC, True
         while body.left:

@@ -148,8 +148,9 @@ class Operations(Caller):
             (True, False)
         """
         expected = None if if_revision is None else whole(if_revision, "if_revision", 1, U64_MAX)
-        terms = expected, guards_of(guard), None
-        send = partial(self._core.write_key, key_bytes(key), None, 0, 0, *terms)
+        no_value = no_receipt = None
+        terms = *lease_and_ttl(lease=None, ttl=None), expected, guards_of(guard), no_receipt
+        send = partial(self._core.write_key, key_bytes(key), no_value, *terms)
         return self._write_call("delete", key, send, succeeded, timeout, handles=_ABSENT)
 
     @operation
