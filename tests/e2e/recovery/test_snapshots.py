@@ -174,6 +174,8 @@ def test_a_node_far_behind_gets_a_snapshot_under_load(
         cluster.node(1).kill()
         load.wait_progress()
     assert node.metric("snapshots_received_total") >= 1
+    # Nodes prune at different heights, so the copy may need blocks that only this one still has.
+    cluster.node(1).start().wait_ready()
     load.promise.values |= promise.values
     check_kept(cluster, load.promise)
 
