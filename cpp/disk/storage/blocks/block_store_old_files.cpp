@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/invariant.hpp"
 #include "base/try.hpp"
 #include "disk/storage/blocks/block_file.hpp"
 #include "disk/storage/blocks/block_store.hpp"
@@ -29,11 +30,14 @@ Result<void> BlockStore::end_compression(const Compression& work,
     (void)disk_.remove(work.target);  // else the next start does
     return {};
   }
+  const std::size_t through = files_through(work.first);
+  invariant(through > 0 && files_[through - 1].first == work.first && through < files_.size(),
+            "a compressed file replaces a closed file of the store");
   if (auto renamed = disk_.rename(work.target, work.path); !renamed) {
     (void)disk_.remove(work.target);
     return fail(renamed.error());
   }
-  files_[files_through(work.first) - 1].compressed_bytes = *bytes;
+  files_[through - 1].compressed_bytes = *bytes;
   reader_.reset();
   const auto settled = disk_.sync_directory(place_.directory);
   return settled ? settled : fail(settled.error());

@@ -69,6 +69,8 @@ Result<Height> SnapshotStore::trim(Height in_use, const Pace& pace) {
   const Height older = *std::next(all.rbegin());
   for (const Height height : files) {
     if (height >= older || height == in_use) continue;
+    invariant(std::distance(all.upper_bound(height), all.end()) >= 2,
+              "a snapshot goes only when there are two newer ones");
     forget(height);
     RETURN_IF_ERROR(remove_steadily(disk_, path_of(height), pace));
   }
