@@ -8,6 +8,7 @@ commit. Its XML files are the JUnit reports of pytest and GoogleTest.
 
 from __future__ import annotations
 
+import re
 import sys
 from collections import Counter
 from dataclasses import dataclass
@@ -16,6 +17,7 @@ from xml.etree import ElementTree
 
 OUTCOMES = ("passed", "failed", "skipped")
 SLOWEST_COUNT = 10
+REASON_LENGTH_MAX = 600
 
 
 @dataclass(frozen=True)
@@ -25,6 +27,7 @@ class Case:
     name: str
     outcome: str
     seconds: float
+    reason: str = ""  # why it has failed
 
 
 @dataclass(frozen=True)
@@ -52,6 +55,16 @@ def outcome_of(case: ElementTree.Element) -> str:
     return "skipped" if "skipped" in tags or case.get("status") == "notrun" else "passed"
 
 
+def reason_of(case: ElementTree.Element) -> str:
+    """Return the beginning of the message of a failure, and the places that pytest names."""
+    failure = next((child for child in case if child.tag in ("failure", "error")), None)
+    if failure is None:
+        return ""
+    message = " ".join(failure.get("message", "").split())[:REASON_LENGTH_MAX]
+    places = re.findall(r"(?m)^(\S+\.py:\d+):", failure.text or "")
+    return f"{message} ({', '.join(places)})" if places else message
+
+
 def read_report(file: Path) -> list[Case]:
     """Return the tests of a report. A runner that was killed may have left half of one."""
     try:
@@ -63,6 +76,7 @@ def read_report(file: Path) -> list[Case]:
             f"{case.get('classname')}.{case.get('name')}",
             outcome_of(case),
             float(case.get("time", "0")),
+            reason_of(case),
         )
         for case in root.iter("testcase")
     ]
@@ -95,7 +109,8 @@ def summary(steps: list[Step]) -> list[str]:
         slowest = sorted(cases, key=lambda case: -case.seconds)[:SLOWEST_COUNT]
         lines += ["Slowest tests:", *(f"{case.seconds:8.1f}s  {case.name}" for case in slowest), ""]
     if failed := [case for case in cases if case.outcome == "failed"]:
-        lines += ["Failed tests:", *(f"  {case.name}" for case in failed), ""]
+        described = (f"  {case.name}\n      {case.reason}".rstrip() for case in failed)
+        lines += ["Failed tests:", *described, ""]
 
     lines.append(f"{'STEP':<15}{'RESULT':<9}{'TIME':>8}  TESTS")
     for step in steps:

@@ -67,6 +67,12 @@ def test_the_last_line_adds_up_all_runners(tree):
     assert re.search(r"Slowest tests:\n +7.0s  a.slow\n", output)
 
 
+def test_the_summary_says_why_a_test_has_failed(tree):
+    failure = '<failure message="assert 1 == 2">check()\ntests/test_a.py:7: in test_a</failure>'
+    (tree.root / "report.xml").write_text(REPORT.replace("<skipped/>", failure))
+    assert "  a.absent\n      assert 1 == 2 (tests/test_a.py:7)\n" in tree.run()[1]
+
+
 def test_a_failure_outside_of_any_test_ends_the_run_and_is_counted(tree):
     code, output, ran = tree.run(broken="simulated")
     assert (code, ran) == (1, ["deps", "build", "unit", "simulated"])
