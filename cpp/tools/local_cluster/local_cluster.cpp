@@ -31,6 +31,8 @@ constexpr auto kTermTimeout = seconds(10);
 constexpr auto kKillTimeout = seconds(5);
 constexpr auto kAnswerTimeout = seconds(30);
 constexpr auto kMajorityTimeout = seconds(3);
+// A follower's read takes two round trips between nodes, and each may take 300 ms.
+constexpr auto kReadyReadTimeout = milliseconds(1500);
 constexpr auto kAllReadyTimeout = seconds(10);  // of `up`, once a node is ready
 
 std::string name(NodeId node) {
@@ -473,10 +475,12 @@ Result<void> LocalCluster::wait_for(const std::vector<NodeId>& nodes, Need need,
     std::vector<std::pair<NodeId, std::future<client::Outcome>>> answers;
     for (const NodeId node : nodes) {
       if (process(node).state != ProcessState::running) continue;
-      answers.emplace_back(
-          node, need == Need::ready
-                    ? client->get("paxledger/ready", kv::Consistency::linearizable, call_to(node))
-                    : client->admin("status", {}, call_to(node)));
+      client::CallOptions read = call_to(node);
+      read.deadline = kReadyReadTimeout;
+      answers.emplace_back(node,
+                           need == Need::ready
+                               ? client->get("paxledger/ready", kv::Consistency::linearizable, read)
+                               : client->admin("status", {}, call_to(node)));
     }
     std::vector<std::string> missing;
     Result<void> refusal;

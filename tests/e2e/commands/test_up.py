@@ -74,6 +74,15 @@ def test_restart_replaces_one_process_after_the_other(make_cluster: MakeCluster)
     assert cluster.command("put", "k", "v").returncode == 0
 
 
+def test_restart_finds_distant_nodes_ready(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster()
+    assert cluster.command("up").returncode == 0
+    for pair in ((1, 2), (1, 3), (2, 3)):
+        assert cluster.command("fault", "delay", *pair, "150ms").returncode == 0
+    done = cluster.command("restart")
+    assert done.returncode == 0, done.stderr
+
+
 def test_a_node_is_added_and_removed_as_the_guide_says(make_cluster: MakeCluster) -> None:
     cluster = make_cluster()
 

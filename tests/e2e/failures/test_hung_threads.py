@@ -103,6 +103,13 @@ def test_a_hung_archive_does_not_delay_a_stop(make_cluster: MakeCluster) -> None
     assert node.files(f"blocks/{FIRST}.blocks")
 
 
+def test_prune_does_not_claim_that_a_hung_archive_has_the_blocks(make_cluster: MakeCluster) -> None:
+    cluster, _ = hang_archive(make_cluster)
+    run = cluster.command("prune", "--before", "now", "--yes", "--timeout", "3s")
+    assert run.returncode == 8
+    assert "node 1 has yet to move its blocks to the archive" in run.stdout, run.stderr
+
+
 @pytest.mark.long
 def test_a_hung_archive_needs_attention_and_snapshots_go_on(
     make_cluster: MakeCluster, open_console: OpenConsole

@@ -261,7 +261,8 @@ ExitCode report_pruning(const CommonOptions& options, const Connection& connecti
     states[name] = why_not_pruned(node, obstacles[endpoint], mark);
     if (const std::string& archive = node.archive; !archive.empty()) {
       json["archives"].push_back({{"name", name}, {"folder", archive}});
-      copies += fmt::format("{} has moved its blocks to the archive {}\n", name, escape(archive));
+      const char* const verb = states[name].empty() ? "has moved" : "has yet to move";
+      copies += fmt::format("{} {} its blocks to the archive {}\n", name, verb, escape(archive));
     }
   }
   std::string text = fmt::format("block {} prunes the blocks below {}\n", mark.asked_at.value(),
