@@ -11,11 +11,11 @@ help:
 	@echo "make wheel              build dist/*.whl for machines that have only Python and pip"
 	@echo "make package            build dist/*.deb with the programs, the systemd services and the C++ client"
 	@echo
-	@echo "make test               build, and run the tests that you need before a commit"
-	@echo "make verify             run everything else that CI runs: lint, docs and their examples, smoke tests"
+	@echo "make test               build, and run the unit tests, some seeds, and each feature with real processes"
+	@echo "make verify             run everything else that CI runs: lint, all other tests, the docs, smoke tests"
 	@echo "make check              lint and check types; scripts/check --fix formats the code"
 	@echo "make docs               build the documentation: build/docs/index.html"
-	@echo "make bench              compare with the newest etcd on this machine"
+	@echo "make bench              measure the README's figures against etcd; scripts/bench --list has all parts"
 	@echo "make bench-guard        fail if a write takes more instructions than before"
 	@echo
 	@echo "make test-long          run what takes too long for CI: notebooks, sanitizers, planted bugs, 100,000 seeds"

@@ -28,6 +28,8 @@ jobs:
       - name: Allow the namespaces in which tests imitate machines
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
+        env:
+          PAXLEDGER_SINCE: ${{ github.event.pull_request.base.sha || github.event.before }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:

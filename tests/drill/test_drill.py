@@ -37,6 +37,13 @@ def run_seed_that_begins(steps: str, *options: object) -> subprocess.CompletedPr
 @pytest.mark.long
 def test_a_short_seed_passes(tmp_path: Path) -> None:
     require_namespaces()
+    run = drill(1, "--steps", "erase,damage,replace", "--keep", tmp_path)
+    assert run.returncode == 0, run.stdout + run.stderr
+
+
+@pytest.mark.long
+def test_a_short_seed_passes_after_an_upgrade(tmp_path: Path) -> None:
+    require_namespaces()
     options = ("--last-release", last_release(), "--keep", tmp_path)
     run = drill(1, "--steps", "upgrade,erase,damage,replace", *options)
     assert run.returncode == 0, run.stdout + run.stderr

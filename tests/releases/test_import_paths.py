@@ -16,6 +16,7 @@ pytestmark = pytest.mark.filterwarnings("ignore:.* is deprecated; :DeprecationWa
 
 
 @pytest.mark.parametrize("record", RECORDS, ids=lambda path: path.parent.name)
+@pytest.mark.quick
 def test_every_module_has_its_names(record):
     gone = []
     for path, *names in map(str.split, record.read_text().splitlines()):
@@ -24,6 +25,7 @@ def test_every_module_has_its_names(record):
     assert not gone, "add to MOVED in compat/hooks/paths.py: " + " ".join(gone)
 
 
+@pytest.mark.quick
 def test_every_form_of_import_works_without_a_warning():
     source = """
 import paxledger

@@ -41,6 +41,7 @@ def save(cluster, backup, export):
 
 
 @pytest.mark.parametrize("name", NEW_COMMANDS)
+@pytest.mark.quick
 def test_only_a_new_command_raises_the_version_of_backups_and_exports(make_cluster, tmp_path, name):
     cluster = make_cluster(1).start()
     backup, export = tmp_path / "backup", tmp_path / "export"
@@ -61,6 +62,7 @@ def test_only_a_new_command_raises_the_version_of_backups_and_exports(make_clust
         )
 
 
+@pytest.mark.quick
 def test_a_receipt_has_version_3_only_if_an_increment_ran(make_cluster, tmp_path):
     cluster = make_cluster(1).start()
     file, keys = tmp_path / "receipt", tmp_path / "cluster.pub"

@@ -24,6 +24,7 @@ def checkpoint(found, height, head):
     return f"paxledger/checkpoint/1 {found.cluster:016x} {height} {head.hex()}"
 
 
+@pytest.mark.quick
 def test_old_functions_audit_an_old_cluster(data):
     audits = [audit.audit_node(node) for node in audit.find_nodes(data)]
     first, head = audits[0], audits[0].head

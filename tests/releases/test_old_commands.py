@@ -60,13 +60,13 @@ def folder(tmp_path):
         yield made
 
 
+@pytest.mark.quick
 def test_no_page_with_commands_is_left_out():
     found = git("grep", "-lE", "^(build/bin/)?paxledger ", RELEASE, "--", "*.md").split()
     pages = [each.partition(":")[2] for each in found]
     assert {page: len(commands_of(page)) for page in pages if commands_of(page)} == PAGES
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("page", PAGES)
 def test_the_commands_of_the_release_run(page, folder):
     configuration = folder.path / "cluster.yaml"
@@ -94,6 +94,7 @@ def test_the_commands_of_the_release_run(page, folder):
         assert (folder.path / "copy.jpg").read_bytes() == bytes(range(256))
 
 
+@pytest.mark.quick
 def test_old_commands_for_keys_do_what_they_did(make_cluster):
     cluster = make_cluster().start()
     assert cluster.json("cas", "a", 0, "1")["revision"] == 1

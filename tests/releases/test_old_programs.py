@@ -22,7 +22,7 @@ def long(*values):
     ("path", "blocks"),
     [
         ("README.md", 1),
-        pytest.param("docs/guide/python.md", 15, marks=pytest.mark.slow),
+        ("docs/guide/python.md", 15),
         long("docs/guide/simulation.md", 7),
         long("docs/guide/experiments.md", 10),
         long("examples/01_first_cluster.ipynb", 11),
@@ -52,7 +52,6 @@ def test_a_page_or_notebook_fails_only_where_the_releases_conflict(path, blocks,
         ("chain_audit", r"put alice(?s:.*): intact(?s:.*)the checksum of a block is wrong"),
     ],
 )
-@pytest.mark.slow
 def test_an_example_runs_and_is_told_of_successors(name, shows, tmp_path):
     file = tmp_path / f"{name}.py"
     file.write_text(source(f"examples/{name}.py"), encoding="utf-8")

@@ -81,6 +81,7 @@ def run_documented_client(endpoints):
     assert "a plain client wrote and read" in done.stdout, done.stderr
 
 
+@pytest.mark.quick
 def test_the_documented_client_runs_unchanged_and_is_logged_once(make_cluster):
     cluster = make_cluster().start()
     for node in cluster.nodes:
@@ -272,7 +273,6 @@ def old_load(cluster, nodes):
         assert node.status()["revision"] == sum(w.sessions + len(w.written) for w in writers)
 
 
-@pytest.mark.slow
 def test_each_write_happens_once_through_kills_and_bad_links(make_cluster):
     cluster = make_cluster().start()
     with old_load(cluster, cluster.nodes) as wait_progress:

@@ -321,6 +321,7 @@ def test_a_sample_opens(sample, tmp_path):
     check(tmp_path)
 
 
+@pytest.mark.quick
 def test_a_cluster_that_lacks_acknowledged_writes_is_noticed(tmp_path):
     unpack(HERE / "a7a69db/killed.tar.xz", tmp_path)
     expected = (tmp_path / "expected.json").read_bytes()

@@ -48,6 +48,7 @@ def test_nothing_that_a_release_offered_is_gone(tmp_path):
     assert not gone, "\n".join(gone)
 
 
+@pytest.mark.quick
 def test_the_python_names_of_the_first_release_are_served():
     recorded = json.loads(FIRST.read_text())["python"]
     gone = [fact for fact in recorded if not old_surface.holds(fact)]

@@ -95,6 +95,7 @@ def refusal(folder, code, command="upgrade"):
 # ---- the samples
 
 
+@pytest.mark.quick
 def test_the_old_chain_is_kept_and_the_new_one_commits_to_it(folder, capsys):
     expected = sample(folder, "killed")
     before = files(folder.path / "data/node-2")

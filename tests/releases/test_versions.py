@@ -49,6 +49,7 @@ def check_not_audited(capsys, *arguments):
     assert "release that wrote it" in said.err and not said.out
 
 
+@pytest.mark.quick
 def test_a_newer_directory(folder, capsys):
     root = sample(folder, "a7a69db/clean") / "node-1"
     format1.write_identity(root, "paxledger-data-directory 8\nwhatever comes then\n")
@@ -57,6 +58,7 @@ def test_a_newer_directory(folder, capsys):
     assert folder.json("upgrade") == {"upgraded": False}
 
 
+@pytest.mark.quick
 def test_exports_have_version_2_and_trust_files_stay_readable_for_older_programs(folder, capsys):
     data = sample(folder, "a7a69db/clean")
     folder.json("up")

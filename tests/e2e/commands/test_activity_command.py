@@ -18,6 +18,7 @@ def bursts(cluster: Cluster, *options: object) -> list[tuple[object, ...]]:
 
 
 @pytest.mark.parametrize("settings", ["", "cluster_version: 3\n"])
+@pytest.mark.quick
 def test_a_burst_gives_the_revision_to_undo_from(make_cluster: MakeCluster, settings: str) -> None:
     cluster = make_cluster(1, with_keys=True, settings=settings).start()
     credentials = cluster.root / "deploy.yaml"

@@ -65,6 +65,7 @@ def test_every_value_that_could_be_misread_is_refused(tmp_path, kind, value, cau
         assert cause in refusal(option.given(value), tmp_path), option
 
 
+@pytest.mark.quick
 def test_the_next_option_is_not_taken_for_a_path(tmp_path):
     for option in all_options():
         if option.kind in ("FILE", "PATH") and option.place is None:

@@ -14,6 +14,7 @@ from waiting import scaled
 SUMS = r"begun (\d+) = completed (\d+) \+ failed (\d+) \+ unfinished (\d+)"
 
 
+@pytest.mark.quick
 def test_a_good_run_reports_the_same_sums_everywhere(cluster: Cluster) -> None:
     for arguments in (("--outstanding", 8), ("--rate", 200), ("--workload", "get")):
         run = cluster.command("bench", *arguments, "--duration", "300ms", "--warm-up", "100ms")

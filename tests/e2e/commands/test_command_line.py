@@ -40,6 +40,7 @@ def status(cluster: Cluster) -> dict[int, dict[str, Any]]:
     return {node["node"]: node for node in json.loads(run.stdout)["nodes"]}
 
 
+@pytest.mark.quick
 def test_a_tour(lab: Cluster, tmp_path: Path) -> None:
     # A write through one node, reads through another.
     assert lab.json("put", "alice", "555-0100", "--endpoint", lab.node(2).endpoint)["revision"] == 1

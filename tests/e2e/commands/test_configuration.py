@@ -59,6 +59,7 @@ def with_timing(text: str, timing: str) -> str:
         "foreign address|wrong type|no YAML|no name|secret|second document"
     ).split("|"),
 )
+@pytest.mark.quick
 def test_a_wrong_configuration_is_refused_with_file_and_line(
     make_cluster: MakeCluster, edit: Edit, line: str, words: str
 ) -> None:

@@ -65,6 +65,7 @@ def leases(cluster):
     return cluster.json("lease", "list")["leases"]
 
 
+@pytest.mark.quick
 def test_watch_prints_each_change_as_it_happens_until_ctrl_c(one, start):
     one.json("put", "c/a", "1")
     watch = start(one, "watch", "c/", "--initial", "--previous")

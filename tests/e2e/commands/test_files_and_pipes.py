@@ -118,6 +118,7 @@ def kept(make_cluster):
     return cluster
 
 
+@pytest.mark.quick
 def test_every_file_can_be_a_pipe(kept):
     files = {str(each) for each in all_options() if each.kind == "FILE"} - {"etcd --file"}
     tested = {"restore backup", "restore --keys"}.union(*(each[0] for each in PIPES))
@@ -131,6 +132,7 @@ def test_every_file_can_be_a_pipe(kept):
         assert said.count("No space left") == 1, said
 
 
+@pytest.mark.quick
 def test_the_credentials_of_a_front_can_be_a_pipe(kept):
     require_front()
     # It reads the certificate after the credentials.

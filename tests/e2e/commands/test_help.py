@@ -33,6 +33,7 @@ COMPLETED = {
 }
 
 
+@pytest.mark.quick
 def test_help_has_groups_and_is_the_same_in_both_spellings(tmp_path):
     overview = shell(tmp_path, "paxledger help").stdout
     assert overview.index("Keys:\n  put ") < overview.index("History:\n  history ")

@@ -5,6 +5,8 @@ from __future__ import annotations
 import json
 import re
 
+import pytest
+
 from cluster import Cluster
 from cluster_fixtures import MakeCluster
 from waiting import wait_until
@@ -17,6 +19,7 @@ def shown(cluster: Cluster, *arguments: object) -> str:
     return re.sub(r"(?m)^revision \d+  [\d-]+ [\d:]+Z  ", "", run.stdout)
 
 
+@pytest.mark.quick
 def test_each_change_is_shown_against_the_value_before(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(1).start()
     client = cluster.client()

@@ -38,6 +38,7 @@ def dry_run(text, *options, file="-"):
 
 
 @pytest.mark.parametrize("name", FILES)
+@pytest.mark.quick
 def test_every_format_is_recognized_in_a_pipe_and_as_windows_saves_it(name, tmp_path):
     assert dry_run(FILES[name]) == KEYS
     for encoding in ("utf-8-sig", "utf-16"):

@@ -43,6 +43,7 @@ def planned(cluster, line):
     ]
 
 
+@pytest.mark.quick
 def test_undelete_asks_writes_one_namespace_and_can_be_repeated(shop):
     line = "undelete -n shop --since 10m --settle 1ms"
     assert "1 object returns. Nothing else changes. Continue?" in kube(

@@ -48,6 +48,7 @@ def children(pid):
 
 
 @pytest.mark.parametrize("fault", ["killed", "job killed", "supervisor killed", "terminated"])
+@pytest.mark.quick
 def test_no_step_runs_when_the_next_holder_starts(one, start, fault):
     holder = start(one, "lock", "l", "--ttl", SHORT, "--", "sh", "-c", STEPS)
     steps = [int(holder.stdout.readline()) for _ in range(3)]
@@ -59,6 +60,7 @@ def test_no_step_runs_when_the_next_holder_starts(one, start, fault):
     assert end(successor) == (0, "")
 
 
+@pytest.mark.quick
 def test_only_daemons_outlive_a_command_that_has_finished(one, start):
     holder = start(one, "lock", "l", "--", "sh", "-c", STEPS)
     steps = [int(holder.stdout.readline()) for _ in range(3)]

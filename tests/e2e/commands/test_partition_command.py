@@ -1,6 +1,9 @@
 """`fault partition` cuts the links between groups, as `Cluster.partition` does."""
 
+import pytest
 
+
+@pytest.mark.quick
 def test_it_cuts_the_links_between_the_groups(cluster):
     def cut_by(*arguments):
         links = cluster.json("fault", "partition", *arguments)["links"]

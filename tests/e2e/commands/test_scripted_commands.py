@@ -13,6 +13,7 @@ def one(make_cluster):
     return make_cluster(1).start()
 
 
+@pytest.mark.quick
 def test_errors_stay_out_of_lines_of_json(make_cluster):
     down = make_cluster(1)
     for line in (

@@ -52,6 +52,7 @@ def lost_majority(tmp_path: Path) -> Path:
     return case
 
 
+@pytest.mark.quick
 def test_a_seed_gives_the_same_trace_hash_in_every_process() -> None:
     one = sim_json("--seed", 11)
     assert one["verdict"] == "passed" and one["answered"] > 0

@@ -24,6 +24,7 @@ def wait_verdict(cluster: Cluster, text: str, *options: str) -> list[str]:
     return wait_until(f"status says {text!r}", lines)
 
 
+@pytest.mark.quick
 def test_the_verdict_follows_failures_and_every_voter_has_a_row(cluster: Cluster) -> None:
     wait_verdict(cluster, "takes writes and survives 1 more failure. Nothing needs attention.")
     leader = cluster.leader()

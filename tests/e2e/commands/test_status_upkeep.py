@@ -6,6 +6,8 @@ import os
 import pty
 import subprocess
 
+import pytest
+
 from cluster import COMMAND, Cluster, Node
 from cluster_fixtures import MakeCluster
 from console import OpenConsole
@@ -41,6 +43,7 @@ def delete_old_blocks(nodes: list[Node]) -> None:
         node.start()
 
 
+@pytest.mark.quick
 def test_a_lost_range_is_shown_with_its_times_until_it_is_pruned(
     make_cluster: MakeCluster, open_console: OpenConsole
 ) -> None:
@@ -62,6 +65,7 @@ def test_a_lost_range_is_shown_with_its_times_until_it_is_pruned(
     wait_until("the loss is accepted", lambda: not cluster.json("status")["attention"])
 
 
+@pytest.mark.quick
 def test_a_failed_snapshot_needs_attention_until_one_succeeds(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(1, settings=SMALL_FILES).start()
     snapshots = cluster.node(1).directory / "snapshots"

@@ -8,6 +8,7 @@ import pytest
 from typed_input import shell
 
 
+@pytest.mark.quick
 def test_options_take_moments_and_bare_seconds(make_cluster):
     one = make_cluster(1).start()
     first = one.json("put", "k", "old", "--timeout", 30)["revision"]

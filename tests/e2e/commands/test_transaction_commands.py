@@ -3,6 +3,8 @@
 import json
 import subprocess
 
+import pytest
+
 from cluster import COMMAND
 from security.test_keys import add_user, run_as
 
@@ -18,6 +20,7 @@ def put(key, value="v"):
     return {"op": "put", "key": key, "value": value}
 
 
+@pytest.mark.quick
 def test_txn(cluster):
     claim = {
         "when": [{"key": "a", "exists": False}],

@@ -39,6 +39,7 @@ def values(cluster: Cluster) -> list[str]:
     return [item["value"] for item in cluster.json("scan")["items"]]
 
 
+@pytest.mark.quick
 def test_diff_shows_each_key_once(cluster: Cluster) -> None:
     assert lines_of(cluster.command("diff", "config/", "--since", 2).stdout) == [
         "+ config/\\x1b[2J a \\u{2192} b\\n 5 -",

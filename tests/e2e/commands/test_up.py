@@ -30,6 +30,7 @@ def wait_serving(cluster: Cluster, node: Node) -> None:
     )
 
 
+@pytest.mark.quick
 def test_a_node_whose_first_start_failed_starts_once_its_port_is_free(
     make_cluster: MakeCluster,
 ) -> None:
@@ -48,6 +49,7 @@ def test_a_node_whose_first_start_failed_starts_once_its_port_is_free(
     wait_serving(cluster, node)
 
 
+@pytest.mark.quick
 def test_nodes_that_lost_their_disks_fetch_everything(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(5)
     assert cluster.command("up").returncode == 0
@@ -159,7 +161,6 @@ def test_a_cluster_is_stopped_through_another_name_of_its_file(make_cluster: Mak
     assert not cluster.daemons()
 
 
-@pytest.mark.slow
 def test_up_names_a_running_node_that_is_not_ready(make_cluster: MakeCluster) -> None:
     cluster = make_cluster()
     assert cluster.command("up").returncode == 0

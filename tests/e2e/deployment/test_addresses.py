@@ -55,6 +55,7 @@ def wait_following(machines, node):
     wait_until(row, lambda: re.search(row, machines.run("m1", "paxledger member list")), 20)
 
 
+@pytest.mark.quick
 def test_names_follow_machines_that_move_while_they_run(machines):
     machines.set_hosts({f"db{n}": f"10.0.0.{n}" for n in "123"})
     found(machines, ("--listen db1", "--listen DB2", "--advertise db3"))
@@ -75,6 +76,7 @@ def test_a_cluster_on_ipv6(machines):
     wait_serving(machines, THREE)
 
 
+@pytest.mark.quick
 def test_nodes_without_keys_on_ipv6_loopback(machines, tmp_path):
     node = '{id: 1, peer: "[::1]:7201", client: "[::1]:7101", http: "[::1]:7301"}'
     (tmp_path / "m1/cluster.yaml").write_text(f"cluster: c\nnodes: [{node}]\n")

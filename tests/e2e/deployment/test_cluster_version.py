@@ -40,6 +40,7 @@ def put_large_once_peers_are_heard(client):
     return wait_until("the node has heard its peers", attempt)[0]
 
 
+@pytest.mark.quick
 def test_a_setting_holds_the_version_back_and_the_refusal_names_the_nodes(make_cluster):
     cluster = make_cluster(settings=SMALL_FILES + "cluster_version: 1\n").start()
     one, two, three = cluster.nodes
@@ -70,6 +71,7 @@ def test_a_setting_holds_the_version_back_and_the_refusal_names_the_nodes(make_c
     assert three.client().put(b"large", LARGE).ok
 
 
+@pytest.mark.quick
 def test_leases_wait_for_the_version_and_watches_do_not(make_cluster):
     cluster = make_cluster(1, settings=SMALL_FILES + "cluster_version: 1\n").start()
     with paxledger.Client(cluster.config, timeout=scaled(20)) as db, db.watch("k") as watch:

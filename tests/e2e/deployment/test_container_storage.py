@@ -10,6 +10,7 @@ import subprocess
 from pathlib import Path
 from typing import Any
 
+import pytest
 import yaml
 
 from cluster import BIN_DIR
@@ -102,6 +103,7 @@ esac
     assert [(each["value"], each["user"]) for each in changes] == [("2", "app"), ("1", "app")]
 
 
+@pytest.mark.quick
 def test_a_pod_starts_its_node_on_a_full_volume(
     make_cluster: MakeCluster,
     small_disk: SmallDisk,  # noqa: F811

@@ -60,6 +60,7 @@ def pods(tmp_path: Path) -> Iterator[Machines]:
         yield machines
 
 
+@pytest.mark.quick
 def test_kubernetes_survives_new_services_and_new_keys(pods: Machines, tmp_path: Path) -> None:
     manifest = list(yaml.safe_load_all((DEPLOY / "kubernetes.yaml").read_text(encoding="utf-8")))
     services = {each["metadata"]["name"] for each in manifest if each["kind"] == "Service"}
@@ -135,6 +136,7 @@ esac
     assert " 200 " in pods.run("paxledger-2", probe.replace("fd00::1/7301", "10.0.0.1/2381"))
 
 
+@pytest.mark.quick
 def test_compose_founds_the_cluster_once(pods: Machines, tmp_path: Path) -> None:
     text = (DEPLOY / "compose.yaml").read_text(encoding="utf-8")
     assert "$" not in text.replace("$$", ""), "Compose would replace it"

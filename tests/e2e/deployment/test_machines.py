@@ -273,6 +273,7 @@ def test_mistakes_while_joining_are_refused(machines: Machines) -> None:
     assert sum("another machine has joined as node 3" in each for each in outputs) == 1, outputs
 
 
+@pytest.mark.quick
 def test_metrics_need_a_token_on_other_machines(machines: Machines) -> None:
     """As docs/guide/production.md says."""
     token = "0123456789abcdef"

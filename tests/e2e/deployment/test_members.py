@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from cluster import Cluster, Node
 from load import Load, check_kept
 from waiting import wait_until
@@ -27,6 +29,7 @@ def wait_vote(node: Node) -> None:
     node.wait_status("votes", lambda status: status["ready"] and not status["non_voting"])
 
 
+@pytest.mark.quick
 def test_nodes_that_lose_their_disks_are_replaced_under_load(cluster: Cluster) -> None:
     with Load(cluster) as load:
         for node in cluster.nodes:
@@ -38,6 +41,7 @@ def test_nodes_that_lose_their_disks_are_replaced_under_load(cluster: Cluster) -
     check_kept(cluster, load.promise)
 
 
+@pytest.mark.quick
 def test_a_leader_that_stops_hands_over(cluster: Cluster) -> None:
     with Load(cluster) as load:
         load.wait_progress()

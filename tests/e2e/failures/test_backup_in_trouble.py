@@ -116,6 +116,7 @@ def test_a_pruned_cluster_with_a_full_disk_saves_its_data_and_names_the_rest(
     cluster.stop()
 
 
+@pytest.mark.quick
 def test_a_node_with_room_signs_no_unlogged_state(make_cluster: MakeCluster) -> None:
     client = make_cluster(1).start().client()
     good = {"from": "61", "to": "", "known": 0, "at": 0}

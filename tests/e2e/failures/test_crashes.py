@@ -36,6 +36,7 @@ def new_leader(cluster: Cluster, old: Node) -> Node:
     return wait_until("another node leads", elected)
 
 
+@pytest.mark.quick
 def test_killing_the_leader_under_load_loses_nothing_and_repeats_nothing(cluster: Cluster) -> None:
     with Load(cluster) as load:
         for _ in range(2):
@@ -197,7 +198,6 @@ def test_a_paused_leader_serves_no_stale_read_when_it_wakes_up(cluster: Cluster)
     check_kept(cluster, load.promise)
 
 
-@pytest.mark.slow
 def test_a_node_that_was_paused_for_long_under_load_goes_on_when_it_is_continued(
     cluster: Cluster,
 ) -> None:

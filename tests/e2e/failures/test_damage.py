@@ -42,6 +42,7 @@ def quarantined(node: Node) -> list[Path]:
 # --- a lost disk
 
 
+@pytest.mark.quick
 def test_a_node_with_an_empty_directory_gets_everything_back(cluster: Cluster) -> None:
     promise = fill(cluster)
     for node in cluster.others(cluster.leader()):
@@ -84,6 +85,7 @@ def test_a_node_that_lost_its_disk_does_not_vote_before_it_caught_up(cluster: Cl
 # --- a flipped byte in a node that is down
 
 
+@pytest.mark.quick
 def test_a_damaged_identity_is_told_quarantined_and_repaired(cluster: Cluster) -> None:
     promise = fill(cluster, large=0)
     node = cluster.others(cluster.leader())[0]

@@ -48,6 +48,7 @@ def test_a_leader_without_its_log_hands_over_and_heals_at_a_restart(cluster: Clu
     cluster.wait_same_heads()
 
 
+@pytest.mark.quick
 def test_a_backup_saves_a_cluster_whose_directories_are_all_deleted(
     cluster: Cluster, make_cluster: MakeCluster, tmp_path: Path
 ) -> None:

@@ -46,6 +46,7 @@ def test_a_failing_disk_ends_the_node_with_clear_words_and_not_the_cluster(
 FIRST_BLOCK_FILE = "blocks/00000000000000000001.blocks"
 
 
+@pytest.mark.quick
 def test_a_read_that_fails_for_lack_of_memory_is_refused_and_starts_no_repair(
     make_cluster: MakeCluster, tmp_path: Path
 ) -> None:

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import pytest
+
 from waiting import wait_until
 
 
+@pytest.mark.quick
 def test_a_killed_leader_is_replaced_long_before_the_election_timeout(make_cluster):
     cluster = make_cluster(settings="timing: {election_timeout: 8s}\n").start()
     leader = cluster.leader()

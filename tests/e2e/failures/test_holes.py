@@ -77,6 +77,7 @@ def expect_undo(cluster, revision):
     assert cluster.client().get(b"config").value == b"good"
 
 
+@pytest.mark.quick
 def test_the_scrub_heals_rot_on_all_nodes_while_they_serve(make_cluster):
     cluster = make_cluster(settings=SMALL + "scrub: 1s\n").start()
     fill(cluster, 4)
@@ -93,6 +94,7 @@ def test_the_scrub_heals_rot_on_all_nodes_while_they_serve(make_cluster):
     assert cluster.command("verify").returncode == 0
 
 
+@pytest.mark.quick
 def test_nodes_that_all_start_with_damage_above_their_snapshots_lose_nothing(cluster):
     client = cluster.client()
     for number in range(40):

@@ -81,6 +81,7 @@ def expect_stalled(cluster: Cluster, node: Node, thread: str) -> None:
     assert problem in paxledger.Cluster(cluster.config).status().attention
 
 
+@pytest.mark.quick
 def test_every_thread_is_watched_and_waits_for_nothing_while_idle(
     make_cluster: MakeCluster,
 ) -> None:
@@ -94,6 +95,7 @@ def test_every_thread_is_watched_and_waits_for_nothing_while_idle(
     wait_until("all are idle", lambda: [name for name, time in waits().items() if time] == ["http"])
 
 
+@pytest.mark.quick
 def test_a_hung_archive_does_not_delay_a_stop(make_cluster: MakeCluster) -> None:
     cluster, _ = hang_archive(make_cluster)
     node = cluster.node(1)

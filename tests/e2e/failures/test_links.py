@@ -28,6 +28,7 @@ def other_leader(cluster: Cluster, old: Node) -> Node:
     return wait_until("another node leads", elected)
 
 
+@pytest.mark.quick
 def test_an_isolated_leader_serves_no_stale_read_and_others_go_on(cluster: Cluster) -> None:
     client = cluster.client()
     assert client.put(b"x", b"old").ok
@@ -91,6 +92,7 @@ def test_a_leader_that_does_not_know_that_it_was_deposed_serves_no_stale_read(
     check_kept(cluster, Promise({b"x": b"new"}, changes=8))
 
 
+@pytest.mark.quick
 def test_a_link_cut_in_one_direction_stops_nobody(cluster: Cluster) -> None:
     leader = cluster.leader()
     first, second = cluster.others(leader)

@@ -113,6 +113,7 @@ def test_a_large_value_crosses_each_link_once_and_causes_no_election(machines, t
     assert cluster.status(cluster.leader)["ballot"] == ballot
 
 
+@pytest.mark.quick
 def test_a_snapshot_crosses_once_and_causes_no_election(machines, tmp_path):
     cluster = SlowCluster(machines, tmp_path, SETTINGS)
     height = cluster.status(cluster.last)["height"]

@@ -32,6 +32,7 @@ def pair(keyed, make_front):
     return [make_front(keyed, QUICK, credentials=user) for _ in range(2)]
 
 
+@pytest.mark.quick
 def test_each_call_sees_what_another_front_has_just_changed(pair):
     one, other = pair
     one.add_user("alice", b"shop/")

@@ -10,6 +10,7 @@ import paxledger
 from etcd_front import EtcdError
 
 
+@pytest.mark.quick
 def test_keys_revisions_and_leases_are_the_same(make_cluster, make_front, connect):
     cluster = make_cluster(1).start()
     etcd = connect(make_front(cluster))

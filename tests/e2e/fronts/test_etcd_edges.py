@@ -40,6 +40,7 @@ def wait_until_taken(etcd):
     etcd.call("Cluster/MemberList")
 
 
+@pytest.mark.quick
 def test_a_removed_user_loses_its_watch(keyed, connect_as):
     alice = connect_as("alice")
     watch = alice.watch(key=b"alice/a")

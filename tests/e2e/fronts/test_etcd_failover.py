@@ -5,11 +5,14 @@ from __future__ import annotations
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
+
 from waiting import wait_until
 
 WRITERS = 4
 
 
+@pytest.mark.quick
 def test_requests_watches_and_leases_outlive_two_leaders(cluster, make_front, connect):
     writing, watching = connect(make_front(cluster)), connect(make_front(cluster))
     watch = watching.open("Watch/Watch", hasleader="true")

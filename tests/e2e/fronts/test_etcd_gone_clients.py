@@ -3,6 +3,8 @@
 import contextlib
 import re
 
+import pytest
+
 from etcd_front import encode
 from waiting import wait_until
 
@@ -20,6 +22,7 @@ def metric(server, name):
     return sum(map(float, re.findall(rf"^{name}\S* (.+)", server.http("/metrics")[1], re.M)))
 
 
+@pytest.mark.quick
 def test_their_reads_are_not_sent_after_an_outage(make_cluster, make_front):
     cluster = make_cluster(1).start()
     node, front = cluster.node(1), make_front(cluster, "--timeout=60s")

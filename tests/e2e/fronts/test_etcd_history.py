@@ -27,6 +27,7 @@ def take_events(answers, count):
     return responses
 
 
+@pytest.mark.quick
 def test_old_ranges_and_watches_do_not_depend_on_the_memory_of_the_nodes(front):
     draw = random.Random(1)
     keys = [b"k/%02d" % number for number in range(30)]
@@ -63,6 +64,7 @@ def test_old_ranges_and_watches_do_not_depend_on_the_memory_of_the_nodes(front):
             assert found.get("count", 0) == len(found.get("kvs", []))
 
 
+@pytest.mark.quick
 def test_a_transaction_that_only_reads_may_read_much(front):
     for number in range(4):
         front.call("kv/put", key=b"k/%d" % number, value=LARGE)

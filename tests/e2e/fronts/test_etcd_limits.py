@@ -91,6 +91,7 @@ def assert_serves(front, connect):
     assert watch.events(1)[0].kv.value == b"1"
 
 
+@pytest.mark.quick
 def test_large_and_deep_requests_are_refused(front, connect):
     client = connect(front)
     assert client.refusal("KV/Put", key=b"a", value=bytes(3 * MIB)).startswith("RESOURCE_EXHAUSTED")

@@ -3,6 +3,8 @@
 import contextlib
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
+
 from etcd_front import encode
 from waiting import wait_until
 
@@ -18,6 +20,7 @@ def await_line(server, count):
     wait_until(f"{count} stand in line", lambda: length() == count)
 
 
+@pytest.mark.quick
 def test_a_lock_protects_a_counter_at_all_fronts(store):
     def count(number):
         server = store.servers[number % 2]

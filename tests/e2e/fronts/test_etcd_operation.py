@@ -30,6 +30,7 @@ def channel(front, authority=None):
     return grpc.insecure_channel(front.address, tuple(options.items()))
 
 
+@pytest.mark.quick
 def test_it_takes_the_options_and_variables_of_etcd(front, spare, monkeypatch):
     second, metrics = spare(), spare()
     monkeypatch.setenv("ETCD_LISTEN_CLIENT_URLS", f"{front.url},{second.url}")

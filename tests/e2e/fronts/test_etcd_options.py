@@ -69,6 +69,7 @@ def file(tmp_path):
     return tmp_path / "etcd.yaml"
 
 
+@pytest.mark.quick
 def test_the_table_has_the_options_of_etcd_and_the_reference_names_those_that_matter():
     table = check()
     assert set(table) == recorded_options() | {"--client-cert-allowed-cn"}
@@ -200,6 +201,7 @@ def test_neither_the_file_nor_an_option_silently_wins(file):
     assert verdict == "refused" and "--client-cert-auth has another value" in note
 
 
+@pytest.mark.quick
 def test_the_restrictions_of_the_file_keep_clients_out(front, file, tmp_path, monkeypatch):
     authority = Authority(tmp_path, "authority")
     authority.issue("front")

@@ -2,10 +2,13 @@
 
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
+
 from etcd_stores import REAL_ETCD
 from waiting import scaled, wait_until
 
 
+@pytest.mark.quick
 def test_without_a_majority_it_answers_what_one_member_knows(make_store):
     store = make_store(*([] if REAL_ETCD else [f"--timeout={scaled(2):g}s"]), fronts=1)
     server = store.servers[0]

@@ -52,6 +52,7 @@ def answers_of(stream: Stream, count: int | None) -> list[str]:
     return found
 
 
+@pytest.mark.quick
 def test_grpc_answers_are_those_of_etcd(server, connect):
     connection = connect(server)
     streams: dict[str, Stream] = {}

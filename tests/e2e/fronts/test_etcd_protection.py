@@ -110,6 +110,7 @@ def back_up_history(cluster):
 @pytest.mark.parametrize(
     ("name", "prefix"), [("shop", "shop/"), ("beside", "shop/"), ("wider", "")]
 )
+@pytest.mark.quick
 def test_new_credentials_are_locked_until_they_adopt_the_accounts(site, connect, name, prefix):
     old = site.add_front("shop")
     root = protect(old)
@@ -134,6 +135,7 @@ def test_new_credentials_are_locked_until_they_adopt_the_accounts(site, connect,
         assert_protected(old)
 
 
+@pytest.mark.quick
 def test_a_user_without_a_prefix_that_is_added_again_has_its_accounts_and_leases(site):
     old = site.add_front("fronts", "")
     root = protect(old)

@@ -41,6 +41,7 @@ def lose(cluster):
     return backup
 
 
+@pytest.mark.quick
 def test_a_restore_renews_the_credentials_of_its_fronts(start_keyed):
     cluster, front = start_keyed()
     cluster.json("restore", lose(cluster))
@@ -102,6 +103,7 @@ def test_a_running_front_ends_its_watches_and_serves_the_new_cluster(
     assert front.call("lease/timetolive", ID=lease)["TTL"] == -1
 
 
+@pytest.mark.quick
 def test_a_running_front_waits_for_new_credentials(make_cluster, make_front):
     cluster = make_cluster(1, with_keys=True).start()
     file = credentials_of(cluster, "etcd", "--role", "write")

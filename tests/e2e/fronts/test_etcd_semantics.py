@@ -12,6 +12,7 @@ from waiting import wait_until
 COMPACTED = "etcdserver: mvcc: required revision has been compacted"
 
 
+@pytest.mark.quick
 def test_filters_and_previous_values(server, connect):
     etcd = connect(server)
     puts = etcd.watch(key=b"a", filters=["NODELETE"], prev_kv=True)

@@ -24,6 +24,7 @@ def file_of(cluster, content):
     return cluster.root / "etcd.db"
 
 
+@pytest.mark.quick
 def test_a_snapshot_moves_in_whole(make_cluster, make_front):
     cluster = make_cluster(3, with_keys=True)
     run = cluster.command("restore", file_of(cluster, SNAPSHOT))
@@ -42,6 +43,7 @@ def test_a_snapshot_moves_in_whole(make_cluster, make_front):
     assert cluster.command("verify").returncode == 0
 
 
+@pytest.mark.quick
 def test_a_user_moves_out_with_options_even_if_they_are_empty(front):
     """Without that field, etcd 3.5.6 crashes when the password is changed."""
     front.add_user("alice")

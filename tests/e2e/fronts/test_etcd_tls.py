@@ -95,6 +95,7 @@ def shown_name(front):
         return secure.getpeercert()["subject"][0][0][1]
 
 
+@pytest.mark.quick
 def test_grpc_and_json_share_the_port_also_for_large_messages(front, authority, tmp_path):
     value = bytes(range(256)) * 5000
     files = (authority.certificate, tmp_path / "client.key", tmp_path / "client.crt")

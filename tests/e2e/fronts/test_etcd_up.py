@@ -57,6 +57,7 @@ def runs(pid):
     return False
 
 
+@pytest.mark.quick
 def test_fronts_start_and_stop_with_the_cluster(make_cluster, add_fronts):
     cluster = make_cluster()
     first, third = map(Gateway, add_fronts(cluster, 1, 3))

@@ -8,6 +8,8 @@ import sys
 import textwrap
 from pathlib import Path
 
+import pytest
+
 from cluster import ROOT, Cluster
 from cluster_fixtures import SMALL_FILES, MakeCluster
 from plain_client import (
@@ -31,6 +33,7 @@ from waiting import scaled, wait_until
 MIB = 1 << 20
 
 
+@pytest.mark.quick
 def test_the_documented_example_works_as_it_stands(cluster: Cluster, tmp_path: Path) -> None:
     page = (ROOT / "docs/reference/client-protocol.md").read_text(encoding="utf-8")
     examples = re.findall(r"^```python\n(.*?)^```", page, re.M | re.S)

@@ -6,12 +6,15 @@ import json
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
+
 import paxledger
 from cluster import Cluster
 from console import OpenConsole
 from waiting import scaled, wait_until
 
 
+@pytest.mark.quick
 def test_it_shows_what_others_do_to_the_cluster(
     make_cluster: Callable[..., Cluster], open_console: OpenConsole
 ) -> None:

@@ -53,6 +53,7 @@ def tick(plan: Any, keys: Any) -> dict[str, Any]:
     return {"plan": plan["plan"], "rows": rows}
 
 
+@pytest.mark.quick
 def test_a_plan_says_what_it_does_and_writes_only_ticked_rows(
     db: paxledger.Client, console: Console
 ) -> None:

@@ -7,10 +7,13 @@ import re
 import socket
 import time
 
+import pytest
+
 from cluster import Cluster
 from waiting import scaled
 
 
+@pytest.mark.quick
 def test_each_path_answers_what_it_is_for(cluster: Cluster) -> None:
     assert cluster.client().put(b"k", b"v").ok
     cluster.wait_same_heads()

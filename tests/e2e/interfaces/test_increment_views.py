@@ -4,6 +4,8 @@ import json
 import subprocess
 import sys
 
+import pytest
+
 import paxledger
 from plain_client import BAD_REQUEST
 
@@ -20,6 +22,7 @@ def wait_version(cluster):
         node.wait_status("has version 3", lambda status: status["versions"]["cluster"] >= 3)
 
 
+@pytest.mark.quick
 def test_every_view_has_the_sum(make_cluster, make_front, open_console, tmp_path):
     cluster = make_cluster(1).start()
     wait_version(cluster)

@@ -5,12 +5,15 @@ from __future__ import annotations
 import json
 from typing import Any
 
+import pytest
+
 from chain_files import commands
 from cluster import Cluster
 from plain_client import COMPARE_FAILED, LINEARIZABLE, LOCAL, NOT_FOUND, OK, READ, PlainClient
 from waiting import wait_until
 
 
+@pytest.mark.quick
 def test_every_node_takes_writes_and_every_other_node_reads_them(cluster: Cluster) -> None:
     for writer in cluster.nodes:
         key, value = f"from {writer.id}".encode(), f"value {writer.id}".encode()

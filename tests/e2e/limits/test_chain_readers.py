@@ -5,6 +5,8 @@ from __future__ import annotations
 import threading
 from pathlib import Path
 
+import pytest
+
 from cluster import Cluster, Node
 from plain_client import CHAIN, OK, OVERLOADED, Connection, Reply
 from waiting import scaled, wait_until
@@ -55,6 +57,7 @@ class ChainReader(threading.Thread):
         assert self.failure is None, self.failure
 
 
+@pytest.mark.quick
 def test_a_lagging_node_catches_up_while_clients_read_the_chain(
     cluster: Cluster, tmp_path: Path
 ) -> None:
@@ -81,6 +84,7 @@ def test_a_lagging_node_catches_up_while_clients_read_the_chain(
         reader.stop()
 
 
+@pytest.mark.quick
 def test_requests_for_blocks_past_their_bound_are_told_so(cluster: Cluster) -> None:
     node = cluster.node(1)
     client = cluster.client()

@@ -36,6 +36,7 @@ def fill(db, ttl=None):
             pytest.fail("the limit was not reached")
 
 
+@pytest.mark.quick
 def test_a_full_queue_can_be_emptied(db):
     jobs = db.topic("jobs")
     for _ in range(20):

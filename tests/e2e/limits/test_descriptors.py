@@ -6,6 +6,7 @@ import resource
 from functools import partial
 from pathlib import Path
 
+import pytest
 import zmq
 
 from cluster import Node
@@ -23,6 +24,7 @@ def has_many_descriptors(node: Node) -> bool:
     return open_descriptors(node) >= LIMIT // 2
 
 
+@pytest.mark.quick
 def test_many_connections_leave_the_nodes_serving_and_writing(make_cluster: MakeCluster) -> None:
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))

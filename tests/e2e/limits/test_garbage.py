@@ -120,6 +120,7 @@ def refused(node: Node) -> float:
 
 
 @pytest.mark.parametrize("door", ["client", "peer"])
+@pytest.mark.quick
 def test_garbage_on_a_zeromq_port_is_counted_and_changes_nothing(
     cluster: Cluster, door: str
 ) -> None:
@@ -145,6 +146,7 @@ def test_garbage_on_a_zeromq_port_is_counted_and_changes_nothing(
     check_kept(cluster, load.promise)
 
 
+@pytest.mark.quick
 def test_a_bad_request_is_answered_and_does_not_spoil_its_neighbours(cluster: Cluster) -> None:
     assert cluster.client().put(b"k", b"v").ok
     connection = Connection(cluster.node(1).endpoint)

@@ -77,6 +77,7 @@ def test_a_follower_with_little_memory_limits_the_data(make_cluster, value_bytes
     assert client.put(b"new", bytes(200_000)).ok
 
 
+@pytest.mark.quick
 def test_data_above_the_limit_opens_and_shrinks(make_cluster, make_front):
     cluster = make_cluster(1).start()
     client = cluster.client()

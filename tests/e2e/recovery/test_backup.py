@@ -92,6 +92,7 @@ def without_old_checkpoints(endpoint: str) -> Iterator[str]:
             thread.join()
 
 
+@pytest.mark.quick
 def test_a_backup_is_written_although_the_remembered_checkpoint_is_pruned(
     make_cluster: MakeCluster,
 ) -> None:

@@ -9,6 +9,8 @@ import subprocess
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from cluster import BIN_DIR, ROOT, Cluster
 from cluster_fixtures import MakeCluster
 
@@ -25,6 +27,7 @@ def age(saved: Any, year: int = 2001) -> Path:
     return file.rename(file.with_name(re.sub(r"-\d{8}T", f"-{year}0101T", file.name)))
 
 
+@pytest.mark.quick
 def test_a_folder_keeps_the_last_files_of_its_cluster(
     make_cluster: MakeCluster, tmp_path: Path
 ) -> None:
@@ -52,6 +55,7 @@ def test_a_folder_keeps_the_last_files_of_its_cluster(
     assert rotate(cluster, folder)["removed"] == [second.name], "a gap begins a new file"
 
 
+@pytest.mark.quick
 def test_no_file_goes_before_a_newer_one_is_complete(
     make_cluster: MakeCluster, tmp_path: Path
 ) -> None:

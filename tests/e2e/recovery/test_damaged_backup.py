@@ -47,6 +47,7 @@ def save_three_runs(cluster: Cluster, folder: Path) -> tuple[Path, int]:
     return file, revisions[1]
 
 
+@pytest.mark.quick
 def test_every_reader_needs_a_moment_before_the_damage(
     make_cluster: MakeCluster, tmp_path: Path
 ) -> None:

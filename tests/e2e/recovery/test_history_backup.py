@@ -174,6 +174,7 @@ def test_a_cut_or_edited_backup_is_refused_and_nothing_is_written(
     assert new.command("diff", "--since", 1, "--backup", file, "--keys", keys).returncode == CORRUPT
 
 
+@pytest.mark.quick
 def test_a_history_is_never_replaced_and_never_has_a_gap(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(1).start()
     file = cluster.root / "history.backup"

@@ -10,6 +10,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from random import Random
 
+import pytest
+
 import paxledger
 from cluster import ROOT
 from cluster_fixtures import MakeCluster
@@ -95,6 +97,7 @@ def without_note(stretch: bytes, index: int) -> bytes:
     return stretch[:at] + bytes(4) + stretch[at + 4 + struct.unpack_from("<I", stretch, at)[0] :]
 
 
+@pytest.mark.quick
 def test_the_stored_sample_answers_and_an_edited_one_is_not_believed(
     make_cluster: MakeCluster, tmp_path: Path
 ) -> None:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import secrets
 
+import pytest
+
 from chain_files import SECTOR
 from cluster import Cluster, Node
 from cluster_fixtures import MakeCluster
@@ -29,6 +31,7 @@ def put_until_files_are_reused(cluster: Cluster, value: bytes) -> None:
     wait_until("all nodes reuse a file", is_reached, 60, 0.1)
 
 
+@pytest.mark.quick
 def test_killed_nodes_find_all_in_reused_files_and_no_damage(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(settings=LIMITS).start()
     put_until_files_are_reused(cluster, b"old" * 100_000)

@@ -45,6 +45,7 @@ def test_old_sessions_and_leases_are_unknown(make_cluster, how):
     assert "does not exist" in cluster.command("lease", "revoke", lease).stderr
 
 
+@pytest.mark.quick
 def test_with_keys_the_session_of_a_higher_base_is_not_waited_for(make_cluster):
     client = make_cluster(1, with_keys=True).start().client()
     assert client.put(b"k", b"").ok

@@ -138,6 +138,7 @@ def test_writers_and_a_quiet_watch_go_on(make_cluster: MakeCluster) -> None:
     check_kept(cluster, load.promise)
 
 
+@pytest.mark.quick
 def test_bad_requests_prune_nothing(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(1).start()
     revision = cluster.json("put", "key", "value")["revision"]

@@ -82,6 +82,7 @@ def test_a_recovery_that_is_refused_or_fails_changes_nothing(make_cluster: MakeC
     assert content(cluster) == before
 
 
+@pytest.mark.quick
 def test_a_restore_that_fails_changes_nothing(make_cluster: MakeCluster) -> None:
     old, new = make_cluster(1).start(), make_cluster(1, name="n" * 64)
     old.json("put", "x", "kept")

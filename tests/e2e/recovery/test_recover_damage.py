@@ -126,6 +126,7 @@ def test_a_doubtful_quarantine_is_left_out(stopped: Cluster, doubt: str) -> None
     assert doubt in said and f"up to block {frame.height - 1} " in said
 
 
+@pytest.mark.quick
 def test_a_node_whose_memory_has_more_than_its_files_keeps_running(
     make_cluster: MakeCluster,
 ) -> None:

@@ -64,6 +64,7 @@ def wait_compressed(node: Node) -> None:
     )
 
 
+@pytest.mark.quick
 def test_a_start_uses_the_snapshot_and_keep_keeps_every_block(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(settings=LIMITS).start()
     promise = fill(cluster)
@@ -221,6 +222,7 @@ def test_a_start_replaces_damaged_snapshots(make_cluster: MakeCluster, all_of_th
     assert (node.metric("snapshots_received_total") > 0) == all_of_them
 
 
+@pytest.mark.quick
 def test_an_idle_node_replaces_lost_snapshots_after_it_has_dropped_their_tree(
     make_cluster: MakeCluster,
 ) -> None:

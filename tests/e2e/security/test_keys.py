@@ -58,6 +58,7 @@ def run_as(file: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
     )
 
 
+@pytest.mark.quick
 def test_a_client_without_a_key_is_told_so_however_fast_it_greets(keyed: Cluster) -> None:
     with socket.create_connection(("127.0.0.1", keyed.node(1).client_port), 15) as connection:
         connection.sendall(b"\xff" + bytes(8) + b"\x7f\x03\x00NULL" + bytes(48))

@@ -23,6 +23,7 @@ def save_keys(cluster: Cluster) -> Path:
 
 
 @pytest.mark.parametrize("with_keys", [False, True])
+@pytest.mark.quick
 def test_reads_and_receipts_are_proven(make_cluster: MakeCluster, with_keys: bool) -> None:
     cluster = make_cluster(with_keys=with_keys).start()
     keys, receipt = save_keys(cluster), cluster.root / "receipt"
@@ -43,6 +44,7 @@ def test_reads_and_receipts_are_proven(make_cluster: MakeCluster, with_keys: boo
     assert cluster.command("verify", receipt, "--keys", keys).returncode == UNVERIFIED
 
 
+@pytest.mark.quick
 def test_a_limited_user_gets_proofs_with_a_node_down(
     make_cluster: MakeCluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

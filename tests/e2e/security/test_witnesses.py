@@ -5,6 +5,8 @@ import struct
 import subprocess
 import sys
 
+import pytest
+
 from cluster import ROOT
 from recovery.test_backup import MAGIC, audit, back_up, zstd
 
@@ -12,6 +14,7 @@ from recovery.test_backup import MAGIC, audit, back_up, zstd
 COSIGNATURE = f"— witness.example/w1 {base64.b64encode(bytes(range(76))).decode()}\n".encode()
 
 
+@pytest.mark.quick
 def test_a_cosigned_trust_file_is_used_without_a_warning(make_cluster):
     cluster = make_cluster(1).start()
     cluster.json("put", "k", "v")

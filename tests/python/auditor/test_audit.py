@@ -107,6 +107,7 @@ def checkpoint_at(height: int) -> audit.Checkpoint:
 # ---- the formats
 
 
+@pytest.mark.quick
 def test_clusters_have_the_ids_and_genesis_of_the_vectors() -> None:
     for vector in LEDGER["clusters"]:
         assert audit.cluster_id(vector["name"]) == vector["cluster_id"]
@@ -441,6 +442,7 @@ def run(*arguments: str | Path) -> subprocess.CompletedProcess[str]:
     )
 
 
+@pytest.mark.quick
 def test_the_program_stands_alone_and_says_intact(tmp_path: Path) -> None:
     for node in (1, 2, 10):
         write_node(tmp_path / f"node-{node}")

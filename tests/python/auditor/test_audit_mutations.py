@@ -232,6 +232,7 @@ def replacing(old: bytes, new: bytes) -> Change:
     return lambda data: new + data[len(old) :] if data.startswith(old) else data
 
 
+@pytest.mark.quick
 def test_a_version_of_thousands_of_digits_is_another_format(tmp_path: Path) -> None:
     assert run(tmp_path, identity(replacing(b"6", b"6" * 5000)))[0] == 2
 

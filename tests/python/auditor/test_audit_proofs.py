@@ -33,6 +33,7 @@ def verdict(case: Case) -> contextlib.AbstractContextManager[Any]:
     return contextlib.nullcontext() if case["valid"] else pytest.raises(Damage)
 
 
+@pytest.mark.quick
 def test_the_file_has_these_vectors() -> None:
     file = ROOT / "tests/vectors/proofs.json"
     if "PAXLEDGER_REWRITE_VECTORS" in os.environ:
@@ -56,6 +57,7 @@ def test_consistency(case: Case) -> None:
 
 
 @cases("notes")
+@pytest.mark.quick
 def test_notes(case: Case) -> None:
     with verdict(case):
         Checkpoint.parse(case["note"]).verify(ClusterKeys.parse(case.get("keys", VECTORS["keys"])))

@@ -33,6 +33,7 @@ def pruning(make_cluster):
     return cluster
 
 
+@pytest.mark.quick
 def test_a_node_that_prunes_every_file_during_the_audit_is_intact(pruning):
     node = pruning.node(1)
     height = node.status()["height"]
@@ -81,6 +82,7 @@ def test_what_a_running_node_leaves_for_a_moment_is_no_damage(pruning):
     assert audit.audit_node(node.directory).problems == []
 
 
+@pytest.mark.quick
 def test_a_file_that_goes_between_listing_and_opening_is_not_missed(tmp_path, monkeypatch):
     (tmp_path / "blocks").mkdir()
     first, second = (tmp_path / f"blocks/{height:020}.blocks" for height in (1, 9))

@@ -22,6 +22,7 @@ def end_part(shop, number, body, result=None):
     shop.app.backend.on_chord_part_return(request, "SUCCESS", result or number)
 
 
+@pytest.mark.quick
 def test_any_state_but_a_success_can_be_replaced(shop):
     seen = []
     for state in ("STARTED", "PROGRESS", "SUCCESS", "STARTED"):

@@ -42,6 +42,7 @@ def consume(connection, queues, **options):
     return got
 
 
+@pytest.mark.quick
 def test_the_lowest_priority_number_comes_first(shop, connection):
     for priority in (9, 4, 0, 6, 3, 200):
         shop.s("note", priority, priority=priority).delay()

@@ -39,6 +39,7 @@ def restart(cluster, nodes):
     cluster.wait_serving(timeout=90)
 
 
+@pytest.mark.quick
 def test_a_chord_of_a_user_with_a_prefix_outlasts_a_killed_leader(make_cluster, make_shop):
     cluster = make_cluster(with_keys=True).start()
     wait_for_version_4(cluster)

@@ -19,6 +19,7 @@ def run(body: Callable[[], Coroutine[Any, Any, None]]) -> None:
     asyncio.run(body(), debug=True)
 
 
+@pytest.mark.quick
 def test_it_has_the_operations_of_the_blocking_client(db: paxledger.Client) -> None:
     async def body() -> None:
         async with AsyncClient(db.endpoints, codec="json", cluster="e2e") as adb:
@@ -94,6 +95,7 @@ def test_wait_for_ends_in_time_and_the_client_still_works(silent: str) -> None:
     run(body)
 
 
+@pytest.mark.quick
 def test_two_loops_in_two_threads_share_a_client(db: paxledger.Client) -> None:
     adb = AsyncClient(db.endpoints)
     failures: list[BaseException] = []

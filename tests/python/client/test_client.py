@@ -23,6 +23,7 @@ from waiting import scaled, wait_until
 # ---- reads and writes
 
 
+@pytest.mark.quick
 def test_a_value_that_was_put_is_read(db: paxledger.Client) -> None:
     first = db.put("5714580_netid", {"phone_number": "(730) 131-7993"}, codec="json")
     assert db.get("5714580_netid", codec="json") == {"phone_number": "(730) 131-7993"}
@@ -265,6 +266,7 @@ def test_use_after_close_says_so(db: paxledger.Client) -> None:
 # ---- failures
 
 
+@pytest.mark.quick
 def test_a_cluster_that_does_not_answer_changes_nothing(silent: str) -> None:
     with paxledger.Client(silent, timeout=0.3) as lonely:
         for failing in (

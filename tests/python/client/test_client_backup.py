@@ -17,6 +17,7 @@ import paxledger
 from cluster_fixtures import MakeCluster
 
 
+@pytest.mark.quick
 def test_the_command_line_verifies_a_backup(make_cluster: MakeCluster, tmp_path: Path) -> None:
     cluster, file = make_cluster(1, with_keys=True).start(), tmp_path / "monday.backup"
     with paxledger.Client(cluster.config, timeout=SOON) as db:

@@ -38,6 +38,7 @@ def interrupted() -> Iterator[None]:
 
 
 @pytest.mark.usefixtures("interrupted")
+@pytest.mark.quick
 def test_ctrl_c_ends_also_the_wait_of_close(
     mute: Callable[[int], list[paxledger.Client]],
 ) -> None:

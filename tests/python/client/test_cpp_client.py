@@ -29,6 +29,7 @@ def prefix(tmp_path: Path) -> Path:
     return first.rename(tmp_path / "installed here")
 
 
+@pytest.mark.quick
 def test_the_example_of_the_guide_needs_nothing_but_the_installation(
     prefix: Path, tmp_path: Path, make_cluster: MakeCluster
 ) -> None:
@@ -43,6 +44,7 @@ def test_the_example_of_the_guide_needs_nothing_but_the_installation(
     assert output(app, cwd=make_cluster(1).start().root) == block_of_the_guide("text")
 
 
+@pytest.mark.quick
 def test_the_library_shows_no_internals_and_needs_no_library_of_the_server(prefix: Path) -> None:
     headers = sorted((prefix / "include").rglob("*.*"))
     assert [each.name for each in headers] == [
@@ -68,7 +70,6 @@ def test_the_library_shows_no_internals_and_needs_no_library_of_the_server(prefi
     assert not re.findall(r" recv$|paxledger::(?!op::)[a-z]+::.*", symbols, re.M)
 
 
-@pytest.mark.slow  # it compiles GoogleMock's headers
 def test_every_call_against_real_nodes(
     prefix: Path, tmp_path: Path, make_cluster: MakeCluster, silent: str
 ) -> None:

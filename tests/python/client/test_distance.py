@@ -76,6 +76,7 @@ def use_everything(endpoint, name):
         lock.release()
 
 
+@pytest.mark.quick
 def test_each_of_three_distant_nodes_serves_and_they_elect_a_new_leader():
     with paxledger.Cluster(nodes=3) as cluster:
         cluster.wait_for_leader()
@@ -100,6 +101,7 @@ def test_a_distant_client_is_served(far_node):
     use_everything(far_node, "far")
 
 
+@pytest.mark.quick
 def test_status_does_not_take_a_distant_node_for_a_silent_one(far_node):
     command = [BIN_DIR / "paxledger", "status", "--endpoint", far_node]
     status = subprocess.run(command, capture_output=True, text=True, timeout=30, check=False)

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import re
 
+import pytest
+
 from cluster import ROOT
 from paxledger import _core, errors
 
 
+@pytest.mark.quick
 def test_every_error_code_has_an_exception() -> None:
     header = (ROOT / "cpp/base/result.hpp").read_text(encoding="utf-8")
     header = header.partition("enum class Reason")[0]

@@ -1,5 +1,6 @@
 """The blocking client in greenlets. Each wait ends only if another greenlet gets to run."""
 
+import pytest
 from client_fixtures import finish_script, start_script
 
 PROGRAM = """
@@ -59,6 +60,7 @@ print("done")
 """
 
 
+@pytest.mark.quick
 def test_calls_and_waits_yield_to_other_greenlets(db, tmp_path):
     flags = ("-W", "ignore::DeprecationWarning")  # of os.fork
     with start_script(tmp_path, PROGRAM, ",".join(db.endpoints), flags=flags) as process:

@@ -79,6 +79,7 @@ print("parent ends")
 """
 
 
+@pytest.mark.quick
 def test_a_fork_connects_again_and_both_end_well(
     db: paxledger.Client, silent: str, tmp_path: Path
 ) -> None:

@@ -82,6 +82,7 @@ def test_connections_work_again_within_two_seconds_after_an_outage(machine, seco
     assert written < scaled(3), "the connections of the nodes, and an election"
 
 
+@pytest.mark.quick
 def test_a_large_reply_on_a_slow_link_is_neither_cut_nor_asked_for_twice(machine):
     sent = run(
         machine,
@@ -104,6 +105,7 @@ print(sent_bytes() - before)
     assert sent < 1_600_000
 
 
+@pytest.mark.quick
 def test_clients_follow_a_name_and_say_when_it_is_unknown(machine):
     unknown, found = run(
         machine,

@@ -58,6 +58,7 @@ async def finish(call: Callable[[], Any], pool: ThreadPoolExecutor) -> Any:
     return await result if inspect.isawaitable(result) else result
 
 
+@pytest.mark.quick
 def test_the_table_has_every_method_with_a_timeout() -> None:
     methods = inspect.getmembers(paxledger.AsyncClient, inspect.isfunction)
     assert {name for name, _, _ in CALLS} == {

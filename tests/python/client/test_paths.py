@@ -26,6 +26,7 @@ def odd(tmp_path: Path) -> Path:
     return folder
 
 
+@pytest.mark.quick
 def test_a_file_that_is_no_utf8_is_named_with_the_place_and_what_was_expected(
     tmp_path: Path,
 ) -> None:

@@ -56,6 +56,7 @@ def test_plain_calls_work_and_all_else_ends(make_cluster: MakeCluster, how: str)
         assert db.watch("k/", initial=True).next(SOON)
 
 
+@pytest.mark.quick
 def test_a_guard_fails_though_a_wipe_repeats_its_key_and_token(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(1).start()
     with paxledger.Client(cluster.endpoints, timeout=SOON) as db, db.lock("job", LONG) as old:

@@ -12,6 +12,7 @@ from paxledger import op
 BRIEF = 0.1  # the clients' own timeout is SOON
 
 
+@pytest.mark.quick
 def test_calls_end_long_before_the_timeout_of_their_client(make_cluster):
     cluster = make_cluster(1).start()
     with connect(cluster) as db, db.watch("k") as watch, db.topic("t").subscribe() as alone:

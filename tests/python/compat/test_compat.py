@@ -31,6 +31,7 @@ def three():
 # ---- warnings, and the current interface
 
 
+@pytest.mark.quick
 def test_each_old_name_warns_once_at_the_callers_line_with_its_successor(db):
     with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("always")
@@ -49,7 +50,6 @@ def test_each_old_name_warns_once_at_the_callers_line_with_its_successor(db):
     ]
 
 
-@pytest.mark.slow
 def test_a_program_of_today_loads_no_adapter(tmp_path):
     source = """
 import asyncio, sys
@@ -230,6 +230,7 @@ def test_an_old_asyncio_call_starts_without_being_awaited(three):
 # ---- clusters
 
 
+@pytest.mark.quick
 def test_nodes_have_their_methods(three):
     node, live = three.node(3), three.nodes[2]
     with node.pause() as fault:

@@ -49,6 +49,7 @@ def recorded():
     )
 
 
+@pytest.mark.quick
 def test_a_schedule_is_written_saved_and_planned_as_before():
     schedule = every(1.5, 4).kill("leader", lasting=1) + [at(2).partition([1, "follower"], "rest")]
     assert repr(schedule) == (
@@ -131,6 +132,7 @@ def test_records_become_a_result_with_the_old_numbers(recorded):
 
 
 @pytest.mark.parametrize("name", ["kills.jsonl", "kills.result"])
+@pytest.mark.quick
 def test_a_result_is_saved_in_the_old_forms_and_replaces_only_when_told(recorded, tmp_path, name):
     path = recorded.save(tmp_path / name)
     with pytest.raises(FileExistsError, match="overwrite=True"):

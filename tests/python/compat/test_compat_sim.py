@@ -37,6 +37,7 @@ def world():
         (lambda world: at(1), '"action'),
     ],
 )
+@pytest.mark.quick
 def test_an_old_name_warns_once_at_the_line_that_uses_it(use, successor, world, monkeypatch):
     monkeypatch.setattr(deprecation, "_warned", set())
     with pytest.warns(DeprecationWarning, match=successor) as caught:

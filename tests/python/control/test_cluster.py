@@ -41,6 +41,7 @@ def states(cluster: Cluster) -> list[str]:
     return [node.state for node in cluster.status()]
 
 
+@pytest.mark.quick
 def test_a_with_block_removes_processes_files_and_clients() -> None:
     with Cluster(nodes=2) as cluster:
         db = cluster.client()

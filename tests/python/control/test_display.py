@@ -7,11 +7,14 @@ import re
 from dataclasses import replace
 from xml.etree import ElementTree
 
+import pytest
+
 from paxledger import sim
 from paxledger.chain import Chain
 from paxledger.cluster.status import ClusterStatus
 
 
+@pytest.mark.quick
 def test_nothing_from_the_database_becomes_markup() -> None:
     world = sim.World()
     world.put(world.wait_for_leader(), "<script>", '"><img src=x>')

@@ -26,6 +26,7 @@ def reported(cluster: Cluster) -> dict[tuple[int, int], dict[str, Any]]:
         }
 
 
+@pytest.mark.quick
 def test_each_fault_reaches_the_nodes(lab_cluster: Cluster) -> None:
     lab_cluster.drop(1, 2, 0.25, one_way=True)
     lab_cluster.delay(2, 3, 0.005, jitter=0.002, one_way=True)

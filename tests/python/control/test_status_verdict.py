@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from datetime import datetime, timezone
 
+import pytest
+
 from cluster_fixtures import MakeCluster
 from paxledger import sim
 from paxledger.cluster.local import Cluster
@@ -11,6 +13,7 @@ from paxledger.cluster.status import ClusterStatus
 from waiting import wait_until
 
 
+@pytest.mark.quick
 def test_python_and_the_command_line_agree(make_cluster: MakeCluster) -> None:
     nodes = make_cluster()
     nodes.json("up")

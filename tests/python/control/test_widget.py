@@ -53,6 +53,7 @@ class WorldPage(Browser, WorldWidget):
     pass
 
 
+@pytest.mark.quick
 def test_the_page_shows_events_and_injects_faults_through_the_cluster() -> None:
     with paxledger.Cluster(nodes=3) as cluster:
         page = Page(cluster)

@@ -32,6 +32,7 @@ def add_topic(db, inbox, name, count, priority=0):
     return subscription
 
 
+@pytest.mark.quick
 def test_all_groups_share_one_exact_limit(db):
     with db.inbox(prefetch=3) as inbox:
         for name, count in [("empty", 0), ("a", 10), ("b", 10)]:

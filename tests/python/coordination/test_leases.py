@@ -24,6 +24,7 @@ from recovery.test_recover import only_the_last_node_is_left
 from waiting import scaled, wait_until
 
 
+@pytest.mark.quick
 def test_the_keys_of_a_lease_expire_in_one_revision_on_an_idle_cluster(db):
     with db.watch("s/") as watch:
         lease = db.grant(2 * SHORT)

@@ -22,6 +22,7 @@ from paxledger import op
 from waiting import wait_until
 
 
+@pytest.mark.quick
 def test_clients_get_a_lock_in_their_order_with_tokens_that_grow(db):
     def work(number):
         with db.lock("fair", LONG, timeout=SOON) as lock:
@@ -39,6 +40,7 @@ def test_clients_get_a_lock_in_their_order_with_tokens_that_grow(db):
     assert db.count() == 0 and lease_ids(db) <= before
 
 
+@pytest.mark.quick
 def test_a_release_wakes_only_the_next_client(make_cluster):
     async def main(adb):
         locks = [adb.lock("herd", LONG) for _ in range(40)]

@@ -38,6 +38,7 @@ def working(db, handler, style="threads", **options):
         future.result()
 
 
+@pytest.mark.quick
 def test_only_who_asks_keeps_messages_through_an_outage(one):
     with connect(one) as db, db.inbox() as inbox:
         jobs = db.topic("jobs")
@@ -67,6 +68,7 @@ def test_only_who_asks_keeps_messages_through_an_outage(one):
         assert (group.waiting, group.held) == (0, 0)
 
 
+@pytest.mark.quick
 def test_a_message_in_doubt_is_lost_if_only_its_member_was_cut_off(db):
     db.topic("jobs").publish("job")
     with (

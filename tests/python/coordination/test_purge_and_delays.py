@@ -9,6 +9,7 @@ from waiting import wait_until
 DAY = 86400
 
 
+@pytest.mark.quick
 def test_a_purge_counts_what_it_deletes_and_spares_held_and_dead_messages(db):
     jobs = db.topic("jobs")
     assert jobs.purge() == 0 and not db.topics()
@@ -97,6 +98,7 @@ def test_cluster_version_3_cancels_but_names_the_version_for_the_rest(make_clust
 
 
 @pytest.mark.parametrize("history", [[], ["--history"]])
+@pytest.mark.quick
 def test_a_restore_gives_the_timer_only_the_time_that_it_had_left(make_cluster, history):
     old = make_cluster(1).start()
     with connect(old) as db:

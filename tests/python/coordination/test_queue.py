@@ -30,6 +30,7 @@ def counts(topic):
     return group.waiting, group.held, group.delayed, group.dead
 
 
+@pytest.mark.quick
 def test_batches_keep_the_order_and_acknowledged_messages_go(db, jobs):
     jobs.retain(until_acked=True)
     before, got = lease_ids(db), []
@@ -75,6 +76,7 @@ def test_a_cancelled_read_is_no_attempt(db, jobs):
     assert with_async(db, main, codec="json") == []
 
 
+@pytest.mark.quick
 def test_delays_grow_until_the_message_is_dead_and_it_can_be_sent_again(jobs):
     jobs.retain(until_acked=True)
     number = jobs.publish("bad")

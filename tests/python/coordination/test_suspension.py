@@ -39,6 +39,7 @@ db.close()
 """
 
 
+@pytest.mark.quick
 def test_the_time_counts_against_its_leases(
     db: paxledger.Client, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -40,6 +40,7 @@ def publish(topic, numbers):
     return [topic.publish(number) for number in numbers]
 
 
+@pytest.mark.quick
 def test_every_subscriber_and_group_gets_all_messages_in_order(topic):
     revisions = publish(topic, range(3))
     old = [topic.subscribe(), topic.subscribe("a"), topic.subscribe("b")]
@@ -103,6 +104,7 @@ def test_members_share_the_messages_and_a_transaction_applies_each_once(db, topi
     assert all(share == sorted(share) for share in shares)
 
 
+@pytest.mark.quick
 def test_the_message_of_a_killed_consumer_goes_to_another_before_later_ones(db, topic, tmp_path):
     source = f"""
 for message in db.topic("t").subscribe("g", ttl={2 * SHORT}):

@@ -29,6 +29,7 @@ def put(db, key, value=b""):
     return db.put(key, value), key, value
 
 
+@pytest.mark.quick
 def test_a_watch_of_a_key_a_prefix_or_a_range_has_only_its_changes(db):
     db.put("a/1", "before")
     watches = db.watch(key="a/1"), db.watch("a/"), db.watch(start="a/2", stop="c"), db.watch(b"b")
@@ -151,6 +152,7 @@ def test_a_watch_with_bad_arguments_is_refused(db):
         db.watch("k", key="k")
 
 
+@pytest.mark.quick
 def test_a_user_watches_only_its_prefix_and_only_until_it_is_removed(make_cluster):
     cluster = make_cluster(1, with_keys=True).start()
     with connect(cluster) as admin, as_user(cluster, "app", "--prefix", "app/") as app:

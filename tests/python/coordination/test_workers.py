@@ -21,6 +21,7 @@ def left(jobs):
 
 
 @pytest.mark.parametrize("style", ["threads", "tasks"])
+@pytest.mark.quick
 def test_bad_jobs_end_dead_and_block_no_other(db, style):
     jobs, done, stop = db.topic("jobs", codec="json"), [], threading.Event()
     jobs.add_group("g")
@@ -55,6 +56,7 @@ def test_bad_jobs_end_dead_and_block_no_other(db, style):
     ]
 
 
+@pytest.mark.quick
 def test_sigterm_finishes_what_has_begun_and_leaves_the_rest(db, tmp_path):
     source = """
 import signal, threading

@@ -5,8 +5,6 @@ from __future__ import annotations
 import re
 import subprocess
 
-import pytest
-
 from cluster import ROOT
 
 
@@ -33,7 +31,6 @@ def test_each_alert_has_a_paragraph_and_a_test() -> None:
     assert found_in("deploy/prometheus/*_test.yml", r'alertname="(\w+)"') == alerts
 
 
-@pytest.mark.slow  # it downloads promtool
 def test_the_alerts_that_take_days_fire_when_they_should() -> None:
     rules = ROOT / "deploy/prometheus/alerts_days_test.yml"
     subprocess.run([ROOT / "scripts/internal/promtool", "test", "rules", rules], check=True)

@@ -36,6 +36,7 @@ def offered(*path: str) -> Iterator[str]:
         yield from [name] if name in LAUNCHED else offered(*path, name)
 
 
+@pytest.mark.quick
 def test_it_names_every_command_and_no_other() -> None:
     assert set(documented()) == set(offered())
 

@@ -106,6 +106,7 @@ def run(cluster: Cluster, line: str) -> None:
     assert done.returncode == 0, f"{line}\n{done.stdout}{done.stderr}"
 
 
+@pytest.mark.quick
 def test_the_commands_of_the_readme_work_in_their_order(demo: Cluster) -> None:
     lines = commands(ROOT / "README.md")
     assert lines
@@ -115,7 +116,6 @@ def test_the_commands_of_the_readme_work_in_their_order(demo: Cluster) -> None:
     assert got.stdout == "555-0100\n"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "page", [page for page in PAGES if page.parent != ROOT and commands(page)], ids=page_name
 )
@@ -190,7 +190,6 @@ def run_program(page: Path, folder: Path) -> subprocess.CompletedProcess[str]:
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "page",
     # Planted bugs need a build of their own.

@@ -67,6 +67,7 @@ def test_an_example_runs_without_a_warning(name: str, shows: list[str], tmp_path
     assert not list(tmp_path.iterdir()), "nothing is left behind"
 
 
+@pytest.mark.quick
 def test_the_phone_book_takes_the_nodes_that_it_is_given(serving: Any, tmp_path: Path) -> None:
     options = ("--endpoint", serving.endpoints[0], "--people", "5", "--operations", "20")
     said = run("-W", "error", ROOT / "examples/phonebook.py", *options, cwd=tmp_path)

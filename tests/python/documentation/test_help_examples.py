@@ -64,7 +64,6 @@ def run_until_it_prints(folder: Path, line: str) -> None:
         assert has_printed and code is None, (line, process.communicate())
 
 
-@pytest.mark.slow
 def test_the_examples_for_one_machine_work(tmp_path: Path, ports: PortBlock) -> None:
     folder = tmp_path / "cluster"
     folder.mkdir()

@@ -37,6 +37,7 @@ def links(file: Path) -> list[str]:
     return re.findall(r"(?:\]\(|src=\"|href=\")(?!https?:)([^)\"#\s]+)", prose)
 
 
+@pytest.mark.quick
 def test_the_copy_has_every_notebook_and_all_of_its_links_lead_into_it(tmp_path: Path) -> None:
     assert run("--copy-only", cwd=tmp_path).returncode == 0
     assert sorted(file.name for file in tmp_path.iterdir()) == [*NAMES, "paxledger-docs"]

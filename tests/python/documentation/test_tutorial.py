@@ -4,8 +4,6 @@ import re
 import subprocess
 from pathlib import Path
 
-import pytest
-
 from cluster import ROOT
 from typed_input import environment, run
 from waiting import scaled
@@ -18,7 +16,6 @@ def comparable(text: str) -> str:
     return " ".join(re.sub(r"(\d{4}-\d\d-\d\d )?[\d:]{8}Z", "TIME", text).split())
 
 
-@pytest.mark.slow
 def test_the_tutorial_prints_what_it_shows(tmp_path: Path) -> None:
     page = (ROOT / "docs/guide/tutorial.md").read_text(encoding="utf-8")
     steps = re.findall(r"^```sh\n(.*?)^```\n(?:```text\n(.*?)^```\n)?", page, re.M | re.S)

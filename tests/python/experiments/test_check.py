@@ -47,6 +47,7 @@ def test_a_classic_mistake_is_found_and_its_twin_passes(name: str) -> None:
     assert twin.untried.keys() == set(client_faults.OPTIONAL_KINDS) - struck
 
 
+@pytest.mark.quick
 def test_the_report_names_the_first_bad_revision_its_writer_and_its_line() -> None:
     accounts = {"alice": 100, "bob": 100}
     report = check(transfer, data=accounts, always=lambda state: sum(state.values()) == 200, seed=7)
@@ -250,7 +251,6 @@ def test_a_seed_repeats_the_faults() -> None:
     assert {each.request for each in drawn(1)} == set(client_faults.KINDS)
 
 
-@pytest.mark.slow
 def test_shrinking_leaves_the_one_fault_and_the_one_worker_that_matter() -> None:
     def retry(db: paxledger.Client) -> None:
         key = os.urandom(8).hex()
@@ -292,7 +292,6 @@ def test_keys_values_names_and_tracebacks_stay_text(tmp_path: Path) -> None:
     assert {"<script>\\x00-1", "node 1"} <= {each.text for each in svg}
 
 
-@pytest.mark.slow
 def test_a_cluster_with_keys_gets_every_fault_of_a_client_but_a_cut(make_cluster: Any) -> None:
     made = make_cluster(1, with_keys=True)
     try:

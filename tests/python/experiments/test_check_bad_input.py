@@ -94,6 +94,7 @@ async def lazy(state: Any) -> bool:
         (put, {"always": lambda state: state["n"]}, ValueError, "(?s)false before any.*KeyError"),
     ],
 )
+@pytest.mark.quick
 def test_a_wrong_argument_is_named(program: Any, options: Any, error: Any, message: str) -> None:
     with pytest.raises(error, match=message):
         check(program, **options)

@@ -67,6 +67,7 @@ def test_a_kill_does_not_end_the_id_or_the_delay_of_a_message() -> None:
     assert report.ok and not any(each.leases for each in report.faults), str(report)
 
 
+@pytest.mark.quick
 def test_the_optional_faults_leave_the_others_of_a_seed_as_they_are() -> None:
     def drawn(*kinds: str) -> list[Any]:
         return client_faults.plan([*client_faults.KINDS, *kinds], [], ["a-1"], 10, 1)
@@ -75,6 +76,7 @@ def test_the_optional_faults_leave_the_others_of_a_seed_as_they_are() -> None:
     assert [each for each in more if each.request in client_faults.KINDS] == drawn() != more
 
 
+@pytest.mark.quick
 def test_a_kill_strikes_a_command_at_a_request_which_then_never_arrives() -> None:
     command = script("sleep 0.3; $P increment a; $P increment b; $P increment c")
     kill = lab.at(0, "kill_client sh --request=3")

@@ -47,11 +47,13 @@ def test_a_fault_excuses_the_end_of_a_thread() -> None:
 
 
 @pytest.mark.parametrize("module", [asyncio, concurrent.futures])
+@pytest.mark.quick
 def test_a_fault_can_explain_each_timeout_of_python(module: Any) -> None:
     assert excuse_of(module.TimeoutError()) == Excuse.RECENT
     assert excuse_of(module.InvalidStateError()) == Excuse.NONE
 
 
+@pytest.mark.quick
 def test_a_job_that_dies_after_the_duration_fails() -> None:
     def work(db: paxledger.Client) -> None:
         db.topic("jobs").publish(0)

@@ -45,6 +45,7 @@ def simulated(*actions: lab.Action, **settings: Any) -> lab.Result:
 # --- workloads and schedules
 
 
+@pytest.mark.quick
 def test_a_seed_determines_the_requests() -> None:
     def drawn(seed: int, **settings: Any) -> list[lab.Operation]:
         random = Random(seed)
@@ -94,6 +95,7 @@ def test_repeated_actions_and_their_ends_happen_on_time() -> None:
 # --- live clusters
 
 
+@pytest.mark.quick
 def test_a_node_killed_by_hand_shows_in_the_result(lab_cluster: Cluster) -> None:
     leader = lab_cluster.wait_for_leader()
     running = lab.start(lab_cluster, lab.phonebook(rate=300), seed=1)

@@ -44,6 +44,7 @@ CHANGES = {11: "a", 12: "b", 13: None, 14: "c"}
         ([(1, 2, "get", "a", 11), (3, 4, "get", "old", 7)], [0, 1]),
     ],
 )
+@pytest.mark.quick
 def test_the_checker_names_the_requests_that_the_ledger_cannot_explain(
     requests: list[Any], wrong: list[int]
 ) -> None:
@@ -51,6 +52,7 @@ def test_the_checker_names_the_requests_that_the_ledger_cannot_explain(
     assert [seen.index(each) for each in violation(seen, CHANGES, since=10)] == wrong
 
 
+@pytest.mark.quick
 def test_values_stay_linearizable_while_clients_fail(lab_cluster: Cluster) -> None:
     class Deleting(lab.Workload):
         def operation(self, random: Random) -> lab.Operation:

@@ -54,6 +54,7 @@ def result_with(names, notes=()):
     )
 
 
+@pytest.mark.quick
 def test_a_diagram_draws_keys_faults_and_its_title_as_they_are():
     world = sim.World()
     leader = world.wait_for_leader()
@@ -73,6 +74,7 @@ def test_a_diagram_draws_keys_faults_and_its_title_as_they_are():
     assert {shown for _, shown in TEXTS} <= found
 
 
+@pytest.mark.quick
 def test_the_words_of_requests_that_follow_each_other_do_not_overlap():
     world = sim.World()
     world.put(world.wait_for_leader(), "a long key", "v")

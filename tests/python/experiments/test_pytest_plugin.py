@@ -56,11 +56,11 @@ def pytest_of(folder: Path, source: str, *options: str) -> str:
     return done.stdout
 
 
-@pytest.mark.slow
 def test_the_fixtures_need_no_set_up_and_work_with_xdist(tmp_path: Path) -> None:
     assert "4 passed" in pytest_of(tmp_path, USES, "--numprocesses=2")
 
 
+@pytest.mark.quick
 def test_a_project_that_does_not_use_them_does_not_import_the_package(tmp_path: Path) -> None:
     assert "1 passed" in pytest_of(tmp_path, DOES_NOT_USE)
 

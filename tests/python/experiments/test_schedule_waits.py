@@ -17,6 +17,7 @@ def play(*schedule):
 @pytest.mark.parametrize(
     "causes", [["partition 1 | 2 | 3"], ["kill 1", "kill 2"], ["pause 2", "pause 3"]]
 )
+@pytest.mark.quick
 def test_the_outage_ends_on_time_and_the_action_follows(causes, role):
     result = play(*(at(1, cause, duration=2) for cause in causes), at(2.5, f"isolate {role}"))
     assert result.metadata["notes"] == []

@@ -34,6 +34,7 @@ def world() -> sim.World:
 # ---- runs
 
 
+@pytest.mark.quick
 def test_neither_steps_nor_records_change_a_run() -> None:
     whole = sim.World(seed=5, clients=sim.Clients(), faults="all", events=False, interval=1.0)
     whole.run(until=3.0)
@@ -266,7 +267,6 @@ def test_every_executor_returns_the_same_rows() -> None:
         pd.testing.assert_frame_equal(sweep(processes), expected)
 
 
-@pytest.mark.slow  # the workers are new processes
 def test_a_dask_client_is_an_executor() -> None:
     from dask.distributed import Client
 

@@ -5,6 +5,7 @@ import pytest
 from paxledger import lab, sim
 
 
+@pytest.mark.quick
 def test_a_large_value_takes_its_time_on_a_slow_link_and_the_leader_stays():
     world = sim.World(nodes=3, seed=1, network=sim.Network(bandwidth=5e6))
     leader = world.wait_for_leader()

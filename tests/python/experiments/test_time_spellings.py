@@ -6,6 +6,7 @@ from paxledger import _core
 from paxledger.lab.schedule import parse
 
 
+@pytest.mark.quick
 def test_the_readers_give_seconds_and_microseconds():
     assert _core.parse_duration("1m30s") == _core.parse_duration("90") == 90
     assert _core.parse_time("@1.5") == 1_500_000

@@ -12,6 +12,7 @@ import paxledger
 from waiting import wait_until
 
 
+@pytest.mark.quick
 def test_it_is_a_read_only_mapping_that_follows(db):
     db.put_many({"f/a": "1", "f/bad": "{", "g": "2"})
     with db.cache("f/", codec="json") as flags:
@@ -51,6 +52,7 @@ def test_it_serves_asyncio_until_its_client_closes(db):
         wait_until("it has ended", lambda: not cache)
 
 
+@pytest.mark.quick
 def test_it_outlasts_an_outage_and_a_wipe(make_cluster):
     cluster = make_cluster(1).start()
     with (

@@ -24,6 +24,7 @@ def chain() -> Chain:
     return Chain(world.chain()[:10], genesis=world.chain()[0].previous)
 
 
+@pytest.mark.quick
 def test_a_chain_is_like_a_list(chain: Chain) -> None:
     assert [block.height for block in chain] == list(range(1, 11))
     assert chain.head is chain[-1] and chain.height == 10
@@ -32,6 +33,7 @@ def test_a_chain_is_like_a_list(chain: Chain) -> None:
         chain.at(99)
 
 
+@pytest.mark.quick
 def test_operations_are_decoded_and_an_auditor_reads_the_same(lab_cluster: Cluster) -> None:
     with lab_cluster.client() as db:
         revision = db.put("k", "v")

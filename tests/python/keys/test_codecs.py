@@ -38,6 +38,7 @@ def there_and_back(codec: str, value: Any) -> Any:
 
 
 @hypothesis.given(st.binary())
+@pytest.mark.quick
 def test_bytes_are_kept(value: bytes) -> None:
     assert there_and_back("bytes", value) == value
     assert there_and_back("bytes", bytearray(value)) == value

@@ -21,6 +21,7 @@ from waiting import scaled, wait_until
 SNAPSHOTS = "limits: {log_segment: 4MiB, block_file: 1MiB, checkpoint_bytes: 256KiB}\n"
 
 
+@pytest.mark.quick
 def test_history_has_only_what_took_effect(db):
     start = db.put("other", "")
     first, second = db.put("acct", "10"), db.put("acct", "20")
@@ -186,6 +187,7 @@ def test_other_nodes_answer_while_one_derives_its_history(make_cluster, tmp_path
         assert writer.history(1) == (writer.changes, True)
 
 
+@pytest.mark.quick
 def test_what_is_pruned_is_never_left_out_silently(make_cluster):
     cluster = make_cluster(settings=SNAPSHOTS + "history: 2MiB\n").start()
     writer = Writer(cluster)

@@ -8,6 +8,7 @@ from paxledger import op
 from waiting import wait_until
 
 
+@pytest.mark.quick
 def test_each_increment_counts_once_while_the_leader_dies(make_cluster):
     cluster = make_cluster().start()
     leader = cluster.leader()

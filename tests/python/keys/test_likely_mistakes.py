@@ -18,6 +18,7 @@ from paxledger import op
         lambda db: db.commit(then=[op.delete(start="")]),
     ],
 )
+@pytest.mark.quick
 def test_an_empty_prefix_warns_before_it_deletes(db, delete):
     db.put("k", "v")
     with pytest.raises(UserWarning):

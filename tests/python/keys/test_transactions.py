@@ -21,6 +21,7 @@ def keys(entries):
     return [entry.key for entry in entries]
 
 
+@pytest.mark.quick
 def test_a_commit_takes_one_branch_at_one_revision(js):
     js.put("state", "free")
     claim = {
@@ -62,6 +63,7 @@ def test_reads_see_earlier_writes_and_nested_conditions_do_not(js):
         ([op.put("k", bytes(1 << 20)), *[op.get("k")] * 5], paxledger.TooLarge, "more than 4 MiB"),
     ],
 )
+@pytest.mark.quick
 def test_a_bad_transaction_says_why_and_writes_nothing(db, then, error, words):
     for endpoint in db.endpoints:  # followers get the reason from the leader
         with paxledger.Client(endpoint) as client, pytest.raises(error) as raised:

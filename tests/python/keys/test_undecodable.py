@@ -17,6 +17,7 @@ def values(items):
 
 
 @pytest.mark.parametrize("initial", [False, True])
+@pytest.mark.quick
 def test_the_rest_of_a_batch_follows_the_error(db, initial):
     before = db.put("other", "")
     db.put_many(MIXED)

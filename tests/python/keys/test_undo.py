@@ -30,6 +30,7 @@ def forget_recent_changes(db):
     db.delete("~filler")
 
 
+@pytest.mark.quick
 def test_any_range_is_read_as_it_was_long_ago(make_cluster):
     cluster = make_cluster(1).start()
     with paxledger.Client(cluster.config, timeout=scaled(20)) as db:

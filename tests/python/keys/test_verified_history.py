@@ -71,6 +71,7 @@ def verdicts(cluster):
     return [chain["verdict"] for chain in cluster.json("verify", code=CORRUPT)["chains"]]
 
 
+@pytest.mark.quick
 def test_a_proof_is_checked_offline_and_no_byte_of_it_can_change(db, serving, tmp_path, capsys):
     since = db.put("salary", "100")
     db.put("salary", "9000")

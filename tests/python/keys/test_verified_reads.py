@@ -17,6 +17,7 @@ from cluster_fixtures import MakeCluster
 from waiting import scaled
 
 
+@pytest.mark.quick
 def test_verified_reads_agree_with_plain_ones(db: paxledger.Client) -> None:
     keys = [b"\0", b"a", b"a\0", b"k" * 4096, b"\xff", b"\xffpaxledger0", b"\xff" * 4096]
     for key in keys:

@@ -16,8 +16,6 @@ import check_purity
 import lint_run
 import lint_units
 
-pytestmark = pytest.mark.slow  # it compiles, and only who changes the checks needs it
-
 ROOT = Path(__file__).resolve().parents[3]
 
 
@@ -236,11 +234,11 @@ def test_clang_tidy_reads_each_changed_file_in_as_few_units_as_it_needs(tmp_path
     write(tmp_path / "cpp/core/kv/tree/tree.hpp", "")
     write(tmp_path / "cpp/core/kv/for_others.hpp", '#include "core/kv/tree/tree.hpp"\n')
     kv = entry("core/kv/tree/tree.cpp", '#include "core/kv/tree/tree.hpp"\n')
-    node = entry("servers/node/node.cpp", '#include "kv/for_others.hpp"\n')
+    node = entry("servers/node/node.cpp", '#include "core/kv/for_others.hpp"\n')
     assert chosen() == []
     assert chosen("core/kv/tree/tree.cpp") == chosen("core/kv/tree/tree.hpp") == [kv]
     assert (
-        chosen("kv/for_others.hpp")
+        chosen("core/kv/for_others.hpp")
         == chosen("core/kv/tree/tree.hpp", "servers/node/node.cpp")
         == [node]
     )

@@ -99,13 +99,11 @@ esac
     assert names == ["", ".shop", ".shop.svc", f".shop.svc.{domain}"]
 
 
-@pytest.mark.slow  # it downloads promtool
 def test_each_alert_fires_when_it_should() -> None:
     rules = DEPLOY / "prometheus/alerts_test.yml"
     subprocess.run([ROOT / "scripts/internal/promtool", "test", "rules", rules], check=True)
 
 
-@pytest.mark.slow  # it needs the packages that scripts/package installs
 def test_the_service_and_the_client_of_the_debian_package_run(
     make_cluster: MakeCluster, tmp_path: Path
 ) -> None:

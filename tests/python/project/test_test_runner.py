@@ -20,7 +20,7 @@ for name in $(compgen -A function step_); do
   eval "$name() {
     echo ${name#step_} >>build/ran
     test ! -e build/broken/${name#step_}
-    case ${name#step_} in unit | python) cp report.xml \\"\\$reports\\" ;; esac
+    case ${name#step_} in unit | quick) cp report.xml \\"\\$reports\\" ;; esac
   }"
 done
 """
