@@ -82,6 +82,12 @@ TEST(Copy, OfMissedBlocksIsAProblemForVerifyOnlyIfItIsStuck) {
   cluster.nodes[2].stop();
   cluster.pass(4);
   EXPECT_GT(cluster.verify(), 0U);
+
+  // It is not stuck while its peers are starting.
+  ASSERT_EQ(node.status.holes.at(0).state, Hole::State::waiting);
+  cluster.nodes[1].start();
+  cluster.nodes[2].start();
+  EXPECT_EQ(cluster.verify(), 0U);
 }
 
 TEST(Copy, StoresNothingBelowAPruneThatOvertakesIt) {

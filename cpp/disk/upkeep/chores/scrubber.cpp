@@ -46,9 +46,13 @@ bool Scrubber::is_due() const {
   return distance >= static_cast<std::uint64_t>(*interval / std::chrono::microseconds(1));
 }
 
+// A repair that waits counts too. Its peer may be starting, and answer the next attempt.
 bool Scrubber::is_mending() const {
+  const auto may_be_filled = [](const Hole& hole) {
+    return hole.state == Hole::State::filling || hole.state == Hole::State::waiting;
+  };
   return !context_.situation.is_catching_up &&
-         std::ranges::count(context_.status.holes, Hole::State::filling, &Hole::state) > 0;
+         std::ranges::any_of(context_.status.holes, may_be_filled);
 }
 
 // A start has read the log. A renewal writes what still counts to a new segment.
