@@ -25,11 +25,11 @@ from paxledger.client.operations import Operations
 from paxledger.client.transactions import Transaction
 from paxledger.codecs import Codec
 from paxledger.coordination.holds import Held
-from paxledger.transport.admission import NO_TURN, Progress
 from paxledger.transport.calls import Call, Caller, RawOutcome, T
 from paxledger.transport.connection import Connection
 from paxledger.transport.signal_ticker import TICK_S
 from paxledger.transport.styles import Pending
+from paxledger.transport.turns import NO_TURN, Progress
 
 _log = logging.getLogger("paxledger")
 _POLL_WHEN_FULL_S = 0.0005  # A caller looks this often whether it may send another request.

@@ -15,10 +15,10 @@ import time
 from collections import deque
 
 from paxledger import _core
-from paxledger.transport.admission import NO_TURN, Progress
 from paxledger.transport.calls import Call, Outcome, RawOutcome, T, as_outcome
 from paxledger.transport.connection import Connection
 from paxledger.transport.signal_ticker import ticker_of
+from paxledger.transport.turns import NO_TURN, Progress
 from paxledger.transport.waits import Wait
 
 
