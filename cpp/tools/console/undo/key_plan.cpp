@@ -13,8 +13,8 @@
 #include "client/keys/diff_filter.hpp"
 #include "client/keys/kubernetes_keys.hpp"
 #include "client/keys/undo.hpp"
+#include "cmdline/terminal/shell_command.hpp"
 #include "tools/console/undo/plan.hpp"
-#include "tools/console/undo/shell_command.hpp"
 
 namespace paxledger::console {
 namespace {
@@ -111,7 +111,7 @@ class KeyPlan final : public Plan {
   }
 
   [[nodiscard]] Result<std::string> command_for(const Ticked& keys, const std::string& file) const {
-    ShellCommand command("paxledger undo");
+    terminal::ShellCommand command("paxledger undo");
     const bool names_key = keys.size() == 1 && keys.begin()->find('\0') == std::string::npos;
     command.add(names_key ? "--key" : "--prefix", names_key ? *keys.begin() : prefix_of(keys));
     command.add("--since", std::to_string(undo_->since.value()));
@@ -122,7 +122,7 @@ class KeyPlan final : public Plan {
     return command.text();
   }
 
-  void exclude_others(const Ticked& keys, ShellCommand& command) const {
+  void exclude_others(const Ticked& keys, terminal::ShellCommand& command) const {
     const std::string prefix = prefix_of(keys);
     std::set<std::string_view> kinds;
     std::vector<const PlanRow*> others;

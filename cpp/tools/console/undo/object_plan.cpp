@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "base/try.hpp"
+#include "cmdline/terminal/shell_command.hpp"
 #include "tools/console/undo/plan.hpp"
-#include "tools/console/undo/shell_command.hpp"
 #include "tools/kube/plan.hpp"
 
 namespace paxledger::console {
@@ -151,7 +151,7 @@ class ObjectPlan final : public Plan {
 
   [[nodiscard]] Result<std::string> command_for(const kube::Selection& selection,
                                                 const std::string& file) const {
-    ShellCommand command("paxledger kube");
+    terminal::ShellCommand command("paxledger kube");
     command.add(plan_.request.verb == kube::Request::Verb::undelete ? "undelete" : "undo");
     for (const std::string& kind : selection.objects) command.add(kind);
     if (selection.all_namespaces) {

@@ -7,7 +7,7 @@
 
 #include "base/result.hpp"
 
-namespace paxledger::console {
+namespace paxledger::terminal {
 
 // Invariant: the text is one line of printable ASCII, so it looks like what it does. Other bytes
 // are written as $'\ooo', which bash, zsh and POSIX 2024 understand.
@@ -25,4 +25,4 @@ class ShellCommand {
   bool has_zero_byte_ = false;
 };
 
-}  // namespace paxledger::console
+}  // namespace paxledger::terminal

@@ -1,4 +1,4 @@
-#include "tools/console/undo/shell_command.hpp"
+#include "cmdline/terminal/shell_command.hpp"
 
 #include <fmt/format.h>
 
@@ -6,7 +6,7 @@
 
 #include "base/text.hpp"
 
-namespace paxledger::console {
+namespace paxledger::terminal {
 namespace {
 
 constexpr std::size_t kShellCommandBytesMax = 100'000;
@@ -54,4 +54,4 @@ Result<std::string> ShellCommand::text() const {
   return text_;
 }
 
-}  // namespace paxledger::console
+}  // namespace paxledger::terminal
