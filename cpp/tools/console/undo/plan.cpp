@@ -21,6 +21,7 @@ std::size_t Plan::bytes() const {
 Json Plan::json() const {
   static constexpr std::array kEffects = {"restore", "revert", "delete", "blocked", "none"};
   Json answer{{"rows", Json::array()}, {"notes", notes}, {"kubernetes_prefixes", Json::array()}};
+  if (plan_again) answer["plan_again"] = true;
   for (std::size_t i = 0; i < rows.size(); ++i) {
     const PlanRow& row = rows[i];
     const char* const write = row.before ? "changed" : "created";

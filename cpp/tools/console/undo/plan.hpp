@@ -71,6 +71,7 @@ class Plan {
   std::vector<PlanRow> rows;
   std::vector<std::string> notes;
   std::set<std::string> kubernetes_prefixes;  // A plan of plain keys leaves these out.
+  bool plan_again = false;                    // After this undo, a new plan has more to do.
 };
 
 inline constexpr std::size_t kPlanRowsMax = 20'000;
