@@ -5,6 +5,7 @@
 #include "fuzz/target.hpp"
 #include "tools/kube/manifest.hpp"
 #include "tools/kube/rules.hpp"
+#include "tools/kube/served_version.hpp"
 #include "tools/kube/services.hpp"
 #include "unit/value_diff/stored_objects.hpp"
 
@@ -26,6 +27,7 @@ bool fuzz_objects(std::string_view input) {
               "a name leads back to its key");
   }
   if (auto document = document_of(first)) {
+    convert_to_served_version(*document);
     keep_content(*document);
     const std::string text = to_yaml(*document) + to_json(*document);
     invariant(terminal::escape_message(text) == text, "a manifest is safe to print");

@@ -4,6 +4,7 @@
 
 #include "cmdline/terminal/format.hpp"
 #include "tools/kube/manifest.hpp"
+#include "tools/kube/served_version.hpp"
 #include "unit/value_diff/stored_objects.hpp"
 
 namespace paxledger::kube {
@@ -42,6 +43,22 @@ TEST(KubeManifest, BytesAreBase64UnlessTheyAreHidden) {
   EXPECT_THAT(to_yaml(*secret), testing::HasSubstr("password: aHVudGVyMg==\n"));
   EXPECT_TRUE(hide_secret_data("/registry/secrets/shop/db", *secret));
   EXPECT_THAT(to_yaml(*secret), testing::HasSubstr(R"(password: ["hidden"])"));
+}
+
+TEST(KubeManifest, ADefinitionIsShownInTheVersionThatIsServed) {
+  auto definition = document_of(
+      R"({"apiVersion":"apiextensions.k8s.io/v1beta1","kind":"D","metadata":{"name":"d"},"spec":{)"
+      R"("version":"v1","validation":{"s":1},"additionalPrinterColumns":[{"JSONPath":".a"}],)"
+      R"("versions":[{"name":"v1"},{"name":"v2"}],"conversion":{"strategy":"Webhook",)"
+      R"("webhookClientConfig":{"url":"u"},"conversionReviewVersions":["v1"]}}})");
+  convert_to_served_version(definition.value());
+  const std::string shared = R"("schema":{"s":1},"additionalPrinterColumns":[{"jsonPath":".a"}]})";
+  EXPECT_EQ(to_json(*definition),
+            R"({"apiVersion":"apiextensions.k8s.io/v1","kind":"D","metadata":{"name":"d"},"spec":{)"
+            R"("versions":[{"name":"v1",)" +
+                shared + R"(,{"name":"v2",)" + shared +
+                R"(],"conversion":{"strategy":"Webhook","webhook":{"clientConfig":{"url":"u"},)"
+                R"("conversionReviewVersions":["v1"]}}}})");
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include "tools/cli/kube/kube_commands.hpp"
 #include "tools/cli/kube/kube_mistakes.hpp"
 #include "tools/kube/manifest.hpp"
+#include "tools/kube/served_version.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -44,6 +45,7 @@ class ManifestPrinter {
       ++unreadable_;
       return;
     }
+    kube::convert_to_served_version(*document);
     if (!arguments_.full) kube::keep_content(*document);
     if (!arguments_.show_secrets && kube::hide_secret_data(key, *document)) {
       say(fmt::format("warning: {} has hidden data; add --show-secrets before you apply it",
