@@ -187,6 +187,11 @@ void Fields::erase(std::string_view name) {
   std::erase_if(fields_, [name](const Field& field) { return field.name == name; });
 }
 
+void Fields::set_text(std::string_view name, std::string_view value) {
+  erase(name);
+  add(name, WireType::sized, is_json() ? json::quoted(value) : std::string(value));
+}
+
 void Fields::set_bytes(std::string_view name, std::string_view value) {
   erase(name);
   add(name, WireType::sized, is_json() ? '"' + json::to_base64(value) + '"' : std::string(value));

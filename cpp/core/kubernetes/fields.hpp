@@ -42,6 +42,7 @@ class Fields {
   [[nodiscard]] TextMap text_map(std::string_view name) const;
 
   // In protobuf, these ignore a name that the schema lacks.
+  void set_text(std::string_view name, std::string_view value);
   void set_bytes(std::string_view name, std::string_view value);
   void set_number(std::string_view name, std::uint64_t value);
   void set_part(std::string_view name, const Fields& value);

@@ -7,7 +7,6 @@
 
 #include "base/text.hpp"
 #include "cmdline/arguments/words.hpp"
-#include "tools/kube/object.hpp"
 #include "tools/value_diff/text_lines.hpp"
 
 namespace paxledger::kube {
@@ -193,6 +192,18 @@ const Kind* Kinds::find(std::string_view api_version, std::string_view kind) con
     if (each.singular == singular && each.group == group) return &each;
   }
   return nullptr;
+}
+
+std::string Kinds::key_of(const Owner& owner, std::string_view space) const {
+  const Kind* kind = find(owner.api_version, owner.kind);
+  if (kind == nullptr) return {};
+  const std::string key =
+      key_of(kind->folder, kind->scope == Kind::Scope::cluster ? "" : space, owner.name);
+  return name_of(key) ? key : std::string();
+}
+
+std::string Kinds::definition_of(const Kind& kind) const {
+  return key_of(kDefinitions, "", kind.plural + "." + kind.group);
 }
 
 }  // namespace paxledger::kube

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/result.hpp"
+#include "tools/kube/object.hpp"
 
 namespace paxledger::kube {
 
@@ -23,6 +24,8 @@ inline constexpr std::string_view kDefinitions = "apiextensions.k8s.io/customres
 inline constexpr std::string_view kServices = "services/specs";
 inline constexpr std::string_view kVolumes = "persistentvolumes";
 inline constexpr std::string_view kClaims = "persistentvolumeclaims";
+inline constexpr std::string_view kJobs = "jobs";
+inline constexpr std::string_view kPods = "pods";
 
 struct Kind {
   enum class Scope : std::uint8_t { namespaced, cluster, unknown };
@@ -77,6 +80,12 @@ class Kinds {
   [[nodiscard]] Result<std::vector<Kind>> resolve(std::string_view word) const;
   // Returns the kind that an owner reference names, or null.
   [[nodiscard]] const Kind* find(std::string_view api_version, std::string_view kind) const;
+
+  // Returns the key of the owner of an object in the namespace `space`. It is empty for a kind that
+  // is not stored here, such as one of an aggregated API.
+  [[nodiscard]] std::string key_of(const Owner& owner, std::string_view space) const;
+  // Returns the key of the definition of a custom kind.
+  [[nodiscard]] std::string definition_of(const Kind& kind) const;
 
   [[nodiscard]] const std::string& prefix() const { return prefix_; }
   [[nodiscard]] const std::map<std::string, Kind, std::less<>>& by_folder() const { return kinds_; }

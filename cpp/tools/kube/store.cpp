@@ -99,6 +99,7 @@ class ClusterStore final : public Store {
       const kv::Keys key{write.key};
       writer.when({.keys = key, .number = write.expected.value()});
       if (write.value) writer.then({kv::Step::Kind::put, key, write.value->view()});
+      if (write.removes) writer.then({kv::Step::Kind::remove, key});
     }
     const client::Outcome outcome = client_.commit(writer.encode(), call_).get();
     if (!outcome.cause.empty()) {
@@ -137,6 +138,26 @@ class ClusterStore final : public Store {
 Result<std::optional<Version>> Store::get(const std::string& key) {
   ASSIGN_OR_RETURN(versions, get_many({key}));
   return versions.front();
+}
+
+Result<std::optional<Deletion>> Store::find_deletion(const std::string& key, Revision since) {
+  const auto unless_pruned = [](const Error& error) -> Result<std::optional<Deletion>> {
+    if (error.code != ErrorCode::pruned) return error;
+    return std::optional<Deletion>();
+  };
+  kv::PastQuery query{.range = kv::KeyRange::of_key(key), .after = since, .count_max = 16};
+  do {
+    auto page = history(query);
+    if (!page) return unless_pruned(page.error());
+    for (const kv::PastChange& change : page->changes) {
+      if (change.value) continue;
+      const auto last = get_at(key, Revision(change.revision.value() - 1));
+      if (!last) return unless_pruned(last.error());
+      if (*last) return std::optional(Deletion{change.revision, **last});
+    }
+    query.from = std::move(page->next);
+  } while (query.from);
+  return std::optional<Deletion>();
 }
 
 Result<void> Store::each_change(const kv::KeyRange& range, Revision since, Revision until,

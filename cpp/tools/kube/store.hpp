@@ -31,7 +31,13 @@ using Backup = std::map<std::string, SharedBytes>;
 struct Write {
   std::string key;
   Revision expected;                 // 0: the key must be absent
-  std::optional<SharedBytes> value;  // nothing: it is only a condition
+  std::optional<SharedBytes> value;  // nothing: it is only a condition, or a removal
+  bool removes = false;
+};
+
+struct Deletion {
+  Revision revision;
+  Version last;  // the version that it has removed, which may be terminating
 };
 
 // It has neither a revision nor an error if a key did not have its expected revision.
@@ -71,6 +77,8 @@ class Store {
   virtual Result<void> pause(Duration duration) = 0;
 
   Result<std::optional<Version>> get(const std::string& key);
+  // Returns the newest deletion of a key after `since`, or nothing if the history has none.
+  Result<std::optional<Deletion>> find_deletion(const std::string& key, Revision since);
   // Visits the changes after `since` and up to `until`, the newest first.
   Result<void> each_change(const kv::KeyRange& range, Revision since, Revision until,
                            const std::function<void(const kv::PastChange&)>& visit);

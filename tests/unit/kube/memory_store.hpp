@@ -39,15 +39,15 @@ class MemoryStore : public Store {
   Result<void> scan(kv::KeyRange range, std::optional<Revision> revision,
                     const ItemVisitor& visit) override {
     for (const auto& [key, last] : last_changes(range, revision.value_or(newest))) {
-      if (last.value && !visit({last.key, *last.value, last.revision})) break;
+      if (last.value && !visit({last.key, *last.value, last.revision, last.created})) break;
     }
     return {};
   }
   Result<kv::PastPage> history(const kv::PastQuery& query) override {
     kv::PastPage page;
     for (auto each = log_.rbegin(); each != log_.rend() && each->revision > query.after; ++each) {
-      if (each->revision <= query.from->revision && query.range.contains(each->key.view()))
-        page.changes.push_back(*each);
+      const bool is_late = query.from && each->revision > query.from->revision;
+      if (!is_late && query.range.contains(each->key.view())) page.changes.push_back(*each);
     }
     return page;
   }
@@ -70,7 +70,7 @@ class MemoryStore : public Store {
     }
     newest = newest.next();
     for (const Write& write : writes) {
-      if (write.value) append(write.key, write.value);
+      if (write.value || write.removes) append(write.key, write.value);
     }
     return {.revision = newest};
   }
@@ -92,7 +92,14 @@ class MemoryStore : public Store {
 
  private:
   void append(const std::string& key, const std::optional<SharedBytes>& value) {
-    log_.push_back({.key = SharedBytes(key), .value = value, .revision = newest, .time = now()});
+    kv::PastChange change{
+        .key = SharedBytes(key), .value = value, .revision = newest, .time = now()};
+    if (value) {
+      const kv::PastChange last = last_changes(kv::KeyRange::of_key(key), newest)[key];
+      change.created = last.value ? last.created : newest;
+      change.version = last.version + 1;
+    }
+    log_.push_back(std::move(change));
   }
   [[nodiscard]] std::map<std::string, kv::PastChange> last_changes(const kv::KeyRange& range,
                                                                    Revision until) const {
