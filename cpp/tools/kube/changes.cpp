@@ -120,6 +120,15 @@ Result<void> ChangeList::fill(Cursor& cursor) {
   return {};
 }
 
+Result<bool> ChangeList::is_accepted(const ObjectName& name, const kv::PastChange& write) {
+  if (!selector_.release()) return true;
+  if (write.value) return selector_.accepts(name, write.value->view());
+  const auto last =
+      store_.get_at(std::string(write.key.view()), Revision(write.revision.value() - 1));
+  if (!last && last.error().code != ErrorCode::pruned) return last.error();
+  return selector_.accepts(name, last && *last ? (*last)->value.view() : "");
+}
+
 Result<void> ChangeList::classify(Change& change, const Cursor& cursor) {
   const kv::PastChange& write = change.write;
   if (!write.value || write.version == 1) {
@@ -156,6 +165,8 @@ Result<std::optional<Change>> ChangeList::next() {
     newest.page.pop_front();
     const auto name = selector_.select(write.key.view());
     if (!name) continue;
+    ASSIGN_OR_RETURN(is_wanted, is_accepted(*name, write));
+    if (!is_wanted) continue;
     Change change{*name, std::move(write)};
     RETURN_IF_ERROR(classify(change, newest));
     return std::optional(std::move(change));

@@ -58,6 +58,7 @@ class ChangeList {
   };
 
   Result<void> fill(Cursor& cursor);
+  Result<bool> is_accepted(const ObjectName& name, const kv::PastChange& write);
   Result<void> classify(Change& change, const Cursor& cursor);
 
   Store& store_;

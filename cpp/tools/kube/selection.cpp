@@ -12,6 +12,11 @@
 namespace paxledger::kube {
 namespace {
 
+// Kubelets and controllers write these objects outside namespaces all the time.
+constexpr std::string_view kMachineFolders[] = {
+    "certificatesigningrequests", "csinodes", "ipaddresses", "minions", "resourceslices",
+    "volumeattachments"};
+
 bool matches_pattern(const std::string& pattern, const std::string& text) {
   return pattern.empty() || fnmatch(pattern.c_str(), text.c_str(), 0) == 0;
 }
@@ -74,6 +79,14 @@ Result<Selector> Selector::of(const Selection& selection, Kinds kinds) {
   Selector selector(std::move(kinds));
   if (!selection.all_namespaces)
     selector.space_ = selection.space.empty() ? "default" : selection.space;
+  if (!selection.release.empty()) {
+    if (selection.all_namespaces || !selection.objects.empty()) {
+      return Error{ErrorCode::configuration,
+                   "--release takes only -n, as helm does; --exclude leaves objects out"};
+    }
+    // Only the records of a release are in its namespace. Its objects can be anywhere.
+    selector.release_ = Release{std::exchange(selector.space_, {}), selection.release};
+  }
   if (const auto added = selector.add_objects(selection.objects); !added) {
     Error error = added.error();
     const std::string& word = selection.objects.front();
@@ -138,6 +151,31 @@ Selector Selector::widened(const std::string& space) const {
   return wider;
 }
 
+Selector Selector::outside() const {
+  Selector other = widened("");
+  other.is_outside_ = true;
+  return other;
+}
+
+// Tells whether a selector of all kinds leaves this kind out.
+bool Selector::skips(const Kind& kind) const {
+  if (kind.is_noise()) return true;
+  if (!is_outside_) return false;
+  return kind.scope == Kind::Scope::namespaced ||
+         std::ranges::count(kMachineFolders, kind.folder) > 0;
+}
+
+bool Selector::accepts(const ObjectName& name, std::string_view value) const {
+  return !release_ || release_of(name, value) == release_;
+}
+
+std::string Selector::only_space() const {
+  const auto is_inside = [](const Term& term) {
+    return term.kind.scope == Kind::Scope::namespaced;
+  };
+  return std::ranges::all_of(terms_, is_inside) ? space_ : std::string();
+}
+
 bool Selector::excludes(const ObjectName& name) const {
   return std::ranges::any_of(excluded_, [&name](const Term& term) {
     if (term.has_content && term.kind.folder == kNamespaces && !name.space.empty())
@@ -154,7 +192,8 @@ std::optional<ObjectName> Selector::select(std::string_view key) const {
   if (!name || excludes(*name)) return {};
   if (terms_.empty()) {
     const std::string& place = name->is(kNamespaces) ? name->name : name->space;
-    if (name->kind.is_noise() || (!space_.empty() && place != space_)) return {};
+    if (skips(name->kind) || (!space_.empty() && place != space_)) return {};
+    if (is_outside_ && !name->space.empty()) return {};
     return name;
   }
   for (const Term& term : terms_) {
@@ -184,7 +223,7 @@ std::vector<kv::KeyRange> Selector::ranges_of_all_kinds() const {
     folders.insert(kinds_.key_of(folder, "", ""));
   for (const auto& [folder, kind] : kinds_.by_folder()) {
     folders.insert(kinds_.key_of(folder, "", ""));
-    if (kind.is_noise() || (!space_.empty() && kind.scope == Kind::Scope::cluster)) continue;
+    if (skips(kind) || (!space_.empty() && kind.scope == Kind::Scope::cluster)) continue;
     found.push_back(kv::KeyRange::of_prefix(kinds_.key_of(folder, space_, "")));
   }
   if (!space_.empty())
@@ -210,7 +249,23 @@ std::vector<kv::KeyRange> Selector::ranges() const {
   return joined(std::move(found));
 }
 
+Result<void> Selector::check_release(Store& store) const {
+  ASSIGN_OR_RETURN(records, read_records(store, kinds_, *release_));
+  bool is_known = !records.empty();
+  ASSIGN_OR_RETURN(now, store.revision_at({}));
+  for (const kv::KeyRange& range : ranges_of_records(kinds_, *release_)) {
+    if (is_known) break;
+    RETURN_IF_ERROR(unless_pruned(
+        store.each_change(range, {}, now, [&](const kv::PastChange&) { is_known = true; })));
+  }
+  if (is_known) return {};
+  RETURN_IF_ERROR(widened(release_->space).check_place(store));
+  return Error{ErrorCode::not_found, fmt::format("namespace '{}' has no release '{}' of Helm",
+                                                 release_->space, release_->name)};
+}
+
 Result<void> Selector::check_place(Store& store) const {
+  if (release_) return check_release(store);
   const std::string folder = kinds_.key_of(kNamespaces, "", "");
   std::set<std::string> known;
   const auto range = kv::KeyRange::of_prefix(folder);

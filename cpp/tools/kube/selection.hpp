@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "tools/kube/helm.hpp"
 #include "tools/kube/kinds.hpp"
 #include "tools/kube/store.hpp"
 
@@ -17,6 +18,7 @@ struct Selection {
   // {"deploy/web", "cm/a"}, {"configmaps,secrets"} or {"cm", "a", "b"}. Empty selects all kinds.
   std::vector<std::string> objects;
   std::vector<std::string> excluded;  // each is KIND or [NAMESPACE/]KIND/NAME, with * and ?
+  std::string release;  // Instead of `objects`: a release of Helm, whose records are in `space`.
 };
 
 // Returns the built-in kinds, and those that are defined now or were defined after `since`.
@@ -30,8 +32,13 @@ class Selector {
   // Returns a selector of all kinds in a namespace, or everywhere if `space` is empty.
   [[nodiscard]] Selector widened(const std::string& space) const;
 
-  // Returns the name of the object if it is selected and not excluded.
+  // Returns a selector of the objects outside namespaces, without those that describe machines.
+  [[nodiscard]] Selector outside() const;
+
+  // Returns the name of the object if it is selected and not excluded. A key does not tell the
+  // release of an object, so a selector of a release must also be asked accepts().
   [[nodiscard]] std::optional<ObjectName> select(std::string_view key) const;
+  [[nodiscard]] bool accepts(const ObjectName& name, std::string_view value) const;
   [[nodiscard]] bool excludes(const ObjectName& name) const;
   // Returns rising ranges with all selected keys. They leave out the other namespaces of each known
   // kind, so that the changes there cost nothing.
@@ -39,9 +46,12 @@ class Selector {
   // Returns the keys of the objects that are selected by name.
   [[nodiscard]] std::vector<std::string> named_keys() const;
   [[nodiscard]] bool has_all_kinds() const { return terms_.empty(); }
+  // Returns the namespace that has all selected objects and their dependents, or an empty text.
+  [[nodiscard]] std::string only_space() const;
+  [[nodiscard]] const std::optional<Release>& release() const { return release_; }
   [[nodiscard]] const Kinds& kinds() const { return kinds_; }
 
-  // Explains an empty result. Errors: not_found, if the prefix or the namespace is unknown.
+  // Explains an empty result. Errors: not_found, for an unknown prefix, namespace or release.
   [[nodiscard]] Result<void> check_place(Store& store) const;
 
  private:
@@ -57,9 +67,13 @@ class Selector {
   Result<void> add_exclusion(const std::string& word);
   [[nodiscard]] std::string key_of(const Term& term) const;
   [[nodiscard]] std::vector<kv::KeyRange> ranges_of_all_kinds() const;
+  [[nodiscard]] bool skips(const Kind& kind) const;
+  [[nodiscard]] Result<void> check_release(Store& store) const;
 
   Kinds kinds_;
   std::string space_;  // empty: all namespaces
+  bool is_outside_ = false;
+  std::optional<Release> release_;
   std::vector<Term> terms_;
   std::vector<Term> excluded_;
 };

@@ -31,6 +31,8 @@ void add_selection_options(Command& command, kube::Selection& selection) {
       .option("-A,--all-namespaces", selection.all_namespaces,
               "All namespaces, and the objects outside them")
       .excludes({"--namespace"});
+  command.option("--release", selection.release,
+                 "All objects of this release of Helm, whose namespace is -n");
   command.option("--exclude", selection.excluded,
                  "Not this KIND or [NAMESPACE/]KIND/NAME; names may have * and ?; repeatable");
   command.option("--etcd-prefix", selection.prefix, "The option of that name of kube-apiserver");
@@ -54,7 +56,8 @@ Result<kube::Backup> KubeBackupArguments::read(const kube::Selection& selection,
                                                const kv::Moment& moment) const {
   const kube::Kinds kinds(selection.prefix);
   // A named object outside namespaces can have dependents in any of them.
-  const bool is_one_namespace = !selection.space.empty() && selection.objects.empty();
+  const bool is_one_namespace =
+      !selection.space.empty() && selection.objects.empty() && selection.release.empty();
   const auto selects = [&](std::string_view key) {
     const auto name = kinds.name_of(key);
     return name && (!is_one_namespace || name->space.empty() || name->space == selection.space);

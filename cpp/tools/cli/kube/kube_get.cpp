@@ -34,7 +34,7 @@ class ManifestPrinter {
 
   void add(std::string_view key, std::string_view value) {
     const auto name = selector_.select(key);
-    if (!name) return;
+    if (!name || !selector_.accepts(*name, value)) return;
     unseen_.erase(std::string(key));
     auto document = kube::document_of(value);
     if (!document || !kubernetes::Object(value).is_known()) {

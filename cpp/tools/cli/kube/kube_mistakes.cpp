@@ -17,7 +17,9 @@ Result<bool> is_known_exclusion(kube::Store& store, const kube::Plan& plan,
   kube::Selection selection = plan.request.selection;
   selection.objects = {parts[parts.size() - 2]};
   selection.excluded = {word};
-  selection.all_namespaces = selection.space.empty() || parts.size() == 3;
+  selection.all_namespaces =
+      selection.space.empty() || parts.size() == 3 || !selection.release.empty();
+  selection.release.clear();
   ASSIGN_OR_RETURN(selector, kube::Selector::of(selection, kinds));
 
   bool is_known = false;
@@ -76,7 +78,7 @@ Result<void> check_kube_exclusions(kube::Store& store, const kube::Plan& plan, b
 
 Result<void> explain_empty_kube_plan(kube::Store& store, const kube::Plan& plan) {
   const kube::Selection& selection = plan.request.selection;
-  if (selection.all_namespaces) return {};
+  if (selection.all_namespaces || !selection.release.empty()) return {};
   if (selection.space.empty()) {
     say("no namespace but 'default' was searched; add -n NAMESPACE, or -A");
     return {};
