@@ -14,8 +14,10 @@
 
 #include "base/try.hpp"
 #include "tools/kube/candidates.hpp"
+#include "tools/kube/controller_fields.hpp"
 #include "tools/kube/rules.hpp"
 #include "tools/kube/services.hpp"
+#include "tools/kube/volumes.hpp"
 
 namespace paxledger::kube {
 namespace {
@@ -85,7 +87,8 @@ class Applier {
     for (const Row* row : order_) {
       if (row->action == Row::Action::blocked) applied_.missing.push_back(*row);
       if (row->action == Row::Action::remade) ++applied_.remade;
-      if (row->writes() && !applied_.error) ++applied_.back;
+      if (!row->writes() || applied_.error) continue;
+      ++(row->action == Row::Action::remove ? applied_.removed : applied_.back);
     }
     return applied_;
   }
@@ -128,10 +131,7 @@ class Applier {
       for (const std::string& key : row->owners) {
         const auto owner = rows_.find(key);
         if (owner == rows_.end() || owner->second.layer == row->layer) continue;
-        const Kind& kind = owner->second.name.kind;
-        if (rows_.contains(
-                kinds_.key_of(kDefinitions, "", fmt::format("{}.{}", kind.plural, kind.group))))
-          return true;
+        if (rows_.contains(kinds_.definition_of(owner->second.name.kind))) return true;
       }
     }
     return false;
@@ -203,13 +203,15 @@ class Applier {
   }
 
   void check_needs(Row& row, const State& state) const {
-    if (row.action != Row::Action::restore) return;
+    if (row.action != Row::Action::restore && row.action != Row::Action::remove) return;
     std::string lost;
     for (const std::string& key : prerequisites_of(row, kinds_)) {
       if (!state.alive.contains(key)) lost = key;
     }
     for (const std::string& key : row.needs) {
-      if (std::ranges::count(row.owners, key) > 0 && !rows_.at(key).writes()) lost = key;
+      const bool counts =
+          row.action == Row::Action::remove || std::ranges::count(row.owners, key) > 0;
+      if (counts && !rows_.at(key).writes()) lost = key;
     }
     if (lost.empty()) return;
     row.decide(Row::Action::blocked,
@@ -229,8 +231,11 @@ class Applier {
       if (!row->writes()) continue;
       const std::optional<Version>& present = state.versions.at(row->key);
       if (row->action == Row::Action::revert) {
-        if (auto value = reverted(*row, present))
-          writes.push_back({row->key, present->revision, std::move(value)});
+        ASSIGN_OR_RETURN(value, reverted(*row, present));
+        if (value) writes.push_back({row->key, present->revision, std::move(value)});
+      } else if (row->action == Row::Action::remove) {
+        if (is_still_to_remove(*row, present))
+          writes.push_back({.key = row->key, .expected = present->revision, .removes = true});
       } else if (present) {
         check_identity(*row, *present);
       } else {
@@ -245,17 +250,33 @@ class Applier {
   }
 
   // Returns nothing if the object has its old content already, or must not get it.
-  static std::optional<SharedBytes> reverted(Row& row, const std::optional<Version>& present) {
+  Result<std::optional<SharedBytes>> reverted(Row& row, const std::optional<Version>& present) {
+    const std::optional<SharedBytes> nothing;
     const std::string_view now = present ? present->value.view() : "";
     const std::string_view planned = row.present->value.view();
-    if (has_same_content(now, row.old->value.view())) return {};
-    if (!is_alive(present) || !is_same_object(now, planned) || !has_same_content(now, planned)) {
+    if (has_same_own_content(row, row.old->value.view(), now)) return nothing;
+    if (!is_alive(present) || !is_same_object(now, planned) ||
+        !has_same_own_content(row, planned, now)) {
       row.decide(Row::Action::blocked, "it has changed after the plan was made");
-      return {};
+      return nothing;
     }
-    const Object old(row.old->value.view());
+    const Object old(content_for(row, now).view());
     const Object object(now);
-    return object.has_format_of(old) ? SharedBytes(object.with_content_of(old)) : row.old->value;
+    Lookup lookup(store_, kinds_);
+    ASSIGN_OR_RETURN(is_unsafe, would_erase(lookup, kinds_, row, old, object));
+    if (is_unsafe) {
+      row.decide(Row::Action::blocked, "its old reclaim policy could erase its data by now");
+      return nothing;
+    }
+    return std::optional(object.has_format_of(old) ? SharedBytes(object.with_content_of(old))
+                                                   : row.old->value);
+  }
+
+  static bool is_still_to_remove(Row& row, const std::optional<Version>& present) {
+    if (!present) return false;
+    if (present->revision == row.present->revision) return true;
+    row.decide(Row::Action::blocked, "it has changed after the plan was made");
+    return false;
   }
 
   static void check_identity(Row& row, const Version& present) {
@@ -288,14 +309,16 @@ class Applier {
       const std::optional<Version>& present = state.versions.at(row->key);
       const std::string_view old = row->old->value.view();
       const bool is_restored = row->action == Row::Action::restore;
-      if (!present && is_restored && (is_encrypted(old) || !Object(old).owners().empty())) {
+      if (row->action == Row::Action::remove) {
+        if (present) row->decide(Row::Action::blocked, "Helm has written it again");
+      } else if (!present && is_restored && (is_encrypted(old) || !Object(old).owners().empty())) {
         collected.push_back(row);
       } else if (!state.alive.contains(row->key)) {
         row->decide(Row::Action::blocked, "it was deleted after it went back");
       } else if (is_restored) {
         ASSIGN_OR_RETURN(is_own, is_own_update(*row, *present));
         if (!is_own) check_identity(*row, *present);
-      } else if (!has_same_content(old, present->value.view())) {
+      } else if (!has_same_own_content(*row, old, present->value.view())) {
         row->decide(Row::Action::blocked, "it was changed after it went back");
       }
     }
@@ -315,6 +338,7 @@ class Applier {
     if (spaces.empty()) return {};
     Request request{.selection = plan_.request.selection, .since = kv::Moment{plan_.revision, {}}};
     request.selection.objects.clear();
+    request.selection.release.clear();
     request.selection.space = *spaces.begin();
     request.selection.all_namespaces = spaces.size() > 1 || spaces.contains("");
     // An excluded kind may be unknown by now, so the exclusions are resolved as in the plan.

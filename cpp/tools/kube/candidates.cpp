@@ -5,21 +5,13 @@
 #include <algorithm>
 
 #include "base/try.hpp"
+#include "tools/kube/advice.hpp"
+#include "tools/kube/encrypted_members.hpp"
 #include "tools/kube/object.hpp"
 #include "tools/kube/rules.hpp"
 
 namespace paxledger::kube {
 namespace {
-
-// A copy does not keep the rest of its page in memory.
-Version own_version(const SharedBytes& value, Revision revision) {
-  return {SharedBytes::copy_of(value.view()), revision};
-}
-
-// It also holds for an object that has returned, so that a second run finds its dependents.
-bool was_lost(const Row& row) {
-  return row.old && (row.deleted != Revision(0) || !is_alive(row.present));
-}
 
 class Finder {
  public:
@@ -28,13 +20,10 @@ class Finder {
       : store_(store), request_(request), selector_(selector), since_(since), until_(until) {}
 
   Result<RowsByKey> run() {
-    RowsByKey rows;
-    if (!request_.since && !request_.backup) {
-      for (const std::string& key : selector_.named_keys())
-        RETURN_IF_ERROR(add_last_change(key, rows));
-      return rows;
-    }
-    RETURN_IF_ERROR(find(selector_, selector_.ranges(), rows));
+    if (!request_.since && !request_.backup) return last_changes();
+    ASSIGN_OR_RETURN(rows, find(selector_, selector_.ranges()));
+    if (selector_.release())
+      RETURN_IF_ERROR(judge_encrypted_members(store_, request_, selector_, {since_, until_}, rows));
     RETURN_IF_ERROR(mark_named(rows));
     RETURN_IF_ERROR(add_terminating_namespace(rows));
     if (request_.takes_deleted) RETURN_IF_ERROR(add_dependents(rows));
@@ -47,174 +36,18 @@ class Finder {
   }
 
  private:
-  // --- the sources ---
-
-  Result<void> find(const Selector& selector, const std::vector<kv::KeyRange>& ranges,
-                    RowsByKey& rows) {
-    for (const kv::KeyRange& range : ranges) {
-      RowsByKey found;
-      if (request_.backup) {
-        add_from_backup(selector, range, found);
-      } else if (request_.verb == Request::Verb::undo) {
-        RETURN_IF_ERROR(add_differences(selector, range, found));
-      } else {
-        RETURN_IF_ERROR(add_deletions(selector, range, found));
-        RETURN_IF_ERROR(add_older_versions(range, found));
-      }
-      RETURN_IF_ERROR(read_present(found));
-      rows.merge(found);
-    }
-    return {};
+  Result<RowsByKey> find(const Selector& selector, const std::vector<kv::KeyRange>& ranges) {
+    return read_rows(store_, request_, selector, ranges, {since_, until_});
   }
 
-  void add_from_backup(const Selector& selector, const kv::KeyRange& range, RowsByKey& rows) const {
-    const auto end = request_.backup->lower_bound(range.to);
-    for (auto each = request_.backup->lower_bound(range.from); each != end; ++each) {
-      const auto& [key, value] = *each;
-      if (const auto name = selector.select(key))
-        rows[key] = {.key = key, .name = *name, .old = Version{value}};
-    }
-  }
-
-  // Until read_present() runs, `present` is the version at the second moment.
-  Result<void> add_differences(const Selector& selector, const kv::KeyRange& range,
-                               RowsByKey& rows) {
-    return store_.diff(range, since_, until_, [&](const kv::Difference& difference) {
-      const auto& [before, last] = difference;
-      const std::string key(last.key.view());
-      const auto name = selector.select(key);
-      if (!name) return;
-      Row row{key, *name};
-      if (before) row.old = own_version(before->value, before->revision);
-      if (last.value) {
-        row.present = own_version(*last.value, last.revision);
-      } else {
-        row.deleted = last.revision;
-        row.deleted_at = last.time;
-      }
-      if (before && is_alive(row.present) &&
-          has_same_content(before->value.view(), last.value->view()))
-        return;
+  Result<RowsByKey> last_changes() {
+    RowsByKey rows;
+    for (const std::string& key : selector_.named_keys()) {
+      ASSIGN_OR_RETURN(row, read_last_change(store_, selector_, key));
       rows[key] = std::move(row);
-    });
-  }
-
-  // Changes come newest first: the deletion, the versions with a deletionTimestamp, and then the
-  // version that returns. A diff would miss what was created or changed after `since`.
-  Result<void> add_deletions(const Selector& selector, const kv::KeyRange& range, RowsByKey& rows) {
-    return store_.each_change(range, since_, until_, [&](const kv::PastChange& change) {
-      const std::string key(change.key.view());
-      const bool is_whole = change.value && !Object(change.value->view()).is_terminating();
-      const auto known = rows.find(key);
-      if (known == rows.end()) {
-        const auto name = is_whole ? std::nullopt : selector.select(key);
-        if (name)
-          rows[key] = {
-              .key = key, .name = *name, .deleted = change.revision, .deleted_at = change.time};
-        return;
-      }
-      Row& row = known->second;
-      if (is_whole && !row.old) row.old = own_version(*change.value, change.revision);
-      if (!change.value && row.old && row.note.empty()) {
-        row.warn(fmt::format("deleted more than once; --until {} selects the version before",
-                             change.revision.value()));
-      }
-    });
-  }
-
-  // Most deleted objects were last written before `since`. One diff has all these versions.
-  Result<void> add_older_versions(const kv::KeyRange& range, RowsByKey& rows) {
-    if (rows.empty()) return {};
-    const auto compared = store_.diff(range, since_, until_, [&](const kv::Difference& each) {
-      const auto row = rows.find(std::string(each.last.key.view()));
-      if (row == rows.end() || row->second.old || !each.before) return;
-      row->second.old = own_version(each.before->value, each.before->revision);
-    });
-    if (!compared && compared.error().code != ErrorCode::pruned) return compared.error();
-    for (auto& [key, row] : rows) {
-      const auto found = go_before_termination(row);
-      if (found) continue;
-      if (found.error().code != ErrorCode::pruned) return found.error();
-      row.decide(Row::Action::blocked, "its last version before the deletion is pruned");
     }
-    return {};
+    return rows;
   }
-
-  Result<void> go_before_termination(Row& row) {
-    for (;;) {
-      if (row.old) {
-        ASSIGN_OR_RETURN(is_late, was_terminating(row));
-        if (!is_late) return {};
-        row.was_marked_earlier = row.old->revision <= since_;
-      }
-      ASSIGN_OR_RETURN(
-          earlier,
-          store_.get_at(row.key, row.old ? Revision(row.old->revision.value() - 1) : since_));
-      if (!earlier) {
-        if (!row.old)
-          row.decide(Row::Action::blocked, "the history has no version before its deletion");
-        return {};
-      }
-      row.old = std::move(earlier);
-    }
-  }
-
-  // An encrypted value hides its deletionTimestamp, but that of its namespace may be visible.
-  Result<bool> was_terminating(const Row& row) {
-    if (!is_encrypted(row.old->value.view())) return !is_alive(row.old);
-    if (row.name.space.empty() || row.old->revision <= since_) return false;
-    const std::string key = selector_.kinds().key_of(kNamespaces, "", row.name.space);
-    ASSIGN_OR_RETURN(space, store_.get_at(key, row.old->revision));
-    return space && !is_alive(space);
-  }
-
-  Result<void> add_last_change(const std::string& key, RowsByKey& rows) {
-    ASSIGN_OR_RETURN(present, store_.get(key));
-    Row row{.key = key,
-            .name = *selector_.select(key),
-            .old = present,
-            .present = present,
-            .is_named = true};
-    if (!present) {
-      RETURN_IF_ERROR(selector_.check_place(store_));
-      return Error{ErrorCode::not_found,
-                   fmt::format("{} does not exist{}; if it was deleted, use `kube undelete`",
-                               row.name.text(), row.name.place_text())};
-    }
-    while (row.old && has_same_content(row.old->value.view(), present->value.view())) {
-      const Revision before(row.old->revision.value() - 1);
-      ASSIGN_OR_RETURN(earlier, store_.get_at(key, before));
-      if (!earlier) RETURN_IF_ERROR(store_.check_known(kv::KeyRange::of_key(key), before));
-      row.old = std::move(earlier);
-    }
-    if (!row.old)
-      row.decide(Row::Action::blocked, "its content has not changed since it was created");
-    rows[key] = std::move(row);
-    return {};
-  }
-
-  Result<void> read_present(RowsByKey& rows) {
-    std::vector<std::string> keys;
-    keys.reserve(rows.size());
-    for (const auto& entry : rows) keys.push_back(entry.first);
-    ASSIGN_OR_RETURN(versions, store_.get_many(std::move(keys)));
-    const bool has_end = request_.verb == Request::Verb::undo && !request_.until.is_present();
-    auto next = versions.begin();
-    for (auto& [key, row] : rows) {
-      const std::optional<Version> present = *next++;
-      const auto is_like = [&present](const std::optional<Version>& other) {
-        if (!present || !other) return !present && !other;
-        return has_same_content(present->value.view(), other->value.view());
-      };
-      if (has_end && row.old && !is_like(row.present) && !is_like(row.old)) {
-        row.decide(Row::Action::blocked, "it has changed again after --until");
-      }
-      row.present = present;
-    }
-    return {};
-  }
-
-  // --- widening ---
 
   Result<void> mark_named(RowsByKey& rows) {
     for (const std::string& key : selector_.named_keys()) {
@@ -241,7 +74,7 @@ class Finder {
 
   // A namespace that hangs in its deletion may have no change after `since`.
   Result<void> add_terminating_namespace(RowsByKey& rows) {
-    if (request_.selection.space.empty()) return {};
+    if (request_.selection.space.empty() || selector_.release()) return {};
     const std::string key = selector_.kinds().key_of(kNamespaces, "", request_.selection.space);
     const auto name = selector_.select(key);
     if (!name || rows.contains(key)) return {};
@@ -255,12 +88,12 @@ class Finder {
   Result<RowsByKey> find_neighbours(const RowsByKey& rows) {
     std::set<std::string> spaces;
     for (const auto& [key, row] : rows) {
-      if (leads_to_dependents(row)) spaces.insert(space_of_dependents(row));
+      if (leads_to_dependents(row) && !row.name.is(kVolumes))
+        spaces.insert(space_of_dependents(row));
     }
-    RowsByKey others;
-    if (spaces.empty()) return others;
+    if (spaces.empty()) return RowsByKey();
     const Selector wider = selector_.widened(spaces.size() == 1 ? *spaces.begin() : "");
-    RETURN_IF_ERROR(find(wider, wider.ranges(), others));
+    ASSIGN_OR_RETURN(others, find(wider, wider.ranges()));
     std::erase_if(others, [&](const auto& each) {
       return rows.contains(each.first) || !leads_to_dependents(each.second);
     });
@@ -296,8 +129,42 @@ class Finder {
     return !is_alive(then) || !is_same_object(then->value.view(), parent.old->value.view());
   }
 
+  // Some programs make their namespace the owner of their webhooks and cluster roles. Returns
+  // whether it has found any.
+  Result<bool> add_owned_outside(RowsByKey& rows) {
+    std::set<std::string> uids;
+    for (const auto& [key, row] : rows) {
+      if (row.name.is(kNamespaces) && leads_to_dependents(row))
+        uids.insert(Object(row.old->value.view()).uid());
+    }
+    if (uids.empty()) return false;
+    ASSIGN_OR_RETURN(now, store_.revision_at({}));
+    Request up_to_now = request_;
+    up_to_now.until = {};
+    const Selector outside = selector_.outside();
+    ASSIGN_OR_RETURN(owned, read_rows(store_, up_to_now, outside, outside.ranges(), {since_, now}));
+    const auto is_lost_namespace = [&uids](const Owner& owner) { return uids.contains(owner.uid); };
+    std::erase_if(owned, [&](const auto& each) {
+      const Row& row = each.second;
+      return rows.contains(row.key) || !was_lost(row) ||
+             std::ranges::none_of(Object(row.old->value.view()).owners(), is_lost_namespace);
+    });
+    const bool has_found = !owned.empty();
+    rows.merge(owned);
+    return has_found;
+  }
+
+  // An encrypted object hides its owners. The cluster roles that come with a release or a namespace
+  // hardly ever own one, and would make the plan list the deleted Secrets of all teams.
+  [[nodiscard]] bool may_own_encrypted(const Row& row) const {
+    return !selector_.has_all_kinds() || row.name.kind.is_custom ||
+           !space_of_dependents(row).empty();
+  }
+
   Result<void> add_dependents(RowsByKey& rows) {
-    ASSIGN_OR_RETURN(others, selector_.has_all_kinds() ? RowsByKey() : find_neighbours(rows));
+    ASSIGN_OR_RETURN(reaches_further, add_owned_outside(rows));
+    const bool has_all = selector_.has_all_kinds() && !selector_.release() && !reaches_further;
+    ASSIGN_OR_RETURN(others, has_all ? RowsByKey() : find_neighbours(rows));
     ASSIGN_OR_RETURN(late, find_late_neighbours(rows));
     others.merge(late);
     if (others.empty()) return {};
@@ -317,7 +184,7 @@ class Finder {
       waiting.pop_back();
       if (was_lost(row)) rows.emplace(row.key, row);
       if (row.name.is(kVolumes)) continue;  // Its claim was not deleted with it.
-      if (was_lost(row)) spaces.insert(space_of_dependents(row));
+      if (was_lost(row) && may_own_encrypted(row)) spaces.insert(space_of_dependents(row));
       for (const std::string& parent : {row.key, Object(row.old->value.view()).uid()}) {
         for (const std::string& key : children[parent]) {
           if (!others.contains(key)) continue;
@@ -327,11 +194,12 @@ class Finder {
       }
     }
     for (auto& [key, row] : others) {
-      if (row.present || !is_encrypted(row.old->value.view())) continue;
+      if (row.present || !is_encrypted(row.old->value.view()) || record_name_of(row.name)) continue;
       if (!spaces.contains(row.name.space) && !spaces.contains("")) continue;
       row.decide(Row::Action::left,
                  fmt::format("deleted {}, but its owners are encrypted; select it to bring it back",
                              row.deleted > until_ ? "after --until" : "too"));
+      row.commands = command_of(request_for(request_, request_.verb, row.name));
       rows[key] = row;
     }
     return {};
@@ -347,8 +215,7 @@ class Finder {
           ranges.push_back(kv::KeyRange::of_key(needed));
       }
     }
-    RowsByKey found;
-    RETURN_IF_ERROR(find(selector_.widened(""), ranges, found));
+    ASSIGN_OR_RETURN(found, find(selector_.widened(""), ranges));
     std::erase_if(found, [](const auto& each) { return each.second.present.has_value(); });
     rows.merge(found);
     return {};
@@ -372,8 +239,7 @@ std::vector<std::string> prerequisites_of(const Row& row, const Kinds& kinds) {
   const Kind& kind = row.name.kind;
   std::vector<std::string> keys;
   if (!row.name.space.empty()) keys.push_back(kinds.key_of(kNamespaces, "", row.name.space));
-  if (kind.is_custom)
-    keys.push_back(kinds.key_of(kDefinitions, "", kind.plural + "." + kind.group));
+  if (kind.is_custom) keys.push_back(kinds.definition_of(kind));
   if (row.name.is(kClaims)) {
     const std::string volume =
         kinds.key_of(kVolumes, "", Object(row.old->value.view()).spec().text("volumeName"));
@@ -392,8 +258,8 @@ const std::string& space_of_dependents(const Row& row) {
   return row.name.is(kNamespaces) ? row.name.name : row.name.space;
 }
 
-bool is_alive(const std::optional<Version>& version) {
-  return version && !Object(version->value.view()).is_terminating();
+bool was_lost(const Row& row) {
+  return row.old && (row.deleted != Revision(0) || !is_alive(row.present));
 }
 
 }  // namespace paxledger::kube

@@ -1,20 +1,17 @@
 // Finds the objects that a plan is about, each with its old and its present version.
 //
-// The old version comes from one of four sources: the history of deletions, a diff, the last change
-// of an object, or a backup. Two steps then widen the selection, with deleted objects only:
+// It begins with the rows of the selection (sources.hpp). Two steps then widen that, with deleted
+// objects only:
 //  1. Downwards, to what was deleted with an object: its dependents, the content of a namespace,
 //     and the objects of a definition. Kubernetes may have deleted these after `until`.
 //  2. Upwards, to what an object needs: its namespace, its definition, and the volume of a claim.
 #pragma once
 
-#include <map>
 #include <string>
 
-#include "tools/kube/plan.hpp"
+#include "tools/kube/sources.hpp"
 
 namespace paxledger::kube {
-
-using RowsByKey = std::map<std::string, Row>;
 
 // A row with the action `restore` still needs its verdict. It lacks `old` if the object did not
 // exist then.
@@ -31,7 +28,8 @@ using RowsByKey = std::map<std::string, Row>;
 // Returns the namespace in which it can have dependents, or an empty text for all namespaces.
 [[nodiscard]] const std::string& space_of_dependents(const Row& row);
 
-// Tells whether the object exists, and is not being deleted.
-[[nodiscard]] bool is_alive(const std::optional<Version>& version);
+// Tells whether the object was deleted. It also holds for one that has returned, so that a second
+// run finds its dependents.
+[[nodiscard]] bool was_lost(const Row& row);
 
 }  // namespace paxledger::kube

@@ -27,7 +27,7 @@ Result<Revision> find_last_whole(Store& store, const std::string& key, Revision 
     const auto version = store.get_at(key, state);
     if (!version && version.error().code != ErrorCode::pruned) return version.error();
     if (!version || !*version) return Revision(0);
-    if (is_alive(*version)) return state;
+    if (!is_going(key, (*version)->value.view())) return state;
     state = Revision((*version)->revision.value() - 1);
   }
 }
@@ -35,9 +35,10 @@ Result<Revision> find_last_whole(Store& store, const std::string& key, Revision 
 // Tells whether the moment is too late for this row, whatever was deleted before it.
 bool needs_earlier_moment(const Row& row, const std::set<std::string>& needed) {
   if (row.present) return false;
-  const bool has_content = row.name.is(kNamespaces) || row.name.is(kDefinitions);
+  const bool has_content =
+      row.name.is(kNamespaces) || row.name.is(kDefinitions) || record_name_of(row.name);
   if (!has_content && !row.is_named && !needed.contains(row.key)) return false;
-  return !is_alive(row.old) || (has_content && row.was_marked_earlier);
+  return is_going(row.key, row.old->value.view()) || (has_content && row.was_marked_earlier);
 }
 
 // Most objects with finalizers own nothing, so only those that have lost a dependent are blocked.

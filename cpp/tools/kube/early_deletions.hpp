@@ -1,8 +1,9 @@
 // Notices a moment that lies in the middle of a deletion.
 //
 // Kubernetes first marks a namespace, a definition or an owner with finalizers, then deletes what
-// belongs to it, and removes the object itself last. A plan that begins after the mark sees only
-// the rest, and would bring back a part as if it were the whole.
+// belongs to it, and removes the object itself last. Helm does the same with the record of a
+// release. A plan that begins after the mark sees only the rest, and would bring back a part as if
+// it were the whole.
 #pragma once
 
 #include "tools/kube/candidates.hpp"

@@ -116,7 +116,10 @@ void stop_dependents(std::vector<Row>& rows, std::optional<Row::Action> action) 
       const Row& needed = *by_key.at(key);
       if (!row.writes() || needed.writes()) continue;
       const bool is_failure = row.is_named || needed.action == Row::Action::back;
-      row.decide(action.value_or(is_failure ? Row::Action::blocked : needed.action),
+      // That a controller makes the needed object again says nothing about this one.
+      const Row::Action inherited =
+          needed.action == Row::Action::remade ? Row::Action::left : needed.action;
+      row.decide(action.value_or(is_failure ? Row::Action::blocked : inherited),
                  fmt::format("it needs {}, which does not return", needed.name.text()));
     }
   }

@@ -6,9 +6,12 @@
 
 #include "base/try.hpp"
 #include "cmdline/arguments/words.hpp"
+#include "tools/kube/controllers.hpp"
 #include "tools/kube/early_deletions.hpp"
+#include "tools/kube/elsewhere.hpp"
 #include "tools/kube/object.hpp"
 #include "tools/kube/order.hpp"
+#include "tools/kube/releases.hpp"
 #include "tools/kube/services.hpp"
 #include "tools/kube/verdicts.hpp"
 
@@ -39,10 +42,53 @@ Result<void> check_services(Store& store, const Kinds& kinds, std::vector<Row>& 
   return {};
 }
 
-Result<Plan> plan_at_once(Store& store, const Request& request, Revision since) {
+// The garbage collector remembers deleted UIDs, and never asks again whether they exist.
+void note_several_owners(Plan& plan) {
+  arguments::Words names;
+  for (const Row& row : plan.rows) {
+    if (row.action != Row::Action::restore || row.owners.empty()) continue;
+    if (Object(row.old->value.view()).owners().size() > 1) names.push_back(row.name.text());
+  }
+  if (names.empty()) return;
+  const std::string others = names.size() == 1 ? "" : fmt::format(" and {} more", names.size() - 1);
+  plan.notes.push_back({fmt::format(
+      "Restart kube-controller-manager afterwards, for {}{} with several owners. Until then, its "
+      "garbage collector counts the returned owners as deleted, so the deletion of any one owner "
+      "would delete the object.",
+      names.front(), others)});
+}
+
+// Returns the request with the revisions of its moments.
+Result<Request> with_revisions(Store& store, Request request) {
+  // A time with whole seconds means the end of that second.
+  if (request.since && request.since->time &&
+      time_between(store.now(), *request.since->time) > std::chrono::seconds(1)) {
+    return Error{ErrorCode::configuration,
+                 fmt::format("--since is in the future: {}. A time without a zone is UTC",
+                             to_utc_text(*request.since->time))};
+  }
+  if (request.since) {
+    ASSIGN_OR_RETURN(since, store.revision_at(*request.since));
+    request.since = kv::Moment{since, {}};
+  } else if (!request.backup && request.verb == Request::Verb::undo &&
+             !request.selection.release.empty()) {
+    ASSIGN_OR_RETURN(since, find_last_upgrade(store, request.selection));
+    request.since = kv::Moment{since, {}};
+  }
+  return request;
+}
+
+struct Draft {
+  Plan plan;
+  Selector selector;
+};
+
+Result<Draft> plan_at_once(Store& store, Request request) {
+  const Revision since = request.since ? *request.since->revision : Revision(0);
   ASSIGN_OR_RETURN(until, store.revision_at(request.until));
   ASSIGN_OR_RETURN(now, store.revision_at({}));
   if (until < since) return Error{ErrorCode::configuration, "--until is before --since"};
+  if (!request.until.is_present()) request.until = {until, {}};
   ASSIGN_OR_RETURN(kinds, read_kinds(store, request.selection.prefix, request.since ? since : now));
   if (request.backup) add_kinds_of(*request.backup, kinds);
   ASSIGN_OR_RETURN(selector, Selector::of(request.selection, kinds));
@@ -54,15 +100,29 @@ Result<Plan> plan_at_once(Store& store, const Request& request, Revision since) 
     }
   }
   ASSIGN_OR_RETURN(rows, find_candidates(store, request, selector, since, until));
-  if (rows.empty()) RETURN_IF_ERROR(selector.check_place(store));
+  if (rows.empty() || selector.release()) RETURN_IF_ERROR(selector.check_place(store));
   RETURN_IF_ERROR(judge(store, request, selector, rows));
   RETURN_IF_ERROR(block_early_deletions(store, request, selector, since, rows));
-  Plan plan{request, since, now, in_order(std::move(rows))};
+  ASSIGN_OR_RETURN(notes, judge_releases(store, request, selector, {since, until}, rows));
+  Plan plan{std::move(request), since, now, in_order(std::move(rows)), std::move(notes)};
   // A Service that cannot return must not take a port from another one.
   stop_dependents(plan.rows);
   RETURN_IF_ERROR(check_services(store, kinds, plan.rows));
   stop_dependents(plan.rows);
-  return plan;
+  return Draft{std::move(plan), std::move(selector)};
+}
+
+// These steps change no write, so they run only for the last draft.
+Result<Plan> finished(Store& store, Draft draft) {
+  const auto plan_other = [&store](const Request& other) -> Result<Plan> {
+    ASSIGN_OR_RETURN(request, with_revisions(store, other));
+    ASSIGN_OR_RETURN(made, plan_at_once(store, std::move(request)));
+    return std::move(made.plan);
+  };
+  RETURN_IF_ERROR(check_controllers(store, draft.selector.kinds(), draft.plan.rows));
+  note_several_owners(draft.plan);
+  RETURN_IF_ERROR(note_elsewhere(store, draft.selector, plan_other, draft.plan));
+  return std::move(draft.plan);
 }
 
 // Returns what to wait for, or an empty text. `seen` is the newest deletion of the plan before, so
@@ -87,7 +147,8 @@ std::string reason_to_wait(const Plan& plan, Timestamp now, Duration settle, Rev
 }  // namespace
 
 std::string_view to_string(Row::Action action) {
-  constexpr std::string_view kNames[] = {"restore", "revert", "blocked", "left", "remade", "back"};
+  constexpr std::string_view kNames[] = {"restore", "revert", "remove", "blocked",
+                                         "left",    "remade", "back"};
   return kNames[static_cast<std::size_t>(action)];
 }
 
@@ -109,11 +170,13 @@ std::string Plan::summary() const {
     const std::size_t number = count(action);
     if (number == 0) return;
     const char* noun = number == 1 ? "object " : "objects ";
+    if (action == Row::Action::remove) noun = "";
     parts.push_back(
         fmt::format("{} {}{}", number, parts.empty() ? noun : "", number == 1 ? of_one : of_many));
   };
   add(Row::Action::restore, "returns", "return");
   add(Row::Action::revert, "gets its old content", "get their old content");
+  add(Row::Action::remove, "of Helm's records is removed", "of Helm's records are removed");
   if (parts.empty()) {
     add(Row::Action::blocked, "cannot go back", "cannot go back");
     if (!parts.empty()) return parts.front() + ". Nothing changes.";
@@ -124,22 +187,15 @@ std::string Plan::summary() const {
 }
 
 Result<Plan> make_plan(Store& store, const Request& request, const Pace& pace) {
-  // A time with whole seconds means the end of that second.
-  if (request.since && request.since->time &&
-      time_between(store.now(), *request.since->time) > std::chrono::seconds(1)) {
-    return Error{ErrorCode::configuration,
-                 fmt::format("--since is in the future: {}. A time without a zone is UTC",
-                             to_utc_text(*request.since->time))};
-  }
-  ASSIGN_OR_RETURN(since, request.since ? store.revision_at(*request.since) : Revision(0));
+  ASSIGN_OR_RETURN(fixed, with_revisions(store, request));
   const Duration interval = std::max<Duration>(pace.settle, std::chrono::milliseconds(100));
   Revision seen;
   for (Duration waited{0};; waited += interval) {
     // Planning takes time, and a deletion during that time is not in the plan.
     const Timestamp started = store.now();
-    ASSIGN_OR_RETURN(plan, plan_at_once(store, request, since));
-    const std::string reason = reason_to_wait(plan, started, pace.settle, seen);
-    if (reason.empty() || waited >= pace.wait_max) return plan;
+    ASSIGN_OR_RETURN(draft, plan_at_once(store, fixed));
+    const std::string reason = reason_to_wait(draft.plan, started, pace.settle, seen);
+    if (reason.empty() || waited >= pace.wait_max) return finished(store, std::move(draft));
     pace.on_wait("waiting for " + reason);
     RETURN_IF_ERROR(store.pause(interval));
   }

@@ -18,6 +18,10 @@ constexpr std::pair<std::string_view, std::string_view> kFixedFields[] = {
 
 }  // namespace
 
+bool is_alive(const std::optional<Version>& version) {
+  return version && !Object(version->value.view()).is_terminating();
+}
+
 bool is_transient(const ObjectName& name, const Object& object) {
   if (name.kind.is_noise() || name.is("ipaddresses") || name.is("leasecandidates") ||
       name.is("volumeattachments")) {
@@ -38,12 +42,21 @@ bool is_kept_as_history(const ObjectName& name, const Object& object) {
          object.has_controller();
 }
 
-bool is_expiring_job(const ObjectName& name, const Object& object) {
-  if (!name.is("jobs") || !object.spec().has("ttlSecondsAfterFinished")) return false;
+bool has_finished(const ObjectName& name, const Object& object) {
+  if (name.is(kPods)) {
+    const std::string phase = object.status().text("phase");
+    return phase == "Succeeded" || phase == "Failed";
+  }
+  if (!name.is(kJobs)) return false;
   return std::ranges::any_of(object.status().parts("conditions"), [](const Fields& condition) {
     const std::string type = condition.text("type");
     return (type == "Complete" || type == "Failed") && condition.text("status") == "True";
   });
+}
+
+bool is_expiring_job(const ObjectName& name, const Object& object) {
+  return name.is(kJobs) && object.spec().has("ttlSecondsAfterFinished") &&
+         has_finished(name, object);
 }
 
 bool is_same_object(std::string_view first, std::string_view second) {
@@ -67,7 +80,7 @@ std::string obstacle_to_revert(const ObjectName& name, const Object& old, const 
       return old.fields().text_map(map) == present.fields().text_map(map);
     };
     if (old.fields().number("immutable") == 0 || !is_kept("data") || !is_kept("binaryData")) {
-      return "it is immutable; delete it first";
+      return "it is immutable";
     }
   }
   const Fields before = old.spec();
@@ -79,10 +92,9 @@ std::string obstacle_to_revert(const ObjectName& name, const Object& old, const 
   }
   if (name.is(kServices) && before.has("clusterIP") && now.has("clusterIP") &&
       before.raw("clusterIP") != now.raw("clusterIP")) {
-    return "it has another cluster address now; delete it first";
+    return "it has another cluster address now";
   }
-  if (name.is("pods") && old.uid() != present.uid())
-    return "it is another Pod now; delete it first";
+  if (name.is("pods") && old.uid() != present.uid()) return "it is another Pod now";
   if (name.is(kDefinitions)) {
     for (const std::string& stored : present.status().texts("storedVersions")) {
       if (std::ranges::count(versions_of(old), stored) > 0) continue;

@@ -6,14 +6,21 @@
 
 #include "tools/kube/kinds.hpp"
 #include "tools/kube/object.hpp"
+#include "tools/kube/store.hpp"
 
 namespace paxledger::kube {
+
+// Tells whether the object exists, and is not being deleted.
+[[nodiscard]] bool is_alive(const std::optional<Version>& version);
 
 // Tells whether a controller makes such an object again, so that an old one would only disturb.
 [[nodiscard]] bool is_transient(const ObjectName& name, const Object& object);
 
 // Tells whether its controller keeps a limited number of such objects, and removes the oldest.
 [[nodiscard]] bool is_kept_as_history(const ObjectName& name, const Object& object);
+
+// Tells whether it is a Job or a Pod that has succeeded or failed.
+[[nodiscard]] bool has_finished(const ObjectName& name, const Object& object);
 
 // Tells whether it is a finished Job that Kubernetes deletes after its time to live.
 [[nodiscard]] bool is_expiring_job(const ObjectName& name, const Object& object);

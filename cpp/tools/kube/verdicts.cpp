@@ -5,12 +5,21 @@
 #include <algorithm>
 
 #include "base/try.hpp"
-#include "cmdline/arguments/words.hpp"
+#include "tools/kube/advice.hpp"
+#include "tools/kube/controller_fields.hpp"
 #include "tools/kube/manifest.hpp"
 #include "tools/kube/rules.hpp"
+#include "tools/kube/services.hpp"
+#include "tools/kube/surroundings.hpp"
+#include "tools/kube/volumes.hpp"
 
 namespace paxledger::kube {
 namespace {
+
+// A plan may advise to delete an object of these kinds. Others can take data with them, as a
+// namespace or a StatefulSet does. The volume of a claim is kept first.
+constexpr std::string_view kReplaceableFolders[] = {
+    "configmaps", "daemonsets", "deployments", kJobs, kClaims, kPods, "secrets", kServices};
 
 bool is_undecodable(const Version& version) {
   return !is_encrypted(version.value.view()) && !document_of(version.value.view());
@@ -21,287 +30,245 @@ void skip(Row& row, Row::Action action, const char* reason) {
   row.decide(row.is_named ? Row::Action::blocked : action, reason);
 }
 
-void await_deletion(Row& row, const std::string& subject, const Version& terminating) {
-  const arguments::Words finalizers =
-      Object(terminating.value.view()).metadata().texts("finalizers");
-  const std::string holders =
-      finalizers.empty() ? "" : ", and waits for " + arguments::join(finalizers, ", ");
-  row.decide(Row::Action::blocked, fmt::format("{} is still being deleted{}", subject, holders));
-  row.awaits_deletion = true;
+// Returns a line that deletes the present object, and keeps the disk of a claim.
+Commands command_to_make_room(const Row& row) {
+  const Commands deletion = shell_line("kubectl delete", {row.name.text(), "-n", row.name.space});
+  if (!row.name.is(kClaims) || deletion.empty()) return deletion;
+  const Object claim(row.present->value.view());
+  const std::string volume = claim.spec().text("volumeName");
+  if (claim.is_readable() && volume.empty()) return deletion;
+  const Commands patch =
+      claim.is_readable() ? command_to_retain(volume) : command_to_retain_volume_of(row.name);
+  return patch.empty() ? patch : Commands{patch.front() + " && " + deletion.front()};
 }
 
-bool erases_its_data(const Object& volume) {
-  const std::string policy = volume.spec().text("persistentVolumeReclaimPolicy");
-  return (policy == "Delete" || policy == "Recycle") && volume.spec().has("claimRef");
-}
-
-// People set the policy Retain to rescue a disk. The phase does not matter, because a volume that
-// is bound now may be released before the write. An encrypted value can have any policy.
-bool may_start_erasing(const Object& old, const Object& present) {
-  return (!old.is_readable() || erases_its_data(old)) && !erases_its_data(present);
-}
-
-void judge_revert(Row& row, const Object& old) {
-  const std::string_view before = row.old->value.view();
-  const std::string_view now = row.present->value.view();
-  if (has_same_content(before, now)) return row.decide(Row::Action::back);
-  if (is_undecodable(*row.old) || is_undecodable(*row.present)) {
-    return row.decide(Row::Action::blocked, "its value cannot be decoded");
-  }
-  if (row.name.is(kVolumes) && may_start_erasing(old, Object(now))) {
-    return row.decide(Row::Action::blocked,
-                      "its old reclaim policy could erase its data; edit it with kubectl");
-  }
-  if (is_encrypted(before) || is_encrypted(now)) {
-    return row.decide(Row::Action::revert, "the whole object goes back, with its status and UID");
-  }
-  const Object present(now);
-  if (present.has_controller() && !row.is_named) return row.decide(Row::Action::remade);
-  const std::string obstacle = obstacle_to_revert(row.name, old, present);
-  row.decide(obstacle.empty() ? Row::Action::revert : Row::Action::blocked, obstacle);
-}
-
-// The object should be undeleted, but its key exists.
-void judge_existing(Row& row) {
-  const std::string_view before = row.old->value.view();
-  const std::string_view now = row.present->value.view();
-  if (is_same_object(before, now)) return row.decide(Row::Action::back);
-  if (is_full_replacement(row.name, before, now))
-    return row.decide(Row::Action::left, "it was created again");
-  if (is_encrypted(now) && row.deleted == Revision(0)) {
-    return row.decide(Row::Action::left, "it exists, with another encrypted value");
-  }
-  row.decide(Row::Action::blocked,
-             "a new object has its name; `kube undo` gives that the old content");
-}
-
-void judge_alone(Row& row, Request::Verb verb) {
-  const std::optional<Version>& known = row.old ? row.old : row.present;
-  if (!known) return row.decide(Row::Action::back);
-  const Object object(known->value.view());
-  if (is_transient(row.name, object) || (!row.old && object.has_controller())) {
-    return skip(row, Row::Action::remade, "a controller manages it");
-  }
-  if (!row.old) return skip(row, Row::Action::left, "it did not exist then; kubectl can delete it");
-  if (row.present && !is_alive(row.present)) return await_deletion(row, "it", *row.present);
-  if (row.present)
-    return verb == Request::Verb::undo ? judge_revert(row, object) : judge_existing(row);
-
-  if (is_undecodable(*row.old))
-    return row.decide(Row::Action::blocked, "its value cannot be decoded");
-  if (object.is_terminating())
-    return skip(row, Row::Action::left, "it was already being deleted then");
-  if (is_expiring_job(row.name, object))
-    return skip(row, Row::Action::remade, "it had finished, and has a time to live");
-  if (row.name.is(kVolumes) && erases_its_data(object)) {
-    row.decide(Row::Action::blocked, "its reclaim policy has deleted the data on it");
-  } else if (row.name.is(kVolumes) && !object.is_readable()) {
-    row.warn("its reclaim policy cannot be checked, and could erase its data");
-  }
-}
-
-class Surroundings {
+class Judge {
  public:
-  Surroundings(Store& store, const Request& request, const Selector& selector,
-               const RowsByKey& rows)
+  Judge(Store& store, const Request& request, const Selector& selector, const RowsByKey& rows)
       : store_(store),
         request_(request),
-        selector_(selector),
         kinds_(selector.kinds()),
-        rows_(rows) {}
+        lookup_(store, kinds_),
+        surroundings_(store, lookup_, request, selector, rows) {}
 
-  Result<void> check(Row& row) {
-    const auto returns = [&row] { return row.action == Row::Action::restore; };
-    const Object object(row.old->value.view());
-    if (returns()) RETURN_IF_ERROR(check_clean_up(row, object));
-    for (const std::string& key : prerequisites_of(row, kinds_)) {
-      if (returns()) RETURN_IF_ERROR(check_prerequisite(row, object, key));
-    }
-    if (returns()) RETURN_IF_ERROR(check_owners(row, object));
-    if (row.writes()) RETURN_IF_ERROR(check_encryption(row));
+  Result<void> judge(Row& row) {
+    if (row.writes()) RETURN_IF_ERROR(judge_alone(row));
+    if (row.writes()) RETURN_IF_ERROR(surroundings_.check(row));
     return {};
   }
 
  private:
-  // What the present objects of a kind say about one encryption key.
-  struct KeyUse {
-    bool is_used = false;
-    Revision newest_other;  // the last write with another key
-  };
-
-  // A definition can have a megabyte, so it is parsed only once for all its objects.
-  struct Needed {
-    bool is_alive = false;
-    std::vector<std::string> versions;
-  };
-
-  Result<std::optional<Version>> present(const std::string& key) {
-    if (const auto row = rows_.find(key); row != rows_.end()) return row->second.present;
-    if (!present_.contains(key)) {
-      ASSIGN_OR_RETURN(version, store_.get(key));
-      present_[key] = std::move(version);
-    }
-    return present_[key];
-  }
-
-  // Returns an empty key for a kind that is not stored here, such as one of an aggregated API.
-  [[nodiscard]] std::string owner_key(const Row& row, const Owner& owner) const {
-    const Kind* kind = kinds_.find(owner.api_version, owner.kind);
-    if (kind == nullptr) return {};
-    const std::string key = kinds_.key_of(
-        kind->folder, kind->scope == Kind::Scope::cluster ? "" : row.name.space, owner.name);
-    return kinds_.name_of(key) ? key : std::string();
-  }
-
-  // An old ReplicaSet or Job that was deleted under a living controller would be deleted again.
-  Result<void> check_clean_up(Row& row, const Object& object) {
-    if (row.is_named || !is_kept_as_history(row.name, object)) return {};
-    std::vector<std::string> keys = prerequisites_of(row, kinds_);
-    for (const Owner& owner : object.owners()) keys.push_back(owner_key(row, owner));
-    for (const std::string& key : keys) {
-      if (key.empty()) return {};
-      ASSIGN_OR_RETURN(then,
-                       row.deleted == Revision(0) ? present(key) : store_.get_at(key, row.deleted));
-      if (!is_alive(then)) return {};
-    }
-    row.decide(Row::Action::remade, "its controller has removed it");
-    return {};
-  }
-
-  Result<void> check_prerequisite(Row& row, const Object& object, const std::string& key) {
-    const ObjectName name = *kinds_.name_of(key);
-    ASSIGN_OR_RETURN(version, present(key));
-    if (version && !needed_.contains(key)) {
-      needed_[key] = {is_alive(version), versions_of(Object(version->value.view()))};
-    }
-    if (!version && rows_.contains(key)) {
-      row.needs.push_back(key);
-    } else if (!version) {
-      report_absent(row, name);
-    } else if (!needed_[key].is_alive) {
-      await_deletion(row, name.text(), *version);
-    } else if (name.is(kVolumes)) {
-      check_volume(row, object, name, Object(version->value.view()));
-    } else if (name.is(kDefinitions) && object.is_readable()) {
-      const std::vector<std::string>& defined = needed_[key].versions;
-      const std::string stored = split(object.api_version(), '/').back();
-      if (!defined.empty() && std::ranges::count(defined, stored) == 0) {
-        row.decide(Row::Action::blocked, "its definition no longer has the version " + stored);
-      }
-    }
-    return {};
-  }
-
-  void report_absent(Row& row, const ObjectName& needed) const {
-    if (selector_.excludes(needed) && !row.is_named) {
-      return row.decide(Row::Action::left,
-                        fmt::format("it needs {}, which is excluded", needed.text()));
-    }
-    row.decide(Row::Action::blocked,
-               fmt::format("it needs {}, which is deleted and not in this plan", needed.text()));
-  }
-
-  static void check_volume(Row& row, const Object& claim, const ObjectName& name,
-                           const Object& volume) {
-    const Fields holder = volume.spec().part("claimRef");
-    if (holder.has("uid") && holder.text("uid") != claim.uid()) {
-      row.decide(Row::Action::blocked, fmt::format("{} now belongs to {}/{}", name.text(),
-                                                   holder.text("namespace"), holder.text("name")));
-    } else if (erases_its_data(volume)) {
-      row.warn(fmt::format("the reclaim policy of {} may be deleting its data", name.text()));
-    }
-  }
-
-  // The garbage collector deletes an object once none of its owners exists with the right UID.
-  Result<void> check_owners(Row& row, const Object& object) {
-    bool has_living_owner = false;
-    std::string lost;
-    for (const Owner& owner : object.owners()) {
-      const std::string key = owner_key(row, owner);
-      if (key.empty()) {
-        has_living_owner = true;  // If that is wrong, apply_plan() will notice.
-        continue;
-      }
-      const auto is_owner = [&owner](const std::optional<Version>& each) {
-        return each &&
-               (is_encrypted(each->value.view()) || Object(each->value.view()).uid() == owner.uid);
-      };
-      ASSIGN_OR_RETURN(version, present(key));
-      const auto planned = rows_.find(key);
-      if (is_owner(version) && is_alive(version)) {
-        has_living_owner = true;
-      } else if (planned != rows_.end() && is_owner(planned->second.old) && !is_alive(version)) {
-        row.owners.push_back(key);
-      } else {
-        lost = key;
-      }
-    }
-    if (has_living_owner) return {};
-    row.needs.insert(row.needs.end(), row.owners.begin(), row.owners.end());
-    if (!row.owners.empty() || lost.empty()) return {};
-    ASSIGN_OR_RETURN(successor, present(lost));
-    const ObjectName name = *kinds_.name_of(lost);
-    if (!is_alive(successor)) {
-      report_absent(row, name);
+  Result<void> judge_alone(Row& row) {
+    const std::optional<Version>& known = row.old ? row.old : row.present;
+    const Object object(known ? known->value.view() : "");
+    if (!known) {
+      row.decide(Row::Action::back);
+    } else if (is_transient(row.name, object) || (!row.old && object.has_controller())) {
+      skip(row, Row::Action::remade, "a controller manages it");
+    } else if (!row.old) {
+      skip(row, Row::Action::left, "it did not exist then");
+    } else if (!row.present) {
+      return judge_deleted(row, object);
+    } else if (!is_alive(row.present)) {
+      return judge_terminating(row);
+    } else if (is_hook(object) && !row.is_named &&
+               !is_same_object(row.old->value.view(), row.present->value.view())) {
+      row.decide(Row::Action::left, "it is a hook, which Helm makes anew for each run");
     } else {
-      row.decide(Row::Action::blocked,
-                 fmt::format("its owner {} has another UID now", name.text()));
+      return request_.verb == Request::Verb::undo ? judge_changed(row) : judge_existing(row);
     }
     return {};
   }
 
-  Result<KeyUse> use_of(const std::string& folder, const std::string& key) {
-    if (const auto known = key_uses_.find({folder, key}); known != key_uses_.end())
-      return known->second;
-    KeyUse use;
-    const auto range = kv::KeyRange::of_prefix(kinds_.key_of(folder, "", ""));
-    RETURN_IF_ERROR(store_.scan(range, {}, [&](const kv::ScanItem& item) {
-      use.is_used = encryption_key_of(item.value.view()) == key;
-      use.newest_other = std::max(use.newest_other, item.revision);
-      return !use.is_used;
-    }));
-    key_uses_[{folder, key}] = use;
-    return use;
+  Result<void> judge_deleted(Row& row, const Object& object) {
+    if (is_undecodable(*row.old)) {
+      row.decide(Row::Action::blocked, "its value cannot be decoded");
+    } else if (object.is_terminating()) {
+      skip(row, Row::Action::left, "it was already being deleted then");
+    } else if (is_expiring_job(row.name, object)) {
+      skip(row, Row::Action::left, "it had finished, and has a time to live");
+    } else if (is_hook_for_one_run(object) && !row.is_named) {
+      row.decide(Row::Action::left, "it is a hook, which Helm deletes after its run");
+    } else if (row.name.is(kVolumes)) {
+      return judge_deleted_volume(store_, request_, kinds_, row);
+    } else if (row.name.is(kJobs) || row.name.is("cronjobs")) {
+      return judge_deleted_work(row, object);
+    }
+    return {};
   }
 
-  // One value that kube-apiserver cannot decrypt breaks every list of its kind. Its configuration
-  // is not in the store, but a key is only retired after all objects were written with another.
-  Result<void> check_encryption(Row& row) {
-    const std::string key = encryption_key_of(row.old->value.view());
-    const std::string name = split(key, ':').back();
-    const bool is_plain = !is_encrypted(row.old->value.view());
-    const std::string how = is_plain ? "stored without encryption" : "encrypted with key " + name;
-    ASSIGN_OR_RETURN(use, use_of(row.name.kind.folder, key));
-    const bool is_confirmed = use.is_used || std::ranges::count(request_.encryption_keys, name) > 0;
-    if (!is_confirmed && use.newest_other > row.old->revision) {
-      row.decide(Row::Action::blocked, fmt::format("{}, which seems retired; if kube-apiserver "
-                                                   "still reads that, add --encryption-key {}",
-                                                   how, name));
-    } else if (!is_plain) {
-      row.warn(is_confirmed ? how : how + ", which kube-apiserver must still have");
+  // The history has the last status of a Job (sources.cpp). A backup may be older than its end.
+  Result<void> judge_deleted_work(Row& row, const Object& object) {
+    if (has_finished(row.name, object)) return {};
+    if (!object.is_readable()) {
+      row.warn("its status cannot be read; it runs again unless that says it has finished");
+    } else if (!row.name.is(kJobs)) {
+      if (request_.backup) row.warn("it may repeat the last run that was due since the backup");
+    } else if (request_.backup && !row.is_named) {
+      row.decide(Row::Action::left, "it may have finished after the backup; this runs it again");
+      row.commands = command_of(request_for(request_, request_.verb, row.name));
+    } else {
+      row.warn("it had not finished, and starts Pods again");
     }
+    return {};
+  }
+
+  // A deleted volume stays until its claim goes, so waiting for it is of no use.
+  Result<void> judge_terminating(Row& row) {
+    await_deletion(row, "it", *row.present);
+    const Object volume(row.present->value.view());
+    const std::string claim = row.name.is(kVolumes) ? claim_key_of(kinds_, volume) : "";
+    if (claim.empty()) return {};
+    ASSIGN_OR_RETURN(is_doomed,
+                     lookup_.is_doomed(claim, volume.spec().part("claimRef").text("uid")));
+    if (is_doomed) return {};
+    row.awaits_deletion = false;
+    row.decide(Row::Action::blocked,
+               "it is being deleted, and waits for its claim; this keeps its disk, lets the object "
+               "go, and brings it back");
+    const Commands keep = command_to_retain(row.name.name);
+    const Commands release = shell_line(
+        "kubectl patch", {"pv/" + row.name.name, "-p", R"({"metadata":{"finalizers":null}})"});
+    const Commands again = command_of(request_for(request_, request_.verb, row.name));
+    if (keep.empty() || release.empty() || again.empty()) return {};
+    if (request_.since || request_.backup)
+      row.commands = {keep.front() + " && " + release.front(), again.front()};
+    return {};
+  }
+
+  // Returns the obstacle, if one blocks the row.
+  Result<std::string> judge_revert(Row& row) {
+    const std::string_view before = row.old->value.view();
+    const std::string_view now = row.present->value.view();
+    if (has_same_content(before, now)) {
+      row.decide(Row::Action::back);
+      return std::string();
+    }
+    const Object old(content_for(row, now).view());
+    const Object present(now);
+    ASSIGN_OR_RETURN(is_unsafe, would_erase(lookup_, kinds_, row, old, present));
+    std::string obstacle;
+    if (has_same_own_content(row, before, now)) {
+      row.decide(row.autoscaler.empty() ? Row::Action::remade : Row::Action::left,
+                 row.autoscaler.empty() ? "" : "only its autoscaler has changed it");
+    } else if (is_undecodable(*row.old) || is_undecodable(*row.present)) {
+      row.decide(Row::Action::blocked, "its value cannot be decoded");
+    } else if (is_unsafe) {
+      skip(row, Row::Action::left,
+           "its old reclaim policy could erase its data; only a named volume whose claim is in "
+           "place gets it");
+    } else if (is_encrypted(before) || is_encrypted(now)) {
+      row.action = Row::Action::revert;
+      row.warn("the whole object goes back, with its status and UID");
+    } else if (present.has_controller() && !row.is_named) {
+      row.decide(Row::Action::remade);
+    } else if (obstacle = obstacle_to_revert(row.name, old, present); !obstacle.empty()) {
+      row.decide(Row::Action::blocked, obstacle);
+    } else {
+      row.action = Row::Action::revert;
+      if (!row.autoscaler.empty())
+        row.warn("its replicas stay, since the autoscaler " + row.autoscaler + " sets them");
+    }
+    return obstacle;
+  }
+
+  Result<void> judge_changed(Row& row) {
+    ASSIGN_OR_RETURN(obstacle, judge_revert(row));
+    if (obstacle.empty()) return {};
+    const std::string_view now = row.present->value.view();
+    const bool is_immutable = Object(now).fields().number("immutable") != 0;
+    if (is_same_object(row.old->value.view(), now) && !is_immutable) return {};
+    return advise_replacement(row, obstacle);
+  }
+
+  // The object should be undeleted, but its key exists.
+  Result<void> judge_existing(Row& row) {
+    const std::string_view before = row.old->value.view();
+    const std::string_view now = row.present->value.view();
+    if (is_same_object(before, now)) {
+      row.decide(Row::Action::back);
+    } else if (is_full_replacement(row.name, before, now) ||
+               has_same_own_content(row, before, now)) {
+      row.decide(Row::Action::left, "it was created again");
+    } else if (is_encrypted(now) && row.deleted == Revision(0)) {
+      row.decide(Row::Action::left, "it exists, with another encrypted value");
+    } else {
+      return advise_on_new_object(row);
+    }
+    return {};
+  }
+
+  Result<void> advise_on_new_object(Row& row) {
+    Row reverted = row;
+    reverted.is_named = true;
+    ASSIGN_OR_RETURN(obstacle, judge_revert(reverted));
+    if (reverted.writes()) RETURN_IF_ERROR(check_result(reverted));
+    const std::string problem = "a new object has its name";
+    if (reverted.writes()) {
+      row.decide(Row::Action::blocked, problem + "; this gives it the old content");
+      row.commands = command_to_revert(request_, row);
+      return {};
+    }
+    if (!obstacle.empty()) return advise_replacement(row, problem + ", and " + obstacle);
+    row.decide(Row::Action::blocked, problem + ", and " + reverted.note);
+    return {};
+  }
+
+  // Advises to delete the present object only if the old one could then return.
+  Result<void> advise_replacement(Row& row, const std::string& problem) {
+    row.decide(Row::Action::blocked, problem);
+    if (std::ranges::count(kReplaceableFolders, row.name.kind.folder) == 0) return {};
+    Row restored{
+        .key = row.key, .name = row.name, .old = row.old, .deleted = row.deleted, .is_named = true};
+    RETURN_IF_ERROR(judge_deleted(restored, Object(row.old->value.view())));
+    if (restored.writes()) RETURN_IF_ERROR(check_result(restored));
+    if (!restored.writes()) {
+      row.warn("the old one cannot return, because " + restored.note);
+      return {};
+    }
+    // What else is deleted may not return, and a warning means that data may be lost.
+    if (!restored.needs.empty() || (row.name.is(kClaims) && !restored.note.empty())) return {};
+    Request again = request_for(request_, request_.verb, row.name);
+    if (!again.since && !again.backup)
+      again.since = kv::Moment{Revision(row.changed.value() - 1), {}};
+    if (again.verb == Request::Verb::undelete && !again.backup) again.until = {row.deleted, {}};
+    const Commands first = command_to_make_room(row);
+    const Commands second = command_of(again);
+    if (first.empty() || second.empty()) return {};
+    row.warn(row.name.is(kClaims) ? "once its Pods and whatever made it are stopped, this replaces "
+                                    "it and keeps both disks"
+                                  : "this replaces it");
+    row.commands = {first.front(), second.front()};
+    return {};
+  }
+
+  // Runs the checks that another plan would run on this row.
+  Result<void> check_result(Row& row) {
+    RETURN_IF_ERROR(surroundings_.check(row));
+    if (!row.writes() || !row.name.is(kServices)) return {};
+    if (!service_claims_) {
+      ASSIGN_OR_RETURN(claims, ServiceClaims::read(store_, kinds_));
+      service_claims_ = std::move(claims);
+    }
+    const std::string conflict = service_claims_->conflict_of(row.name, row.old->value.view());
+    if (!conflict.empty()) row.decide(Row::Action::blocked, conflict);
     return {};
   }
 
   Store& store_;
   const Request& request_;
-  const Selector& selector_;
   const Kinds& kinds_;
-  const RowsByKey& rows_;
-  std::map<std::string, std::optional<Version>> present_;
-  std::map<std::string, Needed> needed_;
-  std::map<std::pair<std::string, std::string>, KeyUse> key_uses_;  // by folder and key
+  Lookup lookup_;
+  Surroundings surroundings_;
+  std::optional<ServiceClaims> service_claims_;
 };
 
 }  // namespace
 
 Result<void> judge(Store& store, const Request& request, const Selector& selector,
                    RowsByKey& rows) {
-  Surroundings surroundings(store, request, selector, rows);
-  for (auto& [key, row] : rows) {
-    if (row.writes()) judge_alone(row, request.verb);
-    if (row.writes()) RETURN_IF_ERROR(surroundings.check(row));
-  }
+  Judge each_row(store, request, selector, rows);
+  for (auto& [key, row] : rows) RETURN_IF_ERROR(each_row.judge(row));
   return {};
 }
 

@@ -1,7 +1,8 @@
 // Decides what happens to each candidate, and why.
 //
 // Each object is first judged by itself. One that would return is then checked against its
-// surroundings: its namespace, definition, volume and owners, and the key that encrypted it.
+// surroundings (surroundings.hpp). A way around an obstacle is recommended only if the same checks
+// accept its result.
 #pragma once
 
 #include "tools/kube/candidates.hpp"

@@ -1,59 +1,7 @@
-#include "tools/kube/plan.hpp"
-
-#include <gmock/gmock.h>
-
-#include "tools/kube/object.hpp"
-#include "unit/kube/memory_store.hpp"
+#include "unit/kube/plan_fixture.hpp"
 
 namespace paxledger::kube {
 namespace {
-
-using testing::HasSubstr;
-
-constexpr const char* kMarked = R"(,"deletionTimestamp":"2026-01-01T00:00:00Z")";
-
-std::string owned_by(const std::string& name) {
-  return R"(,"ownerReferences":[{"apiVersion":"v1","kind":"ConfigMap","controller":true,"name":")" +
-         name + R"(","uid":")" + name + "\"}]";
-}
-
-class KubePlan : public testing::Test {
- protected:
-  KubePlan() { put("namespaces/shop"); }
-
-  // The name is also the UID. `metadata` and `rest` are further members, each after a comma.
-  void put(const std::string& path, const std::string& metadata = "",
-           const std::string& rest = "") {
-    const std::string name = path.substr(path.rfind('/') + 1);
-    store.put("/registry/" + path, R"({"apiVersion":"v1","kind":"K","metadata":{"name":")" + name +
-                                       R"(","uid":")" + name + '"' + metadata + "}" + rest + "}");
-  }
-  void remove(const std::string& path) { store.remove("/registry/" + path); }
-  void lose(const std::string& path, const std::string& metadata = "",
-            const std::string& rest = "") {
-    put(path, metadata, rest);
-    remove(path);
-  }
-  Version version(const std::string& path) {
-    return store.get("/registry/" + path)->value_or(Version());
-  }
-  Fields fields(const std::string& path) { return Object(version(path).value.view()).fields(); }
-  Plan plan() { return *make_plan(store, request, {.wait_max = std::chrono::seconds(9)}); }
-  Applied run() { return apply_plan(store, plan()); }
-
-  static std::string text(const std::vector<Row>& rows) {
-    std::string lines;
-    for (const Row& row : rows) {
-      lines.append(to_string(row.action)).append(" ").append(row.name.name);
-      if (row.action == Row::Action::blocked) lines.append(": ").append(row.note);
-      lines += '\n';
-    }
-    return lines;
-  }
-
-  MemoryStore store;
-  Request request{.selection = {.space = "shop"}, .since = kv::Moment{Revision(0), {}}};
-};
 
 TEST_F(KubePlan, ReturnsTheLastVersionBeforeTheTermination) {
   put("configmaps/shop/early", "", R"(,"n":1)");
@@ -69,14 +17,14 @@ TEST_F(KubePlan, ReturnsTheLastVersionBeforeTheTermination) {
 }
 
 TEST_F(KubePlan, LeavesOtherNamespacesAndWhatControllersMake) {
-  put("configmaps/shop/owner");
+  put("deployments/shop/web");
   lose("configmaps/shop2/theirs");
   lose("leases/shop/leader");
-  lose("pods/shop/managed", owned_by("owner"));
-  lose("replicasets/shop/outdated", owned_by("owner"));
+  lose("pods/shop/managed", owned_by("outdated", "ReplicaSet", "apps/v1"));
+  lose("replicasets/shop/outdated", owned_by("web", "Deployment", "apps/v1"));
   lose("pods/shop/bare");
   lose("novelties/shop/new");
-  EXPECT_EQ(text(plan().rows), "restore new\nrestore bare\nremade managed\nremade outdated\n");
+  EXPECT_EQ(text(plan().rows), "restore new\nrestore bare\nleft outdated\nremade managed\n");
 }
 
 TEST_F(KubePlan, WritesDefinitionsThenOwnersThenEncryptedValues) {
@@ -242,7 +190,7 @@ TEST_F(KubePlan, UndoKeepsTheNewestStatusAndRaisesTheGeneration) {
 }
 
 TEST_F(KubePlan, UndoDeletesNothingAndKeepsWhatIsBound) {
-  put("pods/shop/bound");
+  put("pods/shop/bound", "", R"(,"spec":{"nodeName":"m"})");
   put("configmaps/shop/gone");
   request.verb = Request::Verb::undo;
   request.since->revision = store.newest;
