@@ -73,7 +73,7 @@ ROWS = {
     "net/replace_file.hpp",
     "paxledger": "base kv client ledger config membership",
     "console": "base json client local_cluster ledger kv kubernetes recipes net/addresses config "
-    "membership value_diff kube terminal/shell_command.hpp",
+    "membership value_diff kube terminal/shell_command.hpp arguments/words.hpp",
     "sim": "base json ledger paxos kv recipes engine wire storage history upkeep client "
     "node/service",
     "compat": "base json logging ledger kv engine wire storage net/clients/translator.hpp "

@@ -27,3 +27,14 @@ def with_metadata(entry: tuple[str, str], **fields: Any) -> tuple[str, str]:
 
 def terminating(entry: tuple[str, str]) -> tuple[str, str]:
     return with_metadata(entry, deletionTimestamp="2026-01-01T00:00:00Z")
+
+
+def bound_claim(name: str, namespace: str) -> list[tuple[str, str]]:
+    """A claim, and its volume of the same name, which is erased when the claim goes."""
+    holder = {"namespace": namespace, "name": name}
+    holder["uid"] = f"PersistentVolumeClaim-{namespace}-{name}"
+    spec = {"persistentVolumeReclaimPolicy": "Delete", "claimRef": holder}
+    return [
+        stored("PersistentVolumeClaim", name, namespace, spec={"volumeName": name}),
+        stored("PersistentVolume", name, spec=spec),
+    ]

@@ -9,7 +9,9 @@
 #include "tools/cli/history/past_options.hpp"
 #include "tools/cli/kube/interruption.hpp"
 #include "tools/cli/kube/kube_commands.hpp"
+#include "tools/cli/kube/kube_disks.hpp"
 #include "tools/cli/kube/kube_mistakes.hpp"
+#include "tools/cli/kube/kube_plan_text.hpp"
 #include "tools/kube/plan.hpp"
 
 namespace paxledger::cli {
@@ -30,6 +32,11 @@ struct KubeUndoArguments {
   bool dry_run = false;
 
   [[nodiscard]] bool is_undo() const { return request.verb == kube::Request::Verb::undo; }
+  [[nodiscard]] KubePlanPrinter printer() const { return {request.selection, style}; }
+  [[nodiscard]] DiskRescue::Consent consent() const {
+    if (dry_run) return DiskRescue::Consent::only_tell;
+    return yes ? DiskRescue::Consent::given : DiskRescue::Consent::ask;
+  }
 };
 
 // Refuses a moment that would mislead, and warns of changes within its second.
@@ -55,12 +62,15 @@ Result<Revision> find_kube_start(client::Client& client, const KubeUndoArguments
   return start.revision;
 }
 
-Result<kube::Request> kube_request_of(client::Client& client, const KubeUndoArguments& arguments,
-                                      const kv::Moment& since) {
+// Reads nothing, so the request lacks its backup.
+Result<kube::Request> kube_request_of(const CommonOptions& options,
+                                      const KubeUndoArguments& arguments, const kv::Moment& since) {
   kube::Request request = arguments.request;
   const kube::Selection& selection = request.selection;
-  if (selection.objects.empty() && selection.space.empty() && !selection.all_namespaces) {
-    return Error{ErrorCode::configuration, "select objects: -n NAMESPACE, -A, or KIND/NAME"};
+  if (selection.objects.empty() && selection.space.empty() && !selection.all_namespaces &&
+      selection.release.empty()) {
+    return Error{ErrorCode::configuration,
+                 "select objects: -n NAMESPACE, -A, --release NAME, or KIND/NAME"};
   }
   ASSIGN_OR_RETURN(until, moment_of("--until", arguments.until));
   request.until = until;
@@ -71,14 +81,33 @@ Result<kube::Request> kube_request_of(client::Client& client, const KubeUndoArgu
     request.takes_deleted = std::ranges::count(arguments.only, "deleted") > 0;
     request.takes_changed = std::ranges::count(arguments.only, "changed") > 0;
   }
+  const auto add = [](arguments::Words& words, const char* option, const std::string& value) {
+    if (!value.empty()) words.insert(words.end(), {option, value});
+  };
+  add(request.connection_words, "-f", options.file);
+  for (const std::string& endpoint : options.endpoints)
+    add(request.connection_words, "--endpoint", endpoint);
+  if (arguments.backup.file.empty()) {
+    if (arguments.since) request.since = since;
+  } else {
+    add(request.backup_words, "--backup", arguments.backup.file);
+    add(request.backup_words, "--keys", arguments.backup.keys);
+    add(request.backup_words, "--since", arguments.since.value_or(""));
+  }
+  return request;
+}
+
+// Reads the backup, or checks the moment. Both can take a while.
+Result<void> add_old_state(client::Client& client, const KubeUndoArguments& arguments,
+                           const kv::Moment& since, kube::Request& request) {
   if (!arguments.backup.file.empty()) {
-    ASSIGN_OR_RETURN(objects, arguments.backup.read(selection, since));
+    ASSIGN_OR_RETURN(objects, arguments.backup.read(request.selection, since));
     request.backup = std::make_shared<const kube::Backup>(std::move(objects));
   } else if (arguments.since) {
     ASSIGN_OR_RETURN(start, find_kube_start(client, arguments, since));
     request.since = kv::Moment{start, {}};
   }
-  return request;
+  return {};
 }
 
 kube::Pace kube_pace_of(const KubeUndoArguments& arguments) {
@@ -90,74 +119,36 @@ kube::Pace kube_pace_of(const KubeUndoArguments& arguments) {
   return pace;
 }
 
-arguments::Words kube_row_diff(const kube::Row& row, const KubeUndoArguments& arguments) {
-  if (row.action != KubeAction::revert) return {};
-  return marked(kube::diff_objects(row.key, row.present->value, row.old->value, arguments.style));
-}
-
-Json kube_rows_json(const std::vector<kube::Row>& rows, const KubeUndoArguments& arguments) {
-  Json list = Json::array();
-  for (const kube::Row& row : rows) {
-    Json& json = list.emplace_back(object_json(row.key, row.name));
-    json["action"] = to_string(row.action);
-    if (!row.note.empty()) json["note"] = row.note;
-    if (row.action == KubeAction::revert) json["diff"] = kube_row_diff(row, arguments);
-  }
-  return list;
-}
-
-std::string kube_rows_text(const std::vector<kube::Row>& rows, const KubeUndoArguments& arguments) {
-  std::string text;
-  for (const kube::Row& row : rows) {
-    if (row.action == KubeAction::remade || row.action == KubeAction::back) continue;
-    char mark = row.action == KubeAction::blocked ? '!' : ' ';
-    if (row.writes()) mark = row.action == KubeAction::restore ? '+' : '~';
-    const std::string name = object_text(row.name, arguments.request.selection);
-    const char* verdict = row.action == KubeAction::left ? "left alone: " : "";
-    text += row.note.empty()
-                ? fmt::format("{} {}\n", mark, name)
-                : fmt::format("{} {:<30}  {}{}\n", mark, name, verdict, escape(row.note));
-    for (const std::string& line : kube_row_diff(row, arguments))
-      text += fmt::format("    {}\n", line);
-  }
-  return text;
-}
-
-// Returns a line such as "  left to the controllers: 6 pods, 1 endpointslice".
-std::string kube_counts_text(const kube::Plan& plan, KubeAction action, const char* title) {
-  std::map<std::pair<std::string, std::string>, std::size_t> counts;
-  for (const kube::Row& row : plan.rows) {
-    if (row.action == action) ++counts[{row.name.kind.singular, row.name.kind.plural}];
-  }
-  arguments::Words parts;
-  parts.reserve(counts.size());
-  for (const auto& [names, count] : counts) {
-    parts.push_back(fmt::format("{} {}", count, escape(count == 1 ? names.first : names.second)));
-  }
-  return parts.empty() ? "" : fmt::format("  {}: {}\n", title, arguments::join(parts, ", "));
-}
-
-std::string kube_plan_text(const kube::Plan& plan, const KubeUndoArguments& arguments) {
-  std::string text = kube_rows_text(plan.rows, arguments) +
-                     kube_counts_text(plan, KubeAction::remade, "left to the controllers") +
-                     kube_counts_text(plan, KubeAction::back, "in place already");
-  const auto is_unseen = [](const kube::Row& row) {
-    return row.writes() && kubernetes::is_encrypted(row.old->value.view());
+// The disks come before all that takes time, and again before each pause.
+Result<kube::Plan> save_disks_and_plan(client::Client& client, kube::Store& store,
+                                       const KubeUndoArguments& arguments, const kv::Moment& since,
+                                       kube::Request request, DiskRescue& rescue) {
+  RETURN_IF_ERROR(rescue.run(request));
+  RETURN_IF_ERROR(add_old_state(client, arguments, since, request));
+  kube::Pace pace = kube_pace_of(arguments);
+  pace.on_wait = [&, tell = pace.on_wait](const std::string& reason) {
+    if (const auto looked = rescue.run(request); !looked)
+      say("warning: cannot look for disks in danger: " + looked.error().message);
+    tell(reason);
   };
-  if (std::ranges::any_of(plan.rows, is_unseen)) {
-    text +=
-        "  encrypted objects return byte for byte: their content, owners and finalizers cannot be "
-        "seen\n";
-  }
-  return text;
+  return kube::make_plan(store, request, pace);
+}
+
+// Returns a reminder for the last line, which is all that some people read.
+std::string reminder_of_notes(const kube::Plan& plan) {
+  std::size_t count = 0;
+  for (const kube::Note& note : plan.notes) count += note.rows.size();
+  if (count > 0) return fmt::format("; {} more outside the selection, see the notes above", count);
+  return plan.notes.empty() ? "" : "; see the notes above";
 }
 
 ExitCode report_applied(const CommonOptions& options, const KubeUndoArguments& arguments,
-                        const kube::Applied& applied, Json json) {
+                        const kube::Plan& plan, const kube::Applied& applied, Json json) {
   json["complete"] = applied.is_complete();
   json["back"] = applied.back;
   json["remade"] = applied.remade;
-  json["missing"] = kube_rows_json(applied.missing, arguments);
+  json["removed"] = applied.removed;
+  json["missing"] = arguments.printer().rows_json(applied.missing);
   json["revisions"] = Json::array();
   arguments::Words revisions;
   revisions.reserve(applied.revisions.size());
@@ -180,15 +171,16 @@ ExitCode report_applied(const CommonOptions& options, const KubeUndoArguments& a
     return exit_code_of(error.code);
   }
   const char* verdict = arguments.is_undo() ? "undone" : "undeleted";
-  std::string text = fmt::format("{}{}: {} {} back", kube_rows_text(applied.missing, arguments),
+  std::string text = fmt::format("{}{}: {} {} back", arguments.printer().rows_text(applied.missing),
                                  applied.is_complete() ? verdict : "incomplete", applied.back,
                                  applied.back == 1 ? "object is" : "objects are");
   if (applied.remade > 0) text += fmt::format(", {} created again by controllers", applied.remade);
+  if (applied.removed > 0) text += fmt::format(", {} of Helm's records removed", applied.removed);
   if (!applied.is_complete()) text += fmt::format(", {} NOT", applied.missing.size());
   if (!revisions.empty())
     text += fmt::format(" (revision{} {})", revisions.size() == 1 ? "" : "s",
                         arguments::join(revisions, ", "));
-  const ExitCode printed = print(options, json, text);
+  const ExitCode printed = print(options, json, text + reminder_of_notes(plan));
   return applied.is_complete() ? printed : ExitCode::compare_failed;
 }
 
@@ -212,20 +204,26 @@ Result<ExitCode> take_objects_back(const CommonOptions& options,
   }
   ASSIGN_OR_RETURN(since, parse_moment_option("--since", arguments.since));
   ASSIGN_OR_RETURN(connection, connect_for_kube(options));
-  ASSIGN_OR_RETURN(request, kube_request_of(*connection.client, arguments, since));
+  ASSIGN_OR_RETURN(request, kube_request_of(options, arguments, since));
   std::stop_source stop;
   const auto store = kube::store_of(*connection.client, stop.get_token());
-  const kube::Pace pace = kube_pace_of(arguments);
-  ASSIGN_OR_RETURN(plan, kube::make_plan(*store, request, pace));
+  DiskRescue rescue(*store, arguments.consent());
+  ASSIGN_OR_RETURN(plan, save_disks_and_plan(*connection.client, *store, arguments, since,
+                                             std::move(request), rescue));
   if (plan.rows.empty()) RETURN_IF_ERROR(explain_empty_kube_plan(*store, plan));
   RETURN_IF_ERROR(check_kube_exclusions(*store, plan, arguments.yes));
 
   std::string summary = plan.summary();
-  if (request.since) summary = fmt::format("Since {}: {}", moment_text(since, plan.since), summary);
+  if (plan.request.since)
+    summary = fmt::format("Since {}: {}", moment_text(since, plan.since), summary);
   Json json = Json::object();
-  if (request.since) json["since"] = plan.since.value();
-  if (options.json()) json["objects"] = kube_rows_json(plan.rows, arguments);
-  const std::string text = options.json() ? "" : kube_plan_text(plan, arguments);
+  if (plan.request.since) json["since"] = plan.since.value();
+  if (options.json()) {
+    json["disks"] = rescue.json();
+    json["objects"] = arguments.printer().rows_json(plan.rows);
+    json["notes"] = arguments.printer().notes_json(plan.notes);
+  }
+  const std::string text = options.json() ? "" : arguments.printer().plan_text(plan);
   if (arguments.dry_run ||
       (!options.json() && std::ranges::none_of(plan.rows, &kube::Row::writes))) {
     const ExitCode printed = print(options, json, text + summary);
@@ -237,12 +235,12 @@ Result<ExitCode> take_objects_back(const CommonOptions& options,
     if (!arguments.yes) RETURN_IF_ERROR(confirm(summary));
   }
   const StopOnInterrupt interrupt(stop);
-  const kube::Applied applied = kube::apply_plan(*store, plan, pace);
+  const kube::Applied applied = kube::apply_plan(*store, plan, kube_pace_of(arguments));
   if (applied.error && stop.stop_requested()) {
     say(kube_interruption_text(plan, applied));
     std::raise(SIGINT);  // A shell ends its script only if the step died of the signal.
   }
-  return report_applied(options, arguments, applied, std::move(json));
+  return report_applied(options, arguments, plan, applied, std::move(json));
 }
 
 void add_kube_plan_options(Command& command, KubeUndoArguments& arguments, const char* since_help) {
@@ -257,7 +255,7 @@ void add_kube_plan_options(Command& command, KubeUndoArguments& arguments, const
   command.option("--settle", arguments.pace.settle, "The time that the controllers get to react");
   command.option("--wait", arguments.pace.wait_max, "How long to wait for the deleting to stop");
   command.option("--no-wait", arguments.no_wait, "Plan at once").excludes({"--wait"});
-  command.option("-y,--yes", arguments.yes, "Do not ask");
+  command.option("-y,--yes", arguments.yes, "Do not ask, and keep the disks that are in danger");
   command.option("--dry-run", arguments.dry_run, "Only show the plan").excludes({"--yes"});
   command.notes += std::string(command.notes.empty() ? "" : " ") +
                    "The exit code is 3 if a selected object cannot go back, or does not stay.";
@@ -272,6 +270,8 @@ void add_kube_undo_commands(CommandLine& line) {
   add_kube_plan_options(undelete, *deleted, "What was deleted after this moment");
   undelete.example("Bring back a namespace, or what was deleted in it",
                    "paxledger kube undelete -n shop --since '10m ago'");
+  undelete.example("Take back a helm uninstall",
+                   "paxledger kube undelete --release web -n shop --since 10m");
   undelete.example("See which Secrets would return",
                    "paxledger kube undelete secrets -A --since 1h --dry-run");
 
@@ -285,6 +285,7 @@ void add_kube_undo_commands(CommandLine& line) {
       .one_of({"deleted", "changed"});
   revert.option("--show-secrets", changed->style.show_secrets, "Show the data of Secrets");
   revert.example("Take back a bad apply", "paxledger kube undo deployment/web -n shop");
+  revert.example("Take back the last helm upgrade", "paxledger kube undo --release web -n shop");
   revert.example("See what setting a namespace back would do",
                  "paxledger kube undo -n shop --since 1h --dry-run");
 }

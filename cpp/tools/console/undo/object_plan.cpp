@@ -7,8 +7,10 @@
 #include <utility>
 
 #include "base/try.hpp"
-#include "cmdline/terminal/shell_command.hpp"
+#include "tools/console/undo/disk_plan.hpp"
 #include "tools/console/undo/plan.hpp"
+#include "tools/kube/advice.hpp"
+#include "tools/kube/controller_fields.hpp"
 #include "tools/kube/plan.hpp"
 
 namespace paxledger::console {
@@ -21,6 +23,15 @@ constexpr std::size_t kMissingObjectsNamed = 20;
 
 std::string shown(std::string_view text) {
   return printable(text, 1000);
+}
+
+std::string text_of_note(const kube::Note& note) {
+  std::string text = note.text;
+  for (std::size_t i = 0; i < std::min(note.rows.size(), kMissingObjectsNamed); ++i)
+    text += (i == 0 ? " " : ", ") + note.rows[i].name.text() + note.rows[i].name.place_text();
+  if (note.rows.size() > kMissingObjectsNamed)
+    text += fmt::format(" and {} more", note.rows.size() - kMissingObjectsNamed);
+  return with_commands(printable(text, 10'000), note.commands);
 }
 
 // A namespace is listed with its objects.
@@ -40,7 +51,11 @@ PlanRow row_of_object(const kube::Row& object) {
   if (object.action == ObjectAction::restore) row.effect = PlanRow::Effect::restore;
   if (object.action == ObjectAction::revert) row.effect = PlanRow::Effect::revert;
   if (object.action == ObjectAction::blocked) row.effect = PlanRow::Effect::blocked;
-  if (object.old) row.before = object.old->value;
+  if (object.action == ObjectAction::remove) row.effect = PlanRow::Effect::remove;
+  if (object.old && object.action != ObjectAction::remove) {
+    row.before = object.present ? kube::content_for(object, object.present->value.view())
+                                : object.old->value;
+  }
   if (object.present) row.after = object.present->value;
 
   row.details["object"] = {{"namespace", shown(listed_namespace(object.name))},
@@ -50,7 +65,8 @@ PlanRow row_of_object(const kube::Row& object) {
   if (!object.present) row.details["time"] = object.deleted_at.microseconds() / 1000;
   if (object.action == ObjectAction::remade) row.details["reason"] = "left to its controller";
   if (object.action == ObjectAction::back) row.details["reason"] = "it is back already";
-  if (!object.note.empty()) row.details["reason"] = shown(object.note);
+  if (!object.note.empty())
+    row.details["reason"] = with_commands(shown(object.note), object.commands);
   return row;
 }
 
@@ -78,6 +94,7 @@ class ObjectPlan final : public Plan {
     for (const kube::Row& row : plan_.rows) sorted.push_back(&row);
     std::ranges::sort(sorted, {}, place_in_list);
     for (const kube::Row* row : sorted) rows.push_back(row_of_object(*row));
+    for (const kube::Note& note : plan_.notes) notes.push_back(text_of_note(note));
   }
 
   [[nodiscard]] Result<Json> describe(const Ticked& ticked,
@@ -91,7 +108,7 @@ class ObjectPlan final : public Plan {
     if (!answer.is_null()) return answer;
     ASSIGN_OR_RETURN(selection, selection_of(ticked));
     ASSIGN_OR_RETURN(command, command_for(selection, file));
-    return Json{{"command", command}, {"remark", "Owners come first, and nothing is deleted."}};
+    return Json{{"command", command}, {"remark", "Owners come first."}};
   }
 
   [[nodiscard]] Result<Json> carry_out(const Ticked& ticked,
@@ -105,7 +122,9 @@ class ObjectPlan final : public Plan {
     std::erase_if(applied.missing, [&](const kube::Row& row) { return !ticked.contains(row.key); });
     if (applied.is_complete()) {
       const Revision last = applied.revisions.empty() ? Revision(0) : applied.revisions.back();
-      return Json{{"count", applied.back}, {"remade", applied.remade}, {"revision", last.value()}};
+      return Json{{"count", applied.back + applied.removed},
+                  {"remade", applied.remade},
+                  {"revision", last.value()}};
     }
     std::string text =
         fmt::format("{} of {} objects are known to be back", applied.back, ticked.size());
@@ -151,22 +170,12 @@ class ObjectPlan final : public Plan {
 
   [[nodiscard]] Result<std::string> command_for(const kube::Selection& selection,
                                                 const std::string& file) const {
-    terminal::ShellCommand command("paxledger kube");
-    command.add(plan_.request.verb == kube::Request::Verb::undelete ? "undelete" : "undo");
-    for (const std::string& kind : selection.objects) command.add(kind);
-    if (selection.all_namespaces) {
-      command.add("-A");
-    } else {
-      command.add("-n", selection.space);
-    }
-    command.add("--since", std::to_string(plan_.request.since->revision->value()));
+    kube::Request request = plan_.request;
+    request.selection = selection;
     // With a fixed end, the command selects the same objects later.
-    const Revision until = plan_.request.until.revision.value_or(plan_.revision);
-    command.add("--until", std::to_string(until.value()));
-    for (const std::string& object : selection.excluded) command.add("--exclude", object);
-    if (selection.prefix != kube::kDefaultPrefix) command.add("--etcd-prefix", selection.prefix);
-    command.add("-f", file);
-    return command.text();
+    request.until = {plan_.request.until.revision.value_or(plan_.revision), {}};
+    request.connection_words = {"-f", file};
+    return kube::shell_command_of(request).text();
   }
 
   const std::unique_ptr<kube::Store> store_;
@@ -188,8 +197,15 @@ Result<SharedPlan> plan_objects(client::Client& db, const PlanQuery& query,
   request.until = {query.until};
 
   auto store = kube::store_of(db, stop);
+  ASSIGN_OR_RETURN(disks, kube::find_disks_in_danger(*store, request));
+  if (std::ranges::any_of(disks, &kube::Disk::can_be_kept))
+    return plan_disks(std::move(store), std::move(request), std::move(disks));
   RETURN_IF_ERROR(store->check_known(kv::KeyRange::of_prefix(query.prefix), query.since));
-  ASSIGN_OR_RETURN(objects, kube::make_plan(*store, request, {.wait_max = kDeletionWaitMax}));
+  // The user must learn at once of a disk that only kubectl can keep.
+  const Duration wait_max = disks.empty() ? Duration(kDeletionWaitMax) : Duration(0);
+  ASSIGN_OR_RETURN(objects, kube::make_plan(*store, request, {.wait_max = wait_max}));
+  for (const kube::Disk& disk : disks)
+    objects.notes.insert(objects.notes.begin(), note_on_keeping(disk));
   ASSIGN_OR_RETURN(kinds, kube::read_kinds(*store, query.prefix, query.since));
   SharedPlan plan =
       std::make_shared<ObjectPlan>(std::move(store), std::move(objects), std::move(kinds));

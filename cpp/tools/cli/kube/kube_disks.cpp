@@ -1,0 +1,90 @@
+#include "tools/cli/kube/kube_disks.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iostream>
+
+#include "tools/cli/kube/kube_plan_text.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+// Returns a text such as "1 disk: persistentvolume/pvc-81f2 (shop/data)".
+std::string list_of_disks(const std::vector<kube::Disk>& disks) {
+  arguments::Words texts;
+  texts.reserve(disks.size());
+  for (const kube::Disk& disk : disks) texts.push_back(escape(disk.text()));
+  return fmt::format("{} disk{}: {}", disks.size(), disks.size() == 1 ? "" : "s",
+                     arguments::join(texts, ", "));
+}
+
+void say_how_to_keep(const kube::Disk& disk) {
+  const kube::Note note = kube::note_on_keeping(disk);
+  std::cerr << escape(note.text) << "\n" << indented_commands(note.commands);
+}
+
+}  // namespace
+
+Result<void> DiskRescue::run(const kube::Request& request) {
+  ASSIGN_OR_RETURN(found, kube::find_disks_in_danger(store_, request));
+  std::vector<kube::Disk> own;
+  std::vector<kube::Disk> others;
+  for (kube::Disk& disk : found) {
+    if (seen_.insert(disk.text()).second) (disk.can_be_kept() ? own : others).push_back(disk);
+  }
+  // These come first, since the question may wait for a long time.
+  for (const kube::Disk& disk : others) say_how_to_keep(disk);
+  if (!own.empty()) {
+    std::cerr << fmt::format("The deletion is still running, and will erase {}.\n",
+                             list_of_disks(own));
+    if (agrees(own.size())) {
+      const Result<void> kept = kube::keep_disks(store_, own);
+      if (!kept) say("cannot set the reclaim policy: " + kept.error().message);
+    }
+    for (const kube::Disk& disk : own) {
+      if (!disk.is_kept()) say_how_to_keep(disk);
+    }
+  }
+  own.insert(own.end(), others.begin(), others.end());
+  report(request, own);
+  return {};
+}
+
+// Keeping a disk harms nothing, so an empty answer is yes. Without any answer, nothing is written.
+bool DiskRescue::agrees(std::size_t count) const {
+  if (consent_ != Consent::ask) return consent_ == Consent::given;
+  std::cerr << (count == 1 ? "Keep it, by setting its reclaim policy to Retain? [Y/n] "
+                           : "Keep them, by setting their reclaim policy to Retain? [Y/n] ")
+            << std::flush;
+  std::string answer;
+  if (!std::getline(std::cin, answer)) {
+    std::cerr << "\n";
+    return false;
+  }
+  return !lower_ascii(trimmed(answer)).starts_with('n');
+}
+
+void DiskRescue::report(const kube::Request& request, const std::vector<kube::Disk>& disks) {
+  std::vector<kube::Disk> kept;
+  for (const kube::Disk& disk : disks) {
+    Json& json = json_.emplace_back(object_json(disk.key, disk.volume));
+    json["claim"] = disk.claim.space + "/" + disk.claim.name;
+    json["policy"] = disk.policy;
+    json["kept"] = disk.is_kept();
+    json["commands"] =
+        disk.is_kept() ? kube::command_to_set_back(request, {disk}) : disk.command_to_keep();
+    if (!disk.is_kept()) continue;
+    kept.push_back(disk);
+    if (disk.has_lost_claim) {
+      say(fmt::format("warning: the claim of {} was gone already, so the erasing may have begun",
+                      disk.text()));
+    }
+  }
+  if (kept.empty()) return;
+  std::cerr << fmt::format(
+      "Set Retain on {}. Once the claims are back, this sets the old policy again:\n{}",
+      list_of_disks(kept), indented_commands(kube::command_to_set_back(request, kept)));
+}
+
+}  // namespace paxledger::cli
