@@ -252,6 +252,7 @@ KUBE = Benchmark(
     (
         Part("apply", "kube_undo.against_apply", "`kube undelete` against kubectl", "kubernetes"),
         Part("growth", "kube_undo.growth", "its plan and `kube changes` after many changes"),
+        Part("disks", "kube_undo.disk_warning", "the time until it warns of a disk in danger"),
     ),
     (
         ROUNDS,

@@ -161,6 +161,8 @@ TABLES = (
                 "its plan after 1,000,000 changes, ms",
             ),
             Row(f"kube changes, {ELSEWHERE}", "a tenth", "`kube changes` after as many, ms"),
+            Row("warning of a disk among 100,000 objects with -n shop, ms"),
+            Row("warning of a disk among 100,000 objects with -A, ms"),
         ),
     ),
     Table("activity", "past", (Row("activity over 1,000,000 changes, ms", "a tenth"),)),

@@ -18,9 +18,9 @@ import paxledger
 from clusters import Paxledger, WithFront, wait_for
 from front import send
 from kube_apiserver import PROGRAMS, ApiServer
-from kube_objects import stored
+from kube_objects import bound_claim, stored, terminating
 from option_types import Options
-from results import Figures, compared
+from results import Figure, Figures, compared
 
 SHOP = "/registry/configmaps/shop/"
 DATA = {"text": "x" * 256}
@@ -135,6 +135,33 @@ def reading_costs(folder: Path, changes: int, options: Options) -> Iterator[tupl
                 assert len(run.result[rows]) == options.deleted
                 yield f"kube {line}, ms", run.milliseconds
                 yield f"kube {line}, peak MiB", run.peak_mib
+
+
+def disk_warning(folder: Path, options: Options) -> Figures:
+    """Time the first line of an undelete. A tenth of all objects are claims and their volumes."""
+    disks = options.objects // 20
+    with Paxledger(folder, nodes=1) as system:
+        system.wait_for_transactions()
+        with paxledger.Client(system.address(), timeout=60) as db:
+            others = options.objects - 2 * disks
+            db.put_many(elsewhere(others, others))
+            db.put_many(stored("Namespace", f"team-{number}") for number in range(100))
+            for number in range(disks):
+                db.put_many(bound_claim(f"data-{number}", f"team-{number % 100}"))
+            db.put_many([terminating(stored("Namespace", "shop")), *bound_claim("data", "shop")])
+        for _ in range(options.rounds):
+            for selection in ("-n shop", "-A"):
+                line = f"kube undelete {selection} --since 1h --dry-run".split()
+                command = [str(system.programs / "paxledger"), *line]
+                began = time.perf_counter()
+                with subprocess.Popen(command, cwd=folder, stderr=subprocess.PIPE) as process:
+                    assert process.stderr is not None
+                    said = process.stderr.readline()
+                    elapsed = time.perf_counter() - began
+                    process.kill()
+                assert b"will erase 1 disk" in said, said
+                row = f"warning of a disk among {options.objects:,} objects with {selection}, ms"
+                yield Figure(row, 1000 * elapsed)
 
 
 def growth(folder: Path, options: Options) -> Figures:
