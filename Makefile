@@ -1,12 +1,13 @@
 # The commands of the project. Each runs a script in scripts/, which describes it.
 .DEFAULT_GOAL := help
-.PHONY: help up etcd down notebooks wheel package test verify test-long test-etcd test-planted test-pythons test-bindings-asan bench bench-guard \
+.PHONY: help up demo etcd down notebooks wheel package test verify test-long test-etcd test-planted test-pythons test-bindings-asan bench bench-guard \
 	check docs clean
 
 help:
 	@echo "make up                 install what is missing, build, start the nodes of cluster.yaml"
+	@echo "make demo               run a Kubernetes with a small shop on Paxledger, to try the undo"
 	@echo "make etcd               build the etcd front, and serve etcd's API at 127.0.0.1:2379"
-	@echo "make down               stop the nodes; their data stays"
+	@echo "make down               stop the demo and the nodes; the data of the nodes stays"
 	@echo "make notebooks          install the Python package and JupyterLab, and open the examples"
 	@echo "make wheel              build dist/*.whl for machines that have only Python and pip"
 	@echo "make package            build dist/*.deb with the programs, the systemd services and the C++ client"
@@ -27,6 +28,9 @@ help:
 
 up:
 	@scripts/up
+
+demo:
+	@scripts/demo
 
 etcd:
 	@scripts/etcd

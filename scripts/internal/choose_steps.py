@@ -17,7 +17,7 @@ FOLDERS = {
     "cpp/core/engine/membership cpp/disk/storage",
     "browser": "cpp/tools/console tests/python/control/test_console_page.py",
     "incident": "tests/etcd scripts/install-kubernetes cpp/servers/etcd cpp/core/kubernetes "
-    "cpp/tools/kube cpp/tools/cli/kube",
+    "cpp/tools/kube cpp/tools/cli/kube scripts/demo scripts/down scripts/internal/kube_demo",
 }
 DAY_SECONDS = 24 * 60 * 60
 

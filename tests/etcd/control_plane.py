@@ -11,7 +11,6 @@ import hashlib
 import itertools
 import json
 import os
-import subprocess
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -131,23 +130,11 @@ class ControlPlane:
 
     @contextlib.contextmanager
     def _controllers(self) -> Iterator[None]:
-        command = [
-            *("setpriv", "--pdeathsig", "KILL", PROGRAMS / "kube-controller-manager"),
-            *("--kubeconfig=kubeconfig", "--bind-address=127.0.0.1", "--secure-port=0"),
-            *("--root-ca-file=apiserver.crt", "--service-account-private-key-file=accounts.key"),
-            # It still renews its Lease every 2 s, but outlasts a slow machine.
-            *("--leader-elect-lease-duration=10m", "--leader-elect-renew-deadline=9m"),
-            "--flex-volume-plugin-dir=plugins",
-        ]
-        with (
-            (self.folder / "controllers.log").open("wb") as log,
-            subprocess.Popen(command, cwd=self._api.folder, stdout=log, stderr=log) as process,
-        ):
-            try:
-                yield
-                assert process.poll() is None, f"the controllers have ended; see {self.folder}"
-            finally:
-                process.kill()
+        # It still renews its Lease every 2 s, but outlasts a slow machine.
+        flags = ("--leader-elect-lease-duration=10m", "--leader-elect-renew-deadline=9m")
+        with self._api.start_controllers(*flags) as process:
+            yield
+            process.check()
 
     def _renew_lease(self, turn: int) -> None:
         node = turn % NODES

@@ -1,0 +1,1 @@
+"""What `make demo` runs. The tests and the benchmarks share its module `kubernetes`."""
