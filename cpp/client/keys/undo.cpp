@@ -76,16 +76,19 @@ Pending<Result<Entries>> read_present(Client& client, std::span<const kv::Differ
   });
 }
 
-// Fails if a key has changed after the end of the plan, unless it may skip the key. A plan of
-// several steps may continue an undo that was interrupted, so it drops the keys that have their old
-// value.
+// A plan of several steps may continue an undo that was interrupted, so it drops the keys that have
+// their old value.
+bool drops_undone(const recipes::UndoPlan& plan, bool skips_conflicts) {
+  return plan.steps.size() > 1 || skips_conflicts;
+}
+
+// Fails if a key has changed after the end of the plan, unless it may skip the key.
 Result<void> compare_with_present(recipes::UndoPlan& plan, const Entries& present,
                                   bool skips_conflicts) {
-  const bool drops_undone = plan.steps.size() > 1 || skips_conflicts;
   std::vector<kv::Difference> remaining;
   for (std::size_t i = 0; i < plan.changes.size(); ++i) {
     kv::Difference& each = plan.changes[i];
-    if (drops_undone && is_undone(each, present.items[i])) continue;
+    if (drops_undone(plan, skips_conflicts) && is_undone(each, present.items[i])) continue;
     if (!has_changed(each, present.items[i])) {
       remaining.push_back(std::move(each));
     } else if (skips_conflicts) {
@@ -138,6 +141,45 @@ Async<Result<Revision>> find_last_change(Client& client, const kv::KeyRange& key
                                            "and its earlier values are unknown"};
   }
   co_return Error{ErrorCode::not_found, in_quotes(key.from) + " was never written"};
+}
+
+// Tells whether all keys have their old values again.
+bool is_all_undone(std::span<const kv::Difference> changes, const Entries& present) {
+  bool has_any_changed = false;
+  for (std::size_t i = 0; i < changes.size(); ++i) {
+    if (!is_undone(changes[i], present.items[i])) return false;
+    has_any_changed = has_any_changed || has_changed(changes[i], present.items[i]);
+  }
+  return has_any_changed;
+}
+
+// Says since when the keys have their old values. Precondition: is_all_undone().
+Async<std::string> describe_earlier_undo(Client& client, std::span<const kv::Difference> changes,
+                                         const Entries& present, const CallOptions& call) {
+  // An absent key has no revision, and needs a request. An undo deletes many keys at once.
+  constexpr std::size_t kAbsentKeysAskedMax = 16;
+  std::size_t asked = 0;
+  Revision last;
+  const kv::Moment now{present.revision, {}};
+  for (std::size_t i = changes.size(); i-- > 0;) {
+    if (const MaybeItem& item = present.items[i]) {
+      last = std::max(last, item->revision);
+    } else if (asked++ < kAbsentKeysAskedMax) {
+      const kv::KeyRange key = kv::KeyRange::of_key(changes[i].last.key.view());
+      const Result<Revision> deleted = co_await find_last_change(client, key, now, call);
+      if (deleted) last = std::max(last, *deleted);
+    }
+  }
+  std::string text = "it is undone already";
+  if (last != Revision(0)) text += ", at revision " + std::to_string(last.value());
+  if (changes.size() > 1) {
+    co_return text + ": all " + std::to_string(changes.size()) + " keys are as they were before";
+  }
+  co_return text + ": key " + in_quotes(changes.front().last.key.view()) + " is as it was before";
+}
+
+Error repetition_of(const std::string& earlier_undo) {
+  return {ErrorCode::compare_failed, earlier_undo + "; nothing was written"};
 }
 
 // Kubernetes deletes an object with finalizers in several writes, which count as one change here.
@@ -194,6 +236,11 @@ Async<Result<std::shared_ptr<const Undo>>> make_undo_plan(Client& client, UndoQu
   if (!question.until.is_present()) {
     const std::span<const kv::Difference> changes = undo.plan.changes;
     CO_ASSIGN_OR_RETURN(present, co_await read_present(client, changes, call));
+    if (is_all_undone(changes, present)) {
+      std::string earlier = co_await describe_earlier_undo(client, changes, present, call);
+      if (!drops_undone(undo.plan, query.skips_conflicts)) co_return repetition_of(earlier);
+      undo.warnings.push_back(std::move(earlier));
+    }
     CO_RETURN_IF_ERROR(compare_with_present(undo.plan, present, query.skips_conflicts));
   }
   co_return std::make_shared<const Undo>(std::move(undo));
@@ -271,6 +318,10 @@ Async<Outcome> run_undo_steps(Client& client, std::shared_ptr<const Undo> undo, 
       const std::span keys(plan.changes.data() + plan.begin_of(step),
                            plan.changes.data() + plan.steps[step]);
       const Result<Entries> present = co_await read_present(client, keys, call);
+      if (plan.steps.size() == 1 && present && is_all_undone(keys, *present)) {
+        const std::string earlier = co_await describe_earlier_undo(client, keys, *present, call);
+        co_return Outcome::of(repetition_of(earlier));
+      }
       co_return with_undo_progress(Outcome::of(first_conflict(keys, present)), plan, step);
     }
     if (!outcome.ok()) co_return with_undo_progress(outcome, plan, step);

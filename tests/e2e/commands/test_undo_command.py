@@ -74,6 +74,25 @@ def test_undo_shows_its_plan_and_writes_only_after_a_yes(cluster: Cluster) -> No
     assert (again["revision"], again["written"], values(cluster)) == (7, 3, broken)
 
 
+def test_a_repeated_undo_says_that_it_is_undone_already(cluster: Cluster) -> None:
+    def refusal(*selection: object) -> str:
+        return str(cluster.json("undo", *selection, "--yes", code=COMPARE_FAILED)["message"])
+
+    for revision, undone_at in ((5, 6), (4, 7)):
+        assert cluster.json("undo", revision, "--yes")["revision"] == undone_at
+        assert f"it is undone already, at revision {undone_at}: key " in refusal(revision)
+    period = ("--prefix", "config/", "--since", 2, "--until", 5)
+    assert "has changed after revision" in refusal(*period)  # One of three keys is not undone.
+    with paxledger.Client(cluster.config) as db:
+        plan = db.plan_undo(3)
+        db.undo(plan)
+        with pytest.raises(paxledger.CompareFailed, match="undone already, at revision 8"):
+            db.undo(plan)
+    assert "undone already, at revision 8: all 3 keys" in refusal(*period)
+    up_to_now = cluster.command("undo", *period[:4])
+    assert up_to_now.returncode == 0 and "undone already, at revision 8" in up_to_now.stderr
+
+
 def test_a_command_that_does_nothing_says_what_would_work(cluster: Cluster) -> None:
     for line, hint in (
         ("undo --prefix config/ --only deleted --since 1h", "existed at --since 3"),

@@ -102,4 +102,25 @@ void hint_at_short_lived_keys(client::Client& client, const client::UndoQuery& q
                   first->key.view(), first->revision.value() - 1));
 }
 
+void hint_at_earlier_undo(client::Client& client, const client::UndoQuery& query,
+                          const client::Undo& undo) {
+  const auto range = client::selected_range(query);
+  const bool is_narrowed = query.user || !query.only.empty() || !query.exclude.empty();
+  if (!range || is_narrowed || !query.until.is_present() || undo.since >= undo.until) return;
+  const kv::PastQuery span{
+      .range = *range, .from = kv::PastPlace{undo.until, {}}, .after = undo.since};
+  const auto past = client::await<Result<wire::HistoryReply>>(
+      [&](const auto& done) { client.history(span, {}, done); });
+  if (!past) return;
+
+  // A key that was only created and deleted shows no undo. One that has a value again does.
+  std::set<std::string_view> seen;
+  const auto is_back = [&seen](const kv::PastChange& change) {
+    return seen.insert(change.key.view()).second && change.value;
+  };
+  if (std::ranges::none_of(past->page.changes, is_back)) return;
+  say(fmt::format("it is undone already, at revision {}: the keys are as they were at that moment",
+                  past->page.changes.front().revision.value()));
+}
+
 }  // namespace paxledger::cli

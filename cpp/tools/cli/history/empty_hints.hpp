@@ -19,4 +19,9 @@ void hint_at_unknown_user(const Connection& connection, const std::string& name)
 void hint_at_short_lived_keys(client::Client& client, const client::UndoQuery& query,
                               const client::Undo& undo);
 
+// Says since when the keys are as they were, if they have changed in between. Precondition: the
+// plan is empty.
+void hint_at_earlier_undo(client::Client& client, const client::UndoQuery& query,
+                          const client::Undo& undo);
+
 }  // namespace paxledger::cli

@@ -134,7 +134,10 @@ Result<ExitCode> undo(const CommonOptions& options, const UndoArguments& argumen
   if (plan.changes.empty() && plan.left_alone.empty()) {
     if (query.prefix) hint_at_unused_prefix(client, {}, *query.prefix);
     if (query.user) hint_at_unknown_user(connection, *query.user);
-    if (query.since && arguments.backup.empty()) hint_at_short_lived_keys(client, query, *planned);
+    if (query.since && arguments.backup.empty()) {
+      hint_at_earlier_undo(client, query, *planned);
+      hint_at_short_lived_keys(client, query, *planned);
+    }
   }
   const std::string summary = summary_of(arguments, query, *planned);
   const bool writes = !plan.changes.empty() && !arguments.dry_run;
