@@ -13,6 +13,8 @@
 namespace paxledger::client {
 namespace {
 
+constexpr std::uint8_t kDepthOfAllFolders = 16;
+
 struct TallyPage {
   std::vector<kv::Tally> tallies;
   std::optional<kv::PastPlace> next;
@@ -87,6 +89,11 @@ Result<ActivityProgress> read_activity(Client& client, const ActivityQuery& quer
     }
     if (page->next == question.from) {
       return Error{ErrorCode::bad_request, "the node gave the same page again"};
+    }
+    if (visit.needs_all_folders && *question.tally_depth < kDepthOfAllFolders &&
+        std::ranges::any_of(page->tallies, visit.needs_all_folders)) {
+      question.tally_depth = kDepthOfAllFolders;
+      continue;
     }
     for (const kv::Tally& tally : page->tallies) {
       if (query.user && !kv::Author::parse(tally.user).matches(*query.user)) continue;

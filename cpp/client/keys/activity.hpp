@@ -32,7 +32,7 @@ struct ActivityProgress {
   bool is_cut = false;        // The history begins later than the query, after `reached`.
 };
 
-// All three run on the caller's thread, and may be empty.
+// All run on the caller's thread, and may be empty.
 struct ActivityVisitor {
   // Gets the changes of one second, user and group of keys, the newest second first. Returns
   // whether they count.
@@ -41,6 +41,9 @@ struct ActivityVisitor {
   std::function<void(const kv::Tally&)> burst;
   // Is called after each page. Returns whether to continue; if not, unfinished bursts are dropped.
   std::function<bool(const ActivityProgress&)> progress;
+  // Sees the tallies of a page first. Once it returns true, that page and the later ones have a
+  // tally for each folder, however deep. The bursts keep the groups of the query.
+  std::function<bool(const kv::Tally&)> needs_all_folders;
 };
 
 // Blocks. The deadline is for each page, and memory does not depend on the number of changes.

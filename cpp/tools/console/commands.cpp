@@ -254,7 +254,8 @@ Result<Json> block(const Context& context) {
 Result<Json> activity(const Context& context) {
   const Json& command = context.command;
   const ActivityPeriod period{number_of(command, "span_ms"), number_in(command, "to")};
-  return activity_json(context.db, bytes_of(command, "prefix"), period);
+  return activity_json(context.db, bytes_of(command, "prefix"), bytes_of(command, "namespace"),
+                       period);
 }
 
 Result<Json> open_plan(const Context& context) {

@@ -5,7 +5,6 @@
 #include "base/try.hpp"
 #include "client/keys/block_reader.hpp"
 #include "client/keys/diff.hpp"
-#include "tools/value_diff/value_diff.hpp"
 
 namespace paxledger::console {
 namespace {
@@ -42,10 +41,9 @@ Json difference_json(const kv::Difference& difference, std::size_t& compared_byt
 
 }  // namespace
 
-Json lines_json(std::string_view key, std::optional<std::string_view> before,
-                std::optional<std::string_view> after, std::size_t lines_max) {
+Json lines_json(const std::vector<value_diff::Line>& diff, std::size_t lines_max) {
   Json lines = Json::array();
-  for (const value_diff::Line& line : value_diff::diff_lines(key, before, after)) {
+  for (const value_diff::Line& line : diff) {
     if (lines.size() == lines_max) {
       lines.push_back({"@", "more is not shown"});
       break;
@@ -53,6 +51,11 @@ Json lines_json(std::string_view key, std::optional<std::string_view> before,
     lines.push_back(Json::array({std::string(1, static_cast<char>(line.mark)), line.text}));
   }
   return lines;
+}
+
+Json lines_json(std::string_view key, std::optional<std::string_view> before,
+                std::optional<std::string_view> after, std::size_t lines_max) {
+  return lines_json(value_diff::diff_lines(key, before, after), lines_max);
 }
 
 Result<Json> revision_json(client::Client& db, std::uint64_t time_ms) {

@@ -3,6 +3,7 @@
 
 #include "client/keys/undo.hpp"
 #include "tools/console/event_log.hpp"
+#include "tools/value_diff/value_diff.hpp"
 
 namespace paxledger::console {
 
@@ -11,6 +12,8 @@ namespace paxledger::console {
 // {oldest, now}: the times of the first block that a node keeps, and of this machine.
 [[nodiscard]] Result<Json> kept_time_json(client::Client& db);
 
+// Returns [mark, text] for each line.
+[[nodiscard]] Json lines_json(const std::vector<value_diff::Line>& diff, std::size_t lines_max);
 // The difference of two values as [mark, text] for each line. Secrets are hidden.
 [[nodiscard]] Json lines_json(std::string_view key, std::optional<std::string_view> before,
                               std::optional<std::string_view> after, std::size_t lines_max);

@@ -75,8 +75,9 @@ def test_a_plan_says_what_it_does_and_writes_only_ticked_rows(
         b"c/new": "delete",
         b"c/later": "blocked",
     }
-    lines = console.order("plan_row", plan=plan["plan"], row=0)["lines"]
-    assert lines == [["-", "old"], ["+", "bad"]]
+    shown = console.order("plan_row", plan=plan["plan"], row=0)
+    assert shown["lines"] == [["-", "old"], ["+", "bad"]]
+    assert shown["undo_lines"] == [["-", "bad"], ["+", "old"]]
     for rows in ([], [4], [5], [-1], [0.5], "all"):
         assert "error" in console.undo(plan=plan["plan"], rows=rows)
     assert "no longer has this plan" in console.undo(plan="other", rows=[0])["error"]
@@ -148,6 +149,9 @@ def test_objects_are_shown_by_namespace_without_secrets(
     assert (sum(activity["written"]), sum(activity["deleted"])) == (7, 5)
     [burst] = [burst for burst in activity["bursts"] if burst["deleted"]]
     assert (burst["kubernetes"], burst["namespace"]) == ("undelete", b"shop".hex())
+    assert burst["objects"][:2] == ["namespace/shop", "deployment.apps/web"]
+    own = console.order("activity", span_ms=HOUR_MS, namespace=b"shop".hex())["bursts"]
+    assert [each["namespace"] for each in own] == [b"shop".hex()] * 2
 
     plan = console.order("plan", **burst)
     assert ["{namespace} {kind}/{name}".format(**row["object"]) for row in plan["rows"]] == [
@@ -159,6 +163,8 @@ def test_objects_are_shown_by_namespace_without_secrets(
     ]
     shown = str(console.order("plan_row", plan=plan["plan"], row=4))
     assert "password" in shown
+    returning = console.order("plan_row", plan=plan["plan"], row=3)["undo_lines"]
+    assert {mark for mark, _ in returning} == {"+"}
     assert PASSWORD not in shown and base64.b64encode(PASSWORD.encode()).decode() not in shown
 
     orphan = {"plan": plan["plan"], "rows": [0, 1]}
@@ -167,6 +173,23 @@ def test_objects_are_shown_by_namespace_without_secrets(
     mixed = console.order("plan", since=burst["since"])
     assert effects(mixed) == {b"plain": "delete"}
     assert mixed["kubernetes_prefixes"] == [prefix.encode().hex()]
+
+
+def test_the_diff_of_an_object_is_that_of_the_command_line(
+    cluster: Cluster, db: paxledger.Client, console: Console
+) -> None:
+    db.put_many(under("/registry/", SYSTEM | stored("Namespace", "", "shop")))
+    for generation, image in enumerate(("good", "bad"), 1):
+        applied = {"kubectl.kubernetes.io/last-applied-configuration": f'{{"image":"{image}"}}'}
+        web = kube_objects.stored("Deployment", "web", "shop", spec={"image": image})
+        entry = kube_objects.with_metadata(web, generation=generation, annotations=applied)
+        since = cluster.json("put", *entry)["revision"] - 1
+    plan = console.order("plan", prefix=REGISTRY, since=since)
+    lines = console.order("plan_row", plan=plan["plan"], row=0)["undo_lines"]
+    changed = [(mark, text.strip()) for mark, text in lines if mark in "+-"]
+    assert changed == [("-", "image: bad"), ("+", "image: good")]
+    [row] = cluster.json("kube", "undo", "-n", "shop", "--since", since, "--dry-run")["objects"]
+    assert row["diff"] == [" ".join(line) for line in lines]
 
 
 @pytest.mark.long

@@ -410,13 +410,13 @@ def test_the_slider_goes_back_and_the_undo_takes_only_what_it_showed(
     expect(page.locator(".data output")).to_have_text("The keys at revision 0")
     expect(rows).to_have_count(0)
     button(page, "Diff").click()
-    expect(plan.locator(".row button > *, ins")).to_have_text(["delete", "<b>timeout", "+ <i>5"])
+    expect(plan.locator(".row button > *, del")).to_have_text(["delete", "<b>timeout", "\u2212 <i>5"])
     db.put("<b>timeout", "6")
     db.put("unseen", "v")
     button(page, "Undo 1 change").click()
     expect(plan.get_by_role("alert")).to_contain_text("nothing was written")
     button(page, "Plan again").click()
-    expect(plan.locator("ins")).to_have_text("+ 6")
+    expect(plan.locator("del")).to_have_text("\u2212 6")
     assert db.count() == 2
     button(page, "Undo 1 change").click()
     expect(plan.get_by_role("status")).to_have_text("Undone: 1 key, revision 4.")
@@ -437,7 +437,7 @@ def test_a_read_only_page_gives_the_command_for_the_ticked_rows(
     page.locator(".activity .deleted").click()
     plan = page.locator(".plan")
     expect(plan).to_contain_text("brings back 249 keys, changes back 1 key and deletes 1 key.")
-    expect(plan.locator("del, ins")).to_have_text(["\u2212 old", "+ <b>bad"])
+    expect(plan.locator("del, ins")).to_have_text(["\u2212 <b>bad", "+ old"])
     expect(plan.locator(".confirm")).to_have_count(0)
     expect(plan.locator(".row").nth(9)).to_be_in_viewport(ratio=0.99)
     assert page.evaluate("document.body.scrollHeight") <= LAPTOP["height"]
@@ -462,12 +462,17 @@ def test_the_link_with_the_token_brings_a_namespace_back(
         assert client.put(key.encode(), value).ok
     db.commit(then=[op.delete(key) for key in shop])
     page = open_page(open_console(cluster, "--allow-undo").undo_url, viewport=LAPTOP)
-    page.locator(".bursts button", has_text="5 deleted").click()
+    page.get_by_label("Only this namespace").fill("shop")
+    expect(page.locator(".bursts button b")).to_have_text(["namespace shop"] * 2)
+    burst = page.locator(".bursts button", has_text="5 deleted")
+    expect(burst).to_contain_text("namespace/shop, deployment.apps/web")
+    burst.click()
     plan = page.locator(".plan")
     expect(plan.locator(".group")).to_have_text("Namespace shop")
     plan.get_by_title("secret/database").click()
     expect(plan.locator("article")).to_contain_text("password")
     expect(plan).not_to_contain_text(PASSWORD)
+    expect(plan.locator("del")).to_have_count(0)
     plan.get_by_label("deployment.apps/web").uncheck()
     expect(plan.get_by_label("configmap/routes")).not_to_be_checked()
     expect(plan.get_by_label("Command")).to_contain_text("paxledger kube undelete -n shop")
@@ -483,6 +488,31 @@ def test_the_link_with_the_token_brings_a_namespace_back(
     page.get_by_role("cell", name="Secret shop/database").click()
     expect(page.locator(".data output")).to_contain_text("not shown")
     expect(page.get_by_label("Value")).to_have_value("")
+
+
+@pytest.mark.parametrize("cluster", [1], indirect=True)
+def test_a_plan_shows_its_advice_and_offers_the_next_plan(
+    db: paxledger.Client, console: Console, open_page: OpenPage
+) -> None:
+    def advise(route: Route) -> None:
+        if (route.request.post_data_json or {})["action"] != "plan":
+            return route.fallback()
+        plan = route.fetch().json() | {"notes": ["<b>Run:\n  a '<i>'\n  b"], "plan_again": True}
+        for row in plan["rows"]:
+            row["reason"] = "Or:\n  c"
+        return route.fulfill(json=plan)
+
+    db.put_many({f"a/{number}": "v" for number in range(50)})
+    page = open_page(console.url, viewport=LAPTOP)
+    page.route("**/command", advise)
+    button(page, "Changes and undo").click()
+    page.locator(".bursts button").click()
+    expect(page.locator(".note code")).to_have_text(["a '<i>'", "b"])
+    expect(page.locator(".note")).to_be_in_viewport(ratio=0.99)
+    expect(page.locator(".advice code").first).to_have_text("c")
+    button(page, "Undo 50 changes").click()
+    button(page, "Plan again").click()
+    expect(page.locator(".plan")).to_contain_text("There is nothing to undo.")
 
 
 # Gives the widget the messages that Jupyter would, from the console's own server.

@@ -16,8 +16,8 @@ struct ActivityPeriod {
 };
 
 // Answers the command "activity". It reads backwards for some seconds at most, and says how far it
-// came.
+// came. `space` selects a namespace of Kubernetes, unless it is empty.
 [[nodiscard]] Result<Json> activity_json(client::Client& db, const std::string& prefix,
-                                         const ActivityPeriod& period);
+                                         const std::string& space, const ActivityPeriod& period);
 
 }  // namespace paxledger::console

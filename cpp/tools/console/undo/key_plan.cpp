@@ -171,7 +171,7 @@ struct Survey {
 };
 
 // Reads the differences without keeping them. Fails if the plan would be too large.
-Result<Survey> survey(client::Client& db, const PlanQuery& query, KubernetesPrefixes& prefixes) {
+Result<Survey> survey(client::Client& db, const PlanQuery& query, kube::Prefixes& prefixes) {
   const auto diff = std::make_shared<client::Diff>(kv::DiffQuery{
       kv::KeyRange::of_prefix(query.prefix), {query.since}, {query.until}, query.user});
   std::set<std::string> found;
@@ -202,8 +202,7 @@ Result<Survey> survey(client::Client& db, const PlanQuery& query, KubernetesPref
 
 }  // namespace
 
-Result<SharedPlan> plan_keys(client::Client& db, const PlanQuery& query,
-                             KubernetesPrefixes& prefixes) {
+Result<SharedPlan> plan_keys(client::Client& db, const PlanQuery& query, kube::Prefixes& prefixes) {
   ASSIGN_OR_RETURN(found, survey(db, query, prefixes));
   client::UndoQuery question{.prefix = query.prefix,
                              .since = kv::Moment{query.since},

@@ -7,6 +7,7 @@
 #include "base/try.hpp"
 #include "tools/console/past.hpp"
 #include "tools/console/token.hpp"
+#include "tools/kube/changes.hpp"
 
 namespace paxledger::console {
 namespace {
@@ -29,6 +30,22 @@ Result<Ticked> ticked_keys(const Plan& plan, const OpenPlans::Rows& rows) {
 std::optional<std::string_view> view_of(const std::optional<SharedBytes>& value) {
   if (!value) return std::nullopt;
   return value->view();
+}
+
+// Returns what an undo does to the row, as the command line shows it. Of an object it shows only
+// the content, as nothing else goes back.
+std::vector<value_diff::Line> undo_lines_of(const PlanRow& row) {
+  using Mark = value_diff::Line::Mark;
+  if (!row.details.contains("object") || row.before == row.after) {
+    return value_diff::diff_lines(row.key, view_of(row.after), view_of(row.before));
+  }
+  if (row.before) return kube::diff_objects(row.key, row.after, *row.before, {});
+  // The object has no earlier version. A row that is left alone shows it as it stays.
+  std::vector<value_diff::Line> lines = kube::diff_objects(row.key, {}, *row.after, {});
+  for (value_diff::Line& line : lines) {
+    if (line.mark == Mark::added) line.mark = row.writes() ? Mark::removed : Mark::same;
+  }
+  return lines;
 }
 
 }  // namespace
@@ -65,7 +82,8 @@ Result<Json> OpenPlans::difference(const std::string& id, std::size_t row) {
   }
   const PlanRow& found = entry->plan->rows[row];
   return Json{{"lines", lines_json(found.key, view_of(found.before), view_of(found.after),
-                                   kLinesOfRowShown)}};
+                                   kLinesOfRowShown)},
+              {"undo_lines", lines_json(undo_lines_of(found), kLinesOfRowShown)}};
 }
 
 Result<Json> OpenPlans::describe(const std::string& id, const Rows& rows) {

@@ -46,7 +46,7 @@ Result<void> check_plan_size(std::size_t rows, std::size_t bytes) {
 }
 
 Result<SharedPlan> make_plan(client::Client& db, PlanQuery query, const std::stop_token& stop) {
-  KubernetesPrefixes prefixes(db);
+  kube::Prefixes prefixes(db);
   ASSIGN_OR_RETURN(kinds, prefixes.find(query.prefix));
   if (kinds == nullptr) return plan_keys(db, query, prefixes);
   query.prefix = kinds->prefix();

@@ -14,7 +14,7 @@
 
 #include "client/transport/client.hpp"
 #include "tools/console/event_log.hpp"
-#include "tools/console/undo/kubernetes_prefixes.hpp"
+#include "tools/kube/prefixes.hpp"
 
 namespace paxledger::console {
 
@@ -87,7 +87,7 @@ using SharedPlan = std::shared_ptr<const Plan>;
 
 // The two cases of make_plan().
 [[nodiscard]] Result<SharedPlan> plan_keys(client::Client& db, const PlanQuery& query,
-                                           KubernetesPrefixes& prefixes);
+                                           kube::Prefixes& prefixes);
 [[nodiscard]] Result<SharedPlan> plan_objects(client::Client& db, const PlanQuery& query,
                                               const std::stop_token& stop);
 

@@ -115,13 +115,14 @@ export class ActivityChart {
             h("text", {x: this.#width + 8, y: edge + 4}, formatShort(most)), ...bars];
   }
 
-  // The burst with the most changes of this kind in the bar, if each spreads its changes evenly.
+  // The burst with the most changes of this kind in the bar, if each spreads its changes evenly. Routine comes last.
   #burstAt(kind, time) {
     const {bursts, step_ms} = this.#activity;
     const share = ({from, to, created, changed, deleted}) => {
       const overlap = Math.min(to + 1, time + step_ms) - Math.max(from, time);
       return (kind === "deleted" ? deleted : created + changed) * overlap / (to + 1 - from);
     };
-    return bursts.filter(burst => share(burst) > 0).sort((a, b) => share(b) - share(a))[0];
+    const order = (a, b) => Boolean(a.routine) - Boolean(b.routine) || share(b) - share(a);
+    return bursts.filter(burst => share(burst) > 0).sort(order)[0];
   }
 }

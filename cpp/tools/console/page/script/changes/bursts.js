@@ -1,4 +1,4 @@
-// Lists the bursts of a period: changes that one writer made close together, to one prefix or namespace.
+// Lists the bursts of a period: the changes of one incident, or the routine work in a namespace.
 import {h, setText} from "../elements.js";
 import {keyText} from "../formats/bytes.js";
 import {count, format, moment} from "../words.js";
@@ -9,12 +9,19 @@ const sizeOf = ({created, changed, deleted}) => created + changed + deleted;
 export function placeOf({prefix, kubernetes, namespace, kind}) {
   if (!kubernetes) return prefix ? keyText(prefix) : "all keys";
   if (namespace) return `namespace ${keyText(namespace)}`;
-  return kind ? keyText(kind) : "all namespaces";
+  return kind ? keyText(kind).replaceAll(",", ", ") : "all namespaces";
 }
 
 // The fields of the command "plan" that select a burst. While Kubernetes may still be deleting, the plan finds the end.
 export const questionOf = ({prefix, user, since, until, kubernetes, namespace, kind, may_continue}) =>
   ({prefix, user, since, until: may_continue ? undefined : until, kubernetes, namespace, kind});
+
+// Returns lines such as "by helm, release shop" and the names of objects. Kubernetes records no tool for a deletion.
+function detailsOf({objects, more_objects, tools, release, routine}) {
+  const author = release ? `helm, release ${keyText(release)}` : tools.join(", ");
+  const kind = [routine && "routine", author && `by ${author}`].filter(Boolean).join(", ");
+  return [kind, [...objects, ...more_objects ? ["…"] : []].join(", ")].filter(Boolean);
+}
 
 // It stays the same while a burst grows.
 const identityOf = burst => JSON.stringify({...questionOf(burst), until: 0});
@@ -52,7 +59,8 @@ export class BurstList {
 
   #draw() {
     const focused = this.#items.querySelector(":focus")?.value;
-    const sorted = this.#bursts.toSorted(BURST_ORDERS[this.#order.value]);
+    const order = BURST_ORDERS[this.#order.value];
+    const sorted = this.#bursts.toSorted((a, b) => Boolean(a.routine) - Boolean(b.routine) || order(a, b));
     this.#items.replaceChildren(...sorted.map(burst => this.#itemOf(burst)));
     if (!sorted.length) this.#items.append(h("li", {class: "remark"}, "No changes were found in this period."));
     this.#buttonOf(focused)?.focus({preventScroll: true});
@@ -62,8 +70,12 @@ export class BurstList {
     const value = identityOf(burst);
     const counts = ["deleted", "changed", "created"].filter(kind => burst[kind])
       .map(kind => h("span", {class: kind}, `${format(burst[kind])} ${kind}`));
-    return h("li", {}, h("button", {value, "aria-pressed": `${value === this.#marked}`, onclick: () => this.choose(burst)},
-      h("b", {title: placeOf(burst)}, placeOf(burst)), h("time", {}, moment(burst.from)),
-      h("small", {}, ...counts), h("small", {}, burst.kubernetes ? "Kubernetes" : keyText(burst.user))));
+    if (burst.kubernetes === "undelete" && !burst.deleted) counts.unshift(h("span", {class: "deleted"}, "being deleted"));
+    const lines = burst.kubernetes
+      ? [h("small", {class: "wide"}, ...counts), ...detailsOf(burst).map(text => h("small", {class: "wide", title: text}, text))]
+      : [h("small", {}, ...counts), h("small", {}, keyText(burst.user))];
+    const button = h("button", {value, "aria-pressed": `${value === this.#marked}`, onclick: () => this.choose(burst)},
+      h("b", {title: placeOf(burst)}, placeOf(burst)), h("time", {}, moment(burst.from)), ...lines);
+    return h("li", {class: burst.routine ? "routine" : false}, button);
   }
 }

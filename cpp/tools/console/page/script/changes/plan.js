@@ -6,7 +6,7 @@ import {diffLine, h} from "../elements.js";
 import {keyText} from "../formats/bytes.js";
 import {count, format, moment} from "../words.js";
 import {placeOf} from "./bursts.js";
-import {canBeTicked, nameOf, PlanRows} from "./plan_rows.js";
+import {adviceOf, canBeTicked, nameOf, PlanRows} from "./plan_rows.js";
 
 const UNDO_RETRY_MS = 2000;
 const CHANGE_WORDS = {created: "New, and last written", changed: "Last changed", deleted: "Deleted"};
@@ -23,7 +23,7 @@ function describeUndo(rows, noun) {
 
 export class PlanView {
   view = h("section", {class: "plan"});
-  #asked = null;             // {question, when}
+  #asked = null;             // the first argument of open()
   #plan = null;              // the answer to it
   #rows = null;
   #opened = null;            // the row whose difference is shown
@@ -43,11 +43,12 @@ export class PlanView {
     this.#showOnly("Click a bar or a burst, or drag across the chart, to see what changed and what an undo would do.");
   }
 
-  // `question` has the fields of the command "plan". Does nothing while an undo runs, whose result must be seen.
+  // `question` has the fields of the command "plan", and `when` is for the title. `reachesOutside` tells that its burst also
+  // has objects outside its namespace. Does nothing while an undo runs, whose result must be seen.
   // The plan for a prefix within Kubernetes also has the objects outside that prefix, which begin without a tick.
-  async open(question, when, isWanted = ({key}) => key.startsWith(question.prefix)) {
+  async open({question, when, reachesOutside}, isWanted = ({key}) => key.startsWith(question.prefix)) {
     if (this.#isRunning) return;
-    const asked = this.#asked = {question, when};
+    const asked = this.#asked = {question, when, reachesOutside};
     this.#showOnly("Making the plan…");
     const plan = await this.send({action: "plan", ...question});
     if (asked !== this.#asked) return;
@@ -63,11 +64,9 @@ export class PlanView {
 
   #draw() {
     const {question, when} = this.#asked;
-    const {rows, notes, kubernetes_prefixes: prefixes} = this.#plan;
-    const openObjects = prefix => this.open({prefix, kubernetes: "undo", since: question.since, until: question.until}, when);
-    this.#rows.view.prepend(...prefixes.map(prefix => h("li", {class: "remark"},
-      h("button", {onclick: () => openObjects(prefix)}, `Plan Kubernetes' objects in ${keyText(prefix)}`))));
-    this.#rows.view.append(...notes.map(note => h("li", {class: "remark"}, note)));
+    const {rows, notes} = this.#plan;
+    this.#rows.view.prepend(...notes.map(note => h("li", {class: "note"}, ...adviceOf(note))),
+                            ...this.#otherPlans().map(button => h("li", {class: "remark"}, button)));
     const offer = this.cluster.canUndo ? this.#undo : h("span", {class: "remark"}, "Read-only: run this in a shell");
     this.#footer.replaceChildren(this.#summary, offer, h("div", {class: "command"}, this.#command, this.#copy));
     this.#opened = null;
@@ -79,13 +78,28 @@ export class PlanView {
     if (!rows.some(canBeTicked)) this.#footer.replaceChildren(h("p", {}, rows.length ? "No row can be undone." : "There is nothing to undo."));
   }
 
+  // Returns a button for each plan that has changes of the same time which this one leaves out.
+  #otherPlans() {
+    const {question, when, reachesOutside} = this.#asked;
+    const {since, until} = question;
+    const buttons = this.#plan.kubernetes_prefixes.map(prefix => h("button",
+      {onclick: () => this.open({question: {prefix, kubernetes: "undo", since, until}, when})},
+      `Plan Kubernetes' objects in ${keyText(prefix)}`));
+    if (!reachesOutside) return buttons;
+    const isOwn = ({object}) => ["", keyText(question.namespace)].includes(object.namespace);
+    const widen = () => this.open({question: {...question, namespace: ""}, when}, isOwn);
+    return [...buttons, h("button", {onclick: widen}, "Plan with the objects outside the namespace")];
+  }
+
   async #showDifference(row) {
     this.#opened = row;
     const story = [CHANGE_WORDS[row.change], row.user && `by ${row.user}`, row.time && `at ${moment(row.time)}`];
     const revision = row.revision ? `, revision ${format(row.revision)}` : "";
     const article = h("article", {tabindex: 0});
-    this.#difference.replaceChildren(h("h3", {}, nameOf(row)), h("p", {}, story.filter(Boolean).join(" ") + revision), article);
-    const {lines, error} = await this.send({action: "plan_row", plan: this.#plan.plan, row: row.row});
+    const legend = canBeTicked(row) ? "− now, + after the undo" : "The undo does not write this.";
+    this.#difference.replaceChildren(h("h3", {}, nameOf(row)),
+      h("p", {}, story.filter(Boolean).join(" ") + revision, h("br"), legend), article);
+    const {undo_lines: lines, error} = await this.send({action: "plan_row", plan: this.#plan.plan, row: row.row});
     if (row === this.#opened) article.append(...error ? [h("span", {class: "error"}, error)] : lines.map(diffLine));
   }
 
@@ -145,11 +159,11 @@ export class PlanView {
     if (!error) {
       const text = `Undone: ${count(undone, this.#noun)}${revision ? `, revision ${format(revision)}` : ""}.`;
       const others = remade ? ` Controllers had already made ${format(remade)} more again.` : "";
-      return this.#footer.replaceChildren(h("p", {class: "done", role: "status"}, text, others));
+      const next = this.#plan.plan_again ? h("button", {onclick: () => this.open(this.#asked)}, "Plan again") : "";
+      return this.#footer.replaceChildren(h("p", {class: "done", role: "status"}, text, others), next);
     }
-    const {question, when} = this.#asked;
     const keys = new Set(this.#rows.ticked.map(({key}) => key));
     this.#footer.replaceChildren(h("p", {class: "error", role: "alert"}, `The undo did not finish: ${error}`),
-      h("button", {onclick: () => this.open(question, when, ({key}) => keys.has(key))}, "Plan again"));
+      h("button", {onclick: () => this.open(this.#asked, ({key}) => keys.has(key))}, "Plan again"));
   }
 }

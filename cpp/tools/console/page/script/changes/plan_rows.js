@@ -9,6 +9,12 @@ const EFFECT_LABELS = {restore: "bring back", revert: "change back", delete: "de
 export const canBeTicked = ({effect}) => effect !== "none" && effect !== "blocked";
 export const nameOf = ({key, object}) => object ? `${object.kind}/${object.name}` : keyText(key);
 
+// The later lines of a note or a reason are commands to copy.
+export function adviceOf(text) {
+  const [sentence, ...commands] = text.split("\n");
+  return [sentence, ...commands.map(command => h("code", {}, command.trim()))];
+}
+
 export class PlanRows {
   #rows;
   #ticked;
@@ -37,7 +43,13 @@ export class PlanRows {
 
   get ticked() { return this.#rows.filter(row => this.#ticked.has(row)); }
 
-  openFirst() { this.view.querySelector(".row button")?.click(); }
+  // Opens the row that tells most: a changed object, before one that returns and before a record of Helm.
+  openFirst() {
+    const drawn = this.#rows.slice(0, this.#drawn);
+    const telling = drawn.filter(row => this.#ticked.has(row) && !row.object?.name.startsWith("sh.helm.release."));
+    const row = telling.find(({effect}) => effect === "revert") ?? telling[0] ?? drawn[0];
+    this.view.querySelectorAll(".row > button")[drawn.indexOf(row)]?.click();
+  }
 
   untick(keys) {
     for (const row of this.#rows) if (keys.has(row.key)) this.#ticked.delete(row);
@@ -116,7 +128,8 @@ export class PlanRows {
     const name = object ? [h("i", {}, `${object.kind}/`), object.name] : [nameOf(row)];
     const item = h("li", {class: "row"}, this.#boxOf([row], nameOf(row)),
       h("button", {onclick: open, title: nameOf(row)}, h("span", {class: effect}, EFFECT_LABELS[effect]),
-        h("b", {}, ...name), reason ? h("small", {}, reason) : ""));
+        h("b", {}, ...name), reason && !reason.includes("\n") ? h("small", {}, reason) : ""),
+      reason?.includes("\n") ? h("small", {class: "advice"}, ...adviceOf(reason)) : "");
     return item;
   }
 }

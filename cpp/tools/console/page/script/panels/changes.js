@@ -18,6 +18,8 @@ export class ChangesPanel {
     ...PERIODS.map(([name, minutes]) => h("option", {value: minutes * 60_000, selected: minutes === 60}, name)));
   #prefix = h("input", {placeholder: "prefix", "aria-label": "Only this prefix", spellcheck: "false",
                         oninput: atMost(500, () => this.#load())});
+  #namespace = h("input", {placeholder: "namespace", "aria-label": "Only this namespace", spellcheck: "false", hidden: true,
+                           oninput: atMost(500, () => this.#load())});
   #earlier = h("button", {onclick: () => this.#moveTo(this.#shown?.read_from)}, "Earlier");
   #latest = h("button", {hidden: true, onclick: () => this.#moveTo(undefined)}, "Latest");
   #remark = h("p", {role: "status"});
@@ -34,8 +36,8 @@ export class ChangesPanel {
   constructor(cluster, send) {
     this.send = send;
     this.#plan = new PlanView(cluster, send, () => this.#load());
-    const tools = h("header", {}, this.#period, this.#prefix, this.#earlier, this.#latest, this.#remark,
-                    this.#written, this.#deleted);
+    const tools = h("header", {}, this.#period, this.#prefix, this.#namespace, this.#earlier, this.#latest,
+                    this.#remark, this.#written, this.#deleted);
     this.view = h("section", {class: "changes"}, tools, this.#chart.view, this.#bursts.view, this.#plan.view);
   }
 
@@ -47,19 +49,27 @@ export class ChangesPanel {
   // Plans the undo of all that has happened to a prefix since a moment.
   planSince(prefix, {revision, time}) {
     this.#mark(null);
-    this.#plan.open({prefix, since: revision}, `since ${moment(time)}`);
+    this.#plan.open({question: {prefix, since: revision}, when: `since ${moment(time)}`});
   }
+
+  get #filter() { return {prefix: fromText(this.#prefix.value), namespace: fromText(this.#namespace.value.trim())}; }
 
   #choose(burst) {
     this.#mark(burst);
-    this.#plan.open(questionOf(burst), timesText(burst));
+    this.#plan.open({question: questionOf(burst), when: timesText(burst), reachesOutside: burst.reaches_outside});
   }
 
   async #chooseTime(times) {
     this.#mark(times);
     const [first, last] = await Promise.all([times.from - 1, times.to].map(time => this.send({action: "moment", time})));
     if (first.error || last.error) return this.#say(first.error ?? last.error, true);
-    this.#plan.open({prefix: fromText(this.#prefix.value), since: first.revision, until: last.revision}, timesText(times));
+    const question = {...this.#filter, since: first.revision, until: last.revision};
+    if (question.namespace) {
+      question.kubernetes = "undo";
+      question.prefix ||= this.#shown.bursts.find(({kubernetes}) => kubernetes)?.prefix;
+      if (!question.prefix) return this.#say("This namespace has only changes of status in this period.");
+    }
+    this.#plan.open({question, when: timesText(times)});
   }
 
   #mark(burst) {
@@ -78,8 +88,7 @@ export class ChangesPanel {
     const began = performance.now();
     this.#nextLoad = Infinity;
     const slow = setTimeout(() => load === this.#loads && this.#say("Reading the history…"), 500);
-    const answer = await this.send(
-      {action: "activity", prefix: fromText(this.#prefix.value), span_ms: Number(this.#period.value), to: this.#end});
+    const answer = await this.send({action: "activity", ...this.#filter, span_ms: Number(this.#period.value), to: this.#end});
     clearTimeout(slow);
     if (load !== this.#loads) return;
     this.#nextLoad = performance.now() + Math.max(RELOAD_PAUSE_MS, RELOAD_PAUSE_FACTOR * (performance.now() - began));
@@ -96,7 +105,9 @@ export class ChangesPanel {
       pruned: `The history before ${moment(activity.read_from)} is pruned.`,
       limit: `Read back to ${moment(activity.read_from)} only. Click Earlier, or type a prefix.`,
     };
-    this.#say(remarks[activity.stopped_by] ?? "");
+    const coarse = activity.only_counted_to && `Up to ${moment(activity.only_counted_to)}, some objects were only counted.`;
+    this.#say([remarks[activity.stopped_by], coarse].filter(Boolean).join(" "));
+    if (activity.has_kubernetes) this.#namespace.hidden = false;
     this.#earlier.disabled = activity.stopped_by === "pruned";
     this.#chart.show(activity);
     this.#bursts.show(activity);

@@ -9,16 +9,16 @@
 #include "client/transport/client.hpp"
 #include "tools/kube/kinds.hpp"
 
-namespace paxledger::console {
+namespace paxledger::kube {
 
 // A prefix belongs to Kubernetes if it has the key of the namespace kube-system, which cannot be
 // deleted. The answers are remembered, so use one object for one request.
-class KubernetesPrefixes {
+class Prefixes {
  public:
-  explicit KubernetesPrefixes(client::Client& db) : db_(db) {}
+  explicit Prefixes(client::Client& db) : db_(db) {}
 
   // Returns the kinds of the Kubernetes that has this key, or this beginning of keys; or null.
-  [[nodiscard]] Result<const kube::Kinds*> find(std::string_view key);
+  [[nodiscard]] Result<const Kinds*> find(std::string_view key);
   // Tells whether the credentials could not read such a key, so that find() may have missed one.
   [[nodiscard]] bool was_denied() const { return was_denied_; }
 
@@ -26,10 +26,10 @@ class KubernetesPrefixes {
   [[nodiscard]] bool may_follow_prefix(std::string_view rest) const;
 
   client::Client& db_;
-  const kube::Kinds built_in_;
-  std::map<std::string, kube::Kinds> found_;
+  const Kinds built_in_;
+  std::map<std::string, Kinds> found_;
   std::set<std::string> rejected_;
   bool was_denied_ = false;
 };
 
-}  // namespace paxledger::console
+}  // namespace paxledger::kube

@@ -1,10 +1,10 @@
-#include "tools/console/undo/kubernetes_prefixes.hpp"
+#include "tools/kube/prefixes.hpp"
 
 #include <algorithm>
 
 #include "client/keys/reads.hpp"
 
-namespace paxledger::console {
+namespace paxledger::kube {
 namespace {
 
 constexpr std::size_t kRejectedPrefixesMax = 10'000;
@@ -12,16 +12,16 @@ constexpr std::size_t kRejectedPrefixesMax = 10'000;
 }  // namespace
 
 // This saves a request for most keys of other programs.
-bool KubernetesPrefixes::may_follow_prefix(std::string_view rest) const {
+bool Prefixes::may_follow_prefix(std::string_view rest) const {
   const std::size_t slash = rest.find('/');
   if (slash == std::string_view::npos) return rest.empty();
   const std::string_view folder = rest.substr(0, slash);
   const bool is_group = folder.find('.') != std::string_view::npos;
   return is_group || folder == "services" || built_in_.by_folder().contains(folder) ||
-         std::ranges::count(kube::kInternalFolders, folder) > 0;
+         std::ranges::count(kInternalFolders, folder) > 0;
 }
 
-Result<const kube::Kinds*> KubernetesPrefixes::find(std::string_view key) {
+Result<const Kinds*> Prefixes::find(std::string_view key) {
   for (const auto& [prefix, kinds] : found_) {
     if (key.starts_with(prefix)) return &kinds;
   }
@@ -31,7 +31,7 @@ Result<const kube::Kinds*> KubernetesPrefixes::find(std::string_view key) {
   for (std::size_t slash = 0; slash != std::string_view::npos; slash = key.find('/', slash + 1)) {
     const std::string prefix(key.substr(0, slash + 1));
     if (rejected_.contains(prefix)) continue;
-    if (prefix != kube::kDefaultPrefix && !may_follow_prefix(key.substr(slash + 1))) continue;
+    if (prefix != kDefaultPrefix && !may_follow_prefix(key.substr(slash + 1))) continue;
     const std::string marker = prefix + "namespaces/kube-system";
     if (marker.size() > kv::kKeyBytesMax) break;
     const client::Outcome outcome =
@@ -47,4 +47,4 @@ Result<const kube::Kinds*> KubernetesPrefixes::find(std::string_view key) {
   return nullptr;
 }
 
-}  // namespace paxledger::console
+}  // namespace paxledger::kube
