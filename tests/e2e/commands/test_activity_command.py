@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 import json
+import re
 
 import pytest
 
 import paxledger
 from cluster import Cluster
 from cluster_fixtures import MakeCluster
+from stored_objects import SYSTEM, application, stored, under
+
+DATE = r"\d{4}-\d\d-\d\d "  # A time has it after midnight.
 
 
 def bursts(cluster: Cluster, *options: object) -> list[tuple[object, ...]]:
@@ -52,6 +56,39 @@ def test_a_burst_gives_the_revision_to_undo_from(make_cluster: MakeCluster, sett
         assert "\x1b" not in table
         deploy.undo(prefix="config/app/", since=table.splitlines()[1].split()[-1])
         assert [entry.value for entry in db.scan("config/")] == [b"good"] * 1200
+
+
+@pytest.mark.parametrize("prefix", ["/registry/", "/clusters/a/"])
+def test_an_incident_of_kubernetes_is_one_row(make_cluster: MakeCluster, prefix: str) -> None:
+    cluster = make_cluster(1).start()
+    shop = under(prefix, application("shop"))
+    with paxledger.Client(cluster.config, codec="bytes") as db:
+        db.put_many(shop | under(prefix, SYSTEM))
+        since = db.put("config/a", b"")
+        for key in shop:
+            db.delete(key)
+            db.put_many(under(prefix, stored("Lease", "kube-node-lease", "node")))
+        db.put("config/b", b"")
+        db.put_many(under(prefix, stored("Secret", "\x1b[2J", "db")))
+
+    table = cluster.command("activity", "--since", since).stdout
+    heading, *rows = [line.split(None, 10)[3:] for line in re.sub(DATE, "", table).splitlines()]
+    assert heading[4:] == ["SINCE", "NAMESPACE", "TOOL", "OBJECTS"]
+    assert [row[5] for row in rows] == ["\\x1b[2J", "-", "shop"]
+    objects = "namespace/shop, deployment.apps/web, configmap/routes, …"
+    assert rows[2] == [prefix, "0", "0", "5", str(since), "shop", "-", objects]
+    found = cluster.json("activity", "-n", "shop")["bursts"]
+    assert [(each["kubernetes"], len(each["objects"])) for each in found] == [
+        ("undelete", 5),
+        ("undo", 5),
+    ]
+    assert cluster.command("activity", "-n", "shpo").stdout == "no changes in namespace 'shpo'\n"
+
+    by_prefix = cluster.json("activity", "--since", since)["bursts"]
+    assert sum(each["created"] + each["changed"] + each["deleted"] for each in by_prefix) == 12
+    assert not any("namespace" in each for each in by_prefix)
+    assert "NAMESPACE" not in cluster.command("activity", "--by", "prefix").stdout
+    assert cluster.command("activity", "--by", "prefix", "-n", "shop").returncode == 2
 
 
 def test_more_groups_than_a_page_holds_are_all_counted(make_cluster: MakeCluster) -> None:

@@ -4,10 +4,11 @@
 #include <memory>
 
 #include "base/try.hpp"
-#include "client/keys/activity.hpp"
+#include "tools/cli/history/burst_list.hpp"
 #include "tools/cli/history/difference_list.hpp"
 #include "tools/cli/history/empty_hints.hpp"
 #include "tools/cli/history/past_options.hpp"
+#include "tools/kube/burst_activity.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -17,15 +18,21 @@ struct ActivityArguments {
   std::optional<std::string> since;
   std::optional<std::string> until;
   std::optional<std::uint32_t> depth;
+  bool has_gap = false;
+  std::optional<std::string> space;
+  std::optional<std::string> by;
   std::uint64_t changes_min = 1;
   std::optional<std::size_t> limit;
   bool json = false;
 };
 
 Result<client::ActivityQuery> activity_query(const ActivityArguments& arguments) {
+  const auto refuse = [](const char* why) { return Error{ErrorCode::configuration, why}; };
   if (arguments.query.gap < std::chrono::seconds(1)) {
-    return Error{ErrorCode::configuration, "invalid --gap: must be at least 1s"};
+    return refuse("invalid --gap: must be at least 1s");
   }
+  if (arguments.space && arguments.by == "prefix") return refuse("--namespace needs --by incident");
+  if (arguments.depth && arguments.by == "incident") return refuse("--depth needs --by prefix");
   ASSIGN_OR_RETURN(since, moment_of("--since", arguments.since.value_or("1h")));
   ASSIGN_OR_RETURN(until, moment_of("--until", arguments.until));
   client::ActivityQuery query = arguments.query;
@@ -35,76 +42,85 @@ Result<client::ActivityQuery> activity_query(const ActivityArguments& arguments)
   return query;
 }
 
-Json burst_json(const kv::Tally& burst) {
-  Json json{{"from", format_time(burst.from.microseconds())},
-            {"to", format_time(burst.to.microseconds())},
-            {"user", burst.user}};
-  set_bytes(json, "prefix", burst.prefix);
-  json.update({{"created", burst.created},
-               {"changed", burst.changed},
-               {"deleted", burst.deleted},
-               {"since", burst.since.value()},
-               {"until", burst.until.value()}});
-  return json;
-}
-
-std::vector<std::string> burst_row(const kv::Tally& burst) {
-  return {short_time(burst.from),
-          short_time(burst.to),
-          burst.user.empty() ? "-" : escape(burst.user),
-          burst.prefix.empty() ? "\"\"" : escape(burst.prefix),
-          fmt::format("{:7}", burst.created),
-          fmt::format("{:7}", burst.changed),
-          fmt::format("{:7}", burst.deleted),
-          std::to_string(burst.since.value())};
+// Scripts read the JSON, so it has the bursts of prefixes unless they ask for others.
+bool is_by_incident(const CommonOptions& options, const ActivityArguments& arguments) {
+  if (arguments.by) return arguments.by == "incident";
+  return arguments.space || (!options.json() && !arguments.depth);
 }
 
 void show_activity_progress(const client::ActivityProgress& progress) {
   const std::uint64_t until = progress.until.value();
-  show_progress(fmt::format("read {} of {} revisions, {} changes", until - progress.reached.value(),
-                            until - progress.since.value(), progress.changes));
+  show_progress(fmt::format("read {} of {} revisions", until - progress.reached.value(),
+                            until - progress.since.value()));
+}
+
+Result<kube::BurstProgress> read_bursts_by_prefix(client::Client& client,
+                                                  const client::ActivityQuery& query,
+                                                  const kube::BurstVisitor& visit) {
+  const auto follow = [&](const client::ActivityProgress& progress) {
+    return visit.progress({progress});
+  };
+  ASSIGN_OR_RETURN(end,
+                   client::read_activity(client, query, {.burst = visit.keys, .progress = follow}));
+  return kube::BurstProgress{end};
+}
+
+void warn_of_unread_changes(const kube::BurstProgress& read) {
+  if (read.is_cut) {
+    say(fmt::format("warning: the history begins after revision {}; earlier changes are not shown",
+                    read.reached.value()));
+  }
+  if (read.only_counted_to) {
+    say(
+        fmt::format("warning: up to {}, some objects were too many to read, so their bursts may "
+                    "include changes of status; narrow the search with --namespace or --until",
+                    short_time(*read.only_counted_to)));
+  }
+}
+
+std::string text_for_no_bursts(const ActivityArguments& arguments, const BurstList& bursts,
+                               const kube::BurstProgress& read) {
+  if (bursts.has_small_ones()) return "no burst is as large\n";
+  if (arguments.space) {
+    return fmt::format("no changes in namespace '{}'\n", escape(*arguments.space));
+  }
+  if (!read.has_kubernetes) return "no changes\n";
+  return "no changes but those of status, Leases and Events; --by prefix shows them\n";
 }
 
 Result<ExitCode> list_bursts(const CommonOptions& options, const ActivityArguments& arguments) {
   ASSIGN_OR_RETURN(query, activity_query(arguments));
   ASSIGN_OR_RETURN(connection, connect(options));
+  kube::BurstQuery objects{.space = arguments.space.value_or("")};
+  if (arguments.has_gap) objects.gap = query.gap;
   Listing listing(options, Listing::Lines::allowed);
   listing.open(Json::object(), "bursts");
-  std::size_t count = 0;
+  BurstList bursts(options, listing, arguments.changes_min, arguments.limit);
   Result<void> written;
-  const auto add = [&](const kv::Tally& burst) {
-    if (burst.count() < arguments.changes_min || count == arguments.limit) return;
-    if (count++ == 0) {
-      listing.add_row({"FROM", "TO", "USER", "PREFIX", "CREATED", "CHANGED", "DELETED", "SINCE"});
-    }
-    if (options.json()) {
-      listing.add_item(burst_json(burst));
-    } else {
-      listing.add_row(burst_row(burst));
-    }
-  };
-  const auto follow = [&](const client::ActivityProgress& progress) {
+  kube::BurstVisitor visit;
+  visit.keys = [&bursts](const kv::Tally& burst) { bursts.add(burst); };
+  visit.objects = [&bursts](const kube::Burst& burst) { bursts.add(burst); };
+  visit.progress = [&](const kube::BurstProgress& progress) {
+    if (!progress.has_pending || bursts.should_print()) bursts.print();
     written = listing.flush_if_large();
     show_activity_progress(progress);
-    return written.ok() && count != arguments.limit;
+    return written.ok() && !bursts.is_full();
   };
   show_progress("reading the history");
-  const auto read =
-      client::read_activity(*connection.client, query, {.burst = add, .progress = follow});
+  const auto read = is_by_incident(options, arguments)
+                        ? kube::read_bursts(*connection.client, query, objects, visit)
+                        : read_bursts_by_prefix(*connection.client, query, visit);
   end_progress();
   if (!written) return listing.fail(written.error());
-  if (!read) return count == 0 ? listing.fail(read.error()) : listing.end_with(read.error());
+  bursts.print();
+  if (!read) return bursts.is_empty() ? listing.fail(read.error()) : listing.end_with(read.error());
 
-  const bool is_limited = count == arguments.limit;
-  if (read->is_cut && !is_limited) {
-    say(fmt::format("warning: the history begins after revision {}; earlier changes are not shown",
-                    read->reached.value()));
-  }
+  if (!bursts.is_full()) warn_of_unread_changes(*read);
   listing.close({{"since", read->reached.value()},
                  {"until", read->until.value()},
-                 {"complete", !read->is_cut && !is_limited}});
-  if (count == 0) listing.add_text(read->changes == 0 ? "no changes\n" : "no burst is as large\n");
-  if (count == 0 && query.user) hint_at_unknown_user(connection, *query.user);
+                 {"complete", !read->is_cut && !bursts.is_full()}});
+  if (bursts.is_empty()) listing.add_text(text_for_no_bursts(arguments, bursts, *read));
+  if (bursts.is_empty() && query.user) hint_at_unknown_user(connection, *query.user);
   return listing.finish();
 }
 
@@ -125,14 +141,27 @@ void add_activity_command(CommandLine& line) {
   add_moment(command, "--since", arguments->since, "Only changes after this moment [1h]");
   add_moment(command, "--until", arguments->until, "Only changes up to this moment [now]");
   command.option("--user", arguments->query.user, "Only the changes of this user");
+  command.option("-n,--namespace", arguments->space, "Only this namespace of Kubernetes");
+  command
+      .option("--by", arguments->by,
+              "Join the changes of Kubernetes by incident or by prefix [incident; in JSON, prefix]")
+      .one_of({"incident", "prefix"});
   command.option("--min", arguments->changes_min, "Only bursts of at least so many changes");
-  command.option("--gap", arguments->query.gap, "A longer pause ends a burst");
+  command
+      .option("--gap", arguments->query.gap,
+              "A longer pause ends a burst; for an incident of Kubernetes, the default is 15s")
+      .check([arguments](const std::string& /*value*/) {
+        arguments->has_gap = true;
+        return std::string();
+      });
   command.option("--depth", arguments->depth, "Group by so many folders below the prefix")
-      .between(1, 255);
+      .between(1, 255)
+      .excludes({"--namespace"});
   add_limit(command, arguments->limit, "bursts, the latest");
   command.option("--json", arguments->json, "The same as -o json");
   command.example("Find what happened in the last six hours", "paxledger activity --since 6h");
   command.example("Show only the large bursts of a prefix", "paxledger activity config/ --min 100");
+  command.example("Find the incident in a namespace of Kubernetes", "paxledger activity -n shop");
 }
 
 }  // namespace paxledger::cli
