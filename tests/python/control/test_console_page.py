@@ -410,7 +410,9 @@ def test_the_slider_goes_back_and_the_undo_takes_only_what_it_showed(
     expect(page.locator(".data output")).to_have_text("The keys at revision 0")
     expect(rows).to_have_count(0)
     button(page, "Diff").click()
-    expect(plan.locator(".row button > *, del")).to_have_text(["delete", "<b>timeout", "\u2212 <i>5"])
+    expect(plan.locator(".row button > *, del")).to_have_text(
+        ["delete", "<b>timeout", "\u2212 <i>5"]
+    )
     db.put("<b>timeout", "6")
     db.put("unseen", "v")
     button(page, "Undo 1 change").click()
