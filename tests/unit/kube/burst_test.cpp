@@ -76,6 +76,7 @@ class KubeBursts : public testing::Test {
     EXPECT_TRUE(search.finish());
     std::ranges::reverse(found);
     std::vector<std::string> lines;
+    lines.reserve(found.size());
     for (const Burst& burst : found) lines.push_back(line_of(burst));
     return lines;
   }
