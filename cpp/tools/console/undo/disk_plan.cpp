@@ -44,8 +44,7 @@ class DiskPlan final : public Plan {
     }
   }
 
-  [[nodiscard]] Result<Json> describe(const Ticked& ticked,
-                                      const std::string& /*file*/) const override {
+  [[nodiscard]] Result<Json> describe(const Ticked& ticked) const override {
     arguments::Words commands;
     for (const kube::Disk& disk : chosen(ticked)) {
       for (const std::string& command : disk.command_to_keep()) commands.push_back(command);

@@ -68,14 +68,13 @@ class KeyPlan final : public Plan {
     }
   }
 
-  [[nodiscard]] Result<Json> describe(const Ticked& ticked,
-                                      const std::string& file) const override {
+  [[nodiscard]] Result<Json> describe(const Ticked& ticked) const override {
     // The command line refuses an empty prefix, so keys without a common one need several commands.
     std::map<char, Ticked> by_first_byte;
     for (const std::string& key : ticked) by_first_byte[key.front()].insert(key);
     std::string commands;
     for (const auto& [byte, keys] : by_first_byte) {
-      ASSIGN_OR_RETURN(command, command_for(keys, file));
+      ASSIGN_OR_RETURN(command, command_for(keys));
       if (!commands.empty()) commands += " &&\n";
       commands += command;
     }
@@ -110,7 +109,7 @@ class KeyPlan final : public Plan {
     return first.substr(0, std::max(length, query_.prefix.size()));
   }
 
-  [[nodiscard]] Result<std::string> command_for(const Ticked& keys, const std::string& file) const {
+  [[nodiscard]] Result<std::string> command_for(const Ticked& keys) const {
     terminal::ShellCommand command("paxledger undo");
     const bool names_key = keys.size() == 1 && keys.begin()->find('\0') == std::string::npos;
     command.add(names_key ? "--key" : "--prefix", names_key ? *keys.begin() : prefix_of(keys));
@@ -118,7 +117,7 @@ class KeyPlan final : public Plan {
     command.add("--until", std::to_string(undo_->until.value()));
     if (query_.user) command.add("--user", *query_.user);
     if (!names_key) exclude_others(keys, command);
-    command.add("-f", file);
+    command.add("-f", query_.file);
     return command.text();
   }
 

@@ -97,8 +97,7 @@ class ObjectPlan final : public Plan {
     for (const kube::Note& note : plan_.notes) notes.push_back(text_of_note(note));
   }
 
-  [[nodiscard]] Result<Json> describe(const Ticked& ticked,
-                                      const std::string& file) const override {
+  [[nodiscard]] Result<Json> describe(const Ticked& ticked) const override {
     Json answer;
     for (const kube::Row& row : subset(ticked).rows) {
       if (row.writes() || !ticked.contains(row.key)) continue;
@@ -107,7 +106,7 @@ class ObjectPlan final : public Plan {
     }
     if (!answer.is_null()) return answer;
     ASSIGN_OR_RETURN(selection, selection_of(ticked));
-    ASSIGN_OR_RETURN(command, command_for(selection, file));
+    ASSIGN_OR_RETURN(command, command_for(selection));
     return Json{{"command", command}, {"remark", "Owners come first."}};
   }
 
@@ -168,13 +167,11 @@ class ObjectPlan final : public Plan {
     return selection;
   }
 
-  [[nodiscard]] Result<std::string> command_for(const kube::Selection& selection,
-                                                const std::string& file) const {
+  [[nodiscard]] Result<std::string> command_for(const kube::Selection& selection) const {
     kube::Request request = plan_.request;
     request.selection = selection;
     // With a fixed end, the command selects the same objects later.
     request.until = {plan_.request.until.revision.value_or(plan_.revision), {}};
-    request.connection_words = {"-f", file};
     return kube::shell_command_of(request).text();
   }
 
@@ -195,6 +192,7 @@ Result<SharedPlan> plan_objects(client::Client& db, const PlanQuery& query,
   if (!query.kind.empty()) request.selection.objects = {query.kind};
   request.since = kv::Moment{query.since};
   request.until = {query.until};
+  request.connection_words = {"-f", query.file};
 
   auto store = kube::store_of(db, stop);
   ASSIGN_OR_RETURN(disks, kube::find_disks_in_danger(*store, request));

@@ -50,7 +50,8 @@ std::vector<value_diff::Line> undo_lines_of(const PlanRow& row) {
 
 }  // namespace
 
-Result<Json> OpenPlans::open(const PlanQuery& query) {
+Result<Json> OpenPlans::open(PlanQuery query) {
+  query.file = file_;
   ASSIGN_OR_RETURN(plan, make_plan(db_, query, stop_.get_token()));
   const auto entry = std::make_shared<Entry>(Entry{make_token(), plan, plan->bytes()});
   Json answer = plan->json();
@@ -89,7 +90,7 @@ Result<Json> OpenPlans::difference(const std::string& id, std::size_t row) {
 Result<Json> OpenPlans::describe(const std::string& id, const Rows& rows) {
   ASSIGN_OR_RETURN(entry, find(id));
   ASSIGN_OR_RETURN(ticked, ticked_keys(*entry->plan, rows));
-  return entry->plan->describe(ticked, file_);
+  return entry->plan->describe(ticked);
 }
 
 Result<Json> OpenPlans::start(const std::string& id, const Rows& rows) {

@@ -32,7 +32,7 @@ class OpenPlans {
   OpenPlans(client::Client& db, std::string file) : db_(db), file_(std::move(file)) {}
 
   // These answer "plan", "plan_row", "plan_command", "undo_plan" and "undo_state".
-  [[nodiscard]] Result<Json> open(const PlanQuery& query);
+  [[nodiscard]] Result<Json> open(PlanQuery query);
   [[nodiscard]] Result<Json> difference(const std::string& id, std::size_t row);
   [[nodiscard]] Result<Json> describe(const std::string& id, const Rows& rows);
   [[nodiscard]] Result<Json> start(const std::string& id, const Rows& rows);

@@ -28,6 +28,7 @@ struct PlanQuery {
   bool only_undeletes = false;
   std::string space;
   std::string kind;
+  std::string file;  // the configuration that the commands of the plan name
 };
 
 struct PlanRow {
@@ -56,9 +57,7 @@ class Plan {
   Plan& operator=(const Plan&) = delete;
 
   // Returns {command, remark}, or {blocked, remark} if ticked rows need others that are not.
-  // `file` is the configuration that the command names.
-  [[nodiscard]] virtual Result<Json> describe(const Ticked& ticked,
-                                              const std::string& file) const = 0;
+  [[nodiscard]] virtual Result<Json> describe(const Ticked& ticked) const = 0;
   // Blocks. Returns {count, revision} only if all ticked rows went back.
   [[nodiscard]] virtual Result<Json> carry_out(const Ticked& ticked,
                                                const OnProgress& on_progress) const = 0;
