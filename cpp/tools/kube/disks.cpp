@@ -173,7 +173,7 @@ Result<Revision> start_of_danger(Store& store, const Request& request) {
   constexpr std::uint64_t kHourMicroseconds = 3'600'000'000;
   const std::uint64_t now = store.now().microseconds();
   const kv::Moment hour_ago{{}, Timestamp(now - std::min(now, kHourMicroseconds))};
-  const Result<Revision> since = store.revision_at(request.since.value_or(hour_ago));
+  Result<Revision> since = store.revision_at(request.since.value_or(hour_ago));
   if (!since && since.error().code == ErrorCode::pruned) return Revision(0);
   return since;
 }

@@ -95,6 +95,12 @@ std::string obstacle_to_revert(const ObjectName& name, const Object& old, const 
     return "it has another cluster address now";
   }
   if (name.is("pods") && old.uid() != present.uid()) return "it is another Pod now";
+  if (deletes_claims_when_scaled(name, old) &&
+      (before.number("replicas") < now.number("replicas") ||
+       !deletes_claims_when_scaled(name, present))) {
+    return "its whenScaled policy would delete claims; set Retain on their volumes, and edit it "
+           "with kubectl";
+  }
   if (name.is(kDefinitions)) {
     for (const std::string& stored : present.status().texts("storedVersions")) {
       if (std::ranges::count(versions_of(old), stored) > 0) continue;
@@ -103,6 +109,11 @@ std::string obstacle_to_revert(const ObjectName& name, const Object& old, const 
     }
   }
   return {};
+}
+
+bool deletes_claims_when_scaled(const ObjectName& name, const Object& object) {
+  return name.is("statefulsets") &&
+         object.spec().part("persistentVolumeClaimRetentionPolicy").text("whenScaled") == "Delete";
 }
 
 std::vector<std::string> versions_of(const Object& definition) {

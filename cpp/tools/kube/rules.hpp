@@ -37,6 +37,9 @@ namespace paxledger::kube {
 [[nodiscard]] std::string obstacle_to_revert(const ObjectName& name, const Object& old,
                                              const Object& present);
 
+// Tells whether it is a StatefulSet that deletes the claims of the replicas that it loses.
+[[nodiscard]] bool deletes_claims_when_scaled(const ObjectName& name, const Object& object);
+
 // Returns the versions, such as "v1", that a CustomResourceDefinition has.
 [[nodiscard]] std::vector<std::string> versions_of(const Object& definition);
 

@@ -22,6 +22,19 @@ bool is_whole(const kv::PastChange& change) {
          !shows_uninstall(change.key.view(), change.value->view());
 }
 
+// A StatefulSet that is scaled down first gives a claim to the Pod that it deletes.
+SharedBytes with_owners_of(const SharedBytes& value, const Object& old) {
+  const Object object(value.view());
+  if (!object.has_format_of(old) ||
+      std::ranges::equal(object.owners(), old.owners(), {}, &Owner::uid, &Owner::uid))
+    return value;
+  Fields metadata = object.metadata();
+  metadata.copy("ownerReferences", old.metadata());
+  Fields fields = object.fields();
+  fields.set_part("metadata", metadata);
+  return SharedBytes(object.with_fields(fields));
+}
+
 class RowReader {
  public:
   RowReader(Store& store, const Request& request, const Selector& selector, Period period)
@@ -49,6 +62,10 @@ class RowReader {
       for (auto& [key, row] : rows) RETURN_IF_ERROR(take_last_status(row));
     }
     RETURN_IF_ERROR(read_present(rows));
+    // What was created in the period and deleted after it needs no word.
+    if (is_diff)
+      std::erase_if(rows,
+                    [](const auto& each) { return !each.second.old && !each.second.present; });
     return rows;
   }
 
@@ -167,8 +184,8 @@ class RowReader {
            row.name.space != selector_.release()->space;
   }
 
-  // A deleted object gets its old content, but the status that it had last. Otherwise a Job that
-  // has finished since would run again, and a CronJob would repeat its last run.
+  // A deleted object gets its old content and owners, but the status that it had last. Otherwise a
+  // Job that has finished since would run again, and a CronJob would repeat its last run.
   Result<void> take_last_status(Row& row) {
     if (row.present || !row.old || row.name.is("configmaps") || row.name.is("secrets")) return {};
     const Object old(row.old->value.view());
@@ -188,6 +205,7 @@ class RowReader {
       const Object wanted(content_for(row, last->value.view()).view());
       row.old = Version{SharedBytes(object.with_content_of(wanted)), last->revision};
     }
+    row.old->value = with_owners_of(row.old->value, old);
     row.autoscaler.clear();
     return {};
   }

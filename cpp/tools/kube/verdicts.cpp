@@ -32,7 +32,7 @@ void skip(Row& row, Row::Action action, const char* reason) {
 
 // Returns a line that deletes the present object, and keeps the disk of a claim.
 Commands command_to_make_room(const Row& row) {
-  const Commands deletion = shell_line("kubectl delete", {row.name.text(), "-n", row.name.space});
+  Commands deletion = shell_line("kubectl delete", {row.name.text(), "-n", row.name.space});
   if (!row.name.is(kClaims) || deletion.empty()) return deletion;
   const Object claim(row.present->value.view());
   const std::string volume = claim.spec().text("volumeName");
@@ -174,11 +174,26 @@ class Judge {
 
   Result<void> judge_changed(Row& row) {
     ASSIGN_OR_RETURN(obstacle, judge_revert(row));
+    if (row.writes()) check_lost_claims(row);
     if (obstacle.empty()) return {};
     const std::string_view now = row.present->value.view();
     const bool is_immutable = Object(now).fields().number("immutable") != 0;
     if (is_same_object(row.old->value.view(), now) && !is_immutable) return {};
     return advise_replacement(row, obstacle);
+  }
+
+  // If the replicas came back alone, the StatefulSet would give them new, empty claims.
+  void check_lost_claims(Row& row) const {
+    const Object present(row.present->value.view());
+    if (!row.is_named || !deletes_claims_when_scaled(row.name, present)) return;
+    const Object old(content_for(row, row.present->value.view()).view());
+    if (old.spec().number("replicas") <= present.spec().number("replicas")) return;
+    Request both = request_for(request_, Request::Verb::undo, row.name);
+    both.selection.objects = {"statefulsets,pvc"};
+    if (!both.since) both.since = kv::Moment{Revision(row.changed.value() - 1), {}};
+    row.decide(Row::Action::blocked,
+               "it has deleted the claims of its lost replicas; this takes both back");
+    row.commands = command_of(both);
   }
 
   // The object should be undeleted, but its key exists.

@@ -132,6 +132,29 @@ TEST_F(KubeDisks, AVolumeWhoseDataIsWholeReturnsWithRetain) {
   EXPECT_EQ(policy("rescued") + policy("forced"), "RetainRetain");
 }
 
+TEST_F(KubeDisks, AStatefulSetThatDeletesClaimsGoesBackOnlyWithThem) {
+  const auto scale = [this](int replicas) {
+    put("statefulsets/shop/db", "",
+        R"(,"spec":{"persistentVolumeClaimRetentionPolicy":{"whenScaled":"Delete"},"replicas":)" +
+            std::to_string(replicas) + "}");
+  };
+  scale(1);
+  put_claim("data");
+  put_volume("data", "Retain");
+  scale(0);
+  put_claim("data", owned_by("db-0", "Pod"));
+  remove("persistentvolumeclaims/shop/data");
+  request = {.verb = Request::Verb::undo, .selection = {.space = "shop", .objects = {"sts/db"}}};
+  EXPECT_THAT(row(plan(), "db").commands,
+              ElementsAre("paxledger kube undo statefulsets,pvc -n shop --since 4"));
+  request.selection.objects = {"statefulsets,pvc"};
+  request.since = kv::Moment{Revision(4), {}};
+  EXPECT_EQ(run().back, 2);
+  scale(2);
+  EXPECT_THAT(text(plan().rows),
+              HasSubstr("blocked db: its whenScaled policy would delete claims"));
+}
+
 TEST_F(KubeDisks, TheAdviceForANewClaimKeepsBothDisks) {
   put_claim("data");
   put_volume("data", "Retain");
