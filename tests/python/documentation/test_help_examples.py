@@ -73,7 +73,8 @@ def test_the_examples_for_one_machine_work(tmp_path: Path, ports: PortBlock) -> 
     for name, lines in examples().items():
         if name == "kube":
             versions = [stored("Deployment", "web", "shop", spec={"replicas": n}) for n in (2, 0)]
-            for each in (stored("Namespace", "shop"), *versions):
+            records = [stored("Secret", f"sh.helm.release.v1.web.v{n}", "shop") for n in (1, 2)]
+            for each in (stored("Namespace", "shop"), *versions, *records):
                 run(["paxledger", "put", *each], folder)
         for line in [] if name in ON_MACHINES else lines:
             if name in ENDLESS:
