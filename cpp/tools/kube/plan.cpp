@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "base/try.hpp"
 #include "cmdline/arguments/words.hpp"
@@ -120,8 +121,11 @@ Result<Plan> finished(Store& store, Draft draft) {
     return std::move(made.plan);
   };
   RETURN_IF_ERROR(check_controllers(store, draft.selector.kinds(), draft.plan.rows));
-  note_several_owners(draft.plan);
+  // Helm's commands come after ours, since Helm makes a new object for each one that is missing.
+  const std::vector<Note> of_helm = std::exchange(draft.plan.notes, {});
   RETURN_IF_ERROR(note_elsewhere(store, draft.selector, plan_other, draft.plan));
+  draft.plan.notes.insert(draft.plan.notes.end(), of_helm.begin(), of_helm.end());
+  note_several_owners(draft.plan);
   return std::move(draft.plan);
 }
 
