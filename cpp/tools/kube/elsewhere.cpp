@@ -24,8 +24,34 @@ bool is_part_of_incident(const Row& row) {
 bool can_be_deleted_by_hand(const Row& row) {
   if (!was_lost(row) || is_alive(row.present) || row.name.is(kVolumes)) return false;
   const Object object(row.old->value.view());
+  // kube-apiserver keeps an APIService with this label for each group of a definition.
+  if (object.metadata().text_map("labels").contains("kube-aggregator.kubernetes.io/automanaged"))
+    return false;
   return !is_transient(row.name, object) && !is_kept_as_history(row.name, object) &&
          !is_expiring_job(row.name, object) && !is_hook_for_one_run(object);
+}
+
+// Returns the word for --exclude that matches this object alone.
+std::string exclusion_of(const ObjectName& name) {
+  std::string word = name.space + "/";
+  for (const char each : name.text()) {
+    const bool is_pattern = each == '*' || each == '?' || each == '[';
+    word += is_pattern ? fmt::format("[{}]", each) : std::string(1, each);
+  }
+  return word;
+}
+
+// A command would fail on the objects that cannot go back, so it leaves them out. It waits for a
+// deletion that is under way, after which they may return.
+void exclude_blocked(const std::vector<Row>& rows, Selection& selection) {
+  if (std::ranges::any_of(rows, &Row::awaits_deletion)) return;
+  std::vector<std::string> words;
+  for (const Row& row : rows) {
+    if (row.action == Row::Action::blocked && !row.is_named)
+      words.push_back(exclusion_of(row.name));
+  }
+  if (words.size() <= kNamedObjectsMax)
+    selection.excluded.insert(selection.excluded.end(), words.begin(), words.end());
 }
 
 class Elsewhere {
@@ -80,7 +106,8 @@ class Elsewhere {
   }
 
   // Returns the rows that the request would write or fail on, and that nothing has named yet.
-  Result<std::vector<Row>> further_rows(const Request& other) {
+  // Afterwards, the request excludes those on which it would fail.
+  Result<std::vector<Row>> further_rows(Request& other) {
     Result<Plan> plan = planner_(other);
     if (!plan) {
       // A release may have lost its records before the history begins.
@@ -88,6 +115,7 @@ class Elsewhere {
       if (code == ErrorCode::not_found || code == ErrorCode::pruned) return std::vector<Row>();
       return plan.error();
     }
+    exclude_blocked(plan->rows, other.selection);
     std::erase_if(plan->rows, [this](const Row& row) {
       return named_.contains(row.key) || (!row.writes() && row.action != Row::Action::blocked);
     });

@@ -21,6 +21,8 @@ TEST_F(KubeElsewhere, NamesWhatWentAtTheSameTimeWithItsContent) {
   lose("configmaps/team/unrelated");
   lose("example.com/widgets/team/w");
   lose(std::string(kDefinitions) + "/widgets.example.com");
+  lose("apiregistration.k8s.io/apiservices/v1.example.com",
+       R"(,"labels":{"kube-aggregator.kubernetes.io/automanaged":"true"})");
   lose("clusterroles/it's");
   const Plan made = plan();
   EXPECT_EQ(text(made.rows), "restore web\n");

@@ -98,6 +98,29 @@ TEST_F(KubeReleases, AnEncryptedReleaseGetsItsSecretsAndTheCommandOfHelm) {
   EXPECT_THAT(made.notes.at(0).commands, ElementsAre("helm rollback web 1 -n shop"));
 }
 
+TEST_F(KubeReleases, TheCommandOfHelmComesAfterThatForTheRestOfTheRelease) {
+  is_encrypting = true;
+  deploy(1);
+  uninstall(1);
+  const Plan made = plan();
+  ASSERT_EQ(made.notes.size(), 2);
+  EXPECT_THAT(made.notes[0].commands, ElementsAre(HasSubstr("undelete --release web")));
+  EXPECT_THAT(made.notes[1].commands, ElementsAre("helm rollback web 1 -n shop"));
+}
+
+TEST_F(KubeReleases, TheCommandForTheRestLeavesOutWhatCannotReturn) {
+  deploy(1);
+  put("configmaps/shop/a*", kOfWeb, R"(,"n":1)");
+  remove("configmaps/shop/a*");
+  uninstall(1);
+  put("configmaps/shop/a*", R"(,"uid":"new")", R"(,"n":2)");
+  EXPECT_THAT(plan().notes.at(0).commands,
+              ElementsAre("paxledger kube undelete --release web -n shop --since 0 "
+                          "--exclude 'shop/configmap/a[*]'"));
+  request.selection = {.space = "shop", .excluded = {"shop/configmap/a[*]"}, .release = "web"};
+  EXPECT_TRUE(run().is_complete());
+}
+
 TEST_F(KubeReleases, AnUndoOfAnUpgradeLeavesTheRecordsOfTheMoment) {
   for (const bool encrypts : {false, true}) {
     is_encrypting = encrypts;
