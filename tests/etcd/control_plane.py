@@ -1,6 +1,6 @@
-"""A Kubernetes on Paxledger: controllers, encrypted Secrets, 100 node Leases and a second team.
+"""A Kubernetes on Paxledger, with its controllers.
 
-It has no kubelet and no scheduler, so Pods stay pending.
+It has no kubelet and no scheduler, so Pods stay pending unless a test adds a `FakeNode`.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import json
 import os
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
@@ -22,7 +22,6 @@ from cluster import COMMAND, Cluster
 from etcd_front import Front
 from kube_apiserver import PROGRAMS, ApiServer
 from outside import run
-from waiting import wait_until
 
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
 TEAM = "/api/v1/namespaces/team"
@@ -30,7 +29,15 @@ NODES = 100
 
 
 class ControlPlane:
-    def __init__(self, folder: Path, stack: contextlib.ExitStack) -> None:
+    """`encrypted` has the kinds that kube-apiserver encrypts. `flags` are for the controllers."""
+
+    def __init__(
+        self,
+        folder: Path,
+        stack: contextlib.ExitStack,
+        *flags: str,
+        encrypted: Sequence[str] = ("secrets",),
+    ) -> None:
         self.folder = folder
         self.cluster = Cluster(folder / "store", 1)
         stack.callback(self.cluster.close)
@@ -39,41 +46,38 @@ class ControlPlane:
         stack.callback(self._front.close)
         self._front.start()
 
-        self._write_keys("first")
-        flags = (
-            f"--encryption-provider-config={folder / 'keys.json'}",
-            "--service-cluster-ip-range=10.96.0.0/16",
-        )
-        self._api = stack.enter_context(ApiServer(folder / "api", self._front.url, *flags))
-        self._connection = stack.enter_context(contextlib.closing(self._api.connect()))
+        self.encrypted = encrypted
+        options = ["--service-cluster-ip-range=10.96.0.0/16"]
+        if encrypted:
+            self._write_keys("first")
+            options.append(f"--encryption-provider-config={folder / 'keys.json'}")
+        self.api = stack.enter_context(ApiServer(folder / "api", self._front.url, *options))
+        self._connection = stack.enter_context(contextlib.closing(self.api.connect()))
         self._lock = threading.RLock()
         self.environment = {
-            **os.environ,
+            **{name: value for name, value in os.environ.items() if not name.startswith("HELM_")},
             "PATH": os.pathsep.join([str(COMMAND.parent), str(PROGRAMS), os.environ["PATH"]]),
-            "KUBECONFIG": str(self._api.kubeconfig),
+            "KUBECONFIG": str(self.api.kubeconfig),
             "KUBECACHEDIR": str(folder / "cache"),
         }
-        stack.enter_context(self._controllers())
+        self._flags = flags
+        self._controllers = self.api.start_controllers(*flags)
+        stack.callback(self._stop_controllers)
 
-        self.call("POST", "/api/v1/namespaces", {"metadata": {"name": "team"}})
-        self._team_versions: dict[str, str] = {}
-        self._leases = [
-            self.call("POST", LEASES, {"metadata": {"name": f"node-{n}"}}) for n in range(NODES)
-        ]
-        wait_until(
-            "the controllers run",
-            lambda: self.call("GET", f"{TEAM}/serviceaccounts/default"),
-            180,
-            0.5,
-        )
-        stack.enter_context(_repeating(self._renew_lease, 10 / NODES))
-        stack.enter_context(_repeating(self._work_as_team, 1))
+    def request(self, method: str, path: str, body: Any = None) -> tuple[int, bytes]:
+        with self._lock:
+            return self.api.request(self._connection, method, path, body)
 
     def call(self, method: str, path: str, body: Any = None) -> Any:
-        with self._lock:
-            status, answer = self._api.request(self._connection, method, path, body)
+        status, answer = self.request(method, path, body)
         assert status < 300, f"{method} {path}: {answer[:1000]!r}"
         return json.loads(answer)
+
+    def attempt(self, method: str, path: str, body: Any = None) -> bool:
+        """Makes a write that fails if the object has changed or gone meanwhile."""
+        status, answer = self.request(method, path, body)
+        assert status < 300 or status in (404, 409), f"{method} {path}: {answer[:1000]!r}"
+        return status < 300
 
     def shell(self, line: str, **options: Any) -> str:
         """Runs a line in which kubectl and paxledger find this cluster."""
@@ -94,10 +98,49 @@ class ControlPlane:
 
     def restart_with_keys(self, *names: str) -> None:
         with self._lock:
-            self._api.stop()
+            self.api.stop()
             self._connection.close()
             self._write_keys(*names)
-            self._api.start(self._front.url)
+            self.api.start(self._front.url)
+
+    def restart_controllers(self) -> None:
+        self._stop_controllers()
+        self._controllers = self.api.start_controllers(*self._flags)
+
+    def _stop_controllers(self) -> None:
+        self._controllers.check()
+        self._controllers.stop()
+
+    def _write_keys(self, *names: str) -> None:
+        keys = [
+            {
+                "name": name,
+                "secret": base64.b64encode(hashlib.sha256(name.encode()).digest()).decode(),
+            }
+            for name in names
+        ]
+        configuration = {
+            "apiVersion": "apiserver.config.k8s.io/v1",
+            "kind": "EncryptionConfiguration",
+            "resources": [{"resources": self.encrypted, "providers": [{"aesgcm": {"keys": keys}}]}],
+        }
+        (self.folder / "keys.json").write_text(json.dumps(configuration))
+
+
+class BusyControlPlane(ControlPlane):
+    """It has encrypted Secrets, 100 node Leases, and a second team that keeps writing."""
+
+    def __init__(self, folder: Path, stack: contextlib.ExitStack) -> None:
+        # The controllers still renew their Lease every 2 s, but outlast a slow machine.
+        flags = ("--leader-elect-lease-duration=10m", "--leader-elect-renew-deadline=9m")
+        super().__init__(folder, stack, *flags)
+        self.call("POST", "/api/v1/namespaces", {"metadata": {"name": "team"}})
+        self._team_versions: dict[str, str] = {}
+        self._leases = [
+            self.call("POST", LEASES, {"metadata": {"name": f"node-{n}"}}) for n in range(NODES)
+        ]
+        stack.enter_context(repeating(self._renew_lease, 10 / NODES))
+        stack.enter_context(repeating(self._work_as_team, 1))
 
     def rewrite_secrets(self) -> None:
         with self._lock:
@@ -112,29 +155,6 @@ class ControlPlane:
             }
             assert found and found == self._team_versions
             assert self.call("GET", f"{TEAM}/secrets")["items"] == []
-
-    def _write_keys(self, *names: str) -> None:
-        keys = [
-            {
-                "name": name,
-                "secret": base64.b64encode(hashlib.sha256(name.encode()).digest()).decode(),
-            }
-            for name in names
-        ]
-        configuration = {
-            "apiVersion": "apiserver.config.k8s.io/v1",
-            "kind": "EncryptionConfiguration",
-            "resources": [{"resources": ["secrets"], "providers": [{"aesgcm": {"keys": keys}}]}],
-        }
-        (self.folder / "keys.json").write_text(json.dumps(configuration))
-
-    @contextlib.contextmanager
-    def _controllers(self) -> Iterator[None]:
-        # It still renews its Lease every 2 s, but outlasts a slow machine.
-        flags = ("--leader-elect-lease-duration=10m", "--leader-elect-renew-deadline=9m")
-        with self._api.start_controllers(*flags) as process:
-            yield
-            process.check()
 
     def _renew_lease(self, turn: int) -> None:
         node = turn % NODES
@@ -157,7 +177,7 @@ class ControlPlane:
 
 
 @contextlib.contextmanager
-def _repeating(step: Callable[[int], None], seconds: float) -> Iterator[None]:
+def repeating(step: Callable[[int], None], seconds: float) -> Iterator[None]:
     finished = threading.Event()
 
     def repeat() -> None:

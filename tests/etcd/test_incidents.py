@@ -18,7 +18,7 @@ import pytest
 
 from cluster import COMMAND, ROOT
 from console import Console
-from control_plane import ControlPlane
+from control_plane import BusyControlPlane, ControlPlane
 from etcd_stores import REAL_ETCD
 from outside import background
 from waiting import wait_until
@@ -150,7 +150,7 @@ class Scene:
 @pytest.fixture(scope="module")
 def plane(tmp_path_factory):
     with contextlib.ExitStack() as stack:
-        yield ControlPlane(tmp_path_factory.mktemp("kubernetes"), stack)
+        yield BusyControlPlane(tmp_path_factory.mktemp("kubernetes"), stack)
 
 
 def scenes(plane, name):
