@@ -13,6 +13,7 @@
 #include <span>
 
 #include "base/try.hpp"
+#include "tools/kube/advice.hpp"
 #include "tools/kube/candidates.hpp"
 #include "tools/kube/controller_fields.hpp"
 #include "tools/kube/rules.hpp"
@@ -121,8 +122,25 @@ class Applier {
       ASSIGN_OR_RETURN(collected, look_again());
       pending = std::move(collected);
     }
-    for (Row* row : pending) row->decide(Row::Action::blocked, "it was deleted again each time");
+    for (Row* row : pending) RETURN_IF_ERROR(give_up(*row));
     return add_late_deletions();
+  }
+
+  // An encrypted value hides its deletionTimestamp, which a deletion in the foreground sets.
+  Result<void> give_up(Row& row) {
+    row.decide(Row::Action::blocked, "it was deleted again each time");
+    const Request& request = plan_.request;
+    const bool is_last_version = request.verb == Request::Verb::undelete && !request.backup;
+    if (!is_last_version || !is_encrypted(row.old->value.view())) return {};
+    const Revision before(row.old->revision.value() - 1);
+    const auto earlier = store_.get_at(row.key, before);
+    if (!earlier && earlier.error().code != ErrorCode::pruned) return earlier.error();
+    if (!earlier || !*earlier) return {};
+    Request undo = request_for(request, Request::Verb::undo, row.name);
+    undo.since = kv::Moment{std::max(plan_.since, (*earlier)->revision), {}};
+    row.warn("its last version may be marked as deleted; this brings back the one before");
+    row.commands = command_of(undo);
+    return {};
   }
 
   // Tells whether a row has an owner that is itself owned, and whose kind has only just returned.

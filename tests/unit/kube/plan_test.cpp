@@ -115,6 +115,16 @@ TEST_F(KubePlan, NeverOverwritesANewObject) {
   EXPECT_EQ(fields("configmaps/shop/a").number("n"), 7);
 }
 
+TEST_F(KubePlan, AdvisesTheVersionBeforeIfAnEncryptedObjectNeverStays) {
+  store.put("/registry/secrets/shop/db", "k8s:enc:aescbc:v1:one:whole");
+  store.put("/registry/secrets/shop/db", "k8s:enc:aescbc:v1:one:marked");
+  remove("secrets/shop/db");
+  const Plan made = plan();
+  const Pace pace{.on_wait = [this](const std::string&) { remove("secrets/shop/db"); }};
+  EXPECT_THAT(apply_plan(store, made, pace).missing.at(0).commands,
+              ElementsAre("paxledger kube undo secret/db -n shop --since 2"));
+}
+
 TEST_F(KubePlan, RepeatsWhatIsCollectedAndReportsWhatDoesNotStay) {
   lose("configmaps/shop/a");
   lose("configmaps/shop/collected", owned_by("a"));
