@@ -23,6 +23,8 @@ bool is_part_of_incident(const Row& row) {
 // An object that its controller or its claim has taken with it is no lead to another incident.
 bool can_be_deleted_by_hand(const Row& row) {
   if (!was_lost(row) || is_alive(row.present) || row.name.is(kVolumes)) return false;
+  // A record returns only with its release, where the plan checks it against Helm's history.
+  if (record_name_of(row.name)) return false;
   const Object object(row.old->value.view());
   // kube-apiserver keeps an APIService with this label for each group of a definition.
   if (object.metadata().text_map("labels").contains("kube-aggregator.kubernetes.io/automanaged"))
@@ -216,11 +218,13 @@ class Elsewhere {
       if (!row.writes() && row.is_named) std::erase(words, row.name.text());
     }
     if (!words.empty()) other.selection.objects = std::move(words);
-    const char* text = request_.backup
-                           ? "The backup has more outside the selection that is gone, and mentions "
-                             "this namespace."
-                           : "More was deleted within a minute, outside the selection. It may have "
-                             "gone on purpose.";
+    const std::string place = space.empty() ? "outside namespaces" : "in namespace '" + space + "'";
+    const std::string text =
+        request_.backup
+            ? fmt::format("The backup has more {} that is gone, and mentions this namespace.",
+                          place)
+            : fmt::format("More was deleted within a minute, {}. It may have gone on purpose.",
+                          place);
     add_note(text, std::move(rows), other);
     return {};
   }

@@ -7,6 +7,7 @@
 
 #include "base/try.hpp"
 #include "cmdline/arguments/words.hpp"
+#include "tools/kube/controller_fields.hpp"
 #include "tools/kube/controllers.hpp"
 #include "tools/kube/early_deletions.hpp"
 #include "tools/kube/elsewhere.hpp"
@@ -57,6 +58,31 @@ void note_several_owners(Plan& plan) {
       "garbage collector counts the returned owners as deleted, so the deletion of any one owner "
       "would delete the object.",
       names.front(), others)});
+}
+
+// A moment before the creation of an object takes none of its changes back. That is easy to miss.
+Result<void> note_young_objects(Store& store, Plan& plan) {
+  bool has_any = false;
+  for (Row& row : plan.rows) {
+    if (row.action != Row::Action::left || row.old || !row.present || record_name_of(row.name))
+      continue;
+    std::optional<SharedBytes> first;
+    RETURN_IF_ERROR(store.each_change(kv::KeyRange::of_key(row.key), plan.since,
+                                      row.present->revision,
+                                      [&first](const kv::PastChange& change) {
+                                        if (change.value) first = change.value;
+                                      }));
+    if (!first || has_same_own_content(row, first->view(), row.present->value.view())) continue;
+    row.warn("it has changed since it was created");
+    has_any = true;
+  }
+  if (has_any) {
+    plan.notes.push_back(
+        {"Objects that are younger than the moment keep their later changes. To take those back, "
+         "use a later --since from `paxledger activity`, or none for the last change of a named "
+         "object or release."});
+  }
+  return {};
 }
 
 // Returns the request with the revisions of its moments.
@@ -126,6 +152,7 @@ Result<Plan> finished(Store& store, Draft draft) {
   RETURN_IF_ERROR(note_elsewhere(store, draft.selector, plan_other, draft.plan));
   draft.plan.notes.insert(draft.plan.notes.end(), of_helm.begin(), of_helm.end());
   note_several_owners(draft.plan);
+  RETURN_IF_ERROR(note_young_objects(store, draft.plan));
   return std::move(draft.plan);
 }
 
@@ -187,7 +214,9 @@ std::string Plan::summary() const {
     return request.verb == Request::Verb::undo ? "Nothing to undo." : "Nothing to undelete.";
   }
   add(Row::Action::blocked, "cannot", "cannot");
-  return arguments::join(parts, ", ") + ". Nothing else changes.";
+  const bool repeats = std::ranges::any_of(rows, &Row::is_undone_already);
+  return arguments::join(parts, ", ") + ". Nothing else changes." +
+         (repeats ? " The change is undone already, so this REPEATS it." : "");
 }
 
 Result<Plan> make_plan(Store& store, const Request& request, const Pace& pace) {

@@ -85,6 +85,8 @@ struct Row {
   Revision changed;        // of the change that an undo without a moment takes back
   std::string autoscaler;  // If set, this autoscaler decides on its replicas.
   bool is_named = false;
+  bool may_lack_data = false;       // It is a claim or a volume whose disk may be erased.
+  bool is_undone_already = false;   // Its last change was an undo, which this would take back.
   bool was_marked_earlier = false;  // `undelete` has found it terminating at `since`.
   bool awaits_deletion = false;     // It is blocked by a deletion that is under way.
   std::vector<std::string> owners;  // the keys of the rows that own it

@@ -109,9 +109,11 @@ class ReleaseJudge {
     for (const std::uint64_t number : numbers) {
       const auto found = own_.records.find(number);
       Row* const row = found == own_.records.end() ? nullptr : found->second;
-      if (row != nullptr && row->action == Row::Action::restore && !row->is_named) {
-        const bool is_outdated = request_.backup ? is_installed_again : written >= row->deleted;
-        if (is_outdated) row->decide(Row::Action::left, "Helm's history has gone on without it");
+      if (row != nullptr && row->action == Row::Action::restore &&
+          (request_.backup ? is_installed_again : written >= row->deleted)) {
+        if (!row->is_named) row->action = Row::Action::left;
+        row->note = "Helm's history has gone on without it";
+        if (row->is_named) row->warn("the next upgrade may start from its values");
       }
       if (row != nullptr && row->present && row->action == Row::Action::blocked)
         is_installed_again = true;

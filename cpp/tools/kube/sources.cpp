@@ -297,6 +297,7 @@ Result<Row> read_last_change(Store& store, const Selector& selector, const std::
   const Result<ContentChange> earlier = find_content_change(store, row, *row.old);
   if (earlier && earlier->before &&
       has_same_own_content(row, earlier->before->value.view(), present->value.view())) {
+    row.is_undone_already = true;
     row.warn(fmt::format("revision {} is undone already, and this makes that change again",
                          earlier->revision.value()));
   }

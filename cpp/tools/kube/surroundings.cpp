@@ -69,7 +69,8 @@ Result<void> Surroundings::check_prerequisite(Row& row, const Object& object,
   } else if (!needed_[key].is_alive) {
     await_deletion(row, name.text(), *version);
   } else if (name.is(kVolumes)) {
-    RETURN_IF_ERROR(check_volume_of_claim(store_, row, key, name, *version));
+    RETURN_IF_ERROR(check_volume_of_claim(store_, request_, row,
+                                          {.key = key, .name = name, .present = version}));
   } else if (name.is(kDefinitions) && object.is_readable()) {
     const std::vector<std::string>& defined = needed_[key].versions;
     const std::string stored = split(object.api_version(), '/').back();

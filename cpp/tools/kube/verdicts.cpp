@@ -155,8 +155,9 @@ class Judge {
       row.decide(Row::Action::blocked, "its value cannot be decoded");
     } else if (is_unsafe) {
       skip(row, Row::Action::left,
-           "its old reclaim policy could erase its data; only a named volume whose claim is in "
-           "place gets it");
+           row.is_named && old.is_readable()
+               ? "its old reclaim policy could erase its data, since its claim is gone or going"
+               : "its old reclaim policy could erase its data");
     } else if (is_encrypted(before) || is_encrypted(now)) {
       row.action = Row::Action::revert;
       row.warn("the whole object goes back, with its status and UID");
@@ -213,7 +214,26 @@ class Judge {
     return {};
   }
 
+  // Tells whether the present object had this name before the deleted one, and so has returned.
+  Result<bool> has_predecessor_returned(const Row& row) {
+    if (!request_.since) return false;
+    const Revision since = *request_.since->revision;
+    const std::string_view now = row.present->value.view();
+    ASSIGN_OR_RETURN(then, store_.get_at(row.key, since));
+    bool was_there = then && is_same_object(then->value.view(), now);
+    RETURN_IF_ERROR(store_.each_change(
+        kv::KeyRange::of_key(row.key), since, row.deleted, [&](const kv::PastChange& change) {
+          if (change.value && is_same_object(change.value->view(), now)) was_there = true;
+        }));
+    return was_there;
+  }
+
   Result<void> advise_on_new_object(Row& row) {
+    ASSIGN_OR_RETURN(is_repaired, has_predecessor_returned(row));
+    if (is_repaired) {
+      row.decide(Row::Action::left, "the object that had its name before it is back");
+      return {};
+    }
     Row reverted = row;
     reverted.is_named = true;
     ASSIGN_OR_RETURN(obstacle, judge_revert(reverted));
@@ -241,8 +261,8 @@ class Judge {
       row.warn("the old one cannot return, because " + restored.note);
       return {};
     }
-    // What else is deleted may not return, and a warning means that data may be lost.
-    if (!restored.needs.empty() || (row.name.is(kClaims) && !restored.note.empty())) return {};
+    if (!restored.needs.empty()) return {};  // What else is deleted may not return.
+    if (restored.may_lack_data) row.warn("the old disk may be erased, so check its data");
     Request again = request_for(request_, request_.verb, row.name);
     if (!again.since && !again.backup)
       again.since = kv::Moment{Revision(row.changed.value() - 1), {}};

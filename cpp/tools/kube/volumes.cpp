@@ -11,19 +11,36 @@ namespace {
 
 constexpr const char* kPolicyField = "persistentVolumeReclaimPolicy";
 
-// A provisioner begins to erase when the volume is released. A later Retain does not stop it.
-Result<bool> was_released_for_erasing(Store& store, const std::string& key, Revision since,
-                                      Revision until) {
-  bool was_released = false;
+// What the history says about a volume that has Retain now.
+struct Rescue {
+  Revision last_erasing;  // the last state with an erasing policy; 0 if there was none
+  bool was_late = false;  // A provisioner begins to erase on the release. Retain does not stop it.
+};
+
+Result<Rescue> find_rescue(Store& store, const Request& request, const std::string& key,
+                           Revision until) {
+  const Revision since = request.since ? *request.since->revision : Revision(0);
+  Rescue rescue;
+  const auto look_at = [&rescue](std::string_view value, Revision state) {
+    const Object volume(value);
+    if (!erases_its_data(volume)) return;
+    const std::string phase = volume.status().text("phase");
+    rescue.last_erasing = std::max(rescue.last_erasing, state);
+    if (phase == "Released" || phase == "Failed") rescue.was_late = true;
+  };
   const auto read =
       store.each_change(kv::KeyRange::of_key(key), since, until, [&](const kv::PastChange& change) {
-        const Object volume(change.value ? change.value->view() : "");
-        const std::string phase = volume.status().text("phase");
-        if (erases_its_data(volume) && (phase == "Released" || phase == "Failed"))
-          was_released = true;
+        if (change.value) look_at(change.value->view(), change.revision);
       });
   if (!read && read.error().code != ErrorCode::pruned) return read.error();
-  return was_released;
+  ASSIGN_OR_RETURN(then, store.get_at(key, since));
+  if (then) look_at(then->value.view(), since);
+  return rescue;
+}
+
+void doubt_data(Row& row, const std::string& warning) {
+  row.may_lack_data = true;
+  row.warn(warning);
 }
 
 // Nothing erases a volume whose claim exists. It can go only because somebody forced it to.
@@ -76,7 +93,8 @@ Result<void> judge_deleted_volume(Store& store, const Request& request, const Ki
                                   Row& row) {
   const Object old(row.old->value.view());
   if (!old.is_readable()) {
-    row.warn("its reclaim policy cannot be read; unless that was Retain, its disk is erased");
+    doubt_data(row,
+               "its reclaim policy cannot be read; unless that was Retain, its disk is erased");
     return {};
   }
   ASSIGN_OR_RETURN(deletion, store.find_deletion(row.key, {}));
@@ -90,9 +108,9 @@ Result<void> judge_deleted_volume(Store& store, const Request& request, const Ki
       return {};
     }
   } else if (deletion) {
-    const Revision since = request.since ? *request.since->revision : Revision(0);
-    ASSIGN_OR_RETURN(is_late, was_released_for_erasing(store, row.key, since, deletion->revision));
-    if (is_late) row.warn("it got the policy Retain after it was released, so check its data");
+    ASSIGN_OR_RETURN(rescue, find_rescue(store, request, row.key, deletion->revision));
+    if (rescue.was_late)
+      doubt_data(row, "it got the policy Retain after it was released, so check its data");
   }
   if (!erases_its_data(old)) return {};
   row.warn(
@@ -104,25 +122,33 @@ Result<void> judge_deleted_volume(Store& store, const Request& request, const Ki
   return {};
 }
 
-Result<void> check_volume_of_claim(Store& store, Row& claim, const std::string& key,
-                                   const ObjectName& name, const Version& volume) {
-  const Object object(volume.value.view());
+Result<void> check_volume_of_claim(Store& store, const Request& request, Row& claim,
+                                   const Row& volume) {
+  const Object object(volume.present->value.view());
   const Fields holder = object.spec().part("claimRef");
+  const std::string name = volume.name.text();
   if (!object.is_readable()) {
-    claim.warn(
-        fmt::format("{} is encrypted; check with kubectl that it becomes Bound", name.text()));
-  } else if (holder.has("uid") && holder.text("uid") != Object(claim.old->value.view()).uid()) {
-    claim.decide(Row::Action::blocked, fmt::format("{} now belongs to {}/{}", name.text(),
-                                                   holder.text("namespace"), holder.text("name")));
-  } else if (erases_its_data(object)) {
-    claim.warn(fmt::format("the reclaim policy of {} may be deleting its data", name.text()));
-  } else if (claim.deleted != Revision(0)) {
-    ASSIGN_OR_RETURN(is_late, was_released_for_erasing(store, key, claim.deleted, volume.revision));
-    if (is_late) {
-      claim.warn(fmt::format("{} got the policy Retain after it was released, so check its data",
-                             name.text()));
-    }
+    claim.warn(name + " is encrypted; check with kubectl that it becomes Bound");
+    return {};
   }
+  if (holder.has("uid") && holder.text("uid") != Object(claim.old->value.view()).uid()) {
+    claim.decide(Row::Action::blocked, fmt::format("{} now belongs to {}/{}", name,
+                                                   holder.text("namespace"), holder.text("name")));
+    return {};
+  }
+  if (erases_its_data(object)) {
+    doubt_data(claim, fmt::format("the reclaim policy of {} may be deleting its data", name));
+    return {};
+  }
+  ASSIGN_OR_RETURN(rescue, find_rescue(store, request, volume.key, volume.present->revision));
+  if (rescue.was_late)
+    doubt_data(claim, name + " got the policy Retain after it was released, so check its data");
+  if (rescue.last_erasing == Revision(0)) return {};
+  Request undo = request_for(request, Request::Verb::undo, volume.name);
+  undo.backup.reset();
+  undo.since = kv::Moment{rescue.last_erasing, {}};
+  claim.warn("its volume keeps Retain; afterwards, this sets the old policy again");
+  claim.commands = command_of(undo);
   return {};
 }
 

@@ -28,8 +28,9 @@ namespace paxledger::kube {
 [[nodiscard]] Result<void> judge_deleted_volume(Store& store, const Request& request,
                                                 const Kinds& kinds, Row& row);
 
-// Blocks a deleted claim whose volume has another one now, and warns if the data may be erased.
-[[nodiscard]] Result<void> check_volume_of_claim(Store& store, Row& claim, const std::string& key,
-                                                 const ObjectName& name, const Version& volume);
+// Blocks a deleted claim whose volume has another one now, and warns if the data may be erased. If
+// the volume was saved with Retain, it gives the command that sets the old policy again.
+[[nodiscard]] Result<void> check_volume_of_claim(Store& store, const Request& request, Row& claim,
+                                                 const Row& volume);
 
 }  // namespace paxledger::kube

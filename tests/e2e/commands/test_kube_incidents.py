@@ -56,7 +56,9 @@ def test_a_disk_is_kept_only_with_consent_and_set_back_only_when_that_is_safe(sh
     shop.json("put", *terminating(stored("Namespace", "shop")))
     line = "paxledger kube undelete -n shop --since 3"
     for options, answers in ((" --dry-run", "y\n"), ("", "n\n"), ("", "")):
-        said = shell(shop, line + options, 3, answers).stderr
+        done = shell(shop, line + options, 3, answers)
+        assert "1 disk may NOT be safe" in done.stdout.splitlines()[-1]
+        said = done.stderr
         assert "will erase 1 disk: persistentvolume/data (shop/data)" in said
         assert "kubectl patch pv/data" in said
         assert policy(shop) == "Delete"

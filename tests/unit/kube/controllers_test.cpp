@@ -38,6 +38,16 @@ TEST_F(KubeControllers, TheReplicasOfAnAutoscalerStay) {
   EXPECT_TRUE(run().is_complete());
   EXPECT_EQ(web(), "5 good");
   EXPECT_THAT(row(plan(), "web").note, HasSubstr("revision 4 is undone already"));
+  EXPECT_THAT(plan().summary(), HasSubstr("REPEATS"));
+}
+
+TEST_F(KubeControllers, AMomentBeforeTheCreationIsNoted) {
+  request.verb = Request::Verb::undo;
+  mark_moment();
+  put_web(2, "good");
+  EXPECT_THAT(plan().notes, IsEmpty());
+  put_web(2, "bad");
+  EXPECT_THAT(plan().notes.at(0).text, HasSubstr("use a later --since"));
 }
 
 TEST_F(KubeControllers, ReplicasThatAPersonHasSetGoBack) {

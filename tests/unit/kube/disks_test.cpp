@@ -90,6 +90,9 @@ TEST_F(KubeDisks, AClaimThatIsGoneCountsOnlyAfterTheMoment) {
   EXPECT_TRUE(disks.at(0).has_lost_claim);
   ASSERT_TRUE(keep_disks(store, disks));
   EXPECT_THAT(row(plan(), "data").note, HasSubstr("Retain after it was released"));
+  EXPECT_TRUE(row(plan(), "data").may_lack_data);
+  EXPECT_THAT(row(plan(), "data").commands,
+              ElementsAre("paxledger kube undo persistentvolume/data --since 5"));
   put_volume("data", "Delete", "Released");
   mark_moment();
   EXPECT_EQ(in_danger(), "");
@@ -167,8 +170,16 @@ TEST_F(KubeDisks, TheAdviceForANewClaimKeepsBothDisks) {
                           " && kubectl delete persistentvolumeclaim/data -n shop",
                           "paxledger kube undelete persistentvolumeclaim/data -n shop --since 3 "
                           "--until 4"));
+  put_volume("data", "Delete", "Released");
+  put_volume("data", "Retain", "Released");
+  EXPECT_EQ(row(plan(), "data").commands.size(), 2);
   remove("persistentvolumes/data");
   EXPECT_THAT(row(plan(), "data").commands, IsEmpty());
+
+  // After the repair, no plan advises to bring the empty claim back.
+  remove("persistentvolumeclaims/shop/data");
+  put_claim("data");
+  EXPECT_EQ(text(plan().rows), "left data\n");
 }
 
 }  // namespace

@@ -139,6 +139,8 @@ TEST_F(KubeReleases, AnUndoOfAnUpgradeLeavesTheRecordsOfTheMoment) {
                .since = kv::Moment{Revision(store.newest.value() - 3), {}}};
     EXPECT_EQ(row(plan(), "sh.helm.release.v1.web.v3").action, Row::Action::left);
     uninstall(2);
+    request.selection.release = "web";
+    for (const Note& note : plan().notes) EXPECT_THAT(note.rows, IsEmpty());
   }
 }
 

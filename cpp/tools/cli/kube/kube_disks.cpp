@@ -36,7 +36,9 @@ Result<void> DiskRescue::run(const kube::Request& request) {
   // These come first, since the question may wait for a long time.
   for (const kube::Disk& disk : others) say_how_to_keep(disk);
   if (!own.empty()) {
-    std::cerr << fmt::format("The deletion is still running, and will erase {}.\n",
+    const bool is_late = std::ranges::all_of(own, &kube::Disk::has_lost_claim);
+    std::cerr << fmt::format("The deletion {} will erase {}.\n",
+                             is_late ? "has removed the claims, and" : "is still running, and",
                              list_of_disks(own));
     if (agrees(own.size())) {
       const Result<void> kept = kube::keep_disks(store_, own);
@@ -49,6 +51,18 @@ Result<void> DiskRescue::run(const kube::Request& request) {
   own.insert(own.end(), others.begin(), others.end());
   report(request, own);
   return {};
+}
+
+std::string DiskRescue::reminder(const kube::Plan& plan) const {
+  const auto sentence = [](std::size_t count, const char* of_one, const char* of_many) {
+    return count == 0 ? "" : fmt::format(" {} {}.", count, count == 1 ? of_one : of_many);
+  };
+  const auto is_doubtful = [](const kube::Row& row) { return row.writes() && row.may_lack_data; };
+  return sentence(kept_, "disk has got Retain", "disks have got Retain") +
+         sentence(unsafe_, "disk may NOT be safe; see the first lines",
+                  "disks may NOT be safe; see the first lines") +
+         sentence(std::ranges::count_if(plan.rows, is_doubtful),
+                  "disk may be erased; check its data", "disks may be erased; check their data");
 }
 
 // Keeping a disk harms nothing, so an empty answer is yes. Without any answer, nothing is written.
@@ -74,6 +88,7 @@ void DiskRescue::report(const kube::Request& request, const std::vector<kube::Di
     json["kept"] = disk.is_kept();
     json["commands"] =
         disk.is_kept() ? kube::command_to_set_back(request, {disk}) : disk.command_to_keep();
+    ++(disk.is_kept() ? kept_ : unsafe_);
     if (!disk.is_kept()) continue;
     kept.push_back(disk);
     if (disk.has_lost_claim) {

@@ -22,6 +22,8 @@ class DiskRescue {
   Result<void> run(const kube::Request& request);
 
   [[nodiscard]] const Json& json() const { return json_; }
+  // Returns a sentence for the last line, such as " 1 disk is NOT safe.", or an empty text.
+  [[nodiscard]] std::string reminder(const kube::Plan& plan) const;
 
  private:
   [[nodiscard]] bool agrees(std::size_t count) const;
@@ -30,6 +32,8 @@ class DiskRescue {
   kube::Store& store_;
   Consent consent_;
   std::set<std::string> seen_;
+  std::size_t kept_ = 0;
+  std::size_t unsafe_ = 0;
   Json json_ = Json::array();
 };
 

@@ -103,10 +103,11 @@ std::string KubePlanPrinter::note_text(const kube::Note& note) const {
   std::string text = fmt::format("note: {}\n", escape(note.text));
   std::vector<const kube::Row*> others;
   std::size_t named = 0;
+  std::string blocked;
   for (const kube::Row& row : note.rows) {
     const std::string name = object_text(row.name, selection_);
     if (row.action == PlanAction::blocked) {
-      text += fmt::format("    {}, which cannot go back: {}\n", name, escape(row.note));
+      blocked += fmt::format("    {}, which cannot go back: {}\n", name, escape(row.note));
     } else if (named++ < kNoteRowsMax) {
       text += fmt::format("    {}\n", name);
     } else {
@@ -115,7 +116,7 @@ std::string KubePlanPrinter::note_text(const kube::Note& note) const {
   }
   if (!others.empty()) text += fmt::format("    and {}\n", counts_by_kind(others));
   if (!note.rows.empty() && !note.commands.empty()) text += "    To take that back too:\n";
-  return text + indented_commands(note.commands);
+  return text + indented_commands(note.commands) + blocked;
 }
 
 std::string KubePlanPrinter::plan_text(const kube::Plan& plan) const {

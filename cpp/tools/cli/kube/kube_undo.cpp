@@ -143,7 +143,7 @@ std::string reminder_of_notes(const kube::Plan& plan) {
 }
 
 ExitCode report_applied(const CommonOptions& options, const KubeUndoArguments& arguments,
-                        const kube::Plan& plan, const kube::Applied& applied, Json json) {
+                        const kube::Applied& applied, const std::string& reminder, Json json) {
   json["complete"] = applied.is_complete();
   json["back"] = applied.back;
   json["remade"] = applied.remade;
@@ -180,7 +180,7 @@ ExitCode report_applied(const CommonOptions& options, const KubeUndoArguments& a
   if (!revisions.empty())
     text += fmt::format(" (revision{} {})", revisions.size() == 1 ? "" : "s",
                         arguments::join(revisions, ", "));
-  const ExitCode printed = print(options, json, text + reminder_of_notes(plan));
+  const ExitCode printed = print(options, json, text + reminder);
   return applied.is_complete() ? printed : ExitCode::compare_failed;
 }
 
@@ -213,7 +213,8 @@ Result<ExitCode> take_objects_back(const CommonOptions& options,
   if (plan.rows.empty()) RETURN_IF_ERROR(explain_empty_kube_plan(*store, plan));
   RETURN_IF_ERROR(check_kube_exclusions(*store, plan, arguments.yes));
 
-  std::string summary = plan.summary();
+  const std::string disks = rescue.reminder(plan);
+  std::string summary = plan.summary() + disks;
   if (plan.request.since)
     summary = fmt::format("Since {}: {}", moment_text(since, plan.since), summary);
   Json json = Json::object();
@@ -240,7 +241,8 @@ Result<ExitCode> take_objects_back(const CommonOptions& options,
     say(kube_interruption_text(plan, applied));
     std::raise(SIGINT);  // A shell ends its script only if the step died of the signal.
   }
-  return report_applied(options, arguments, plan, applied, std::move(json));
+  const std::string reminder = reminder_of_notes(plan) + (disks.empty() ? "" : "." + disks);
+  return report_applied(options, arguments, applied, reminder, std::move(json));
 }
 
 void add_kube_plan_options(Command& command, KubeUndoArguments& arguments, const char* since_help) {
