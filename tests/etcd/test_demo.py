@@ -28,7 +28,7 @@ from waiting import scaled, wait_until
 
 pytestmark = pytest.mark.skipif(bool(REAL_ETCD), reason="etcd has no undo")
 
-SERVERS = 6  # The supervisor, the node, the front, the console, and two of Kubernetes.
+SERVERS = 8  # The supervisor, three nodes, the front, the console, and two of Kubernetes.
 KINDS = "configmaps,secrets,serviceaccounts,services,pvc,deployments,replicasets,statefulsets"
 
 

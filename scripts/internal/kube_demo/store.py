@@ -1,4 +1,4 @@
-"""The store of the demo: one node of Paxledger, its etcd front, and its console."""
+"""The store of the demo: three nodes of Paxledger, an etcd front, and the console."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from pathlib import Path
 from .processes import ROOT, Process, reserve_port
 
 PAXLEDGER = ROOT / "build/bin/paxledger"
+NODES = (1, 2, 3)
 
 
 @dataclass
@@ -19,25 +20,18 @@ class Store:
 
     etcd_url: str  # for kube-apiserver
     configuration: Path  # for `paxledger`
-    processes: list[Process]
+    processes: list[Process]  # The demo ends with any of these. It can do without a node.
 
 
 def start_store(folder: Path, stack: contextlib.ExitStack) -> Store:
     """Found a cluster in `folder`, which runs until the stack closes."""
-    peer, client, status, etcd = (f"127.0.0.1:{reserve_port(stack)}" for _ in range(4))
     configuration = folder / "cluster.yaml"
-    configuration.write_text(
-        "cluster: kubernetes-demo\n"
-        "nodes:\n"
-        f"  - {{id: 1, peer: {peer}, client: {client}, http: {status}}}\n"
-    )
-    daemon = [f"{PAXLEDGER}d", "-f", str(configuration), "--node", "1", "--initialise"]
-    node = stack.enter_context(Process(daemon, folder / "node.log"))
-    node.wait_until(lambda: _answers(status, "/readyz"))
+    _start_nodes(configuration, stack)
+    etcd = _reserve_address(stack)
     serve = [str(PAXLEDGER), "etcd", "-f", str(configuration), "--listen", etcd]
     front = stack.enter_context(Process(serve, folder / "front.log"))
     front.wait_until(lambda: _answers(etcd, "/health"))
-    return Store(f"http://{etcd}", configuration, [node, front])
+    return Store(f"http://{etcd}", configuration, [front])
 
 
 def start_console(store: Store, stack: contextlib.ExitStack) -> str:
@@ -52,6 +46,31 @@ def start_console(store: Store, stack: contextlib.ExitStack) -> str:
 
     console.wait_until(links)
     return links()[0]
+
+
+def _start_nodes(configuration: Path, stack: contextlib.ExitStack) -> None:
+    http_addresses = {node: _reserve_address(stack) for node in NODES}
+    text = "cluster: kubernetes-demo\nnodes:\n"
+    for node, address in http_addresses.items():
+        peer, client = _reserve_address(stack), _reserve_address(stack)
+        text += f"  - {{id: {node}, peer: {peer}, client: {client}, http: {address}}}\n"
+    configuration.write_text(text)
+    processes = {}
+    for node in NODES:
+        command = [f"{PAXLEDGER}d", "-f", str(configuration), "--node", str(node), "--initialise"]
+        log = configuration.with_name(f"node-{node}.log")
+        processes[node] = stack.enter_context(Process(command, log))
+
+    def are_all_ready() -> bool:
+        for process in processes.values():
+            process.check()
+        return all(_answers(address, "/readyz") for address in http_addresses.values())
+
+    processes[NODES[0]].wait_until(are_all_ready)
+
+
+def _reserve_address(stack: contextlib.ExitStack) -> str:
+    return f"127.0.0.1:{reserve_port(stack)}"
 
 
 def _answers(address: str, path: str) -> bool:
