@@ -1,1 +1,2 @@
-paxledger_module(kube QUICK DEPS base kv kubernetes client value_diff terminal arguments PRIVATE_LIBS paxledger::json paxledger::log)
+paxledger_module(kube QUICK FOLDERS objects plans bursts
+                 DEPS base kv kubernetes client value_diff terminal arguments PRIVATE_LIBS paxledger::json paxledger::log)

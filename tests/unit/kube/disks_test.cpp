@@ -1,6 +1,6 @@
-#include "tools/kube/disks.hpp"
+#include "tools/kube/plans/disks.hpp"
 
-#include "tools/kube/volumes.hpp"
+#include "tools/kube/plans/volumes.hpp"
 #include "unit/kube/plan_fixture.hpp"
 
 namespace paxledger::kube {

@@ -1,4 +1,4 @@
-#include "tools/kube/selection.hpp"
+#include "tools/kube/objects/selection.hpp"
 
 #include <gtest/gtest.h>
 

@@ -8,7 +8,7 @@
 #include "tools/cli/history/difference_list.hpp"
 #include "tools/cli/history/empty_hints.hpp"
 #include "tools/cli/history/past_options.hpp"
-#include "tools/kube/burst_activity.hpp"
+#include "tools/kube/bursts/burst_activity.hpp"
 
 namespace paxledger::cli {
 namespace {

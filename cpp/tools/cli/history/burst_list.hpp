@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "tools/cli/commands.hpp"
-#include "tools/kube/burst.hpp"
+#include "tools/kube/bursts/burst.hpp"
 
 namespace paxledger::cli {
 

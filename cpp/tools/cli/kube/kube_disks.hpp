@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "tools/cli/kube/kube_commands.hpp"
-#include "tools/kube/disks.hpp"
+#include "tools/kube/plans/disks.hpp"
 
 namespace paxledger::cli {
 

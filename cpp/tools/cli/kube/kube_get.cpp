@@ -8,8 +8,8 @@
 #include "tools/cli/history/past_options.hpp"
 #include "tools/cli/kube/kube_commands.hpp"
 #include "tools/cli/kube/kube_mistakes.hpp"
-#include "tools/kube/manifest.hpp"
-#include "tools/kube/served_version.hpp"
+#include "tools/kube/objects/manifest.hpp"
+#include "tools/kube/objects/served_version.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <map>
 
-#include "tools/kube/controller_fields.hpp"
+#include "tools/kube/plans/controller_fields.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -12,7 +12,7 @@
 #include "tools/cli/kube/kube_disks.hpp"
 #include "tools/cli/kube/kube_mistakes.hpp"
 #include "tools/cli/kube/kube_plan_text.hpp"
-#include "tools/kube/plan.hpp"
+#include "tools/kube/plans/plan.hpp"
 
 namespace paxledger::cli {
 namespace {

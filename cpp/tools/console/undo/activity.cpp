@@ -1,7 +1,7 @@
 // The nodes count the changes of each second (client/keys/activity.hpp). This file adds those
 // tallies up to the bars of the chart, and keeps the largest bursts.
 //
-// The bursts are those of the table of `paxledger activity` (tools/kube/burst_activity.hpp).
+// The bursts are those of the table of `paxledger activity` (tools/kube/bursts/burst_activity.hpp).
 #include "tools/console/undo/activity.hpp"
 
 #include <fmt/ranges.h>
@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/try.hpp"
-#include "tools/kube/burst_activity.hpp"
+#include "tools/kube/bursts/burst_activity.hpp"
 
 namespace paxledger::console {
 namespace {

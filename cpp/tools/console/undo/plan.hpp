@@ -14,7 +14,7 @@
 
 #include "client/transport/client.hpp"
 #include "tools/console/event_log.hpp"
-#include "tools/kube/prefixes.hpp"
+#include "tools/kube/objects/prefixes.hpp"
 
 namespace paxledger::console {
 
