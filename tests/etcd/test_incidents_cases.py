@@ -79,7 +79,9 @@ def save_a_disk_by_hand(incident, answer):
     path = f"/api/v1/persistentvolumes/{volume}"
     assert incident.plane.call("GET", path)["spec"]["persistentVolumeReclaimPolicy"] == "Delete"
     incident.shell("\n".join(disk["commands"]))
-    before[Name("persistentvolume", "", volume)]["spec"]["persistentVolumeReclaimPolicy"] = "Retain"
+    if "persistentvolumes" in incident.plane.encrypted:  # No plan knows its old policy.
+        spec = before[Name("persistentvolume", "", volume)]["spec"]
+        spec["persistentVolumeReclaimPolicy"] = "Retain"
     incident.judge(before, incident.repair(f"undelete {selection}"))
 
 
