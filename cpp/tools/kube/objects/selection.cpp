@@ -17,6 +17,14 @@ constexpr std::string_view kMachineFolders[] = {
     "certificatesigningrequests", "csinodes", "ipaddresses", "minions", "resourceslices",
     "volumeattachments"};
 
+// Each range costs a request. So one range may cover several kinds that hardly ever change,
+// although they are not selected.
+bool is_quiet(const Kind& kind) {
+  return kind.scope == Kind::Scope::cluster && !kind.is_custom && kind.folder != kNamespaces &&
+         kind.folder != kVolumes && kind.folder != kDefinitions &&
+         std::ranges::count(kMachineFolders, kind.folder) == 0;
+}
+
 bool matches_pattern(const std::string& pattern, const std::string& text) {
   return pattern.empty() || fnmatch(pattern.c_str(), text.c_str(), 0) == 0;
 }
@@ -222,6 +230,7 @@ std::vector<kv::KeyRange> Selector::ranges_of_all_kinds() const {
   for (const std::string_view folder : kInternalFolders)
     folders.insert(kinds_.key_of(folder, "", ""));
   for (const auto& [folder, kind] : kinds_.by_folder()) {
+    if (is_quiet(kind)) continue;
     folders.insert(kinds_.key_of(folder, "", ""));
     if (skips(kind) || (!space_.empty() && kind.scope == Kind::Scope::cluster)) continue;
     found.push_back(kv::KeyRange::of_prefix(kinds_.key_of(folder, space_, "")));
@@ -229,7 +238,7 @@ std::vector<kv::KeyRange> Selector::ranges_of_all_kinds() const {
   if (!space_.empty())
     found.push_back(kv::KeyRange::of_key(kinds_.key_of(kNamespaces, "", space_)));
 
-  // The kinds of a newer Kubernetes lie between the known folders.
+  // The quiet kinds and those of a newer Kubernetes lie between these folders.
   kv::KeyRange rest = kv::KeyRange::of_prefix(kinds_.prefix());
   for (const std::string& folder : folders) {
     found.push_back({rest.from, folder});
