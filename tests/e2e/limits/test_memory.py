@@ -1,5 +1,6 @@
 """Data that outgrows the memory, and keys that make the tree deep."""
 
+import contextlib
 import os
 from pathlib import Path
 
@@ -104,6 +105,20 @@ def loop_seconds(node):
     return (int(fields[13]) + int(fields[14])) / os.sysconf("SC_CLK_TCK")
 
 
+def work_during_one_put(node, connection, other, kind, *fields):
+    """Sends 300 reads in one packet, and returns the most that the loop worked during a put."""
+    connection.post(*([kind, connection.new_id(), 60_000, *fields] for _ in range(300)))
+    replies, longest = [], 0.0
+    while len(replies) < 300:
+        before = loop_seconds(node)
+        assert other.put(b"other", b"").ok
+        longest = max(longest, loop_seconds(node) - before)
+        while packet := connection.receive(0):
+            replies += [reply.code for reply in packet]
+    assert OK in replies
+    return longest
+
+
 def test_a_packet_of_deep_reads_does_not_hold_up_other_clients(make_cluster):
     cluster = make_cluster(1).start()
     node = cluster.node(1)
@@ -113,21 +128,15 @@ def test_a_packet_of_deep_reads_does_not_hold_up_other_clients(make_cluster):
         for bit in range(8, 0, -1)
     ]
     assert set(write_all(cluster.endpoints, PUT, keys).values()) == {OK}
-    deepest, other, connection = keys[-1], node.client(), Connection(node.endpoint)
-    for kind, *fields in [
-        (GET, LOCAL, deepest),
-        (GET, LINEARIZABLE, deepest),
-        (SCAN, LINEARIZABLE, deepest, b"", 1, 0),
-        (PROVE, deepest, deepest + b"\0", 0, 0),
-    ]:
-        connection.post(*([kind, connection.new_id(), 60_000, *fields] for _ in range(300)))
-        replies, longest = [], 0.0
-        while len(replies) < 300:
-            before = loop_seconds(node)
-            assert other.put(b"other", b"").ok
-            longest = max(longest, loop_seconds(node) - before)
-            while packet := connection.receive(0):
-                replies += [reply.code for reply in packet]
-        assert OK in replies
-        assert longest < scaled(0.15), kind
-    connection.close()
+    deepest, other = keys[-1], node.client()
+    with contextlib.closing(Connection(node.endpoint)) as connection:
+        for read in [
+            (GET, LOCAL, deepest),
+            (GET, LINEARIZABLE, deepest),
+            (SCAN, LINEARIZABLE, deepest, b"", 1, 0),
+            (PROVE, deepest, deepest + b"\0", 0, 0),
+        ]:
+            # The loop also works while a put waits for a slow sync, or this process for a core.
+            # That spoils one attempt, whereas a loop that keeps to the packet spoils all.
+            attempts = (work_during_one_put(node, connection, other, *read) for _ in range(3))
+            assert any(seconds < scaled(0.15) for seconds in attempts), read[0]
