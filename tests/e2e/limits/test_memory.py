@@ -136,7 +136,4 @@ def test_a_packet_of_deep_reads_does_not_hold_up_other_clients(make_cluster):
             (SCAN, LINEARIZABLE, deepest, b"", 1, 0),
             (PROVE, deepest, deepest + b"\0", 0, 0),
         ]:
-            # The loop also works while a put waits for a slow sync, or this process for a core.
-            # That spoils one attempt, whereas a loop that keeps to the packet spoils all.
-            attempts = (work_during_one_put(node, connection, other, *read) for _ in range(3))
-            assert any(seconds < scaled(0.15) for seconds in attempts), read[0]
+            assert work_during_one_put(node, connection, other, *read) < scaled(0.15), read[0]
