@@ -73,11 +73,13 @@ enum class Reason : std::uint8_t {
   fronts_changed = 18,
   front_locked = 19,
   too_many_groups_to_purge = 20,
+  mirrored = 21,  // the cluster is a mirror, whose keys only etcd writes
 
   // A node gives these.
   data_limit = 64,
   results_lost = 65,  // the transaction has run, but what it read is no longer kept
   bad_sector = 66,    // the drive cannot read these bytes; never leaves a process
+  gap = 67,           // a mirror has not seen that state of etcd
 
   // A client gives these. They never leave a process.
   node_too_old = 128,  // no node that could be asked knows requests of this kind

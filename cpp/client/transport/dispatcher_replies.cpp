@@ -180,7 +180,9 @@ bool Dispatcher::pass_on(std::size_t endpoint, std::uint64_t id, const wire::Val
   if (lacks_it || !std::holds_alternative<wire::ChainRequest>(request.body)) {
     request.unable.set(endpoint);
     request.may_answer_later.reset(endpoint);
-    if (reply.code == ErrorCode::pruned) request.inability = {reply.code, reply.message};
+    if (reply.code == ErrorCode::pruned) {
+      request.inability = {reply.code, reply.message, reply.reason};
+    }
     if (!request.inability) request.inability = too_old(endpoint, needed);
   }
   if (request.phase == Phase::sent && request.endpoint == endpoint) {

@@ -1,2 +1,2 @@
-paxledger_module(kv FOLDERS tree commands transactions leases sessions changes topics
+paxledger_module(kv FOLDERS tree commands transactions leases sessions changes topics mirror
                  DEPS base ledger)

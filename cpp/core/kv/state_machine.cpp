@@ -4,6 +4,8 @@
 #include <type_traits>
 
 #include "core/kv/commands/origin.hpp"
+#include "core/kv/mirror/mirror_state.hpp"
+#include "core/kv/mirror/own_writes.hpp"
 #include "core/kv/state_keys.hpp"
 #include "core/kv/tree/proof.hpp"
 #include "core/kv/user.hpp"
@@ -69,6 +71,10 @@ std::optional<StateMachine> StateMachine::load(Tree tree) {
   if (!machine.sessions_.load(machine.space_.tree, counters)) return std::nullopt;
   if (!machine.space_.leases.load(machine.space_.tree)) return std::nullopt;
   machine.space_.topics.load(machine.space_.tree);
+  if (machine.find(kMirrorKey)) {
+    const bool is_within_gap = Gaps::of(machine.space_.tree).has_open();
+    machine.space_.mirroring = is_within_gap ? Mirroring::within_gap : Mirroring::whole;
+  }
   return machine;
 }
 
@@ -86,6 +92,9 @@ template <class Kind>
 CommandResult StateMachine::run_in_session(const Command& command, const Kind& operation) {
   const auto execute = [&] {
     WriteTransaction transaction(space_, changes_, owner_);
+    if (transaction.is_mirror()) [[unlikely]] {
+      if (auto result = intercept_in_mirror(command.operation, transaction)) return *result;
+    }
     const bool may_run = command.via.empty() || Via::parse(command.via).is_current(transaction);
     CommandResult result =
         may_run ? operation.run(transaction) : CommandResult::of({Reason::fronts_changed});
@@ -104,6 +113,7 @@ CommandResult StateMachine::run_in_session(const Command& command, const Kind& o
   if (!session.results.fits(command.sequence)) return failure(ErrorCode::overloaded);
   CommandResult result = execute();
   if constexpr (std::is_same_v<Kind, Prune>) sessions_.forget_values();
+  if constexpr (std::is_same_v<Kind, MirrorRevision>) owner_ = kEtcdAuthor;
   if (space_.version < Version(3)) result.explain();
   if (!only_reads(command.operation)) sessions_.keep(session, command, result);
   result.explain();
@@ -195,10 +205,10 @@ const std::string* StateMachine::owner_of(SessionId id) const {
 }
 
 void StateMachine::hash_into(StateHasher& hasher) const {
-  // The version is in the tree.
+  // The version and the mark of a mirror are in the tree.
   const auto& [space, sessions, changes, owner, repeated] = *this;
-  const auto& [tree, revision, keys, receipts, leases, topics, version, height, timestamp, now,
-               work, granted] = space;
+  const auto& [tree, revision, keys, receipts, leases, topics, version, mirroring, height,
+               timestamp, now, work, granted] = space;
   hasher.add(tree.size(), sessions, revision, receipts, leases.last());
   for (auto cursor = tree.seek({}); const auto entry = cursor.next();) {
     hasher.add(entry->key, entry->value, entry->created, entry->revision, entry->version,

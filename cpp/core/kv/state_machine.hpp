@@ -41,6 +41,7 @@ struct Effect {
 
 // Invariants:
 //  1. Each command that changes keys raises revision(): by one, or by the number of its messages.
+//     In a mirror, the revisions are those of etcd (core/kv/mirror/commands.hpp).
 //  2. A repeated command whose result is kept changes nothing and returns that result.
 //  3. After save(), the tree holds the whole state: load() of it behaves as this one does.
 class StateMachine {
@@ -101,6 +102,7 @@ class StateMachine {
 
   [[nodiscard]] Revision revision() const { return space_.revision; }
   [[nodiscard]] Version version() const { return space_.version; }
+  [[nodiscard]] Mirroring mirroring() const { return space_.mirroring; }
   [[nodiscard]] std::size_t key_count() const { return space_.keys; }  // that commands wrote
   [[nodiscard]] std::size_t session_count() const { return sessions_.size(); }
   [[nodiscard]] std::size_t result_count() const { return sessions_.result_count(); }

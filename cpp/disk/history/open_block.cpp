@@ -40,7 +40,7 @@ bool OpenBlock::read(Command& command) {
   if (!parsed) return false;
   command.expires = kv::traits_of(parsed->operation).expires;
   std::uint16_t order = 0;
-  kv::for_each_write(parsed->operation, command.outcome, [&](const kv::KeyAccess& write) {
+  const auto add_write = [&](const kv::KeyAccess& write) {
     memory_bytes_ += sizeof(Write) + write.key.size();
     if (write.to) {
       command.deleted_ranges.emplace_back(write.keys().range(), order++);
@@ -50,7 +50,22 @@ bool OpenBlock::read(Command& command) {
     command.writes.push_back({std::string(write.key),
                               write.is_computed ? std::uint16_t{0} : order++,
                               is_put ? std::optional(write.value) : std::nullopt, write.lease});
-  });
+  };
+  if (const auto* const mirrored = parsed->as<kv::MirrorRevision>()) {
+    const bool has_parts = mirrored->head().part > 0;
+    for (const kv::Entry& entry : mirrored->applied(command.outcome)) {
+      add_write({.kind = entry.version > 0 ? kv::KeyAccess::Kind::put : kv::KeyAccess::Kind::remove,
+                 .key = entry.key,
+                 .value = entry.value,
+                 .lease = entry.lease,
+                 .is_computed = has_parts});
+      command.writes.back().created = entry.created;
+      command.writes.back().version = entry.version;
+    }
+    if (has_parts) memory_bytes_ += command.outcome.puts.size();
+  } else {
+    kv::for_each_write(parsed->operation, command.outcome, add_write);
+  }
   if (!std::ranges::is_sorted(command.writes, {}, &Write::key)) {
     std::ranges::stable_sort(command.writes, {}, &Write::key);
   }
@@ -92,6 +107,10 @@ Result<OpenBlock::Described> OpenBlock::describe(const KeyChange& change) {
   put.lease = write->lease;
   put.version = change.version + 1;
   put.created = put.version == 1 ? change.revision : change.created;
+  if (write->version > 0) {
+    put.version = write->version;
+    put.created = write->created;
+  }
   return described;
 }
 

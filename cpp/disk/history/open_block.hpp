@@ -43,6 +43,9 @@ class OpenBlock {
     std::uint16_t order = 0;
     std::optional<std::string_view> value;  // nothing: a delete
     LeaseId lease;
+    // Only a mirror names these two. After a gap, they do not follow from the replaced entry.
+    Revision created;
+    std::uint64_t version = 0;
   };
   // A command that took a revision.
   struct Command {

@@ -55,20 +55,31 @@ Span read_span(ByteReader& in) {
           Timestamp(in.number<std::uint64_t>())};
 }
 
+// Sets the fields of the replaced entry to those that the key's next change usually has.
+void replace_by_own_entry(KeyChange& change) {
+  if (change.version++ == 0) change.created = change.revision;
+  change.previous = change.revision;
+  if (change.deleted) change = {.key = change.key, .revision = change.revision};
+}
+
 // Encodes changes that come by keys, then by revisions.
 class KeyPageWriter {
  public:
   explicit KeyPageWriter(Revision before) : before_(before) {}
 
   void add(const KeyChange& change) {
-    if (!hashes.empty() && change.key == key_) {
+    const bool is_same_key = !hashes.empty() && change.key == key_;
+    // After a gap of a mirror, the version of a key jumps. The page then names the key again.
+    if (is_same_key && change.version == expected_.version && change.created == expected_.created) {
       append_varint(pages.back().second, last_change_);
     } else {
       finish();
-      begin_key(change);
+      begin_key(change, is_same_key);
     }
     last_change_ = (change.revision.value() - revision_.value()) * 4 + (change.deleted ? 2 : 0);
     revision_ = change.revision;
+    expected_ = change;
+    replace_by_own_entry(expected_);
   }
   void finish() {
     if (!pages.empty()) append_varint(pages.back().second, last_change_ + 1);
@@ -78,8 +89,8 @@ class KeyPageWriter {
   std::vector<std::uint64_t> hashes;                            // of all keys
 
  private:
-  void begin_key(const KeyChange& change) {
-    if (pages.empty() || pages.back().second.size() >= kKeyPageBytes) {
+  void begin_key(const KeyChange& change, bool is_same_key) {
+    if (pages.empty() || (pages.back().second.size() >= kKeyPageBytes && !is_same_key)) {
       pages.emplace_back(change.key, "").second.reserve(kKeyPageBytes + kKeyPageBytes / 8);
       key_ = {};
     }
@@ -103,6 +114,7 @@ class KeyPageWriter {
   Revision before_;
   std::string_view key_;
   Revision revision_;
+  KeyChange expected_;
   std::uint64_t last_change_ = 0;  // not written until it is known whether another follows
 };
 
@@ -131,9 +143,7 @@ bool visit_page(std::string_view page, Revision before, const kv::KeyRange& rang
       if (is_wanted) visit(change);
       // The page does not store what the key's next change replaces, because it follows from this
       // one.
-      if (change.version++ == 0) change.created = change.revision;
-      change.previous = change.revision;
-      if (change.deleted) change = {.key = key, .revision = change.revision};
+      replace_by_own_entry(change);
     }
   }
   return !in.failed();

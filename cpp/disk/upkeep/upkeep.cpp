@@ -225,12 +225,18 @@ Height Upkeep::first_block() const {
 Result<std::vector<SharedBytes>> Upkeep::read_outcomes(Height first, std::size_t count) {
   Context& context = chores_->context;
   std::vector<SharedBytes> outcomes(count);
+  constexpr std::size_t kBytesWithPutsMax = std::size_t{2} << 20;
+  std::size_t total_bytes = 0;
   history::Reader reader = context.reader();
   for (std::size_t i = 0; i < count; ++i) {
     if (reader.damaged_parts().contains(context.history.part_at(first.plus(i)))) continue;
     auto bytes = reader.outcomes(first.plus(i));
     if (!bytes && bytes.error().code == ErrorCode::io)
       return Error{ErrorCode::repairing, bytes.error().message};
+    if (bytes) total_bytes += bytes->size();
+    if (bytes && !bytes->empty() && total_bytes > kBytesWithPutsMax) {
+      bytes = kv::without_puts(*bytes);
+    }
     if (bytes) outcomes[i] = SharedBytes(std::move(*bytes));
   }
   context.finish(reader);

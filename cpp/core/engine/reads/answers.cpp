@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/engine/reads/gap_check.hpp"
 #include "core/kv/commands/origin.hpp"
 #include "core/kv/transactions/evaluation.hpp"
 #include "core/ledger/signed_note.hpp"
@@ -65,6 +66,11 @@ Answers::Missing Answers::answer(const ClientRead& read, const Step& step) {
 
 Answers::Missing Answers::answer_now(const ClientRead& read, bool has_checkpoint,
                                      const Step& step) {
+  if (const auto known = check_gaps(read, step.applied.store()); !known) {
+    const auto& [code, message, reason] = known.error();
+    step.reply(read.request, kv::CommandResult{.code = code, .reason = reason}, message);
+    return std::nullopt;
+  }
   const auto* const prove = std::get_if<Prove>(&read.what);
   if (prove != nullptr && prove->is_unlogged) {
     const auto& state = step.checkpoints.unlogged();

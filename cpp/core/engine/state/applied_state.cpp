@@ -1,5 +1,6 @@
 #include "core/engine/state/applied_state.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/try.hpp"
@@ -7,6 +8,15 @@
 #include "core/kv/state_keys.hpp"
 
 namespace paxledger::engine {
+namespace {
+
+bool has_more_than_housekeeping(const std::vector<kv::Command>& commands) {
+  return std::ranges::any_of(commands, [](const kv::Command& command) {
+    return !kv::traits_of(command.operation).is_housekeeping;
+  });
+}
+
+}  // namespace
 
 AppliedState::AppliedState(ClusterId cluster) : cluster_(cluster), chain_(cluster) {
   recent_.push_back(chain_.hash());
@@ -48,6 +58,8 @@ AppliedState::Applied AppliedState::run(ledger::Block block,
   const ClusterTime now = clock_.advance(proposal, is_strict, encoded.size());
   store_.advance_time(now, height(), proposal.timestamp);
   const Revision before = store_.revision();
+  // The users of a mirror change without a revision, and a proof or a backup must have them.
+  const bool was_mirror = store_.mirroring() != kv::Mirroring::off;
   bool begins_checkpoint = false;
   bool prunes = false;  // then memory must not answer for what the disk gives up
   kv::BlockRecorder recorder(applied.block, store_);
@@ -65,7 +77,9 @@ AppliedState::Applied AppliedState::run(ledger::Block block,
   }
   applied.record = recorder.finish();
   recent_changes_.trim(prunes ? 0 : recent_bytes_max_, clock_.now(), applied.released);
-  if (store_.revision() != before) changed_at_ = height();
+  if (store_.revision() != before || (was_mirror && has_more_than_housekeeping(applied.commands))) {
+    changed_at_ = height();
+  }
   if (begins_checkpoint) begin_checkpoint();
   remember_head();
   return applied;

@@ -46,7 +46,7 @@ std::vector<SharedBytes> commands_for_due(const kv::StateMachine& store,
 // Precondition: this node leads, and plans no change of the voters.
 void Replica::Impl::propose_for_leases() {
   const kv::Leases& leases = applied_.store().leases();
-  if (leases.empty()) return;
+  if (leases.empty() || applied_.store().mirroring() != kv::Mirroring::off) return;
   if (applied_slot() < std::max(leader_->barrier(), leader_->expiry_proposed)) return;
   if (!window_has_room() || is_disputed()) return;
   const ledger::Proposal next = leader_->next_proposal(wall_);

@@ -63,6 +63,8 @@ void BlockRecorder::add(const Command& command, const Effect& effect) {
     if (is_new) {
       before.revision = {};
       if (--before.version == 0) before.created = {};
+    } else if (before.created == Revision(0)) {
+      before = {before.key};  // No revision has that value (core/kv/mirror/own_writes.hpp).
     }
     record_.changes.add(
         {before.key, change.revision, deleted, before.revision, before.created, before.version});

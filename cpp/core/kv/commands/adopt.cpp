@@ -125,7 +125,9 @@ Fields AdoptLeases::fields() const {
 
 // It does not ask for the revision, which the end of an adopted lease may have raised already.
 CommandResult AdoptLeases::run(WriteTransaction& transaction) const {
-  if (!is_adopting(transaction)) return {ErrorCode::compare_failed, transaction.revision(), {}};
+  if (!is_adopting(transaction) && !transaction.is_mirror()) {
+    return {ErrorCode::compare_failed, transaction.revision(), {}};
+  }
   const auto leases = adopted_leases(body);
   const auto is_new = [&](const auto& each) {
     return !Leases::find(transaction.tree(), each.first);

@@ -28,7 +28,7 @@ struct AdoptKeys {
   CommandResult run(WriteTransaction& transaction) const;
 };
 
-// Makes leases of kSharedOwner, or gives them a new time to live.
+// Makes leases of kSharedOwner, or gives them a new time to live. A mirror accepts it too.
 struct AdoptLeases {
   std::string_view body;  // { id:u64 ttl_ms:u64 }+
 

@@ -60,6 +60,11 @@ enum class CommandKind : std::uint8_t {
   register_front = 30,
   record_owner = 31,
   move_leases = 32,
+  follow_etcd = 33,
+  mirror_revision = 34,
+  report_progress = 35,
+  report_comparison = 36,
+  promote_mirror = 37,
 };
 
 // Does not own its bytes.

@@ -7,6 +7,7 @@
 #include "core/kv/commands/operation.hpp"
 #include "core/kv/commands/owners.hpp"
 #include "core/kv/commands/prune.hpp"
+#include "core/kv/mirror/commands.hpp"
 #include "core/kv/topics/commands.hpp"
 
 namespace paxledger::kv {
@@ -322,7 +323,8 @@ using Operation =
                  BeginCheckpoint, LogCheckpoint, RaiseVersion, Transaction, GrantLease, RenewLeases,
                  RevokeLease, ExpireLeases, Compact, RaiseIds, LimitResults, Increment, Prune,
                  Publish, Take, Settle, EditTopic, TendTopic, ConfigureFronts, AdoptKeys,
-                 AdoptLeases, RegisterFront, RecordOwner, MoveLeases>;
+                 AdoptLeases, RegisterFront, RecordOwner, MoveLeases, FollowEtcd, MirrorRevision,
+                 ReportProgress, ReportComparison, PromoteMirror>;
 
 // 16 hexadecimal digits: readers of JSON that use doubles would lose digits of a number.
 [[nodiscard]] std::string session_text(SessionId session);

@@ -33,12 +33,16 @@ Origin Origin::of(const Tree& tree) {
   return parse(tree.find(kOriginKey).value_or(Entry()).value);
 }
 
-void Origin::save(Tree& tree) const {
+std::string Origin::encode() const {
   std::string value;
   append_le(value, revision.value());
   append_le(value, time.microseconds());
   if (has_older_keys) value += '\1';
-  tree.put({kOriginKey, value});
+  return value;
+}
+
+void Origin::save(Tree& tree) const {
+  tree.put({kOriginKey, encode()});
 }
 
 bool Origin::has_copied_keys() const {

@@ -37,6 +37,7 @@ struct Origin {
 
   [[nodiscard]] static Origin parse(std::string_view value);
   [[nodiscard]] static Origin of(const Tree& tree);
+  [[nodiscard]] std::string encode() const;
   void save(Tree& tree) const;
 
   // Tells whether a restore has written the keys anew, with the revisions just above `revision`.

@@ -1,6 +1,7 @@
 #include "core/kv/commands/outcome.hpp"
 
 #include "base/byte_reader.hpp"
+#include "base/try.hpp"
 
 namespace paxledger::kv {
 namespace {
@@ -125,6 +126,20 @@ Result<std::vector<Outcome>> decode_outcomes(std::string_view bytes) {
   }
   if (in.failed()) return Error{ErrorCode::damaged, "the outcomes of a block are malformed"};
   return outcomes;
+}
+
+Result<std::string> without_puts(std::string_view outcomes) {
+  ASSIGN_OR_RETURN(decoded, decode_outcomes(outcomes));
+  Revision revision = revision_before(outcomes);
+  OutcomeWriter writer(revision);
+  for (const Outcome& each : decoded) {
+    if (each.revision != Revision(0)) revision = each.revision;
+    const auto user = each.user.empty() ? OutcomeWriter::kNoUser : writer.add_user(each.user);
+    const std::string note =
+        each.value.empty() ? each.choices : Outcome::note_of(each.value, each.kept_lease);
+    writer.add(each.code, revision, each.changes, user, each.repeated, note, each.lease);
+  }
+  return writer.finish();
 }
 
 Revision revision_before(std::string_view outcomes) {

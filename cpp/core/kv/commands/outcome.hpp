@@ -69,6 +69,8 @@ class OutcomeWriter {
 
 // Errors: damaged.
 [[nodiscard]] Result<std::vector<Outcome>> decode_outcomes(std::string_view bytes);
+// Leaves out Outcome::puts, which only the history needs, and which may exceed any reply.
+[[nodiscard]] Result<std::string> without_puts(std::string_view outcomes);
 // The revision before the block.
 [[nodiscard]] Revision revision_before(std::string_view outcomes);
 

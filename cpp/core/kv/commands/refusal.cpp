@@ -83,6 +83,11 @@ Error Refusal::error() const {
           "this etcd front is locked: its user is new, and the accounts of another user protect "
           "its keys. An administrator must run `paxledger user accounts`",
           reason};
+    case Reason::mirrored:
+      return {ErrorCode::unauthorized,
+              "this cluster is a mirror of the etcd at " + printable(key, key.size()) +
+                  ". Write there, or use --into-etcd for an undo",
+              reason};
     default:
       return {ErrorCode::bad_request, "the command was refused", reason};
   }

@@ -6,6 +6,7 @@
 #include "base/invariant.hpp"
 #include "core/kv/commands/refusal.hpp"
 #include "core/kv/leases/lease_key.hpp"
+#include "core/kv/mirror/mirror_state.hpp"
 #include "core/kv/state_keys.hpp"
 
 namespace paxledger::kv {
@@ -142,6 +143,14 @@ bool Leases::has_room(const Tree& tree, LeaseId id, std::size_t further_keys) {
   return key_bound(id) + further_keys <= kLeaseKeysMax;
 }
 
+std::vector<LeaseId> Leases::missing(const Tree& tree) const {
+  std::vector<LeaseId> ids;
+  for (const auto& [id, attached] : attached_) {
+    if (!find(tree, id) && !keys_of(tree, id).empty()) ids.push_back(id);
+  }
+  return ids;
+}
+
 void Leases::attach(const Entry& entry) {
   Attached& attached =
       attached_.try_emplace(entry.lease, Attached{{}, unlisted_deletes_}).first->second;
@@ -239,7 +248,7 @@ bool Leases::load(const Tree& tree) {
     if (!lease || id == kNoLease || entry->key != LeaseKey(id).view()) return false;
     expiry_.emplace(lease->deadline, id);
   }
-  if (empty()) return true;
+  if (empty() && !tree.find(kMirrorKey)) return true;
   for (auto cursor = tree.seek({}); const auto entry = cursor.next();) {
     if (entry->lease != kNoLease) attach(*entry);
   }

@@ -51,7 +51,7 @@ struct Lease {
 // Indexes over the leases in a tree. Each function takes that tree.
 //
 // Invariants:
-//  1. The lease of every entry exists. next_ids() gives no id twice.
+//  1. The lease of every entry exists, except in a mirror. next_ids() gives no id twice.
 //  2. No result depends on whether the indexes were loaded or have grown.
 //  3. The index of keys has each key with a lease. It may still have keys that a large range delete
 //     removed, for listing those would stall the node. sweep() drops them.
@@ -93,6 +93,8 @@ class Leases {
   // Never below their number, and known at once.
   [[nodiscard]] std::size_t key_bound(LeaseId id) const;
   [[nodiscard]] bool has_room(const Tree& tree, LeaseId id, std::size_t further_keys);
+  // Returns the leases that keys of a mirror have, but that do not exist.
+  [[nodiscard]] std::vector<LeaseId> missing(const Tree& tree) const;
 
   // After each change of keys. `before`: a leaf or the keys of a range. Both may be null.
   void follow(Tree& tree, const NodePointer& before, const NodePointer& after);

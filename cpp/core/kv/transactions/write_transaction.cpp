@@ -119,6 +119,41 @@ CommandResult WriteTransaction::compact(Revision revision) {
   return {ErrorCode::ok, space_->revision, {}};
 }
 
+// --- mirrors ------------------------------------------------------------------------------------
+
+void WriteTransaction::use_revision(Revision revision) {
+  invariant(!has_changes() && revision > space_->revision, "revisions rise");
+  space_->revision = revision;
+  step_ = 0;
+}
+
+void WriteTransaction::put_as_it_is(const Entry& entry) {
+  invariant(entry.revision == space_->revision, "all changes share one revision");
+  NodePointer before = space_->tree.remove(entry.key);
+  NodePointer after = TreeNode::make_leaf(entry);
+  space_->tree.graft(after);
+  if (before.get() == nullptr) {
+    ++space_->keys;
+    space_->topics.add(entry.key);
+  }
+  changes_->push_back(
+      {std::move(before), std::move(after), entry.revision, false, order_, is_computing_});
+}
+
+void WriteTransaction::put_unrecorded(const Entry& entry) {
+  if (!find(entry.key)) ++space_->keys;
+  space_->tree.put(entry);
+}
+
+void WriteTransaction::remove_unrecorded(std::string_view key) {
+  --space_->keys;
+  space_->tree.remove(key);
+}
+
+Tree WriteTransaction::cut_state(std::string_view prefix) {
+  return Tree(space_->tree.cut(KeyRange::of_prefix(prefix)));
+}
+
 // --- leases -------------------------------------------------------------------------------------
 
 void WriteTransaction::follow_changes() {
@@ -182,7 +217,7 @@ void WriteTransaction::end_lease(LeaseId id, const Lease& lease) {
 // A renewal may have come between the leader's decision and this command.
 void WriteTransaction::expire_if_due(LeaseId id) {
   const auto lease = Leases::find(space_->tree, id);
-  if (!lease) return;
+  if (!lease || is_mirror()) return;
   const bool is_orphan =
       version() >= Version(3) && lease->is_of_one_key && space_->leases.keys_of(tree(), id).empty();
   if (lease->deadline >= space_->now && !is_orphan) return;

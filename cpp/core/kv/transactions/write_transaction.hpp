@@ -69,6 +69,10 @@ struct ReadWork {
   }
 };
 
+// Whether the cluster is a mirror of etcd, and whether its keys are a state that etcd had. Each
+// command and read asks, so this repeats what the entries of core/kv/mirror/mirror_state.hpp say.
+enum class Mirroring : std::uint8_t { off, whole, within_gap };
+
 // The tree, and what is counted about it.
 struct Keyspace {
   Tree tree;
@@ -78,6 +82,7 @@ struct Keyspace {
   Leases leases;
   TopicIndex topics;
   Version version = kFirstVersion;  // of the cluster
+  Mirroring mirroring = Mirroring::off;
   // These fields describe the current block.
   Height height;
   Timestamp timestamp;
@@ -130,7 +135,8 @@ class WriteTransaction {
 
   // The changes that follow are those of the next put or delete of a transaction.
   void end_step() { ++order_; }
-  // The changes that follow are those of a topic. They all have the order 0.
+  // The changes that follow are not named by the command, as those of a topic. They all have the
+  // order 0.
   void begin_computed() {
     is_computing_ = true;
     order_ = 0;
@@ -145,7 +151,7 @@ class WriteTransaction {
   void roll_back();
   // The last call, once the changes stay.
   void finish() {
-    if (!space_->leases.empty()) follow_changes();
+    if (!space_->leases.empty() || is_mirror()) follow_changes();
   }
   // Records this revision for a proof (core/kv/state_keys.hpp). Precondition: has_changes().
   void keep_receipt(std::string_view key, std::string_view value);
@@ -160,6 +166,23 @@ class WriteTransaction {
   void adopt(Revision revision, std::span<const Entry> entries);
   // Sets the mark of core/kv/commands/compaction.hpp that the owner sees.
   CommandResult compact(Revision revision);
+
+  // --- mirrors (core/kv/mirror/commands.hpp). Their commands never roll back. ---
+  [[nodiscard]] Mirroring mirroring() const { return space_->mirroring; }
+  [[nodiscard]] bool is_mirror() const { return mirroring() != Mirroring::off; }
+  void set_mirroring(Mirroring mirroring) { space_->mirroring = mirroring; }
+  // Moves to this revision, even if no change follows. Precondition: !has_changes().
+  void use_revision(Revision revision);
+  // Puts an entry of that revision, with the numbers that it has.
+  void put_as_it_is(const Entry& entry);
+  // These two change a key without a revision. Precondition of the second: it exists.
+  void put_unrecorded(const Entry& entry);
+  void remove_unrecorded(std::string_view key);
+  // Removes the state entries with this prefix, and returns them.
+  Tree cut_state(std::string_view prefix);
+  [[nodiscard]] std::vector<LeaseId> missing_leases() const {
+    return space_->leases.missing(tree());
+  }
 
   // --- leases. roll_back() does not undo what these do to them. ---
   // Whether the owner may use what Leases::find() gave. Each check returns nothing if it passes.

@@ -1,11 +1,13 @@
 #include "servers/node/service/access.hpp"
 
+#include <algorithm>
 #include <string>
 
 #include "core/kv/commands/command.hpp"
 #include "core/kv/commands/compaction.hpp"
 #include "core/kv/commands/front_lock.hpp"
 #include "core/kv/commands/origin.hpp"
+#include "core/kv/mirror/mirror_state.hpp"
 #include "core/kv/state_keys.hpp"
 #include "core/kv/tree/proof.hpp"
 
@@ -145,6 +147,7 @@ class Access {
       return false;
     // A front reads all leases for a snapshot. A user without a prefix could find them in the log.
     if (access.to) return !user_.is_confined() && access.keys().range().is_within(kv::kLeasePrefix);
+    if (std::ranges::count(kv::MirrorState::kKeys, access.key) > 0) return true;
     return access.key == kv::kCompactionPrefix || access.key == kv::kVersionKey ||
            access.key == kv::kOriginKey || access.key == kv::fronts_key(fronts_owner()) ||
            access.key == kv::compaction_key(key_) || access.key == kv::owner_key(key_);
@@ -208,7 +211,16 @@ Result<void> check_access(std::string_view key, const config::Configuration& con
 
 Result<void> check_front(std::string_view key, const kv::StateMachine& state,
                          const wire::ClientRequest& request) {
-  if (!is_of_front(request) || !kv::is_front_locked(state.tree(), key)) return {};
+  if (!is_of_front(request)) return {};
+  if (state.mirroring() != kv::Mirroring::off) {
+    const auto mark = kv::MirrorMark::parse(state.find(kv::kMirrorKey).value_or(kv::Entry()).value);
+    return Error{ErrorCode::unauthorized,
+                 "this etcd front serves nobody until `paxledger mirror promote`: its cluster is a "
+                 "mirror. Use the etcd at " +
+                     printable(mark.endpoints, mark.endpoints.size()),
+                 Reason::front_locked};
+  }
+  if (!kv::is_front_locked(state.tree(), key)) return {};
   return kv::Refusal{Reason::front_locked}.error();
 }
 

@@ -7,9 +7,9 @@
 //     page is as fresh as any other read. Only a view at a revision that this node has applied
 //     needs no majority. A view at a recent revision ends here, because the replica still has that
 //     state in memory. For an older one it says `pruned`.
-//  2. history_read() refuses moments from before a restore, which belong to another cluster. It
-//     packs the question with what it needs of the present: the revision, and for a view a copy of
-//     the tree.
+//  2. history_read() refuses moments from before a restore, which belong to another cluster,
+//     and those within a gap of a mirror. It packs the question with what it needs of the present:
+//     the revision, and for a view a copy of the tree.
 //  3. The read waits for its turn (block_reads.hpp). The block thread then looks the changes up in
 //     the index, and their values in the blocks (history_page.hpp, disk/history/reader.hpp). A diff
 //     or a view may need several turns, so that it does not hold up other reads.
@@ -20,6 +20,7 @@
 
 #include "base/try.hpp"
 #include "core/kv/commands/origin.hpp"
+#include "core/kv/mirror/gaps.hpp"
 #include "core/kv/transactions/transaction_results.hpp"
 #include "disk/history/differ.hpp"
 #include "disk/history/past_view.hpp"
@@ -63,7 +64,25 @@ Result<void> check_origin(const kv::Origin& origin, const kv::Moment& moment) {
   return origin.check({.time = moment.time, .after = moment.revision.value_or(Revision(0))});
 }
 
-Result<void> check_origin(const kv::Origin& origin, const kv::DiffQuery& diff) {
+// A list or a count of changes may begin and end within a gap, since it shows no state.
+Result<void> check_known(const kv::Tree& tree, const kv::PastQuery& query) {
+  if (query.is_lookup) {
+    kv::Moment moment{.time = query.time};
+    if (query.from) moment.revision = query.from->revision;
+    // Only the next page of an answer begins at a key.
+    const bool is_continued = query.from && !query.from->key.empty();
+    if (!is_continued) RETURN_IF_ERROR(kv::Gaps::of(tree).check(moment));
+  }
+  return kv::Origin::of(tree).check(query);
+}
+
+Result<void> check_known(const kv::Tree& tree, const kv::DiffQuery& diff) {
+  if (!diff.every_change && !diff.tally_depth) {
+    const kv::Gaps gaps = kv::Gaps::of(tree);
+    RETURN_IF_ERROR(gaps.check(diff.since));
+    RETURN_IF_ERROR(gaps.check(diff.until));
+  }
+  const auto origin = kv::Origin::of(tree);
   RETURN_IF_ERROR(check_origin(origin, diff.since));
   return check_origin(origin, diff.until);
 }
@@ -84,7 +103,7 @@ void ClientService::take(const Call& call, wire::HistoryRequest& request) {
   kv::TransactionWriter read;
   if (request.query.is_lookup) read.then({.keys = {request.query.range.from}});
   ask_past(call, std::move(request.query), kv::Consistency::linearizable,
-           {SharedBytes(read.encode())});
+           {.transaction = SharedBytes(read.encode()), .is_for_history = true});
 }
 
 void ClientService::take(const Call& call, wire::DiffRequest& request) {
@@ -94,7 +113,8 @@ void ClientService::take(const Call& call, wire::DiffRequest& request) {
 
 std::optional<HistoryRead> ClientService::past_view_read(const engine::View& view,
                                                          const engine::Reply& reply) const {
-  if (std::get<kv::CommandResult>(reply.what).code != ErrorCode::pruned) return {};
+  const auto& result = std::get<kv::CommandResult>(reply.what);
+  if (result.code != ErrorCode::pruned || result.reason == Reason::gap) return {};
   const kv::StateMachine& state = replica_->applied().store();
   if (!kv::Origin::of(state.tree()).check(*view.revision)) return {};
   auto past = history::PastView::of(view.transaction, {state.tree(), state.revision()},
@@ -108,12 +128,12 @@ std::optional<HistoryRead> ClientService::history_read(PastRead::Query query,
   if (const auto* const view = std::get_if<engine::View>(&query))
     return past_view_read(*view, reply);
 
-  const auto origin = kv::Origin::of(replica_->applied().store().tree());
+  const kv::Tree& tree = replica_->applied().store().tree();
   auto* const diff = std::get_if<kv::DiffQuery>(&query);
   const auto known =
-      diff ? check_origin(origin, *diff) : origin.check(std::get<kv::PastQuery>(query));
+      diff ? check_known(tree, *diff) : check_known(tree, std::get<kv::PastQuery>(query));
   if (!known) {
-    reply.what = kv::CommandResult{known.error().code, {}, {}};
+    reply.what = kv::CommandResult{known.error().code, {}, {}, known.error().reason};
     reply.message = known.error().message;
     return {};
   }
