@@ -12,18 +12,17 @@
 #   paxledger::http     GNU libmicrohttpd            #include <microhttpd.h>
 #   paxledger::sodium   libsodium                    #include <sodium.h>
 #   paxledger::zstd     Zstandard                    #include <zstd.h>
-#   OpenSSL::Crypto, Threads::Threads                under their own names
+#   paxledger::http2    nghttp2                      #include <nghttp2/nghttp2.h>
+#   OpenSSL::Crypto, OpenSSL::SSL, Threads::Threads  under their own names
 #
 # Only the etcd front needs these, and it is left out if one is missing:
 #
-#   paxledger::http2    nghttp2                      #include <nghttp2/nghttp2.h>
 #   paxledger::http1    http-parser                  #include <http_parser.h>
 #   paxledger::protobuf protozero                    #include <protozero/pbf_reader.hpp>
 #   paxledger::bcrypt   libxcrypt                    #include <crypt.h>
-#   OpenSSL::SSL                                     under its own name
 find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
-find_package(OpenSSL 3 REQUIRED COMPONENTS Crypto)
+find_package(OpenSSL 3 REQUIRED COMPONENTS Crypto SSL)
 
 # paxledger_dependency(NAME LIBRARY…) makes the target paxledger::NAME of the given libraries.
 function(paxledger_dependency name)
@@ -90,15 +89,15 @@ paxledger_dependency(http PkgConfig::libmicrohttpd)
 pkg_check_modules(libzstd REQUIRED IMPORTED_TARGET libzstd>=1.4)
 paxledger_dependency(zstd PkgConfig::libzstd)
 
-pkg_check_modules(libnghttp2 QUIET IMPORTED_TARGET libnghttp2>=1.52)
+pkg_check_modules(libnghttp2 REQUIRED IMPORTED_TARGET libnghttp2>=1.52)
+paxledger_dependency(http2 PkgConfig::libnghttp2)
+
 pkg_check_modules(libxcrypt QUIET IMPORTED_TARGET libxcrypt>=4.4)
 find_path(PROTOZERO_INCLUDE_DIR protozero/pbf_reader.hpp)
 find_path(HTTP_PARSER_INCLUDE_DIR http_parser.h)
 find_library(HTTP_PARSER_LIBRARY http_parser)
-if(libnghttp2_FOUND AND PROTOZERO_INCLUDE_DIR AND HTTP_PARSER_INCLUDE_DIR AND HTTP_PARSER_LIBRARY
-   AND libxcrypt_FOUND AND TARGET OpenSSL::SSL)
+if(PROTOZERO_INCLUDE_DIR AND HTTP_PARSER_INCLUDE_DIR AND HTTP_PARSER_LIBRARY AND libxcrypt_FOUND)
   paxledger_dependency(bcrypt PkgConfig::libxcrypt)
-  paxledger_dependency(http2 PkgConfig::libnghttp2)
   paxledger_dependency(http1 ${HTTP_PARSER_LIBRARY})
   target_include_directories(paxledger_dep_http1 SYSTEM INTERFACE ${HTTP_PARSER_INCLUDE_DIR})
   paxledger_dependency(protobuf)

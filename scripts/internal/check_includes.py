@@ -22,7 +22,7 @@ GROUPS = {
     "client": "membership",
     "cmdline": "arguments terminal",
     "servers": "node etcd",
-    "tools": "cli console local_cluster backup importer kube value_diff",
+    "tools": "cli console local_cluster backup importer kube mirror value_diff",
 }
 
 # Which folder may include what, from low to high: a module, a subfolder or one header.
@@ -80,13 +80,15 @@ ROWS = {
     "arguments/command.hpp",
     "etcd": f"base json logging {NET} kv ledger client config terminal arguments",
     "etcd/store": "base kv net/input_file.hpp etcd/api/auth_messages.hpp",
+    "etcd/client": f"base {NET} kv config etcd/api etcd/store/records.hpp",
+    "mirror": "base net/input_file.hpp kv client config etcd/client etcd/store",
     "backup": "base net/input_file.hpp ledger kv client config membership local_cluster etcd/store "
     "engine/state/applied_state.hpp engine/checkpoints/snapshot.hpp storage/recovery storage/disk "
     "history/reader.hpp terminal/format.hpp terminal/streams.hpp net/replace_file.hpp",
     "cli": f"base json {NET} ledger kv kubernetes recipes client config membership terminal "
     "local_cluster console sim kube compat engine/state/applied_state.hpp "
     "engine/checkpoints/snapshot.hpp storage/recovery storage/disk value_diff history/audit.hpp "
-    "history/reader.hpp etcd/store arguments importer backup",
+    "history/reader.hpp etcd/store etcd/client arguments importer backup mirror logging",
 }
 MAY_INCLUDE = {folder: frozenset(row.split()) for folder, row in ROWS.items()}
 

@@ -15,6 +15,7 @@
 #include "base/tuning.hpp"
 #include "network/config/address_book.hpp"
 #include "network/config/etcd_settings.hpp"
+#include "network/config/mirror_settings.hpp"
 
 namespace paxledger::config {
 
@@ -60,6 +61,7 @@ struct Configuration {
   ServiceSettings service;
   HistorySettings history;
   EtcdSettings etcd;
+  std::optional<MirrorSettings> mirror;
   std::uint8_t work_bits = 0;
   std::optional<Version> cluster_version;  // the cluster rises no higher
   bool fault_injection = false;

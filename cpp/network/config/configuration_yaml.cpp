@@ -11,6 +11,7 @@
 #include "network/config/compat/old_keys.hpp"
 #include "network/config/configuration.hpp"
 #include "network/config/etcd_yaml.hpp"
+#include "network/config/mirror_yaml.hpp"
 #include "network/config/quantities.hpp"
 #include "network/config/secrets.hpp"
 #include "network/config/typed_path.hpp"
@@ -327,7 +328,7 @@ void read_document(YamlDocument& document, const YAML::Node& root, Configuration
   const YamlSection top(document, root, "the configuration",
                         {"cluster", "data_dir", "history", "archive_dir", "nodes", "nodes_version",
                          "timing", "limits", "ledger", "fault_injection", "secret", "listen",
-                         "cluster_version", "etcd", "scrub"},
+                         "cluster_version", "etcd", "scrub", "mirror"},
                         kOldTopKey);
   if (document.failed()) return;
   read_cluster_name(document, top, configuration);
@@ -345,6 +346,7 @@ void read_document(YamlDocument& document, const YAML::Node& root, Configuration
   configuration.written_version = version;
   read_listen(document, top, configuration);
   settle_etcd_credentials(document, top, configuration);
+  read_mirror_section(document, top, configuration);
   if (const auto timing = top.at("timing")) read_timing(document, *timing, configuration);
   if (const auto limits = top.at("limits")) read_limits(document, *limits, configuration);
   if (const auto yaml = top.at("ledger")) {

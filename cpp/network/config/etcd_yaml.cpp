@@ -3,25 +3,8 @@
 #include <string>
 #include <utility>
 
-#include "base/bytes.hpp"
-#include "network/config/typed_path.hpp"
-
 namespace paxledger::config {
 namespace {
-
-// Empty if the key is not there. The file itself need not exist: nodes never read it.
-std::filesystem::path read_etcd_path(YamlDocument& document, const YamlSection& section,
-                                     const std::string& key, const std::filesystem::path& base) {
-  if (!section.at(key)) return {};
-  std::string text;
-  section.read(key, text);
-  const auto file =
-      text.empty() ? Error{ErrorCode::configuration, "it is empty"} : configured_folder(text, base);
-  if (file) return file->path;
-  document.fail(section.mark_of(key), "found \"" + printable(text) + "\" for etcd." + key +
-                                          ", expected a file's path: " + file.error().message);
-  return {};
-}
 
 void read_etcd_options(YamlDocument& document, const YamlSection& section,
                        std::vector<std::string>& options) {
@@ -55,7 +38,7 @@ void read_etcd_section(YamlDocument& document, const YamlSection& top, Configura
        {std::pair{"credentials", &etcd.credentials}, std::pair{"cert_file", &etcd.cert_file},
         std::pair{"key_file", &etcd.key_file},
         std::pair{"trusted_ca_file", &etcd.trusted_ca_file}}) {
-    *path = read_etcd_path(document, section, key, target.file.parent_path());
+    *path = section.read_path(key, target.file.parent_path());
   }
   section.read("insecure", etcd.insecure);
   read_etcd_options(document, section, etcd.options);

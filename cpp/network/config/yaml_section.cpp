@@ -10,6 +10,7 @@
 #include "base/bytes.hpp"
 #include "base/text.hpp"
 #include "network/config/quantities.hpp"
+#include "network/config/typed_path.hpp"
 
 namespace paxledger::config {
 namespace {
@@ -282,6 +283,19 @@ void YamlSection::read_size(std::string_view key, std::size_t& target, std::uint
   if (!size) return document_->fail(mark_of(key), size.error().message);
   if (*size < min || *size > max) return refuse(key, expected);
   target = static_cast<std::size_t>(*size);
+}
+
+std::filesystem::path YamlSection::read_path(std::string_view key,
+                                             const std::filesystem::path& base) const {
+  if (!at(key)) return {};
+  std::string text;
+  read(key, text);
+  const auto file =
+      text.empty() ? Error{ErrorCode::configuration, "it is empty"} : configured_folder(text, base);
+  if (file) return file->path;
+  document_->fail(mark_of(key), "found \"" + printable(text) + "\"" +
+                                    expectation(key, "a file's path: " + file.error().message));
+  return {};
 }
 
 void YamlSection::read_duration(std::string_view key, Duration& target, Duration min,

@@ -7,6 +7,7 @@
 #include <yaml-cpp/yaml.h>
 
 #include <cstdint>
+#include <filesystem>
 #include <initializer_list>
 #include <optional>
 #include <string>
@@ -75,6 +76,9 @@ class YamlSection {
   void read_size(std::string_view key, std::size_t& target, std::uint64_t min,
                  std::uint64_t max) const;
   void read_duration(std::string_view key, Duration& target, Duration min, Duration max) const;
+  // Returns the absolute path of a file, which need not exist, or an empty one without the key.
+  [[nodiscard]] std::filesystem::path read_path(std::string_view key,
+                                                const std::filesystem::path& base) const;
 
   [[nodiscard]] const YAML::Mark& mark() const { return mark_; }
   // Where the value of `key` stands; where the section starts if it is not there.

@@ -1,8 +1,9 @@
 # Each subfolder is a library, so this folder holds no source but main.cpp.
 paxledger_module(etcd_store QUICK FOLDERS store DEPS base kv net LIBS OpenSSL::Crypto Threads::Threads)
+paxledger_module(etcd_client QUICK FOLDERS client DEPS base kv net config PRIVATE_LIBS paxledger::http2 OpenSSL::SSL)
 
 # The front is built where its libraries are installed (scripts/install-deps etcd).
-if(NOT TARGET paxledger::http2)
+if(NOT TARGET paxledger::protobuf)
   return()
 endif()
 

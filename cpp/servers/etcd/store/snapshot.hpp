@@ -33,6 +33,8 @@ class SnapshotReader {
   // Checks all of it. Errors: those of BoltReader; too_large, if a cluster cannot hold a key, a
   // revision, a lease or the users.
   [[nodiscard]] static Result<SnapshotReader> open(BoltReader::File file);
+  // Reads only the users and roles, which takes no memory for the keys. It has the same errors.
+  [[nodiscard]] static Result<Settings> settings_in(BoltReader::File file);
 
   [[nodiscard]] const SnapshotHead& head() const { return head_; }
   // Returns false for the database file of a member, which has no digest.

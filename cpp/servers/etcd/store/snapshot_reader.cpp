@@ -60,6 +60,15 @@ Result<SnapshotReader> SnapshotReader::open(BoltReader::File file) {
   return reader;
 }
 
+Result<Settings> SnapshotReader::settings_in(BoltReader::File file) {
+  ASSIGN_OR_RETURN(bolt, BoltReader::open(std::move(file)));
+  RETURN_IF_ERROR(bolt.check_digest());
+  SnapshotReader reader(std::move(bolt));
+  RETURN_IF_ERROR(reader.read_meta());
+  RETURN_IF_ERROR(reader.read_settings());
+  return reader.head_.settings;
+}
+
 Result<void> SnapshotReader::read_buckets() {
   RETURN_IF_ERROR(read_meta());
   RETURN_IF_ERROR(read_leases());

@@ -1,0 +1,46 @@
+// The etcd that a cluster mirrors, as the section `mirror` of cluster.yaml or options name it.
+#pragma once
+
+#include <chrono>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.hpp"
+#include "base/time.hpp"
+#include "network/net/addresses/address.hpp"
+
+namespace paxledger::config {
+
+struct EtcdEndpoint {
+  net::Address address;
+  bool has_tls = false;
+
+  // Parses a URL such as https://10.0.0.1:2379. Errors: configuration, with the reason alone. It
+  // never quotes a URL that has a password.
+  [[nodiscard]] static Result<EtcdEndpoint> parse(std::string_view url);
+};
+
+// How to reach an etcd. Secrets stay in their files, which are read anew for each connection.
+struct EtcdAccess {
+  std::vector<std::string> endpoints;  // URLs
+  std::string cacert;                  // If it is empty, the authorities of the system count.
+  std::string cert;
+  std::string key;
+  std::string user;
+  std::string password_file;
+
+  bool operator==(const EtcdAccess&) const = default;
+
+  // Returns the endpoints, with commas between them.
+  [[nodiscard]] std::string endpoints_text() const;
+  // Reads no file. Errors: configuration (an invalid URL, or settings that do not go together).
+  [[nodiscard]] Result<void> check() const;
+};
+
+struct MirrorSettings {
+  EtcdAccess etcd;  // Its paths are absolute.
+  Duration verify_interval = std::chrono::hours(6);
+};
+
+}  // namespace paxledger::config

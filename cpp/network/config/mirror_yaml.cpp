@@ -1,0 +1,80 @@
+#include "network/config/mirror_yaml.hpp"
+
+#include <utility>
+
+#include "base/text.hpp"
+#include "network/config/yaml_section.hpp"
+
+namespace paxledger::config {
+namespace {
+
+constexpr std::array kEtcdFileKeys{
+    std::pair{"cacert", &EtcdAccess::cacert}, std::pair{"cert", &EtcdAccess::cert},
+    std::pair{"key", &EtcdAccess::key}, std::pair{"password_file", &EtcdAccess::password_file}};
+
+// Takes a list, or one text with commas, as etcd's own options have it.
+std::vector<std::string> read_etcd_urls(YamlDocument& document, const YamlSection& section) {
+  const std::string expected = "the URLs of etcd, such as [https://127.0.0.1:2379]";
+  std::vector<std::string> urls;
+  const auto add = [&](const YAML::Node& node) {
+    if (!node.IsScalar()) {
+      document.fail(node.Mark(), "found " + found(node) + " for mirror.from, expected " + expected);
+      return;
+    }
+    for (const std::string& url : split(node.Scalar(), ',')) urls.emplace_back(trimmed(url));
+  };
+  const auto from = section.required("from", expected);
+  if (from && from->IsSequence()) {
+    for (const YAML::Node& each : *from) add(each);
+  } else if (from) {
+    add(*from);
+  }
+  return urls;
+}
+
+}  // namespace
+
+void read_mirror_section(YamlDocument& document, const YamlSection& top, Configuration& target) {
+  const auto yaml = top.at("mirror");
+  if (!yaml || document.failed()) return;
+  const YamlSection section(document, *yaml, "mirror",
+                            {"from", "cacert", "cert", "key", "user", "password_file", "verify"});
+  MirrorSettings& mirror = target.mirror.emplace();
+  mirror.etcd.endpoints = read_etcd_urls(document, section);
+  for (const auto& [key, file] : kEtcdFileKeys) {
+    mirror.etcd.*file = section.read_path(key, target.file.parent_path());
+  }
+  section.read("user", mirror.etcd.user);
+  section.read_duration("verify", mirror.verify_interval, std::chrono::seconds(1),
+                        std::chrono::days(365));
+  if (const auto checked = mirror.etcd.check(); !checked) {
+    document.fail(section.mark(), checked.error().message);
+  }
+  // A default would prune the history of a cluster that gets this section by mistake.
+  if (!top.at("history")) {
+    document.fail(section.mark(),
+                  "found mirror without history, expected also a line such as `history: 7d`: a "
+                  "mirror keeps each old value of etcd for that long");
+  }
+  if (!target.has_keys()) {
+    document.warn(section.mark(),
+                  "this cluster is not secured, so every user of this machine can read the data of "
+                  "etcd in it; `paxledger mirror start` in an empty folder makes a secured one");
+  }
+}
+
+std::string mirror_section_text(const EtcdAccess& etcd) {
+  YAML::Emitter out;
+  out << YAML::BeginMap << "mirror" << YAML::BeginMap;
+  out << "from" << YAML::Flow << YAML::BeginSeq;
+  for (const std::string& url : etcd.endpoints) out << YAML::DoubleQuoted << url;
+  out << YAML::EndSeq;
+  if (!etcd.user.empty()) out << "user" << YAML::DoubleQuoted << etcd.user;
+  for (const auto& [key, file] : kEtcdFileKeys) {
+    if (!(etcd.*file).empty()) out << key << YAML::DoubleQuoted << etcd.*file;
+  }
+  out << YAML::EndMap << YAML::EndMap;
+  return std::string(out.c_str()) + "\n";
+}
+
+}  // namespace paxledger::config

@@ -1,0 +1,17 @@
+// Turns the refusals of etcd into the errors that servers/etcd/client/client.hpp lists.
+#pragma once
+
+#include "base/result.hpp"
+#include "servers/etcd/api/status.hpp"
+
+namespace paxledger::etcd {
+
+// Precondition: !status.ok().
+[[nodiscard]] Error error_of_status(const Status& status);
+
+// Tells whether the call had no effect, and may succeed with a new token.
+[[nodiscard]] bool wants_new_token(const Status& status);
+
+[[nodiscard]] Error malformed_answer();
+
+}  // namespace paxledger::etcd
