@@ -1,11 +1,11 @@
 #include "tools/backup/restore/etcd_snapshot.hpp"
 
 #include "base/try.hpp"
+#include "client/keys/write_pipeline.hpp"
 #include "network/config/memory.hpp"
 #include "servers/etcd/store/snapshot.hpp"
 #include "tools/backup/concat.hpp"
 #include "tools/backup/restore/new_cluster.hpp"
-#include "tools/backup/restore/write_pipeline.hpp"
 
 namespace paxledger::backup {
 namespace {
@@ -25,7 +25,7 @@ Result<void> check_data_limit(const config::Configuration& configuration, std::u
 // If `ttl_ms` is given, it replaces the time to live of each lease.
 Result<void> adopt_leases(client::Client& client, const etcd::SnapshotHead& head,
                           std::optional<std::uint64_t> ttl_ms) {
-  WritePipeline writes(client);
+  client::WritePipeline writes(client);
   std::string body;
   std::size_t left = head.leases.size();
   for (const auto& [id, lease] : head.leases) {
@@ -39,8 +39,8 @@ Result<void> adopt_leases(client::Client& client, const etcd::SnapshotHead& head
 }
 
 // Sends one command for each revision above `after`, and ends at `last`.
-Result<void> adopt_keys(WritePipeline& writes, const etcd::SnapshotReader& snapshot, Revision after,
-                        Revision last, const Observer& observer) {
+Result<void> adopt_keys(client::WritePipeline& writes, const etcd::SnapshotReader& snapshot,
+                        Revision after, Revision last, const Observer& observer) {
   Revision open = after;  // `body` collects the keys of this revision.
   std::string body;
   const auto move_to = [&](Revision next) -> Result<void> {
@@ -71,7 +71,7 @@ Result<void> adopt_keys(WritePipeline& writes, const etcd::SnapshotReader& snaps
 Result<void> adopt_all_keys(client::Client& client, const etcd::SnapshotReader& snapshot,
                             Revision last, const Observer& observer) {
   for (Revision reached;;) {
-    WritePipeline writes(client);
+    client::WritePipeline writes(client);
     auto done = adopt_keys(writes, snapshot, reached, last, observer);
     if (done || done.error().code != ErrorCode::compare_failed) return done;
     while (!writes.wait_until_left(0)) {
@@ -91,7 +91,7 @@ Result<void> adopt_snapshot(client::Client& client, const etcd::SnapshotReader& 
   RETURN_IF_ERROR(adopt_leases(client, head, kv::kLeaseMillisecondsMax));
   RETURN_IF_ERROR(adopt_all_keys(client, snapshot, last, observer));
   RETURN_IF_ERROR(adopt_leases(client, head, std::nullopt));
-  WritePipeline writes(client);
+  client::WritePipeline writes(client);
   RETURN_IF_ERROR(writes.add(kv::ConfigureFronts{{}, head.settings.encode()}));
   RETURN_IF_ERROR(writes.add(kv::Compact{last}));
   return writes.wait_until_left(0);

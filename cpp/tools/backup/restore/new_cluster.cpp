@@ -7,6 +7,7 @@
 
 #include "base/text.hpp"
 #include "base/try.hpp"
+#include "client/keys/write_pipeline.hpp"
 #include "client/membership/client_options.hpp"
 #include "client/membership/keeps_owners.hpp"
 #include "disk/storage/disk/posix_disk.hpp"
@@ -14,7 +15,6 @@
 #include "servers/etcd/store/settings.hpp"
 #include "tools/backup/concat.hpp"
 #include "tools/backup/restore/folder_change.hpp"
-#include "tools/backup/restore/write_pipeline.hpp"
 #include "tools/local_cluster/local_cluster.hpp"
 
 namespace paxledger::backup {
@@ -95,7 +95,7 @@ Result<void> prepare_folder(const config::Configuration& old, const std::string&
 }
 
 // Alarms belong to the old cluster.
-Result<void> copy_front_settings(WritePipeline& writes, const kv::Entry& entry) {
+Result<void> copy_front_settings(client::WritePipeline& writes, const kv::Entry& entry) {
   auto settings = etcd::Settings::parse(entry.value);
   if (settings) settings->alarms.clear();
   const std::string value = settings ? settings->encode() : std::string(entry.value);
@@ -105,7 +105,7 @@ Result<void> copy_front_settings(WritePipeline& writes, const kv::Entry& entry) 
 }
 
 // A key with a time to live gets a new lease.
-Result<void> copy_key(WritePipeline& writes, const kv::Entry& entry,
+Result<void> copy_key(client::WritePipeline& writes, const kv::Entry& entry,
                       const std::optional<kv::Lease>& lease, ClusterTime time) {
   if (!lease) return writes.add(kv::Put{entry.key, entry.value});
   const kv::Step put{.kind = kv::Step::Kind::put,
@@ -181,7 +181,7 @@ Result<Revision> first_revision(const EarlierData& data) {
 Result<void> write_earlier_data(client::Client& client, const EarlierData& data,
                                 const Observer& observer) {
   if (data.adopt) return data.adopt(client);
-  WritePipeline writes(client);
+  client::WritePipeline writes(client);
   ASSIGN_OR_RETURN(revision, first_revision(data));
   RETURN_IF_ERROR(writes.add(kv::RaiseRevision{revision}));
   RETURN_IF_ERROR(writes.wait_until_left(0));

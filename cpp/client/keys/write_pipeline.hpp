@@ -7,11 +7,12 @@
 
 #include "client/transport/client.hpp"
 
-namespace paxledger::backup {
+namespace paxledger::client {
 
 class WritePipeline {
  public:
-  explicit WritePipeline(client::Client& client) : client_(client) {}
+  explicit WritePipeline(Client& client, std::size_t bytes_at_once = std::size_t{8} << 20)
+      : client_(client), bytes_at_once_(bytes_at_once) {}
 
   Result<void> add(const kv::Operation& operation) {
     std::size_t bytes = 0;
@@ -24,7 +25,7 @@ class WritePipeline {
   }
 
   Result<void> wait_until_left(std::size_t count) {
-    while (writes_.size() > count || bytes_ > kBytesAtOnce) {
+    while (writes_.size() > count || bytes_ > bytes_at_once_) {
       const auto written = writes_.front().outcome.get();
       bytes_ -= writes_.front().bytes;
       writes_.pop_front();
@@ -38,17 +39,17 @@ class WritePipeline {
   [[nodiscard]] Revision newest() const { return newest_; }
 
  private:
-  static constexpr std::size_t kBytesAtOnce = std::size_t{8} << 20;
   static constexpr std::size_t kWritesAtOnce = 1000;
 
   struct Write {
-    std::future<client::Outcome> outcome;
+    std::future<Outcome> outcome;
     std::size_t bytes = 0;
   };
-  client::Client& client_;
+  Client& client_;
+  std::size_t bytes_at_once_;
   std::deque<Write> writes_;
   std::size_t bytes_ = 0;
   Revision newest_;
 };
 
-}  // namespace paxledger::backup
+}  // namespace paxledger::client

@@ -1,0 +1,40 @@
+// Turns a mirror into the store (docs/guide/etcd-move.md).
+//
+// The slow part, a comparison of all keys with a copy of the accounts, was done while etcd served.
+// What is left is to apply the last revisions, to copy the leases, and to see that etcd stays
+// still.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "client/keys/read_mirror.hpp"
+#include "servers/etcd/client/client.hpp"
+#include "servers/etcd/store/settings.hpp"
+
+namespace paxledger::mirror {
+
+struct PromotionOptions {
+  Duration quiet = std::chrono::seconds(1);  // etcd must stay at one revision for so long.
+  bool is_forced = false;                    // etcd need not answer.
+};
+
+struct Promoted {
+  Revision revision;
+  std::size_t leases = 0;
+  etcd::Settings accounts;
+  std::vector<std::string> warnings;
+};
+
+// Makes the checks that need no stop of the writers. Returns whether etcd answers. Errors:
+// unverified, unless the last comparison was equal and has the present accounts; those of the
+// clients.
+[[nodiscard]] Result<bool> check_promotion(etcd::Client& etcd, client::Client& ledger,
+                                           const PromotionOptions& options);
+
+// Errors: those above, and compare_failed if etcd's revision moves. After all but a timeout, the
+// cluster is still a mirror.
+[[nodiscard]] Result<Promoted> promote(etcd::Client& etcd, client::Client& ledger,
+                                       const PromotionOptions& options);
+
+}  // namespace paxledger::mirror

@@ -1,0 +1,72 @@
+#include "tools/mirror/reporter.hpp"
+
+namespace paxledger::mirror {
+
+Reporter::Reporter(client::Client& ledger)
+    : ledger_(ledger), thread_([this](const std::stop_token& stop) {
+        while (pause(kv::MirrorProgress::kInterval, stop)) send();
+      }) {}
+
+void Reporter::begin(std::uint64_t follower, const kv::MirrorProgress& last) {
+  const std::scoped_lock lock(send_mutex_, mutex_);
+  follower_ = follower;
+  progress_ = last;
+  current_at_.reset();
+}
+
+bool Reporter::is_replaced() const {
+  const std::scoped_lock lock(mutex_);
+  return !follower_;
+}
+
+void Reporter::note_etcd_revision(Revision revision) {
+  const std::scoped_lock lock(mutex_);
+  progress_.etcd_revision = revision;
+}
+
+void Reporter::note_current(SteadyClock::time_point time) {
+  std::unique_lock lock(mutex_);
+  const bool has_caught_up = !current_at_;
+  current_at_ = time;
+  lock.unlock();
+  if (has_caught_up) send();
+}
+
+void Reporter::report_following() {
+  std::unique_lock lock(mutex_);
+  progress_.has_diverged = false;
+  progress_.problem.clear();
+  lock.unlock();
+  send();
+}
+
+void Reporter::report_problem(const Error& error) {
+  constexpr std::size_t kProblemBytesMax = 2048;
+  std::unique_lock lock(mutex_);
+  if (!progress_.has_diverged) {
+    progress_.has_diverged = error.code == ErrorCode::unverified;
+    progress_.problem = error.message.substr(0, kProblemBytesMax);
+  }
+  lock.unlock();
+  send();
+}
+
+void Reporter::send() {
+  const std::scoped_lock only_sender(send_mutex_);
+  std::unique_lock lock(mutex_);
+  if (!follower_) return;
+  kv::MirrorProgress report = progress_;
+  report.time = wall_time();
+  report.current_at = {};
+  if (current_at_) {
+    const auto behind = (SteadyClock::now() - *current_at_) / std::chrono::microseconds(1);
+    report.current_at = Timestamp(report.time.microseconds() - static_cast<std::uint64_t>(behind));
+  }
+  auto outcome = ledger_.execute(kv::ReportProgress{*follower_, report.encode()});
+  lock.unlock();
+  if (outcome.get().code != ErrorCode::compare_failed) return;
+  lock.lock();
+  follower_.reset();
+}
+
+}  // namespace paxledger::mirror

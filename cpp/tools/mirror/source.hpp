@@ -1,0 +1,36 @@
+// Which etcd a command means, and whether a cluster can mirror it.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "client/keys/read_mirror.hpp"
+#include "network/config/configuration.hpp"
+#include "servers/etcd/client/client.hpp"
+
+namespace paxledger::mirror {
+
+inline constexpr const char* kHowToBeginAnew =
+    "The history up to here stays readable. To begin anew, run `paxledger mirror start` in an "
+    "empty "
+    "folder";
+
+// Completes what options have `given` from the section `mirror` of the configuration. Without
+// either, the endpoints are those of the mark. Errors: configuration.
+[[nodiscard]] Result<config::EtcdAccess> complete_access(
+    config::EtcdAccess given, const std::optional<config::Configuration>& configuration,
+    const std::optional<kv::MirrorMark>& mark);
+
+// Checks that the user may read all keys, and that all members which answer are of one etcd.
+// Errors: those of etcd::Client.
+[[nodiscard]] Result<void> check_source(const config::EtcdAccess& access);
+
+// Errors: configuration, unless the cluster is a mirror.
+[[nodiscard]] Result<void> check_is_mirror(const client::MirrorView& view);
+// Errors: configuration, unless the cluster is a mirror or has never had a write.
+[[nodiscard]] Result<void> check_can_mirror(const client::MirrorView& view);
+
+// Returns the error for an etcd whose past differs from that of its mirror: unverified.
+[[nodiscard]] Error contradiction(const std::string& evidence);
+
+}  // namespace paxledger::mirror
