@@ -117,6 +117,29 @@ class StatusReader {
 
   void read_fields(NodeStatus::LostWrites& out) const { field("height", out.height); }
 
+  void read_fields(NodeStatus::Mirror::Gap& out) const {
+    field("after", out.after);
+    field("until", out.until);
+    field("ended", out.ended);
+  }
+
+  void read_fields(NodeStatus::Mirror::Comparison& out) const {
+    field("time", out.time);
+    field("revision", out.revision);
+    field("keys", out.keys);
+    field("differences", out.differences);
+  }
+
+  void read_fields(NodeStatus::Mirror& out) const {
+    field("from", out.from);
+    field("lag_s", out.lag_s);
+    field("problem", out.problem);
+    field("copying", out.copying);
+    field("differs", out.differs);
+    field("gaps", out.gaps);
+    field("comparison", out.comparison);
+  }
+
   void read_fields(NodeStatus::Counters& out) const {
     field("log_syncs", out.log_syncs);
     field("files_repaired", out.files_repaired);
@@ -181,6 +204,7 @@ class StatusReader {
     field("data_full", out.data_full);
     field("queue_reserve_bytes", out.queue_reserve_bytes);
     field("checkpoint", out.checkpoint);
+    field("mirror", out.mirror);
   }
 
   void read_disk(NodeStatus& out) const {

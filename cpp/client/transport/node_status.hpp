@@ -82,6 +82,27 @@ struct NodeStatus : NodeBasics {
   struct LostWrites {
     std::uint64_t height = 0;
   };
+  struct Mirror {
+    struct Gap {
+      std::uint64_t after = 0;
+      std::uint64_t until = 0;
+      std::string ended;
+    };
+    struct Comparison {
+      std::string time;
+      std::uint64_t revision = 0;
+      std::uint64_t keys = 0;
+      std::uint64_t differences = 0;
+    };
+
+    std::string from;
+    double lag_s = 0;
+    std::string problem;
+    bool copying = false;
+    bool differs = false;
+    std::vector<Gap> gaps;
+    std::optional<Comparison> comparison;
+  };
   struct Counters {
     std::uint64_t log_syncs = 0;
     std::uint64_t files_repaired = 0;
@@ -128,6 +149,7 @@ struct NodeStatus : NodeBasics {
   bool data_full = false;
   std::uint64_t queue_reserve_bytes = 0;
   std::optional<Checkpoint> checkpoint;
+  std::optional<Mirror> mirror;
 
   // --- The disk ---
   std::optional<std::uint64_t> first_block;

@@ -198,6 +198,7 @@ Report Node::report() const {
             ? "copying the blocks that the majority lacks, which needs room on the disk"
             : "reading the data directory again";
   }
+  report.mirror = MirrorReport::of(replica_->applied().store().tree(), wall_now());
   report.lost_writes = repairs_.lost_writes;
   if (report.status.repairing) report.damage = repairs_.damage;
   report.counters = counters_;

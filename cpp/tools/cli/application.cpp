@@ -37,8 +37,8 @@ void describe_program(Command& program, CommonOptions& common) {
 // The everyday commands come first.
 void group_commands(Command& program) {
   program.group("Keys", {"put", "get", "scan", "delete", "increment", "txn", "import"});
-  program.group("History", {"history", "activity", "diff", "undo", "kube", "log", "export",
-                            "verify", "prune"});
+  program.group("History", {"history", "activity", "diff", "undo", "kube", "mirror", "log",
+                            "export", "verify", "prune"});
   program.group("Run a cluster", {"up", "status", "down", "restart", "console", "queue", "etcd"});
   program.group("Coordination", {"watch", "lease", "lock", "elect", "leader"});
   program.group("Jobs and messages", {"publish", "subscribe", "work", "topic"});
@@ -109,6 +109,7 @@ void add_all_commands(CommandLine& line) {
   add_fault_commands(line);
   add_console_command(line);
   add_etcd_command(line);
+  add_mirror_commands(line);
   add_bench_command(line);
   add_sim_command(line);
   add_explore_command(line);

@@ -103,7 +103,8 @@ void add_verify_command(CommandLine& line);
 void add_fault_commands(CommandLine& line);
 void add_console_command(CommandLine& line);
 void add_etcd_command(CommandLine& line);
-void add_help_commands(CommandLine& line);  // help and completion
+void add_mirror_commands(CommandLine& line);  // mirror start, run, verify and promote
+void add_help_commands(CommandLine& line);    // help and completion
 void add_bench_command(CommandLine& line);
 // The program `paxledger-sim` runs these two; `paxledger` starts it (start_simulator.cpp).
 void add_sim_command(CommandLine& line);

@@ -5,10 +5,8 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <chrono>
 #include <csignal>
-#include <cstring>
 #include <system_error>
 
 #include "base/text.hpp"
@@ -17,6 +15,7 @@
 #include "client/membership/client_options.hpp"
 #include "core/kv/user.hpp"
 #include "network/config/credentials.hpp"
+#include "tools/local_cluster/end_processes.hpp"
 #include "tools/local_cluster/process.hpp"
 
 namespace paxledger::local_cluster {
@@ -25,7 +24,6 @@ namespace {
 using std::chrono::steady_clock;
 
 constexpr auto kFrontListenTimeout = std::chrono::seconds(30);
-constexpr auto kFrontEndTimeout = std::chrono::seconds(10);
 
 std::filesystem::path front_file(const config::Configuration& configuration, NodeId node,
                                  const char* extension) {
@@ -160,46 +158,9 @@ Result<std::filesystem::path> prepare_fronts(const EtcdFronts& fronts) {
   return program;
 }
 
-// Ends the processes of these pid files at the same time, and removes the files.
 Result<void> end_fronts(const EtcdFronts& fronts, const std::vector<std::filesystem::path>& files,
                         bool kill) {
-  std::vector<Process> left;
-  for (const auto& file : files) {
-    auto process = read_pid_file(file);
-    if (!process) continue;
-    process->stopping = true;  // so that a start does not count on it, if this wait is interrupted
-    (void)write_pid_file(file, *process);
-    left.push_back(*process);
-  }
-  const auto forget_ended = [&left] {
-    std::erase_if(left, [](const Process& process) {
-      if (process.state() != ProcessState::stopped) return false;
-      // Unless the pid is that of another process by now.
-      if (Process::find(process.pid).start_time == process.start_time) (void)process.reap();
-      return true;
-    });
-  };
-  forget_ended();
-  for (const int number : {kill ? SIGKILL : SIGTERM, SIGKILL}) {
-    for (const Process& process : left) {
-      if (::kill(process.pid, number) != 0 && errno != ESRCH) {
-        return Error{ErrorCode::io, fmt::format("cannot signal the etcd front (process {}): {}",
-                                                process.pid, std::strerror(errno))};
-      }
-      ::kill(process.pid, SIGCONT);  // a paused process does not handle SIGTERM
-    }
-    const auto until = steady_clock::now() + kFrontEndTimeout;
-    for (; !left.empty() && steady_clock::now() < until; forget_ended()) {
-      RETURN_IF_ERROR(fronts.sleep());
-    }
-  }
-  if (!left.empty()) {
-    return Error{ErrorCode::io, fmt::format("the etcd front (process {}) did not end when killed",
-                                            left.front().pid)};
-  }
-  std::error_code ignored;
-  for (const auto& file : files) std::filesystem::remove(file, ignored);
-  return {};
+  return end_processes(files, "the etcd front", kill, fronts.sleep);
 }
 
 // An answer at the address would not do: it may come from another program, such as etcd itself.

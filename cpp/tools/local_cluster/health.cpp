@@ -11,6 +11,7 @@
 
 #include "base/invariant.hpp"
 #include "base/json/text.hpp"
+#include "tools/local_cluster/mirror_health.hpp"
 #include "tools/local_cluster/node_report.hpp"
 #include "tools/local_cluster/problem_kinds.hpp"
 #include "tools/local_cluster/upkeep_health.hpp"
@@ -65,6 +66,7 @@ class Assessment {
     check_data();
     check_versions();
     health_.upkeep = summarize_upkeep(answers_, now);
+    assess_mirror(answer_of(witness_), now, health_);
     judge();
     advise();
     return std::move(health_);
@@ -331,7 +333,8 @@ class Assessment {
                         ", unless disks are full, which the nodes do not report.";
     } else {
       health_.takes_writes = true;
-      health_.verdict = "The cluster takes writes and " + reserve + ".";
+      const std::string whose = answer_of(witness_).mirror ? " only from its mirror," : "";
+      health_.verdict = "The cluster takes writes" + whose + " and " + reserve + ".";
     }
   }
 

@@ -33,7 +33,7 @@ struct Health {
   // All of it is empty if only nodes of earlier releases answered.
   struct Upkeep {
     struct Line {
-      std::string topic;  // "history", "lost", "scrub" or "backup"
+      std::string topic;  // "mirror", "compared", "history", "lost", "scrub" or "backup"
       std::string text;
     };
     std::optional<std::uint32_t> history_copies;  // the lowest that a node reports

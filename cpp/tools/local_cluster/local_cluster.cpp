@@ -118,6 +118,18 @@ EtcdFronts LocalCluster::fronts() const {
           [this] { return sleep(); }};
 }
 
+MirrorProcess LocalCluster::mirror() const {
+  return {configuration_, daemon_.empty() ? daemon_ : daemon_.parent_path() / "paxledger",
+          die_with_parent_, [this](const std::string& line) { tell(line); },
+          [this] { return sleep(); }};
+}
+
+Result<void> LocalCluster::stop_clients(bool kill) const {
+  auto mirror_ended = mirror().stop(kill);
+  RETURN_IF_ERROR(fronts().stop(kill));
+  return mirror_ended;
+}
+
 Result<void> LocalCluster::check_identity(NodeId node) const {
   const storage::DirectoryPaths paths{configuration_.node_directory(node).string()};
   // A node whose identity is missing or damaged can be stopped.
@@ -199,7 +211,7 @@ Result<void> LocalCluster::end(const std::set<NodeId>& nodes, bool kill) {
 }
 
 Result<void> LocalCluster::end_all(bool kill) {
-  auto fronts_ended = fronts().stop(kill);
+  auto fronts_ended = stop_clients(kill);
   const auto nodes = configuration_.node_ids();
   RETURN_IF_ERROR(end({nodes.begin(), nodes.end()}, kill));
   return fronts_ended;
@@ -228,7 +240,7 @@ Result<std::size_t> LocalCluster::down() {
     running.insert(each.node);
   }
   // Fronts first, so that they can close their sessions. One that stays must not keep the nodes up.
-  const auto fronts_ended = fronts().stop(false);
+  const auto fronts_ended = stop_clients(false);
   RETURN_IF_ERROR(end(running, false));
   if (!fronts_ended) return fronts_ended.error();
   RETURN_IF_ERROR(write_fault_record(fault_file(), {}));
@@ -363,7 +375,9 @@ Result<void> LocalCluster::up(Duration timeout, bool is_new) {
   // Fronts are of use if only some of the nodes have a problem.
   const bool may_serve = served || (served.error().code == ErrorCode::io && is_running());
   if (!has_fronts_ || !may_serve) return served;
-  const auto started = fronts().start(false);
+  // The mirror comes first, because a front would take the first revision of a new cluster.
+  auto started = mirror().start(timeout);
+  if (started) started = fronts().start(false);
   if (started) return served;
   return error_of(
       {started.error().message, served ? "the nodes are ready" : served.error().message},
@@ -445,6 +459,8 @@ Result<void> LocalCluster::restart_all(Duration timeout) {
     RETURN_IF_ERROR(wait_for({node}, Need::ready, timeout, timeout));
   }
   ASSIGN_OR_RETURN(control, lock("control.lock"));
+  RETURN_IF_ERROR(mirror().stop(false));
+  RETURN_IF_ERROR(mirror().start(timeout));
   return fronts().start(true);
 }
 

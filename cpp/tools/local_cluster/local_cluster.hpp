@@ -27,6 +27,7 @@
 #include "network/config/configuration.hpp"
 #include "tools/local_cluster/etcd_fronts.hpp"
 #include "tools/local_cluster/fault_record.hpp"
+#include "tools/local_cluster/mirror_process.hpp"
 #include "tools/local_cluster/process.hpp"
 #include "tools/local_cluster/start_plan.hpp"
 
@@ -63,7 +64,8 @@ class LocalCluster {
   void on_spawn(std::function<void(NodeId, pid_t)> spawned) { spawned_ = std::move(spawned); }
   // Whether nodes that are started from now on are killed when this process ends.
   void die_with_this_process(bool wanted) { die_with_parent_ = wanted; }
-  // Keeps up() from starting etcd fronts, for a cluster that must not have clients yet.
+  // Keeps up() from starting etcd fronts and the mirror, for a cluster that must not have clients
+  // yet.
   void leave_out_fronts() { has_fronts_ = false; }
 
   [[nodiscard]] const config::Configuration& configuration() const { return configuration_; }
@@ -157,6 +159,9 @@ class LocalCluster {
   // As end_all(), for these nodes and no fronts.
   Result<void> end(const std::set<NodeId>& nodes, bool kill);
   [[nodiscard]] EtcdFronts fronts() const;
+  [[nodiscard]] MirrorProcess mirror() const;
+  // Stops the fronts and the mirror.
+  [[nodiscard]] Result<void> stop_clients(bool kill) const;
   // Waits for a node that was told to end, e.g. by a stop() that was interrupted.
   Result<void> finish_stop(NodeId node);
   // Which processes of this object have ended since the last call, how, and what they wrote last.

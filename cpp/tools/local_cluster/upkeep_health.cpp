@@ -23,20 +23,6 @@ std::string counted(std::uint64_t count, std::string_view one, std::string_view 
   return fmt::format("{} {}", count, count == 1 ? one : many);
 }
 
-// A time that is ahead of this machine's clock is given as it is.
-std::string age_text(const std::string& time, WallTime now) {
-  using namespace std::chrono_literals;
-  const auto parsed = config::parse_time(time, now);
-  if (!parsed) return "at " + time;
-  const auto age = std::chrono::duration_cast<std::chrono::microseconds>(now.time_since_epoch()) -
-                   std::chrono::microseconds(parsed->microseconds());
-  if (age < -1min) return "at " + time;
-  if (age < 1min) return "just now";
-  if (age < 1h) return fmt::format("{} min ago", age / 1min);
-  if (age < 48h) return fmt::format("{} h ago", age / 1h);
-  return fmt::format("{} days ago", age / 24h);
-}
-
 // --- holes ---------------------------------------------------------------------------------------
 
 std::vector<Hole> holes_in(const NodeReport& report, std::string_view state) {
@@ -165,6 +151,20 @@ std::string scrub_line(const NodeReports& reports, WallTime now) {
 }
 
 }  // namespace
+
+// A time that is ahead of this machine's clock is given as it is.
+std::string age_text(const std::string& time, WallTime now) {
+  using namespace std::chrono_literals;
+  const auto parsed = config::parse_time(time, now);
+  if (!parsed) return "at " + time;
+  const auto age = std::chrono::duration_cast<std::chrono::microseconds>(now.time_since_epoch()) -
+                   std::chrono::microseconds(parsed->microseconds());
+  if (age < -1min) return "at " + time;
+  if (age < 1min) return "just now";
+  if (age < 1h) return fmt::format("{} min ago", age / 1min);
+  if (age < 48h) return fmt::format("{} h ago", age / 1h);
+  return fmt::format("{} days ago", age / 24h);
+}
 
 std::vector<Health::Problem> upkeep_problems(std::uint32_t node, const NodeReport& report) {
   std::vector<Health::Problem> problems;

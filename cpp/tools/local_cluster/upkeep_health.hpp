@@ -11,6 +11,9 @@
 
 namespace paxledger::local_cluster {
 
+// Returns a text such as "3 min ago" for a time of a report.
+[[nodiscard]] std::string age_text(const std::string& time, WallTime now);
+
 // Returns the holes, wrong peers and failed chores that one node reports.
 [[nodiscard]] std::vector<Health::Problem> upkeep_problems(std::uint32_t node,
                                                            const NodeReport& report);

@@ -323,6 +323,25 @@ void write_threads(MetricsText& text, const Report& report) {
                report.dropped_log_lines);
 }
 
+void write_mirror(MetricsText& text, const MirrorReport& mirror) {
+  const kv::MirrorState& state = mirror.state;
+  text.gauge("mirror_following", "1 if a process follows etcd without a problem.",
+             mirror.problem().empty());
+  text.gauge("mirror_lag_seconds",
+             "Age of the newest state of etcd that the mirror is known to have.",
+             mirror.lag_seconds());
+  text.gauge("mirror_etcd_revision", "Newest revision of etcd that the mirror has heard of.",
+             state.progress.etcd_revision.value());
+  text.gauge("mirror_gaps", "Gaps in the history of the mirror.", state.gaps.all.size() - 1);
+  const kv::Gap& last = state.gaps.all.back();
+  text.gauge("mirror_gap_timestamp_seconds", "End of the last gap; 0 if there is none.",
+             unix_seconds(last.is_first_copy() ? Timestamp() : std::min(last.ended, mirror.now)));
+  text.gauge("mirror_differs", "1 if etcd contradicts the mirror.", state.differs());
+  text.gauge("mirror_compared_timestamp_seconds",
+             "Last comparison of all keys; 0 if there is none.",
+             unix_seconds(state.comparison.value_or(kv::MirrorComparison()).time));
+}
+
 void write_resources(MetricsText& text, const Resources& resources) {
   text.gauge("open_descriptors", "Open file descriptors.", resources.open_descriptors);
   text.gauge("descriptors_max", "Limit of open file descriptors.", resources.descriptors_max);
@@ -344,6 +363,7 @@ std::string metrics_text(const Report& report) {
   write_storage(text, report);
   write_copies(text, report.upkeep);
   write_chores(text, report.upkeep);
+  if (report.mirror) write_mirror(text, *report.mirror);
   write_threads(text, report);
   write_resources(text, report.resources);
   return text.take();

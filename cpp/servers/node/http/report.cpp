@@ -271,6 +271,7 @@ std::string status_json(const Report& report) {
   for (const engine::PeerStatus& peer : status.peers) {
     json["peers"].push_back(peer_json(peer, report));
   }
+  if (report.mirror) json["mirror"] = report.mirror->json();
   json["counters"] = counters_json(report);
   return dump(json);
 }

@@ -16,6 +16,7 @@
 #include "disk/upkeep/status.hpp"
 #include "network/net/peers/peer_transport.hpp"
 #include "servers/node/counters.hpp"
+#include "servers/node/http/mirror_report.hpp"
 #include "servers/node/resources.hpp"
 #include "servers/node/storage/disk_growth.hpp"
 
@@ -57,6 +58,7 @@ struct Report {
   bool derives_history = false;
   bool directory_deleted = false;  // `status.disk_full` is then set too
   upkeep::Status upkeep;
+  std::optional<MirrorReport> mirror;
   Counters counters;
   LogReport log;
   Height first_block;   // on disk; 0 while the directory is read again

@@ -78,7 +78,7 @@ Result<void> check_no_node(const config::Configuration& configuration, bool keys
 }
 
 Result<bool> write_local_configuration(const CommonOptions& options, std::size_t nodes,
-                                       bool is_secure) {
+                                       bool is_secure, std::string_view settings) {
   ASSIGN_OR_RETURN(wanted, new_configuration(options));
   if (std::filesystem::exists(std::filesystem::symlink_status(wanted.file))) {
     ASSIGN_OR_RETURN(present, config::read_configuration(wanted.file));
@@ -101,9 +101,8 @@ Result<bool> write_local_configuration(const CommonOptions& options, std::size_t
       "# A cluster on this machine. `paxledger up` starts it, `paxledger down` stops it.\n"
       "cluster: local-{:08x}\n"
       "data_dir: data         # counts from the folder of this file\n"
-      "nodes:\n{}"
-      "fault_injection: true  # allows `paxledger fault`; remove it where data matters\n",
-      std::random_device()(), list);
+      "nodes:\n{}{}",
+      std::random_device()(), list, settings);
   RETURN_IF_ERROR(net::make_folder_durably(wanted.file.parent_path()));
   RETURN_IF_ERROR(net::replace_file(wanted.file, text));
   return true;

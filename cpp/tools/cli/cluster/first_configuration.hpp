@@ -16,11 +16,15 @@ namespace paxledger::cli {
 // Errors: configuration, if the data folder has the data of a node, or with `keys`, its key.
 [[nodiscard]] Result<void> check_no_node(const config::Configuration& configuration, bool keys);
 
+inline constexpr std::string_view kLaboratorySettings =
+    "fault_injection: true  # allows `paxledger fault`; remove it where data matters\n";
+
 // Describes a cluster of so many nodes on free ports of this machine, unless the file exists.
 // Returns whether it wrote the file. Errors: configuration (the file has another number of nodes,
 // is not secured as asked, or the folder has data), io. A secured cluster also gets its secret
-// keys.
-[[nodiscard]] Result<bool> write_local_configuration(const CommonOptions& options,
-                                                     std::size_t nodes, bool is_secure);
+// keys. `settings` are the last lines of the file.
+[[nodiscard]] Result<bool> write_local_configuration(
+    const CommonOptions& options, std::size_t nodes, bool is_secure,
+    std::string_view settings = kLaboratorySettings);
 
 }  // namespace paxledger::cli
