@@ -2,6 +2,7 @@
 install(TARGETS program_paxledger program_paxledgerd RUNTIME DESTINATION bin COMPONENT server)
 install(PROGRAMS ../cpp/tools/cli/kube/kubectl-paxledger DESTINATION bin COMPONENT server)
 install(FILES systemd/paxledger.service systemd/paxledger-backup.service systemd/paxledger-backup.timer
+              systemd/paxledger-mirror.service
         DESTINATION lib/systemd/system COMPONENT server)
 set(control_files debian/postinst debian/prerm debian/triggers)
 if(TARGET program_paxledger-etcd)

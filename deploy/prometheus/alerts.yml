@@ -284,3 +284,33 @@ groups:
         annotations:
           summary: "The last backup of {{ $labels.job }} is {{ $value | humanizeDuration }} old"
           description: Read the log of the timer or the CronJob, and run `paxledger backup`.
+
+      # kube-apiserver compacts after five minutes, so this one does not wait.
+      - alert: PaxledgerMirrorBehind
+        expr: min by (job) (paxledger_mirror_lag_seconds) > 60
+        labels: {severity: warning}
+        annotations:
+          summary: "The mirror of {{ $labels.job }} is {{ $value | humanizeDuration }} behind etcd"
+          description: Correct what `paxledger status` names, before etcd compacts those changes.
+
+      - alert: PaxledgerMirrorDiffers
+        expr: max by (job) (paxledger_mirror_differs) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "etcd contradicts the mirror of {{ $labels.job }}"
+          description: Run `paxledger mirror verify`. After a restore of etcd, start a new mirror.
+
+      - alert: PaxledgerMirrorGap
+        expr: time() - max by (job) (paxledger_mirror_gap_timestamp_seconds > 0) < 86400
+        labels: {severity: info}
+        annotations:
+          summary: "The mirror of {{ $labels.job }} has missed changes of etcd"
+          description: The revisions are in `paxledger status`. Find out why it was behind.
+
+      - alert: PaxledgerMirrorNotCompared
+        expr: time() - max by (job) (paxledger_mirror_compared_timestamp_seconds) > 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The mirror of {{ $labels.job }} has not been compared with etcd for a day"
+          description: Run `paxledger mirror verify`, which names what keeps it from that.

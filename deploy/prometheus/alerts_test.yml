@@ -250,3 +250,23 @@ tests:
           - {labels: '{alertname="PaxledgerWrongPeer"}', value: 1}
           - {labels: '{alertname="PaxledgerUpkeepFails"}', value: 1}
           - {labels: '{alertname="PaxledgerDamageRepaired"}', value: 1}
+
+  - name: a mirror in trouble, and one that follows
+    interval: 5m
+    input_series:
+      - {series: 'paxledger_mirror_lag_seconds{job="bad"}', values: 0+300x14}
+      - {series: 'paxledger_mirror_differs{job="bad"}', values: 1x14}
+      - {series: 'paxledger_mirror_gap_timestamp_seconds{job="bad"}', values: 60x14}
+      - {series: 'paxledger_mirror_compared_timestamp_seconds{job="bad"}', values: -90000+0x14}
+      - {series: 'paxledger_mirror_lag_seconds{job="good"}', values: 0.2x14}
+      - {series: 'paxledger_mirror_differs{job="good"}', values: 0x14}
+      - {series: 'paxledger_mirror_gap_timestamp_seconds{job="good"}', values: 0x14}
+      - {series: 'paxledger_mirror_compared_timestamp_seconds{job="good"}', values: 60x14}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing", job=~"bad|good"})'
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="PaxledgerMirrorBehind"}', value: 1}
+          - {labels: '{alertname="PaxledgerMirrorDiffers"}', value: 1}
+          - {labels: '{alertname="PaxledgerMirrorGap"}', value: 1}
+          - {labels: '{alertname="PaxledgerMirrorNotCompared"}', value: 1}
