@@ -64,8 +64,10 @@ void check_as_topic_command(std::string_view bytes) {
   append_sized(list, "t#topic/");
   list += bytes;
   for (const kv::Operation& operation : std::initializer_list<kv::Operation>{
-           kv::AdoptKeys{Revision(2), bytes}, kv::AdoptLeases{bytes}, kv::Publish{list, 0},
-           kv::Take{{kGroup, bytes}}, kv::Settle{{kGroup, bytes}}, kv::EditTopic{{kGroup, bytes}},
+           kv::AdoptKeys{Revision(2), bytes}, kv::AdoptLeases{bytes},
+           kv::MirrorRevision{Revision(2), bytes}, kv::FollowEtcd{bytes},
+           kv::ReportProgress{1, bytes}, kv::Publish{list, 0}, kv::Take{{kGroup, bytes}},
+           kv::Settle{{kGroup, bytes}}, kv::EditTopic{{kGroup, bytes}},
            kv::EditTopic{{"t#topic/", bytes}}}) {
     check_command(kv::encode_command({operation, SessionId(1), Sequence(1)}));
   }

@@ -23,9 +23,10 @@ Targets all_targets() {
   Targets all;
   for (const Targets& group :
        {backup_targets(), command_targets(), configuration_targets(), control_targets(),
-        etcd_codec_targets(), etcd_connection_targets(), etcd_snapshot_targets(), history_targets(),
-        import_targets(), json_targets(), kube_targets(), ledger_targets(), proof_targets(),
-        readable_targets(), storage_targets(), wire_targets()}) {
+        etcd_answer_targets(), etcd_codec_targets(), etcd_connection_targets(),
+        etcd_snapshot_targets(), history_targets(), import_targets(), json_targets(),
+        kube_targets(), ledger_targets(), proof_targets(), readable_targets(), storage_targets(),
+        wire_targets()}) {
     all.insert(all.end(), group.begin(), group.end());
   }
   return all;

@@ -28,6 +28,7 @@ Targets backup_targets();
 Targets command_targets();
 Targets configuration_targets();
 Targets control_targets();
+Targets etcd_answer_targets();
 Targets etcd_codec_targets();
 Targets etcd_connection_targets();
 Targets etcd_snapshot_targets();

@@ -221,12 +221,15 @@ Model::Answer Model::run(std::string_view command) {
   const Item present = state_.contains(key) ? state_.at(key) : Item();
   const ErrorCode found = present.version == 0 ? ErrorCode::not_found : ErrorCode::ok;
   if (kind == read) return {found, present.revision, present.value, {key}};
-  if (kind == expire_leases) return run_for_leases(kind, 0, value);
+  if (kind == expire_leases) return mirror_ ? Answer() : run_for_leases(kind, 0, value);
   if (kind == raise_ids) {
     if (!std::exchange(has_id_base_, true)) last_lease_ = std::max(last_lease_, argument);
     return {};
   }
   if (answers_.contains(id)) return answers_.at(id);
+  if (const auto mirrored = run_for_mirror(kind, argument, key, value)) {
+    return answers_[id] = *mirrored;
+  }
 
   Answer answer{.touched = {key}};
   if (!via.empty() && read_le<std::uint64_t>(via, 0) != fronts_generation_) {

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/byte_reader.hpp"
 #include "base/result.hpp"
 
 namespace paxledger::sim {
@@ -87,12 +88,28 @@ class Model {
   [[nodiscard]] State state_at(std::uint64_t revision) const;
 
  private:
+  struct Mirror {
+    std::uint64_t cluster = 0;
+    std::uint64_t follower = 0;
+    bool is_whole = false;
+    std::vector<std::string> parts;
+    std::uint64_t parts_revision = 0;
+    std::map<std::string, std::uint64_t> own_writes;  // It counts those of each system key.
+  };
+
   Answer run_transaction(std::string_view bytes);
   Answer run_increment(const std::string& key, const Item& present, std::int64_t amount);
   Answer run_for_leases(unsigned kind, std::uint64_t argument, std::string_view ids);
   Answer run_for_fronts(unsigned kind, std::uint64_t argument, const std::string& key,
                         std::string_view value);
   Answer run_adopt_keys(std::uint64_t revision, std::string_view body);
+  static std::pair<std::string, Item> read_item(ByteReader& in);
+  // Both return nothing for a command that runs as in any cluster.
+  std::optional<Answer> run_for_mirror(unsigned kind, std::uint64_t argument,
+                                       const std::string& key, std::string_view value);
+  std::optional<Answer> run_in_mirror(unsigned kind, std::uint64_t argument,
+                                      const std::string& key);
+  Answer run_mirror_revision(std::uint64_t revision, std::string_view body);
   [[nodiscard]] bool is_sender_locked() const;
   [[nodiscard]] std::uint64_t free_leases(std::size_t count) const;
   void commit(State next, bool expires = false,
@@ -113,6 +130,7 @@ class Model {
   std::uint64_t fronts_generation_ = 0;
   std::map<std::string, bool> is_protected_;  // for each owner that has settings
   std::set<std::string> recorded_owners_;
+  std::optional<Mirror> mirror_;
   std::map<std::pair<std::uint64_t, std::uint64_t>, Answer> answers_;  // by session and sequence
 };
 

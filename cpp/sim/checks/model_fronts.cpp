@@ -18,7 +18,7 @@ Model::Answer Model::run_for_fronts(unsigned kind, std::uint64_t argument, const
     move_leases
   };
   const bool is_adopting = compacted_ == 0 && (revision_ == 0 || adopted_revision_ != 0);
-  if ((kind == adopt_keys || kind == adopt_leases) && !is_adopting) {
+  if ((kind == adopt_keys || kind == adopt_leases) && !is_adopting && !mirror_) {
     return {ErrorCode::compare_failed, revision_};
   }
   if (kind == adopt_keys) return run_adopt_keys(argument, value);
@@ -62,8 +62,22 @@ bool Model::is_sender_locked() const {
   return std::ranges::any_of(is_protected_, [](const auto& each) { return each.second; });
 }
 
-Model::Answer Model::run_adopt_keys(std::uint64_t revision, std::string_view body) {
+std::pair<std::string, Model::Item> Model::read_item(ByteReader& in) {
   constexpr std::uint64_t kLeaseMark = std::uint64_t{1} << 63;
+  const std::string key(in.sized());
+  Item item;
+  item.created = in.number<std::uint64_t>();
+  item.revision = in.number<std::uint64_t>();
+  item.version = in.number<std::uint64_t>();
+  if (item.version >= kLeaseMark) {
+    item.version -= kLeaseMark;
+    item.lease = in.number<std::uint64_t>();
+  }
+  item.value = in.sized();
+  return {key, item};
+}
+
+Model::Answer Model::run_adopt_keys(std::uint64_t revision, std::string_view body) {
   ByteReader in(body);
   const auto after = in.number<std::uint64_t>();
   if (after != revision_ || after != adopted_revision_) {
@@ -73,18 +87,9 @@ Model::Answer Model::run_adopt_keys(std::uint64_t revision, std::string_view bod
   std::map<std::string, std::uint16_t> orders;
   bool lacks_lease = false;
   while (!in.empty()) {
-    const std::string key(in.sized());
-    if (next.contains(key)) return {ErrorCode::compare_failed, revision_};
-    Item& item = next[key];
-    item.created = in.number<std::uint64_t>();
-    item.revision = in.number<std::uint64_t>();
-    item.version = in.number<std::uint64_t>();
-    if (item.version >= kLeaseMark) {
-      item.version -= kLeaseMark;
-      item.lease = in.number<std::uint64_t>();
-      lacks_lease = lacks_lease || !leases_.contains(item.lease);
-    }
-    item.value = in.sized();
+    const auto [key, item] = read_item(in);
+    if (!next.emplace(key, item).second) return {ErrorCode::compare_failed, revision_};
+    lacks_lease = lacks_lease || (item.lease != 0 && !leases_.contains(item.lease));
     orders.emplace(key, static_cast<std::uint16_t>(orders.size()));
   }
   if (lacks_lease) return {ErrorCode::not_found};

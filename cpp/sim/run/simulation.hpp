@@ -68,6 +68,10 @@ class Simulation {
   [[nodiscard]] const Clients& clients() const { return clients_; }
   // Returns null if the plan has no programs.
   [[nodiscard]] const Programs* programs() const { return programs_.get(); }
+  // Returns the kinds of commands that the phase of the mirror has sent.
+  [[nodiscard]] const std::set<kv::CommandKind>& mirror_commands() const {
+    return mirror_commands_;
+  }
   // All faults so far, those of the script and random ones.
   [[nodiscard]] const std::vector<TimedFault>& faults() const { return done_; }
   // Whether any fault was more than a cluster can survive (RandomFaults::allows).
@@ -172,6 +176,10 @@ class Simulation {
   class ScriptedCluster;
   class Successor;
   void await_successor();
+
+  // --- a mirror of the old cluster (simulation_mirror.cpp)
+  void await_mirror();
+  std::set<kv::CommandKind> mirror_commands_;
 
   // --- a queue at the data limit, and its restore (simulation_full_queue.cpp)
   class FullQueue;

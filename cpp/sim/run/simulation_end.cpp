@@ -50,6 +50,7 @@ RunResult Simulation::finish(std::function<void()> poll) {
     if (!complaint.empty()) fail(RunVerdict::correctness, std::move(complaint));
   }
   if (!failed() && plan_.profile.faults.restores) await_successor();
+  if (!failed() && plan_.profile.faults.restores) await_mirror();
   if (!failed() && plan_.profile.work.full_queue) await_full_queue();
   if (!failed() && plan_.profile.work.distance) await_distance();
   result_.profile = plan_.profile.describe();

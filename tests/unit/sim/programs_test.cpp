@@ -28,6 +28,7 @@ TEST(SimulatedPrograms, SendEveryCommandAndCompleteEveryOperation) {
     Simulation simulation(plan_with_programs(seed));
     simulation.run_until(simulation.plan().profile.safety_phase);
     ASSERT_EQ(simulation.finish().failure, "") << "seed " << seed;
+    commands.insert(simulation.mirror_commands().begin(), simulation.mirror_commands().end());
     const Programs& programs = *simulation.programs();
     for (const auto& [name, count] : programs.observations().successes) missing.erase(name);
     for (const NodeServer& server : programs.servers()) {
