@@ -47,6 +47,7 @@ PYBIND11_MODULE(_core, module) {
 
   py::native_enum<Reason>(module, "Reason", "enum.IntEnum", "Those that Python tells apart.")
       .value("data_limit", Reason::data_limit)
+      .value("gap", Reason::gap)
       .value("lock_lost", Reason::lock_lost)
       .value("conflict", Reason::conflict)
       .value("history_changed", Reason::history_changed)

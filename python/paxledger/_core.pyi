@@ -86,6 +86,7 @@ class Reason(enum.IntEnum):
     """
 
     data_limit = 64
+    gap = 67
     lock_lost = 130
     conflict = 131
     history_changed = 133

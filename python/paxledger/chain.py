@@ -57,7 +57,9 @@ class Operation:
             "transaction", "grant_lease", "renew_leases", "revoke_lease", "expire_leases",
             "compact", "raise_ids", "limit_results", "increment", "prune", "publish", "take",
             "settle", "edit_topic", "tend_topic", "configure_fronts", "adopt_keys", "adopt_leases",
-            "register_front", "record_owner" or "move_leases"; "refused" for an invalid command.
+            "register_front", "record_owner", "move_leases", "follow_etcd", "mirror_revision",
+            "report_progress", "report_comparison" or "promote_mirror"; "refused" for an invalid
+            command.
         key: The key, if there is one.
         value: The new value, if there is one; or the encoded voters, checkpoint, transaction or
             ids of leases.
@@ -106,7 +108,7 @@ class Operation:
     def _text(self) -> str:
         if self.kind == "transaction":
             return f"transaction({_core.transaction_text(self.value).partition(': ')[2]})"
-        if self.kind in (*TOPIC_KINDS, *blocks.FRONT_KINDS):
+        if self.kind in (*TOPIC_KINDS, *blocks.FRONT_KINDS, *blocks.MIRROR_KINDS):
             sizes = blocks.KINDS.index(self.kind) + 1, len(self.key), len(self.value)
             head = blocks.COMMAND.pack(2, *sizes, self.session, self.sequence, 0, self.argument)
             text = _core.command_text(head + self.key + self.value)

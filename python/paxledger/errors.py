@@ -140,6 +140,10 @@ class Pruned(Error):
     code = "pruned"
 
 
+class Gap(Pruned):
+    """The cluster is or was the mirror of an etcd, and has not seen that state."""
+
+
 class _ProofError(Error):
     # If the remembered and the received checkpoint conflict, this has both.
     evidence: tuple[str, ...] = ()
@@ -245,6 +249,7 @@ _BY_CODE: dict[int, type[Error]] = {
 _BY_CODE[ErrorCode.disk_full.value] = ProcessError
 _BY_REASON: dict[int, type[Error]] = {
     Reason.data_limit: DataLimit,
+    Reason.gap: Gap,
     Reason.lock_lost: LockLost,
     Reason.conflict: Conflict,
     Reason.closed: ClosedError,

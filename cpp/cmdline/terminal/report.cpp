@@ -44,9 +44,11 @@ ExitCode exit_code_of(ErrorCode code) {
 
 Json error_json(const Error& error, bool outcome_unknown) {
   const bool timed_out = error.code == ErrorCode::timeout;
-  return {{"error", timed_out && !outcome_unknown ? "timeout" : to_string(error.code)},
-          {"message", error.message},
-          {"outcome_unknown", outcome_unknown}};
+  Json json{{"error", timed_out && !outcome_unknown ? "timeout" : to_string(error.code)},
+            {"message", error.message},
+            {"outcome_unknown", outcome_unknown}};
+  if (error.reason == Reason::gap) json["reason"] = "gap";
+  return json;
 }
 
 ExitCode report(const CommonOptions& options, const Error& error, bool outcome_unknown) {

@@ -1,4 +1,4 @@
-"""The commands that fill a new cluster with etcd's data (docs/reference/chain-format.md)."""
+"""The commands that fill a cluster with etcd's data (docs/reference/chain-format.md)."""
 
 from __future__ import annotations
 
@@ -7,32 +7,41 @@ import struct
 from .transactions import TTL_MS
 
 _HAS_LEASE = 1 << 63
+_REVISION_HEAD = struct.Struct("<QQHB")
+_DIVERGED_AT = 24  # This byte of a report is a flag.
+
+
+def _keys_of(entries: bytes, revision: int, *, may_delete: bool) -> list[bytes] | None:
+    """Return the keys of these entries, or None unless all are valid changes of the revision."""
+    keys, at = [], 0
+    try:
+        while at < len(entries):
+            (size,) = struct.unpack_from("<I", entries, at)
+            key, created, written, version = struct.unpack_from(f"<4x{size}sQQQ", entries, at)
+            tail = struct.Struct("<QI" if version >= _HAS_LEASE else "<I")
+            *lease, value_size = tail.unpack_from(entries, at + size + 28)
+            is_delete = may_delete and created == version == value_size == 0
+            is_put = (
+                0 < created <= written
+                and (0 if created == written else 1) < version % _HAS_LEASE < 2**62
+                and lease != [0]
+            )
+            has_valid_key = 0 < size <= 4096 and not key.startswith(b"\xffpaxledger/")
+            if not has_valid_key or written != revision or not (is_put or is_delete):
+                return None
+            keys.append(key)
+            at += size + 28 + tail.size + value_size
+    except struct.error:
+        return None
+    return keys if at == len(entries) else None
 
 
 def is_adoption_of_keys(revision: int, body: bytes) -> bool:
     """Whether this is a valid `adopt_keys`."""
-    last, at = b"", 8
-    try:
-        (after,) = struct.unpack_from("<Q", body)
-        while at < len(body):
-            (size,) = struct.unpack_from("<I", body, at)
-            key, created, written, version = struct.unpack_from(f"<4x{size}sQQQ", body, at)
-            tail = struct.Struct("<QI" if version >= _HAS_LEASE else "<I")
-            *lease, value_size = tail.unpack_from(body, at + size + 28)
-            version %= _HAS_LEASE
-            if (
-                key <= last
-                or size > 4096
-                or key.startswith(b"\xffpaxledger/")
-                or not 0 < created <= written == revision
-                or not (0 if created == written else 1) < version < 2**62
-                or lease == [0]
-            ):
-                return False
-            last, at = key, at + size + 28 + tail.size + value_size
-    except struct.error:
+    keys = _keys_of(body[8:], revision, may_delete=False)
+    if len(body) < 8 or keys is None:
         return False
-    return at == len(body) and after < revision <= 2**56
+    return keys == sorted(set(keys)) and int.from_bytes(body[:8], "little") < revision <= 2**56
 
 
 def is_adoption_of_leases(body: bytes) -> bool:
@@ -42,3 +51,17 @@ def is_adoption_of_leases(body: bytes) -> bool:
     leases = dict(struct.iter_unpack("<QQ", body))
     distinct = len(body) == 16 * len(leases) and 0 not in leases
     return distinct and all(ttl in TTL_MS for ttl in leases.values())
+
+
+def is_mirror_revision(revision: int, body: bytes) -> bool:
+    """Whether this is a valid `mirror_revision`."""
+    keys = _keys_of(body[_REVISION_HEAD.size :], revision, may_delete=True)
+    if len(body) < _REVISION_HEAD.size or keys is None:
+        return False
+    _, after, part, stage = _REVISION_HEAD.unpack_from(body)
+    return bool(after < revision <= 2**56 and part < 1024 and stage <= 2 and len(keys) <= 16384)
+
+
+def is_progress_report(body: bytes) -> bool:
+    """Whether this is a valid `report_progress`."""
+    return _DIVERGED_AT < len(body) <= 4096 and body[_DIVERGED_AT] <= 1

@@ -6,7 +6,12 @@ import hashlib
 import struct
 from dataclasses import dataclass, field
 
-from .adoption import is_adoption_of_keys, is_adoption_of_leases
+from .adoption import (
+    is_adoption_of_keys,
+    is_adoption_of_leases,
+    is_mirror_revision,
+    is_progress_report,
+)
 from .merkle import merkle_leaf, merkle_root
 from .reader import Damage
 from .topics import TOPIC_KINDS, check_topic_command
@@ -52,11 +57,17 @@ FIELDS = {
     "register_front": ("sequence",),
     "record_owner": ("sequence", "value"),
     "move_leases": ("sequence", "argument", "value"),
+    "follow_etcd": ("sequence", "value"),
+    "mirror_revision": ("sequence", "argument", "value"),
+    "report_progress": ("sequence", "argument", "value"),
+    "report_comparison": ("sequence", "value"),
+    "promote_mirror": ("sequence", "argument"),
 }
 # These have the public key of an owner in the place of a key.
 OWNER_KINDS = ("configure_fronts", "record_owner", "move_leases")
 FRONT_KINDS = (*OWNER_KINDS, "adopt_keys", "adopt_leases", "register_front")
 KINDS = tuple(FIELDS)
+MIRROR_KINDS = KINDS[KINDS.index("follow_etcd") : KINDS.index("promote_mirror") + 1]
 RECEIPT_BIT = 0x80
 MEMBER = struct.Struct("<IQ")
 KEY_BYTES_MAX = 4096
@@ -230,6 +241,10 @@ def parse_command(data: bytes) -> Command:
         or (name == "adopt_keys" and not is_adoption_of_keys(argument, value))
         or (name == "adopt_leases" and not is_adoption_of_leases(value))
         or (name == "move_leases" and not (key and 1 <= value_length <= 64))
+        or (name == "follow_etcd" and not 16 <= value_length <= 4096)
+        or (name == "mirror_revision" and not is_mirror_revision(argument, value))
+        or (name == "report_progress" and not is_progress_report(value))
+        or (name == "report_comparison" and value_length != 32)
     ):
         raise ValueError("bad request")
     if name == "transaction":

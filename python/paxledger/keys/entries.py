@@ -68,8 +68,9 @@ class Change:
         value: The decoded value; None for a delete.
         revision: Changes of one transaction share it.
         deleted: Whether it is a delete.
-        time: When the leader proposed it, by its clock.
-        user: The user who sent it; empty unless the cluster is secured.
+        time: When the leader proposed it, by its clock. In a mirror, when it arrived from etcd.
+        user: The user who sent it; empty unless the cluster is secured. It is "(etcd)" in a
+            mirror, because etcd names no author.
         created: See `Entry`; 0 for a delete.
         version: See `Entry`; 0 for a delete.
         height: The height of its block; None in a verified history. In a change from a watch,

@@ -9,6 +9,7 @@
 #include "cmdline/terminal/format.hpp"
 #include "core/engine/state/applied_state.hpp"
 #include "core/kv/commands/compaction.hpp"
+#include "core/kv/mirror/gaps.hpp"
 #include "core/kv/state_keys.hpp"
 #include "core/kv/user.hpp"
 #include "disk/history/reader.hpp"
@@ -112,9 +113,10 @@ class BackupReplay {
       // In a damaged file, no seal vouches for the last blocks.
       if (block.header.height > backup.end.checkpoint.height) return {};
       RETURN_IF_ERROR(begin());
-      // After `until`, only the accounts and the end of a restore need further blocks.
+      // After `until`, only the accounts, the end of a restore and gaps need further blocks.
       const bool was_restoring = is_restoring();
-      if (until.revision && !accounts_ && !was_restoring) return {};
+      const bool is_mirror = state_->store().mirroring() != kv::Mirroring::off;
+      if (until.revision && !accounts_ && !was_restoring && !is_mirror) return {};
       RETURN_IF_ERROR(apply(block, range, visit));
       if (was_restoring) restored = state_->store().revision();
       return {};
@@ -139,6 +141,11 @@ class BackupReplay {
   [[nodiscard]] const kv::Tree& last_tree() const {
     if (until_tree_) return *until_tree_;
     return state_ ? state_->store().tree() : tree;
+  }
+
+  // Errors: pruned, if a mirror has not seen that state. Precondition: run() has ended.
+  [[nodiscard]] Result<void> check_gaps(const kv::Moment& moment) const {
+    return kv::Gaps::of(state_ ? state_->store().tree() : tree).check(moment);
   }
 
   // Runs up to the end of the backup if the moment is a revision, to give `tree` its accounts.
@@ -313,6 +320,7 @@ Result<BackupState> state_in_backup(net::InputFile& file,
   BackupReplay replay(file, moment, moment, observer);
   RETURN_IF_ERROR(replay.verify(keys));
   RETURN_IF_ERROR(replay.run_for_restore());
+  RETURN_IF_ERROR(replay.check_gaps(moment));
   BackupState state{replay.backup, *replay.since.revision, replay.tree,
                     kv::Origin::of(replay.last_tree())};
   state.time = replay.since.cluster_time;
@@ -344,6 +352,7 @@ Result<BackupRange> range_in_backup(net::InputFile& file,
     changed.emplace(change.key.view());
   };
   RETURN_IF_ERROR(replay.run(query.range, add));
+  RETURN_IF_ERROR(replay.check_gaps(query.until));
   const Revision until = *replay.until.revision;
   const Revision first = std::max(replay.restored, Revision(1));
   if (!query.until.is_present() && until < first) {
@@ -387,6 +396,10 @@ Result<BackupAnswer> query_backup(net::InputFile& file,
     rows.add(std::move(row));
   };
   RETURN_IF_ERROR(replay.run(query.range, add, add_range));
+  if (!query.every_change) {
+    RETURN_IF_ERROR(replay.check_gaps(query.since));
+    RETURN_IF_ERROR(replay.check_gaps(query.until));
+  }
   if (!query.every_change && !answer.lost.empty()) {
     const auto& [revision, key] = *answer.lost.begin();
     return Error{ErrorCode::pruned, concat("the backup lacks the value that \"", printable(key),
