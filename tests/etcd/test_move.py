@@ -39,7 +39,7 @@ class Move:
         run("bash", "-euc", commands, env=variables, cwd=self.cluster.root)
 
     def move_in(self, **variables):
-        self.follow("Move in", self.etcd, **variables)
+        self.follow("Move in with a snapshot", self.etcd, **variables)
         self.etcd.stop()
 
     def move_out(self, front, **variables):

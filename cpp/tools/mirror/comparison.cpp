@@ -62,7 +62,11 @@ Result<Comparison> compare_all(etcd::Client& etcd, client::Client& ledger) {
   ASSIGN_OR_RETURN(mirror, client::read_mirror(ledger));
   RETURN_IF_ERROR(check_is_mirror(mirror));
   RETURN_IF_ERROR(mirror.gaps.check({}));
-  ASSIGN_OR_RETURN(result, compare_keys(etcd, ledger, mirror.revision));
+  auto compared = compare_keys(etcd, ledger, mirror.revision);
+  if (!compared && compared.error().code == ErrorCode::pruned && mirror.differs()) {
+    return contradiction("their keys differed, and etcd has compacted the mirror's revision since");
+  }
+  ASSIGN_OR_RETURN(result, std::move(compared));
   if (result.differences == 0) {
     ASSIGN_OR_RETURN(refusal, copy_accounts(etcd, ledger));
     result.accounts_error = refusal;

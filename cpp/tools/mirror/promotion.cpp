@@ -90,7 +90,7 @@ Result<Promoted> promote_without_etcd(client::Client& ledger) {
   if (promoted.accounts.is_enabled() && promoted.accounts.users.empty()) {
     promoted.warnings.emplace_back(
         "the accounts of etcd were never copied, so the fronts let nobody in; `paxledger user "
-        "accounts` can reset them");
+        "accounts USER --open` turns authentication off");
   }
   return promoted;
 }

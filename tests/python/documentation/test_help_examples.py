@@ -12,12 +12,16 @@ from pathlib import Path
 import pytest
 
 import help_text
-from etcd_front import FRONT
+from etcd_front import FRONT, make_front
+from fronts.test_etcd_tls import Authority
 from kube_objects import stored
 from machines import Machines
+from mirrors import Mirror
 from ports import PortBlock
 from typed_input import environment, run, shell
 from waiting import scaled
+
+__all__ = ["make_front"]
 
 # These run until they are stopped.
 ENDLESS = {"watch", "leader", "console", "etcd"}
@@ -76,7 +80,7 @@ def test_the_examples_for_one_machine_work(tmp_path: Path, ports: PortBlock) -> 
             records = [stored("Secret", f"sh.helm.release.v1.web.v{n}", "shop") for n in (1, 2)]
             for each in (stored("Namespace", "shop"), *versions, *records):
                 run(["paxledger", "put", *each], folder)
-        for line in [] if name in ON_MACHINES else lines:
+        for line in [] if name in ON_MACHINES or name.startswith("mirror ") else lines:
             if name in ENDLESS:
                 run_until_it_prints(folder, line.replace(":2379", f":{ports.take()}"))
             elif name == "notebooks":
@@ -85,6 +89,22 @@ def test_the_examples_for_one_machine_work(tmp_path: Path, ports: PortBlock) -> 
                 # One variable lives on, and each question gets a yes.
                 before = "set -e; touch lease; LEASE=$(<lease); exec <<<y"
                 shell(folder, f'{before}; {line}; echo "$LEASE" >lease')
+
+
+def test_the_examples_for_a_mirror_work(tmp_path: Path, make_cluster, make_front) -> None:
+    with Mirror(tmp_path / "mirror") as mirror:
+        authority = Authority(mirror.folder, "ca")
+        cert, key = authority.issue("server")
+        tls = authority.context(authority.issue("client"))
+        front = make_front(make_cluster(1).start(), "--cert-file", cert, "--key-file", key, tls=tls)
+        (start,) = examples()["mirror start"]
+        start = start.replace(":2379", f":{front.port}")
+        shell(mirror.folder, f"{start} --no-start")
+        mirror.use_own_ports()
+        run_until_it_prints(mirror.folder, *examples()["mirror run"])
+        for line in (start, *examples()["mirror verify"], *examples()["mirror promote"]):
+            shell(mirror.folder, f"{line} <<<y")
+        mirror.run("put", "k", "v")
 
 
 @pytest.mark.long

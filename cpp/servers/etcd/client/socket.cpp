@@ -65,8 +65,7 @@ Error explain_tls_failure(const SSL* tls) {
   }
   const bool is_alert = ERR_GET_REASON(ERR_peek_error()) >= SSL_AD_REASON_OFFSET;
   if (!is_alert) {
-    return unreachable("TLS has failed (" + first_tls_error() +
-                       "); does it serve http:// instead?");
+    return unreachable("TLS has failed (" + first_tls_error() + ")");
   }
   const std::string what = SSL_get_certificate(tls) == nullptr ? "it wants a" : "it refuses the";
   return {ErrorCode::configuration, what + " client certificate (" + first_tls_error() +
@@ -167,8 +166,13 @@ Result<void> Socket::shake_hands(const net::Address& address, const config::Etcd
     ERR_clear_error();
     const int code = SSL_connect(tls_);
     if (code == 1) return send_records(deadline);
-    ASSIGN_OR_RETURN(is_in_time, continue_tls(code, deadline));
-    if (!is_in_time) return unreachable("it does not answer");
+    const auto is_in_time = continue_tls(code, deadline);
+    if (!is_in_time) {
+      Error error = is_in_time.error();
+      if (error.code == ErrorCode::io) error.message += "; does it serve http:// instead?";
+      return error;
+    }
+    if (!*is_in_time) return unreachable("it does not answer");
   }
 }
 

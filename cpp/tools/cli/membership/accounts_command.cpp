@@ -10,6 +10,7 @@
 #include "base/try.hpp"
 #include "client/membership/keeps_owners.hpp"
 #include "tools/cli/membership/owners.hpp"
+#include "tools/mirror/accounts.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -186,7 +187,11 @@ Result<ExitCode> adopt_accounts(const CommonOptions& options, const Connection& 
 
 Result<ExitCode> open_front(const CommonOptions& options, const Connection& connection,
                             const Owners& owners, const Owner& owner, bool confirmed) {
-  if (owner.authentication == Authentication::on) {
+  // A mirror that could not read the accounts of etcd leaves them so, and then nobody can log in.
+  const auto shared = mirror::read_accounts(*connection.client);
+  const bool lacks_users = shared && shared->is_enabled() && shared->users.empty() &&
+                           !owner.user.value_or(kv::User()).is_confined();
+  if (owner.authentication == Authentication::on && !lacks_users) {
     return Error{ErrorCode::bad_request,
                  fmt::format("the front of {} is not locked; `etcdctl auth disable` turns its "
                              "authentication off",
@@ -197,6 +202,9 @@ Result<ExitCode> open_front(const CommonOptions& options, const Connection& conn
                           "this lets the front serve EVERYBODY, until `etcdctl auth enable`");
   }
   client::Client& client = *connection.client;
+  if (lacks_users) {
+    RETURN_IF_ERROR(run_command(client, kv::ConfigureFronts{{}, etcd::Settings().encode()}));
+  }
   ASSIGN_OR_RETURN(has_records, membership::keeps_owners(client));
   if (has_records || owner.key.empty()) {
     const std::string record = kv::encode_user(owner.user.value_or(kv::User()));

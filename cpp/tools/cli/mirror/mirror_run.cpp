@@ -65,6 +65,7 @@ Result<ExitCode> run_mirror(const CommonOptions& options, const MirrorRunArgumen
     stop_at_signal(signals, stop, *connection.client, ended);
   });
   const auto log = [](const std::string& text) { logging::info("{}", escape_message(text)); };
+  log("started, for the etcd at " + access.endpoints_text());
   const auto served = mirror::serve(settings, *connection.client, name, log, stop.get_token());
   logging::flush();
   if (!served) return served.error();
