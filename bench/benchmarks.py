@@ -232,6 +232,22 @@ ETCD_MOVE = Benchmark(
     needs="programs front etcd",
 )
 
+MIRROR = Benchmark(
+    "mirror",
+    "the mirror of an etcd",
+    (
+        Part("following", "mirror.following", "the lag, catching up, and the cost for etcd"),
+        Part("promotion", "mirror.promotion", "the memory with much data, and `mirror promote`"),
+    ),
+    (
+        ROUNDS,
+        SECONDS,
+        Option("--outage", positive_float, 20, "seconds of writes to catch up with", tiny=1),
+        Option("--bytes", positive, 10**9, "bytes of all values", tiny=10**6),
+    ),
+    needs="programs etcd etcd-tools",
+)
+
 PAST = Benchmark(
     "past",
     "reads of the past, the undo, and the disk",
@@ -421,7 +437,7 @@ BENCHMARKS = {
     each.name: each
     for each in (
         *(SPEED, COMPARE, CLIENTS, FEATURES, COORDINATION),
-        *(ETCD_FRONT, KUBERNETES, ETCD_MOVE, PAST, KUBE, BUS, CELERY),
+        *(ETCD_FRONT, KUBERNETES, ETCD_MOVE, MIRROR, PAST, KUBE, BUS, CELERY),
         *(CURVES, HISTORY, OPERATIONS, UPKEEP, NEW_NODE, RETENTION, BACKUP, CHECKS, BUILD),
     )
 }

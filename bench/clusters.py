@@ -49,7 +49,7 @@ class Load:
     keys: int = 10_000
     seconds: float = 5
     warm_up: float = 1
-    rate: int = 0  # requests per second instead of `outstanding`; only for Paxledger
+    rate: int = 0  # requests per second instead of `outstanding`
 
     def options(self) -> list[str]:
         """The options of both load generators: `paxledger bench` and `etcd_load`."""

@@ -202,6 +202,21 @@ TABLES = (
         ),
     ),
     Table(
+        "mirror-following",
+        "mirror",
+        (
+            Row("99th percentile of the lag, s"),
+            Row("catching up, revisions per second", "etcd's writes"),
+            Row("etcd's processor time for a write, µs", "etcdctl watch"),
+            Row("memory after an outage of 20 s, MiB", "a tenth"),
+        ),
+    ),
+    Table(
+        "mirror-promotion",
+        "mirror",
+        (Row("memory with 1 GB, MiB", "a tenth"), Row("promotion of 1 GB, s", "a snapshot")),
+    ),
+    Table(
         "new-node",
         "new-node",
         (Row("block files of a node, MB"), Row("time until a new node votes, s", "a tenth")),

@@ -32,11 +32,16 @@ def call(port: int, method: str, **request: Any) -> None:
         raise RuntimeError(f"{method} has failed")
 
 
+def fill(etcd: Etcd, data_bytes: int) -> None:
+    """Write random values, each under a revision of its own."""
+    load = ["--workload=fill", f"--keys={data_bytes // VALUE_BYTES}", "--outstanding=256"]
+    subprocess.run([*etcd.generator([1]), *load, f"--value-bytes={VALUE_BYTES}"], check=True)
+
+
 def make_snapshot(folder: Path, data_bytes: int) -> Path:
-    """Fill an etcd with random values, each under a revision of its own."""
+    """Fill an etcd, and return its snapshot."""
     with Etcd(folder / "source", 1) as etcd:
-        fill = ["--workload=fill", f"--keys={data_bytes // VALUE_BYTES}", "--outstanding=256"]
-        subprocess.run([*etcd.generator([1]), *fill, f"--value-bytes={VALUE_BYTES}"], check=True)
+        fill(etcd, data_bytes)
         save = [f"--endpoints=127.0.0.1:{etcd.ports[1]}", "snapshot", "save", f"{folder}/etcd.db"]
         subprocess.run([TOOLS / "etcdctl", *save], check=True, capture_output=True)
     return folder / "etcd.db"

@@ -31,6 +31,7 @@ var (
 	workload    = flag.String("workload", "put", "put, get, mixed (half of each), txn, update or range; fill only writes each key once; idle only holds leases and watches")
 	connections = flag.Int("connections", 16, "number of connections")
 	outstanding = flag.Int("outstanding", 64, "requests that are pending at any time")
+	rate        = flag.Int("rate", 0, "requests per second of all workers together; 0 means as many as possible")
 	valueBytes  = flag.Int("value-bytes", 256, "size of a value")
 	keys        = flag.Int("keys", 10000, "number of keys, drawn uniformly")
 	warmUp      = flag.Duration("warm-up", time.Second, "time before the measurement")
@@ -202,7 +203,7 @@ func main() {
 	}
 
 	fmt.Fprintf(os.Stderr, "%6.1f s  the load begins\n", 0.0)
-	var unreported atomic.Int64
+	var unreported, turns atomic.Int64
 	if *progress {
 		go reportEverySecond(&unreported)
 	}
@@ -216,6 +217,11 @@ func main() {
 		random := rand.New(rand.NewSource(int64(number)))
 		client := clients[number%len(clients)]
 		for start := time.Now(); start.Before(end); {
+			if *rate > 0 {
+				due := time.Duration(turns.Add(1)) * time.Second / time.Duration(*rate)
+				time.Sleep(time.Until(begin.Add(due - *warmUp)))
+				start = time.Now()
+			}
 			what := &value
 			if *workload == "get" || *workload == "mixed" && random.Intn(2) == 0 {
 				what = nil

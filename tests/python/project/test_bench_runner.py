@@ -36,6 +36,7 @@ OFFERED = {
     ),
     "--kubernetes": ("", "--rounds 5 --seconds 30 --objects 20000,200000 --folder build"),
     "--etcd-move": ("restore authentication", "--rounds 5 --nodes 3 --bytes 1000000000"),
+    "--mirror": ("following promotion", "--rounds 5 --seconds 4 --outage 20 --bytes 1000000000"),
     "--past": ("etcd growth undo activity disk", COMMON),
     "--kube": ("apply growth", "--rounds 5 --objects 100000 --deleted 1000 --writes 1000000"),
     "--bus": ("nats idle backlog memory", COMMON),
