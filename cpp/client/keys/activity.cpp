@@ -8,6 +8,8 @@
 #include "client/keys/bursts.hpp"
 #include "client/keys/cluster_marks.hpp"
 #include "client/keys/diff.hpp"
+#include "client/keys/known_period.hpp"
+#include "client/keys/read_mirror.hpp"
 #include "core/kv/user.hpp"
 
 namespace paxledger::client {
@@ -55,9 +57,15 @@ Result<ActivityProgress> begin_activity(Client& client, const ActivityQuery& que
     return await<Result<Revision>>(
         [&](const auto& done) { find_revision(client, moment, call, done); });
   };
-  const auto since = find(query.since);
+  KnownPeriod period{query.since, query.until};
+  if (origin.has_older_keys) {
+    ASSIGN_OR_RETURN(mirror, await<Result<MirrorView>>(
+                                 [&](const auto& done) { read_mirror(client, call, done); }));
+    period = known_period(mirror.gaps, query.since, query.until);
+  }
+  const auto since = find(period.since);
   if (!since && since.error().code != ErrorCode::pruned) return since.error();
-  ASSIGN_OR_RETURN(until, find(query.until));
+  ASSIGN_OR_RETURN(until, find(period.until));
   if (since && *since > until) {
     return Error{ErrorCode::bad_request, "the first moment is after the second"};
   }

@@ -9,7 +9,9 @@
 #include "base/try.hpp"
 #include "client/keys/cluster_marks.hpp"
 #include "client/keys/diff.hpp"
+#include "client/keys/known_period.hpp"
 #include "client/keys/kubernetes_keys.hpp"
+#include "client/keys/read_mirror.hpp"
 #include "client/keys/reads.hpp"
 #include "client/keys/scan.hpp"
 #include "client/keys/undo_start.hpp"
@@ -104,7 +106,7 @@ Result<void> compare_with_present(recipes::UndoPlan& plan, const Entries& presen
 
 // Gives the undo its plan, for the differences that the filter selects.
 void fill_plan(Undo& undo, Diff::Page differences, const DiffFilter& filter,
-               const std::optional<std::string>& user) {
+               const UndoQuery& query) {
   // A mistyped pattern would protect nothing.
   for (const KeyPattern& pattern : filter.exclude) {
     const auto matches = [&pattern](const kv::Difference& each) {
@@ -115,7 +117,8 @@ void fill_plan(Undo& undo, Diff::Page differences, const DiffFilter& filter,
                             " excludes nothing; it must match whole keys, as in 'config/tmp/*'");
   }
   std::erase_if(differences, [&](const kv::Difference& each) { return !filter.selects(each); });
-  undo.plan = recipes::UndoPlan::of(std::move(differences), user);
+  undo.plan = recipes::UndoPlan::of(std::move(differences), query.user);
+  undo.plan.limits = query.limits;
   std::ranges::move(order_owners_first(undo.plan.changes), std::back_inserter(undo.warnings));
   undo.plan.divide();
 }
@@ -202,6 +205,20 @@ Async<Result<void>> skip_termination(Client& client, kv::Difference& deleted, Re
   co_return {};
 }
 
+// Fits the question to the states that a mirror knows, and returns the warnings.
+Async<Result<std::vector<std::string>>> fit_to_gaps(Client& client, kv::DiffQuery& question,
+                                                    const CallOptions& call) {
+  const auto read = [&](const auto& done) { read_mirror(client, call, done); };
+  CO_ASSIGN_OR_RETURN(mirror, co_await result_of<Result<MirrorView>>(read));
+  KnownPeriod period = known_period(mirror.gaps, question.since, question.until);
+  // Otherwise a period that ends with the first copy would seem to have no changes.
+  const auto start = mirror.gaps.find(question.since);
+  if (start && period.since == period.until) co_return start->error();
+  question.since = period.since;
+  question.until = period.until;
+  co_return std::move(period.warnings);
+}
+
 Async<Result<std::shared_ptr<const Undo>>> make_undo_plan(Client& client, UndoQuery query,
                                                           CallOptions call) {
   constexpr std::size_t kQuickKeysMax = 100;
@@ -213,9 +230,19 @@ Async<Result<std::shared_ptr<const Undo>>> make_undo_plan(Client& client, UndoQu
     narrow_to_revision(question, last);
   }
 
-  const auto diff = std::make_shared<Diff>(question, call.tie);
+  auto diff = std::make_shared<Diff>(question, call.tie);
   const auto read_all = [&](const auto& done) { diff->rest(client, call, done); };
-  CO_ASSIGN_OR_RETURN(differences, co_await result_of<Result<Diff::Page>>(read_all));
+  Result<Diff::Page> compared = co_await result_of<Result<Diff::Page>>(read_all);
+  // Only a mirror is asked for its gaps. The undo of one revision never grows to a whole gap.
+  std::vector<std::string> gap_warnings;
+  if (!compared && compared.error().reason == Reason::gap && !query.revision) {
+    CO_ASSIGN_OR_RETURN(warnings, co_await fit_to_gaps(client, question, call));
+    gap_warnings = std::move(warnings);
+    diff = std::make_shared<Diff>(question, call.tie);
+    compared = co_await result_of<Result<Diff::Page>>(read_all);
+  }
+  if (!compared) co_return compared.error();
+  Diff::Page& differences = *compared;
 
   const auto would_undo = [&](const kv::Difference& each) {
     return filter.selects(each) && !recipes::UndoPlan::of({each}, query.user).changes.empty();
@@ -224,6 +251,11 @@ Async<Result<std::shared_ptr<const Undo>>> make_undo_plan(Client& client, UndoQu
     find_undo_start(client, {question.range, question.since, query.user, would_undo}, call, done);
   };
   CO_ASSIGN_OR_RETURN(start, co_await result_of<Result<UndoStart>>(check_start));
+  if (start.has_keys_of_etcd && gap_warnings.empty()) {
+    CO_ASSIGN_OR_RETURN(warnings, co_await fit_to_gaps(client, question, call));
+    gap_warnings = std::move(warnings);
+  }
+  std::ranges::move(gap_warnings, std::back_inserter(start.warnings));
   Undo undo{{}, diff->since(), diff->until(), call.tie, std::move(start.warnings)};
   if (is_last_change && !differences.empty() && !differences.front().last.value) {
     kv::Difference& deleted = differences.front();
@@ -232,7 +264,7 @@ Async<Result<std::shared_ptr<const Undo>>> make_undo_plan(Client& client, UndoQu
 
   // Reading many values for their owners must not hold up the other calls of the client.
   if (differences.size() > kQuickKeysMax) co_await switch_to_file_thread(client);
-  fill_plan(undo, std::move(differences), filter, query.user);
+  fill_plan(undo, std::move(differences), filter, query);
   if (!question.until.is_present()) {
     const std::span<const kv::Difference> changes = undo.plan.changes;
     CO_ASSIGN_OR_RETURN(present, co_await read_present(client, changes, call));
@@ -246,9 +278,10 @@ Async<Result<std::shared_ptr<const Undo>>> make_undo_plan(Client& client, UndoQu
   co_return std::make_shared<const Undo>(std::move(undo));
 }
 
-// Merges the pages of a scan with the wanted entries. Both have rising keys.
-Result<Diff::Page> differences_from(const std::vector<kv::ScanItem>& wanted, Spool& present) {
-  Diff::Page differences;
+// Merges a scan with the wanted entries, and returns its revision. Both have rising keys.
+Result<Revision> add_differences_from(const std::vector<kv::ScanItem>& wanted,
+                                      const PresentScan& scan_present, const kv::KeyRange& range,
+                                      Diff::Page& differences) {
   auto next = wanted.begin();
   const auto take_wanted = [&next] {
     const kv::ScanItem& old = *next++;
@@ -271,9 +304,9 @@ Result<Diff::Page> differences_from(const std::vector<kv::ScanItem>& wanted, Spo
                 .lease = item.lease};
     differences.push_back(std::move(row));
   };
-  RETURN_IF_ERROR(present.drain(compare));
+  ASSIGN_OR_RETURN(revision, scan_present(range, compare));
   while (next != wanted.end()) differences.push_back(take_wanted());
-  return differences;
+  return revision;
 }
 
 // A step is either a conditional put or a transaction, and each reports a conflict in its own way.
@@ -289,18 +322,6 @@ Error first_conflict(std::span<const kv::Difference> keys, const Result<Entries>
   }
   return {ErrorCode::compare_failed,
           "a key has changed since the plan was made; nothing was written"};
-}
-
-// Adds to the failure of a step what the steps before it have written.
-Outcome with_undo_progress(Outcome failed, const recipes::UndoPlan& plan, std::size_t step) {
-  failed.count = plan.begin_of(step);
-  if (step > 0) {
-    failed.message = "step " + std::to_string(step + 1) + " of " +
-                     std::to_string(plan.steps.size()) + ": " + failed.error().message +
-                     " in this step. The steps before took " + std::to_string(failed.count) +
-                     " keys back; run the undo again for the others";
-  }
-  return failed;
 }
 
 Async<Outcome> run_undo_steps(Client& client, std::shared_ptr<const Undo> undo, CallOptions call) {
@@ -357,15 +378,38 @@ Result<kv::KeyRange> selected_range(const UndoQuery& query) {
 Result<std::shared_ptr<const Undo>> plan_undo_to(Client& client, const UndoQuery& query,
                                                  const std::vector<kv::ScanItem>& wanted,
                                                  Revision since) {
+  const CallOptions call = CallOptions().tied();
+  const auto scan_cluster = [&](const kv::KeyRange& range, const auto& visit) -> Result<Revision> {
+    ASSIGN_OR_RETURN(present, scan(client, {.prefix = range.from, .bounds = range}, call));
+    RETURN_IF_ERROR(present.pages->drain(visit));
+    return present.revision;
+  };
+  ASSIGN_OR_RETURN(undo, plan_undo_of_scan(scan_cluster, query, wanted, since));
+  undo.tie = call.tie;
+  return std::make_shared<const Undo>(std::move(undo));
+}
+
+Result<Undo> plan_undo_of_scan(const PresentScan& scan_present, const UndoQuery& query,
+                               const std::vector<kv::ScanItem>& wanted, Revision since) {
   ASSIGN_OR_RETURN(range, selected_range(query));
   ASSIGN_OR_RETURN(filter, DiffFilter::parse(query.only, query.exclude));
-  const CallOptions call = CallOptions().tied();
-  ASSIGN_OR_RETURN(present, scan(client, {.prefix = range.from, .bounds = range}, call));
-  ASSIGN_OR_RETURN(differences, differences_from(wanted, *present.pages));
-  Undo undo{.since = since, .until = present.revision, .tie = call.tie};
-  fill_plan(undo, std::move(differences), filter, {});
+  Diff::Page differences;
+  ASSIGN_OR_RETURN(until, add_differences_from(wanted, scan_present, range, differences));
+  Undo undo{.since = since, .until = until};
+  fill_plan(undo, std::move(differences), filter, {.limits = query.limits});
   if (wanted.empty()) undo.warnings.emplace_back("the backup has none of the selected keys");
-  return std::make_shared<const Undo>(std::move(undo));
+  return undo;
+}
+
+Outcome with_undo_progress(Outcome failed, const recipes::UndoPlan& plan, std::size_t step) {
+  failed.count = plan.begin_of(step);
+  if (step > 0) {
+    failed.message = "step " + std::to_string(step + 1) + " of " +
+                     std::to_string(plan.steps.size()) + ": " + failed.error().message +
+                     " in this step. The steps before took " + std::to_string(failed.count) +
+                     " keys back; run the undo again for the others";
+  }
+  return failed;
 }
 
 std::shared_ptr<const Undo> Undo::subset(

@@ -31,6 +31,7 @@ struct UndoQuery {
   std::vector<std::string> exclude;  // the same
   // Leaves the keys alone that have changed after `until`, instead of failing.
   bool skips_conflicts = false;
+  recipes::UndoPlan::Limits limits;
 };
 
 // A plan never changes once it is made. It holds the values of all its keys.
@@ -47,7 +48,8 @@ struct Undo {
 };
 
 // Writes nothing. A plan of several steps leaves out the keys that have their old value again, so
-// that it continues an earlier one. The deadline is for each request.
+// that it continues an earlier one. The deadline is for each request. On a mirror, it uses the
+// period that known_period() gives, and warns of gaps.
 // Errors: compare_failed (a key has changed after `until`); bad_request; pruned; not_found (the key
 // has no change); those of the calls.
 void plan_undo(Client& client, const UndoQuery& query, const CallOptions& call,
@@ -62,6 +64,19 @@ void plan_undo(Client& client, const UndoQuery& query, const CallOptions& call,
 [[nodiscard]] Result<std::shared_ptr<const Undo>> plan_undo_to(
     Client& client, const UndoQuery& query, const std::vector<kv::ScanItem>& wanted,
     Revision since);
+
+// Visits the present keys of a range in rising order, and returns the revision of that state.
+using PresentScan = std::function<Result<Revision>(
+    const kv::KeyRange&, const std::function<void(const kv::ScanItem&)>&)>;
+// Does the same as plan_undo_to() for any store. The plan is tied to no cluster.
+[[nodiscard]] Result<Undo> plan_undo_of_scan(const PresentScan& scan_present,
+                                             const UndoQuery& query,
+                                             const std::vector<kv::ScanItem>& wanted,
+                                             Revision since);
+
+// Adds to the failure of a step what the steps before it have written.
+[[nodiscard]] Outcome with_undo_progress(Outcome failed, const recipes::UndoPlan& plan,
+                                         std::size_t step);
 
 // Returns all warnings for a caller that does not show the plan. They also say which keys the undo
 // leaves alone, and whether it needs several transactions.

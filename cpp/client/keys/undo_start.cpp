@@ -9,6 +9,7 @@
 #include "client/keys/diff.hpp"
 #include "client/keys/writes.hpp"
 #include "client/transport/async_calls.hpp"
+#include "core/kv/mirror/mirror_state.hpp"
 
 namespace paxledger::client {
 namespace {
@@ -61,12 +62,14 @@ Error unknown_before_restore(Revision since, Revision known) {
               " or a later one, or take earlier values from a backup with --backup"};
 }
 
-Async<Result<void>> check_after_restore(Client& client, const UndoStartQuery& query, Revision since,
-                                        const CallOptions& call) {
-  if (query.user && !may_be_a_node(*query.user)) co_return {};
+Async<Result<void>> check_after_restore(Client& client, const UndoStartQuery& query,
+                                        UndoStart& start, const CallOptions& call) {
+  const Revision since = start.revision;
+  if (query.user && !may_be_a_node(*query.user) && *query.user != kv::kEtcdAuthor) co_return {};
   const auto read = [&](const auto& done) { read_cluster_marks(client, call, done); };
   CO_ASSIGN_OR_RETURN(marks, co_await result_of<Result<ClusterMarks>>(read));
   const kv::Origin& origin = marks.origin;
+  start.has_keys_of_etcd = origin.has_older_keys;
   if (origin.has_older_keys && since < origin.revision) {
     co_return unknown_before_restore(since, origin.revision);
   }
@@ -122,9 +125,9 @@ Async<Result<UndoStart>> check_undo_start(Client& client, UndoStartQuery query, 
   // If the cluster has a later change, then the clock of this machine is behind.
   const auto future = describe_future("since", query.since);
   if (future && span.since == span.until) co_return Error{ErrorCode::bad_request, *future};
-  CO_RETURN_IF_ERROR(co_await check_after_restore(client, query, span.since, call));
 
   UndoStart start{span.since, {}};
+  CO_RETURN_IF_ERROR(co_await check_after_restore(client, query, start, call));
   const auto warning = co_await check_named_second(client, query, call);
   if (warning) start.warnings.push_back(*warning);
   co_return start;

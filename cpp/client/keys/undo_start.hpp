@@ -39,6 +39,7 @@ struct UndoStartQuery {
 struct UndoStart {
   Revision revision;
   std::vector<std::string> warnings;
+  bool has_keys_of_etcd = false;  // The cluster began as a copy of an etcd, so it may have gaps.
 };
 
 // Errors: bad_request (the future); pruned, also for a moment within a restore; those of the calls.

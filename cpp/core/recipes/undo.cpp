@@ -27,17 +27,19 @@ std::pair<bool, std::uint64_t> rank_of(const kv::Difference& difference) {
   return {false, ~difference.last.created.value()};
 }
 
-std::vector<std::size_t> steps_of(const std::vector<kv::Difference>& changes) {
-  constexpr std::size_t kKeysMax = kv::kTransactionPartsMax / 2;
+std::vector<std::size_t> steps_of(const std::vector<kv::Difference>& changes,
+                                  const UndoPlan::Limits& limits) {
   constexpr std::size_t kFramingBytes = 26;  // of a condition and a put
-  const std::size_t bytes_max = kv::kValueBytesMax - kv::TransactionWriter().size();
+  const std::size_t keys_max = std::min(limits.keys, kv::kTransactionPartsMax / 2);
+  const std::size_t bytes_max =
+      std::min(limits.bytes, kv::kValueBytesMax - kv::TransactionWriter().size());
   std::vector<std::size_t> ends;
   std::size_t bytes = 0;
   for (std::size_t first = 0, next = 0; next < changes.size(); ++next) {
     const auto& [before, last] = changes[next];
     const std::size_t size =
         kFramingBytes + 2 * last.key.size() + (before ? before->value.size() : 0);
-    if (next > first && (bytes + size > bytes_max || next - first == kKeysMax)) {
+    if (next > first && (bytes + size > bytes_max || next - first == keys_max)) {
       ends.push_back(next);
       first = next;
       bytes = 0;
@@ -73,7 +75,7 @@ UndoPlan UndoPlan::of(std::vector<kv::Difference> differences,
 }
 
 void UndoPlan::divide() {
-  steps = steps_of(changes);
+  steps = steps_of(changes, limits);
 }
 
 UndoPlan::Counts UndoPlan::counts() const {

@@ -20,11 +20,18 @@ enum class LeftAlone : std::uint8_t { lock, topic, lease, other_user, changed_la
 //  1. No key is in it twice.
 //  2. Keys that go come first. of() puts the youngest of them first, and the others in the order of
 //     their creation, since a key mostly refers to older ones.
-//  3. Each step fits into one command.
+//  3. Each step fits into one command, and within `limits` unless it has only one key.
 struct UndoPlan {
+  // Another store, such as etcd, takes less in one step.
+  struct Limits {
+    std::size_t keys = SIZE_MAX;
+    std::size_t bytes = SIZE_MAX;
+  };
+
   std::vector<kv::Difference> changes;  // each key gets `before`
   std::vector<std::pair<kv::Difference, LeftAlone>> left_alone;
   std::vector<std::size_t> steps;  // where each ends in `changes`
+  Limits limits;
 
   // `user` must be that of the query that gave the differences.
   [[nodiscard]] static UndoPlan of(std::vector<kv::Difference> differences,

@@ -161,7 +161,8 @@ Result<Json> kept_time(const Context& context) {
 }
 
 Result<Json> moment(const Context& context) {
-  return revision_json(context.db, number_of(context.command, "time"));
+  const Json& command = context.command;
+  return revision_json(context.db, number_of(command, "time"), command.value("for_plan", false));
 }
 
 Result<Json> diff(const Context& context) {
@@ -171,7 +172,7 @@ Result<Json> diff(const Context& context) {
 // Keys that have changed after the plan that the page shows are never overwritten.
 Result<Json> undo(const Context& context) {
   if (!context.command.contains("until")) throw std::invalid_argument("an undo needs until");
-  return carry_out_undo(context.db, undo_query(context.command));
+  return carry_out_undo(context.plans.setup(), undo_query(context.command));
 }
 
 Result<Json> history(const Context& context) {

@@ -15,12 +15,13 @@ namespace paxledger::console {
 // Threads: any. Each call waits until the command is done.
 class Commands {
  public:
-  Commands(const config::Configuration& configuration, client::Client& db, Watcher& watcher)
+  Commands(const config::Configuration& configuration, client::Client& db, Watcher& watcher,
+           const etcd_undo::Options& into_etcd)
       : configuration_(configuration),
         db_(db),
         watcher_(watcher),
-        plans_(db, configuration.file),
-        watched_plans_(db, configuration.file) {}
+        plans_({&db, configuration, into_etcd}),
+        watched_plans_({&db, configuration, {}}) {}
 
   // The answer, with an "error" if the command failed or needs more rights.
   [[nodiscard]] Json run(const Json& command, Rights rights);
@@ -37,7 +38,8 @@ class Commands {
   client::Client& db_;
   Watcher& watcher_;
   OpenPlans plans_;
-  OpenPlans watched_plans_;  // Pages that only watch cannot push out the plan of an operator.
+  // Pages that only watch cannot push out the plan of an operator, and never reach etcd.
+  OpenPlans watched_plans_;
   std::atomic<bool> ended_ = false;
 };
 

@@ -58,11 +58,16 @@ Json lines_json(std::string_view key, std::optional<std::string_view> before,
   return lines_json(value_diff::diff_lines(key, before, after), lines_max);
 }
 
-Result<Json> revision_json(client::Client& db, std::uint64_t time_ms) {
-  ASSIGN_OR_RETURN(revision, client::await<Result<Revision>>([&](const auto& done) {
-                     client::find_revision(db, {.time = Timestamp(time_ms * 1000 + 999)}, {}, done);
-                   }));
-  return Json{{"revision", revision.value()}};
+Result<Json> revision_json(client::Client& db, std::uint64_t time_ms, bool is_for_plan) {
+  const kv::Moment moment{.time = Timestamp(time_ms * 1000 + 999)};
+  const auto revision = client::await<Result<Revision>>(
+      [&](const auto& done) { client::find_revision(db, moment, {}, done); });
+  if (revision) return Json{{"revision", revision->value()}};
+  if (!is_for_plan || revision.error().reason != Reason::gap) return revision.error();
+  ASSIGN_OR_RETURN(mirror, client::read_mirror(db));
+  const auto gap = mirror.gaps.find(moment);
+  if (!gap) return revision.error();
+  return Json{{"revision", gap->after.next().value()}};
 }
 
 Result<Json> kept_time_json(client::Client& db) {
@@ -74,6 +79,11 @@ Result<Json> kept_time_json(client::Client& db) {
   };
   ASSIGN_OR_RETURN(first, client::read_first_height(db, {}));
   RETURN_IF_ERROR(client::read_blocks(db, {}, first, first, take));
+  ASSIGN_OR_RETURN(mirror, client::read_mirror(db));
+  if (!mirror.gaps.all.empty() && !mirror.gaps.all.front().is_open()) {
+    const std::uint64_t copied_ms = mirror.gaps.all.front().ended.microseconds() / 1000;
+    json["oldest"] = std::max(json.value("oldest", copied_ms), copied_ms);
+  }
   return json;
 }
 
@@ -84,6 +94,7 @@ Result<Json> plan_json(client::Client& db, const client::UndoQuery& query) {
             {"steps", plan.steps.size()},   {"count", plan.changes.size()},
             {"changes", Json::array()},     {"left_alone_count", plan.left_alone.size()},
             {"left_alone", Json::array()}};
+  if (!undo->warnings.empty()) json["warnings"] = undo->warnings;
   std::size_t compared_bytes = 0;
   for (std::size_t i = 0; i < std::min(plan.changes.size(), kDifferencesShown); ++i)
     json["changes"].push_back(difference_json(plan.changes[i], compared_bytes));
@@ -95,9 +106,13 @@ Result<Json> plan_json(client::Client& db, const client::UndoQuery& query) {
   return json;
 }
 
-Result<Json> carry_out_undo(client::Client& db, const client::UndoQuery& query) {
-  ASSIGN_OR_RETURN(undo, plan_of(db, query));
-  const auto outcome = client::await([&](const auto& done) { client::undo(db, undo, {}, done); });
+Result<Json> carry_out_undo(const etcd_undo::Destination::Setup& setup,
+                            const client::UndoQuery& query) {
+  ASSIGN_OR_RETURN(range, client::selected_range(query));
+  ASSIGN_OR_RETURN(destination, etcd_undo::Destination::open(setup, range.from));
+  RETURN_IF_ERROR(destination->catch_up());
+  ASSIGN_OR_RETURN(undo, destination->plan_undo(query));
+  const client::Outcome outcome = destination->undo(undo);
   if (!outcome.ok()) return outcome.error();
   return Json{{"revision", outcome.revision.value()}, {"count", outcome.count}};
 }

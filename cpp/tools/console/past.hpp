@@ -3,12 +3,15 @@
 
 #include "client/keys/undo.hpp"
 #include "tools/console/event_log.hpp"
+#include "tools/etcd_undo/destination.hpp"
 #include "tools/value_diff/value_diff.hpp"
 
 namespace paxledger::console {
 
-// {revision} of a time in milliseconds.
-[[nodiscard]] Result<Json> revision_json(client::Client& db, std::uint64_t time_ms);
+// {revision} of a time in milliseconds. For a plan, a time within a gap of a mirror is no error:
+// it gives a revision within that gap, which the plan then explains.
+[[nodiscard]] Result<Json> revision_json(client::Client& db, std::uint64_t time_ms,
+                                         bool is_for_plan);
 // {oldest, now}: the times of the first block that a node keeps, and of this machine.
 [[nodiscard]] Result<Json> kept_time_json(client::Client& db);
 
@@ -21,6 +24,7 @@ namespace paxledger::console {
 // {since, until, steps, count, changes, left_alone_count, left_alone}, with the first few of each.
 [[nodiscard]] Result<Json> plan_json(client::Client& db, const client::UndoQuery& query);
 // {revision, count}.
-[[nodiscard]] Result<Json> carry_out_undo(client::Client& db, const client::UndoQuery& query);
+[[nodiscard]] Result<Json> carry_out_undo(const etcd_undo::Destination::Setup& setup,
+                                          const client::UndoQuery& query);
 
 }  // namespace paxledger::console

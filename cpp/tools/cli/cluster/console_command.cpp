@@ -14,6 +14,7 @@
 #include "cmdline/terminal/end_signals.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/connection.hpp"
+#include "tools/cli/history/into_etcd.hpp"
 #include "tools/console/console.hpp"
 #include "tools/console/web_server.hpp"
 
@@ -24,6 +25,7 @@ struct ConsoleArguments {
   std::uint16_t port = 7300;
   std::string listen;  // HOST:PORT; empty: no audience
   bool allow_undo = false;
+  etcd_undo::Options into_etcd;
   bool end_with_input = false;
 };
 
@@ -56,13 +58,15 @@ Result<ExitCode> run_console(const CommonOptions& options, const ConsoleArgument
   const EndSignals signals;
   std::signal(SIGCHLD, SIG_IGN);  // nodes that it starts leave no zombies
 
-  ASSIGN_OR_RETURN(console, console::Console::open(cluster->configuration()));
-  const auto rights = arguments.allow_undo ? console::Rights::undo : console::Rights::all;
+  ASSIGN_OR_RETURN(console, console::Console::open(cluster->configuration(), arguments.into_etcd));
+  // Only a page with the secret link may write into etcd.
+  const bool has_link = arguments.allow_undo || arguments.into_etcd.is_on;
+  const auto rights = has_link ? console::Rights::undo : console::Rights::all;
   ASSIGN_OR_RETURN(server,
                    console::WebServer::open(*console, {"127.0.0.1", arguments.port}, rights));
   Json urls{{"url", server->url_without_token()}};
   std::string text = "console: " + server->url_without_token();
-  if (arguments.allow_undo) {
+  if (has_link) {
     const std::string link = server->url() + "#changes";
     urls["undo_url"] = link;
     text += "\nto undo, keep this link secret: " + link;
@@ -92,6 +96,7 @@ void add_console_command(CommandLine& line) {
                  "Another address, HOST:PORT, for people who may only watch");
   command.option("--allow-undo", arguments->allow_undo,
                  "Print a secret link that may undo; refuse all other changes");
+  add_into_etcd_options(command, arguments->into_etcd);
   command.option("--end-with-input", arguments->end_with_input,
                  "End when standard input does, for programs that start it");
   command.example("Serve it on a free port, and print the URL", "paxledger console --port 0");

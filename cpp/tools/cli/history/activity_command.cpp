@@ -7,6 +7,7 @@
 #include "tools/cli/history/burst_list.hpp"
 #include "tools/cli/history/difference_list.hpp"
 #include "tools/cli/history/empty_hints.hpp"
+#include "tools/cli/history/mirror_notes.hpp"
 #include "tools/cli/history/past_options.hpp"
 #include "tools/kube/bursts/burst_activity.hpp"
 
@@ -91,6 +92,7 @@ std::string text_for_no_bursts(const ActivityArguments& arguments, const BurstLi
 Result<ExitCode> list_bursts(const CommonOptions& options, const ActivityArguments& arguments) {
   ASSIGN_OR_RETURN(query, activity_query(arguments));
   ASSIGN_OR_RETURN(connection, connect(options));
+  ASSIGN_OR_RETURN(period, explain_period(*connection.client, {}, query.since, query.until));
   kube::BurstQuery objects{.space = arguments.space.value_or("")};
   if (arguments.has_gap) objects.gap = query.gap;
   Listing listing(options, Listing::Lines::allowed);
@@ -116,9 +118,10 @@ Result<ExitCode> list_bursts(const CommonOptions& options, const ActivityArgumen
   if (!read) return bursts.is_empty() ? listing.fail(read.error()) : listing.end_with(read.error());
 
   if (!bursts.is_full()) warn_of_unread_changes(*read);
-  listing.close({{"since", read->reached.value()},
-                 {"until", read->until.value()},
-                 {"complete", !read->is_cut && !bursts.is_full()}});
+  const bool is_complete = !read->is_cut && !bursts.is_full() && period.warnings.empty();
+  listing.close(period.added_to({{"since", read->reached.value()},
+                                 {"until", read->until.value()},
+                                 {"complete", is_complete}}));
   if (bursts.is_empty()) listing.add_text(text_for_no_bursts(arguments, bursts, *read));
   if (bursts.is_empty() && query.user) hint_at_unknown_user(connection, *query.user);
   return listing.finish();

@@ -5,6 +5,7 @@
 #include "client/keys/diff.hpp"
 #include "tools/cli/history/difference_list.hpp"
 #include "tools/cli/history/empty_hints.hpp"
+#include "tools/cli/history/mirror_notes.hpp"
 #include "tools/cli/history/past_options.hpp"
 #include "tools/cli/recovery/backup_commands.hpp"
 
@@ -60,10 +61,17 @@ Result<ExitCode> show_diff(const CommonOptions& options, const DiffArguments& ar
   RETURN_IF_ERROR(arguments.verification.check());
   ASSIGN_OR_RETURN(question, question_of(arguments));
   ASSIGN_OR_RETURN(filter, client::DiffFilter::parse(arguments.only, arguments.exclude));
-  const auto diff = std::make_shared<client::Diff>(std::move(question), std::move(filter));
-  if (!arguments.verification.backup.empty()) return show_backup_diff(options, arguments, *diff);
+  if (!arguments.verification.backup.empty()) {
+    client::Diff saved(question, filter);
+    return show_backup_diff(options, arguments, saved);
+  }
   ASSIGN_OR_RETURN(connection, connect(options));
   ASSIGN_OR_RETURN(call, connection.call_to(arguments.node));
+  ASSIGN_OR_RETURN(period,
+                   explain_period(*connection.client, call, question.since, question.until));
+  question.since = period.since;
+  question.until = period.until;
+  const auto diff = std::make_shared<client::Diff>(std::move(question), std::move(filter));
 
   Json members = Json::object();
   const auto next_page = [&]() -> Result<client::Diff::Page> {
@@ -91,7 +99,7 @@ Result<ExitCode> show_diff(const CommonOptions& options, const DiffArguments& ar
     }
     count += page->size();
   } while (!arguments.verification.verify && diff->has_more());
-  listing.close(members);
+  listing.close(period.added_to(members));
   if (count == 0) {
     listing.add_text("no differences\n");
     hint_at_unused_prefix(*connection.client, call, arguments.prefix);

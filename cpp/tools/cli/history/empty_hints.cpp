@@ -9,6 +9,7 @@
 #include "client/keys/diff_filter.hpp"
 #include "client/keys/reads.hpp"
 #include "client/keys/scan.hpp"
+#include "core/kv/mirror/mirror_state.hpp"
 #include "core/kv/user.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/connection.hpp"
@@ -37,6 +38,7 @@ Result<bool> is_present_user(const Connection& connection, std::string_view name
 }  // namespace
 
 void hint_at_unknown_user(const Connection& connection, const std::string& name) {
+  if (name == kv::kEtcdAuthor) return;
   const auto is_present = is_present_user(connection, name);
   if (!is_present) {
     say(

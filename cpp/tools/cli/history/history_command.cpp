@@ -12,6 +12,7 @@
 #include "tools/cli/commands.hpp"
 #include "tools/cli/connection.hpp"
 #include "tools/cli/history/diff_view.hpp"
+#include "tools/cli/history/mirror_notes.hpp"
 #include "tools/cli/history/past_options.hpp"
 #include "tools/cli/recovery/backup_commands.hpp"
 #include "tools/cli/terminal.hpp"
@@ -173,7 +174,9 @@ class HistoryList {
     const bool is_part =
         arguments_.after != 0 || arguments_.revision || arguments_.since || arguments_.until;
     if (count_ == 0 && arguments_.key && !is_part) {
-      return Error{ErrorCode::not_found, shorten(*arguments_.key) + " was never written"};
+      const char* const why =
+          members.contains("mirror") ? " was never seen by the mirror" : " was never written";
+      return Error{ErrorCode::not_found, shorten(*arguments_.key) + why};
     }
     listing_.close(members);
     if (count_ == 0) listing_.add_text("no changes\n");
@@ -242,6 +245,16 @@ Result<ExitCode> show_history(const CommonOptions& options, const HistoryArgumen
   }
   ASSIGN_OR_RETURN(connection, connect(options));
   ASSIGN_OR_RETURN(call, connection.call_to(arguments.node));
+  ASSIGN_OR_RETURN(period,
+                   explain_period(*connection.client, call, question.since, question.until));
+  question.since = period.since;
+  question.until = period.until;
+  if (period.is_of_mirror && question.since.revision == Revision(0) &&
+      !period.gaps.all.front().is_open()) {
+    say(fmt::format(
+        "entries up to revision {} are from the first copy; earlier changes are unknown",
+        period.gaps.all.front().until.value()));
+  }
   ASSIGN_OR_RETURN(history, open_history(*connection.client, call, question));
   HistoryList list(options, arguments);
   Json members = Json::object();
@@ -258,7 +271,7 @@ Result<ExitCode> show_history(const CommonOptions& options, const HistoryArgumen
       if (auto added = list.add(listed); !added) return list.fail(added.error());
     }
   }
-  return list.finish(members);
+  return list.finish(period.added_to(members));
 }
 
 }  // namespace

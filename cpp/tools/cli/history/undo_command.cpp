@@ -1,15 +1,20 @@
 // undo: shows a plan, asks, and takes the changes back.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <memory>
 
 #include "base/try.hpp"
 #include "client/keys/undo.hpp"
+#include "core/kubernetes/object.hpp"
 #include "tools/backup/replay/backup_keys.hpp"
 #include "tools/cli/history/difference_list.hpp"
 #include "tools/cli/history/empty_hints.hpp"
+#include "tools/cli/history/into_etcd.hpp"
 #include "tools/cli/history/past_options.hpp"
 #include "tools/cli/recovery/backup_commands.hpp"
+#include "tools/etcd_undo/same_kubernetes.hpp"
+#include "tools/kube/objects/kinds.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -21,6 +26,7 @@ struct UndoArguments {
   std::optional<std::string> until;
   std::string backup;
   std::string keys;  // a cluster.pub
+  etcd_undo::Options into_etcd;
   bool yes = false;
   bool dry_run = false;
   DifferenceStyle style{.is_backwards = true};
@@ -76,11 +82,11 @@ std::string summary_of(const UndoArguments& arguments, const client::UndoQuery& 
                     undo.plan.steps.size(), advice_for_interruption(query, undo));
 }
 
-Json undo_members(const client::Undo& undo) {
+Json undo_members(const client::Undo& undo, const std::vector<std::string>& warnings) {
   const recipes::UndoPlan::Counts counts = undo.plan.counts();
   return {{"since", undo.since.value()},   {"steps", undo.plan.steps.size()},
           {"returning", counts.returning}, {"changing", counts.changing},
-          {"deleting", counts.deleting},   {"warnings", undo.warnings}};
+          {"deleting", counts.deleting},   {"warnings", warnings}};
 }
 
 Result<client::UndoQuery> query_of(const CommonOptions& options, const UndoArguments& arguments) {
@@ -99,60 +105,110 @@ Result<client::UndoQuery> query_of(const CommonOptions& options, const UndoArgum
   return query;
 }
 
-Result<std::shared_ptr<const client::Undo>> plan_key_undo(client::Client& client,
+// For etcd, the same pass over the file also finds out which Kubernetes it is of.
+Result<backup::BackupKeys> read_keys_to_undo(etcd_undo::Destination& destination,
+                                             const UndoArguments& arguments,
+                                             const client::UndoQuery& query) {
+  ASSIGN_OR_RETURN(range, client::selected_range(query));
+  backup::KeysQuery wanted{arguments.backup, arguments.keys, query.since.value_or(kv::Moment()),
+                           range};
+  if (!arguments.into_etcd.is_on) return backup::read_backup_keys(wanted, backup_observer());
+  wanted.range = kv::KeyRange::of_prefix("");
+  wanted.selects = [&](std::string_view key) {
+    return range.contains(key) || etcd_undo::is_identity_key(key);
+  };
+  ASSIGN_OR_RETURN(saved, backup::read_backup_keys(wanted, backup_observer()));
+  kube::Backup identities;
+  for (const kv::ScanItem& item : saved.items) {
+    if (etcd_undo::is_identity_key(item.key.view()))
+      identities.emplace(item.key.view(), item.value);
+  }
+  RETURN_IF_ERROR(destination.check_backup(identities, std::string(kube::kDefaultPrefix)));
+  std::erase_if(saved.items,
+                [&](const kv::ScanItem& item) { return !range.contains(item.key.view()); });
+  return saved;
+}
+
+Result<std::shared_ptr<const client::Undo>> plan_key_undo(etcd_undo::Destination& destination,
                                                           const UndoArguments& arguments,
                                                           const client::UndoQuery& query) {
   if (arguments.backup.empty()) {
-    auto planned = client::await<Result<std::shared_ptr<const client::Undo>>>(
-        [&](const auto& done) { client::plan_undo(client, query, {}, done); });
+    RETURN_IF_ERROR(destination.catch_up());
+    auto planned = destination.plan_undo(query);
     if (!planned && planned.error().code == ErrorCode::pruned)
       say("a backup may still have the keys: `paxledger undo --prefix P --backup FILE`");
     return planned;
   }
-  ASSIGN_OR_RETURN(range, client::selected_range(query));
-  const backup::KeysQuery wanted{arguments.backup, arguments.keys,
-                                 query.since.value_or(kv::Moment()), std::move(range)};
-  ASSIGN_OR_RETURN(saved, backup::read_backup_keys(wanted, backup_observer()));
-  return client::plan_undo_to(client, query, saved.items, saved.revision);
+  ASSIGN_OR_RETURN(saved, read_keys_to_undo(destination, arguments, query));
+  return destination.plan_undo_to(query, saved.items, saved.revision);
+}
+
+std::vector<std::string> key_undo_warnings(const etcd_undo::Destination& destination,
+                                           const UndoArguments& arguments,
+                                           const client::Undo& undo) {
+  std::vector<std::string> warnings = destination.warnings();
+  warnings.insert(warnings.end(), undo.warnings.begin(), undo.warnings.end());
+  if (arguments.backup.empty() || !arguments.into_etcd.is_on) return warnings;
+  const auto encrypted = std::ranges::count_if(undo.plan.changes, [](const kv::Difference& each) {
+    return each.before && kubernetes::is_encrypted(each.before->value.view());
+  });
+  if (encrypted > 0) warnings.push_back(old_key_warning(static_cast<std::size_t>(encrypted)));
+  return warnings;
+}
+
+void explain_empty_key_plan(const Connection& connection, const UndoArguments& arguments,
+                            const client::UndoQuery& query, const client::Undo& undo) {
+  client::Client& client = *connection.client;
+  if (query.prefix) hint_at_unused_prefix(client, {}, *query.prefix);
+  if (query.user) hint_at_unknown_user(connection, *query.user);
+  if (query.since && arguments.backup.empty()) {
+    hint_at_earlier_undo(client, query, undo);
+    hint_at_short_lived_keys(client, query, undo);
+  }
 }
 
 Result<ExitCode> undo(const CommonOptions& options, const UndoArguments& arguments) {
   ASSIGN_OR_RETURN(query, query_of(options, arguments));
-  ASSIGN_OR_RETURN(connection, connect(options));
-  client::Client& client = *connection.client;
-  ASSIGN_OR_RETURN(planned, plan_key_undo(client, arguments, query));
+  ASSIGN_OR_RETURN(range, client::selected_range(query));
+  ASSIGN_OR_RETURN(connection, needs_cluster(arguments.into_etcd, arguments.backup)
+                                   ? connect(options)
+                                   : Result<Connection>(Connection()));
+  ASSIGN_OR_RETURN(destination, open_destination(connection, arguments.into_etcd, range.from));
+  ASSIGN_OR_RETURN(planned, plan_key_undo(*destination, arguments, query));
+  // The summary must not name a time whose state the plan does not have.
+  if (query.since && arguments.backup.empty() && destination->mirror().gaps.find(*query.since)) {
+    query.since = kv::Moment{planned->since, {}};
+  }
+  const std::vector<std::string> warnings = key_undo_warnings(*destination, arguments, *planned);
   const recipes::UndoPlan& plan = planned->plan;
 
-  Json members = undo_members(*planned);
+  Json members = undo_members(*planned, warnings);
+  if (arguments.into_etcd.is_on) members["target"] = destination->etcd_text();
   Listing listing(options);
   listing.open(Json::object(), "changes");
   if (auto listed = list_plan(options, arguments, plan, listing, members); !listed)
     return listing.fail(listed.error());
   // The warnings come after the rows, so that a long plan does not push them off the screen.
   if (!options.json()) listing.finish();
-  for (const std::string& warning : planned->warnings) say("warning: " + warning);
-  if (plan.changes.empty() && plan.left_alone.empty()) {
-    if (query.prefix) hint_at_unused_prefix(client, {}, *query.prefix);
-    if (query.user) hint_at_unknown_user(connection, *query.user);
-    if (query.since && arguments.backup.empty()) {
-      hint_at_earlier_undo(client, query, *planned);
-      hint_at_short_lived_keys(client, query, *planned);
-    }
+  for (const std::string& warning : warnings) say("warning: " + warning);
+  if (plan.changes.empty() && plan.left_alone.empty() && connection.client) {
+    explain_empty_key_plan(connection, arguments, query, *planned);
   }
-  const std::string summary = summary_of(arguments, query, *planned);
+  std::string summary = summary_of(arguments, query, *planned);
+  if (!plan.changes.empty()) summary += destination_sentence(*destination);
   const bool writes = !plan.changes.empty() && !arguments.dry_run;
-  if (!writes || arguments.yes) listing.add_text(summary + "\n");
+  const bool asks = writes && !arguments.yes && destination->check_writable().ok();
+  if (!asks) listing.add_text(summary + "\n");
   if (!writes) {
     listing.close(members);
     return listing.finish();
   }
   if (!options.json()) {
     if (const ExitCode code = listing.finish(); code != ExitCode::ok) return code;
-    if (!arguments.yes) RETURN_IF_ERROR(confirm(summary));
+    if (asks) RETURN_IF_ERROR(confirm(summary));
   }
 
-  const auto outcome =
-      client::await([&](const auto& done) { client::undo(client, planned, {}, done); });
+  const client::Outcome outcome = destination->undo(planned);
   if (!options.json() && !outcome.ok())
     return report(options, outcome.error(), outcome.outcome_unknown);
   members["written"] = outcome.count;
@@ -198,6 +254,8 @@ void add_undo_command(CommandLine& line) {
       .excludes({"revision", "--until", "--user"});
   add_keys_option(command, arguments->keys, "cluster.pub: a majority must have signed the backup")
       .needs("--backup");
+  add_into_etcd_options(command, arguments->into_etcd);
+  add_other_kubernetes_option(command, arguments->into_etcd);
   command.option("-y,--yes", arguments->yes, "Do not ask");
   command.option("--dry-run", arguments->dry_run, "Only show the plan").excludes({"--yes"});
   add_style_options(command, arguments->style);

@@ -26,8 +26,8 @@ void say_how_to_keep(const kube::Disk& disk) {
 
 }  // namespace
 
-Result<void> DiskRescue::run(const kube::Request& request) {
-  ASSIGN_OR_RETURN(found, kube::find_disks_in_danger(store_, request));
+Result<void> DiskRescue::run(kube::Store& store, const kube::Request& request) {
+  ASSIGN_OR_RETURN(found, kube::find_disks_in_danger(store, request));
   std::vector<kube::Disk> own;
   std::vector<kube::Disk> others;
   for (kube::Disk& disk : found) {
@@ -41,7 +41,7 @@ Result<void> DiskRescue::run(const kube::Request& request) {
                              is_late ? "has removed the claims, and" : "is still running, and",
                              list_of_disks(own));
     if (agrees(own.size())) {
-      const Result<void> kept = kube::keep_disks(store_, own);
+      const Result<void> kept = kube::keep_disks(store, own);
       if (!kept) say("cannot set the reclaim policy: " + kept.error().message);
     }
     for (const kube::Disk& disk : own) {
@@ -97,9 +97,11 @@ void DiskRescue::report(const kube::Request& request, const std::vector<kube::Di
     }
   }
   if (kept.empty()) return;
-  std::cerr << fmt::format(
-      "Set Retain on {}. Once the claims are back, this sets the old policy again:\n{}",
-      list_of_disks(kept), indented_commands(kube::command_to_set_back(request, kept)));
+  const kube::Commands commands = kube::command_to_set_back(request, kept);
+  const char* const advice =
+      commands.empty() ? "" : " Once the claims are back, this sets the old policy again:";
+  std::cerr << fmt::format("Set Retain on {}.{}\n{}", list_of_disks(kept), advice,
+                           indented_commands(commands));
 }
 
 }  // namespace paxledger::cli

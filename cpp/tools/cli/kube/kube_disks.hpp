@@ -15,11 +15,11 @@ class DiskRescue {
  public:
   enum class Consent : std::uint8_t { ask, given, only_tell };
 
-  DiskRescue(kube::Store& store, Consent consent) : store_(store), consent_(consent) {}
+  explicit DiskRescue(Consent consent) : consent_(consent) {}
 
   // Deals with the disks that have come into danger since the last call. If they cannot be kept, it
   // says what to do by hand. Errors: those of the search.
-  Result<void> run(const kube::Request& request);
+  Result<void> run(kube::Store& store, const kube::Request& request);
 
   [[nodiscard]] const Json& json() const { return json_; }
   // Returns a sentence for the last line, such as " 1 disk is NOT safe.", or an empty text.
@@ -29,7 +29,6 @@ class DiskRescue {
   [[nodiscard]] bool agrees(std::size_t count) const;
   void report(const kube::Request& request, const std::vector<kube::Disk>& disks);
 
-  kube::Store& store_;
   Consent consent_;
   std::set<std::string> seen_;
   std::size_t kept_ = 0;

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "core/kubernetes/object.hpp"
+#include "tools/cli/history/mirror_notes.hpp"
 #include "tools/cli/history/past_options.hpp"
 #include "tools/cli/kube/kube_commands.hpp"
 #include "tools/cli/kube/kube_mistakes.hpp"
@@ -121,6 +122,7 @@ Result<ExitCode> get_objects(const CommonOptions& options, const KubeGetArgument
   ASSIGN_OR_RETURN(connection, connect_for_kube(options));
   const auto store = kube::store_of(*connection.client);
   ASSIGN_OR_RETURN(revision, store->revision_at(at));
+  RETURN_IF_ERROR(explain_period(*connection.client, {}, at, at));
   ASSIGN_OR_RETURN(kinds, kube::read_kinds(*store, arguments.selection.prefix, revision));
   if (arguments.at)
     RETURN_IF_ERROR(store->check_known(kv::KeyRange::of_prefix(kinds.prefix()), revision));

@@ -5,8 +5,10 @@
 
 #include "core/kubernetes/object.hpp"
 #include "tools/cli/history/difference_list.hpp"
+#include "tools/cli/history/mirror_notes.hpp"
 #include "tools/cli/history/past_options.hpp"
 #include "tools/cli/kube/kube_commands.hpp"
+#include "tools/kube/objects/gap_store.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -94,9 +96,17 @@ Result<ExitCode> show_kube_changes(const CommonOptions& options,
   ASSIGN_OR_RETURN(first, moment_of("--since", arguments.since));
   ASSIGN_OR_RETURN(last, moment_of("--until", arguments.until));
   ASSIGN_OR_RETURN(connection, connect_for_kube(options));
-  const auto store = kube::store_of(*connection.client);
-  ASSIGN_OR_RETURN(since, arguments.since ? store->revision_at(first) : Revision(0));
-  ASSIGN_OR_RETURN(until, store->revision_at(last));
+  if (!arguments.since) first.revision = Revision(0);
+  ASSIGN_OR_RETURN(period, explain_period(*connection.client, {}, first, last));
+  const auto store = kube::across_gaps(kube::store_of(*connection.client), period.gaps);
+  ASSIGN_OR_RETURN(since, arguments.since ? store->revision_at(period.since) : Revision(0));
+  ASSIGN_OR_RETURN(until, store->revision_at(period.until));
+  // The first copy of a mirror has changed nothing.
+  if (since == Revision(0) && !period.gaps.all.empty()) {
+    since = period.gaps.all.front().until;
+    say(fmt::format("the history begins with the first copy of etcd, at revision {}",
+                    since.value()));
+  }
   if (until < since) return Error{ErrorCode::configuration, "--until is before --since"};
   ASSIGN_OR_RETURN(kinds, kube::read_kinds(*store, arguments.selection.prefix, since));
   ASSIGN_OR_RETURN(selector, kube::Selector::of(arguments.selection, std::move(kinds)));
@@ -123,7 +133,8 @@ Result<ExitCode> show_kube_changes(const CommonOptions& options,
       return listing.fail(known.error());
     listing.add_text("no changes\n");
   }
-  listing.close({{"since", since.value()}, {"until", until.value()}, {"pruned", changes.is_cut()}});
+  listing.close(period.added_to(
+      {{"since", since.value()}, {"until", until.value()}, {"pruned", changes.is_cut()}}));
   const ExitCode code = listing.finish();
   if (count > 0 && !options.json()) say(kToolNote);
   return code;

@@ -13,6 +13,8 @@
 #include <vector>
 
 #include "base/try.hpp"
+#include "client/keys/known_period.hpp"
+#include "client/keys/read_mirror.hpp"
 #include "tools/kube/bursts/burst_activity.hpp"
 
 namespace paxledger::console {
@@ -114,10 +116,30 @@ class ActivityReport {
       json["read_from"] = end.oldest ? milliseconds_of(*end.oldest) : to_ms_;
     }
     if (end.only_counted_to) json["only_counted_to"] = milliseconds_of(*end.only_counted_to);
+    ASSIGN_OR_RETURN(mirror, client::read_mirror(db_));
+    if (!mirror.gaps.all.empty()) add_mirror(mirror, json);
     return json;
   }
 
  private:
+  // Adds the times that the mirror has not seen.
+  void add_mirror(const kv::MirrorState& mirror, Json& json) const {
+    json["mirror"] = mirror.mark.has_value();
+    json["warnings"] = client::lag_warnings(mirror);
+    json["gaps"] = Json::array();
+    for (const kv::Gap& gap : mirror.gaps.all) {
+      const std::uint64_t began = milliseconds_of(gap.began);
+      const std::uint64_t ended = std::min(milliseconds_of(gap.ended), to_ms_);
+      if (ended < from_ms_ || began >= to_ms_) continue;
+      if (!gap.is_first_copy()) {
+        json["gaps"].push_back({{"from", began}, {"to", ended}});
+      } else if (!json.contains("stopped_by")) {
+        json["stopped_by"] = "first_copy";
+        json["read_from"] = ended;
+      }
+    }
+  }
+
   static kv::Moment just_before(std::uint64_t time_ms) {
     return {.time = Timestamp(time_ms * 1000 - 1)};
   }

@@ -92,8 +92,8 @@ class DiskPlan final : public Plan {
 
 }  // namespace
 
-SharedPlan plan_disks(std::unique_ptr<kube::Store> store, kube::Request request,
-                      std::vector<kube::Disk> disks) {
+NewPlan plan_disks(std::unique_ptr<kube::Store> store, kube::Request request,
+                   std::vector<kube::Disk> disks) {
   return std::make_shared<DiskPlan>(std::move(store), std::move(request), std::move(disks));
 }
 

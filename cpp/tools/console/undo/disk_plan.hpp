@@ -9,8 +9,8 @@
 
 namespace paxledger::console {
 
-[[nodiscard]] SharedPlan plan_disks(std::unique_ptr<kube::Store> store, kube::Request request,
-                                    std::vector<kube::Disk> disks);
+[[nodiscard]] NewPlan plan_disks(std::unique_ptr<kube::Store> store, kube::Request request,
+                                 std::vector<kube::Disk> disks);
 
 // Returns the text of a note, and each of its commands on a further line.
 [[nodiscard]] std::string with_commands(std::string text, const std::vector<std::string>& commands);

@@ -56,8 +56,12 @@ std::string wide_pattern(const std::string& key, const Ticked& ticked) {
 
 class KeyPlan final : public Plan {
  public:
-  KeyPlan(client::Client& db, PlanQuery query, std::shared_ptr<const client::Undo> undo)
-      : db_(db), query_(std::move(query)), undo_(std::move(undo)) {
+  KeyPlan(etcd_undo::Destination& destination, PlanQuery query,
+          std::shared_ptr<const client::Undo> undo)
+      : destination_(destination.shared_from_this()),
+        words_(destination.words()),
+        query_(std::move(query)),
+        undo_(std::move(undo)) {
     for (const kv::Difference& change : undo_->plan.changes) rows.push_back(row_of_key(change));
     std::ranges::sort(rows, {}, &PlanRow::key);
     for (const auto& [difference, why] : undo_->plan.left_alone) {
@@ -87,8 +91,7 @@ class KeyPlan final : public Plan {
 
   [[nodiscard]] Result<Json> carry_out(const Ticked& ticked,
                                        const OnProgress& /*on_progress*/) const override {
-    const client::Outcome outcome =
-        client::await([&](const auto& done) { client::undo(db_, subset(ticked), {}, done); });
+    const client::Outcome outcome = destination_->undo(subset(ticked));
     if (!outcome.ok()) return outcome.error();
     return Json{{"count", outcome.count}, {"revision", outcome.revision.value()}};
   }
@@ -118,6 +121,7 @@ class KeyPlan final : public Plan {
     if (query_.user) command.add("--user", *query_.user);
     if (!names_key) exclude_others(keys, command);
     command.add("-f", query_.file);
+    for (const std::string& word : words_) command.add(word);
     return command.text();
   }
 
@@ -150,7 +154,8 @@ class KeyPlan final : public Plan {
     for (const std::string& pattern : patterns) command.add("--exclude", pattern);
   }
 
-  client::Client& db_;
+  const std::shared_ptr<etcd_undo::Destination> destination_;  // Only carry_out() uses it.
+  const std::vector<std::string> words_;
   const PlanQuery query_;
   const std::shared_ptr<const client::Undo> undo_;
 };
@@ -201,7 +206,8 @@ Result<Survey> survey(client::Client& db, const PlanQuery& query, kube::Prefixes
 
 }  // namespace
 
-Result<SharedPlan> plan_keys(client::Client& db, const PlanQuery& query, kube::Prefixes& prefixes) {
+Result<NewPlan> plan_keys(client::Client& db, etcd_undo::Destination& destination,
+                          const PlanQuery& query, kube::Prefixes& prefixes) {
   ASSIGN_OR_RETURN(found, survey(db, query, prefixes));
   client::UndoQuery question{.prefix = query.prefix,
                              .since = kv::Moment{query.since},
@@ -212,12 +218,11 @@ Result<SharedPlan> plan_keys(client::Client& db, const PlanQuery& query, kube::P
   for (const std::string& prefix : found.kubernetes_prefixes) {
     question.exclude.push_back(client::KeyPattern::quote(prefix) + "*");
   }
-  ASSIGN_OR_RETURN(undo, client::await<Result<std::shared_ptr<const client::Undo>>>(
-                             [&](const auto& done) { client::plan_undo(db, question, {}, done); }));
-  const auto plan = std::make_shared<KeyPlan>(db, query, undo);
+  ASSIGN_OR_RETURN(undo, destination.plan_undo(question));
+  const auto plan = std::make_shared<KeyPlan>(destination, query, undo);
   plan->notes = undo->warnings;
   plan->kubernetes_prefixes = std::move(found.kubernetes_prefixes);
-  return SharedPlan(plan);
+  return NewPlan(plan);
 }
 
 }  // namespace paxledger::console

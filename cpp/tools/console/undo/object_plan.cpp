@@ -180,10 +180,7 @@ class ObjectPlan final : public Plan {
   const kube::Kinds kinds_;
 };
 
-}  // namespace
-
-Result<SharedPlan> plan_objects(client::Client& db, const PlanQuery& query,
-                                const std::stop_token& stop) {
+kube::Request request_of(const etcd_undo::Destination& destination, const PlanQuery& query) {
   kube::Request request;
   request.verb = query.only_undeletes ? kube::Request::Verb::undelete : kube::Request::Verb::undo;
   request.selection.prefix = query.prefix;
@@ -193,8 +190,24 @@ Result<SharedPlan> plan_objects(client::Client& db, const PlanQuery& query,
   request.since = kv::Moment{query.since};
   request.until = {query.until};
   request.connection_words = {"-f", query.file};
+  for (const std::string& word : destination.words()) request.connection_words.push_back(word);
+  return request;
+}
 
-  auto store = kube::store_of(db, stop);
+}  // namespace
+
+Result<NewPlan> plan_disks_without_mirror(etcd_undo::Destination& destination,
+                                          const PlanQuery& query) {
+  kube::Request request = request_of(destination, query);
+  auto store = destination.store_without_history();
+  ASSIGN_OR_RETURN(disks, kube::find_disks_in_danger(*store, request));
+  if (std::ranges::none_of(disks, &kube::Disk::can_be_kept)) return NewPlan();
+  return plan_disks(std::move(store), std::move(request), std::move(disks));
+}
+
+Result<NewPlan> plan_objects(etcd_undo::Destination& destination, const PlanQuery& query) {
+  kube::Request request = request_of(destination, query);
+  auto store = destination.store();
   ASSIGN_OR_RETURN(disks, kube::find_disks_in_danger(*store, request));
   if (std::ranges::any_of(disks, &kube::Disk::can_be_kept))
     return plan_disks(std::move(store), std::move(request), std::move(disks));
@@ -205,7 +218,7 @@ Result<SharedPlan> plan_objects(client::Client& db, const PlanQuery& query,
   for (const kube::Disk& disk : disks)
     objects.notes.insert(objects.notes.begin(), note_on_keeping(disk));
   ASSIGN_OR_RETURN(kinds, kube::read_kinds(*store, query.prefix, query.since));
-  SharedPlan plan =
+  NewPlan plan =
       std::make_shared<ObjectPlan>(std::move(store), std::move(objects), std::move(kinds));
   RETURN_IF_ERROR(check_plan_size(plan->rows.size(), plan->bytes()));
   return plan;

@@ -51,8 +51,8 @@ std::vector<value_diff::Line> undo_lines_of(const PlanRow& row) {
 }  // namespace
 
 Result<Json> OpenPlans::open(PlanQuery query) {
-  query.file = file_;
-  ASSIGN_OR_RETURN(plan, make_plan(db_, query, stop_.get_token()));
+  query.file = setup_.configuration->file;
+  ASSIGN_OR_RETURN(plan, make_plan(setup_, query, stop_.get_token()));
   const auto entry = std::make_shared<Entry>(Entry{make_token(), plan, plan->bytes()});
   Json answer = plan->json();
   answer["plan"] = entry->id;
@@ -96,6 +96,7 @@ Result<Json> OpenPlans::describe(const std::string& id, const Rows& rows) {
 Result<Json> OpenPlans::start(const std::string& id, const Rows& rows) {
   ASSIGN_OR_RETURN(entry, find(id));
   ASSIGN_OR_RETURN(ticked, ticked_keys(*entry->plan, rows));
+  if (entry->plan->needs_into_etcd) return Error{ErrorCode::unauthorized, kNeedsIntoEtcd};
   {
     const std::lock_guard locked(mutex_);
     if (!entry->state.is_null()) {

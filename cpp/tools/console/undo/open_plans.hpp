@@ -28,8 +28,10 @@ class OpenPlans {
   static constexpr std::size_t kPlansMax = 16;
   using Rows = std::vector<std::size_t>;
 
-  // `file` is the configuration that commands name.
-  OpenPlans(client::Client& db, std::string file) : db_(db), file_(std::move(file)) {}
+  // Precondition: the setup has a cluster, and the configuration that commands name.
+  explicit OpenPlans(etcd_undo::Destination::Setup setup) : setup_(std::move(setup)) {}
+
+  [[nodiscard]] const etcd_undo::Destination::Setup& setup() const { return setup_; }
 
   // These answer "plan", "plan_row", "plan_command", "undo_plan" and "undo_state".
   [[nodiscard]] Result<Json> open(PlanQuery query);
@@ -52,8 +54,7 @@ class OpenPlans {
   [[nodiscard]] Result<std::shared_ptr<Entry>> find(const std::string& id);
   void run(Entry& entry, const Ticked& ticked);
 
-  client::Client& db_;
-  const std::string file_;
+  const etcd_undo::Destination::Setup setup_;
   std::stop_source stop_;
   std::mutex mutex_;
   std::condition_variable changed_;

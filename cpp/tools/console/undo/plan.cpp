@@ -5,8 +5,26 @@
 #include <array>
 
 #include "base/try.hpp"
+#include "client/keys/known_period.hpp"
 
 namespace paxledger::console {
+namespace {
+
+void add_mirror_notes(const etcd_undo::Destination& destination, const client::KnownPeriod& period,
+                      Plan& plan) {
+  for (const std::string& warning : period.warnings) {
+    std::erase(plan.notes, warning);  // A plan for plain keys has found the gaps too.
+    plan.notes.push_back("Warning: " + warning + ".");
+  }
+  for (const std::string& warning : destination.warnings())
+    plan.notes.push_back("Warning: " + warning + ".");
+  if (const std::string target = destination.etcd_text(); !target.empty()) {
+    plan.notes.push_back("The undo writes into " + target + ".");
+  }
+  plan.needs_into_etcd = !destination.check_writable();
+}
+
+}  // namespace
 
 std::size_t Plan::bytes() const {
   std::size_t sum = 0;
@@ -22,6 +40,7 @@ Json Plan::json() const {
   static constexpr std::array kEffects = {"restore", "revert", "delete", "blocked", "none"};
   Json answer{{"rows", Json::array()}, {"notes", notes}, {"kubernetes_prefixes", Json::array()}};
   if (plan_again) answer["plan_again"] = true;
+  if (needs_into_etcd) answer["needs_into_etcd"] = true;
   for (std::size_t i = 0; i < rows.size(); ++i) {
     const PlanRow& row = rows[i];
     const char* const write = row.before ? "changed" : "created";
@@ -45,12 +64,30 @@ Result<void> check_plan_size(std::size_t rows, std::size_t bytes) {
                            kPlanRowsMax, kPlanBytesMax >> 20)};
 }
 
-Result<SharedPlan> make_plan(client::Client& db, PlanQuery query, const std::stop_token& stop) {
+Result<SharedPlan> make_plan(const etcd_undo::Destination::Setup& setup, PlanQuery query,
+                             const std::stop_token& stop) {
+  client::Client& db = *setup.cluster;
+  ASSIGN_OR_RETURN(destination, etcd_undo::Destination::open(setup, query.prefix, stop));
   kube::Prefixes prefixes(db);
   ASSIGN_OR_RETURN(kinds, prefixes.find(query.prefix));
-  if (kinds == nullptr) return plan_keys(db, query, prefixes);
-  query.prefix = kinds->prefix();
-  return plan_objects(db, query, stop);
+  if (kinds != nullptr) query.prefix = kinds->prefix();
+  // The disks cannot wait for a slow mirror.
+  if (const auto reached = destination->catch_up(std::chrono::seconds(1)); !reached) {
+    if (reached.error().code != ErrorCode::no_quorum) return reached.error();
+    ASSIGN_OR_RETURN(disks,
+                     kinds == nullptr ? NewPlan() : plan_disks_without_mirror(*destination, query));
+    if (disks) return SharedPlan(disks);
+    RETURN_IF_ERROR(destination->catch_up());
+  }
+
+  const client::KnownPeriod period =
+      client::known_period(destination->mirror().gaps, {query.since}, {query.until});
+  query.since = *period.since.revision;
+  query.until = period.until.revision;
+  ASSIGN_OR_RETURN(plan, kinds == nullptr ? plan_keys(db, *destination, query, prefixes)
+                                          : plan_objects(*destination, query));
+  add_mirror_notes(*destination, period, *plan);
+  return SharedPlan(plan);
 }
 
 }  // namespace paxledger::console

@@ -14,6 +14,7 @@
 
 #include "client/transport/client.hpp"
 #include "tools/console/event_log.hpp"
+#include "tools/etcd_undo/destination.hpp"
 #include "tools/kube/objects/prefixes.hpp"
 
 namespace paxledger::console {
@@ -71,7 +72,11 @@ class Plan {
   std::vector<std::string> notes;
   std::set<std::string> kubernetes_prefixes;  // A plan of plain keys leaves these out.
   bool plan_again = false;                    // After this undo, a new plan has more to do.
+  bool needs_into_etcd = false;               // It is of a mirror, so only its command can write.
 };
+
+inline constexpr const char* kNeedsIntoEtcd =
+    "this is a mirror, so only a console with --into-etcd can undo; nothing was written";
 
 inline constexpr std::size_t kPlanRowsMax = 20'000;
 inline constexpr std::size_t kPlanBytesMax = std::size_t{128} << 20;
@@ -79,15 +84,19 @@ inline constexpr std::size_t kPlanBytesMax = std::size_t{128} << 20;
 [[nodiscard]] Result<void> check_plan_size(std::size_t rows, std::size_t bytes);
 
 using SharedPlan = std::shared_ptr<const Plan>;
+using NewPlan = std::shared_ptr<Plan>;
 
 // Blocks, and writes nothing. A request to `stop` ends the pauses of the plan and of its undo.
-[[nodiscard]] Result<SharedPlan> make_plan(client::Client& db, PlanQuery query,
-                                           const std::stop_token& stop);
+[[nodiscard]] Result<SharedPlan> make_plan(const etcd_undo::Destination::Setup& setup,
+                                           PlanQuery query, const std::stop_token& stop);
 
 // The two cases of make_plan().
-[[nodiscard]] Result<SharedPlan> plan_keys(client::Client& db, const PlanQuery& query,
-                                           kube::Prefixes& prefixes);
-[[nodiscard]] Result<SharedPlan> plan_objects(client::Client& db, const PlanQuery& query,
-                                              const std::stop_token& stop);
+[[nodiscard]] Result<NewPlan> plan_keys(client::Client& db, etcd_undo::Destination& destination,
+                                        const PlanQuery& query, kube::Prefixes& prefixes);
+[[nodiscard]] Result<NewPlan> plan_objects(etcd_undo::Destination& destination,
+                                           const PlanQuery& query);
+// Returns the plan for the disks that etcd alone shows to be in danger, or null.
+[[nodiscard]] Result<NewPlan> plan_disks_without_mirror(etcd_undo::Destination& destination,
+                                                        const PlanQuery& query);
 
 }  // namespace paxledger::console

@@ -3,13 +3,16 @@
 #include <algorithm>
 
 #include "base/try.hpp"
+#include "client/keys/read_mirror.hpp"
+#include "tools/kube/objects/gap_store.hpp"
 #include "tools/kube/objects/prefixes.hpp"
 
 namespace paxledger::kube {
 
 Result<BurstProgress> read_bursts(client::Client& db, const client::ActivityQuery& query,
                                   const BurstQuery& objects, const BurstVisitor& visit) {
-  const auto store = store_of(db);
+  ASSIGN_OR_RETURN(mirror, client::read_mirror(db));
+  const auto store = across_gaps(store_of(db), mirror.gaps);
   Prefixes prefixes(db);
   BurstSearch search(*store, objects, visit.objects);
   std::optional<Timestamp> oldest;

@@ -12,6 +12,11 @@
 namespace paxledger::kube {
 namespace {
 
+Result<void> check_stop(const std::stop_token& stop) {
+  if (stop.stop_requested()) return Error{ErrorCode::shutting_down, "it was interrupted"};
+  return {};
+}
+
 class ClusterStore final : public Store {
  public:
   ClusterStore(client::Client& client, std::stop_token stop)
@@ -74,7 +79,7 @@ class ClusterStore final : public Store {
   }
 
   Result<kv::PastPage> history(const kv::PastQuery& query) override {
-    RETURN_IF_ERROR(check_stop());
+    RETURN_IF_ERROR(check_stop(stop_));
     ASSIGN_OR_RETURN(reply, client::await<Result<wire::HistoryReply>>(
                                 [&](const auto& done) { client_.history(query, call_, done); }));
     return std::move(reply.page);
@@ -85,7 +90,7 @@ class ClusterStore final : public Store {
     const auto pages =
         std::make_shared<client::Diff>(kv::DiffQuery{range, {since, {}}, {until, {}}}, call_.tie);
     while (pages->has_more()) {
-      RETURN_IF_ERROR(check_stop());
+      RETURN_IF_ERROR(check_stop(stop_));
       ASSIGN_OR_RETURN(page, client::await<Result<client::Diff::Page>>(
                                  [&](const auto& done) { pages->next(client_, call_, done); }));
       for (const kv::Difference& difference : page) visit(difference);
@@ -115,19 +120,9 @@ class ClusterStore final : public Store {
     return Timestamp(static_cast<std::uint64_t>(elapsed / std::chrono::microseconds(1)));
   }
 
-  Result<void> pause(Duration duration) override {
-    std::mutex mutex;
-    std::unique_lock lock(mutex);
-    std::condition_variable_any().wait_for(lock, stop_, duration, [] { return false; });
-    return check_stop();
-  }
+  Result<void> pause(Duration duration) override { return pause_unless_stopped(duration, stop_); }
 
  private:
-  Result<void> check_stop() const {
-    if (stop_.stop_requested()) return Error{ErrorCode::shutting_down, "it was interrupted"};
-    return {};
-  }
-
   client::Client& client_;
   client::CallOptions call_ = client::CallOptions().tied();
   std::stop_token stop_;
@@ -138,6 +133,16 @@ class ClusterStore final : public Store {
 Result<std::optional<Version>> Store::get(const std::string& key) {
   ASSIGN_OR_RETURN(versions, get_many({key}));
   return versions.front();
+}
+
+Result<std::optional<kv::ScanItem>> Store::get_item(const std::string& key,
+                                                    std::optional<Revision> revision) {
+  std::optional<kv::ScanItem> found;
+  RETURN_IF_ERROR(scan(kv::KeyRange::of_key(key), revision, [&found](const kv::ScanItem& item) {
+    found = item;
+    return false;
+  }));
+  return found;
 }
 
 Result<std::optional<Deletion>> Store::find_deletion(const std::string& key, Revision since) {
@@ -170,6 +175,13 @@ Result<void> Store::each_change(const kv::KeyRange& range, Revision since, Revis
     query.from = std::move(page.next);
   }
   return {};
+}
+
+Result<void> pause_unless_stopped(Duration duration, const std::stop_token& stop) {
+  std::mutex mutex;
+  std::unique_lock lock(mutex);
+  std::condition_variable_any().wait_for(lock, stop, duration, [] { return false; });
+  return check_stop(stop);
 }
 
 std::unique_ptr<Store> store_of(client::Client& client, std::stop_token stop) {

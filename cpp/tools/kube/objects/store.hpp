@@ -46,6 +46,7 @@ struct Commit {
   std::optional<Error> error;
   // The error had no effect. Its message leaves that out, since earlier commits may have had one.
   bool is_refused = false;
+  bool is_too_large = false;  // It was refused, but fewer writes may pass.
 };
 
 // Errors of all calls: those of the client; pruned, for the past.
@@ -77,12 +78,18 @@ class Store {
   virtual Result<void> pause(Duration duration) = 0;
 
   Result<std::optional<Version>> get(const std::string& key);
+  // Reads a key of a state with all its fields.
+  Result<std::optional<kv::ScanItem>> get_item(const std::string& key,
+                                               std::optional<Revision> revision);
   // Returns the newest deletion of a key after `since`, or nothing if the history has none.
   Result<std::optional<Deletion>> find_deletion(const std::string& key, Revision since);
   // Visits the changes after `since` and up to `until`, the newest first.
   Result<void> each_change(const kv::KeyRange& range, Revision since, Revision until,
                            const std::function<void(const kv::PastChange&)>& visit);
 };
+
+// Errors: shutting_down.
+[[nodiscard]] Result<void> pause_unless_stopped(Duration duration, const std::stop_token& stop);
 
 // All calls of one store reach the same cluster, so use one for a plan and its writes. A request to
 // `stop` ends its pauses. It must not be used on a thread of the client.

@@ -101,8 +101,7 @@ class Applier {
   };
 
   // Returns nothing if a key has changed since it was read.
-  Result<std::optional<Revision>> commit(const std::vector<Write>& writes) {
-    Commit ended = store_.commit(writes);
+  Result<std::optional<Revision>> revision_of(Commit ended) const {
     if (!ended.error) return ended.revision;
     if (ended.is_refused && applied_.revisions.empty())
       ended.error->message += "; nothing was written";
@@ -177,7 +176,9 @@ class Applier {
     for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
       ASSIGN_OR_RETURN(writes, writes_for(rows));
       if (writes.empty()) return {};
-      ASSIGN_OR_RETURN(revision, commit(writes));
+      const Commit ended = store_.commit(writes);
+      if (ended.is_too_large && rows.size() > 1) break;
+      ASSIGN_OR_RETURN(revision, revision_of(ended));
       if (!revision) continue;
       applied_.revisions.push_back(*revision);
       for (const Write& write : writes) written_[write.key] = *revision;
@@ -187,7 +188,7 @@ class Applier {
       rows[0]->decide(Row::Action::blocked, "others keep changing it");
       return {};
     }
-    // Fewer keys are less likely to change between the read and the write.
+    // Fewer keys fit into a transaction of etcd, and are less likely to change after the read.
     RETURN_IF_ERROR(write_step(rows.first(rows.size() / 2)));
     return write_step(rows.subspan(rows.size() / 2));
   }
@@ -309,6 +310,10 @@ class Applier {
   Result<bool> is_own_update(const Row& row, const Version& present) {
     const auto written = written_.find(row.key);
     if (!is_encrypted(present.value.view()) || written == written_.end()) return false;
+    if (!plan_.request.has_history) {
+      ASSIGN_OR_RETURN(item, store_.get_item(row.key, {}));
+      return item && item->created == written->second;
+    }
     bool was_deleted = false;
     RETURN_IF_ERROR(store_.each_change(
         kv::KeyRange::of_key(row.key), written->second, present.revision,
@@ -355,6 +360,7 @@ class Applier {
     }
     if (spaces.empty()) return {};
     Request request{.selection = plan_.request.selection, .since = kv::Moment{plan_.revision, {}}};
+    if (!plan_.request.has_history) request.backup = plan_.request.backup;
     request.selection.objects.clear();
     request.selection.release.clear();
     request.selection.space = *spaces.begin();
@@ -375,8 +381,8 @@ class Applier {
       if (is_transient(row.name, object) || is_kept_as_history(row.name, object)) continue;
       const bool is_owned = std::ranges::any_of(
           object.owners(), [&uids](const Owner& owner) { return uids.contains(owner.uid); });
-      const bool may_be_owned =
-          is_encrypted(row.old->value.view()) && spaces.contains(row.name.space);
+      const bool may_be_owned = plan_.request.has_history && is_encrypted(row.old->value.view()) &&
+                                spaces.contains(row.name.space);
       if (!is_owned && !may_be_owned) continue;
       row.decide(Row::Action::blocked,
                  "it was deleted after the plan was made; run the command again");

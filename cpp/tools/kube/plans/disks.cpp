@@ -112,6 +112,18 @@ class DiskSearch {
     return {};
   }
 
+  Result<std::optional<Version>> find_lost_claim(const Binding& binding) {
+    const std::optional<Version> none;
+    if (request_.has_history) {
+      ASSIGN_OR_RETURN(deletion, store_.find_deletion(binding.claim_key, since_));
+      return deletion ? std::optional(deletion->last) : none;
+    }
+    const auto saved = request_.backup->find(binding.claim_key);
+    if (saved == request_.backup->end()) return none;
+    if (Object(saved->second.view()).uid() != binding.claim_uid) return none;
+    return std::optional(Version{saved->second});
+  }
+
   Result<std::optional<Disk>> examine(const Binding& binding) {
     const std::optional<Disk> safe;
     const bool is_chosen = !binding.volume_key.empty() && !selector_.release() &&
@@ -127,9 +139,9 @@ class DiskSearch {
     disk.has_lost_claim =
         !claim || (!uid.empty() && !binding.claim_uid.empty() && uid != binding.claim_uid);
     if (disk.has_lost_claim) {
-      ASSIGN_OR_RETURN(deletion, store_.find_deletion(binding.claim_key, since_));
-      if (!deletion || disk.key.empty()) return safe;
-      claim = deletion->last;
+      ASSIGN_OR_RETURN(lost, find_lost_claim(binding));
+      if (!lost || disk.key.empty()) return safe;
+      claim = lost;
     }
     if (is_ephemeral(disk.claim, Object(claim->value.view()))) return safe;
     ASSIGN_OR_RETURN(is_wanted, is_selected(binding.claim_key, *claim, 0));
@@ -178,7 +190,7 @@ Result<Revision> start_of_danger(Store& store, const Request& request) {
   return since;
 }
 
-// Returns false if a volume has changed between the read and the write.
+// Returns false if a volume has changed between the read and the write, or if they are too many.
 Result<bool> try_to_keep(Store& store, std::span<Disk* const> disks) {
   std::vector<std::string> keys;
   keys.reserve(disks.size());
@@ -201,6 +213,7 @@ Result<bool> try_to_keep(Store& store, std::span<Disk* const> disks) {
   }
   if (writes.empty()) return true;
   const Commit commit = store.commit(writes);
+  if (commit.is_too_large && disks.size() > 1) return false;
   if (commit.error) return *commit.error;
   if (!commit.revision) return false;
   for (Disk* disk : written) disk->kept = *commit.revision;
@@ -217,6 +230,17 @@ Result<void> keep_all(Store& store, std::span<Disk* const> disks) {
   if (disks.size() == 1) return {};
   RETURN_IF_ERROR(keep_all(store, disks.first(disks.size() / 2)));
   return keep_all(store, disks.subspan(disks.size() / 2));
+}
+
+// Without a history, the old policies are those of the backup.
+Commands commands_to_set_as_in_backup(const Request& request, const std::vector<Disk>& disks) {
+  Commands commands;
+  for (const Disk& disk : disks) {
+    if (!disk.is_kept() || !request.backup->contains(disk.key)) continue;
+    const Commands own = command_of(request_for(request, Request::Verb::undo, disk.volume));
+    commands.insert(commands.end(), own.begin(), own.end());
+  }
+  return commands;
 }
 
 }  // namespace
@@ -262,6 +286,7 @@ Result<void> keep_disks(Store& store, std::vector<Disk>& disks) {
 }
 
 Commands command_to_set_back(const Request& request, const std::vector<Disk>& disks) {
+  if (!request.has_history) return commands_to_set_as_in_backup(request, disks);
   Request undo{.verb = Request::Verb::undo,
                .selection = {.prefix = request.selection.prefix},
                .connection_words = request.connection_words};

@@ -62,6 +62,7 @@ void note_several_owners(Plan& plan) {
 
 // A moment before the creation of an object takes none of its changes back. That is easy to miss.
 Result<void> note_young_objects(Store& store, Plan& plan) {
+  if (!plan.request.has_history) return {};
   bool has_any = false;
   for (Row& row : plan.rows) {
     if (row.action != Row::Action::left || row.old || !row.present || record_name_of(row.name))
@@ -127,7 +128,10 @@ Result<Draft> plan_at_once(Store& store, Request request) {
     }
   }
   ASSIGN_OR_RETURN(rows, find_candidates(store, request, selector, since, until));
-  if (rows.empty() || selector.release()) RETURN_IF_ERROR(selector.check_place(store));
+  // Without a history, only the backup knows a release that was uninstalled.
+  if (rows.empty() || (selector.release() && request.has_history)) {
+    RETURN_IF_ERROR(selector.check_place(store));
+  }
   RETURN_IF_ERROR(judge(store, request, selector, rows));
   RETURN_IF_ERROR(block_early_deletions(store, request, selector, since, rows));
   ASSIGN_OR_RETURN(notes, judge_releases(store, request, selector, {since, until}, rows));

@@ -42,6 +42,7 @@ struct Request {
   std::optional<kv::Moment> since;
   kv::Moment until;
   std::shared_ptr<const Backup> backup;  // If set, it replaces the history and both moments.
+  bool has_history = true;               // An etcd without a mirror has none, and needs `backup`.
   bool takes_deleted = true;
   bool takes_changed = true;
   std::vector<std::string> encryption_keys;  // The user knows that kube-apiserver has these.

@@ -54,6 +54,16 @@ Result<bool> had_its_claim(Store& store, const Kinds& kinds, const Object& volum
   return !object.is_readable() || object.uid() == volume.spec().part("claimRef").text("uid");
 }
 
+// Only a history tells whether a volume has got Retain in time.
+void compare_policy_with_backup(const Request& request, Row& claim, const Row& volume) {
+  const auto saved = request.backup->find(volume.key);
+  if (saved == request.backup->end() || !erases_its_data(Object(saved->second.view()))) return;
+  claim.warn(
+      "its volume got Retain after the backup, so check its data; afterwards, this sets the old "
+      "policy again");
+  claim.commands = command_of(request_for(request, Request::Verb::undo, volume.name));
+}
+
 }  // namespace
 
 std::string reclaim_policy_of(const Object& volume) {
@@ -138,6 +148,10 @@ Result<void> check_volume_of_claim(Store& store, const Request& request, Row& cl
   }
   if (erases_its_data(object)) {
     doubt_data(claim, fmt::format("the reclaim policy of {} may be deleting its data", name));
+    return {};
+  }
+  if (!request.has_history) {
+    compare_policy_with_backup(request, claim, volume);
     return {};
   }
   ASSIGN_OR_RETURN(rescue, find_rescue(store, request, volume.key, volume.present->revision));

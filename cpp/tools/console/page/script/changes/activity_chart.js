@@ -61,8 +61,8 @@ export class ActivityChart {
 
   #draw() {
     if (!this.#activity || this.#width <= 0) return;
-    const {from, read_from, step_ms} = this.#activity;
-    const bands = [this.#band("unread", from, read_from)];
+    const {from, read_from, step_ms, gaps = []} = this.#activity;
+    const bands = [this.#band("unread", from, read_from), ...gaps.map(gap => this.#band("unread", gap.from, gap.to))];
     if (this.#marked) {
       const barOf = time => time - (time - from) % step_ms;
       bands.push(this.#band("chosen", barOf(this.#marked.from) - step_ms / 2, barOf(this.#marked.to) + 1.5 * step_ms));

@@ -67,7 +67,9 @@ export class PlanView {
     const {rows, notes} = this.#plan;
     this.#rows.view.prepend(...notes.map(note => h("li", {class: "note"}, ...adviceOf(note))),
                             ...this.#otherPlans().map(button => h("li", {class: "remark"}, button)));
-    const offer = this.cluster.canUndo ? this.#undo : h("span", {class: "remark"}, "Read-only: run this in a shell");
+    const {needs_into_etcd: isOfMirror} = this.#plan;
+    const advice = isOfMirror ? "Run this in a shell, or use the link of console --into-etcd" : "Read-only: run this in a shell";
+    const offer = this.cluster.canUndo && !isOfMirror ? this.#undo : h("span", {class: "remark"}, advice);
     this.#footer.replaceChildren(this.#summary, offer, h("div", {class: "command"}, this.#command, this.#copy));
     this.#opened = null;
     this.#difference.replaceChildren();

@@ -5,13 +5,24 @@ import {BurstList, questionOf} from "../changes/bursts.js";
 import {PlanView} from "../changes/plan.js";
 import {atMost, h, setText} from "../elements.js";
 import {fromText} from "../formats/bytes.js";
-import {format, moment} from "../words.js";
+import {capitalize, count, format, moment} from "../words.js";
 
 const PERIODS = [["5 minutes", 5], ["15 minutes", 15], ["1 hour", 60], ["6 hours", 360], ["1 day", 1440], ["7 days", 10_080]];
 const RELOAD_PAUSE_MS = 3000;
 const RELOAD_PAUSE_FACTOR = 20;      // An open page reads the history for at most a twentieth of the time.
 
 const timesText = ({from, to}) => [...new Set([moment(from), moment(to)])].join(" to ");
+
+// Returns what the reader of a mirror's history must know. For other clusters it is empty.
+function describeMirror({mirror, gaps = [], warnings = []}) {
+  const sentences = warnings.map(warning => `${capitalize(warning)}.`);
+  if (gaps.length) {
+    const times = timesText({from: gaps[0].from, to: gaps.at(-1).to});
+    sentences.push(`The history has ${count(gaps.length, "gap")} (${times}); the changes of a gap show at its end.`);
+  }
+  if (mirror) sentences.push("This is a mirror: the times are those of arrival, and etcd names no author.");
+  return sentences.join(" ");
+}
 
 export class ChangesPanel {
   #period = h("select", {"aria-label": "Period", onchange: () => this.#load()},
@@ -23,6 +34,7 @@ export class ChangesPanel {
   #earlier = h("button", {onclick: () => this.#moveTo(this.#shown?.read_from)}, "Earlier");
   #latest = h("button", {hidden: true, onclick: () => this.#moveTo(undefined)}, "Latest");
   #remark = h("p", {role: "status"});
+  #mirror = h("small", {class: "mirror"});
   #written = h("span", {class: "written"});
   #deleted = h("span", {class: "deleted"});
   #chart = new ActivityChart(burst => this.#choose(burst), times => this.#chooseTime(times));
@@ -37,7 +49,7 @@ export class ChangesPanel {
     this.send = send;
     this.#plan = new PlanView(cluster, send, () => this.#load());
     const tools = h("header", {}, this.#period, this.#prefix, this.#namespace, this.#earlier, this.#latest,
-                    this.#remark, this.#written, this.#deleted);
+                    this.#remark, this.#written, this.#deleted, this.#mirror);
     this.view = h("section", {class: "changes"}, tools, this.#chart.view, this.#bursts.view, this.#plan.view);
   }
 
@@ -61,7 +73,8 @@ export class ChangesPanel {
 
   async #chooseTime(times) {
     this.#mark(times);
-    const [first, last] = await Promise.all([times.from - 1, times.to].map(time => this.send({action: "moment", time})));
+    const revisionAt = time => this.send({action: "moment", time, for_plan: true});
+    const [first, last] = await Promise.all([times.from - 1, times.to].map(revisionAt));
     if (first.error || last.error) return this.#say(first.error ?? last.error, true);
     const question = {...this.#filter, since: first.revision, until: last.revision};
     if (question.namespace) {
@@ -103,12 +116,14 @@ export class ChangesPanel {
     setText(this.#deleted, `${total("deleted")} deleted`);
     const remarks = {
       pruned: `The history before ${moment(activity.read_from)} is pruned.`,
+      first_copy: `The mirror began at ${moment(activity.read_from)}.`,
       limit: `Read back to ${moment(activity.read_from)} only. Click Earlier, or type a prefix.`,
     };
     const coarse = activity.only_counted_to && `Up to ${moment(activity.only_counted_to)}, some objects were only counted.`;
     this.#say([remarks[activity.stopped_by], coarse].filter(Boolean).join(" "));
+    setText(this.#mirror, describeMirror(activity));
     if (activity.has_kubernetes) this.#namespace.hidden = false;
-    this.#earlier.disabled = activity.stopped_by === "pruned";
+    this.#earlier.disabled = ["pruned", "first_copy"].includes(activity.stopped_by);
     this.#chart.show(activity);
     this.#bursts.show(activity);
   }

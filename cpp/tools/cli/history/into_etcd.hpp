@@ -1,0 +1,32 @@
+// --into-etcd, for all commands that undo.
+#pragma once
+
+#include <memory>
+#include <stop_token>
+#include <string>
+
+#include "tools/cli/commands.hpp"
+#include "tools/etcd_undo/destination.hpp"
+
+namespace paxledger::cli {
+
+// Adds --into-etcd, and the options that need it.
+void add_into_etcd_options(Command& command, etcd_undo::Options& options);
+// Adds --force. Precondition: the command has --backup and --into-etcd.
+void add_other_kubernetes_option(Command& command, etcd_undo::Options& options);
+
+// Tells whether the undo needs a cluster of Paxledger. With a backup and --from, it does not.
+[[nodiscard]] bool needs_cluster(const etcd_undo::Options& options, const std::string& backup);
+
+// The connection is empty if no cluster is needed. It then names the etcd at once.
+[[nodiscard]] Result<std::shared_ptr<etcd_undo::Destination>> open_destination(
+    const Connection& connection, const etcd_undo::Options& options, std::string own_key,
+    std::stop_token stop = {});
+
+// Returns a sentence for the question before the writes, or an empty text.
+[[nodiscard]] std::string destination_sentence(const etcd_undo::Destination& destination);
+
+// Returns the warning for so many encrypted values of a backup.
+[[nodiscard]] std::string old_key_warning(std::size_t count);
+
+}  // namespace paxledger::cli

@@ -1,0 +1,191 @@
+#include "tools/etcd_undo/destination.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/try.hpp"
+#include "client/keys/known_period.hpp"
+#include "tools/etcd_undo/etcd_store.hpp"
+#include "tools/etcd_undo/key_steps.hpp"
+#include "tools/etcd_undo/same_kubernetes.hpp"
+#include "tools/kube/objects/gap_store.hpp"
+#include "tools/mirror/comparison.hpp"
+#include "tools/mirror/source.hpp"
+
+namespace paxledger::etcd_undo {
+namespace {
+
+Error still_behind(const client::MirrorView& view, Revision wanted) {
+  const std::string& problem = view.progress.problem;
+  return {ErrorCode::no_quorum,
+          "the mirror is behind: it has revision " + std::to_string(view.revision.value()) +
+              ", and etcd " + std::to_string(wanted.value()) + "; " +
+              (problem.empty() ? "see `paxledger status`, or raise --mirror-wait" : problem)};
+}
+
+}  // namespace
+
+Destination::Destination(const Setup& setup, std::stop_token stop)
+    : cluster_(setup.cluster), options_(setup.options), stop_(std::move(stop)) {}
+
+Result<std::shared_ptr<Destination>> Destination::open(const Setup& setup, std::string own_key,
+                                                       std::stop_token stop) {
+  invariant(setup.cluster != nullptr || setup.options.is_on, "an undo has somewhere to write");
+  std::shared_ptr<Destination> opened(new Destination(setup, std::move(stop)));
+  // The mirror is read first, so it cannot be ahead of a sound etcd.
+  RETURN_IF_ERROR(opened->look_at_mirror());
+  if (!setup.options.is_on) return opened;
+
+  const client::MirrorView& view = opened->mirror_;
+  ASSIGN_OR_RETURN(access,
+                   mirror::complete_access(setup.options.access, setup.configuration, view.mark));
+  std::optional<std::uint64_t> cluster_id;
+  if (view.mark) cluster_id = view.mark->cluster_id;
+  opened->etcd_ =
+      std::make_shared<LiveEtcd>(etcd::Client(std::move(access), cluster_id, opened->stop_),
+                                 std::move(own_key), setup.options.operations_max);
+  ASSIGN_OR_RETURN(revision, opened->etcd_->revision());
+  if (revision < view.revision) {
+    return mirror::contradiction("it is at revision " + std::to_string(revision.value()) +
+                                 ", and the mirror at " + std::to_string(view.revision.value()));
+  }
+  return opened;
+}
+
+std::string Destination::etcd_text() const {
+  return etcd_ ? etcd_->text() : std::string();
+}
+
+std::vector<std::string> Destination::words() const {
+  return etcd_ || mirror_.mark ? options_.words() : std::vector<std::string>();
+}
+
+std::vector<std::string> Destination::warnings() const {
+  return etcd_ ? std::vector<std::string>() : client::lag_warnings(mirror_);
+}
+
+Result<void> Destination::check_writable() const {
+  if (etcd_ || !mirror_.mark) return {};
+  return Error{ErrorCode::unauthorized,
+               "nothing was written, because this is a mirror. Add --into-etcd to write the plan "
+               "into etcd at " +
+                   mirror_.mark->endpoints,
+               Reason::mirrored};
+}
+
+// --- the mirror ---------------------------------------------------------------------------------
+
+Result<void> Destination::look_at_mirror() {
+  if (cluster_ == nullptr) return {};
+  ASSIGN_OR_RETURN(view, client::read_mirror(*cluster_));
+  mirror_ = std::move(view);
+  if (!options_.is_on) return {};
+  if (!mirror_.mark) {
+    return Error{ErrorCode::configuration,
+                 mirror_.is_promoted()
+                     ? "this cluster was promoted, and is the store now; leave out --into-etcd"
+                     : "this cluster is not a mirror; --into-etcd needs one, or else --backup FILE "
+                       "with --from URL"};
+  }
+  if (mirror_.differs()) return mirror::contradiction("`paxledger status` shows the difference");
+  return {};
+}
+
+Result<void> Destination::await_mirror(Duration wait_max) {
+  constexpr Duration kPauseMax = std::chrono::milliseconds(100);
+  const auto deadline = std::chrono::steady_clock::now() + wait_max;
+  const auto is_behind = [this] {
+    return mirror_.revision < etcd_->seen() || mirror_.gaps.has_open();
+  };
+  if (is_behind()) RETURN_IF_ERROR(look_at_mirror());
+  for (Duration pause = std::chrono::milliseconds(2); is_behind();) {
+    if (std::chrono::steady_clock::now() >= deadline) return still_behind(mirror_, etcd_->seen());
+    RETURN_IF_ERROR(kube::pause_unless_stopped(pause, stop_));
+    pause = std::min(2 * pause, kPauseMax);
+    RETURN_IF_ERROR(look_at_mirror());
+  }
+  return {};
+}
+
+Result<void> Destination::catch_up(std::optional<Duration> wait_max) {
+  if (!etcd_ || cluster_ == nullptr) return {};
+  RETURN_IF_ERROR(await_mirror(wait_max.value_or(options_.mirror_wait_max)));
+  // A restored etcd can have the mirror's revision again while no process follows it.
+  const auto compared = mirror::compare_last_changes(etcd_->client(), *cluster_, mirror_.revision);
+  if (compared) return {};
+  // A user who may read only some keys relies on the comparison of the process that follows.
+  const ErrorCode code = compared.error().code;
+  const bool is_impossible = code == ErrorCode::unauthorized || code == ErrorCode::pruned;
+  if (is_impossible && client::lag_warnings(mirror_).empty()) return {};
+  return compared.error();
+}
+
+kube::Commit Destination::commit(const std::vector<kube::Write>& writes) {
+  if (const auto looked = look_at_mirror(); !looked) {
+    return {.error = looked.error(), .is_refused = true};
+  }
+  return etcd_->commit(writes);
+}
+
+// --- plain keys ---------------------------------------------------------------------------------
+
+Result<Destination::SharedUndo> Destination::plan_undo(client::UndoQuery query) {
+  invariant(cluster_ != nullptr, "a plan from the history has a cluster");
+  if (mirror_.mark) query.limits = step_limits(options_.operations_max);
+  return client::await<Result<SharedUndo>>(
+      [&](const auto& done) { client::plan_undo(*cluster_, query, {}, done); });
+}
+
+Result<Destination::SharedUndo> Destination::plan_undo_to(client::UndoQuery query,
+                                                          const std::vector<kv::ScanItem>& wanted,
+                                                          Revision since) {
+  if (etcd_ || mirror_.mark) query.limits = step_limits(options_.operations_max);
+  if (!etcd_) return client::plan_undo_to(*cluster_, query, wanted, since);
+  const auto scan = [this](const kv::KeyRange& range, const auto& visit) {
+    return etcd_->scan(range, {}, [&visit](const kv::ScanItem& item) {
+      visit(item);
+      return true;
+    });
+  };
+  ASSIGN_OR_RETURN(planned, client::plan_undo_of_scan(scan, query, wanted, since));
+  return std::make_shared<const client::Undo>(std::move(planned));
+}
+
+client::Outcome Destination::undo(const SharedUndo& planned) {
+  if (const auto allowed = check_writable(); !allowed) return client::Outcome::of(allowed.error());
+  if (etcd_) return write_steps(*store_without_history(), planned->plan);
+  return client::await([&](const auto& done) { client::undo(*cluster_, planned, {}, done); });
+}
+
+// --- objects of Kubernetes ----------------------------------------------------------------------
+
+Result<void> Destination::check_backup(const kube::Backup& backup,
+                                       const std::string& kubernetes_prefix) {
+  if (!etcd_ || options_.is_forced) return {};
+  return check_same_kubernetes(*store_without_history(), backup, kubernetes_prefix);
+}
+
+std::unique_ptr<kube::Store> Destination::etcd_store_with(std::unique_ptr<kube::Store> past) {
+  invariant(etcd_ != nullptr, "only --into-etcd reads etcd");
+  const auto self = shared_from_this();
+  return etcd_store({
+      .etcd = etcd_,
+      .past = std::move(past),
+      .await_past = [self] { return self->await_mirror(self->options_.mirror_wait_max); },
+      .commit = [self](const std::vector<kube::Write>& writes) { return self->commit(writes); },
+      .stop = stop_,
+  });
+}
+
+std::unique_ptr<kube::Store> Destination::store() {
+  if (cluster_ == nullptr) return store_without_history();
+  auto past = kube::across_gaps(kube::store_of(*cluster_, stop_), mirror_.gaps);
+  if (!etcd_) return past;
+  return etcd_store_with(std::move(past));
+}
+
+std::unique_ptr<kube::Store> Destination::store_without_history() {
+  return etcd_store_with(nullptr);
+}
+
+}  // namespace paxledger::etcd_undo

@@ -1,0 +1,95 @@
+// Where an undo reads and writes (docs/reference/undo-into-etcd.md). Start here for this module.
+//
+//                             the past      the present, and the writes
+//   an ordinary cluster       the cluster   the cluster
+//   a mirror                  the mirror    the mirror, which refuses writes
+//   a mirror, --into-etcd     the mirror    etcd
+//   no cluster, --into-etcd   a backup      etcd
+//
+// A mirror has etcd's revisions, so the conditions of a plan from its history hold in etcd.
+//
+// Invariants, for writes into etcd:
+//  1. Each written key has a condition on its revision in the live etcd.
+//  2. The past is read only when the mirror has all that etcd has shown to this undo.
+//  3. Nothing is written if the mirror is of another etcd, differs from it, or was promoted.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "client/keys/read_mirror.hpp"
+#include "client/keys/undo.hpp"
+#include "network/config/configuration.hpp"
+#include "tools/etcd_undo/options.hpp"
+#include "tools/kube/objects/store.hpp"
+
+namespace paxledger::etcd_undo {
+
+class LiveEtcd;
+
+// All calls block. Threads: one at a time.
+class Destination : public std::enable_shared_from_this<Destination> {
+ public:
+  using SharedUndo = std::shared_ptr<const client::Undo>;
+
+  struct Setup {
+    client::Client* cluster = nullptr;  // It may be null only with --into-etcd.
+    std::optional<config::Configuration> configuration;
+    Options options;
+  };
+
+  // Does not wait for the mirror. `own_key` is a key or a prefix of the undo.
+  // Errors: configuration (no mirror, or another etcd); unverified (etcd contradicts the mirror);
+  // those of the clients.
+  [[nodiscard]] static Result<std::shared_ptr<Destination>> open(const Setup& setup,
+                                                                 std::string own_key,
+                                                                 std::stop_token stop = {});
+
+  [[nodiscard]] const client::MirrorView& mirror() const { return mirror_; }
+  // Returns "etcd at URL (cluster ID)", or an empty text without --into-etcd.
+  [[nodiscard]] std::string etcd_text() const;
+  // Returns the options that a printed command needs in order to write.
+  [[nodiscard]] std::vector<std::string> words() const;
+  // Returns the warnings for a plan that is made from a mirror alone.
+  [[nodiscard]] std::vector<std::string> warnings() const;
+  // Errors: unauthorized, with Reason::mirrored, for a mirror without --into-etcd.
+  [[nodiscard]] Result<void> check_writable() const;
+
+  // Waits until the mirror has what etcd had at open(), by default as long as the options say. Call
+  // it before a plan. Errors: no_quorum (it is still behind); those of open().
+  Result<void> catch_up(std::optional<Duration> wait_max = {});
+
+  // `backup` must have the keys for which is_identity_key() holds (same_kubernetes.hpp).
+  // Errors: bad_request, if etcd holds another Kubernetes and the undo is not forced.
+  Result<void> check_backup(const kube::Backup& backup, const std::string& kubernetes_prefix);
+
+  // These three do the same as those of client/keys/undo.hpp.
+  Result<SharedUndo> plan_undo(client::UndoQuery query);
+  Result<SharedUndo> plan_undo_to(client::UndoQuery query, const std::vector<kv::ScanItem>& wanted,
+                                  Revision since);
+  client::Outcome undo(const SharedUndo& planned);
+
+  // The store keeps this object alive. It reads across the gaps that are known by now.
+  [[nodiscard]] std::unique_ptr<kube::Store> store();
+  // Returns a store that never waits for the mirror. Precondition: --into-etcd.
+  [[nodiscard]] std::unique_ptr<kube::Store> store_without_history();
+
+ private:
+  Destination(const Setup& setup, std::stop_token stop);
+
+  Result<void> look_at_mirror();
+  Result<void> await_mirror(Duration wait_max);
+  [[nodiscard]] std::unique_ptr<kube::Store> etcd_store_with(std::unique_ptr<kube::Store> past);
+  kube::Commit commit(const std::vector<kube::Write>& writes);
+
+  client::Client* cluster_;
+  Options options_;
+  std::stop_token stop_;
+  client::MirrorView mirror_;
+  std::shared_ptr<LiveEtcd> etcd_;  // It is null without --into-etcd.
+};
+
+}  // namespace paxledger::etcd_undo

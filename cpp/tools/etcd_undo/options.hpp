@@ -1,0 +1,25 @@
+// What --into-etcd and the options beside it ask for.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "network/config/mirror_settings.hpp"
+
+namespace paxledger::etcd_undo {
+
+struct Options {
+  bool is_on = false;
+  config::EtcdAccess access;           // The configuration of the mirror completes it.
+  std::uint32_t operations_max = 128;  // This is etcd's --max-txn-ops.
+  Duration mirror_wait_max = std::chrono::seconds(30);
+  bool is_forced = false;  // A backup may be of another Kubernetes.
+
+  // Returns --into-etcd and the options with which a printed command reaches the same etcd. A
+  // password is never among them, only its file.
+  [[nodiscard]] std::vector<std::string> words() const;
+};
+
+}  // namespace paxledger::etcd_undo
