@@ -6,6 +6,7 @@
 help:
 	@echo "make up                 install what is missing, build, start the nodes of cluster.yaml"
 	@echo "make demo               run a Kubernetes with a small shop on Paxledger, to try the undo"
+	@echo "make demo MIRROR=1      the same on a real etcd, which Paxledger mirrors"
 	@echo "make etcd               build the etcd front, and serve etcd's API at 127.0.0.1:2379"
 	@echo "make down               stop the demo and the nodes; the data of the nodes stays"
 	@echo "make notebooks          install the Python package and JupyterLab, and open the examples"
@@ -30,7 +31,7 @@ up:
 	@scripts/up
 
 demo:
-	@scripts/demo
+	@scripts/demo $(if $(filter-out 0,$(MIRROR)),mirror)
 
 etcd:
 	@scripts/etcd

@@ -23,7 +23,7 @@ import pytest
 from cluster import BIN_DIR, ROOT, Cluster
 from etcd_stores import REAL_ETCD
 from kube_apiserver import PROGRAMS
-from outside import run
+from outside import installed, run
 from waiting import scaled, wait_until
 
 pytestmark = pytest.mark.skipif(bool(REAL_ETCD), reason="etcd has no undo")
@@ -107,7 +107,7 @@ def listening_hosts(pids) -> list[str]:
 
 def test_the_lines_of_the_readme_bring_the_shop_back(clone):
     blocks = (ROOT / "README.md").read_text(encoding="utf-8").split("```")[1::2]
-    (block,) = [block for block in blocks if "kube undelete" in block]
+    (block,) = [block for block in blocks if "kube undelete" in block and "-etcd" not in block]
     start, *lines = [line.split("#")[0].strip() for line in block.splitlines()[1:]]
     assert re.findall(r"^  (\w.*)", clone.shell(start), re.M) == lines
     assert set(listening_hosts(clone.processes())) == {"0100007F"}
@@ -119,6 +119,20 @@ def test_the_lines_of_the_readme_bring_the_shop_back(clone):
     wait_until("the shop is whole", lambda: clone.shop() == before, 60, 1)
     time.sleep(5)  # No event says that the controllers will delete nothing more.
     assert clone.shop() == before
+
+
+def test_with_a_mirror_the_shop_returns_into_a_real_etcd(clone):
+    (clone.folder / "build/etcd/bin").symlink_to(installed("bin/etcd").parent)
+    lines = re.findall(r"^  (\w.*)", clone.shell("make demo MIRROR=1"), re.M)
+    assert lines[-1].endswith("--into-etcd")
+    assert set(listening_hosts(clone.processes())) == {"0100007F"}
+    assert "scripts/demo stop" in clone.shell("make demo", code=2)
+    before = clone.shop()
+
+    said = clone.shell("\n".join(lines), stdin="y\n")
+    assert "+ namespace/shop" in said and "blog" not in said
+    wait_until("the shop is whole", lambda: clone.shop() == before, 60, 1)
+    clone.in_demo("paxledger mirror verify")
 
 
 def test_two_starts_give_one_demo_and_a_later_one_changes_nothing(clone):

@@ -1,10 +1,11 @@
 """Starts the demo in the background, and returns when the shop is open. `scripts/demo` calls it.
 
-One background process, the supervisor, starts all servers, and they end when it does. Three files
+One background process, the supervisor, starts all servers, and they end when it does. Four files
 in build/demo tell its state. None holds a process id, so a crash leaves nothing stale behind.
 
 - `lock` is locked for as long as the supervisor lives.
 - `keep-running` is removed to stop it. So it also stops if build/ is removed.
+- `with-mirror` exists if Kubernetes runs on a real etcd, which Paxledger mirrors.
 - `console-link` appears when all is ready.
 """
 
@@ -24,6 +25,7 @@ from typing import IO
 
 from .environment import write_environment
 from .kubernetes import PROGRAMS, ApiServer
+from .mirror import start_etcd, start_mirror
 from .processes import ROOT, reserve_port
 from .store import start_console, start_store
 
@@ -31,6 +33,7 @@ FOLDER = ROOT / "build/demo"
 LOCK = FOLDER / "lock"
 KEEP_RUNNING = FOLDER / "keep-running"
 CONSOLE_LINK = FOLDER / "console-link"
+WITH_MIRROR = FOLDER / "with-mirror"
 LOG = FOLDER / "demo.log"
 
 
@@ -61,15 +64,19 @@ def supervise() -> None:
     threading.Thread(target=stop_when_asked, daemon=True).start()
     with contextlib.ExitStack() as stack:
         stack.callback(CONSOLE_LINK.unlink, missing_ok=True)
-        store = start_store(FOLDER, stack)
+        has_mirror = WITH_MIRROR.exists()
+        store = start_etcd(FOLDER, stack) if has_mirror else start_store(FOLDER, stack)
         api = ApiServer(FOLDER / "kubernetes", store.etcd_url, port=reserve_port(stack))
         stack.enter_context(api)
         # With an election, the controllers would end after a suspend of the machine.
         controllers = stack.enter_context(api.start_controllers("--leader-elect=false"))
         open_shop(api)
+        if has_mirror:
+            start_mirror(store, stack)
         write_environment(FOLDER, api.kubeconfig, store.configuration)
         unfinished = CONSOLE_LINK.with_suffix(".new")
-        unfinished.write_text(start_console(store, stack))
+        options = ["--into-etcd"] if has_mirror else []
+        unfinished.write_text(start_console(store, stack, *options))
         unfinished.rename(CONSOLE_LINK)
         while True:
             for process in (*store.processes, api.process, controllers):
@@ -112,7 +119,7 @@ def start_supervisor(lock: IO[str]) -> None:
         signal.raise_signal(signal.SIGINT)
 
 
-def start() -> None:
+def start(has_mirror: bool) -> None:
     """Start the demo, or wait for the one that another terminal is starting."""
     FOLDER.mkdir(mode=0o700, parents=True, exist_ok=True)
     with LOCK.open("w") as lock:
@@ -125,6 +132,8 @@ def start() -> None:
                 if CONSOLE_LINK.exists():
                     return
         remove_last_demo()
+        if has_mirror:
+            WITH_MIRROR.touch()
         start_supervisor(lock)
 
 
@@ -133,6 +142,6 @@ if __name__ == "__main__":
         if sys.argv[1:] == ["supervise"]:
             supervise()
         else:
-            start()
+            start(has_mirror=sys.argv[1:] == ["mirror"])
     except (OSError, RuntimeError, subprocess.CalledProcessError) as error:
         sys.exit(f"demo: {error}")
