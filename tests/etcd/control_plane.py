@@ -1,4 +1,4 @@
-"""A Kubernetes on Paxledger, with its controllers.
+"""A Kubernetes with its controllers, on Paxledger or on three members of etcd with a mirror.
 
 It has no kubelet and no scheduler, so Pods stay pending unless a test adds a `FakeNode`.
 """
@@ -21,11 +21,13 @@ from typing import Any
 from cluster import COMMAND, Cluster
 from etcd_front import Front
 from kube_apiserver import PROGRAMS, ApiServer
+from mirrored_etcd import MirroredEtcd
 from outside import run
 
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
 TEAM = "/api/v1/namespaces/team"
 NODES = 100
+ON_ETCD = bool(os.environ.get("PAXLEDGER_INCIDENTS_ON_ETCD"))
 
 
 class ControlPlane:
@@ -37,21 +39,28 @@ class ControlPlane:
         stack: contextlib.ExitStack,
         *flags: str,
         encrypted: Sequence[str] = ("secrets",),
+        on_etcd: bool = ON_ETCD,
     ) -> None:
         self.folder = folder
-        self.cluster = Cluster(folder / "store", 1)
-        stack.callback(self.cluster.close)
-        self.cluster.start()
-        self._front = Front(self.cluster)
-        stack.callback(self._front.close)
-        self._front.start()
+        self.mirror = MirroredEtcd(folder, stack, members=3) if on_etcd else None
+        self.into_etcd = "--into-etcd" if on_etcd else ""  # An undo needs this option.
+        if self.mirror:
+            self.cluster, self._store_urls = self.mirror.cluster, self.mirror.store.urls
+        else:
+            self.cluster = Cluster(folder / "store", 1)
+            stack.callback(self.cluster.close)
+            self.cluster.start()
+            front = Front(self.cluster)
+            stack.callback(front.close)
+            front.start()
+            self._store_urls = front.url
 
         self.encrypted = encrypted
         options = ["--service-cluster-ip-range=10.96.0.0/16"]
         if encrypted:
             self._write_keys("first")
             options.append(f"--encryption-provider-config={folder / 'keys.json'}")
-        self.api = stack.enter_context(ApiServer(folder / "api", self._front.url, *options))
+        self.api = stack.enter_context(ApiServer(folder / "api", self._store_urls, *options))
         self._connection = stack.enter_context(contextlib.closing(self.api.connect()))
         self._lock = threading.RLock()
         self.environment = {
@@ -63,6 +72,8 @@ class ControlPlane:
         self._flags = flags
         self._controllers = self.api.start_controllers(*flags)
         stack.callback(self._stop_controllers)
+        if self.mirror:
+            self.mirror.follow()
 
     def request(self, method: str, path: str, body: Any = None) -> tuple[int, bytes]:
         with self._lock:
@@ -94,6 +105,9 @@ class ControlPlane:
         )
 
     def revision(self) -> int:
+        """Returns the newest revision. Afterwards, a mirror has it too."""
+        if self.mirror:
+            return self.mirror.revision()
         return self.cluster.json("scan", "--count")["revision"]
 
     def restart_with_keys(self, *names: str) -> None:
@@ -101,7 +115,7 @@ class ControlPlane:
             self.api.stop()
             self._connection.close()
             self._write_keys(*names)
-            self.api.start(self._front.url)
+            self.api.start(self._store_urls)
 
     def restart_controllers(self) -> None:
         self._stop_controllers()

@@ -20,6 +20,7 @@ from cluster import COMMAND, ROOT
 from console import Console
 from control_plane import BusyControlPlane, ControlPlane
 from etcd_stores import REAL_ETCD
+from mirrored_etcd import allow_undo
 from outside import background
 from waiting import wait_until
 
@@ -132,7 +133,7 @@ class Scene:
         self.uids = self.living()
 
     def repair(self, line, code=0):
-        command = f"kubectl paxledger {line} -n {self.name} --yes -o json"
+        command = f"kubectl paxledger {line} -n {self.name} --yes -o json {self.plane.into_etcd}"
         result, _ = json.JSONDecoder().raw_decode(self.plane.shell(command, code=code))
         self.check_writes(result["revisions"])
         return {each["name"]: each["note"] for each in result["missing"]}
@@ -141,6 +142,7 @@ class Scene:
         return self.repair(f"undelete {objects} --since {self.since}", code)
 
     def check_writes(self, revisions):
+        self.plane.revision()
         for revision in map(int, revisions):
             diff = self.plane.cluster.json("diff", "--since", revision - 1, "--until", revision)
             keys = {each["key"] for each in diff["changes"]} - {"/registry/ranges/servicenodeports"}
@@ -172,8 +174,9 @@ def check_later(plane, played):
 
 def test_the_example_of_the_readme(plane):
     blocks = (ROOT / "README.md").read_text(encoding="utf-8").split("```")[1::2]
-    (block,) = [block for block in blocks if "kube undelete" in block]
+    (block,) = [block for block in blocks if "kube undelete" in block and "-etcd" not in block]
     lines = re.findall(r"^(?:kubectl|paxledger) .*", block, re.M)
+    lines = [line.replace("kube undelete", f"kube undelete {plane.into_etcd}") for line in lines]
     for scene in scenes(plane, "shop"):
         scene.open_shop()
         said = plane.shell("\n".join(lines).replace("shop", scene.name), stdin="y\n")
@@ -185,10 +188,12 @@ def test_the_example_of_the_readme(plane):
 
 
 def test_the_console_finds_a_deleted_namespace_and_brings_it_back(plane):
-    with contextlib.closing(Console(plane.cluster)) as console:
+    with contextlib.closing(Console(plane.cluster, *plane.into_etcd.split())) as console:
+        allow_undo(console)
         for scene in scenes(plane, "clicked"):
             scene.open_shop()
             scene.kubectl(f"delete namespace {scene.name}")
+            plane.revision()
             bursts = console.order("activity", span_ms=600_000)["bursts"]
             own = [each for each in bursts if each.get("namespace") == scene.name.encode().hex()]
             plan = console.order("plan", **max(own, key=lambda burst: burst["deleted"]))
@@ -223,7 +228,9 @@ def test_a_namespace_that_is_still_terminating(plane):
         scene.kubectl("""patch secret db -p '{"metadata": {"finalizers": ["example.com/slow"]}}'""")
         scene.kubectl(f"delete namespace {scene.name} --wait=false")
         scene.wait_for("secrets/db", lambda db: "deletionTimestamp" in db["metadata"])
-        line = f"kube undelete -n {scene.name} --since {scene.since} --yes".split()
+        line = (
+            f"kube undelete -n {scene.name} --since {scene.since} --yes {plane.into_etcd}".split()
+        )
         with background(
             COMMAND, *line, cwd=plane.cluster.root, stderr=subprocess.STDOUT
         ) as undelete:
@@ -332,6 +339,7 @@ def test_a_bad_apply(plane):
         where = f"deploy/web -n {scene.name}"
         plane.shell(f"paxledger kube get {where} | sed s/web:1/web:bad/ | kubectl apply -f -")
         scene.kubectl("wait deploy/web --for=jsonpath={.status.replicas}=3 --timeout=3m")
+        plane.revision()
         history = plane.shell(f"paxledger kube history {where} --limit 1")
         assert "changed by kubectl-client-side-apply" in history
         assert re.findall(r"^([-+]) +(.*)", history, re.M) == [
@@ -347,6 +355,7 @@ def test_a_bad_apply(plane):
 def test_a_namespace_returns_from_a_backup(plane):
     for scene in scenes(plane, "saved"):
         scene.open_shop()
+        plane.revision()
         plane.shell(f"paxledger backup {scene.name}.backup; kubectl delete namespace {scene.name}")
         scene.repair(f"undelete --backup {scene.name}.backup")
         scene.wait_until_open()

@@ -72,7 +72,9 @@ def save_a_disk_by_hand(incident, answer):
     before, selection = begin(incident, storageClass="erased")
     volume = volume_of(incident)
     incident.delete_slowly(f"kubectl delete namespace {incident.shop} --wait=false")
-    line = f"paxledger kube undelete {selection} {answer} --no-wait -o json"
+    line = (
+        f"paxledger kube undelete {selection} {answer} --no-wait -o json {incident.plane.into_etcd}"
+    )
     plan, _ = json.JSONDecoder().raw_decode(incident.shell(line, code=3))
     (disk,) = plan["disks"]
     assert (disk["name"], disk["kept"]) == (volume, False)

@@ -170,7 +170,7 @@ class Incident:
 
     def repair(self, arguments: str) -> Repair:
         repair = self.new_repair()
-        repair.follow(repair.plan(f"paxledger kube {arguments}"))
+        repair.follow(repair.plan(f"paxledger kube {arguments} {self.plane.into_etcd}"))
         return repair
 
     def judge(self, before: Objects, repair: Repair, may_stay: tuple[str, ...] = ()) -> Objects:
@@ -203,6 +203,7 @@ class Incident:
 
     def _check_writes(self, repair: Repair) -> None:
         """No other incident would notice an object that returns after its verdict."""
+        self.plane.revision()
         for revision in (int(each) for plan in repair.plans for each in plan.get("revisions", [])):
             diff = self.plane.cluster.json("diff", "--since", revision - 1, "--until", revision)
             keys = [each["key"] for each in diff["changes"]]

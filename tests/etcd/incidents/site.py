@@ -12,7 +12,7 @@ import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from control_plane import ControlPlane
+from control_plane import ON_ETCD, ControlPlane
 
 from .fake_disks import FakeDisks
 from .fake_node import CONTROLLER_FLAGS, FakeNode
@@ -27,7 +27,13 @@ def tag_of(text: str) -> str | None:
 
 
 class Site:
-    def __init__(self, folder: Path, stack: contextlib.ExitStack, encrypted: Sequence[str]) -> None:
+    def __init__(
+        self,
+        folder: Path,
+        stack: contextlib.ExitStack,
+        encrypted: Sequence[str],
+        on_etcd: bool = ON_ETCD,
+    ) -> None:
         flags = (
             *CONTROLLER_FLAGS,
             "--leader-elect=false",
@@ -35,7 +41,7 @@ class Site:
             # The incidents would otherwise queue for the controllers' 20 requests per second.
             *("--kube-api-qps=200", "--kube-api-burst=400"),
         )
-        self.plane = ControlPlane(folder, stack, *flags, encrypted=encrypted)
+        self.plane = ControlPlane(folder, stack, *flags, encrypted=encrypted, on_etcd=on_etcd)
         self.disks = FakeDisks(self.plane, stack)
         self.node = FakeNode(self.plane, self.disks.claims, stack)
         self._built_in = dict(self._discover())
