@@ -159,6 +159,12 @@ def test_a_restored_etcd_stops_the_mirror_although_its_revision_is_higher(etcd, 
     mirror.run("mirror", "verify", code=DIFFERS)
     mirror.run("mirror", "promote", "--yes", "--force", code=DIFFERS)
 
+    mirror.run("backup", "rescue")
+    rescue = ["undo", "--key", "k", "--backup", mirror.folder / "rescue", "--into-etcd", "--yes"]
+    assert "with --from" in run(BIN_DIR / "paxledger", *rescue, cwd=etcd.folder, code=USAGE)
+    mirror.run(*rescue, "--from", etcd.urls)
+    assert etcd.call("kv/range", key=b"k")["kvs"][0]["value"] == b"lost"
+
 
 def test_a_killed_follower_does_not_pass_for_one_that_follows(etcd, mirror):
     mirror.prepare(etcd.urls)
@@ -252,3 +258,19 @@ def test_the_section_alone_makes_a_mirror_of_three_nodes(etcd, make_cluster):
         wait_until("it follows", lambda: cluster.command("get", "k").stdout == "v\n")
     finally:
         cluster.json("down")
+
+
+def test_prune_claims_nothing_while_the_mirror_is_behind(etcd, mirror):
+    etcd.put(b"password", b"leaked-password")
+    mirror.prepare(etcd.urls)
+    mirror.start()
+    mirror.wait_for(2)
+    mirror.follower.kill()
+    replaced = etcd.put(b"password", b"clean")
+    assert "behind etcd" in mirror.run("prune", "--before", "now", "--yes", code=OTHER)
+    mirror.start()
+    mirror.wait_for(replaced)
+    mirror.run("prune", "--before", "now", "--yes")
+    assert mirror.node.stop() == 0
+    files = [file for file in mirror.folder.glob("**/*") if file.is_file()]
+    assert not [file for file in files if b"leaked-password" in file.read_bytes()]

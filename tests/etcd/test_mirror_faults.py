@@ -54,7 +54,8 @@ def compare_all_revisions(db, events, status, draw):
         if revision in scanned:
             assert mirror_state == etcd_state, revision
             values = {key: fields[0] for key, (_, fields) in etcd_state.items()}
-            assert dict(db.scan(b"", revision=revision)) == values, revision
+            found = db.scan(b"", revision=revision)
+            assert {entry.key: entry.value for entry in found} == values, revision
 
 
 @pytest.mark.timeout(3600)

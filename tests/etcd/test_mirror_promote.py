@@ -49,7 +49,7 @@ def test_the_history_the_leases_and_the_accounts_move(etcd, mirror):
     start = ["mirror", "start", "--from", etcd.urls]
     assert "--etcd-user" in mirror.run(*start, code=REFUSED)
     assert "read all keys" in mirror.run(*start, *login, "app", code=REFUSED)
-    assert "authentication failed" in mirror.run(*start, *login, "nobody", code=REFUSED)
+    assert mirror.run(*start, *login, "nobody", code=REFUSED).endswith("user ID or password\n")
     mirror.prepare(etcd.urls, *login, "reader")
     mirror.run("up")
     front = start_front(mirror)

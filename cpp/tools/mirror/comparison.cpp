@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <map>
 #include <set>
 
 #include "base/try.hpp"
@@ -22,13 +23,17 @@ std::string describe_difference(const KeyPair& pair) {
 }
 
 Result<Comparison> compare_keys(etcd::Client& etcd, client::Client& ledger, Revision revision) {
-  constexpr std::size_t kExamplesMax = 20;
+  constexpr std::size_t kExamplesMax = 10;
   ASSIGN_OR_RETURN(etcd_revision, etcd.revision());
   Comparison result{{.revision = revision}, etcd_revision};
-  const auto compare = [&result](const KeyPair& pair) {
+  std::map<std::string, std::size_t> counts;
+  const auto compare = [&](const KeyPair& pair) {
     ++result.keys;
-    if (pair.in_etcd != pair.in_mirror && ++result.differences <= kExamplesMax) {
-      result.examples.push_back({std::string(pair.key()), describe_difference(pair)});
+    if (pair.in_etcd == pair.in_mirror) return Result<void>();
+    ++result.differences;
+    const std::string problem = describe_difference(pair);
+    if (++counts[problem] <= kExamplesMax) {
+      result.examples.push_back({std::string(pair.key()), problem});
     }
     return Result<void>();
   };

@@ -69,7 +69,8 @@ class Service {
     const bool was_cheap = error.reason == Reason::cannot_connect ||
                            error.code == ErrorCode::configuration ||
                            error.code == ErrorCode::compare_failed;
-    const Duration longest = was_cheap ? kLookInterval : std::chrono::minutes(1);
+    Duration longest = was_cheap ? kLookInterval : std::chrono::minutes(1);
+    if (error.code == ErrorCode::unauthorized) longest = 5 * kLookInterval;
     if (attempt_took > std::chrono::minutes(10)) {
       pause_ = kPauseMin;
       last_line_.clear();

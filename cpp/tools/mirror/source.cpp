@@ -34,7 +34,10 @@ Result<void> check_source(const config::EtcdAccess& access) {
   const auto listed = any.scan({}, {}, [](const kv::Entry& /*entry*/) { return false; });
   if (!listed) {
     Error error = listed.error();
-    if (error.code == ErrorCode::unauthorized) {
+    if (error.code == ErrorCode::unauthorized && any.has_connected()) {
+      if (access.user.empty()) {
+        error.message += ". Without --etcd-user, the user is the name in the client certificate";
+      }
       error.message +=
           ". A mirror needs a user who may read all keys: `etcdctl role grant-permission ROLE read "
           "'' --from-key`";

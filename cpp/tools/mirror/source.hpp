@@ -11,9 +11,9 @@
 namespace paxledger::mirror {
 
 inline constexpr const char* kHowToBeginAnew =
-    "The history up to here stays readable. To begin anew, run `paxledger mirror start` in an "
-    "empty "
-    "folder";
+    "The history up to here stays readable. For what etcd has lost, run `paxledger backup FILE`, "
+    "and then `paxledger undo` with --backup FILE --into-etcd --from URL. To begin anew, run "
+    "`paxledger mirror start` in an empty folder";
 
 // Completes what options have `given` from the section `mirror` of the configuration. Without
 // either, the endpoints are those of the mark. Errors: configuration.

@@ -63,6 +63,8 @@ class Client {
       : access_(std::move(access)), cluster_id_(cluster_id), stop_(std::move(stop)) {}
 
   [[nodiscard]] const config::EtcdAccess& access() const { return access_; }
+  // Tells whether a member has accepted the certificate and the password.
+  [[nodiscard]] bool has_connected() const { return connection_ != nullptr; }
   // Precondition: a call has succeeded.
   [[nodiscard]] std::uint64_t cluster_id() const { return *cluster_id_; }
 

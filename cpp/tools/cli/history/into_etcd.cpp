@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "cmdline/terminal/cluster_options.hpp"
 #include "tools/cli/mirror/etcd_options.hpp"
 
 namespace paxledger::cli {
@@ -27,8 +28,11 @@ void add_other_kubernetes_option(Command& command, etcd_undo::Options& options) 
       .needs("--into-etcd");
 }
 
-bool needs_cluster(const etcd_undo::Options& options, const std::string& backup) {
-  return !options.is_on || backup.empty() || options.access.endpoints.empty();
+bool needs_cluster(const CommonOptions& common, const etcd_undo::Options& options,
+                   const std::string& backup) {
+  if (!options.is_on || backup.empty()) return true;
+  const bool names_cluster = !common.file.empty() || !common.endpoints.empty();
+  return options.access.endpoints.empty() && (names_cluster || find_cluster(common).ok());
 }
 
 Result<std::shared_ptr<etcd_undo::Destination>> open_destination(const Connection& connection,

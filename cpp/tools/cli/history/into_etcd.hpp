@@ -15,8 +15,10 @@ void add_into_etcd_options(Command& command, etcd_undo::Options& options);
 // Adds --force. Precondition: the command has --backup and --into-etcd.
 void add_other_kubernetes_option(Command& command, etcd_undo::Options& options);
 
-// Tells whether the undo needs a cluster of Paxledger. With a backup and --from, it does not.
-[[nodiscard]] bool needs_cluster(const etcd_undo::Options& options, const std::string& backup);
+// Tells whether the undo needs a cluster of Paxledger. With a backup, it needs one only to learn
+// from it where etcd is.
+[[nodiscard]] bool needs_cluster(const CommonOptions& common, const etcd_undo::Options& options,
+                                 const std::string& backup);
 
 // The connection is empty if no cluster is needed. It then names the etcd at once.
 [[nodiscard]] Result<std::shared_ptr<etcd_undo::Destination>> open_destination(

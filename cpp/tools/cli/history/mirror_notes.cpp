@@ -1,5 +1,7 @@
 #include "tools/cli/history/mirror_notes.hpp"
 
+#include <thread>
+
 #include "client/keys/read_mirror.hpp"
 
 namespace paxledger::cli {
@@ -20,6 +22,24 @@ Result<ExplainedPeriod> explain_period(client::Client& client, const client::Cal
   if (period.is_of_mirror) say(client::kMirrorRemark);
   for (const std::string& warning : period.warnings) say("warning: " + warning);
   return period;
+}
+
+// It compares only durations, since this machine's clock may differ from the leader's.
+bool await_current_mirror(client::Client& client) {
+  if (!status_in(client.admin("status").get()).mirror) return true;
+  const auto began = std::chrono::steady_clock::now();
+  auto last = client::read_mirror(client);
+  Duration last_asked{0};  // A report that `last` lacks was made at least so long after the start.
+  while (last && last->progress.problem.empty() && last_asked < 4 * kv::MirrorProgress::kInterval) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+    const Duration asked = std::chrono::steady_clock::now() - began;
+    auto view = client::read_mirror(client);
+    const bool is_new = view && view->progress.time != last->progress.time;
+    if (is_new && view->progress.lag(view->progress.time) < last_asked) return true;
+    last = std::move(view);
+    last_asked = asked;
+  }
+  return false;
 }
 
 }  // namespace paxledger::cli

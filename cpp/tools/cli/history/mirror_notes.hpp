@@ -24,4 +24,8 @@ struct ExplainedPeriod : client::KnownPeriod {
                                                      const kv::Moment& since,
                                                      const kv::Moment& until);
 
+// Waits a few seconds for a report that the mirror has all that etcd had at the time of this call.
+// Returns false without one, and true at once if the cluster is not a mirror.
+[[nodiscard]] bool await_current_mirror(client::Client& client);
+
 }  // namespace paxledger::cli

@@ -15,6 +15,7 @@
 #include "client/keys/block_reader.hpp"
 #include "client/keys/diff.hpp"
 #include "core/kv/commands/prune.hpp"
+#include "cpp/tools/cli/history/mirror_notes.hpp"
 #include "network/config/moments.hpp"
 #include "tools/cli/cluster/status_command.hpp"
 #include "tools/cli/history/block_search.hpp"
@@ -241,9 +242,15 @@ std::string why_not_pruned(const NodeReport& node, const std::string& obstacle,
 
 // Says which nodes are done, and where the old values may still be.
 ExitCode report_pruning(const CommonOptions& options, const Connection& connection,
-                        const PruningState& pruning, const kv::PruneMark& mark) {
+                        const PruningState& pruning, const kv::PruneMark& mark,
+                        bool is_mirror_behind) {
   const auto& [nodes, obstacles] = pruning;
   std::map<std::string, std::string> states;
+  if (is_mirror_behind) {
+    states["the mirror"] =
+        "behind etcd, so values that etcd has replaced may stay or still arrive; prune again once "
+        "it follows";
+  }
   for (const NodeReport& node : nodes) {
     for (const std::uint32_t voter : node.voters)
       states[fmt::format("node {}", voter)] = "not asked; it prunes by itself if it runs";
@@ -316,9 +323,11 @@ Result<ExitCode> prune(const CommonOptions& options, const PruneArguments& argum
   const auto until =
       Clock::now() + (options.timeout == Duration::zero() ? kWaitMax : options.timeout);
   if (!horizon.is_now) RETURN_IF_ERROR(await_whole_node(connection, horizon.first, until));
+  const bool is_mirror_behind = horizon.is_now && !await_current_mirror(*connection.client);
   PruningWatch watch;
   ASSIGN_OR_RETURN(mark, log_prune(connection, horizon, watch, until));
-  return report_pruning(options, connection, await_nodes(connection, mark, watch, until), mark);
+  return report_pruning(options, connection, await_nodes(connection, mark, watch, until), mark,
+                        is_mirror_behind);
 }
 
 }  // namespace

@@ -135,8 +135,10 @@ Result<std::shared_ptr<const client::Undo>> plan_key_undo(etcd_undo::Destination
   if (arguments.backup.empty()) {
     RETURN_IF_ERROR(destination.catch_up());
     auto planned = destination.plan_undo(query);
-    if (!planned && planned.error().code == ErrorCode::pruned)
-      say("a backup may still have the keys: `paxledger undo --prefix P --backup FILE`");
+    if (!planned && planned.error().code == ErrorCode::pruned) {
+      say("--since also takes a later revision. For an earlier moment, a backup may still have the "
+          "keys: `paxledger undo --prefix P --backup FILE`");
+    }
     return planned;
   }
   ASSIGN_OR_RETURN(saved, read_keys_to_undo(destination, arguments, query));
@@ -148,6 +150,12 @@ std::vector<std::string> key_undo_warnings(const etcd_undo::Destination& destina
                                            const client::Undo& undo) {
   std::vector<std::string> warnings = destination.warnings();
   warnings.insert(warnings.end(), undo.warnings.begin(), undo.warnings.end());
+  if (arguments.backup.empty() && arguments.into_etcd.is_on && !undo.plan.left_alone.empty()) {
+    warnings.push_back(fmt::format(
+        "NOT undone: {} with a lease, now or then. `paxledger get KEY --at {}` has the old value, "
+        "for `etcdctl put`",
+        count_of_keys(undo.plan.left_alone.size()), undo.since.value()));
+  }
   if (arguments.backup.empty() || !arguments.into_etcd.is_on) return warnings;
   const auto encrypted = std::ranges::count_if(undo.plan.changes, [](const kv::Difference& each) {
     return each.before && kubernetes::is_encrypted(each.before->value.view());
@@ -170,7 +178,7 @@ void explain_empty_key_plan(const Connection& connection, const UndoArguments& a
 Result<ExitCode> undo(const CommonOptions& options, const UndoArguments& arguments) {
   ASSIGN_OR_RETURN(query, query_of(options, arguments));
   ASSIGN_OR_RETURN(range, client::selected_range(query));
-  ASSIGN_OR_RETURN(connection, needs_cluster(arguments.into_etcd, arguments.backup)
+  ASSIGN_OR_RETURN(connection, needs_cluster(options, arguments.into_etcd, arguments.backup)
                                    ? connect(options)
                                    : Result<Connection>(Connection()));
   ASSIGN_OR_RETURN(destination, open_destination(connection, arguments.into_etcd, range.from));

@@ -107,7 +107,7 @@ Result<ExitCode> take_objects_back(const CommonOptions& options,
     return Error{ErrorCode::configuration, "with JSON output, add --yes or --dry-run"};
   }
   ASSIGN_OR_RETURN(since, parse_moment_option("--since", arguments.since));
-  ASSIGN_OR_RETURN(connection, needs_cluster(arguments.into_etcd, arguments.backup.file)
+  ASSIGN_OR_RETURN(connection, needs_cluster(options, arguments.into_etcd, arguments.backup.file)
                                    ? connect_for_kube(options)
                                    : Result<Connection>(Connection()));
   ASSIGN_OR_RETURN(request, kube_request_of(options, arguments, since));

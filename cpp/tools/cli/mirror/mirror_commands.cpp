@@ -87,6 +87,7 @@ std::string steps_after_promotion(const Connection& connection) {
       urls.empty() ? "start an etcd front (`paxledger etcd`), and point its clients there"
                    : fmt::format("point its clients to {}", fmt::join(urls, ","));
   return "Stop etcd now, and keep it from starting again: what it takes from here on is lost.\n"
+         "Just before that, `etcdctl endpoint status -w fields` must still show this revision.\n"
          "Then " +
          fronts + ".";
 }
