@@ -12,6 +12,7 @@
 #include "base/try.hpp"
 #include "base/utf8.hpp"
 #include "core/kv/commands/layout.hpp"
+#include "tools/importer/yaml_scalars.hpp"
 
 namespace paxledger::importer {
 namespace {
@@ -222,9 +223,11 @@ class YamlEvents final : public YAML::EventHandler {
     check_tag(mark, tag);
     input_.note_scalar();
     last_scalar_ = mark;
-    const bool is_literal = tag != "!" && !tag.ends_with(":str") && Json::accept(text);
+    const bool is_unquoted = tag != "!" && !tag.ends_with(":str");
+    const bool is_literal = is_unquoted && Json::accept(text);
     Element element{is_literal ? Element::Kind::literal : Element::Kind::string, line_of(mark),
                     with_whole_characters(text)};
+    element.is_unquoted = is_unquoted && !is_literal;
     if (tree_.admit(element)) add(std::move(element), anchor);
   }
   void OnAlias(const YAML::Mark& mark, YAML::anchor_t anchor) override {
@@ -325,6 +328,9 @@ const Element* Element::find(std::string_view lower_name) const {
 }
 
 std::string Element::json() const {
+  if (is_unquoted) {
+    if (std::string typed = json_of_scalar(text); !typed.empty()) return typed;
+  }
   if (kind == Kind::string) return terminal::dump(text);
   if (kind == Kind::literal) return text;
   std::string inner;

@@ -21,6 +21,7 @@ struct Element {
   std::string text;  // of a string or a literal
   std::string name;  // in a map
   std::vector<Element> children;
+  bool is_unquoted = false;  // Such a string of YAML may stand for a boolean or a number.
 
   // The member of a map, with `lower_name` in any case; null if there is none.
   [[nodiscard]] const Element* find(std::string_view lower_name) const;

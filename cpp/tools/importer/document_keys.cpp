@@ -4,17 +4,37 @@
 #include "base/try.hpp"
 #include "network/config/quantities.hpp"
 #include "tools/importer/export_items.hpp"
+#include "tools/importer/yaml_scalars.hpp"
 
 namespace paxledger::importer {
 namespace {
+
+// Returns the first scalar in a list or a map whose type depends on the reader of YAML, or null.
+const Element* find_unclear_type(const Element& value) {
+  for (const Element& child : value.children) {
+    if (child.is_unquoted && json_of_scalar(child.text).empty() && may_have_type(child.text))
+      return &child;
+    if (const Element* const found = find_unclear_type(child)) return found;
+  }
+  return nullptr;
+}
+
+void warn_of_unclear_type(const Element& value, const Observer& observer) {
+  const Element* const unclear = find_unclear_type(value);
+  if (unclear == nullptr) return;
+  observer.warn("line " + std::to_string(unclear->line) + ": " + shorten(unclear->text) +
+                " is stored as a string of JSON; quote it, or write true, false or a plain number");
+}
 
 Result<void> read_items(const Element& list, std::string_view format, const KeySink& sink,
                         const Observer& observer = {}) {
   if (list.kind != Element::Kind::list) return line_error(list.line, "expected a list of keys");
   ExportItems items(format, sink);
-  for (const Element& each : list.children) RETURN_IF_ERROR(items.add(each));
-  items.finish(observer);
-  return {};
+  for (const Element& each : list.children) {
+    if (const Element* const value = each.find("value")) warn_of_unclear_type(*value, observer);
+    RETURN_IF_ERROR(items.add(each));
+  }
+  return items.finish(observer);
 }
 
 bool any_item_has(const Element& list, std::string_view name) {
@@ -53,12 +73,17 @@ Result<void> read_etcd_export(const Element& root, bool is_chosen, const KeySink
   return read_items(*items, "etcd", sink);
 }
 
-Result<void> read_settings(const Element& map, const std::string& path, const KeySink& sink) {
+Result<void> read_settings(const Element& map, const std::string& path, const KeySink& sink,
+                           const Observer& observer) {
   for (const Element& member : map.children) {
     const std::string key = path + member.name;
     const bool is_section = member.kind == Element::Kind::map && !member.children.empty();
-    RETURN_IF_ERROR(is_section ? read_settings(member, key.ends_with('/') ? key : key + '/', sink)
-                               : sink({member.line, key, member.value()}));
+    if (is_section) {
+      RETURN_IF_ERROR(read_settings(member, key.ends_with('/') ? key : key + '/', sink, observer));
+      continue;
+    }
+    warn_of_unclear_type(member, observer);
+    RETURN_IF_ERROR(sink({member.line, key, member.value()}));
   }
   return {};
 }
@@ -97,7 +122,7 @@ Result<void> read_document(const Element& root, std::string_view format, const K
         root.line,
         R"("key" and "value" may be one key or two settings; put one key into a list, or pass --format json or yaml for settings)");
   }
-  return read_settings(root, "", sink);
+  return read_settings(root, "", sink, observer);
 }
 
 }  // namespace paxledger::importer

@@ -16,16 +16,6 @@ std::string_view exporter_with(std::string_view member) {
   return name == "flags" || name == "createindex" || name == "modifyindex" ? "consul" : "";
 }
 
-Result<void> check_not_foreign(std::string_view member, std::uint64_t line, const char* as_text) {
-  const std::string_view exporter = exporter_with(member);
-  if (exporter.empty()) return {};
-  return line_error(
-      line,
-      fmt::format("\"{0}\" belongs to an export of {1}, which uses base64; pass --format {1} to "
-                  "decode it, or --format {2} if it is decoded already",
-                  member, exporter, as_text));
-}
-
 // Returns an item of any export as `scan` would print it.
 Json as_scan_item(const Element& element, std::string_view format) {
   Json item = Json::object();
@@ -44,6 +34,10 @@ Json as_scan_item(const Element& element, std::string_view format) {
   return item;
 }
 
+bool can_be_base64(const std::string& text) {
+  return need_bytes({{"value_base64", text}}, "value").ok();
+}
+
 // Short words such as "true" are valid base64 too, but seldom of readable text.
 bool looks_like_base64(const std::string& value) {
   constexpr std::size_t kLongerThanAWord = 80;
@@ -60,11 +54,19 @@ bool is_etcd_item(const Element& item) {
       item.children, [](const Element& each) { return exporter_with(each.name) == "etcd"; });
 }
 
+void ExportItems::note_member(std::string_view name, std::uint64_t line, const char* as_text) {
+  if (!format_.empty() || refusal_) return;
+  exporter_ = exporter_with(name);
+  if (exporter_.empty()) return;
+  refusal_ = line_error(
+      line,
+      fmt::format("\"{0}\" belongs to an export of {1}, which uses base64; pass --format {1} to "
+                  "decode it, or --format {2} if it is decoded already",
+                  name, exporter_, as_text));
+}
+
 Result<void> ExportItems::add(const Element& item) {
-  if (format_.empty()) {
-    for (const Element& member : item.children)
-      RETURN_IF_ERROR(check_not_foreign(member.name, item.line, "json or yaml"));
-  }
+  for (const Element& member : item.children) note_member(member.name, item.line, "json or yaml");
   return add_json(as_scan_item(item, format_), item.line);
 }
 
@@ -76,10 +78,7 @@ Result<void> ExportItems::add_line(std::string_view text, std::uint64_t line) {
     ASSIGN_OR_RETURN(element, parse_json_document(text, line));
     return add(element);
   }
-  if (format_.empty()) {
-    for (const auto& member : item.items())
-      RETURN_IF_ERROR(check_not_foreign(member.key(), line, "jsonl"));
-  }
+  for (const auto& member : item.items()) note_member(member.key(), line, "jsonl");
   return add_json(item, line);
 }
 
@@ -87,6 +86,8 @@ Result<void> ExportItems::add_json(const Json& item, std::uint64_t line) {
   auto key = need_bytes(item, "key");
   if (!key) return line_error(line, key.error().message);
   auto value = need_bytes(item, "value");
+  // Both exporters leave out an empty value.
+  if (!value && refusal_ && values_ != Evidence::is_decoded) return *refusal_;
   if (!value) return line_error(line, value.error().message);
   if (format_.empty() && !has_plain_value_ && !value->empty()) {
     const bool is_ours = item.contains("revision") || item.contains("value_base64");
@@ -94,14 +95,39 @@ Result<void> ExportItems::add_json(const Json& item, std::uint64_t line) {
     has_encoded_value_ = !has_plain_value_;
   }
   const bool has_lease = terminal::get_or(item, "lease", std::uint64_t{0}) != 0;
-  return sink_({line, std::move(*key), std::move(*value), has_lease});
+  ImportedKey imported{line, std::move(*key), std::move(*value), has_lease};
+  return refusal_ ? add_foreign(item, std::move(imported)) : sink_(std::move(imported));
 }
 
-void ExportItems::finish(const Observer& observer) const {
-  if (!has_encoded_value_) return;
+Result<void> ExportItems::add_foreign(const Json& item, ImportedKey key) {
+  if (exporter_ != "etcd" || item.contains("key_base64") || !can_be_base64(key.key)) {
+    keys_ = Evidence::is_decoded;
+  } else if (looks_like_base64(key.key)) {
+    keys_ = std::max(keys_, Evidence::may_be_encoded);
+  }
+  if (item.contains("value_base64") || !can_be_base64(key.value)) {
+    values_ = Evidence::is_decoded;
+  } else if (!key.value.empty()) {
+    values_ = std::max(values_, Evidence::may_be_encoded);
+  }
+  held_bytes_ += sizeof key + key.key.size() + key.value.size();
+  held_.push_back(std::move(key));
+  if (keys_ == Evidence::may_be_encoded || values_ == Evidence::may_be_encoded) {
+    if (held_bytes_ > kDocumentBytesMax) return *refusal_;
+    return {};
+  }
+  held_bytes_ = 0;
+  for (ImportedKey& each : std::exchange(held_, {})) RETURN_IF_ERROR(sink_(std::move(each)));
+  return {};
+}
+
+Result<void> ExportItems::finish(const Observer& observer) const {
+  if (!held_.empty()) return *refusal_;
+  if (!has_encoded_value_) return {};
   observer.warn(
       "all values look like base64, and are not decoded; if they come from etcd or Consul, pass "
       "--format etcd or consul");
+  return {};
 }
 
 }  // namespace paxledger::importer

@@ -85,15 +85,35 @@ Result<std::string> choose_reader(ImportSource& source, const ImportFormat& form
 }
 
 // Tools disagree on which of two values of a setting wins.
-KeySink without_repeats(const KeySink& sink) {
-  return [&sink, seen = std::unordered_map<std::string, ImportedKey>()](
+KeySink without_repeats(const KeySink& sink, std::string remedy = "remove one of them") {
+  return [&sink, remedy = std::move(remedy), seen = std::unordered_map<std::string, ImportedKey>()](
              ImportedKey each) mutable -> Result<void> {
     const auto [first, is_new] = seen.try_emplace(each.key, ImportedKey{each.line, {}, each.value});
     if (is_new) return sink(std::move(each));
     if (first->second.value == each.value) return {};
-    return line_error(each.line, fmt::format("{} has another value in line {}; remove one of them",
-                                             shorten(each.key), first->second.line));
+    return line_error(each.line, fmt::format("{} has another value in line {}; {}",
+                                             shorten(each.key), first->second.line, remedy));
   };
+}
+
+Result<void> read_yaml(std::string_view text, const ImportFormat& format, const KeySink& sink,
+                       const Observer& observer) {
+  ASSIGN_OR_RETURN(documents, parse_yaml_documents(text));
+  const std::size_t count = documents.size();
+  if (format.document || count == 1) {
+    const std::size_t number = format.document.value_or(1);
+    if (number < 1 || number > count) {
+      return Error{ErrorCode::bad_request, fmt::format("--document {}: the file has {} document{}",
+                                                       number, count, count == 1 ? "" : "s")};
+    }
+    return read_document(documents[number - 1], format.name, without_repeats(sink), observer);
+  }
+  const KeySink joined = without_repeats(
+      sink, fmt::format("remove one of them, or choose one of the {} documents with --document N",
+                        count));
+  for (const Element& root : documents)
+    RETURN_IF_ERROR(read_document(root, format.name, without_repeats(joined), observer));
+  return {};
 }
 
 Result<void> read_any_format(net::InputFile& file, const ImportFormat& format, const KeySink& sink,
@@ -102,11 +122,14 @@ Result<void> read_any_format(net::InputFile& file, const ImportFormat& format, c
   ImportSource source(file, std::move(encoding), observer);
   const std::string by_name = format_by_name(file.name());
   ASSIGN_OR_RETURN(reader, choose_reader(source, format, by_name));
+  if (format.document && reader != "yaml") {
+    return Error{ErrorCode::bad_request, "--document is for YAML, but the file is read as " +
+                                             reader + "; remove it, or pass --format yaml"};
+  }
   if (reader == "jsonl") {
     ExportItems items(format.name, sink);
     RETURN_IF_ERROR(read_json_lines(source, items));
-    items.finish(observer);
-    return {};
+    return items.finish(observer);
   }
 
   ASSIGN_OR_RETURN(text, source.whole());
@@ -121,10 +144,7 @@ Result<void> read_any_format(net::InputFile& file, const ImportFormat& format, c
     ASSIGN_OR_RETURN(root, parse_json_document(text));
     return read_document(root, format.name, once, observer);
   }
-  ASSIGN_OR_RETURN(documents, parse_yaml_documents(text));
-  for (const Element& root : documents)
-    RETURN_IF_ERROR(read_document(root, format.name, once, observer));
-  return {};
+  return read_yaml(text, format, sink, observer);
 }
 
 }  // namespace

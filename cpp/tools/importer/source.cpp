@@ -23,6 +23,8 @@ Result<std::string_view> ImportSource::peek(std::size_t size) {
     has_ended_ = bytes.size() < kStepBytes;
     buffer_.erase(0, std::exchange(at_, 0));
     buffer_ += decoder_.add(encoding_.convert(std::move(bytes), has_ended_), has_ended_);
+    if (const std::string warning = encoding_.take_warning(); !warning.empty())
+      observer_.warn(warning);
   }
   return std::string_view(buffer_).substr(at_);
 }

@@ -81,6 +81,34 @@ TEST(Yaml, DocumentsAreJoinedUnlessTheirKeysCollide) {
               HasSubstr("line 3: a has another value in line 1"));
 }
 
+TEST(Yaml, OneDocumentOfSeveralCanBeChosen) {
+  const std::string profiles = "---\nport: 1\nhost: a\n---\n# empty\n---\nport: 2\n";
+  EXPECT_THAT(import_text(".yml", profiles).error, HasSubstr("the 2 documents with --document N"));
+  EXPECT_EQ(import_text(".yml", profiles, {.document = 2}).keys, (Keys{{"port", "2"}}));
+  EXPECT_THAT(import_text(".yml", profiles, {.document = 3}).error, HasSubstr("has 2 documents"));
+  EXPECT_THAT(import_text(".env", "a=1", {.document = 1}).error, HasSubstr("is for YAML"));
+  EXPECT_THAT(import_text(".yml", "a: 1\na: 2\n---\nb: 1").error, testing::EndsWith("one of them"));
+}
+
+TEST(Yaml, ScalarsInAListKeepTheirTypes) {
+  const Imported found = import_text(".yaml",
+                                     "a: [True, {TRUE: FALSE}, 0xff, -.25, +3, 2., 1.10, ~, "
+                                     "'True', !!str .5, 1.2.3, 5s, .]\nb: True");
+  EXPECT_EQ(found.keys.at("a"),
+            R"([true,{"TRUE":false},255,-0.25,3,2.0,1.10,null,"True",".5","1.2.3","5s","."])");
+  EXPECT_EQ(found.keys.at("b"), "True");
+  EXPECT_EQ(found.warnings, "");
+}
+
+TEST(Yaml, AScalarOnWhichReadersDisagreeGetsAWarning) {
+  for (const std::string scalar : {"no", "On", "0755", "0o17", "1_000", "-.inf", "-0x1"}) {
+    const Imported found = import_text(".yaml", "a: no\nb:\n  - c: " + scalar);
+    EXPECT_THAT(found.keys.at("b"), HasSubstr('"' + scalar + '"'));
+    EXPECT_THAT(found.warnings, testing::StartsWith("line 3: " + scalar));
+  }
+  EXPECT_THAT(import_text(".yaml", "- {key: a, value: [off]}").warnings, HasSubstr("off is"));
+}
+
 TEST(Yaml, EscapesBecomeWholeCharacters) {
   EXPECT_EQ(import_text(".yaml", R"("a\_": ["à\_\N\xA0"])").keys,
             (Keys{{"a\u00a0", "[\"à\u00a0\xc2\x85\u00a0\"]"}}));
@@ -103,6 +131,25 @@ TEST(Exports, AFilteredOneNeedsItsFormat) {
     EXPECT_EQ(import_text(".json", text, {format}).keys, (Keys{{"a", "db1"}}));
   }
   EXPECT_EQ(import_text(".json", consul, {"jsonl"}).keys, (Keys{{"a", "ZGIx"}}));
+}
+
+TEST(Exports, OneValueThatIsNoBase64ShowsThatAllAreDecoded) {
+  const std::string unclear = R"({"key": "a", "flags": 0, "value": "ZGIx"})";
+  const std::string plain = R"({"key": "b", "flags": 0, "value": "x y"})";
+  const Keys both{{"a", "ZGIx"}, {"b", "x y"}};
+  EXPECT_EQ(import_text("", unclear + "\n" + plain).keys, both);
+  EXPECT_EQ(import_text("", plain + "\n" + unclear).keys, both);
+  for (const char* item :
+       {R"({"key": "name", "mod_revision": 2, "value": "1"})",
+        R"({"key_base64": "bmFtZQ==", "mod_revision": 2, "value_base64": "MQ=="})"})
+    EXPECT_EQ(import_text("", item).keys, (Keys{{"name", "1"}})) << item;
+}
+
+TEST(Exports, OneThatIsHalfDecodedIsRefused) {
+  for (const char* item : {R"({"key": "YQ==", "mod_revision": 2, "value": "x y"})",
+                           R"({"key": "a", "mod_revision": 2, "value": "ZGIx"})",
+                           R"({"key": "YQ==", "mod_revision": 2})"})
+    EXPECT_THAT(import_text("", item).error, HasSubstr("--format etcd")) << item;
 }
 
 TEST(Exports, ValuesThatAllLookEncodedGetAWarning) {
@@ -131,6 +178,34 @@ TEST(Encodings, AreNamedAndNeverGuessed) {
               HasSubstr("line 2: it is binary, or not in"));
   EXPECT_FALSE(Encoding::named("ascii//IGNORE").ok());
   EXPECT_FALSE(Encoding::named("unknown").ok());
+}
+
+TEST(Encodings, AFileThatWasSavedAsUtf8IsNotGarbled) {
+  // With the longer comment, the end of the first piece cuts the euro sign.
+  for (const std::size_t comment_bytes : {1U, 65'532U}) {
+    const std::string text = std::string(comment_bytes, '#') + "\na=€";
+    const Imported found = import_text(".env", text, {.encoding = "latin1"});
+    EXPECT_EQ(found.keys, (Keys{{"a", "€"}}));
+    EXPECT_THAT(found.warnings, HasSubstr("remove --encoding latin1"));
+  }
+  EXPECT_EQ(import_text("", "a=€", {.encoding = "utf8"}).warnings, "");
+  EXPECT_EQ(import_text("", "a=\xe9", {.encoding = "latin1"}).keys, (Keys{{"a", "é"}}));
+}
+
+TEST(Encodings, ADoubtfulNameIsObeyedWithAWarning) {
+  const Imported both = import_text("", "a=\xd2\xbb", {.encoding = "gbk"});
+  EXPECT_EQ(both.keys, (Keys{{"a", "一"}}));
+  EXPECT_THAT(both.warnings, HasSubstr("looks like UTF-8"));
+  EXPECT_THAT(import_text("", "a=5\x80", {.encoding = "latin1"}).warnings,
+              HasSubstr("windows-1252"));
+}
+
+TEST(Encodings, ShiftJisKeepsBackslashesAndTildes) {
+  for (const char* name : {"Shift_JIS", "sjis", "cp932", "SHIFT_JISX0213"}) {
+    // The second byte of the last character is that of a backslash.
+    const Imported found = import_text(".properties", "a=~\\t\x95\x5c", {.encoding = name});
+    EXPECT_EQ(found.keys, (Keys{{"a", "~\t表"}})) << name;
+  }
 }
 
 TEST(Encodings, ACharacterMaySpanTwoPieces) {

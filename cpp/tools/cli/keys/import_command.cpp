@@ -128,6 +128,10 @@ void add_import_command(CommandLine& line) {
       .check(is_encoding);
   command.option("--columns", "For CSV: two titles, or numbers if it has no header [key,value]")
       .check(set_columns);
+  command
+      .option("--document", format.document,
+              "For YAML with profiles: read only this document, from 1 on [all]")
+      .positive();
   command.option("--stream", arguments->plan.stream,
                  "Write while reading, up to the first wrong line");
   command
