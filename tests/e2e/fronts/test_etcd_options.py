@@ -72,7 +72,8 @@ def file(tmp_path):
 @pytest.mark.quick
 def test_the_table_has_the_options_of_etcd_and_the_reference_names_those_that_matter():
     table = check()
-    assert set(table) == recorded_options() | {"--client-cert-allowed-cn"}
+    of_old_releases = {"--debug", "--log-output", "--log-package-levels"}
+    assert set(table) == recorded_options() | {"--client-cert-allowed-cn"} | of_old_releases
     named = set(re.findall(r"`(--[\w-]+)", (ROOT / "docs/reference/etcd.md").read_text()))
     assert {name for name, (verdict, _) in table.items() if verdict != "harmless"} <= named
 
@@ -191,6 +192,24 @@ def test_a_wrong_file_stops_the_start_and_is_named(file, content, said):
     started = run("--config-file", file.name)
     assert started.returncode == USAGE and re.search(f"etcd.yaml.*{said}", started.stderr)
     assert "hunter2" not in started.stderr
+
+
+def test_the_keys_of_an_old_sample_file_are_harmless(file):
+    logs = "debug: true\nlog-package-levels: etcdmain=DEBUG\nlog-output: stderr\n"
+    file.write_text(logs + "peer-transport-security:\n  ca-file:\n")
+    found = check(f"--config-file={file}")
+    del found["--config-file"]
+    assert [verdict for verdict, _ in found.values()] == ["harmless"] * 3
+
+
+def test_a_check_lists_all_unknown_keys(file):
+    section = "client-transport-security: {ca-file: ca.pem, cert-fil: a}\n"
+    file.write_text(f"nme: a\n{section}password: hunter2\nmax-txn-ops: 9\n")
+    found = check(f"--config-file={file}")
+    refused = [label for label, (verdict, _) in found.items() if verdict == "refused"]
+    assert refused == ["nme", "ca-file", "cert-fil", "password"]
+    assert "trusted-ca-file" in found["ca-file"][1] and "hunter2" not in str(found)
+    assert found["max-txn-ops"] == ("obeyed", "9")
 
 
 def test_neither_the_file_nor_an_option_silently_wins(file):

@@ -85,14 +85,38 @@ class OptionFileReader {
     } else if (key == "config-file") {
       document_.fail(mark, "found the key " + quoted + ", but one file cannot name another");
     } else if (find_etcd_option(key) == nullptr) {
-      document_.fail(mark, "found the unknown key " + quoted +
-                               suggest_option(key, {kClientSection, kPeerSection, kSocketSection}));
+      add_unknown(key, mark, suggest_option(key, {kClientSection, kPeerSection, kSocketSection}));
     } else {
       read_value(key, key, mark, value);
     }
   }
 
+  // An unknown key does not end the reading, so that the user learns of all at once.
+  void add_unknown(const std::string& key, const YAML::Mark& mark, const std::string& advice) {
+    const std::string shown = printable(key);
+    given_.push_back({nullptr, GivenOption::Source::file, document_.place(mark) + ": " + shown,
+                      "found the unknown key \"" + shown + '"' + advice});
+  }
+
+  // Removes them from the document, because a YamlSection would stop at the first.
+  void take_unknown_keys(const std::string& name, YAML::Node section, SectionKeys keys) {
+    std::vector<std::string> unknown;
+    for (const auto& entry : section) {
+      const std::string& key = entry.first.Scalar();
+      if (key == "<<" || key.starts_with("x-") || std::ranges::count(keys, key) != 0) continue;
+      unknown.push_back(key);
+      // Old files have this former name of trusted-ca-file. Without a value, it protects nothing.
+      if (key == "ca-file" && text_of(key, entry.second).empty()) continue;
+      const std::string meant = key == "ca-file" ? "trusted-ca-file" : config::nearest(key, keys);
+      std::string advice = " in " + name;
+      if (!meant.empty()) advice.append("; did you mean \"").append(meant).append("\"?");
+      add_unknown(key, entry.first.Mark(), advice);
+    }
+    for (const std::string& key : unknown) section.remove(key);
+  }
+
   void read_section(const std::string& name, const YAML::Node& node, SectionKeys keys) {
+    if (node.IsMap()) take_unknown_keys(name, node, keys);
     const config::YamlSection section(document_, node, name, keys);
     const std::string prefix = name + '.';
     for (const std::string_view each : keys) {

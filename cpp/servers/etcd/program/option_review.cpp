@@ -30,7 +30,8 @@ std::string comparable_value(const GivenOption& given) {
 }
 
 Finding review_unknown(const GivenOption& given, const Flags& flags) {
-  if (given.source != Source::variable) {
+  if (given.source == Source::file) return {Verdict::refused, given.label, given.value};
+  if (given.source == Source::argument) {
     const std::string advice =
         suggest_option(given.label.substr(2), {flags.own_names.begin(), flags.own_names.end()});
     return {Verdict::refused, given.label, "unknown option" + advice};

@@ -245,8 +245,8 @@ constexpr HarmlessGroup kHarmlessGroups[] = {
     {"the front logs plain lines to standard error",
      "logger log-format log-level log-outputs log-rotation-config-json warning-apply-duration "
      "warning-unary-request-duration experimental-warning-apply-duration "
-     "experimental-warning-unary-request-duration",
-     "enable-log-rotation"},
+     "experimental-warning-unary-request-duration log-output log-package-levels",
+     "enable-log-rotation debug"},
     {"the front always has the same metrics, and no traces or profiles",
      "metrics distributed-tracing-address distributed-tracing-instance-id "
      "distributed-tracing-sampling-rate distributed-tracing-service-name "

@@ -39,7 +39,8 @@ struct GivenOption {
   const EtcdOption* option = nullptr;  // It is null if etcd has no such option.
   Source source = Source::argument;
   std::string label;  // Messages call it so: "--name", "ETCD_NAME" or "etcd.yaml:3: name".
-  std::string value;  // Commas separate the items of a list.
+  // Commas separate the items of a list. An unknown key of a file has its refusal here.
+  std::string value;
 };
 
 [[nodiscard]] const std::vector<EtcdOption>& etcd_options();
