@@ -60,6 +60,7 @@ class PortBlock:
     _all: weakref.WeakSet[PortBlock] = weakref.WeakSet()
 
     def __init__(self) -> None:
+        self._process = os.getpid()
         folder = Path(tempfile.gettempdir()).resolve() / f"paxledger-{os.getuid()}"
         try:
             folder.mkdir(mode=0o700, exist_ok=True)
@@ -103,7 +104,8 @@ class PortBlock:
 
     def close(self) -> None:
         """Remove the directory, and let others have the ports."""
-        if not self._lock.closed:
+        # After a fork in C, `_forked` has not run.
+        if not self._lock.closed and self._process == os.getpid():
             shutil.rmtree(self.directory, ignore_errors=True)
         self._lock.close()
 

@@ -192,10 +192,27 @@ def close_all(connections: weakref.WeakValueDictionary[int, Connection]) -> None
             core.begin_close(abandon_session=True)
 
 
-@atexit.register
-def _close_at_exit() -> None:
-    try:
+class _ExitHook:
+    """Closes all connections at the exit, and later stops the threads that still call them.
+
+    A thread that waits in C++ must not return to a dead interpreter, so it stops for ever at its
+    next call, with the locks that it holds. But another exit hook may wait for that thread.
+    `atexit` releases its hooks only when all have run, so the second step is in `__del__`.
+    """
+
+    _has_run = False  # A child of `multiprocessing` releases the hooks without running them.
+
+    def __call__(self) -> None:
+        self._has_run = True
         close_all(_open_connections)
-    finally:
-        # A thread that waits in C++ must not return to a dead interpreter.
-        _core.await_waiters(2.0)
+
+    def __del__(self) -> None:
+        if not self._has_run:
+            return
+        try:
+            close_all(_open_connections)  # Later hooks may have opened new ones.
+        finally:
+            _core.await_waiters(2.0)
+
+
+atexit.register(_ExitHook())

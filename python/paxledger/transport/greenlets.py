@@ -32,6 +32,7 @@ class _HubBridge:
     """
 
     def __init__(self, hub: Any) -> None:
+        self.process = os.getpid()
         self._queue = _core.CompletionQueue()
         self._watcher = hub.loop.io(self._queue.fileno(), _READABLE)
         self._ticker = hub.loop.timer(TICK_S, TICK_S)
@@ -68,7 +69,6 @@ class _HubBridge:
 
 
 _bridges: weakref.WeakKeyDictionary[Any, _HubBridge] = weakref.WeakKeyDictionary()
-os.register_at_fork(after_in_child=_bridges.clear)
 
 
 def _hub() -> Any:
@@ -85,9 +85,11 @@ def wait_for(start: Callable[..., Any], seconds: float | None = None) -> Any:
     """Call the `start` of a `Call` or a `Wait`. Return its raw outcome, or None after `seconds`."""
     if "gevent" not in sys.modules or (hub := _hub()) is None:
         return start(blocks=seconds is None).result(seconds)
-    if hub not in _bridges:
-        _bridges[hub] = _HubBridge(hub)
-    return _bridges[hub].wait(start, seconds)
+    bridge = _bridges.get(hub)
+    # A server in C, such as uWSGI, forks without running the hooks of `os.register_at_fork`.
+    if bridge is None or bridge.process != os.getpid():
+        bridge = _bridges[hub] = _HubBridge(hub)
+    return bridge.wait(start, seconds)
 
 
 def let_others_run() -> None:

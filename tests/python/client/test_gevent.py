@@ -6,7 +6,7 @@ from client_fixtures import finish_script, start_script
 PROGRAM = """
 from gevent import monkey
 monkey.patch_all()
-import os, sys, threading, gevent, paxledger
+import ctypes, os, sys, threading, gevent, paxledger
 
 db = paxledger.Client(sys.argv[1], timeout=60)
 
@@ -54,6 +54,12 @@ def put_in_a_fork():
         os._exit(0)
     assert os.waitpid(child, 0)[1] == 0
 assert waits_for(watch.next, put_in_a_fork).value == b"of the child"
+
+# uWSGI forks like this, without Python's hooks.
+if (child := ctypes.PyDLL(None).fork()) == 0:
+    db.put("k", "of a server in C")
+    os._exit(0)
+assert watch.next(30).value == b"of a server in C"
 
 db.close()
 print("done")

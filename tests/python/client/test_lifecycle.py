@@ -303,6 +303,37 @@ def test_the_interpreter_ends_well(
     assert finish_script(process) == "end\n"
 
 
+EARLIER_HOOK = """
+import atexit, sys, threading
+
+def join():
+    is_ending.set()
+    thread.join()
+
+atexit.register(join)
+import paxledger
+
+def write_last():
+    is_ending.wait()
+    try:
+        db.put("k", "too late")
+    except paxledger.ClosedError:
+        paxledger.Client(sys.argv[1]).put("k", "last")
+
+db = paxledger.Client(sys.argv[1])
+is_ending = threading.Event()
+thread = threading.Thread(target=write_last, daemon=True)
+thread.start()
+"""
+
+
+def test_an_earlier_exit_hook_can_wait_for_a_thread_that_uses_a_client(
+    db: paxledger.Client, tmp_path: Path
+) -> None:
+    assert finish_script(start_script(tmp_path, EARLIER_HOOK, ",".join(db.endpoints))) == ""
+    assert db.get("k") == b"last"
+
+
 # ---- memory
 
 MEMORY = """
