@@ -16,6 +16,11 @@ constexpr std::uint64_t kDelayWhenFullMs = 1000;
 constexpr Duration kPauseWhenFull = std::chrono::milliseconds(100);
 constexpr Duration kCountsAsFull = std::chrono::seconds(5);
 
+// A handler can also hang after it has settled its message.
+bool has_taken_too_long(const Message& message) {
+  return message.is_overdue() || message.is_past_deadline();
+}
+
 Verdict verdict_on_job(const std::optional<JobFailure>& failure) {
   if (!failure) return {.kind = Verdict::Kind::done, .is_final = true};
   if (failure->is_data_limit) return {.kind = Verdict::Kind::unseen, .delay_ms = kDelayWhenFullMs};
@@ -54,7 +59,7 @@ class HandlerThreads {
     handlers_.remove_if([](const Handler& handler) { return handler.has_exited; });
     std::size_t active = 0;
     for (const Handler& handler : handlers_) {
-      if (handler.message && handler.message->is_overdue()) continue;
+      if (handler.message && has_taken_too_long(*handler.message)) continue;
       ++active;
       if (handler.message) member_.note_busy();
     }
@@ -134,7 +139,7 @@ class HandlerThreads {
     member_.note_busy();
     handler.message = nullptr;
     // If the handler took too long, another thread replaces this one.
-    handler.has_exited = message->is_overdue();
+    handler.has_exited = has_taken_too_long(*message);
     return !handler.has_exited;
   }
 

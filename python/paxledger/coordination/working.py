@@ -8,6 +8,9 @@ A runner is *overdue* when its handler exceeds `ack_within`. The message then co
 Python cannot interrupt a thread, so a new runner starts beside the overdue one, which ends when its
 handler returns. An overdue task is cancelled.
 
+A handler that has settled its message itself is replaced at the same limit. But nobody would repeat
+its job, so it is never cancelled, and a worker that stops waits for it.
+
 A lost connection does not interrupt a handler. If the lease expires meanwhile, the group delivers
 the message again, so a handler can run more than once for it.
 
@@ -74,6 +77,13 @@ class _Runner:
     def is_overdue(self) -> bool:
         message = self.message
         return message is not None and message._hold is not None and message._hold.is_overdue()
+
+    @property
+    def is_replaced(self) -> bool:
+        """Whether it has exceeded the time limit, even after settling its message."""
+        message = self.message
+        hold = None if message is None else message._hold
+        return hold is not None and (hold.is_overdue() or hold.is_past_deadline())
 
     def place(self) -> str:
         """Return the end of a warning that shows where its thread is; nothing for a task."""
@@ -216,9 +226,9 @@ class Worker:
     # --- both
 
     def _active_runners(self) -> list[_Runner]:
-        """Forget the runners that have ended, and return those that are not overdue."""
+        """Forget the runners that have ended, and return those within their time limit."""
         self._runners = [runner for runner in self._runners if not runner.has_ended]
-        return [runner for runner in self._runners if not runner.is_overdue]
+        return [runner for runner in self._runners if not runner.is_replaced]
 
     def _missing_runners(self) -> Iterator[_Runner]:
         """Yield the runners that the caller must start to reach the concurrency."""
@@ -258,7 +268,7 @@ class Worker:
             message = runner.message
             if message is None or message is runner.reported or message._hold is None:
                 continue
-            if message._hold.is_past_deadline():
+            if not runner.has_ended and message._hold.is_past_deadline():
                 runner.reported = message
                 text = "the handler of %r has exceeded ack_within in attempt %d%s"
                 _log.warning(text, message, message.attempt, runner.place())
@@ -273,13 +283,12 @@ class Worker:
         """Stop fetching messages, and return whether handlers still run."""
         self._is_stopping = True
         self._member.stop()
-        active = self._active_runners()
         self._report_jobs()
-        return bool(active)
+        return any(not each.has_ended and not each.is_overdue for each in self._runners)
 
     def _next_message(self, runner: _Runner) -> Steps[Any]:
         """Wait for the next message of a runner. Return None if the runner should end."""
-        if runner.is_overdue or runner.has_ended:
+        if runner.is_replaced or runner.has_ended:
             return None
         runner.message = None
         self._member.note_busy()

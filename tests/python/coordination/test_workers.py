@@ -56,6 +56,36 @@ def test_bad_jobs_end_dead_and_block_no_other(db, style):
     ]
 
 
+@pytest.mark.parametrize("style", ["threads", "tasks"])
+def test_a_handler_that_hangs_after_its_ack_is_replaced_and_may_finish(db, style):
+    db.topic("jobs").publish_many(["slow", "next"])
+    done, stop = [], threading.Event()
+    options = {"ack_within": SHORT, "stop": stop}
+
+    def finish(message):
+        if message.value == b"slow":
+            stop.wait(SOON)
+        done.append(message.value)
+        stop.set()
+
+    def handle(message):
+        message.ack()
+        finish(message)
+
+    async def handle_async(message):
+        await message.ack()
+        await asyncio.to_thread(finish, message)
+        await asyncio.sleep(0.2)
+        done.append("not cancelled")
+
+    if style == "threads":
+        db.topic("jobs").work(handle, "g", **options)
+    else:
+        with_async(db, lambda adb: adb.topic("jobs").work(handle_async, "g", **options))
+        assert done.count("not cancelled") == 2
+    assert done[0] == b"next" and b"slow" in done
+
+
 @pytest.mark.quick
 def test_sigterm_finishes_what_has_begun_and_leaves_the_rest(db, tmp_path):
     source = """
