@@ -45,12 +45,14 @@ class Binding(NamedTuple):
         return store.key("binding", self.exchange, self.queue, self.routing_key)
 
 
-def read_bindings(store: Store, exchange: str | None = None) -> list[Binding]:
+def read_bindings(
+    store: Store, exchange: str | None = None, timeout: float | None = None
+) -> list[Binding]:
     """Return the stored bindings of one exchange, or of all."""
     root = store.key("binding", "")
     prefix = root if exchange is None else store.key("binding", exchange, "")
     bindings = []
-    for entry in store.call(lambda: list(store.db.scan(prefix))):
+    for entry in store.call(lambda: list(store.db.scan(prefix, timeout=timeout))):
         names = str(entry.key).removeprefix(root).split("/")
         bindings.append(Binding._make([*map(unquote, names), entry.value.decode()]))
     return bindings

@@ -173,17 +173,20 @@ class Channel(virtual.Channel):
         """Send a message. Without an exchange, the routing key names its queue."""
         routing_key = routing_key or ""
         message["properties"]["delivery_info"] = {"exchange": exchange, "routing_key": routing_key}
+        timeout = options.get("confirm_timeout") or options.get("timeout")
         if not exchange:
-            self._put(routing_key, message)
+            self._put(routing_key, message, timeout)
         elif is_for_control(exchange):
             self.connection.broadcaster.send(exchange, routing_key, pack(message))
         elif is_for_events(exchange):
             self.connection.broadcaster.send_event(exchange, routing_key, pack(message))
         else:
-            self._route(message, exchange, routing_key)
+            self._route(message, exchange, routing_key, timeout)
 
-    def _route(self, message: Envelope, exchange: str, routing_key: str) -> None:
-        bindings = read_bindings(self._store, exchange)
+    def _route(
+        self, message: Envelope, exchange: str, routing_key: str, timeout: float | None
+    ) -> None:
+        bindings = read_bindings(self._store, exchange, timeout)
         if any(binding.type == "fanout" for binding in bindings):
             refuse_in_transaction("a broadcast")
             self.connection.broadcaster.send(exchange, routing_key, pack(message))
@@ -196,14 +199,15 @@ class Channel(virtual.Channel):
             refuse_in_transaction(f"{cause}, so {describe(message)}")
             log.warning("dropped %s: %s", describe(message), cause)
         for queue in sorted(queues):
-            self._put(queue, message)
+            self._put(queue, message, timeout)
 
-    def _put(self, queue: str, message: Envelope) -> None:
+    def _put(self, queue: str, message: Envelope, timeout: float | None = None) -> None:
         # When kombu repeats a publish, it passes the same properties. The id of the task would not
         # do, because `retry` sends a new message with that id.
         identity = message["properties"].setdefault("delivery_tag", secrets.token_urlsafe(12))
         priority = self._get_message_priority(message)  # type: ignore[no-untyped-call]
-        publish_or_collect(Queue(self._store, queue).publication(message, priority), identity)
+        publication = Queue(self._store, queue).publication(message, priority)
+        publish_or_collect(publication, identity, timeout)
 
     # ---- receiving
 

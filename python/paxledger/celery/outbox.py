@@ -45,14 +45,14 @@ class Outbox:
 _open_outbox: ContextVar[Outbox | None] = ContextVar("outbox", default=None)
 
 
-def publish_or_collect(publication: Publication, identity: str) -> None:
+def publish_or_collect(publication: Publication, identity: str, timeout: float | None) -> None:
     """Add a message to the open outbox, or else publish it."""
     outbox = _open_outbox.get()
     if outbox is not None and outbox.store.url == publication.store.url:
         outbox.publications.append(publication)
     else:
         refuse_in_transaction("a task for a second broker")
-        publication.publish(identity)
+        publication.publish(identity, timeout)
 
 
 def refuse_in_transaction(what: str) -> None:

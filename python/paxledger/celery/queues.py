@@ -7,13 +7,11 @@ exists, so senders need not wait for the first worker.
 
 from __future__ import annotations
 
-import contextlib
-import itertools
 import time
 from dataclasses import dataclass
 from datetime import datetime, timedelta, timezone
 
-from paxledger.celery.envelope import Envelope, describe, pack, unpack
+from paxledger.celery.envelope import Envelope, describe, pack
 from paxledger.celery.store import Store
 from paxledger.client.transactions import Workspace
 from paxledger.coordination.statuses import TopicStatus
@@ -41,12 +39,14 @@ class Publication:
     delay: float | None
     description: str
 
-    def publish(self, identity: str) -> None:
+    def publish(self, identity: str, timeout: float | None = None) -> None:
         """Add the message, unless one with the same identity was added a short while ago."""
         publish = self.store.db.topic(self.topic).publish
-        id_ttl = _TIMEOUTS_PER_ID * self.store.url.timeout
+        id_ttl = _TIMEOUTS_PER_ID * max(self.store.url.timeout, timeout or 0)
         try:
-            self.store.call(publish, self.data, delay=self.delay, id=identity, id_ttl=id_ttl)
+            self.store.call(
+                publish, self.data, delay=self.delay, id=identity, id_ttl=id_ttl, timeout=timeout
+            )
         except TooLarge as error:
             raise type(error)(f"cannot send {self.description}: {error}") from None
 
@@ -94,15 +94,6 @@ class Queue:
             name: status.groups[GROUP].waiting if GROUP in status.groups else status.messages
             for name, status in self._statuses().items()
         }
-
-    def delayed(self, count_max: int) -> list[Envelope]:
-        """Return the soonest tasks of each topic that wait in the cluster for their eta."""
-        envelopes = []
-        for name in self.topics:
-            for message in itertools.islice(self._store.db.topic(name).delayed(), count_max):
-                with contextlib.suppress(ValueError):  # It becomes a dead letter when it is due.
-                    envelopes.append(unpack(message.value))
-        return envelopes
 
     def purge(self) -> int:
         """Delete the waiting and the delayed messages, and return their number."""

@@ -10,7 +10,7 @@ All keys begin with the URL's prefix and "celery/":
 
 Celery answers a lost connection by giving up all tasks that a worker holds, and a failed write by
 failing the task. So a worker never sees an outage: it repeats each request until it is answered.
-Other programs get an error after the URL's timeout.
+Other programs get an error after the timeout of a request.
 """
 
 from __future__ import annotations
@@ -52,10 +52,10 @@ class Store:
 
     is_worker: ClassVar[bool] = False
 
-    def __init__(self, url: Url) -> None:
+    def __init__(self, url: Url, timeout: float | None = None) -> None:
         self.url = url
         self.root = f"{url.prefix}celery/"
-        self.db = Client(url.nodes, timeout=url.timeout)
+        self.db = Client(url.nodes, timeout=timeout or url.timeout)
         self._was_reached = False
 
     def key(self, kind: str, *names: str) -> str:
@@ -111,3 +111,10 @@ def _is_terminating() -> bool:
 def store_of(url: str) -> Store:
     """Return the store of a URL, without connecting. Raises ConfigurationError, ProcessError."""
     return Store(parse_url(url))
+
+
+@functools.cache
+def store_with_timeout(url: str, timeout: float) -> Store:
+    """Return a store whose requests take at most so many seconds, and at most the URL's."""
+    usual = store_of(url)
+    return usual if timeout >= usual.url.timeout else Store(usual.url, timeout)

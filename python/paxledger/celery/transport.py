@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import importlib.metadata
+import math
 import os
 from typing import Any
 
@@ -12,9 +13,11 @@ from kombu.transport import virtual
 from paxledger.celery.broadcasts import Broadcaster
 from paxledger.celery.channel import Channel, reports_outages
 from paxledger.celery.receiver import Receiver
-from paxledger.celery.store import store_of
+from paxledger.celery.store import store_with_timeout
 from paxledger.errors import ConfigurationError, NotFound, Pruned
 from paxledger.transport.waits import Deadline
+
+_DEFAULT_CONNECT_TIMEOUT_S = 4  # This is Celery's `broker_connection_timeout`.
 
 
 class Transport(virtual.Transport):
@@ -37,7 +40,7 @@ class Transport(virtual.Transport):
             raise ConfigurationError(
                 "invalid URL: name all nodes in one URL, as in paxledger://host:port,host:port"
             )
-        self.store = store_of(client.hostname or "")
+        self.store = store_with_timeout(client.hostname or "", _request_timeout(client))
         ttl = client.transport_options.get("ttl", self.store.url.ttl)
         self.receiver = Receiver(self.store, ttl)
         self.broadcaster = Broadcaster(self.store)
@@ -61,7 +64,9 @@ class Transport(virtual.Transport):
     def establish_connection(self) -> Any:
         """Check that the cluster answers."""
         self._process = os.getpid()  # A daemon forks between creating and using its connection.
-        self.store.check_access(self.client.connect_timeout or None)
+        timeout = self.client.transport_options.get("socket_connect_timeout")
+        timeout = timeout or self.client.connect_timeout or self.store.url.timeout
+        self.store.check_access(min(timeout, _request_timeout(self.client)))
         return super().establish_connection()  # type: ignore[no-untyped-call]
 
     def close_connection(self, connection: Any) -> None:
@@ -99,3 +104,16 @@ class Transport(virtual.Transport):
         if delivery is not None:
             self._callbacks[delivery.queue](delivery)
         return delivery is not None
+
+
+def _request_timeout(client: Any) -> float:
+    """Return the limit that the user's settings put on each request, or infinity.
+
+    Another broker notices at once that its server is down, and then has the time for connecting.
+    Here a request looks for a node by itself, so a lowered time for connecting must limit it too.
+    """
+    options = client.transport_options
+    limits = [options.get("socket_timeout"), options.get("socket_connect_timeout")]
+    if client.connect_timeout and client.connect_timeout < _DEFAULT_CONNECT_TIMEOUT_S:
+        limits.append(client.connect_timeout)
+    return min((float(each) for each in limits if each), default=math.inf)

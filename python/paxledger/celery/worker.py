@@ -9,20 +9,16 @@ from __future__ import annotations
 
 import functools
 import uuid
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from celery import bootsteps, signals
 from kombu.exceptions import KombuError
 
 from paxledger.celery.channel import ReceivedMessage
-from paxledger.celery.envelope import Envelope
 from paxledger.celery.gate import Gate
-from paxledger.celery.queues import Queue
 from paxledger.celery.store import Store, log
 from paxledger.celery.transport import Transport
-
-_SCHEDULED_MAX = 200  # The reply to `inspect scheduled` must fit into one value.
 
 
 def install_hooks() -> None:
@@ -36,15 +32,16 @@ def _prepare_process(**_: Any) -> None:
 
 
 def _prepare_worker(sender: Any, **_: Any) -> None:
-    from celery.worker import control
     from celery.worker.consumer import Gossip, Mingle
+
+    from paxledger.celery import delayed
 
     _prepare_process()
     # Without mingle, a new worker would run the tasks that were revoked before it started.
     Mingle.compatible_transports.add(Transport.driver_type)
     Gossip.compatible_transports.add(Transport.driver_type)
-    control.Panel.data.update(scheduled=_scheduled, dump_schedule=_scheduled)
-    sender.app.steps["consumer"].add(Guards)
+    delayed.install_commands()
+    sender.app.steps["consumer"].update([Guards, delayed.LastSweep])
 
 
 class Guards(bootsteps.Step):  # type: ignore[misc]
@@ -53,9 +50,16 @@ class Guards(bootsteps.Step):  # type: ignore[misc]
     def create(self, consumer: Any) -> None:
         """Wrap the consumer's two callbacks."""
         if isinstance(consumer.conninfo.transport, Transport):
+            _check_pool(consumer.controller.pool_cls)
             create_handler = consumer.create_task_handler
             consumer.create_task_handler = lambda: functools.partial(_handle, create_handler())
             consumer.on_task_request = Gate(consumer).submit
+
+
+def _check_pool(pool: type) -> None:
+    """Refuse eventlet. A call does not yield to its greenlets, so the worker would hang."""
+    if any(each.__module__ == "celery.concurrency.eventlet" for each in pool.__mro__):
+        raise SystemExit("Paxledger does not support the pool eventlet; use -P gevent or threads")
 
 
 def _handle(handler: Callable[[ReceivedMessage], object], message: ReceivedMessage) -> None:
@@ -98,37 +102,3 @@ def _check_body(message: ReceivedMessage) -> None:
             pass  # PHP writes an empty dictionary as a list.
         case _:
             raise ValueError("the body must be a list of arguments, keywords and callbacks")
-
-
-def _scheduled(state: Any, **options: Any) -> list[dict[str, Any]]:
-    """Answer `inspect scheduled`, and add the soonest tasks that still wait in the cluster."""
-    from celery.worker import control
-
-    rows: list[dict[str, Any]] = control.scheduled(state, **options)
-    if isinstance(state.consumer.conninfo.transport, Transport):
-        delayed = sorted(map(_scheduled_row, _delayed(state.consumer)), key=lambda row: row["eta"])
-        rows += delayed[:_SCHEDULED_MAX]
-    return rows
-
-
-def _delayed(consumer: Any) -> Iterator[Envelope]:
-    for queue in consumer.task_consumer.queues:
-        yield from Queue(consumer.conninfo.transport.store, queue.name).delayed(_SCHEDULED_MAX)
-
-
-def _scheduled_row(envelope: Envelope) -> dict[str, Any]:
-    headers = envelope["headers"]
-    request = {
-        "id": headers.get("id"),
-        "name": headers.get("shadow") or headers.get("task"),
-        "type": headers.get("task"),
-        "args": headers.get("argsrepr"),
-        "kwargs": headers.get("kwargsrepr"),
-        "delivery_info": envelope["properties"]["delivery_info"],
-        "hostname": None,
-        "time_start": None,
-        "acknowledged": False,
-        "worker_pid": None,
-    }
-    priority = envelope["properties"].get("priority")
-    return {"eta": str(headers.get("eta")), "priority": priority, "request": request}

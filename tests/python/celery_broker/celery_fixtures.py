@@ -27,8 +27,8 @@ class Shop:
         self.url = url
         self.settings = settings
         self.app = make_app(url, **settings)
-        self.store = store_of(url)
-        self.db = self.store.db
+        self.store = store_of(url) if url.startswith("paxledger:") else None
+        self.db = self.store and self.store.db
         self.logs: dict[subprocess.Popen, Path] = {}
         (folder / "starts").touch()
 
@@ -95,7 +95,8 @@ class Shop:
             self.kill(process)
             print(self.log(process)[-6000:])
         self.app.close()
-        self.db.close()
+        if self.store:
+            self.db.close()
 
 
 def url_of(nodes, options=""):

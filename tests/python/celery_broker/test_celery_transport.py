@@ -234,3 +234,21 @@ def test_a_sender_gives_up_on_a_cluster_that_does_not_answer(make_shop, silent):
     shop = make_shop(url_of(address), broker_connection_timeout=0.1)
     with pytest.raises(OperationalError, match=address):
         shop.s("add", 1, 2).delay()
+
+
+@pytest.mark.parametrize(
+    ("settings", "options"),
+    [
+        ({"broker_connection_timeout": 0.5}, {}),
+        ({"broker_transport_options": {"socket_timeout": 0.5}}, {}),
+        ({}, {"timeout": 0.5}),
+    ],
+)
+def test_a_timeout_of_celery_ends_a_send_in_an_outage(make_shop, settings, options):
+    with paxledger.Cluster(nodes=1) as cluster:
+        # With the URL's timeout, this test would never end.
+        shop = make_shop(url_of(cluster.file, "timeout=3600"), **settings)
+        shop.s("add", 1, 2).apply_async(retry_policy={"max_retries": 100})
+        cluster.kill(1)
+        with pytest.raises(OperationalError):
+            shop.s("add", 1, 2).apply_async(retry=False, **options)

@@ -146,9 +146,29 @@ def test_a_new_worker_learns_of_revoked_tasks_and_lists_delayed_ones(shop):
 
     later = shop.s("add", 1, 2, countdown=3600).delay()
     (rows,) = shop.app.control.inspect(limit=1, timeout=SOON).scheduled().values()
-    assert [(row["request"]["id"], row["request"]["args"]) for row in rows] == [
-        (later.id, "(1, 2)")
-    ]
+    assert [(row["request"]["id"], row["request"]["args"]) for row in rows] == [(later.id, [1, 2])]
+
+
+def test_a_revocation_deletes_a_task_with_a_distant_eta(shop):
+    tasks = [shop.s("add", n, 0, countdown=3600, priority=n) for n in range(4)]
+    tasks[1].stamp(order="17")
+    kept, *revoked = [each.delay() for each in tasks]
+    worker = shop.worker("-P", "threads", *QUICK_START)
+    answered = {"reply": True, "limit": 1, "timeout": SOON}
+    shop.app.control.revoke_by_stamped_headers({"order": "17"}, **answered)
+    shop.app.control.revoke(revoked[1].id)
+    shop.app.control.terminate(revoked[2].id, **answered)
+    worker.terminate()
+    assert worker.wait(SOON) == 0
+    assert [each.state for each in revoked] == ["REVOKED"] * 3
+    assert sum(each.delayed for each in shop.db.topics(shop.store.root).values()) == 1
+    assert kept.id.encode() in next(shop.topic().delayed()).value
+
+
+def test_the_pool_eventlet_is_refused(shop):
+    worker = shop.spawn("worker", "-P", "eventlet")
+    assert worker.wait(SOON) != 0
+    assert "does not support the pool eventlet" in shop.log(worker)
 
 
 @long
