@@ -20,6 +20,7 @@
 #include "network/config/configuration.hpp"
 #include "network/config/moments.hpp"
 #include "network/config/quantities.hpp"
+#include "network/config/sites.hpp"
 #include "tools/local_cluster/local_cluster.hpp"
 #include "waiting.hpp"
 
@@ -53,6 +54,18 @@ py::str path_text(const std::filesystem::path& path) {
   return py::reinterpret_steal<py::str>(decoded);
 }
 
+py::dict to_python(const config::Sites& sites) {
+  py::dict all;
+  for (const config::Site& site : sites) {
+    py::dict round_trips;
+    for (const auto& [name, time] : site.round_trips)
+      round_trips[name.c_str()] = std::chrono::duration<double>(time).count();
+    all[site.name.c_str()] =
+        py::dict(py::arg("nodes") = site.nodes, py::arg("round_trip") = round_trips);
+  }
+  return all;
+}
+
 py::dict to_python(const config::Configuration& configuration) {
   py::list nodes;
   for (const config::NodeEntry& entry : configuration.nodes) {
@@ -71,6 +84,7 @@ py::dict to_python(const config::Configuration& configuration) {
   all["data_dir"] = path_text(configuration.data_dir);
   all["nodes"] = nodes;
   all["fault_injection"] = configuration.fault_injection;
+  all["sites"] = to_python(configuration.sites);
   py::list warnings;
   for (const std::string& each : configuration.warnings) warnings.append(text_for_people(each));
   all["warnings"] = warnings;
@@ -132,6 +146,7 @@ class ClusterBinding {
   }
 
   [[nodiscard]] bool is_owned() const { return owner_ == Owner::here; }
+  void note_sibling() { has_sibling_ = true; }
 
   // Runs `call` on the cluster without the GIL, one at a time, and raises its error.
   template <class Call>
@@ -146,7 +161,7 @@ class ClusterBinding {
       if (owner_ == Owner::unknown) {
         const bool any_runs = cluster_.is_running();
         if (any_runs) owner_ = Owner::elsewhere;
-        cluster_.die_with_this_process(!any_runs);
+        cluster_.die_with_this_process(!any_runs || has_sibling_);
       }
       return call(cluster_);
     }();
@@ -249,6 +264,7 @@ class ClusterBinding {
 
   const config::Configuration configuration_;
   std::atomic<bool> ended_ = false;
+  std::atomic<bool> has_sibling_ = false;
   std::atomic<Owner> owner_ = Owner::unknown;
   std::timed_mutex mutex_;  // never waited for with the GIL
   std::atomic<std::thread::id> whose_turn_;
@@ -297,6 +313,12 @@ void define_cluster(py::module_& module) {
         return to_python(value_or_raise(config::read_configuration(file)));
       },
       py::arg("file"), "The content of a cluster.yaml.");
+  module.def(
+      "parse_sites",
+      [](const std::string& text, const std::vector<NodeId>& nodes) {
+        return to_python(value_or_raise(config::parse_sites(text, nodes)));
+      },
+      py::arg("text"), py::arg("nodes"), "The sites of a YAML text that has only this key.");
   py::class_<ClusterBinding>(module, "LocalCluster", "The nodes of a cluster.yaml as processes.")
       .def(py::init<const std::filesystem::path&, const std::filesystem::path&,
                     const ClusterBinding::Progress&>(),
@@ -316,6 +338,8 @@ void define_cluster(py::module_& module) {
            "All at once: [(from, to, block, drop, delay_ms, jitter_ms, duplicate, reorder)…]")
       .def_property_readonly("owned", &ClusterBinding::is_owned,
                              "Whether the nodes die with this interpreter.")
+      .def("note_sibling", &ClusterBinding::note_sibling,
+           "Another object of this interpreter owns the nodes, so new ones die with it too.")
       .def("end", &ClusterBinding::end, py::arg("kill"),
            "Ends every call, and the nodes if they are owned.")
       .def("heal", changing(&LocalCluster::heal), py::arg("patience"))

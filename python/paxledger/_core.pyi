@@ -49,6 +49,7 @@ __all__: list[str] = [
     "has_keys",
     "leaders_of",
     "parse_duration",
+    "parse_sites",
     "parse_time",
     "plan_of_case",
     "random_fault_kinds",
@@ -487,6 +488,10 @@ class LocalCluster:
         All at once: [(from, to, block, drop, delay_ms, jitter_ms, duplicate, reorder)…]
         """
     def kill(self, node: int) -> None: ...
+    def note_sibling(self) -> None:
+        """
+        Another object of this interpreter owns the nodes, so new ones die with it too.
+        """
     def pause(self, node: int) -> None: ...
     def processes(self) -> list[typing.Any]:
         """
@@ -605,6 +610,11 @@ def leaders_of(arg0: bytes) -> WatchQuery: ...
 def parse_duration(text: str) -> float:
     """
     Seconds of a text such as '1h30m' or '60'. Raises ValueError.
+    """
+
+def parse_sites(text: str, nodes: collections.abc.Sequence[int]) -> dict[str, typing.Any]:
+    """
+    The sites of a YAML text that has only this key.
     """
 
 def parse_time(text: str) -> int:

@@ -5,6 +5,8 @@
 #include "base/text.hpp"
 #include "base/try.hpp"
 #include "core/kv/user.hpp"
+#include "core/ledger/block.hpp"
+#include "network/config/counted_nodes.hpp"
 #include "network/config/secrets.hpp"
 #include "network/net/input_file.hpp"
 
@@ -154,6 +156,15 @@ Result<void> take_newest_nodes(Configuration& configuration) {
   return {};
 }
 
+Result<void> take_local_choices(Configuration& configuration) {
+  ASSIGN_OR_RETURN(choices, read_or_draw_choices(configuration.data_dir));
+  configuration.nodes = choices.nodes(configuration.nodes.size());
+  configuration.written_nodes = configuration.nodes;
+  if (configuration.cluster.empty()) configuration.cluster = choices.cluster;
+  configuration.cluster_id = ledger::cluster_id(configuration.cluster);
+  return {};
+}
+
 void take_moves(Configuration& configuration, const AddressBook& stored) {
   configuration.book = stored;
   for (const std::string& warning :
@@ -175,6 +186,7 @@ Result<Configuration> read_configuration(const std::filesystem::path& file) {
 Result<Configuration> read_configuration(const std::filesystem::path& file,
                                          std::string_view bytes) {
   ASSIGN_OR_RETURN(configuration, parse_configuration(bytes, file));
+  if (configuration.has_counted_nodes) RETURN_IF_ERROR(take_local_choices(configuration));
   // A file with the secret of a user is not on a machine of the cluster.
   if (!configuration.secret_key.empty()) {
     RETURN_IF_ERROR(check_private(file));

@@ -16,6 +16,7 @@
 #include "network/config/address_book.hpp"
 #include "network/config/etcd_settings.hpp"
 #include "network/config/mirror_settings.hpp"
+#include "network/config/sites.hpp"
 
 namespace paxledger::config {
 
@@ -46,6 +47,8 @@ struct Configuration {
   ClusterId cluster_id;            // of that name
   std::filesystem::path data_dir;  // absolute; a relative one counts from the file's folder
   std::vector<NodeEntry> nodes;
+  // The file has only their number, and perhaps no name (network/config/counted_nodes.hpp).
+  bool has_counted_nodes = false;
   // Rises with each command that changes the nodes of a secured cluster. They are replicated
   // then, and each node keeps the newest in nodes_file(); that of the highest version counts.
   std::uint64_t nodes_version = 0;
@@ -65,6 +68,7 @@ struct Configuration {
   std::uint8_t work_bits = 0;
   std::optional<Version> cluster_version;  // the cluster rises no higher
   bool fault_injection = false;
+  Sites sites;
   std::string bind;  // where this process listens, of `paxledgerd --bind`; empty: at its addresses
   std::vector<std::string> warnings;  // "file:line:column: text"; allowed, but worth reading
 
@@ -114,7 +118,7 @@ struct Configuration {
 [[nodiscard]] Result<Configuration> read_configuration(const std::filesystem::path& file,
                                                        std::string_view bytes);
 
-// Without nodes_file() and book_file().
+// Without nodes_file() and book_file(). Counted nodes get provisional ports, and no name is drawn.
 [[nodiscard]] Result<Configuration> parse_configuration(std::string_view bytes,
                                                         const std::filesystem::path& file);
 

@@ -10,6 +10,7 @@
 #include "core/ledger/block.hpp"
 #include "network/config/compat/old_keys.hpp"
 #include "network/config/configuration.hpp"
+#include "network/config/counted_nodes.hpp"
 #include "network/config/etcd_yaml.hpp"
 #include "network/config/mirror_yaml.hpp"
 #include "network/config/quantities.hpp"
@@ -120,8 +121,9 @@ void check_repetition(YamlDocument& document, const YamlSection& section, const 
   }
 }
 
-void read_nodes(YamlDocument& document, const YAML::Node& yaml, Configuration& configuration) {
-  const std::string expected = "a list of 1 to 9 nodes, each with id, peer, client and http";
+void read_node_list(YamlDocument& document, const YAML::Node& yaml, Configuration& configuration) {
+  const std::string expected =
+      "a list of 1 to 9 nodes, each with id, peer, client and http, or their number";
   if (!yaml.IsSequence() || yaml.size() == 0) {
     document.fail(yaml.Mark(), "found " + (yaml.IsSequence() ? "an empty list" : found(yaml)) +
                                    " for nodes, expected " + expected);
@@ -154,6 +156,17 @@ void read_nodes(YamlDocument& document, const YAML::Node& yaml, Configuration& c
   }
   std::sort(configuration.nodes.begin(), configuration.nodes.end(),
             [](const NodeEntry& a, const NodeEntry& b) { return a.id < b.id; });
+}
+
+void read_nodes(YamlDocument& document, const YAML::Node& yaml, Configuration& configuration) {
+  const std::uint64_t number = parse_count(yaml.Scalar()).value_or(0);
+  configuration.has_counted_nodes = number >= 1 && number <= kNodesMax;
+  if (configuration.has_counted_nodes) {
+    configuration.nodes = LocalChoices().nodes(number);
+  } else {
+    read_node_list(document, yaml, configuration);
+  }
+  if (document.failed()) return;
   const std::size_t count = configuration.nodes.size();
   if (count % 2 == 0 && configuration.nodes_version == 0) {
     document.warn(yaml.Mark(), "found an even number of nodes (" + std::to_string(count) +
@@ -210,6 +223,8 @@ void read_limits(YamlDocument& document, const YAML::Node& yaml, Configuration& 
 }
 
 void read_cluster_name(YamlDocument& document, const YamlSection& top, Configuration& target) {
+  const bool has_number_of_nodes = top.at("nodes") && top.at("nodes")->IsScalar();
+  if (has_number_of_nodes && !top.at("cluster")) return;
   const auto node = top.required("cluster", "the cluster's name");
   top.read("cluster", target.cluster);
   if (!node || document.failed()) return;
@@ -320,6 +335,15 @@ void read_listen(YamlDocument& document, const YamlSection& top, Configuration& 
                            "), expected a host without a port, such as 0.0.0.0");
 }
 
+void read_experiment(YamlDocument& document, const YamlSection& top, Configuration& target) {
+  top.read("fault_injection", target.fault_injection);
+  target.sites = read_sites(document, top, target.node_ids());
+  if (target.sites.empty() || target.fault_injection) return;
+  document.fail(top.mark_of("sites"),
+                "found sites without fault_injection, expected also `fault_injection: true`: sites "
+                "delay messages on purpose, for experiments");
+}
+
 void read_document(YamlDocument& document, const YAML::Node& root, Configuration& configuration) {
   if (root.IsNull()) {
     document.fail_at_line_one("found an empty file, expected at least the keys cluster and nodes");
@@ -328,7 +352,7 @@ void read_document(YamlDocument& document, const YAML::Node& root, Configuration
   const YamlSection top(document, root, "the configuration",
                         {"cluster", "data_dir", "history", "archive_dir", "nodes", "nodes_version",
                          "timing", "limits", "ledger", "fault_injection", "secret", "listen",
-                         "cluster_version", "etcd", "scrub", "mirror"},
+                         "cluster_version", "etcd", "scrub", "mirror", "sites"},
                         kOldTopKey);
   if (document.failed()) return;
   read_cluster_name(document, top, configuration);
@@ -355,7 +379,7 @@ void read_document(YamlDocument& document, const YAML::Node& root, Configuration
     section.read_count("work_bits", work_bits, 0, ledger::kWorkBitsMax);
     configuration.work_bits = static_cast<std::uint8_t>(work_bits);
   }
-  top.read("fault_injection", configuration.fault_injection);
+  read_experiment(document, top, configuration);
   std::size_t held = 0;
   top.read_count("cluster_version", held, 1, UINT32_MAX);
   if (held > 0) configuration.cluster_version = Version(static_cast<Version::rep>(held));

@@ -42,6 +42,10 @@ class Writer {
               std::uint64_t /*most*/) {
     add(name, value, value == 0);
   }
+  void numbers(std::string_view name, const std::vector<std::uint64_t>& values,
+               std::uint64_t /*least*/, std::uint64_t /*most*/) {
+    add(name, values, values.empty());
+  }
   void integer(std::string_view name, std::int64_t value) { add(name, value, value == 0); }
   void flag(std::string_view name, bool value) { add(name, value, !value); }
   void text(std::string_view name, const std::string& value) { add(name, value, value.empty()); }
@@ -66,6 +70,11 @@ class Writer {
   template <class Part>
   void part(std::string_view name, const Part& part) {
     add(name, write(part, all_), false);
+  }
+  // An empty list is always left out, so that releases without this member can read the plan.
+  template <class Part>
+  void parts(std::string_view name, const std::vector<Part>& parts) {
+    for (const Part& part : parts) json_[std::string(name)].push_back(write(part, all_));
   }
   void script(std::string_view name, const std::vector<TimedFault>& script, std::uint32_t) {
     Json faults = Json::array();
@@ -115,6 +124,13 @@ class Reader {
   void number(std::string_view name, Number& into, std::uint64_t least, std::uint64_t most) {
     const Json* value = find(name);
     if (value != nullptr) into = static_cast<Number>(whole(*value, name, least, most));
+  }
+  void numbers(std::string_view name, std::vector<std::uint64_t>& into, std::uint64_t least,
+               std::uint64_t most) {
+    const Json* value = find(name);
+    if (value == nullptr) return;
+    if (!value->is_array()) refuse(name, "a list of numbers", *value);
+    for (const Json& each : *value) into.push_back(whole(each, name, least, most));
   }
   void integer(std::string_view name, std::int64_t& into) {
     const Json* value = find(name);
@@ -178,6 +194,13 @@ class Reader {
   void part(std::string_view name, Part& into) {
     const Json* value = find(name);
     if (value != nullptr) read(*value, path_of(name), nodes_, into);
+  }
+  template <class Part>
+  void parts(std::string_view name, std::vector<Part>& into) {
+    const Json* value = find(name);
+    if (value == nullptr) return;
+    if (!value->is_array()) refuse(name, "a list of objects", *value);
+    for (const Json& each : *value) read(each, path_of(name), nodes_, into.emplace_back());
   }
   void script(std::string_view name, std::vector<TimedFault>& into, std::uint32_t nodes);
 
@@ -258,6 +281,10 @@ void check(const Profile& profile) {
   }
   if (profile.network.latency_us_max < profile.network.latency_us_min) {
     throw Refused("network: expected latency_us_min <= latency_us_max");
+  }
+  for (const SiteProfile& site : profile.network.sites) {
+    if (site.round_trips_us.size() != profile.network.sites.size())
+      throw Refused("network.sites.round_trips_us: expected one for each site");
   }
 }
 

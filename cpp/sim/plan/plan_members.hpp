@@ -21,6 +21,13 @@ inline constexpr std::uint64_t kDayMs = 86'400'000;
 inline constexpr std::uint64_t kDayUs = kDayMs * 1000;
 
 template <class In>
+void visit(In& in, SiteProfile& site) {
+  in.text("name", site.name);
+  in.numbers("nodes", site.nodes, 1, kPlanNodesMax);
+  in.numbers("round_trips_us", site.round_trips_us, 0, kHourUs);
+}
+
+template <class In>
 void visit(In& in, NetworkProfile& network) {
   in.number("latency_us_min", network.latency_us_min, 1, kDayUs);
   in.number("latency_us_max", network.latency_us_max, 1, kDayUs);
@@ -30,6 +37,7 @@ void visit(In& in, NetworkProfile& network) {
   in.flag("in_order", network.in_order);
   in.number("bytes_per_second", network.bytes_per_second, 0, kAny);
   in.flag("closes", network.closes);
+  in.parts("sites", network.sites);
 }
 
 template <class In>

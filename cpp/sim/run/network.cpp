@@ -25,6 +25,19 @@ Duration Network::latency() {
   return delay;
 }
 
+Duration Network::distance_of(const Link& link) const {
+  const std::vector<SiteProfile>& sites = profile_.sites;
+  const auto site_of = [&sites](NodeId node) {
+    return std::ranges::find_if(sites, [node](const SiteProfile& site) {
+      return std::ranges::count(site.nodes, node.value()) != 0;
+    });
+  };
+  const auto from = site_of(link.from);
+  const auto to = site_of(link.to);
+  if (calm_ || from == sites.end() || to == sites.end()) return Duration::zero();
+  return microseconds(from->round_trips_us[static_cast<std::size_t>(to - sites.begin())] / 2);
+}
+
 Instant Network::keep_order(const Link& link, Instant arrival) {
   Instant& last = last_arrival_[link];
   last = std::max(arrival, last + Duration(1));
@@ -55,7 +68,7 @@ Network::Fate Network::fate_of(const Link& link, const paxos::Message& message, 
     return fate;
   }
   if (effect.drop_permille > 0 && prng_.chance(effect.drop_permille, 1000)) return fate;
-  delay += effect.delay;
+  delay += distance_of(link) + effect.delay;
   if (effect.jitter > Duration::zero()) {
     delay += Duration(prng_.below(static_cast<std::uint64_t>(effect.jitter.count()) + 1));
   }

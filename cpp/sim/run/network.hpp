@@ -3,7 +3,9 @@
 
 #include <map>
 #include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "base/ids.hpp"
 #include "base/prng.hpp"
@@ -12,6 +14,13 @@
 #include "sim/faults/fault.hpp"
 
 namespace paxledger::sim {
+
+// A region with some of the nodes.
+struct SiteProfile {
+  std::string name;
+  std::vector<std::uint64_t> nodes;
+  std::vector<std::uint64_t> round_trips_us;  // It has one for each site, in their order.
+};
 
 // The network without faults.
 struct NetworkProfile {
@@ -23,6 +32,7 @@ struct NetworkProfile {
   bool in_order = false;            // messages of one link do not overtake each other, as over TCP
   std::uint64_t bytes_per_second = 0;  // of each link; 0: no limit
   bool closes = false;                 // peers see the connections of a process close when it ends
+  std::vector<SiteProfile> sites;
 };
 
 // Deterministic: equal seeds and calls give equal fates.
@@ -31,7 +41,7 @@ struct NetworkProfile {
 // `control` pass them.
 class Network {
  public:
-  Network(const NetworkProfile& profile, Prng prng) : profile_(profile), prng_(prng) {}
+  Network(NetworkProfile profile, Prng prng) : profile_(std::move(profile)), prng_(prng) {}
 
   struct Fate {
     std::optional<Duration> arrives_after;  // nothing: it is lost
@@ -75,6 +85,8 @@ class Network {
   // The time until data has left and arrived, if there is room for it in the queue.
   [[nodiscard]] std::optional<Duration> enqueue(const Link& link, std::size_t bytes, Duration delay,
                                                 Instant now);
+  // Returns half the round trip between the sites of the two nodes.
+  [[nodiscard]] Duration distance_of(const Link& link) const;
   [[nodiscard]] Instant keep_order(const Link& link, Instant arrival);
 
   NetworkProfile profile_;

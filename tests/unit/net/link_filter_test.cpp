@@ -35,6 +35,22 @@ TEST(LinkFilter, LetsEverythingPassWithoutAFault) {
   EXPECT_EQ(filter.next_deadline(), Instant::never());
 }
 
+TEST(LinkFilter, ADistanceAddsToAFaultAndOutlastsIt) {
+  LinkFilter filter(Seed{1});
+  filter.set_distances({{kPeer, 40ms}});
+  filter.set(kPeer, {.delay = 5ms});
+  std::vector<OutgoingPacket> ready;
+  filter.offer({kPeer, "a"}, at(0ms), ready);
+  filter.offer({kOther, "b"}, at(0ms), ready);
+  EXPECT_THAT(names(ready), ElementsAre("b"));
+  EXPECT_EQ(filter.next_deadline(), at(45ms));
+  filter.take_due(at(45ms), ready);
+  filter.clear();
+  filter.offer({kPeer, "c"}, at(100ms), ready);
+  EXPECT_EQ(filter.next_deadline(), at(140ms));
+  EXPECT_TRUE(filter.faults().empty());
+}
+
 TEST(LinkFilter, BlocksOneDirectionOfOneLinkOnly) {
   LinkFilter filter(Seed{1});
   filter.set(kPeer, {.blocked = true});

@@ -55,11 +55,13 @@ Duration LinkFilter::up_to(Duration most) {
 
 void LinkFilter::offer(OutgoingPacket packet, Instant now, std::vector<OutgoingPacket>& ready) {
   const auto found = faults_.find(packet.to);
-  if (found == faults_.end()) {
+  const auto distance = distances_.find(packet.to);
+  if (found == faults_.end() && distance == distances_.end()) {
     ready.push_back(std::move(packet));
     return;
   }
-  const LinkFault& fault = found->second;
+  LinkFault fault = found == faults_.end() ? LinkFault{} : found->second;
+  if (distance != distances_.end()) fault.delay += distance->second;
   if (fault.blocked || happens(fault.drop_ppm)) {
     drops_.count(DropReason::fault_injected);
     return;

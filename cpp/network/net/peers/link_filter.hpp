@@ -6,6 +6,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/ids.hpp"
@@ -46,7 +47,7 @@ struct OutgoingPacket {
 //  1. At most kDelayedPacketsMax packets and kDelayedBytesMax bytes are delayed; more are dropped
 //     and counted.
 //  2. Packets to one peer stay in order, unless `reorder_ppm` applies or the fault changes.
-//  3. Without a fault a packet leaves at once and uses no random number.
+//  3. Without a fault or a distance, a packet leaves at once and uses no random number.
 class LinkFilter {
  public:
   static constexpr std::size_t kDelayedPacketsMax = 16'384;
@@ -58,6 +59,9 @@ class LinkFilter {
   // time, unless the peer is blocked now.
   void set(NodeId peer, const LinkFault& fault);
   void clear();
+  // Delays all packets to these peers. A distance is no fault: it adds to one, and clear() keeps
+  // it.
+  void set_distances(std::map<NodeId, Duration> distances) { distances_ = std::move(distances); }
   [[nodiscard]] const std::map<NodeId, LinkFault>& faults() const { return faults_; }
 
   // Appends to `ready` what may leave now.
@@ -80,6 +84,7 @@ class LinkFilter {
 
   Prng prng_;
   std::map<NodeId, LinkFault> faults_;
+  std::map<NodeId, Duration> distances_;
   std::map<NodeId, Instant> last_due_;  // of the packets held in order
   std::multimap<Instant, OutgoingPacket> delayed_;
   std::size_t delayed_bytes_ = 0;

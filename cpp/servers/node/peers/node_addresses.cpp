@@ -99,6 +99,7 @@ std::optional<StartFailure> Node::open_ports() {
   auto peers = net::PeerTransport::open(context_, peer_settings(configuration_, self_, *keys));
   if (!peers.ok()) return port_failure(peers.error(), own.peer, configuration_, self_);
   peers_.emplace(std::move(*peers));
+  peers_->faults().set_distances(config::distances_from(configuration_.sites, self_));
   auto clients = ClientServer::open(context_, configuration_, self_, *keys, counters_);
   if (!clients.ok()) return port_failure(clients.error(), own.client, configuration_, self_);
   clients_.emplace(std::move(*clients));

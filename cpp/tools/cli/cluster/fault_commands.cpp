@@ -9,10 +9,10 @@
 #include "base/text.hpp"
 #include "base/try.hpp"
 #include "network/config/quantities.hpp"
+#include "tools/cli/cluster/node_names.hpp"
 #include "tools/cli/cluster/status_command.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/local_cluster/start_plan.hpp"
-#include "tools/local_cluster/voters.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -21,25 +21,13 @@ using std::chrono::steady_clock;
 
 constexpr auto kPollInterval = std::chrono::milliseconds(50);
 
-// Finds a node by its id, or the present leader. Errors: configuration, no_quorum.
-Result<NodeId> find_node(const CommonOptions& options, const std::string& name) {
-  if (name != "leader") {
-    if (const auto id = config::parse_decimal<std::uint32_t>(name)) return NodeId(*id);
-    return Error{ErrorCode::configuration,
-                 fmt::format("invalid node '{}': expected an id or 'leader'", name)};
-  }
-  ASSIGN_OR_RETURN(connection, connect(options));
-  ASSIGN_OR_RETURN(leader, local_cluster::find_leader(*connection.client));
-  return connection.configuration->nodes[leader.endpoint].id;
-}
-
 // Calls a method of LocalCluster for a node: an id, or "leader".
 using NodeAction = Result<void> (local_cluster::LocalCluster::*)(NodeId);
 
 Result<ExitCode> fault_node(const CommonOptions& options, const std::string& name,
                             NodeAction action) {
   ASSIGN_OR_RETURN(cluster, local_cluster(options));
-  ASSIGN_OR_RETURN(node, find_node(options, name));
+  ASSIGN_OR_RETURN(node, find_named_node(options, name));
   RETURN_IF_ERROR(((*cluster).*action)(node));
   const auto state = local_cluster::to_string(cluster->process(node).state);
   return print(options, {{"node", node.value()}, {"process", state}},
@@ -50,6 +38,7 @@ struct LinkArguments {
   std::string a;
   std::string b;         // empty: every other node
   bool one_way = false;  // only what a sends to b
+  std::string amount;    // This text gives `delay` or `probability`.
   Duration delay{0};
   Duration jitter{0};
   double probability = 0;
@@ -87,23 +76,60 @@ Result<ExitCode> change_links(const CommonOptions& options, local_cluster::Local
 Result<ExitCode> fault_link(const CommonOptions& options, const LinkArguments& arguments,
                             const LinkChange& change) {
   ASSIGN_OR_RETURN(cluster, local_cluster(options));
-  ASSIGN_OR_RETURN(a, find_node(options, arguments.a));
-  std::vector<NodeId> others = cluster->configuration().node_ids();
-  std::erase(others, a);
-  if (others.empty()) return Error{ErrorCode::bad_request, "the cluster has no other node"};
-  if (!arguments.b.empty()) {
-    ASSIGN_OR_RETURN(b, find_node(options, arguments.b));
-    others = {b};
-  }
-  for (const NodeId node : {a, others.front()}) {
-    RETURN_IF_ERROR(local_cluster::check_node(cluster->configuration(), node));
+  const config::Configuration& configuration = cluster->configuration();
+  if (configuration.nodes.size() == 1)
+    return Error{ErrorCode::bad_request, "the cluster has no other node"};
+  ASSIGN_OR_RETURN(named, find_named_nodes(options, configuration, arguments.a));
+  ASSIGN_OR_RETURN(
+      others, find_named_nodes(options, configuration, arguments.b.empty() ? "all" : arguments.b));
+  // The nodes of a site keep the links among themselves.
+  if (arguments.b.empty() && arguments.a != "all") {
+    for (const NodeId node : named) std::erase(others, node);
   }
   std::vector<local_cluster::LinkFaultSetting> directions;
-  for (const NodeId other : others) {
-    directions.push_back({a, other});
-    if (!arguments.one_way) directions.push_back({other, a});
+  const auto add = [&directions](const local_cluster::LinkFaultSetting& link) {
+    if (link.from != link.to && std::ranges::count(directions, link) == 0)
+      directions.push_back(link);
+  };
+  for (const NodeId node : named) {
+    for (const NodeId other : others) {
+      add({node, other});
+      if (!arguments.one_way) add({other, node});
+    }
   }
+  if (directions.empty()) return Error{ErrorCode::bad_request, "a link needs two different nodes"};
   return change_links(options, *cluster, std::move(directions), change);
+}
+
+// In `drop all 10%`, the amount is in the place of the second node. A whole number there is a node,
+// so that `drop 2 1` does not lose all messages of node 2.
+Result<void> find_amount(LinkArguments& link, const char* name, const char* example) {
+  if (!link.amount.empty()) return {};
+  if (link.b.empty() || config::parse_decimal<std::uint32_t>(link.b))
+    return Error{ErrorCode::configuration,
+                 fmt::format("{} is required, such as {}", name, example)};
+  std::swap(link.b, link.amount);
+  return {};
+}
+
+Result<void> read_delay(LinkArguments& link) {
+  RETURN_IF_ERROR(find_amount(link, "time", "50ms"));
+  const std::string wrong =
+      arguments::Option("time", &link.delay, "").with_unit().accept(link.amount);
+  if (wrong.empty()) return {};
+  return Error{ErrorCode::configuration, "time: " + wrong};
+}
+
+Result<void> read_probability(LinkArguments& link) {
+  RETURN_IF_ERROR(find_amount(link, "probability", "10%"));
+  const bool is_percent = link.amount.ends_with('%');
+  const double whole = is_percent ? 100 : 1;
+  if (is_percent) link.amount.pop_back();
+  const std::string wrong =
+      arguments::Option("probability", &link.probability, "").between(0, whole).accept(link.amount);
+  link.probability /= whole;
+  if (wrong.empty()) return {};
+  return Error{ErrorCode::configuration, "probability: " + wrong};
 }
 
 struct PartitionArguments {
@@ -120,9 +146,8 @@ Result<NodeGroups> find_groups(const CommonOptions& options,
   for (const std::string& names : lists) {
     groups.emplace_back();
     for (const std::string& name : split(names, ',')) {
-      ASSIGN_OR_RETURN(node, find_node(options, std::string(trimmed(name))));
-      RETURN_IF_ERROR(local_cluster::check_node(configuration, node));
-      groups.back().insert(node);
+      ASSIGN_OR_RETURN(nodes, find_named_nodes(options, configuration, std::string(trimmed(name))));
+      groups.back().insert(nodes.begin(), nodes.end());
     }
   }
   if (groups.size() > 1) return groups;
@@ -247,40 +272,48 @@ void add_node_faults(CommandLine& line) {
 void add_link_faults(CommandLine& line) {
   using Setting = local_cluster::LinkFaultSetting;
   const auto link = std::make_shared<LinkArguments>();
-  const auto add = [&](const char* path, const char* summary,
-                       const LinkChange& change) -> Command& {
-    Command& command = line.add(path, summary, [=](const CommonOptions& options) {
-      return fault_link(options, *link, change);
-    });
-    command.option("a", link->a, "A node: its id, or `leader`").required();
-    command.option("b", link->b, "Another node").required();
+  const auto add = [&](const char* path, const char* summary, const LinkChange& change,
+                       Result<void> (*read_amount)(LinkArguments&) = nullptr) -> Command& {
+    Command& command =
+        line.add(path, summary, [=](const CommonOptions& options) -> Result<ExitCode> {
+          if (read_amount != nullptr) RETURN_IF_ERROR(read_amount(*link));
+          return fault_link(options, *link, change);
+        });
+    command.option("a", link->a, "The id of a node, `leader`, a site, or `all`").required();
+    if (read_amount == nullptr) {
+      command.option("b", link->b, "The other end").required();
+    } else {
+      command.option("b", link->b, "The other end; if it is left out, all other nodes");
+    }
     command.option("--one-way", link->one_way, "Only messages from a to b");
     return command;
   };
   add("fault cut", "Cut the link between two nodes", cut_link)
       .example("Let node 2 hear nothing from node 1", "paxledger fault cut 1 2 --one-way");
   Command& isolate =
-      line.add("fault isolate", "Cut the links from a node to all others",
+      line.add("fault isolate", "Cut the links from a node or a site to all others",
                [=](const CommonOptions& options) { return fault_link(options, *link, cut_link); });
-  isolate.option("node", link->a, "Its id, or `leader`").required();
+  isolate.option("node", link->a, "Its id, `leader`, or a site").required();
   isolate.example("Cut node 3 off", "paxledger fault isolate 3");
 
-  Command& delay =
-      add("fault delay", "Delay the messages between two nodes", [=](Setting& setting) {
-        setting.delay_ms = 1000 * seconds_of(link->delay);
-        setting.jitter_ms = 1000 * seconds_of(link->jitter);
-      });
-  delay.option("time", link->delay, "The delay, such as 50ms").with_unit().required();
+  const auto set_delay = [=](Setting& setting) {
+    setting.delay_ms = 1000 * seconds_of(link->delay);
+    setting.jitter_ms = 1000 * seconds_of(link->jitter);
+  };
+  Command& delay = add("fault delay", "Delay the messages between nodes", set_delay, read_delay);
+  delay.option("time", link->amount, "The delay, such as 50ms; it is required");
   delay.option("--jitter", link->jitter, "Additional random delay, up to this").with_unit();
   delay.example("Imitate a distant machine", "paxledger fault delay 1 3 50ms --jitter 10ms");
+  delay.example("Slow down all links of the leader", "paxledger fault delay leader 50ms");
 
   const auto add_random = [&](const char* path, const char* summary, double Setting::*member) {
-    Command& command =
-        add(path, summary, [=](Setting& setting) { setting.*member = link->probability; });
-    command.option("probability", link->probability, "The share of the messages")
-        .between(0, 1)
-        .required();
+    Command& command = add(
+        path, summary, [=](Setting& setting) { setting.*member = link->probability; },
+        read_probability);
+    command.option("probability", link->amount,
+                   "The share of the messages, such as 0.1 or 10%; it is required");
     command.example("Affect one message in ten", fmt::format("paxledger {} 1 3 0.1", path));
+    command.example("Do that on all links", fmt::format("paxledger {} all 10%", path));
   };
   add_random("fault drop", "Lose messages at random", &Setting::drop);
   add_random("fault duplicate", "Deliver messages twice at random", &Setting::duplicate);
@@ -299,7 +332,8 @@ void add_fault_commands(CommandLine& line) {
   const auto split = std::make_shared<PartitionArguments>();
   Command& partition =
       line.add("fault partition", "Cut all links between groups of nodes", fault_partition, split);
-  partition.option("groups", split->groups, "Each has ids or `leader`, with commas between them")
+  partition
+      .option("groups", split->groups, "Each has ids, sites or `leader`, with commas between them")
       .required();
   partition.option("--one-way", split->one_way, "Only messages from earlier groups to later ones");
   partition.notes =

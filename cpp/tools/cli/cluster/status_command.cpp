@@ -1,12 +1,14 @@
 #include "tools/cli/cluster/status_command.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <chrono>
 #include <iostream>
 
 #include "tools/cli/cluster/front_access.hpp"
+#include "tools/cli/cluster/injected_faults.hpp"
 #include "tools/cli/terminal.hpp"
 #include "tools/local_cluster/health.hpp"
 #include "tools/local_cluster/start_plan.hpp"
@@ -121,6 +123,19 @@ std::string upkeep_text(const local_cluster::Health::Upkeep& upkeep) {
   return lines.empty() ? "" : escape_message(lines) + "\n";
 }
 
+// Returns the lines on what slows the cluster down on purpose.
+std::string experiment_text(const Connection& connection, const std::vector<std::string>& faults) {
+  std::vector<std::string> sites;
+  if (connection.configuration) {
+    for (const config::Site& site : connection.configuration->sites)
+      sites.push_back(site.name + ": " + local_cluster::names(site.nodes));
+  }
+  std::string lines;
+  if (!sites.empty()) lines += fmt::format("{:<10}{}\n", "sites", fmt::join(sites, "; "));
+  if (!faults.empty()) lines += fmt::format("{:<10}{}\n", "faults", fmt::join(faults, "; "));
+  return lines;
+}
+
 // Passes each answer on whole, because a node of another release may have other fields.
 Json nodes_json(const Connection& connection, const std::vector<NodeReport>& nodes) {
   Json list = Json::array();
@@ -179,10 +194,13 @@ Result<ExitCode> show_status(const CommonOptions& options, Connection& connectio
                              {"heard", voter.heard}});
   }
   json.update(parse(local_cluster::to_json(health)));
+  const std::vector<std::string> faults = injected_faults(connection, nodes);
+  json["faults"] = faults;
   const std::string version = health.version_text.empty() ? "" : health.version_text + "\n";
   print(options, json,
-        status_table(connection, nodes, health) + "\n" + upkeep_text(health.upkeep) +
-            disk_text(nodes) + version + escape_message(health.summary()));
+        status_table(connection, nodes, health) + "\n" + experiment_text(connection, faults) +
+            upkeep_text(health.upkeep) + disk_text(nodes) + version +
+            escape_message(health.summary()));
   if (!options.json()) {
     std::cout.flush();
     hint_at_halted_nodes(nodes);

@@ -1,0 +1,113 @@
+#include "network/config/counted_nodes.hpp"
+
+#include <dirent.h>
+#include <netinet/in.h>
+#include <sys/file.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <memory>
+#include <random>
+
+#include "base/try.hpp"
+#include "network/config/yaml_section.hpp"
+#include "network/net/input_file.hpp"
+#include "network/net/key_file.hpp"
+#include "network/net/replace_file.hpp"
+
+namespace paxledger::config {
+namespace {
+
+constexpr std::size_t kPortsPerKind = 10;
+constexpr std::size_t kPortsPerCluster = 3 * kPortsPerKind;
+constexpr std::size_t kFirstBasePort = 11'000;
+constexpr std::size_t kBasePorts = 300;
+
+bool can_bind_loopback(std::size_t port) {
+  sockaddr_in address{};
+  address.sin_family = AF_INET;
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  address.sin_port = htons(static_cast<std::uint16_t>(port));
+  const int probe = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  if (probe < 0) return false;
+  const bool is_bound = ::bind(probe, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0;
+  ::close(probe);
+  return is_bound;
+}
+
+// The search begins at a random place, so that it seldom takes the ports of a stopped cluster.
+Result<std::size_t> draw_base_port() {
+  const std::size_t start = std::random_device()();
+  for (std::size_t step = 0; step < kBasePorts; ++step) {
+    const std::size_t base = kFirstBasePort + (start + step) % kBasePorts * kPortsPerCluster;
+    std::size_t free = 0;
+    while (free < kPortsPerCluster && can_bind_loopback(base + free)) ++free;
+    if (free == kPortsPerCluster) return base;
+  }
+  return Error{
+      ErrorCode::io,
+      "found no 30 free ports in a row from 11000 to 19999; list the nodes with their addresses"};
+}
+
+Result<void> draw_choices(const std::filesystem::path& file) {
+  RETURN_IF_ERROR(net::make_folder_durably(file.parent_path()));
+  // Closing the folder releases its lock.
+  const std::unique_ptr<DIR, int (*)(DIR*)> folder(::opendir(file.parent_path().c_str()),
+                                                   ::closedir);
+  if (!folder || ::flock(::dirfd(folder.get()), LOCK_EX) != 0) {
+    const std::string reason = std::strerror(errno);
+    return Error{ErrorCode::io, "cannot lock " + file.parent_path().string() + ": " + reason};
+  }
+  std::error_code ignored;
+  if (std::filesystem::exists(file, ignored)) return {};
+  ASSIGN_OR_RETURN(base_port, draw_base_port());
+  // By the random name, commands notice another cluster that runs on the same ports.
+  return net::replace_file(
+      file,
+      "# Paxledger chose these for `nodes: N`. Change the port only while all nodes are stopped.\n"
+      "cluster: local-" +
+          std::to_string(std::random_device()()) + "\nbase_port: " + std::to_string(base_port) +
+          "\n");
+}
+
+Result<LocalChoices> read_choices(const std::filesystem::path& file) {
+  ASSIGN_OR_RETURN(text, net::read_whole_file(file));
+  YamlDocument document(file.string(), text);
+  LocalChoices choices;
+  try {
+    const YamlSection top(document, YAML::Load(text), "the file", {"cluster", "base_port"});
+    if (top.required("cluster", "the cluster's name")) top.read("cluster", choices.cluster);
+    if (top.required("base_port", "a port"))
+      top.read_count("base_port", choices.base_port, 1024, UINT16_MAX - kPortsPerCluster);
+  } catch (const YAML::Exception& failure) {
+    document.fail(failure.mark, "found no valid YAML (" + failure.msg + "), expected key: value");
+  }
+  if (document.failed()) return document.error();
+  return choices;
+}
+
+}  // namespace
+
+std::vector<NodeEntry> LocalChoices::nodes(std::size_t count) const {
+  std::vector<NodeEntry> entries;
+  for (std::uint32_t id = 1; id <= count; ++id) {
+    const auto address = [&](std::size_t kind) {
+      return Address{"127.0.0.1",
+                     static_cast<std::uint16_t>(base_port + kind * kPortsPerKind + id)};
+    };
+    entries.push_back(
+        {.id = NodeId(id), .peer = address(1), .client = address(0), .http = address(2)});
+  }
+  return entries;
+}
+
+Result<LocalChoices> read_or_draw_choices(const std::filesystem::path& data_dir) {
+  const std::filesystem::path file = data_dir / "local.yaml";
+  std::error_code ignored;
+  if (!std::filesystem::exists(file, ignored)) RETURN_IF_ERROR(draw_choices(file));
+  return read_choices(file);
+}
+
+}  // namespace paxledger::config
