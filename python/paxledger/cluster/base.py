@@ -21,6 +21,7 @@ from typing import Any
 from paxledger import display
 from paxledger.chain import Chain
 from paxledger.cluster.faults import Fault, Link, LinkEffect
+from paxledger.cluster.sites import Sites
 from paxledger.cluster.status import ClusterStatus, NodeStatus
 from paxledger.codecs import Codec
 from paxledger.errors import BadRequest, Error, NoQuorum
@@ -37,11 +38,15 @@ class BaseCluster(ABC):
     A node is named by its id, or as "leader". Methods that inject a fault return a `Fault`: a
     `with` block undoes it at the end. Faults on the same link add up.
 
+    For a fault of links, the name of a site or "all" can take the place of a node.
+
     Attributes:
         ids: The ids of the nodes.
+        sites: For each site its "nodes", and the "round_trip" to each other site in seconds.
     """
 
     ids: tuple[int, ...]
+    sites: Sites
 
     def __init__(self) -> None:
         self._changing = threading.RLock()  # It allows one change of the faults at a time.
@@ -205,8 +210,15 @@ class BaseCluster(ABC):
     def _halt(self, kind: str, node: NodeName) -> Fault:
         node = self._id(node)
         with self._changing:
-            self._order(kind, node)
-            return self._begin(Fault(self, f"{kind} {node}", (node,), {}, self._now()))
+            was_running = self._states()[node] == "running"
+            try:
+                self._order(kind, node)
+                return self._begin(Fault(self, f"{kind} {node}", (node,), {}, self._now()))
+            except KeyboardInterrupt:
+                # The caller gets no fault, so no `with` block could undo it.
+                if was_running and kind != "stop":
+                    self.start(node)
+                raise
 
     # ---- faults of links
 
@@ -234,7 +246,7 @@ class BaseCluster(ABC):
         A single group is cut off from all other nodes. Nodes without a group keep all their links.
 
         Args:
-            *groups: Lists of nodes. A node in several groups connects to each group.
+            *groups: Sites, or lists of nodes. A node in several groups connects to each group.
             one_way: Only what earlier groups send to later ones is lost.
 
         Example:
@@ -242,7 +254,7 @@ class BaseCluster(ABC):
             ...     sorted(cluster.link_faults())
             [(1, 2), (1, 3), (2, 1), (3, 1)]
         """
-        listed = [[self._id(node) for node in group] for group in groups]
+        listed = [self._group(group) for group in groups]
         if len(listed) == 1:
             listed.append([node for node in self.ids if node not in listed[0]])
         links = [
@@ -257,10 +269,10 @@ class BaseCluster(ABC):
         return self._inject(f"partition {text}", links, LinkEffect(block=True), one_way)
 
     def isolate(self, node: NodeName, one_way: str | None = None) -> Fault:
-        """Cut all links of a node.
+        """Cut all links of a node, or those between a site and the others.
 
         Args:
-            node: The node.
+            node: The node or the site.
             one_way: "in": it receives nothing, but can send. "out": the reverse.
 
         Example:
@@ -270,30 +282,37 @@ class BaseCluster(ABC):
         """
         if one_way not in (None, "in", "out"):
             raise BadRequest(f'one_way must be "in", "out" or None, not {one_way!r}')
-        node = self._id(node)
-        links = [(node, other) for other in self.ids if other != node]
+        name, links = self._links_between(node, None)
         if one_way == "in":
             links = [(b, a) for a, b in links]
-        text = f"isolate {node}" + (f" --one-way={one_way}" if one_way else "")
+        text = f"isolate {name}" + (f" --one-way={one_way}" if one_way else "")
         return self._inject(text, links, LinkEffect(block=True), one_way is not None)
 
-    def drop(self, a: NodeName, b: NodeName, probability: float, *, one_way: bool = False) -> Fault:
+    def drop(
+        self,
+        a: NodeName,
+        b: NodeName | float | None = None,
+        probability: float | None = None,
+        *,
+        one_way: bool = False,
+    ) -> Fault:
         """Lose messages between two nodes at random.
 
         Args:
             a: A node.
-            b: Another node.
+            b: Another node. If it is left out, as in `drop("all", 0.1)`, all others.
             probability: The share of messages that are lost, 0 to 1.
             one_way: Only what `a` sends to `b`.
         """
+        b, probability = self._end_and_amount(b, probability, "probability")
         effect = LinkEffect(drop=_within(probability, 1, "probability"))
         return self._disturb("drop", a, b, f" {probability:g}", effect, one_way)
 
     def delay(
         self,
         a: NodeName,
-        b: NodeName,
-        seconds: float,
+        b: NodeName | float | None = None,
+        seconds: float | None = None,
         *,
         jitter: float = 0.0,
         one_way: bool = False,
@@ -302,7 +321,7 @@ class BaseCluster(ABC):
 
         Args:
             a: A node.
-            b: Another node.
+            b: Another node. If it is left out, as in `delay("leader", 0.05)`, all others.
             seconds: The delay, at most 60.
             jitter: An additional random delay of up to so many seconds.
             one_way: Only what `a` sends to `b`.
@@ -312,6 +331,7 @@ class BaseCluster(ABC):
             ...     cluster.link_faults()
             {(1, 2): delay 50 ms, jitter 10 ms}
         """
+        b, seconds = self._end_and_amount(b, seconds, "seconds")
         delay_ms = _within(seconds, 60, "delay") * 1000
         jitter_ms = _within(jitter, 60, "jitter") * 1000
         text = f" {delay_ms:g}ms" + (f" --jitter={jitter_ms:g}ms" if jitter else "")
@@ -319,16 +339,28 @@ class BaseCluster(ABC):
         return self._disturb("delay", a, b, text, effect, one_way)
 
     def duplicate(
-        self, a: NodeName, b: NodeName, probability: float, *, one_way: bool = False
+        self,
+        a: NodeName,
+        b: NodeName | float | None = None,
+        probability: float | None = None,
+        *,
+        one_way: bool = False,
     ) -> Fault:
         """Deliver messages between two nodes twice at random. The arguments are those of `drop`."""
+        b, probability = self._end_and_amount(b, probability, "probability")
         effect = LinkEffect(duplicate=_within(probability, 1, "probability"))
         return self._disturb("duplicate", a, b, f" {probability:g}", effect, one_way)
 
     def reorder(
-        self, a: NodeName, b: NodeName, probability: float, *, one_way: bool = False
+        self,
+        a: NodeName,
+        b: NodeName | float | None = None,
+        probability: float | None = None,
+        *,
+        one_way: bool = False,
     ) -> Fault:
         """Reorder messages between two nodes at random. The arguments are those of `drop`."""
+        b, probability = self._end_and_amount(b, probability, "probability")
         effect = LinkEffect(reorder=_within(probability, 1, "probability"))
         return self._disturb("reorder", a, b, f" {probability:g}", effect, one_way)
 
@@ -340,25 +372,30 @@ class BaseCluster(ABC):
             b: Another node.
             one_way: Only what `a` sends to `b`.
         """
-        a = self._id(a)
-        b = self._id(b)
-        links = [(a, b)] if one_way else [(a, b), (b, a)]
+        ends, links = self._links_between(a, b)
+        if not one_way:
+            links += [(to, source) for source, to in links]
         with self._changing:
             for fault in self._faults:
                 for link in links:
                     fault._links.pop(link, None)
-            self._apply_link_faults(links, f"reconnect {a} {b}")
+            self._apply_link_faults(links, f"reconnect {ends}")
             self.faults()
 
     def _disturb(
-        self, kind: str, a: NodeName, b: NodeName, detail: str, effect: LinkEffect, one_way: bool
+        self,
+        kind: str,
+        a: NodeName,
+        b: NodeName | None,
+        detail: str,
+        effect: LinkEffect,
+        one_way: bool,
     ) -> Fault:
-        a = self._id(a)
-        b = self._id(b)
-        if a == b:
-            raise BadRequest(f"a link needs two different nodes, not {a} and {b}")
-        text = f"{kind} {a} {b}{detail}" + (" --one-way" if one_way else "")
-        return self._inject(text, [(a, b)], effect, one_way)
+        ends, links = self._links_between(a, b)
+        if not links:
+            raise BadRequest(f"a link needs two different nodes, not {ends.replace(' ', ' and ')}")
+        text = f"{kind} {ends}{detail}" + (" --one-way" if one_way else "")
+        return self._inject(text, links, effect, one_way)
 
     def _inject(self, text: str, links: list[Link], effect: LinkEffect, one_way: bool) -> Fault:
         if not one_way:
@@ -408,9 +445,19 @@ class BaseCluster(ABC):
                 is_halted = any(states[n] == _STATE_AFTER.get(fault.kind) for n in fault.nodes)
                 if not is_halted and not any(link in links for link in fault._links):
                     self._faults.remove(fault)
-                    fault.end = self._now()
+                    fault._note_end(self._now())
             self._note_others(states, links)
             return list(self._faults)
+
+    def _with_faults(self, status: ClusterStatus) -> ClusterStatus:
+        """Add the faults to a status, without waiting for a thread that is changing them."""
+        if self._changing.acquire(blocking=False):
+            try:
+                self.faults()
+            finally:
+                self._changing.release()
+        status.faults = tuple(fault.text for fault in list(self._faults))
+        return status
 
     @abstractmethod
     def _note_others(self, states: Mapping[int, str], links: dict[Link, LinkEffect]) -> None:
@@ -447,7 +494,7 @@ class BaseCluster(ABC):
             except BaseException:
                 self._faults.append(fault)  # The caller can try again.
                 raise
-            fault.end = self._now()
+            fault._note_end(self._now())
 
     def _repr_mimebundle_(self, **_: Any) -> Any:
         """Show the live console in a notebook; `_repr_html_` is what stays without a kernel."""
@@ -471,11 +518,46 @@ class BaseCluster(ABC):
         warnings = [fault.text for fault in faults]
         warnings += [f"{a} → {b}: {effect}" for (a, b), effect in links.items()]
         status = self.status()
+        status.faults = ()  # The warnings name them.
         cut = [link for link, effect in self.link_faults().items() if effect.block]
         picture = display.ring(status, cut)
         return display.page(title, picture, status.to_html(), *map(display.warning, warnings))
 
-    # ---- what each kind of cluster provides
+    # ---- the names of nodes and links
+
+    def _end_and_amount(
+        self, b: Any, amount: float | None, name: str
+    ) -> tuple[NodeName | None, float]:
+        """Sort the arguments of a fault whose second node may be left out."""
+        if amount is not None:
+            return b, amount
+        # Otherwise `drop(2, 1)` would lose all messages of node 2.
+        if b is None or isinstance(b, str) or (isinstance(b, int) and b in self.ids):
+            raise TypeError(f"missing a required argument: {name!r}, such as 0.1 or 1.0")
+        return None, b
+
+    def _named(self, name: NodeName) -> tuple[str, list[int]]:
+        """Return how the text of a fault calls a node, a site or "all", and its nodes."""
+        if not isinstance(name, str) or name == "leader" or (name != "all" and not self.sites):
+            node = self._id(name)
+            return str(node), [node]
+        if name != "all" and name not in self.sites:
+            raise BadRequest(f"unknown site: {name!r}; the sites are {', '.join(self.sites)}")
+        return name, list(self.ids if name == "all" else self.sites[name]["nodes"])
+
+    def _group(self, group: Iterable[NodeName]) -> list[int]:
+        names = [group] if isinstance(group, str) else group
+        return [node for name in names for node in self._named(name)[1]]
+
+    def _links_between(self, a: NodeName, b: NodeName | None) -> tuple[str, list[Link]]:
+        """Return the text for two ends, and the links from `a` to `b`, or to all other nodes."""
+        text, sources = self._named(a)
+        if b is None:
+            targets = [node for node in self.ids if text == "all" or node not in sources]
+        else:
+            second, targets = self._named(b)
+            text += f" {second}"
+        return text, [(source, to) for source in sources for to in targets if source != to]
 
     def _id(self, node: NodeName) -> int:
         if node == "leader":
@@ -485,6 +567,8 @@ class BaseCluster(ABC):
         if node not in self.ids:
             raise BadRequest(f"unknown node: {node}; the nodes are {', '.join(map(str, self.ids))}")
         return node
+
+    # ---- what each kind of cluster provides
 
     @abstractmethod
     def _states(self) -> Mapping[int, str]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import weakref
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
@@ -114,6 +115,12 @@ class Fault:
         """
         if self.end is None:
             self._cluster._undo(self)
+
+    def _note_end(self, time: float) -> None:
+        """Mark it as undone. From then on, it does not keep its cluster running."""
+        if self.end is None:
+            self._cluster = weakref.proxy(self._cluster)
+        self.end = time
 
     def __enter__(self) -> Fault:
         return self

@@ -25,9 +25,11 @@ from paxledger._paths import typed_path
 from paxledger.aio import AsyncClient
 from paxledger.chain import Chain
 from paxledger.client.blocking import Client
+from paxledger.cluster import cells
 from paxledger.cluster.base import BaseCluster, NodeName
 from paxledger.cluster.faults import Fault, Link, LinkEffect
 from paxledger.cluster.ports import PortBlock
+from paxledger.cluster.sites import Sites, as_setting, checked_sites
 from paxledger.cluster.status import ClusterStatus
 from paxledger.codecs import Codec
 from paxledger.errors import (
@@ -58,6 +60,7 @@ class Cluster(BaseCluster):
     even if it is killed. But if a node ran before, as after `paxledger up`, all nodes run on.
 
     Call `close` when you need it no longer; garbage collection kills the nodes with a warning.
+    But if another `Cluster` of the same file is open, that one takes them over.
 
     Any thread may use it, and changes happen one after the other. In a fork, every use raises
     ForkedError. A signal handler must not use a cluster; it may raise an exception.
@@ -86,6 +89,7 @@ class Cluster(BaseCluster):
         heartbeat: float = 0.05,
         election_timeout: float = 0.4,
         work_bits: int = 0,
+        sites: Sites | None = None,
     ) -> None:
         """Open or create a cluster, without starting it.
 
@@ -100,6 +104,8 @@ class Cluster(BaseCluster):
             heartbeat: Seconds between two heartbeats.
             election_timeout: Seconds after which a silent leader is replaced.
             work_bits: The difficulty of the proof of work of each block.
+            sites: Regions with round trips between them, as in cluster.yaml. A round trip is a
+                number of seconds, or a text such as "90ms".
 
         Raises:
             BadRequest: The directory already has a cluster.
@@ -111,6 +117,10 @@ class Cluster(BaseCluster):
             raise TypeError(f"file must be a path, not {file!r}; use Cluster(nodes={file!r})")
         if file is not None and (nodes is not None or directory is not None):
             raise BadRequest("nodes and directory are for new clusters, not for an existing file")
+        if file is not None and sites:
+            raise BadRequest("sites is for new clusters; write the sites into the existing file")
+        nodes = 3 if nodes is None else nodes
+        placement = {"sites": as_setting(checked_sites(sites, nodes))} if sites else {}
         file = None if file is None else typed_path(file, "file")
         folder = None if directory is None else typed_path(directory, "directory")
         self._ports = None if file else PortBlock()
@@ -121,10 +131,11 @@ class Cluster(BaseCluster):
                 {
                     "cluster": name,
                     "data_dir": "data",
-                    "nodes": _addresses(3 if nodes is None else nodes, self._ports),
+                    "nodes": _addresses(nodes, self._ports),
                     "timing": {key: f"{value * 1e6:.0f}us" for key, value in timing.items()},
                     "ledger": {"work_bits": work_bits},
                     "fault_injection": fault_injection,
+                    **placement,
                 },
             )
         configuration = _core.read_configuration(os.fspath(file))  # type: ignore[arg-type]
@@ -133,6 +144,7 @@ class Cluster(BaseCluster):
         self._nodes = {node["id"]: node for node in configuration["nodes"]}
         self._data_dir = Path(configuration["data_dir"])
         self.ids = tuple(self._nodes)
+        self.sites = configuration["sites"]
         self._core = _core.LocalCluster(self.file, find_program("paxledgerd"), _log.info)
         self._process = os.getpid()
         self._closed = False
@@ -140,8 +152,38 @@ class Cluster(BaseCluster):
         self._connections: weakref.WeakValueDictionary[int, Connection] = (
             weakref.WeakValueDictionary()
         )
+        # These have started nodes for a `Cluster` of the same file that has become garbage.
+        self._inherited: list[_core.LocalCluster] = []
+        siblings = self._siblings()
+        if any(each._owns_nodes for each in siblings):
+            self._core.note_sibling()
+        # The collector would otherwise remove a temporary directory together with its first owner.
+        self._shared_ports: PortBlock | None = (
+            siblings[0]._shared_ports if siblings else self._ports
+        )
         self._ended = False
         _open_clusters[id(self)] = self
+        cells.watch(self)
+
+    @staticmethod
+    def opened() -> list[Cluster]:
+        """Return the clusters of this process that are not closed, the oldest first.
+
+        Example:
+            >>> cluster in paxledger.Cluster.opened()
+            True
+        """
+        known = [reference() for reference in _open_clusters.valuerefs()]
+        return [each for each in known if each and not each._closed and not each._forked]
+
+    def _siblings(self) -> list[Cluster]:
+        """Return the other open clusters that have the same nodes."""
+        others = [each for each in self.opened() if each is not self]
+        return [each for each in others if each._data_dir == self._data_dir]
+
+    @property
+    def _owns_nodes(self) -> bool:
+        return any(core.owned for core in (self._core, *self._inherited))
 
     # ---- starting and stopping
 
@@ -237,20 +279,34 @@ class Cluster(BaseCluster):
             if self._ended:
                 return
             try:
-                if self._console is not None:
-                    self._console.end()
-                    self._console = None
+                self._end_console()
                 close_all(self._connections)
                 if not kill:
-                    self._core.end(False)
+                    self._end_nodes(kill=False)
             finally:
-                self._core.end(True)  # This kills the remaining nodes, also after Ctrl-C.
+                self._end_nodes(kill=True)  # This kills the remaining nodes, also after Ctrl-C.
                 self._ended = True
                 for fault in self._faults:
-                    fault.end = self._now()
+                    fault._note_end(self._now())
                 self._faults.clear()
                 if self._ports is not None:
                     self._ports.close()
+
+    def _end_nodes(self, *, kill: bool) -> None:
+        for core in (self._core, *self._inherited):
+            core.end(kill)
+
+    def _end_console(self) -> None:
+        if self._console is not None:
+            self._console.end()
+            self._console = None
+
+    def _hand_over(self, heir: Cluster) -> None:
+        """Leave the nodes to another `Cluster`, as when the cell that made this one runs again."""
+        self._closed = self._ended = True
+        heir._inherited += [core for core in (self._core, *self._inherited) if core.owned]
+        heir._ports = heir._ports or self._ports
+        self._end_console()
 
     def __enter__(self) -> Cluster:
         try:
@@ -265,8 +321,11 @@ class Cluster(BaseCluster):
     def __del__(self) -> None:
         if self._ended or self._forked:
             return
+        if siblings := self._siblings():
+            self._hand_over(siblings[-1])
+            return
         running = [node for node, state in self._states().items() if state != "stopped"]
-        owned = self._core.owned
+        owned = self._owns_nodes
         with contextlib.suppress(Error):
             self._close(kill=True)
         if running and owned:
@@ -347,7 +406,7 @@ class Cluster(BaseCluster):
                     reports[node] = {**json.loads(outcome.value), **reports[node]}
                     # The node may run on another machine, or as a service.
                     reports[node]["state"] = "running"
-        return ClusterStatus.of(reports.values())
+        return self._with_faults(ClusterStatus.of(reports.values()))
 
     def _client_of(self, node: NodeName) -> tuple[int, Client]:
         """Check that a node runs, and open a client."""
@@ -461,6 +520,20 @@ class Cluster(BaseCluster):
             return f"<paxledger.Cluster {self.name}: closed>"
         states = ", ".join(f"{node} {state}" for node, state in self._states().items())
         return f"<paxledger.Cluster {self.name}: {states}>"
+
+    # ---- for notebooks
+
+    def _note_if_unnamed(self) -> str:
+        if self._closed or not self._owns_nodes:
+            return ""
+        return (
+            "a Cluster without a variable stays open, because a client, a fault or an output "
+            "refers to it. paxledger.Cluster.opened() lists it."
+        )
+
+    def _note_if_interrupted(self, name: str) -> str:
+        faults = "" if self._closed else "; ".join(fault.text for fault in self.faults())
+        return faults and f"these faults stay in effect until {name}.heal(): {faults}"
 
     # ---- for BaseCluster
 

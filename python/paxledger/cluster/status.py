@@ -79,6 +79,9 @@ class ClusterStatus(tuple[NodeStatus, ...]):
 
     The verdict is that of `paxledger status`.
 
+    Attributes:
+        faults: The injected faults that are in effect, such as "cut 1 2".
+
     Example:
         >>> print(cluster.status())
         node  state    votes  role  ...
@@ -86,6 +89,7 @@ class ClusterStatus(tuple[NodeStatus, ...]):
         [1, 2, 3]
     """
 
+    faults: tuple[str, ...] = ()
     _reports: Sequence[Mapping[str, Any]] = ()
 
     @classmethod
@@ -209,8 +213,13 @@ class ClusterStatus(tuple[NodeStatus, ...]):
     def _table(self) -> tuple[list[str], list[list[str]]]:
         return list(_COLUMNS), [[cell(node) for cell in _COLUMNS.values()] for node in self]
 
+    def _topics(self) -> list[tuple[str, str]]:
+        """Return the lines between the table and the verdict."""
+        upkeep = [(line["topic"], line["text"]) for line in self._verdict["upkeep"]]
+        return [("faults", "; ".join(self.faults)), *upkeep] if self.faults else upkeep
+
     def __repr__(self) -> str:
-        upkeep = [f"{line['topic']:<10}{line['text']}" for line in self._verdict["upkeep"]]
+        upkeep = [f"{topic:<10}{text}" for topic, text in self._topics()]
         return "\n".join([display.text_table(*self._table()), *upkeep, self.summary])
 
     def _repr_html_(self) -> str:
@@ -218,7 +227,7 @@ class ClusterStatus(tuple[NodeStatus, ...]):
 
     def to_html(self) -> str:
         """Return an HTML table, and the verdict."""
-        upkeep = [f"{line['topic']}: {line['text']}" for line in self._verdict["upkeep"]]
+        upkeep = [f"{topic}: {text}" for topic, text in self._topics()]
         lines = "<br>".join(display.text(line) for line in [*upkeep, self.summary])
         return f"{display.html_table(*self._table())}<p>{lines}</p>"
 

@@ -71,6 +71,8 @@ class _PageWidget(anywidget.AnyWidget):
             answer = self._change(command) or self._order(command)
         except (Error, OSError) as failure:
             answer = {"error": str(failure)}
+        except ReferenceError:
+            answer = {"error": "this cluster has ended; run the cell again"}
         self.send({"id": message["id"], "answer": answer})
 
     def _change(self, command: dict[str, Any]) -> dict[str, Any] | None:
@@ -103,6 +105,7 @@ class ConsoleWidget(_PageWidget):
             [*command, "--end-with-input", "--file", cluster.file],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
+            start_new_session=True,  # Jupyter interrupts all processes of the kernel's group.
         )
         self.end = weakref.finalize(self, _end, self._process)
         assert self._process.stdout is not None
@@ -110,7 +113,8 @@ class ConsoleWidget(_PageWidget):
         # The console is on this machine, whatever `http_proxy` says.
         self._http = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         self._events = 0  # It counts the event streams; only the newest one is relayed.
-        super().__init__(cluster)
+        # Jupyter keeps every widget, which must not keep the nodes running.
+        super().__init__(weakref.proxy(cluster))
 
     def _begin(self) -> None:
         self._events += 1

@@ -27,8 +27,8 @@ from paxledger.compat.lab_script import Script
 from paxledger.compat.lab_tables import ANSWERS, COLUMNS
 from paxledger.compat.lab_workloads import KINDS
 from paxledger.errors import BadRequest, ClosedError, CodecError, Error, TooLarge
-from paxledger.lab.experiments.experiment import _FILL_BATCH, Run
 from paxledger.lab.experiments.load import _PAUSE_AFTER_ERROR_S, _POLL_S, Load
+from paxledger.lab.experiments.recorder import _FILL_BATCH, Recorder
 from paxledger.lab.experiments.workload import Operation, Workload
 from paxledger.lab.schedule import Player
 from paxledger.lab.threads import in_thread
@@ -111,7 +111,7 @@ class Experiment:
         return f"<paxledger.lab.Experiment: {parts}>"
 
 
-class _Run(Run):
+class _Run(Recorder):
     """Unlike in a `Run`, the nodes are watched until the last fault of the schedule is undone."""
 
     _load: _Load
@@ -153,6 +153,7 @@ class _Run(Run):
     def _play(self) -> None:
         while self._player._agenda and not self._stopped.wait(self._player.due() - self._now()):
             self._player.perform_next()
+        self._player.end_faults()
 
     def _connect(self, workload: Any) -> AsyncClient:
         most = max(workload.outstanding_max, workload.concurrency, _FILL_BATCH)

@@ -191,7 +191,7 @@ def _panel(result: Result, ax: Axes | None, draw: Callable[..., None], *args: An
         figure = pyplot.figure(figsize=(10, 3.5), layout="constrained", FigureClass=plots.SvgFigure)
         ax = figure.add_subplot(xlabel="time (s)")
         plots._draw_faults(figure, ax, current)
-    plots._shade_gaps(ax, current, named=False)
+    plots._shade_stalls(ax, current, named=False)
     draw(ax, current, *args)
     plots._draw_legend(ax)
     ax.set_xlim(0, result.duration)

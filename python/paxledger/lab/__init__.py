@@ -29,7 +29,9 @@ from paxledger.lab.checks.checking import check
 from paxledger.lab.checks.findings import Calls
 from paxledger.lab.checks.report import Report
 from paxledger.lab.checks.roles import Role
-from paxledger.lab.experiments.experiment import Run, run, start
+from paxledger.lab.experiments.comparison import Comparison, compare
+from paxledger.lab.experiments.experiment import Run, run, start, stop_all
+from paxledger.lab.experiments.partial import partial_result
 from paxledger.lab.experiments.result import Result
 from paxledger.lab.experiments.workload import Operation, Workload, phonebook
 from paxledger.lab.schedule import Action, at, every
@@ -37,6 +39,7 @@ from paxledger.lab.schedule import Action, at, every
 __all__ = [
     "Action",
     "Calls",
+    "Comparison",
     "Operation",
     "Report",
     "Result",
@@ -45,8 +48,11 @@ __all__ = [
     "Workload",
     "at",
     "check",
+    "compare",
     "every",
+    "partial_result",
     "phonebook",
     "run",
     "start",
+    "stop_all",
 ]

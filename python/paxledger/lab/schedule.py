@@ -21,6 +21,7 @@ from typing import Any, NamedTuple, Protocol
 from pydantic import BaseModel, ConfigDict, Field, field_serializer, model_validator
 
 from paxledger import _core
+from paxledger.cluster.faults import Fault
 from paxledger.errors import NoQuorum
 
 # Methods of a cluster that a schedule may call. Those of the first line can be undone.
@@ -32,6 +33,7 @@ CHECK_FAULTS = ("stall_client", "lose_majority", "lag_follower")  # Only `check`
 ACTIONS += [*CLIENT_FAULTS, *CHECK_FAULTS]
 _NODE_PARAMETERS = ("node", "a", "b", "groups")
 _ROLES = ("leader", "follower", "random")
+_OF_LINKS = "cut partition isolate drop delay duplicate reorder reconnect".split()
 _LEADER_WAIT_S = 5.0
 
 
@@ -70,7 +72,8 @@ def at(time: float, action: str | Callable[[Any], Any], *, duration: float | Non
         time: Seconds since the start of the experiment.
         action: A method of the cluster with its arguments, as in `paxledger fault`:
             "kill leader", "cut 1 2 --one-way", "delay 1 2 50ms", "partition 1 2 | 3 4 5". A node is
-            an id, "leader", "follower" or "random". Or a function that takes the cluster.
+            an id, "leader", "follower" or "random". Faults of links also take "all" or a site, as
+            in "drop all 10%" and "isolate tokyo". Or a function that takes the cluster.
             Or a fault of a client: "kill_client", "pause_client", "cut_client" or "lose_reply",
             with the name of a workload, a role or a worker, or else for a random one.
             `check` also takes "stall_client", "lose_majority" and "lag_follower".
@@ -181,6 +184,7 @@ class Player:
         self._random = random
         self._now = now
         self._agenda: list[_Entry] = []
+        self._lasting: list[tuple[Action, Fault]] = []  # These faults have no duration.
         self._numbers = itertools.count()
         self.failures: list[str] = []
         self.performed: dict[int, float] = {}
@@ -209,6 +213,16 @@ class Player:
     def perform_next(self) -> None:
         """Perform the next action."""
         heapq.heappop(self._agenda).perform()
+
+    def end_faults(self, *, lasting_too: bool = False) -> None:
+        """Drop the agenda, and undo the faults that have a duration, or all of the schedule."""
+        agenda, self._agenda = sorted(self._agenda), []
+        for entry in agenda:
+            if entry.ends_fault:
+                entry.perform()
+        if lasting_too:
+            for action, fault in self._lasting:
+                self._try(action, fault.undo)
 
     def wait_for_leader(self) -> int:
         """Return the leader, for an action that needs it.
@@ -248,6 +262,8 @@ class Player:
             self._end_after(duration, action, undo)
         elif (fault := self._call(action.action)) is not None and action.duration is not None:
             self._end_after(action.duration, action, lambda: fault.undo())
+        elif isinstance(fault, Fault):
+            self._lasting.append((action, fault))
         self.performed[id(action)] = self._now()
 
     def _end_after(self, duration: float, action: Action, undo: Callable[[], None]) -> None:
@@ -270,15 +286,27 @@ class Player:
         if method is None:
             raise ValueError(f"{text!r}: this cluster has no {name!r}")
         try:
-            return method, inspect.signature(method).bind(*arguments, **options)
+            bound = inspect.signature(method).bind(*arguments, **options)
+            given = bound.arguments
+            for amount in bound.signature.parameters.keys() & {"probability", "seconds"}:
+                sorted_out = self._cluster._end_and_amount(
+                    given.get("b"), given.get(amount), amount
+                )
+                given["b"], given[amount] = sorted_out
         except TypeError as failure:
             raise ValueError(f"{text!r}: {failure}") from None
+        return method, bound
 
     def _check(self, text: str) -> None:
         _, bound = self._bind(text)
+        ids, sites = self._cluster.ids, self._cluster.sites
         for node in _nodes_of(bound):
-            if node not in _ROLES and node not in self._cluster.ids:
-                raise ValueError(f"{text!r}: there is no node {node}, only {self._cluster.ids}")
+            if node == "all" or node in sites:
+                if parse(text)[0] not in _OF_LINKS:
+                    raise ValueError(f"{text!r}: only a fault of links takes {node}; name one node")
+            elif node is not None and node not in _ROLES and node not in ids:
+                also = f" and the sites {', '.join(sites)}" if sites else ""
+                raise ValueError(f"{text!r}: there is no node {node}, only {ids}{also}")
 
     def _call(self, action: str | Callable[[Any], Any]) -> Any:
         if not isinstance(action, str):
@@ -288,6 +316,9 @@ class Player:
         for name in _NODE_PARAMETERS:
             if name in bound.arguments:
                 bound.arguments[name] = self._resolve(bound.arguments[name], taken)
+        if parse(action)[0] == "stop" and "node" in bound.arguments:
+            # Unlike `stop`, this returns the fault, which an interrupt must undo.
+            return self._cluster._halt("stop", bound.arguments["node"])
         return method(*bound.args, **bound.kwargs)
 
     def _resolve(self, node: Any, taken: set[int]) -> Any:

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from paxledger import _core
+from paxledger.cluster.sites import Sites, checked_sites
 
 _UNLIMITED = 1 << 62
 
@@ -126,6 +127,27 @@ def _upkeep_plan() -> dict[str, Any]:
     }
 
 
+def _sites_plan(sites: Sites | None, nodes: int) -> dict[str, Any]:
+    if not sites:
+        return {}
+    listed = []
+    for name, site in checked_sites(sites, nodes).items():
+        times = [_microseconds(site["round_trip"].get(other, 0)) for other in sites]
+        listed.append({"name": name, "nodes": site["nodes"], "round_trips_us": times})
+    return {"sites": listed}
+
+
+def sites_of(plan: dict[str, Any]) -> Sites:
+    """Return the sites of a plan, as `Cluster.sites` has them."""
+    listed = plan["network"].get("sites", [])
+    sites = {}
+    for site in listed:
+        times = zip(listed, site["round_trips_us"], strict=True)
+        round_trips = {other["name"]: time / 1e6 for other, time in times if other is not site}
+        sites[site["name"]] = {"nodes": site["nodes"], "round_trip": round_trips}
+    return sites
+
+
 def make_plan(
     *,
     seed: int,
@@ -136,6 +158,7 @@ def make_plan(
     timing: Timing,
     network: Network,
     disk: float,
+    sites: Sites | None = None,
 ) -> dict[str, Any]:
     """Return a plan for `_core.Simulation`."""
     names_kinds = faults != "all"
@@ -149,7 +172,7 @@ def make_plan(
         "nodes": nodes,
         "safety_phase_ms": 10_000,
         "timing": timing._to_plan(),
-        "network": network._to_plan(),
+        "network": {**network._to_plan(), **_sites_plan(sites, nodes)},
         "disk_us_max": _microseconds(disk),
         "faults": {"every_ms": round(faults_every * 1000), **dict.fromkeys(chosen, True)},
         "work": clients._to_plan(),

@@ -184,12 +184,20 @@ def leaderships_of(
 def faults_of(raw: Sequence[RawFault]) -> list[dict[str, Any]]:
     """Return the table of faults, including random ones."""
     parsed = [(time, json.loads(text), words) for time, text, words in raw]
-    rows = []
+    rows: list[dict[str, Any]] = []
     for place, (time, fault, words) in enumerate(parsed):
         kind, (label, _, _) = fault["kind"], fault.get("label", "").partition(" ")
         if kind in _UNLISTED or _is_nothing(fault) or label == "undo":
             continue
         nodes = {fault["node"]} if "node" in fault else set(chain(*fault["links"]))
+        if (
+            kind == "disturb"
+            and label
+            and rows
+            and (rows[-1]["start"], rows[-1]["text"]) == (time, words)
+        ):
+            # A fault such as `drop all 10%` reaches the simulator link by link.
+            nodes.update(map(int, rows.pop()["nodes"].split()))
         rows.append(
             {
                 "start": time,
@@ -218,12 +226,19 @@ def _cleared(
         if kind == "pause" and other["kind"] == "resume" and other["node"] == node:
             return at
         ends = {"cut": "mend", "disturb": "disturb"}.get(kind)
-        if ends == other["kind"]:
+        if ends == other["kind"] and not _overlaps(fault, other):
             named = {tuple(link) for link in other.get("links", ())}
             links = links - named if named else set()
             if not links:
                 return at
     return None
+
+
+def _overlaps(fault: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
+    """Whether a later disturbance only adds another fault to the same link, or takes one away."""
+    if other["kind"] != "disturb" or _is_nothing(other) or "label" not in fault:
+        return False
+    return other.get("label") not in (None, f"undo {fault['label']}")
 
 
 def disturbance_of(effect: LinkEffect) -> dict[str, int]:

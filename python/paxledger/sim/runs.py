@@ -13,11 +13,13 @@ from typing import Any, Protocol, runtime_checkable
 
 import pandas as pd
 
+from paxledger.lab.experiments.partial import keep_partial
 from paxledger.lab.experiments.result import Result, gaps_after
+from paxledger.lab.experiments.stalls import find_stalls
 from paxledger.lab.experiments.workload import Workload
 from paxledger.lab.schedule import Action
 from paxledger.sim.plan import Clients, Network, Timing
-from paxledger.sim.records import WRITES, faults_of
+from paxledger.sim.records import WRITES, faults_of, operations_of
 from paxledger.sim.world import World
 
 Measure = Callable[[World], Mapping[str, Any]]
@@ -86,8 +88,13 @@ def run_world(
         )
     world = World(nodes, seed, events=events, **{"clients": Clients(), **settings})
     world.play(schedule)
-    world.run(duration)
-    world.finish()
+    try:
+        world.run(duration)
+        world.finish()
+    except KeyboardInterrupt:
+        if world.now > 0:
+            keep_partial(world.result())
+        raise
     return world
 
 
@@ -179,7 +186,8 @@ def measure_run(world: World) -> dict[str, Any]:
         `height` of the chain; `answered` requests, and `throughput` per second; `gap`: the longest
         one of `Result.gaps` (NaN if there was none); `elections`: how often a node became leader;
         `election_gap`: the longest time between two leaders (NaN if there was only one);
-        `recovery`: seconds from healing to full service; `trace_hash`.
+        `recovery`: seconds from healing to full service; `trace_hash`; `stall`: the longest one of
+        `Result.stalls`, or 0.
     """
     outcome, duration = world.outcome, world._duration
     columns = world._simulation.operations()
@@ -193,6 +201,8 @@ def measure_run(world: World) -> dict[str, Any]:
     writes = [(start, end) for start, end, kind in answers if kind in WRITES]
     faults = [fault["start"] for fault in faults_of(world._simulation.faults())]
     gaps = gaps_after(faults, [start for start, _ in writes], [end for _, end in writes])
+    operations = pd.DataFrame(operations_of(columns, world.now))
+    operations["latency"] = operations["end"] - operations["start"]
     spans = [span for span in world.leaderships() if span["start"] < duration]
     between = [after["start"] - before["end"] for before, after in itertools.pairwise(spans)]
     return {
@@ -204,4 +214,5 @@ def measure_run(world: World) -> dict[str, Any]:
         "election_gap": max((gap for gap in between if gap > 0), default=math.nan),
         "recovery": outcome["recovery_ms"] / 1000,
         "trace_hash": outcome["trace_hash"],
+        "stall": max(find_stalls(operations, duration, None)["length"], default=0.0),
     }

@@ -16,13 +16,14 @@ from paxledger import _core
 from paxledger.chain import Block, Chain
 from paxledger.cluster.base import BaseCluster, NodeName
 from paxledger.cluster.faults import Fault, Link, LinkEffect
+from paxledger.cluster.sites import Sites
 from paxledger.cluster.status import ClusterStatus
 from paxledger.codecs import Codec, find_codec
 from paxledger.errors import BadRequest, NoQuorum
 from paxledger.lab.experiments.result import Result
 from paxledger.lab.schedule import Action, Player
 from paxledger.sim import diagram, records
-from paxledger.sim.plan import Clients, Network, Timing, make_plan
+from paxledger.sim.plan import Clients, Network, Timing, make_plan, sites_of
 from paxledger.sim.planted import planted_simulation
 from paxledger.sim.records import Event, Request
 
@@ -66,6 +67,7 @@ class World(BaseCluster):
         clients: Clients | None = None,
         timing: Timing | None = None,
         network: Network | None = None,
+        sites: Sites | None = None,
         disk: float = 0.002,
         interval: float = 0.1,
         events: bool = True,
@@ -85,6 +87,7 @@ class World(BaseCluster):
             clients: Clients that send random requests; by default there are none.
             timing: The timeouts of the nodes.
             network: The delays and losses of messages.
+            sites: Regions with round trips between them, as for `Cluster`.
             disk: Seconds that a write takes, at most.
             interval: Seconds between two samples of all nodes for `result`.
             events: Whether to record what `events` and `diagram` need.
@@ -94,6 +97,7 @@ class World(BaseCluster):
 
         Raises:
             BadRequest: A setting is invalid.
+            ConfigurationError: The sites are invalid.
             ImportError: `bug` is given, but the package was built without planted bugs.
         """
         super().__init__()
@@ -107,6 +111,7 @@ class World(BaseCluster):
                 timing=timing or Timing(),
                 network=network or Network(),
                 disk=disk,
+                sites=sites,
             )
         text = _core.plan_of_case(plan if isinstance(plan, str) else json.dumps(dict(plan)))
         if bug is None:
@@ -116,6 +121,7 @@ class World(BaseCluster):
         self.plan: dict[str, Any] = json.loads(self._simulation.plan())
         self.seed: int = self.plan["seed"]
         self.ids = tuple(range(1, self.plan["nodes"] + 1))
+        self.sites = sites_of(self.plan)
         self.requests: list[Request] = []
         self._records_events = events
         self._events: list[Event] = []
@@ -459,7 +465,8 @@ class World(BaseCluster):
             >>> [node.state for node in world.status()]
             ['running', 'running', 'running']
         """
-        return ClusterStatus.of({"id": id, **self._simulation.status(id)} for id in self.ids)
+        status = ClusterStatus.of({"id": id, **self._simulation.status(id)} for id in self.ids)
+        return self._with_faults(status) if self._faults else status
 
     def chain(self, node: NodeName | None = None) -> Chain:
         """Return the blocks that the nodes agreed on, or only those that one node has.

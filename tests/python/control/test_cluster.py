@@ -212,6 +212,19 @@ def test_a_cluster_that_is_garbage_ends_with_a_warning() -> None:
     assert not alive(pid)
 
 
+@pytest.mark.parametrize("is_in_cycle", [False, True])
+def test_a_second_cluster_of_a_file_takes_the_nodes_over(is_in_cycle: bool) -> None:
+    cluster = Cluster(nodes=1).start()
+    (pid,) = pids(cluster)
+    for _ in range(2):
+        vars(cluster)["itself"] = cluster if is_in_cycle else None
+        cluster = Cluster(cluster.file).start()
+        gc.collect()
+        assert pids(cluster) == [pid] and cluster.client().put("k", "v")
+    cluster.close()
+    assert not alive(pid) and not Path(cluster.file).exists()
+
+
 @pytest.mark.parametrize("use", [Cluster.client, Cluster.async_client, lambda it: it.pause(1)])
 def test_a_cluster_runs_as_long_as_a_client_or_a_fault_is_used(
     use: Callable[[Cluster], object],

@@ -22,7 +22,7 @@ from paxledger import NoQuorum, lab, sim
 from paxledger.cluster.local import Cluster
 from paxledger.lab import schedule
 from paxledger.lab.checks import checking, findings, roles
-from paxledger.lab.experiments import experiment, load, plots, result, workload
+from paxledger.lab.experiments import comparison, experiment, load, plots, result, workload
 from waiting import scaled, wait_until
 
 matplotlib.use("Agg")
@@ -267,9 +267,58 @@ def test_a_plot_shades_the_time_without_writes_and_splits_requests_by_workload()
     )
     (ax,) = found.plot("throughput", by="workload").axes
     shown = [text.get_text() for text in ax.get_legend().get_texts()]
-    assert shown == ["no writes,\nup to 2.00 s", "failed", "majority", "minority"]
+    assert shown == ["no writes,\nup to 1.50 s", "majority", "minority", "minority: failed"]
+    *_, answered, failed = ax.patches
+    assert failed.get_facecolor() == answered.get_edgecolor()
+    assert failed.get_data().values.min() < 0
     with pytest.raises(ValueError, match="unknown panel: 'height'; use throughput"):
         found.plot("height")
+
+
+def of_writes(*writes: tuple[float, float, str]) -> lab.Result:
+    return lab.Result(
+        operations=[(start, end, "w", 0, "put", "k", outcome) for start, end, outcome in writes],
+        faults=[(0.5, None, "drop", "1 2", "drop all 0.5")],
+        heights=[(0.0, 1, "leader", 3, 1, "1.1")],
+        metadata={"duration": 10.0},
+    )
+
+
+def test_stalls_come_from_the_requests() -> None:
+    quick = [(start, start + 0.01, "ok") for start in (0.1, 0.6, 2.0, 7.0)]
+    found = of_writes(*quick, (1.5, 3.0, "unknown"), (3.1, 5.0, "ok"), (9.0, 12.0, "unknown"))
+    stalls = [[1.5, 2.01], [2.01, 5.0], [9.0, 10.0]]  # Nobody wanted to write from 5 to 7.
+    assert found.stalls()[["start", "end"]].to_numpy().tolist() == stalls
+    assert "longest stall: 2.990 s, from 2.01 s on" in str(found) and "gap" not in str(found)
+    shaded = found.plot("latency").axes[0].patches
+    assert [each.get_x() for each in shaded] == [1.5, 2.01, 9.0]
+    assert of_writes().stalls().empty and of_writes((1, 1.3, "ok"), (2, 2.3, "ok")).stalls().empty
+    mostly_slow = of_writes(*quick[:2], *[(1, 3, "ok")] * 5, (4, 4.25, "ok"))
+    assert mostly_slow.stalls()["length"].tolist() == [2, 0.25]
+    assert of_writes((1, 3, "no_quorum")).stalls()["length"].tolist() == [2]
+
+
+def test_a_sweep_has_the_longest_stall() -> None:
+    lossy = lab.at(1, "drop all 50%", duration=4)
+    (stall,) = sim.sweep([2], duration=6.0, schedule=lossy)["stall"]
+    assert stall == simulated(lossy).stalls()["length"].max() > 0
+    assert sim.sweep([2], duration=1.0, clients=sim.Clients(count=0))["stall"].tolist() == [0]
+
+
+@pytest.mark.quick
+def test_a_comparison_has_a_row_for_each_result_in_its_table_and_its_plot() -> None:
+    slow = of_writes((1, 2, "unknown"), (2, 4, "ok"))
+    both = lab.compare({"$calm": of_writes((1, 1.01, "ok"))}, slow=slow)
+    columns = both.table[["failed", "write p50 ms", "longest stall s"]]
+    assert columns.T.to_dict("list") == {"$calm": [0, 10, 0], "slow": [1, 2000, 3]}
+    figure = both.plot()
+    figure.draw_without_rendering()
+    assert [ax.get_ylabel() for ax in figure.axes] == ["$calm", "", "slow", ""]
+    assert figure.axes[1].get_ylim() == figure.axes[3].get_ylim()
+    with pytest.raises(TypeError, match="results with names"):
+        lab.compare(slow)
+    with pytest.raises(TypeError, match="must be the Result of a run, not DataFrame"):
+        lab.compare(slow=slow.summary())
 
 
 def test_a_diagram_cuts_out_long_silence() -> None:
@@ -287,7 +336,8 @@ def test_the_examples_in_docstrings_hold(
     killed = lab.at(0.3, "kill leader", duration=0.5)
     found = lab.run(lab_cluster, lab.Workload(rate=200), killed, duration=1.5)
     names = {**vars(lab), "cluster": lab_cluster, "result": found, "Random": Random}
-    for module in (checking, experiment, findings, load, plots, result, roles, schedule, workload):
+    of_checks = (checking, findings, roles)
+    for module in (*of_checks, comparison, experiment, load, plots, result, schedule, workload):
         for test in doctest.DocTestFinder(exclude_empty=True).find(module, extraglobs=names):
             lab_cluster.heal()
             doctest.DebugRunner().run(test)

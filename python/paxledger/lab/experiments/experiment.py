@@ -1,34 +1,28 @@
-"""Runs a workload and a schedule against a cluster, and records what happens.
+"""Starts and stops experiments.
 
-A `Run` has three threads: one sends the requests, one samples the status of the nodes, and one
-performs the schedule. Each only appends to its own records, so `result()` can copy them at any
-time. One event stops all three.
+The threads of an experiment refer to its `Recorder`, and only the user refers to its `Run`. So the
+end of a `Run` shows that the user has let go of it.
 """
 
 from __future__ import annotations
 
-import secrets
-import threading
-import time
 import warnings
+import weakref
 from collections.abc import Iterable, Sequence
-from concurrent.futures import wait
-from random import Random
-from typing import Any
 
-from paxledger.aio import AsyncClient
+from paxledger.cluster import cells
 from paxledger.cluster.local import Cluster
-from paxledger.cluster.status import NodeStatus
-from paxledger.errors import ClosedError
-from paxledger.lab.experiments.linearizability import judge
-from paxledger.lab.experiments.load import PENDING_MAX, Load
-from paxledger.lab.experiments.load_faults import LoadFaults
+from paxledger.lab.experiments.recorder import Recorder
 from paxledger.lab.experiments.result import Result
 from paxledger.lab.experiments.workload import Workload
-from paxledger.lab.schedule import Action, Player
-from paxledger.lab.threads import in_thread
+from paxledger.lab.schedule import Action
 
-_FILL_BATCH = 256
+_INTERRUPTED = "the experiment was interrupted"
+_REPLACED = "an earlier experiment was stopped, because a newer one has replaced its Run"
+_STILL_RUNS = "an experiment without a variable runs until lab.stop_all()"
+
+_recorders: list[Recorder] = []  # These have not finished.
+_newest: weakref.WeakSet[Recorder] = weakref.WeakSet()  # It has the one that started last.
 
 
 def start(
@@ -78,21 +72,32 @@ def run(
 ) -> Result:
     """Run an experiment for some seconds, and return what happened. See `start`.
 
+    After Ctrl-C, all faults of the schedule are undone, and `partial_result` has the result.
+
     Example:
         >>> schedule = [at(0.2, "pause follower", duration=0.2)]
         >>> run(cluster, Workload(rate=100), schedule, duration=0.6).faults["kind"].tolist()
         ['pause']
     """
-    running = start(cluster, workload, schedule, seed=seed, interval=interval, check=check)
-    try:
+    with start(cluster, workload, schedule, seed=seed, interval=interval, check=check) as running:
         running.wait(duration)
-    finally:
-        result = running.stop()
-    return result
+    return running.result()
+
+
+def stop_all() -> list[Result]:
+    """Stop all experiments of this process, also those without a variable. Return their results."""
+    recorders = list(_recorders)
+    for recorder in recorders:
+        recorder.stop()
+    return [recorder.finished.result() for recorder in recorders]
 
 
 class Run:
-    """An experiment that runs in the background. Made by `start`."""
+    """An experiment that runs in the background. Made by `start`.
+
+    A `with` block stops it at the end. If a newer experiment takes its variable, as when a cell
+    runs twice, it stops with a warning.
+    """
 
     def __init__(
         self,
@@ -104,62 +109,37 @@ class Run:
         interval: float,
         check: bool = False,
     ) -> None:
-        if not isinstance(cluster, Cluster):
-            raise TypeError(
-                f"expected a paxledger.Cluster, not {type(cluster).__name__}; "
-                "for a simulated experiment use paxledger.sim.run"
-            )
-        self._cluster = cluster
-        self._workloads = [workload] if isinstance(workload, Workload) else list(workload)
-        self._seed = secrets.randbits(32) if seed is None else seed
-        self._interval = interval
-        self._clients = LoadFaults(cluster, self._workloads, self._seed, self._now)
-        self._player = Player(cluster, Random(f"{self._seed}/schedule"), self._now, self._clients)
-        self._schedule = self._player.add(schedule)
-        self._states: list[tuple[Any, ...]] = []
-        self._stopped = threading.Event()
-        self._duration: float | None = None
-        self._load = Load(
-            self._workloads,
-            self._connect,
-            self._seed,
-            self._now,
-            self._stopped,
-            records_values=check,
-            faults=self._clients if self._clients.is_used else None,
-        )
-        self._since: int | None = None  # With `check`, this is the revision before the run.
-        self._verdict: dict[str, Any] = {}
-        if check:
-            with cluster.client() as db:
-                self._since = db.commit().revision
-        for each in self._workloads:
-            self._fill(each)
-        self._zero = time.monotonic()
-        self._threads = [
-            in_thread(work) for work in (self._load.run, self._watch_nodes, self._play)
-        ]
+        recorder = Recorder(cluster, workload, schedule, seed=seed, interval=interval, check=check)
+        _recorders.append(recorder)
+        _newest.clear()
+        _newest.add(recorder)
+        # All references are weak, so that a finished experiment does not keep its cluster running.
+        self._recorder = reference = weakref.ref(recorder)
+        self._finished = recorder.finished
+        self._finished.add_done_callback(lambda _: _forget(reference))
+        weakref.finalize(self, _stop_if_replaced, reference).atexit = False
+        cells.watch(self)
 
     def wait(self, timeout: float) -> None:
         """Wait some seconds, or until the experiment ends early."""
-        self._stopped.wait(timeout)
+        if recorder := self._recorder():
+            recorder.wait(timeout)
 
     def stop(self) -> Result:
         """Stop sending requests, wait for the last answers, and return what happened.
 
+        The faults of the schedule that have a `duration` end too.
+
         Example:
             >>> result = start(cluster, Workload(concurrency=2)).stop()
         """
-        self._stopped.set()
-        self._duration = self._duration or self._now()
-        wait(self._threads[-1:])  # The schedule must end first, or it could cut a client off again.
-        self._clients.mend()
-        wait(self._threads)
-        for thread in self._threads:
-            thread.result()  # This raises the thread's exception, if it had one.
-        if self._since is not None and not self._verdict:
-            self._verdict = judge(self._cluster, self._load.values or [], self._since)
-        result = self.result()
+        if recorder := self._recorder():
+            recorder.stop()
+        try:
+            result = self._finished.result()
+        except KeyboardInterrupt:
+            self._abort()
+            raise
         for note in result.metadata["notes"]:
             warnings.warn(note, stacklevel=2)
         return result
@@ -172,85 +152,53 @@ class Run:
             >>> len(run.result().operations) <= len(run.stop().operations)
             True
         """
-        notes = list(self._player.failures)
-        if self._load.full:
-            notes.append(f"stopped early after {len(self._load.rows):,} requests")
-        return Result(
-            operations=list(self._load.rows),
-            faults=self._faults(),
-            heights=list(self._states),
-            values=None if self._load.values is None else list(self._load.values),
-            metadata={
-                "duration": self._now() if self._duration is None else self._duration,
-                "seed": self._seed,
-                "interval": self._interval,
-                "workloads": [each.model_dump(mode="json") for each in self._workloads],
-                "schedule": [each.model_dump(mode="json") for each in self._schedule],
-                "notes": notes,
-                **self._verdict,
-            },
-        )
+        recorder = self._recorder()
+        if recorder is None or (self._finished.done() and not self._finished.exception()):
+            return self._finished.result()
+        return recorder.result()
 
-    def _now(self) -> float:
-        return time.monotonic() - self._zero
+    def _abort(self) -> None:
+        if recorder := self._recorder():
+            recorder.abort(_INTERRUPTED)
 
-    def _connect(self, workload: Workload) -> AsyncClient:
-        options: dict[str, Any] = {"timeout": workload.timeout, "pending_max": PENDING_MAX}
-        return self._client(workload.nodes, options)
+    def __enter__(self) -> Run:
+        return self
 
-    def _client(self, ids: Sequence[int] | None, options: dict[str, Any]) -> AsyncClient:
-        if ids is None:
-            return self._cluster.async_client(**options)
-        nodes = {node: self._cluster.node(node).endpoint for node in ids}
-        return AsyncClient(nodes, cluster=self._cluster.name, **options)
+    def __exit__(self, kind: object, *_: object) -> None:
+        if kind is not None:
+            self._abort()
+        self.stop()
 
-    def _fill(self, workload: Workload) -> None:
-        operations = list(workload.initial(Random(f"{self._seed}/initial")))
-        with self._cluster.client() as db:
-            for first in range(0, len(operations), _FILL_BATCH):
-                batch = operations[first : first + _FILL_BATCH]
-                for future in [db.futures.put(each.key, each.value) for each in batch]:
-                    future.result()
+    @property
+    def _is_running(self) -> bool:
+        recorder = self._recorder()
+        return recorder is not None and recorder.is_running
+
+    def _note_if_unnamed(self) -> str:
+        return _STILL_RUNS if self._is_running else ""
+
+    def _note_if_interrupted(self, name: str) -> str:
+        return f"the experiment runs until {name}.stop()" if self._is_running else ""
 
     def __repr__(self) -> str:
-        state = "running" if self._duration is None else "stopped"
-        return f"<paxledger.lab.Run: {state}, {len(self._load.rows):,} requests>"
+        recorder = self._recorder()
+        requests = recorder.requests if recorder else len(self.result().operations)
+        state = "running" if self._is_running else "stopped"
+        return f"<paxledger.lab.Run: {state}, {requests:,} requests>"
 
-    # --- in threads
 
-    def _watch_nodes(self) -> None:
-        number = 0
-        while not self._stopped.wait(max(0.0, number * self._interval - self._now())):
-            time = self._now()
-            try:
-                statuses = self._cluster.status()
-                # This records the faults of the console and the command line.
-                self._cluster.faults()
-            except ClosedError:
-                break
-            self._states += [self._sample(time, each) for each in statuses]
-            number = max(number + 1, int(self._now() / self._interval))
-        self._stopped.set()
-        self._duration = self._duration or self._now()
+def _forget(reference: weakref.ref[Recorder]) -> None:
+    if recorder := reference():
+        _recorders.remove(recorder)
 
-    def _sample(self, time: float, node: NodeStatus) -> tuple[Any, ...]:
-        role = node.role or "unreachable"
-        leader = node.leader or 0
-        return time, node.id, role, node.height, leader, node.ballot or ""
 
-    def _play(self) -> None:
-        while not self._stopped.wait(min(1.0, max(0.0, self._player.due() - self._now()))):
-            if self._player.due() <= self._now():
-                self._player.perform_next()
-
-    # --- the result
-
-    def _faults(self) -> list[tuple[Any, ...]]:
-        rows = [tuple(row) for row in list(self._clients.rows)]
-        for fault in list(self._cluster._fault_history):
-            if fault.end is not None and fault.end < self._zero:
-                continue
-            nodes = " ".join(map(str, fault.nodes))
-            end = None if fault.end is None else fault.end - self._zero
-            rows.append((max(0.0, fault.start - self._zero), end, fault.kind, nodes, fault.text))
-        return rows
+def _stop_if_replaced(reference: weakref.ref[Recorder]) -> None:
+    """Handle the end of a `Run`. A script may drop it at once, to have a load in the background."""
+    recorder = reference()
+    if recorder is None or not recorder.is_running:
+        return
+    if recorder not in _newest:
+        recorder.abort(_REPLACED)
+        warnings.warn(_REPLACED, stacklevel=3)
+    else:
+        cells.tell(_STILL_RUNS)

@@ -1,7 +1,8 @@
 """Draws results with matplotlib, large enough for a slide.
 
 Colours are those of Okabe and Ito, which colour-blind people can tell apart. Each has one meaning:
-red for failures, black and grey for nodes, the others for groups of requests.
+pink for stalls, black and grey for nodes, the others for groups of requests. Failures have the
+colour of their group.
 """
 
 from __future__ import annotations
@@ -13,16 +14,17 @@ import numpy as np
 import pandas as pd
 from matplotlib import get_backend, pyplot
 from matplotlib.figure import Figure
+from matplotlib.ticker import LogFormatter
 from matplotlib.transforms import offset_copy
 
 from paxledger.lab.experiments import literal
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterable, Iterator, Mapping
 
     from matplotlib.axes import Axes
 
-_FAILED, _NO_WRITES = "#B00040", "#F8DCE4"
+_NO_WRITES = "#F8DCE4"
 _GROUPS = ("#0072B2", "#E69F00", "#009E73", "#56B4E9")
 _ROLES = {"leader": ("black", 0.75), "candidate": ("#CC79A7", 0.75), "follower": ("#BBBBBB", 0.25)}
 _FONT = 12
@@ -45,8 +47,8 @@ class Recording(Protocol):
     def duration(self) -> float:
         """The length of the experiment in seconds."""
 
-    def gaps(self) -> pd.DataFrame:
-        """Return how long each fault interrupted the writes."""
+    def stalls(self) -> pd.DataFrame:
+        """Return the times in which no write succeeded."""
 
     def _states(self) -> pd.DataFrame: ...
 
@@ -80,7 +82,7 @@ def plot(
         FigureClass=SvgFigure,
     )
     for panel, ax in zip(panels, axes[:, 0], strict=True):
-        _shade_gaps(ax, result, named=ax is axes[0, 0])
+        _shade_stalls(ax, result, named=ax is axes[0, 0])
         if panel == "throughput":
             _draw_throughput(ax, result, by, bins)
         elif panel == "latency":
@@ -96,6 +98,46 @@ def plot(
     _draw_faults(figure, axes[0, 0], result)
     axes[-1, 0].set_xlim(0, result.duration)
     axes[-1, 0].set_xlabel("time (s)", fontsize=_FONT)
+    return _finish(figure, title)
+
+
+def plot_several(results: Mapping[str, Recording], title: str, by: str | None) -> Figure:
+    """Draw a row for each result; see `Comparison.plot`."""
+    figure, axes = pyplot.subplots(
+        len(results),
+        2,
+        sharex=True,
+        squeeze=False,
+        figsize=(_WIDTH_INCHES + 2, 1.5 * len(results) + 1.2),
+        layout="constrained",
+        FigureClass=SvgFigure,
+    )
+    longest = max(result.duration for result in results.values())
+    # A group has the same colour in each row, also if another group is missing there.
+    names = {name for each in results.values() for name in each.operations[by]} if by else ()
+    lanes = []
+    for (name, result), (left, right) in zip(results.items(), axes, strict=True):
+        _shade_stalls(left, result, named=False)
+        _shade_stalls(right, result, named=True)
+        _draw_throughput(left, result, by, _BINS // 2, names)
+        _draw_latency(right, result, by, _BINS // 2, names)
+        lanes.append(_draw_faults(figure, left, result, 2 * longest))
+        _draw_legend(right)
+        left.set_ylabel(literal.line(name, _NAME_MAX), fontsize=_FONT, **literal.LITERAL)
+        right.set_ylabel("")
+    units = ("requests / s; failed ones below 0", "median latency (ms)")
+    for column, unit in zip(axes.T, units, strict=True):
+        lows, highs = zip(*(ax.get_ylim() for ax in column), strict=True)
+        for ax in column:
+            ax.set(xlim=(0, longest), ylim=(min(lows), max(highs)))
+            ax.spines[["top", "right"]].set_visible(False)
+            ax.tick_params(labelsize=_FONT)
+        column[0].set_title(unit, fontsize=_FONT, pad=6 + 72 * _LANE_INCHES * lanes[0])
+        column[-1].set_xlabel("time (s)", fontsize=_FONT)
+    return _finish(figure, title)
+
+
+def _finish(figure: Figure, title: str) -> Figure:
     figure.suptitle(literal.lines(title), fontsize=_FONT + 4, **literal.LITERAL)
     if "inline" in get_backend():
         pyplot.close(figure)  # Jupyter shows the returned figure; pyplot would show it again.
@@ -110,23 +152,22 @@ def _draw_legend(ax: Axes) -> None:
         text.set(text=text.get_text().removeprefix(" "), **literal.LITERAL)  # see _groups
 
 
-def _shade_gaps(ax: Axes, result: Recording, *, named: bool) -> None:
-    """Shade the gap after each fault, if it is wide enough to see."""
-    operations = result.operations
-    gaps = result.gaps()
-    last = operations.loc[operations["kind"] != "get", "end"].clip(upper=result.duration).max()
-    # NaN means that no later write succeeded.
-    gaps["gap"] = gaps["gap"].fillna(last - gaps["time"])
-    gaps = gaps[gaps["gap"] > result.duration / 100]
-    label = f"no writes,\nup to {gaps['gap'].max():.2f} s" if named else ""
-    for time, gap in zip(gaps["time"], gaps["gap"], strict=True):
-        ax.axvspan(time, time + gap, color=_NO_WRITES, lw=0, zorder=0, label=label)
+def _shade_stalls(ax: Axes, result: Recording, *, named: bool) -> None:
+    stalls = result.stalls()
+    label = f"no writes,\nup to {stalls['length'].max():.2f} s" if named else ""
+    for start, end in zip(stalls["start"], stalls["end"], strict=True):
+        # The edge tells two stalls apart that have a single write between them.
+        ax.axvspan(start, end, fc=_NO_WRITES, ec="white", lw=0.6, zorder=0, label=label)
         label = ""  # The legend needs only one entry.
 
 
-def _draw_faults(figure: Figure, ax: Axes, result: Recording) -> None:
-    """Name the faults above a panel, each on a line on which it covers no other one."""
-    letter = result.duration / (_WIDTH_INCHES * 0.75) * _LETTER_INCHES
+def _draw_faults(figure: Figure, ax: Axes, result: Recording, seconds: float = 0.0) -> int:
+    """Name the faults above a panel, each on a line on which it covers no other one.
+
+    `seconds` is the time that a panel of the usual width would span; by default the duration.
+    Returns the number of lines.
+    """
+    letter = (seconds or result.duration) / (_WIDTH_INCHES * 0.75) * _LETTER_INCHES
     free_from: list[float] = []
     faults = result.faults
     ends = faults["end"].fillna(result.duration).clip(upper=result.duration)
@@ -146,13 +187,16 @@ def _draw_faults(figure: Figure, ax: Axes, result: Recording) -> None:
             left, 1, f" {text}", va="center_baseline", fontsize=_FONT, **above, **literal.LITERAL
         )
     figure.set_figheight(figure.get_figheight() + len(free_from) * _LANE_INCHES)
+    return len(free_from)
 
 
-def _groups(result: Recording, by: str | None) -> Iterator[tuple[str, str, pd.DataFrame]]:
-    """Return the label, the colour and the answered requests of each group."""
+def _groups(
+    result: Recording, by: str | None, further_names: Iterable[Any]
+) -> Iterator[tuple[str, str, pd.DataFrame, pd.DataFrame]]:
+    """Return the label, the colour, and the answered and the failed requests of each group."""
     table = result.operations
     keys = table[by] if by else np.where(table["kind"] == "get", "reads", "writes")
-    names = sorted(set(keys)) if by else ["writes", "reads"]
+    names = sorted({*keys, *further_names}) if by else ["writes", "reads"]
     if len(names) > len(_GROUPS):
         raise ValueError(f"{by!r} has {len(names)} values; a plot shows at most {len(_GROUPS)}")
     for name, colour in zip(names, _GROUPS, strict=False):
@@ -160,27 +204,37 @@ def _groups(result: Recording, by: str | None) -> Iterator[tuple[str, str, pd.Da
             label = literal.line(str(name), _NAME_MAX)
             # A legend leaves out labels that are empty or begin with an underscore.
             label = f" {label}" if label[:1] in ("", "_", " ") else label
-            yield label, colour, table[(keys == name) & (table["outcome"] == "ok")]
+            rows = table[keys == name]
+            yield label, colour, rows[rows["outcome"] == "ok"], rows[rows["outcome"] != "ok"]
 
 
-def _draw_throughput(ax: Axes, result: Recording, by: str | None, bins: int) -> None:
+def _draw_throughput(
+    ax: Axes, result: Recording, by: str | None, bins: int, names: Iterable[Any] = ()
+) -> None:
     edges = np.linspace(0, result.duration, bins + 1)
 
     def rate(rows: pd.DataFrame) -> Any:
         return np.histogram(rows["end"], edges)[0] / edges[1]
 
-    failed = result.operations[result.operations["outcome"] != "ok"]
-    if len(failed):
-        ax.stairs(rate(failed), edges, fill=True, color=_FAILED, label="failed")
-    for name, colour, rows in _groups(result, by):
+    # Failures hang below the axis. Under another group's line, they would seem to belong to it.
+    depth = np.zeros(bins)
+    for name, colour, answered, failed in _groups(result, by, names):
         # Without a baseline, the line does not drop to 0 at both ends.
-        ax.stairs(rate(rows), edges, baseline=None, color=colour, lw=2.2, label=name)
-    ax.set_ylim(bottom=0)
-    ax.yaxis.set_major_formatter("{x:,.10g}")
+        ax.stairs(rate(answered), edges, baseline=None, color=colour, lw=2.2, label=name)
+        if len(failed):
+            style: dict[str, Any] = {"fill": True, "fc": colour, "ec": "white", "hatch": "///"}
+            ax.stairs(depth - rate(failed), edges, baseline=depth, label=f"{name}: failed", **style)
+            depth = depth - rate(failed)
+    if depth.any():
+        ax.axhline(0, color="black", lw=0.8, zorder=0.5)
+    ax.set_ylim(bottom=1.1 * depth.min())
+    ax.yaxis.set_major_formatter(lambda value, _: f"{abs(value):,.10g}")
     ax.set_ylabel("requests / s")
 
 
-def _draw_latency(ax: Axes, result: Recording, by: str | None, bins: int) -> None:
+def _draw_latency(
+    ax: Axes, result: Recording, by: str | None, bins: int, names: Iterable[Any] = ()
+) -> None:
     width = result.duration / bins
     middles = (np.arange(bins) + 0.5) * width
 
@@ -188,13 +242,13 @@ def _draw_latency(ax: Axes, result: Recording, by: str | None, bins: int) -> Non
         binned = rows["latency"].mul(1000).groupby(rows["start"] // width)
         return binned.median().reindex(range(bins))
 
-    for name, colour, rows in _groups(result, by):
-        ax.plot(middles, median(rows), ".-", color=colour, lw=2.2, ms=5, label=name)
-    failed = result.operations[result.operations["outcome"] != "ok"]
-    if len(failed):
-        ax.plot(middles, median(failed), "x", color=_FAILED, mew=2, label="failed")
+    for name, colour, answered, failed in _groups(result, by, names):
+        ax.plot(middles, median(answered), ".-", color=colour, lw=2.2, ms=5, label=name)
+        if len(failed):
+            ax.plot(middles, median(failed), "x", color=colour, mew=1.5, label=f"{name}: failed")
     ax.set_yscale("log", nonpositive="mask")
     ax.yaxis.set_major_formatter("{x:,.10g}")
+    ax.yaxis.set_minor_formatter(LogFormatter(minor_thresholds=(1, 0.4)))
     ax.set_ylabel("median latency (ms)")
 
 

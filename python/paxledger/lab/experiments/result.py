@@ -16,6 +16,7 @@ from paxledger import display
 from paxledger._paths import typed_path
 from paxledger.lab.experiments import plots, violation_plot
 from paxledger.lab.experiments.linearizability import Seen
+from paxledger.lab.experiments.stalls import find_stalls
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
@@ -158,8 +159,21 @@ class Result:
         leaders: pd.DataFrame = leading.agg(start=("time", "min"), end=("end", "max"))
         return leaders.reset_index()
 
+    def stalls(self, longer_than: float | None = None) -> pd.DataFrame:
+        """Return the times in which writes waited or failed, and none succeeded.
+
+        Args:
+            longer_than: Seconds. By default three times the 10th percentile of the latency of
+                writes, but 0.1 to 0.5.
+
+        Example:
+            >>> result.stalls().columns.tolist()
+            ['start', 'end', 'length']
+        """
+        return find_stalls(self.operations, self.duration, longer_than)
+
     def gaps(self, kind: str | None = None) -> pd.DataFrame:
-        """Return how long each fault interrupted the writes.
+        """Return how soon a write succeeded after each fault. `stalls` also finds later trouble.
 
         Args:
             kind: Which faults: "kill", "partition", …; None for all.
@@ -212,11 +226,16 @@ class Result:
 
     def _gap_lines(self) -> list[str]:
         gaps = self.gaps()
-        if self._writes().empty or gaps.empty:
-            return []
+        stalls = self.stalls().nlargest(1, "length")
         lines = []
-        for fault in gaps.dropna(subset=["gap"]).nlargest(1, "gap").to_dict("records"):
+        # A gap below the longest stall would understate what the clients saw.
+        telling = gaps[gaps["gap"] >= stalls["length"].sum()]
+        for fault in telling.nlargest(1, "gap").to_dict("records"):
             lines += ["longest gap: {gap:.3f} s, after {text} at {time:.2f} s".format_map(fault)]
+        for stall in stalls.to_dict("records"):
+            lines += ["longest stall: {length:.3f} s, from {start:.2f} s on".format_map(stall)]
+        if self._writes().empty:
+            return lines
         for fault in gaps[gaps["gap"].isna()].head(1).to_dict("records"):
             lines += ["no write succeeded after {text} at {time:.2f} s".format_map(fault)]
         return lines

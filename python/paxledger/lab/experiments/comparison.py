@@ -1,0 +1,81 @@
+"""Several results side by side."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any
+
+import pandas as pd
+
+from paxledger.lab.experiments import plots
+from paxledger.lab.experiments.result import Result
+
+if TYPE_CHECKING:
+    from matplotlib.figure import Figure
+
+
+class Comparison:
+    """Results that are shown as one table. Made by `compare`.
+
+    Attributes:
+        results: The results by their names.
+        table: A row for each: `requests`, how many `failed`, answers `per second`, the latencies
+            of reads and writes, the `longest stall s`, and the number of `leaders`.
+    """
+
+    def __init__(self, results: Mapping[str, Result]) -> None:
+        self.results = dict(results)
+        rows = {name: _row(result) for name, result in results.items()}
+        table = pd.DataFrame.from_dict(rows, orient="index")
+        self.table: pd.DataFrame = table.dropna(axis="columns", how="all").round(2)
+
+    def plot(self, *, title: str = "", by: str | None = None) -> Figure:
+        """Draw throughput and latency of each result in a row, all with the same scales.
+
+        The arguments are those of `Result.plot`.
+        """
+        return plots.plot_several(self.results, title, by)
+
+    def __repr__(self) -> str:
+        return self.table.to_string()
+
+    def _repr_html_(self) -> str:
+        return self.table.to_html()
+
+
+def compare(results: Mapping[Any, Result] | None = None, /, **named: Result) -> Comparison:
+    """Put live or simulated results into one table, which also has a `plot`.
+
+    Args:
+        results: Results by names that need not be keywords.
+        **named: Further results.
+
+    Example:
+        >>> compare(before=result, after=result).table.index.tolist()
+        ['before', 'after']
+    """
+    if not isinstance(results, Mapping | None) or not (results or named):
+        raise TypeError("compare takes results with names, as in compare(calm=first, cut=second)")
+    merged = {str(name): result for name, result in {**(results or {}), **named}.items()}
+    for name, result in merged.items():
+        if not isinstance(result, Result):
+            raise TypeError(f"{name} must be the Result of a run, not {type(result).__qualname__}")
+    return Comparison(merged)
+
+
+def _row(result: Result) -> dict[str, float]:
+    # A simulation goes on after its duration, with a healed network.
+    requests = result.operations[result.operations["start"] <= result.duration]
+    answered = requests[requests["outcome"] == "ok"]
+    row: dict[str, float] = {
+        "requests": len(requests),
+        "failed": len(requests) - len(answered),
+        "per second": round(len(answered) / result.duration),
+    }
+    is_read = answered["kind"] == "get"
+    for kind, rows in (("read", answered[is_read]), ("write", answered[~is_read])):
+        for percent in (50, 99):
+            row[f"{kind} p{percent} ms"] = 1000 * float(rows["latency"].quantile(percent / 100))
+    row["longest stall s"] = max(result.stalls()["length"], default=0.0)
+    row["leaders"] = int((result.leaders["start"] <= result.duration).sum())
+    return row

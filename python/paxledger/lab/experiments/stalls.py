@@ -1,0 +1,39 @@
+"""Finds the times in which clients wanted to write, and no write succeeded.
+
+Only the requests count. The schedule does not, because a stall can begin long after its fault, or
+without any.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+import pandas as pd
+
+# By default a stall is longer than so many quick writes, but the limit stays within this range.
+# The median would not do, because long stalls raise it, and would hide the shorter ones.
+_QUICK_QUANTILE = 0.1
+_QUICK_WRITES = 3
+_LIMIT_RANGE_S = (0.1, 0.5)
+
+
+def find_stalls(
+    operations: pd.DataFrame, duration: float, longer_than: float | None
+) -> pd.DataFrame:
+    """Return `start`, `end` and `length` of each stall; see `Result.stalls`."""
+    writes = operations[operations["kind"] != "get"].sort_values("end")
+    succeeded = writes["outcome"] == "ok"
+    if longer_than is None:
+        quick = (
+            writes.loc[succeeded, "latency"].quantile(_QUICK_QUANTILE) if succeeded.any() else 0.0
+        )
+        longer_than = float(np.clip(_QUICK_WRITES * quick, *_LIMIT_RANGE_S))
+    ends = writes["end"].to_numpy()
+    # For each write, this is the earliest start among it and those that ended later.
+    wanted_since = np.minimum.accumulate(writes["start"].to_numpy()[::-1])[::-1]
+    # The writes fall into stretches, each of which ends with a success or with the last write.
+    lasts = np.flatnonzero(succeeded.to_numpy() | (np.arange(len(ends)) == len(ends) - 1))
+    firsts = np.append(0, lasts + 1)[:-1]
+    start = np.maximum(wanted_since[firsts], np.append(0.0, ends[lasts])[:-1])
+    end = np.minimum(ends[lasts], duration)
+    stalls = pd.DataFrame({"start": start, "end": end, "length": end - start})
+    return stalls[stalls["length"] > longer_than].reset_index(drop=True)

@@ -1,0 +1,79 @@
+"""Sites, and faults of many links at once, live and simulated."""
+
+from __future__ import annotations
+
+import itertools
+
+import pytest
+
+import paxledger
+from paxledger import lab, sim
+
+SITES = {
+    "east": {"nodes": [1, 2], "round_trip": {"west": "40ms"}},
+    "west": {"nodes": [3]},
+}
+ACROSS = {(1, 3), (2, 3), (3, 1), (3, 2)}
+
+
+@pytest.mark.parametrize(
+    ("action", "links"),
+    [
+        ("drop all 10%", set(itertools.permutations((1, 2, 3), 2))),
+        ("delay 3 50ms", ACROSS),
+        ("duplicate east 1.0 --one-way", {(1, 3), (2, 3)}),
+        ("reorder 1 all 5% --one-way", {(1, 2), (1, 3)}),
+        ("isolate east", ACROSS),
+        ("cut east west", ACROSS),
+        ("partition west | 1", {(1, 3), (3, 1)}),
+    ],
+)
+def test_one_fault_takes_many_links(action, links):
+    world = sim.World(sites=SITES)
+    world.play(lab.at(1, action, duration=1))
+    world.run(1.5)
+    assert set(world.link_faults()) == links and len(world.status().faults) == 1
+    world.run(1)
+    assert not world.link_faults()
+    assert world.result().faults[["start", "end"]].to_numpy().tolist() == [[1, 2]]
+
+
+def test_overlapping_faults_keep_their_own_times():
+    schedule = [lab.at(1, "drop all 1%", duration=3), lab.at(2, "delay leader 5ms", duration=1)]
+    faults = sim.run(duration=5, schedule=schedule).faults
+    assert faults[["kind", "start", "end"]].to_numpy().tolist() == [["drop", 1, 4], ["delay", 2, 3]]
+
+
+@pytest.mark.parametrize(
+    ("action", "message"),
+    [
+        ("isolate north", "no node north, only .* the sites east, west"),
+        ("kill east", "only a fault of links"),
+        ("drop 2 1", "missing a required argument: 'probability'"),
+        ("delay east west", "missing a required argument: 'seconds'"),
+    ],
+)
+def test_a_wrong_fault_is_refused_before_the_run(action, message):
+    with pytest.raises(ValueError, match=message):
+        sim.World(sites=SITES).play(lab.at(1, action))
+
+
+@pytest.mark.parametrize("make", [sim.World, paxledger.Cluster])
+def test_wrong_sites_are_refused(make):
+    with pytest.raises(
+        paxledger.ConfigurationError, match="^invalid sites: found node 4 in no site"
+    ):
+        make(nodes=4, sites=SITES)
+
+
+def test_a_simulated_write_takes_its_round_trips_also_after_heal():
+    world = sim.World(plan=sim.World(sites=SITES).plan)
+    assert world.sites["west"] == {"nodes": [3], "round_trip": {"east": 0.04}}
+    world.isolate("west")
+    world.run(2)
+    world.heal()
+    for _ in range(2):  # The first write at a node also opens a session.
+        near, far = world.put(1, "a", "1"), world.put(3, "b", "2")
+        world.run(1)
+    assert near.latency < 0.01 and far.latency == pytest.approx(0.04, rel=0.2)
+    assert world.finish() == "passed"
