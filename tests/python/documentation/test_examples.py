@@ -121,6 +121,16 @@ def test_the_text_about_locks_names_what_its_outputs_show() -> None:
     assert "Alice expires" in stored and "Alice gets LockLost: the lock" in stored
 
 
+def test_the_stored_latencies_of_the_regions_are_within_a_fifth_of_the_prediction() -> None:
+    path = ROOT / "examples/11_three_regions.ipynb"
+    cells: Any = nbformat.read(path, as_version=4).cells  # type: ignore[no-untyped-call]
+    (cell,) = (each for each in cells if '"predicted"' in each.source)
+    rows = re.findall(r"(\d+) +(\d+) +(\d+)", cell.outputs[0].data["text/plain"])
+    assert [int(row[0]) for row in rows] == [180, 90, 240]
+    for predicted, live, simulated in rows:
+        assert [int(live), int(simulated)] == pytest.approx([int(predicted)] * 2, rel=0.2)
+
+
 def test_the_text_about_consensus_names_what_its_outputs_show() -> None:
     path = ROOT / "examples/04_consensus_step_by_step.ipynb"
     cells: Any = nbformat.read(path, as_version=4).cells  # type: ignore[no-untyped-call]
