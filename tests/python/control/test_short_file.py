@@ -44,6 +44,22 @@ def test_a_number_of_nodes_is_a_whole_file_and_keeps_its_ports(tmp_path):
             assert first_readers == [[node.endpoint for node in cluster.status()]] * 4
 
 
+def test_a_backup_restores_into_a_file_without_a_name(tmp_path):
+    old, new = tmp_path / "old" / "cluster.yaml", tmp_path / "new" / "cluster.yaml"
+    for file in (old, new):
+        file.parent.mkdir()
+        file.write_text("nodes: 1")
+    with paxledger.Cluster(old) as cluster:
+        cluster.client().put("colour", "blue")
+        command(old, f"backup {tmp_path}/all.backup")
+
+    try:
+        said = command(new, f"restore {tmp_path}/all.backup")
+        assert command(new, "get colour").strip() == "blue", said
+    finally:
+        command(new, "down")
+
+
 @pytest.mark.parametrize("number", ["0", "10", "2.5"])
 def test_another_number_is_refused_before_anything_is_written(tmp_path, number):
     file = tmp_path / "cluster.yaml"

@@ -37,8 +37,8 @@ Result<std::string> renamed_configuration(const std::filesystem::path& file,
     }
     text += line + "\n";
   }
-  if (found) return text;
-  return Error{ErrorCode::configuration, file.string() + ": no line begins with cluster:"};
+  // A file with `nodes: 5` need not have a name.
+  return found ? text : concat(text, "cluster: ", name, "\n");
 }
 
 std::string new_cluster_name(const std::string& old) {
