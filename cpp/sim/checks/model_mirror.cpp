@@ -7,8 +7,8 @@ namespace paxledger::sim {
 std::optional<Model::Answer> Model::run_for_mirror(unsigned kind, std::uint64_t argument,
                                                    const std::string& key, std::string_view value) {
   enum Kind : std::uint8_t { follow_etcd = 33, mirror_revision, report_progress, promote = 37 };
-  const Answer done{ErrorCode::ok, revision_};
-  const Answer unexpected{ErrorCode::compare_failed, revision_};
+  Answer done{ErrorCode::ok, revision_};
+  Answer unexpected{ErrorCode::compare_failed, revision_};
   if (kind == follow_etcd) {
     const auto cluster = read_le<std::uint64_t>(value, 0);
     if (mirror_ ? mirror_->cluster != cluster : revision_ != 0) return unexpected;

@@ -70,7 +70,7 @@ Result<void> visit_key_pairs(etcd::Client& etcd, Revision etcd_revision, client:
     visited = visit_through(entry);
     return visited.ok();
   }));
-  RETURN_IF_ERROR(visited);
+  if (!visited) return visited.error();
   return visit_through(std::nullopt);
 }
 
