@@ -8,22 +8,13 @@
 #include <cstring>
 
 #include "base/try.hpp"
-#include "tools/local_cluster/process.hpp"
 
 namespace paxledger::local_cluster {
 
-Result<void> end_processes(const std::vector<std::filesystem::path>& files, std::string_view name,
-                           bool kill, const std::function<Result<void>()>& sleep) {
+Result<void> signal_until_ended(std::vector<Process> left, std::string_view name, bool kill,
+                                const std::function<Result<void>()>& sleep) {
   using std::chrono::steady_clock;
   constexpr auto kGracePeriod = std::chrono::seconds(10);
-  std::vector<Process> left;
-  for (const auto& file : files) {
-    auto process = read_pid_file(file);
-    if (!process) continue;
-    process->stopping = true;  // so that a start does not count on it, if this wait is interrupted
-    (void)write_pid_file(file, *process);
-    left.push_back(*process);
-  }
   const auto forget_ended = [&left] {
     std::erase_if(left, [](const Process& process) {
       if (process.state() != ProcessState::stopped) return false;
@@ -50,6 +41,20 @@ Result<void> end_processes(const std::vector<std::filesystem::path>& files, std:
     return Error{ErrorCode::io,
                  fmt::format("{} (process {}) did not end when killed", name, left.front().pid)};
   }
+  return {};
+}
+
+Result<void> end_processes(const std::vector<std::filesystem::path>& files, std::string_view name,
+                           bool kill, const std::function<Result<void>()>& sleep) {
+  std::vector<Process> left;
+  for (const auto& file : files) {
+    auto process = read_pid_file(file);
+    if (!process) continue;
+    process->stopping = true;  // so that a start does not count on it, if this wait is interrupted
+    (void)write_pid_file(file, *process);
+    left.push_back(*process);
+  }
+  RETURN_IF_ERROR(signal_until_ended(left, name, kill, sleep));
   std::error_code ignored;
   for (const auto& file : files) std::filesystem::remove(file, ignored);
   return {};

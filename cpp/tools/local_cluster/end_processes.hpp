@@ -1,4 +1,4 @@
-// Ends the processes that run beside the nodes: etcd fronts, and the mirror.
+// Ends the processes that run beside the nodes: etcd fronts, the mirror, and orphans.
 #pragma once
 
 #include <filesystem>
@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/result.hpp"
+#include "tools/local_cluster/process.hpp"
 
 namespace paxledger::local_cluster {
 
@@ -16,5 +17,9 @@ namespace paxledger::local_cluster {
 [[nodiscard]] Result<void> end_processes(const std::vector<std::filesystem::path>& files,
                                          std::string_view name, bool kill,
                                          const std::function<Result<void>()>& sleep);
+// Does the same with processes that have no pid file.
+[[nodiscard]] Result<void> signal_until_ended(std::vector<Process> left, std::string_view name,
+                                              bool kill,
+                                              const std::function<Result<void>()>& sleep);
 
 }  // namespace paxledger::local_cluster

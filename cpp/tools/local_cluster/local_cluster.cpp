@@ -17,6 +17,7 @@
 #include "client/membership/client_options.hpp"
 #include "client/transport/node_status.hpp"
 #include "disk/storage/directory.hpp"
+#include "tools/local_cluster/end_processes.hpp"
 #include "tools/local_cluster/voters.hpp"
 
 namespace paxledger::local_cluster {
@@ -230,6 +231,12 @@ Result<void> LocalCluster::finish_stop(NodeId node) {
 }
 
 Result<std::size_t> LocalCluster::down() {
+  const std::vector<Process> orphans = find_orphans(configuration_.data_dir);
+  RETURN_IF_ERROR(
+      signal_until_ended(orphans, "a process without data", false, [this] { return sleep(); }));
+  for (const Process& orphan : orphans) {
+    tell(fmt::format("stopped process {}, whose files were deleted", orphan.pid));
+  }
   std::error_code ignored;
   if (!std::filesystem::exists(configuration_.data_dir, ignored)) return std::size_t{0};
   ASSIGN_OR_RETURN(control, lock("control.lock"));

@@ -46,6 +46,13 @@ std::string pid_file_entry(const std::filesystem::path& pid_file) {
   return std::string(kPidFileVariable) + (error ? pid_file : canonical).string();
 }
 
+std::string first_variable(pid_t pid) {
+  std::ifstream variables(fmt::format("/proc/{}/environ", pid), std::ios::binary);
+  std::string first;
+  std::getline(variables, first, '\0');
+  return first;
+}
+
 bool is_out_of_room(int number) {
   return number == ENOSPC || number == EDQUOT;
 }
@@ -231,12 +238,31 @@ std::optional<Process> find_lock_holder(const std::filesystem::path& lock_file,
   pid_t pid = 0;
   if (!(std::ifstream(lock_file) >> pid) || pid <= 0) return std::nullopt;
   const Process process = Process::find(pid);
-  std::ifstream variables(fmt::format("/proc/{}/environ", pid), std::ios::binary);
-  std::string first;
-  if (!std::getline(variables, first, '\0') || first != pid_file_entry(pid_file)) {
-    return std::nullopt;
-  }
+  if (first_variable(pid) != pid_file_entry(pid_file)) return std::nullopt;
   return process;
+}
+
+std::vector<Process> find_orphans(const std::filesystem::path& data_dir) {
+  namespace fs = std::filesystem;
+  std::vector<Process> orphans;
+  std::error_code ignored;
+  const fs::path mounts = fs::read_symlink("/proc/self/ns/mnt", ignored);
+  for (const auto& entry : fs::directory_iterator("/proc", ignored)) {
+    pid_t pid = 0;
+    if (!(std::istringstream(entry.path().filename()) >> pid)) continue;
+    // The nodes of a folder that was only moved still have their logs.
+    if (!fs::read_symlink(entry.path() / "fd/1", ignored).string().ends_with(" (deleted)"))
+      continue;
+    // In a container, the same path names another folder.
+    if (fs::read_symlink(entry.path() / "ns/mnt", ignored) != mounts) continue;
+    const Process process = Process::find(pid);
+    const std::string variable = first_variable(pid);
+    const fs::path pid_file = data_dir / fs::path(variable).filename();
+    if (variable != pid_file_entry(pid_file)) continue;
+    const auto recorded = read_pid_file(pid_file);
+    if (!recorded || recorded->pid != pid) orphans.push_back(process);
+  }
+  return orphans;
 }
 
 Result<void> write_pid_file(const std::filesystem::path& file, const Process& process) {

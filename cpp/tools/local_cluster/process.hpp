@@ -53,6 +53,8 @@ struct Process {
 // The process that `lock_file` names, if spawn() has started it for `pid_file`.
 [[nodiscard]] std::optional<Process> find_lock_holder(const std::filesystem::path& lock_file,
                                                       const std::filesystem::path& pid_file);
+// The processes that spawn() has started for `data_dir`, and whose log and pid file were deleted.
+[[nodiscard]] std::vector<Process> find_orphans(const std::filesystem::path& data_dir);
 // Replaces the file as a whole. Errors: io.
 [[nodiscard]] Result<void> write_pid_file(const std::filesystem::path& file,
                                           const Process& process);

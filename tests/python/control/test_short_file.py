@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -58,6 +59,23 @@ def test_a_backup_restores_into_a_file_without_a_name(tmp_path):
         assert command(new, "get colour").strip() == "blue", said
     finally:
         command(new, "down")
+
+
+def test_down_stops_a_node_whose_folder_was_deleted_but_not_one_whose_folder_was_moved(tmp_path):
+    file = tmp_path / "cluster.yaml"
+    file.write_text("nodes: 1\n")
+    with paxledger.Cluster(file) as cluster:
+        pid, db = cluster.node(1).pid, cluster.client()
+        db.put("colour", "blue")
+        (tmp_path / "data").rename(tmp_path / "moved")
+        command(file, "down")
+        assert db.get("colour") == b"blue"
+
+        db.close()
+        shutil.rmtree(tmp_path / "moved")
+        done = subprocess.run([COMMAND, "-f", file, "down"], capture_output=True, text=True)
+        assert f"stopped process {pid}, whose files were deleted" in done.stdout + done.stderr
+        assert cluster.node(1).state == "stopped"
 
 
 @pytest.mark.parametrize("number", ["0", "10", "2.5"])
