@@ -161,7 +161,9 @@ class Terminal:
 
 @pytest.fixture
 def terminal(one):
-    (one.root / "ask").write_text("echo READY; read answer </dev/tty; echo got $answer\n")
+    (one.root / "ask").write_text(
+        "echo $$ >ask.pid; echo READY; read answer </dev/tty; echo got $answer\n"
+    )
     bash = "bash", "--norc", "--noediting", "+o", "history", "-i"
     with contextlib.closing(Terminal(one.root, *bash)) as terminal:
         terminal.type("", "prompt>")
@@ -177,6 +179,9 @@ def test_prompts_and_pagers_can_read_the_terminal(terminal):
 def test_ctrl_z_suspends_the_job_for_as_long_as_the_lock_lasts(one, terminal):
     terminal.type(f"{LOCK} sh ask\n", "READY")
     terminal.type("\x1a", "prompt>")
+    # The shell waits only for its own child. Until `ask` has stopped too, it would read the "fg".
+    state = Path(f"/proc/{int((one.root / 'ask.pid').read_text())}/status")
+    wait_until("the command is suspended", lambda: "T (stopped)" in state.read_text())
     terminal.type("fg\n", "sh ask")
     assert "got 4711" in terminal.type("4711\n", "prompt>")
 
