@@ -14,14 +14,23 @@ from outside_project import build_project, example_of_the_guide
 
 from cluster import ROOT
 from cluster_fixtures import MakeCluster
-from etcd_front import Server
+from etcd_front import Server, make_front
+from mirrors import Mirror
 from ports import PortBlock
+
+__all__ = ["make_front"]
 
 DEPLOY = ROOT / "deploy"
 
 
-def test_alerts_and_dashboard_name_metrics_that_a_node_has(make_cluster: MakeCluster) -> None:
-    text = make_cluster().start().node(1).http("/metrics")[1]
+def test_alerts_and_dashboard_name_metrics_that_a_node_has(make_cluster, make_front, tmp_path):
+    cluster = make_cluster().start()
+    text = cluster.node(1).http("/metrics")[1]
+    with Mirror(tmp_path / "mirror") as mirror:
+        mirror.prepare(make_front(cluster).url)
+        mirror.start()
+        mirror.wait_for(1)
+        text += mirror.http("/metrics")
     real = set(re.findall(r"^(?:# TYPE )?(paxledger_\w+)", text, re.M))
     for file in ("prometheus/alerts.yml", "grafana/dashboard.json"):
         named = set(re.findall(r"\bpaxledger_\w+", (DEPLOY / file).read_text(encoding="utf-8")))
