@@ -71,6 +71,8 @@ struct WorkProfile {
   std::uint64_t session_ms = 0;
   std::uint64_t close_permille = 0;  // a client with nothing to do closes its session
   std::uint64_t timeout_ms_max = 1000;
+  // Clients wait this much longer for each answer. It follows from the sites, so no plan has it.
+  Duration travel_time{0};
   // These are shares of the turns of the operator (run/operator.hpp). If both are 0, there is none.
   std::uint64_t prunes_permille = 0;
   std::uint64_t audits_permille = 0;

@@ -40,7 +40,8 @@ void Bank::ask(Teller& teller, World& world) {
   const auto& nodes = world.nodes();
   const NodeId node = nodes[prng_.below(nodes.size())];
   if (!world.running(node)) return;
-  const Duration timeout = std::chrono::milliseconds(prng_.between(5, work_.timeout_ms_max));
+  const Duration timeout =
+      work_.travel_time + std::chrono::milliseconds(prng_.between(5, work_.timeout_ms_max));
   teller.asked_until = world.now() + timeout;
   teller.request = world.next_request();  // the answer may come within the call
   if (teller.session == SessionId(0)) {

@@ -71,8 +71,8 @@ Clients::Clients(const WorkProfile& work, Prng prng)
       clients_(work.clients) {}
 
 Duration Clients::timeout() {
-  return finishing_ ? Duration(milliseconds(1500))
-                    : Duration(milliseconds(prng_.between(5, work_.timeout_ms_max)));
+  return work_.travel_time +
+         milliseconds(finishing_ ? 1500 : prng_.between(5, work_.timeout_ms_max));
 }
 
 NodeId Clients::choose_node(Client& client, const World& world) {

@@ -57,10 +57,11 @@ void Queue::ask(Actor& actor, World& world) {
       return;
   }
   const bool waits = actor.session != SessionId(0) && actor.command.empty();
-  const Duration timeout = !finishing_
-                               ? std::chrono::milliseconds(prng_.between(5, work_.timeout_ms_max))
-                           : waits ? 3 * kStarvedAfter
-                                   : kStarvedAfter;
+  const Duration timeout =
+      !finishing_
+          ? work_.travel_time + std::chrono::milliseconds(prng_.between(5, work_.timeout_ms_max))
+      : waits ? 3 * kStarvedAfter
+              : kStarvedAfter;
   actor.busy_until = world.now() + timeout;
   actor.request = world.next_request();  // the answer may come within the call
   actor.waits_at = waits && finishing_ ? node : kNobody;

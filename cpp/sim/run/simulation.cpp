@@ -28,6 +28,18 @@ Prng stream(std::uint64_t seed, std::uint64_t number) {
   return Prng(Seed{hash.value()});
 }
 
+// A request may wait for the one before it, and each takes two round trips.
+WorkProfile with_travel_time(WorkProfile work, const std::vector<SiteProfile>& sites) {
+  constexpr std::uint64_t kRoundTrips = 4;
+  for (const SiteProfile& site : sites) {
+    for (const std::uint64_t round_trip_us : site.round_trips_us) {
+      work.travel_time =
+          std::max<Duration>(work.travel_time, microseconds(kRoundTrips * round_trip_us));
+    }
+  }
+  return work;
+}
+
 }  // namespace
 
 Simulation::Simulation(Plan plan, Watcher watcher, bool texts)
@@ -38,7 +50,8 @@ Simulation::Simulation(Plan plan, Watcher watcher, bool texts)
       disks_(stream(plan_.seed, 2)),
       jobs_(stream(plan_.seed, 6)),
       network_(plan_.profile.network, stream(plan_.seed, 3)),
-      clients_(plan_.profile.work, stream(plan_.seed, 4)),
+      clients_(with_travel_time(plan_.profile.work, plan_.profile.network.sites),
+               stream(plan_.seed, 4)),
       operator_(plan_.profile.work, stream(plan_.seed, 7)) {
   plan_.profile.options.seed = Seed{plan_.seed};
   world_ = std::make_unique<World>(plan_.profile.options, listeners());

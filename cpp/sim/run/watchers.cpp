@@ -28,6 +28,7 @@ void Watchers::wake(World& world, bool finishing) {
     const NodeId node = nodes[prng_.below(nodes.size())];
     if (!world.running(node)) continue;
     const Duration timeout =
+        work_.travel_time +
         std::chrono::milliseconds(finishing ? 300 : prng_.between(5, work_.timeout_ms_max));
     watcher.asked_until = world.now() + timeout;
     watcher.request = world.next_request();  // the answer may come within the call

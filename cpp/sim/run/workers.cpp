@@ -71,6 +71,7 @@ void Workers::ask(Worker& worker, World& world) {
   if (!world.running(node)) return;
   const Duration ttl = std::chrono::milliseconds(worker.ttl_ms);
   const Duration timeout =
+      work_.travel_time +
       std::chrono::milliseconds(finishing_ ? 300 : prng_.between(5, work_.timeout_ms_max));
   worker.busy_until = world.now() + timeout;
   worker.request = world.next_request();  // the answer may come within the call

@@ -21,11 +21,13 @@ class Clients:
         count: How many there are. With only a few, there are hardly any writes during a partition:
             most clients then wait for an answer from the minority.
         think: Seconds between two requests of a client, at most.
-        reads: The share of reads, 0 to 1. Some writes delete, and some compare revisions.
+        reads: The share of reads, 0 to 1. One read in eight is local, and takes no time. Some
+            writes delete, and some compare revisions.
         keys: The number of keys.
         pipeline: Concurrent requests of each client.
         operations: Requests of each client; by default unlimited.
-        timeout: Seconds after which a client asks another node, at most.
+        timeout: Seconds after which a client asks another node, at most. With `sites`, four times
+            the longest round trip is added.
         watchers: Further clients, each of which must see every change of its range.
         workers: Further clients with leases, a lock and a topic, which doze off or crash while they
             hold something. Six have all roles.
