@@ -20,7 +20,7 @@ from typing import Any
 
 from paxledger import display
 from paxledger.chain import Chain
-from paxledger.cluster.faults import Fault, Link, LinkEffect
+from paxledger.cluster.faults import Fault, Link, LinkEffect, parse_amount
 from paxledger.cluster.sites import Sites
 from paxledger.cluster.status import ClusterStatus, NodeStatus
 from paxledger.codecs import Codec
@@ -292,7 +292,7 @@ class BaseCluster(ABC):
         self,
         a: NodeName,
         b: NodeName | float | None = None,
-        probability: float | None = None,
+        probability: float | str | None = None,
         *,
         one_way: bool = False,
     ) -> Fault:
@@ -301,7 +301,7 @@ class BaseCluster(ABC):
         Args:
             a: A node.
             b: Another node. If it is left out, as in `drop("all", 0.1)`, all others.
-            probability: The share of messages that are lost, 0 to 1.
+            probability: The share of messages that are lost: 0 to 1, or a text such as "10%".
             one_way: Only what `a` sends to `b`.
         """
         b, probability = self._end_and_amount(b, probability, "probability")
@@ -312,7 +312,7 @@ class BaseCluster(ABC):
         self,
         a: NodeName,
         b: NodeName | float | None = None,
-        seconds: float | None = None,
+        seconds: float | str | None = None,
         *,
         jitter: float = 0.0,
         one_way: bool = False,
@@ -322,7 +322,7 @@ class BaseCluster(ABC):
         Args:
             a: A node.
             b: Another node. If it is left out, as in `delay("leader", 0.05)`, all others.
-            seconds: The delay, at most 60.
+            seconds: The delay: at most 60, or a text such as "50ms".
             jitter: An additional random delay of up to so many seconds.
             one_way: Only what `a` sends to `b`.
 
@@ -342,7 +342,7 @@ class BaseCluster(ABC):
         self,
         a: NodeName,
         b: NodeName | float | None = None,
-        probability: float | None = None,
+        probability: float | str | None = None,
         *,
         one_way: bool = False,
     ) -> Fault:
@@ -355,7 +355,7 @@ class BaseCluster(ABC):
         self,
         a: NodeName,
         b: NodeName | float | None = None,
-        probability: float | None = None,
+        probability: float | str | None = None,
         *,
         one_way: bool = False,
     ) -> Fault:
@@ -525,10 +525,11 @@ class BaseCluster(ABC):
 
     # ---- the names of nodes and links
 
-    def _end_and_amount(
-        self, b: Any, amount: float | None, name: str
-    ) -> tuple[NodeName | None, float]:
+    def _end_and_amount(self, b: Any, amount: Any, name: str) -> tuple[NodeName | None, float]:
         """Sort the arguments of a fault whose second node may be left out."""
+        b, amount = (parse_amount(each) if isinstance(each, str) else each for each in (b, amount))
+        if isinstance(amount, str):
+            raise TypeError(f"invalid {name} {amount!r}: expected a number")
         if amount is not None:
             return b, amount
         # Otherwise `drop(2, 1)` would lose all messages of node 2.

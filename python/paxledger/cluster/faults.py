@@ -2,13 +2,30 @@
 
 from __future__ import annotations
 
+import math
+import re
 import weakref
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from paxledger import _core
+
 Link = tuple[int, int]  # (from, to)
 _DELAY_MS_MAX = 60_000.0
+
+
+def parse_amount(word: str) -> Any:
+    """Return the number that "3", "10%" or "50ms" stands for, and any other word as it is."""
+    found = re.fullmatch(r"(-?\d+(\.\d+)?)(.*)", word)
+    if found is None:
+        return word
+    number, fraction, unit = found.groups()
+    if unit == "%":
+        return float(number) * 0.01
+    if unit:
+        return math.copysign(_core.parse_duration(word.removeprefix("-")), float(number))
+    return float(number) if fraction else int(number)
 
 
 @dataclass(frozen=True)

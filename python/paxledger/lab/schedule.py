@@ -12,7 +12,6 @@ import heapq
 import inspect
 import itertools
 import math
-import re
 import shlex
 from collections.abc import Callable, Iterable
 from random import Random
@@ -20,8 +19,7 @@ from typing import Any, NamedTuple, Protocol
 
 from pydantic import BaseModel, ConfigDict, Field, field_serializer, model_validator
 
-from paxledger import _core
-from paxledger.cluster.faults import Fault
+from paxledger.cluster.faults import Fault, parse_amount
 from paxledger.errors import NoQuorum
 
 # Methods of a cluster that a schedule may call. Those of the first line can be undone.
@@ -128,25 +126,15 @@ def parse(text: str) -> tuple[str, list[Any], dict[str, Any]]:
     for word in words[1:]:
         if word.startswith("--"):
             name, _, value = word[2:].partition("=")
-            options[name.replace("-", "_")] = _value(value) if value else True
+            options[name.replace("-", "_")] = parse_amount(value) if value else True
         else:
-            arguments.append(word if words[0] in CLIENT_FAULTS + CHECK_FAULTS else _value(word))
+            arguments.append(
+                word if words[0] in CLIENT_FAULTS + CHECK_FAULTS else parse_amount(word)
+            )
     if words[0] == "partition":
         groups = itertools.groupby(arguments, lambda word: word == "|")
         arguments = [list(group) for separator, group in groups if not separator]
     return words[0], arguments, options
-
-
-def _value(word: str) -> Any:
-    found = re.fullmatch(r"(-?\d+(\.\d+)?)(.*)", word)
-    if found is None:
-        return word
-    number, fraction, unit = found.groups()
-    if unit == "%":
-        return float(number) * 0.01
-    if unit:
-        return math.copysign(_core.parse_duration(word.removeprefix("-")), float(number))
-    return float(number) if fraction else int(number)
 
 
 class Clients(Protocol):
@@ -299,6 +287,8 @@ class Player:
 
     def _check(self, text: str) -> None:
         _, bound = self._bind(text)
+        if bound.arguments.get("b") is None and isinstance(bound.arguments.get("seconds"), int):
+            raise ValueError(f"{text!r}: the time needs a unit, as in 50ms")
         ids, sites = self._cluster.ids, self._cluster.sites
         for node in _nodes_of(bound):
             if node == "all" or node in sites:

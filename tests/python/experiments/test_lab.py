@@ -316,9 +316,20 @@ def test_a_comparison_has_a_row_for_each_result_in_its_table_and_its_plot() -> N
     assert [ax.get_ylabel() for ax in figure.axes] == ["$calm", "", "slow", ""]
     assert figure.axes[1].get_ylim() == figure.axes[3].get_ylim()
     with pytest.raises(TypeError, match="results with names"):
-        lab.compare(slow)
+        lab.compare(slow, slow)
     with pytest.raises(TypeError, match="must be the Result of a run, not DataFrame"):
         lab.compare(slow=slow.summary())
+
+
+def test_answers_after_the_end_are_no_throughput() -> None:
+    late = of_writes(*[(1, 2, "ok")] * 10, *[(3, 11, "ok")] * 90)
+    assert late.summary()["per second"].tolist() == [1]
+    assert lab.compare(late=late).table.loc["late", ["per second", "faults"]].tolist() == [1, 1]
+
+
+def test_local_reads_do_not_make_a_simulated_outage_look_quick() -> None:
+    outage = sim.run(schedule=lab.at(0.5, "drop all 100%"), duration=10)
+    assert lab.compare(outage=outage).table.loc["outage", "read p50 ms"] > 0
 
 
 def test_a_diagram_cuts_out_long_silence() -> None:

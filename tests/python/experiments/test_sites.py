@@ -50,6 +50,7 @@ def test_overlapping_faults_keep_their_own_times():
         ("isolate north", "no node north, only .* the sites east, west"),
         ("kill east", "only a fault of links"),
         ("drop 2 1", "missing a required argument: 'probability'"),
+        ("delay leader 50", "the time needs a unit"),
         ("delay east west", "missing a required argument: 'seconds'"),
     ],
 )
@@ -77,3 +78,15 @@ def test_a_simulated_write_takes_its_round_trips_also_after_heal():
         world.run(1)
     assert near.latency < 0.01 and far.latency == pytest.approx(0.04, rel=0.2)
     assert world.finish() == "passed"
+
+
+def test_methods_take_the_amounts_of_a_schedule():
+    world = sim.World(sites=SITES)
+    faults = [world.drop("all", "10%"), world.delay("east", "west", "50ms")]
+    assert [fault.text for fault in faults] == ["drop all 0.1", "delay east west 50ms"]
+
+
+def test_simulated_clients_wait_for_distant_nodes():
+    far = {**SITES, "east": {"nodes": [1, 2], "round_trip": {"west": "230ms"}}}
+    result = sim.run(sites=far, duration=6)
+    assert set(result.operations["outcome"]) == {"ok"}

@@ -20,7 +20,8 @@ class Comparison:
     Attributes:
         results: The results by their names.
         table: A row for each: `requests`, how many `failed`, answers `per second`, the latencies
-            of reads and writes, the `longest stall s`, and the number of `leaders`.
+            of reads and writes, the `longest stall s`, and the numbers of `leaders` and `faults`.
+            An answer after the end of the run counts only for the latencies.
     """
 
     def __init__(self, results: Mapping[str, Result]) -> None:
@@ -43,20 +44,20 @@ class Comparison:
         return self.table.to_html()
 
 
-def compare(results: Mapping[Any, Result] | None = None, /, **named: Result) -> Comparison:
+def compare(*results: Mapping[Any, Result], **named: Result) -> Comparison:
     """Put live or simulated results into one table, which also has a `plot`.
 
     Args:
-        results: Results by names that need not be keywords.
+        *results: Results by names that need not be keywords.
         **named: Further results.
 
     Example:
         >>> compare(before=result, after=result).table.index.tolist()
         ['before', 'after']
     """
-    if not isinstance(results, Mapping | None) or not (results or named):
+    if not all(isinstance(each, Mapping) for each in results) or not any((*results, named)):
         raise TypeError("compare takes results with names, as in compare(calm=first, cut=second)")
-    merged = {str(name): result for name, result in {**(results or {}), **named}.items()}
+    merged = {str(name): result for each in (*results, named) for name, result in each.items()}
     for name, result in merged.items():
         if not isinstance(result, Result):
             raise TypeError(f"{name} must be the Result of a run, not {type(result).__qualname__}")
@@ -70,12 +71,15 @@ def _row(result: Result) -> dict[str, float]:
     row: dict[str, float] = {
         "requests": len(requests),
         "failed": len(requests) - len(answered),
-        "per second": round(len(answered) / result.duration),
+        "per second": round((answered["end"] <= result.duration).sum() / result.duration),
     }
     is_read = answered["kind"] == "get"
-    for kind, rows in (("read", answered[is_read]), ("write", answered[~is_read])):
+    # The local reads of simulated clients take no time, even without a quorum.
+    reads = answered[is_read & (answered["latency"] > 0)]
+    for kind, rows in (("read", reads), ("write", answered[~is_read])):
         for percent in (50, 99):
             row[f"{kind} p{percent} ms"] = 1000 * float(rows["latency"].quantile(percent / 100))
     row["longest stall s"] = max(result.stalls()["length"], default=0.0)
     row["leaders"] = int((result.leaders["start"] <= result.duration).sum())
+    row["faults"] = len(result.faults)
     return row

@@ -211,10 +211,11 @@ class Result:
         """
         rows = {}
         for kind, requests in self.operations.groupby("kind", observed=True):
-            latency = requests.loc[requests["outcome"] == "ok", "latency"] * 1000
+            answered = requests[requests["outcome"] == "ok"]
+            latency = answered["latency"] * 1000
             quantiles = [latency.quantile(each) for each in (0.5, 0.99, 1.0)]
-            count = len(latency)
-            rows[kind] = [len(requests), count, round(count / self.duration), *quantiles]
+            in_time = (answered["end"] <= self.duration).sum()
+            rows[kind] = [len(requests), len(answered), round(in_time / self.duration), *quantiles]
         columns = ["requests", "answered", "per second", "p50 ms", "p99 ms", "max ms"]
         frame = pd.DataFrame.from_dict(rows, orient="index", columns=columns)
         return frame.round(2)
