@@ -1,0 +1,22 @@
+{{- define "paxledger.backupBinding" -}}
+{{ include "paxledger.pod" . }}
+restartPolicy: Never
+containers:
+  - name: bind
+    {{- include "paxledger.container" . | nindent 4 }}
+    command: [test, -w, /var/backups/paxledger]
+    resources: {requests: {cpu: 10m, memory: 32Mi}, limits: {memory: 32Mi}}
+    volumeMounts: [{name: backups, mountPath: /var/backups/paxledger}]
+volumes: [{name: backups, persistentVolumeClaim: {claimName: {{ .Release.Name }}-backup}}]
+{{- end }}
+{{- if .Values.backups.enabled }}
+{{- $pod := include "paxledger.backupBinding" . }}
+# Many storage classes bind a claim only for its first pod, so `helm --wait` would wait until the first backup.
+# A Job cannot be changed, so its name follows from its content.
+apiVersion: batch/v1
+kind: Job
+metadata: {name: {{ .Release.Name }}-backup-bind-{{ sha256sum $pod | trunc 8 }}}
+spec:
+  template:
+    spec: {{- nindent 6 $pod }}
+{{- end }}

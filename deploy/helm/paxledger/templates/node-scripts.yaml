@@ -1,0 +1,2 @@
+{{- $files := .Files.Glob "files/{secrets.sh,prepare-node}" }}
+{{- include "paxledger.scripts" (dict "name" (print .Release.Name "-nodes") "files" $files "secrets" (list .Release.Name)) }}

@@ -1,0 +1,58 @@
+{{- if or .Values.users .Values.fronts.enabled }}
+{{- $release := .Release.Name }}
+{{- $name := print $release "-users" }}
+{{- $secrets := list $release }}
+{{- $arguments := list }}
+{{- if .Values.fronts.enabled }}
+  {{- $secrets = concat $secrets (list (print $release "-etcd") (print $release "-etcd-client")) }}
+  {{- $arguments = list "etcd" (print $release "-etcd") "write" "" }}
+{{- end }}
+{{- range $user, $rights := .Values.users }}
+  {{- if eq $user "etcd" }}
+    {{- fail "users.etcd is the user of the fronts; choose another name" }}
+  {{- end }}
+  {{- if $rights }}
+    {{- $secret := print $release "-user-" $user }}
+    {{- $secrets = append $secrets $secret }}
+    {{- $arguments = concat $arguments (list $user $secret $rights.role (default "" $rights.prefix)) }}
+  {{- end }}
+{{- end }}
+# The init container adds the users, and then the pod sleeps. Unlike a Job, this runs again at each change and each
+# rollback, and `helm --wait` waits for it.
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: {{ $name }}}
+spec:
+  replicas: 1
+  strategy: {type: Recreate}
+  selector: {matchLabels: {app: {{ $name }}}}
+  template:
+    metadata: {labels: {app: {{ $name }}}}
+    spec:
+      {{- include "paxledger.pod" . | nindent 6 }}
+      serviceAccountName: {{ $name }}
+      terminationGracePeriodSeconds: 1
+      initContainers:
+        - name: add
+          {{- include "paxledger.container" . | nindent 10 }}
+          command:
+            - bash
+            - /scripts/add-users
+            {{- range $arguments }}
+            - {{ include "paxledger.literal" . }}
+            {{- end }}
+          env:
+            - {name: RELEASE, value: {{ quote $release }}}
+            - {name: MIRROR, value: {{ empty .Values.mirror.from | not | quote }}}
+          resources: {requests: {cpu: 50m, memory: 32Mi}, limits: {memory: 256Mi}}
+          volumeMounts: {{- include "paxledger.scriptMounts" . | nindent 12 }}
+      containers:
+        - name: done
+          {{- include "paxledger.container" . | nindent 10 }}
+          command: [sleep, infinity]
+          resources: {requests: {cpu: 10m, memory: 32Mi}, limits: {memory: 32Mi}}
+      volumes: {{- include "paxledger.scriptVolumes" $name | nindent 8 }}
+---
+{{- $files := .Files.Glob "files/{secrets.sh,add-users,make-certificates}" }}
+{{ include "paxledger.scripts" (dict "name" $name "files" $files "secrets" $secrets) }}
+{{- end }}

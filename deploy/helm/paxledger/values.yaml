@@ -1,0 +1,88 @@
+# docs/guide/kubernetes.md shows how to use these values, and values.schema.json checks them.
+
+image:
+  repository: paxledger
+  # By default, the version of this chart.
+  tag: ""
+  # By default, Kubernetes chooses it by the tag.
+  pullPolicy: ""
+  # The names of Secrets for the registry.
+  pullSecrets: []
+
+# The number of nodes: 1, 3, 5, 7 or 9. It cannot change later.
+size: 3
+
+# With false, empty nodes wait for deploy/kubernetes-restore or deploy/kubernetes-found.
+found: true
+
+# The volume of each node. Kubernetes refuses a later change of these values.
+storage:
+  size: 20Gi
+  # By default, the default StorageClass.
+  className: ""
+
+# The resources of each node. A limit of 2Gi allows 496 MiB of data (docs/guide/memory.md).
+# The requests fit a laptop. In production, request a whole core and all of the limit.
+resources:
+  requests: {cpu: 100m, memory: 512Mi}
+  limits: {memory: 2Gi}
+
+# With `required`, two nodes never share a machine, or whatever else topologyKey names.
+antiAffinity: preferred
+topologyKey: kubernetes.io/hostname
+
+# These hold for all pods.
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+
+# Settings of cluster.yaml, such as `history: 30d` (docs/reference/configuration.md).
+settings: {}
+
+# Each user gets the Secret RELEASE-user-NAME. For example, `app: {role: write, prefix: app/}`.
+users: {}
+
+# Fronts serve the API of etcd at https://RELEASE-etcd:2379, to clients with the Secret RELEASE-etcd-client.
+fronts:
+  enabled: false
+  replicas: 2
+  resources:
+    requests: {cpu: 100m, memory: 256Mi}
+    limits: {memory: 2Gi}
+
+# A CronJob runs `paxledger backup --history` (docs/guide/backup.md).
+backups:
+  enabled: false
+  schedule: "17 * * * *"
+  keep: 4
+  newAfter: 7d
+  storage:
+    size: 100Gi
+    className: ""
+  resources:
+    requests: {cpu: 100m, memory: 256Mi}
+    limits: {memory: 2Gi}
+
+# These objects need the Prometheus Operator.
+monitoring:
+  enabled: false
+  interval: 30s
+  # The alerts cover all clusters that a Prometheus watches, so one release with them is enough.
+  alerts: true
+  # The labels by which your Prometheus selects monitors and rules.
+  labels: {}
+
+# Makes a new cluster the mirror of an etcd (docs/guide/mirror.md).
+mirror:
+  # The URLs of etcd's members. Without any, the cluster is not a mirror.
+  from: []
+  user: ""
+  # A Secret of yours. The next four values name entries of it.
+  secret: ""
+  cacert: ""
+  cert: ""
+  key: ""
+  passwordFile: ""
+  resources:
+    requests: {cpu: 50m, memory: 64Mi}
+    limits: {memory: 512Mi}
