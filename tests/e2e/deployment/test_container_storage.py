@@ -130,18 +130,3 @@ def test_a_pod_starts_its_node_on_a_full_volume(
     assert "cannot update cluster.yaml" in node.log_text()
     assert "cannot update http.token" not in node.log_text()
     node.kill()
-
-
-def test_compose_adds_no_user_whose_secret_it_cannot_store(
-    make_cluster: MakeCluster,
-    small_disk: SmallDisk,  # noqa: F811
-) -> None:
-    cluster = make_cluster(1, with_keys=True).start()
-    service = yaml.safe_load((DEPLOY / "compose.yaml").read_bytes())["services"]["etcd-user"]
-    script = service["command"][0].replace("/node/", f"{cluster.root}/")
-    inside = [*small_disk.inside, "env", "-C", small_disk.folder, f"PATH={PATH}"]
-    small_disk.fill()
-    assert subprocess.run([*inside, "sh", "-euc", script], check=False).returncode != 0
-    assert "etcd" not in cluster.command("user", "list").stdout
-    small_disk.grow()
-    subprocess.run([*inside, "sh", "-euc", f"{script}; paxledger scan -f credentials"], check=True)

@@ -1,4 +1,4 @@
-"""The scripts of the Kubernetes manifest and of the Compose file, run in namespaces."""
+"""The scripts of the Kubernetes manifest, run in namespaces."""
 
 from __future__ import annotations
 
@@ -134,42 +134,3 @@ esac
 
     wait_until("the front serves", serves)
     assert " 200 " in pods.run("paxledger-2", probe.replace("fd00::1/7301", "10.0.0.1/2381"))
-
-
-@pytest.mark.quick
-def test_compose_founds_the_cluster_once(pods: Machines, tmp_path: Path) -> None:
-    text = (DEPLOY / "compose.yaml").read_text(encoding="utf-8")
-    assert "$" not in text.replace("$$", ""), "Compose would replace it"
-    services = yaml.safe_load(text.replace("$$", "$"))["services"]
-    volumes = tmp_path / "nodes"
-    volumes.mkdir()
-    for name in Containers.NAMES:
-        (volumes / name[-1]).symlink_to(tmp_path / name)
-    found = services["found"]["command"][0].replace(" paxledger: ", " root: ")
-    nodes = Containers(pods, services["paxledger-1"]["command"][0])
-
-    def up(network: str) -> None:
-        pods.run("paxledger-1", f"cd {volumes}; sh -euc {shlex.quote(found)}")
-        nodes.give_addresses(network)
-        for name in nodes.NAMES:
-            nodes.start(name)
-
-    up("10.0.0.")
-    pods.run("paxledger-1", "paxledger put k v --timeout 20s")
-    nodes.wait_ready()
-    for name in nodes.NAMES:
-        pods.run(name, shlex.join(services[name]["healthcheck"]["test"][1:]))
-    for name in nodes.NAMES:
-        nodes.stop(name)
-    pods.run("paxledger-3", "rm -r data/node-3")
-    up("10.0.7.")
-    assert not list(volumes.glob("*/found"))
-    nodes.wait_ready()
-
-    require_front()
-    add_user = services["etcd-user"]["command"][0].replace("/node/", "")
-    pods.run("paxledger-1", f"{add_user}; {add_user}")
-    pods.start("paxledger-1", f"HOSTNAME=etcd-1; {services['etcd-1']['command'][0]}")
-    probe = shlex.join(services["etcd-1"]["healthcheck"]["test"][1:])
-    probe = probe.replace("127.0.0.1", "10.0.7.1").replace("1.0\\r", "1.0\\r\\nHost: etcd-1\\r")
-    wait_until("the front serves", lambda: pods.run("paxledger-2", f"{probe}; echo ok") == "ok\n")

@@ -41,8 +41,6 @@ def test_alerts_and_dashboard_name_metrics_that_a_node_has(make_cluster, make_fr
 def test_every_server_has_a_memory_limit() -> None:
     for unit in ("paxledger", "paxledger-etcd"):
         assert "\nMemoryMax=" in (DEPLOY / f"systemd/{unit}.service").read_text(encoding="utf-8")
-    services = yaml.safe_load((DEPLOY / "compose.yaml").read_bytes())["services"]
-    assert [name for name, each in services.items() if "mem_limit" not in each] == ["found"]
     nodes = next(yaml.safe_load_all((DEPLOY / "kubernetes.yaml").read_bytes()))
     (node,) = nodes["spec"]["template"]["spec"]["containers"]
     assert node["resources"]["limits"]["memory"] == node["resources"]["requests"]["memory"]

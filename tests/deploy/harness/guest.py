@@ -1,0 +1,144 @@
+"""A Debian 12 with systemd, Docker and a kubelet, which qemu emulates."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import shlex
+import signal
+import subprocess
+import zipfile
+from collections.abc import Iterator
+from pathlib import Path
+
+import msgpack
+
+from harness.network import Network
+from harness.paths import DEB, GUEST, wheel
+from harness.shell import Shell
+from waiting import wait_until
+
+KERNEL_OPTIONS = (
+    "root=/dev/vda rw console=ttyS0 quiet net.ifnames=0 no_timer_check tsc=reliable "
+    # These only make the emulation faster.
+    "selinux=0 apparmor=0 audit=0 mitigations=off norandmaps init_on_alloc=0"
+)
+QEMU = (
+    "qemu-system-x86_64 -accel tcg,tb-size=1024 -cpu qemu64 -smp 1 -m 4096 -nodefaults "
+    "-display none -serial stdio -device virtio-rng-pci "
+    f"-kernel guest/root/boot/vmlinuz-* -initrd guest/root/boot/small -append '{KERNEL_OPTIONS}' "
+    "-drive file=disk.qcow2,if=virtio,cache=unsafe "
+    "-netdev tap,id=net,ifname=tap0,script=no,downscript=no "
+    "-device virtio-net-pci,netdev=net,romfile="
+)
+SSH_CONFIG = """\
+HostName 10.0.0.1
+User root
+IdentityFile guest/key
+IdentitiesOnly yes
+StrictHostKeyChecking no
+UserKnownHostsFile /dev/null
+LogLevel error
+BatchMode yes
+ConnectTimeout 20
+KexAlgorithms curve25519-sha256
+ControlMaster auto
+ControlPath control
+ControlPersist 300
+"""
+BOOT_ID = "/proc/sys/kernel/random/boot_id"
+
+
+class Guest(Shell):
+    """The machine m1 at 10.0.0.1. Commands run as root."""
+
+    prompt = "m1"
+    folder = Path("/root")
+
+    def __init__(self, network: Network) -> None:
+        self.network = network
+
+    def wrap(self, command: list[str]) -> list[str]:
+        ssh = ["ssh", "-F", "ssh", "guest", shlex.join(command)]
+        return self.network.wrap(["env", "-C", str(self.network.folder), *ssh])
+
+    def create(self) -> None:
+        """Boot from a fresh disk, in a fresh network."""
+        self.network.create()
+        (self.network.folder / "guest").symlink_to(GUEST)
+        (self.network.folder / "ssh").write_text(SSH_CONFIG)
+        self.network.run("qemu-img create -q -f qcow2 -F raw -b guest/root.ext4 disk.qcow2")
+        self._boot()
+
+    def cut_power(self) -> None:
+        """Lose all that has not reached the disk, and boot again."""
+        self.network.end("qemu", signal.SIGKILL)
+        self._disconnect()
+        wait_until("the disk is free", lambda: self.network.run("qemu-img info disk.qcow2"))
+        self._boot()
+
+    def reboot(self) -> None:
+        before = self.run(f"cat {BOOT_ID}").strip()
+        self.attempt("systemctl start --no-block reboot.target")
+        self._disconnect()
+        ask = f"timeout 40 ssh -F ssh -S none guest grep -v {before} {BOOT_ID}"
+        self.network.until(ask, timeout=400)
+
+    def write(self, path: str, content: str | bytes, mode: int = 0o644) -> None:
+        self.run(f"install -D -m {mode:o} /dev/stdin {shlex.quote(path)}", stdin=content)
+
+    def read(self, path: str) -> bytes:
+        return subprocess.check_output(self.wrap(["cat", path]), timeout=300)
+
+    def copy(self, source: Path, path: str) -> None:
+        """Copy a file, or the content of a folder, to that path of the guest."""
+        # Plain HTTP, because ssh's cipher is slow in an emulated processor.
+        served, target = self.network.folder / "served", shlex.quote(path)
+        served.mkdir(exist_ok=True)
+        (served / "file").unlink(missing_ok=True)
+        if not self.network.is_running("files"):
+            self.network.serve("files", served, 24081)
+        fetch = "curl -fsS http://10.0.0.254:24081/file"
+        if source.is_dir():
+            subprocess.run(["tar", "-cf", served / "file", "-C", source, "."], check=True)
+            self.run(f"mkdir -p {target}; {fetch} | tar -x --no-same-owner -C {target}")
+        else:
+            (served / "file").symlink_to(source.resolve())
+            mode = source.stat().st_mode & 0o777
+            self.run(f"{fetch} --create-dirs -o {target}; chmod {mode:o} {target}")
+
+    def unpack_programs(self) -> None:
+        """Put the command line on the PATH, without the services of the Debian package."""
+        self.network.run(f"dpkg-deb --extract {shlex.quote(str(DEB))} package")
+        self.copy(self.network.folder / "package/usr/bin", "/usr/local/bin")
+
+    def install_python_package(self) -> str:
+        """Let `python3` import paxledger. Return the folder, which a container can mount."""
+        unpacked, target = self.network.folder / "wheel", "/usr/local/lib/python3.11/dist-packages"
+        with zipfile.ZipFile(wheel()) as archive:
+            archive.extractall(unpacked)
+        self.copy(unpacked, target)
+        self.copy(Path(msgpack.__file__).parent, f"{target}/msgpack")
+        return target
+
+    def _boot(self) -> None:
+        self.network.spawn("qemu", QEMU)
+        self.until("true", timeout=400)
+
+    def _disconnect(self) -> None:
+        self.network.attempt("ssh -F ssh -O exit guest")
+
+
+@contextlib.contextmanager
+def booted() -> Iterator[Guest]:
+    """A fresh guest, or with `scripts/test-deploy --keep` the one that the last run has left."""
+    guest, keep = Guest(Network()), "PAXLEDGER_KEEP_GUEST" in os.environ
+    try:
+        if keep and guest.network.is_running("qemu"):
+            guest.network.send("qemu", signal.SIGCONT)
+        else:
+            guest.create()
+        yield guest
+    finally:
+        if not keep:
+            guest.network.remove()

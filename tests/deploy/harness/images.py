@@ -1,0 +1,58 @@
+"""The images of deploy/Containerfile, built outside of the guest by Buildah, as Podman does."""
+
+from __future__ import annotations
+
+import shlex
+import shutil
+from pathlib import Path
+
+from harness.network import Network
+from harness.paths import DEB, GUEST, ROOT, VERSION, wheel
+
+BASE = "debian:bookworm-slim"
+IMAGE = f"paxledger:{VERSION}"
+PAUSE = "pause:local"
+BUILDAH = 'buildah --root "$HOME/images" --runroot "$HOME/images-run" --storage-driver vfs'
+
+
+def make_context(folder: Path) -> Path:
+    """Make a clone whose scripts copy the finished packages, and compile nothing."""
+    shutil.rmtree(folder, ignore_errors=True)
+    shutil.copytree(ROOT / "deploy", folder / "deploy")
+    for name in ("cmake", "cpp", "scripts"):
+        (folder / name).mkdir()
+    for name in ("CMakeLists.txt", "CMakePresets.json"):
+        shutil.copy(ROOT / name, folder)
+    for script, package in (("package", DEB), ("wheel", wheel())):
+        shutil.copy(package, folder / "cpp")
+        file = folder / "scripts" / script
+        file.write_text(f"#!/bin/sh\nmkdir -p dist && cp cpp/*{package.suffix} dist\n")
+        file.chmod(0o755)
+    return folder
+
+
+def build_image(network: Network, name: str = IMAGE, options: str = "") -> Path:
+    """Return an archive for `docker load` or `ctr images import`."""
+    make_context(network.folder / "context")
+    return _build(network, name, f"{options} --file context/deploy/Containerfile context")
+
+
+def build_pause_image(network: Network) -> Path:
+    """Return an archive with the image that holds the namespaces of a pod."""
+    folder = network.folder / "pause"
+    folder.mkdir(exist_ok=True)
+    (folder / "Containerfile").write_text(f'FROM {BASE}\nENTRYPOINT ["sleep", "infinity"]\n')
+    return _build(network, PAUSE, "pause")
+
+
+def _build(network: Network, name: str, arguments: str) -> Path:
+    if not (network.folder / "images").exists():
+        network.run(f"{BUILDAH} from --name base scratch")
+        network.run(f"{BUILDAH} add base {shlex.quote(str(GUEST / 'base.tar'))}")
+        network.run(f"{BUILDAH} commit --quiet --rm base {BASE}")
+    archive = network.folder / f"{name.partition(':')[0]}.tar"
+    archive.unlink(missing_ok=True)
+    build = f"{BUILDAH} build --isolation chroot --pull-never --format docker"
+    network.run(f"{build} --tag {name} {arguments}", timeout=900)
+    network.run(f"{BUILDAH} push --quiet {name} docker-archive:{archive.name}:{name}")
+    return archive
