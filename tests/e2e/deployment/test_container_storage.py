@@ -8,14 +8,14 @@ import shlex
 import shutil
 import subprocess
 from pathlib import Path
-from typing import Any
 
 import pytest
 import yaml
 
 from cluster import BIN_DIR
 from cluster_fixtures import MakeCluster
-from deployment.test_containers import DEPLOY, Containers, pods  # noqa: F401
+from deployment.secrets_api import SecretsApi, api  # noqa: F401
+from deployment.test_containers import DEPLOY, Containers, container_script, pods  # noqa: F401
 from failures.test_disk_failures import SmallDisk, small_disk  # noqa: F401
 from machines import Machines
 from ports import PortBlock
@@ -24,17 +24,10 @@ from waiting import scaled
 PATH = f"{BIN_DIR}:{os.environ['PATH']}"
 
 
-def first_spec(manifest: str) -> Any:
-    return next(yaml.safe_load_all((DEPLOY / manifest).read_bytes()))["spec"]
-
-
-def node_script(secret: Path) -> str:
-    (script,) = first_spec("kubernetes.yaml")["template"]["spec"]["containers"][0]["args"]
-    return script.replace("/etc/paxledger", str(secret))
-
-
 def run_cron_job(machines: Machines, secret: Path, folder: Path, backups: Path) -> None:
-    pod = first_spec("kubernetes-backup.yaml")["jobTemplate"]["spec"]["template"]["spec"]
+    objects = yaml.safe_load_all((DEPLOY / "kubernetes-backup.yaml").read_bytes())
+    (cron_job,) = (each for each in objects if each["kind"] == "CronJob")
+    pod = cron_job["spec"]["jobTemplate"]["spec"]["template"]["spec"]
     (container,) = pod["containers"]
     mounted = folder / "secret"
     mounted.mkdir(parents=True)
@@ -51,9 +44,11 @@ def run_cron_job(machines: Machines, secret: Path, folder: Path, backups: Path) 
 def test_kubernetes_restores_a_backup_and_its_cron_job_makes_new_ones(
     make_cluster: MakeCluster,
     pods: Machines,  # noqa: F811
+    api: SecretsApi,  # noqa: F811
     tmp_path: Path,
 ) -> None:
-    old, backups, secret = make_cluster(1, with_keys=True), tmp_path / "saved", tmp_path / "secret"
+    old, backups = make_cluster(1, with_keys=True), tmp_path / "saved"
+    secret = api.secrets / "paxledger"
     credentials = old.start().command("user", "add", "app", "--role", "write").stdout
     good = old.json("put", "k", "v")["revision"]
     old.json("put", "k", "a mistake")
@@ -64,22 +59,24 @@ def test_kubernetes_restores_a_backup_and_its_cron_job_makes_new_ones(
         f'  "exec {name}") exec {shlex.join(pods.inside(name))} "${{@:5}}" ;;'
         for name in Containers.NAMES
     )
+    prepare = shlex.join(api.command("prepare-node", FOUND="false"))
     kubectl = tmp_path / "kubectl"
     kubectl.write_text(
         f"""#!/bin/bash
 case "$1 $2" in
   "get service") echo -n shop ;;
+  "get statefulset") echo -n 3 ;;
   "get secret") [[ ! -e {secret} ]] || echo paxledger ;;
   "create secret") cp -r "${{5#--from-file=}}" {secret}.new && mv {secret}.new {secret} ;;
-  "wait "*) until [[ -e {tmp_path}/${{2#pod/}}/data/node-${{2##*-}}.key ]]; do sleep 0.1; done ;;
+  "wait "*) cd {tmp_path}/${{2#pod/}} && HOSTNAME=${{2#pod/}} {prepare} && touch prepared ;;
   "patch secret") rm {secret}/restoring ;;
 {enter}
 esac
 """
     )
     kubectl.chmod(0o755)
-    mount = f"until [ -e {secret} ]; do sleep 0.1; done\n"
-    nodes = Containers(pods, mount + node_script(secret), ".shop.svc")
+    wait = "until [ -e prepared ]; do sleep 0.1; done\n"
+    nodes = Containers(pods, wait + container_script("kubernetes.yaml"), ".shop.svc")
     nodes.give_addresses("10.0.0.")
     for name in nodes.NAMES:
         nodes.start(name)
@@ -87,8 +84,9 @@ esac
     with contextlib.closing(PortBlock()) as ports:
         free = " ".join(str(ports.take()) for _ in range(9))
         environment = {**os.environ, "PATH": f"{tmp_path}:{PATH}", "PORTS": free}
-        subprocess.run(restore, check=True, env=environment, timeout=scaled(60))
+        advice = subprocess.check_output(restore, env=environment, timeout=scaled(60), text=True)
         again = subprocess.run(restore, env=environment, capture_output=True, check=False)
+    assert "paxledger-1 -- cat cluster.yaml" in advice and "nodes.yaml" not in advice
     assert again.returncode == 1 and b"never overwrites" in again.stderr
     nodes.wait_ready()
 
@@ -107,16 +105,18 @@ esac
 def test_a_pod_starts_its_node_on_a_full_volume(
     make_cluster: MakeCluster,
     small_disk: SmallDisk,  # noqa: F811
-    tmp_path: Path,
+    api: SecretsApi,  # noqa: F811
 ) -> None:
-    cluster, secret = make_cluster(1, with_keys=True), tmp_path / "secret"
+    cluster, secret = make_cluster(1, with_keys=True), api.secrets / "paxledger"
     secret.mkdir()
     for file in (cluster.config, cluster.data_dir / "node-1.key"):
         shutil.copy(file, secret)
     (secret / "http.token").write_text("a" * 40)
-    (secret / "found").write_text("--initialise")
     pod = ["env", "-C", str(small_disk.folder), "HOSTNAME=paxledger-1", f"PATH={PATH}"]
-    script = node_script(secret).replace("--bind ::", "")
+    drawn = ["install", "-D", "-m600", secret / "node-1.key", "data/drawn.key"]
+    subprocess.run([*small_disk.inside, *pod, *drawn], check=True)
+    prepare = shlex.join(api.command("prepare-node", SIZE=1))
+    script = f"{prepare}\n{container_script('kubernetes.yaml')}".replace("--bind ::", "")
     wrapper = [*small_disk.inside, *pod, "sh", "-euc", script]
     node = cluster.node(1).start(wrapper=wrapper)
     cluster.json("put", "k", "v", "--timeout=20s")

@@ -15,11 +15,21 @@ import pytest
 import yaml
 
 from cluster import BIN_DIR, ROOT
+from deployment.secrets_api import SecretsApi, api
 from etcd_front import require_front
 from machines import Machines, finish
 from waiting import wait_until
 
+__all__ = ["api"]
+
 DEPLOY = ROOT / "deploy"
+
+
+def container_script(manifest: str) -> str:
+    """The script of the only server in that file."""
+    objects = yaml.safe_load_all((DEPLOY / manifest).read_bytes())
+    (server,) = (each for each in objects if each["kind"] in ("StatefulSet", "Deployment"))
+    return server["spec"]["template"]["spec"]["containers"][0]["args"][0]
 
 
 class Containers:
@@ -61,17 +71,19 @@ def pods(tmp_path: Path) -> Iterator[Machines]:
 
 
 @pytest.mark.quick
-def test_kubernetes_survives_new_services_and_new_keys(pods: Machines, tmp_path: Path) -> None:
+def test_kubernetes_survives_new_services_and_new_keys(
+    pods: Machines, api: SecretsApi, tmp_path: Path
+) -> None:
     manifest = list(yaml.safe_load_all((DEPLOY / "kubernetes.yaml").read_text(encoding="utf-8")))
     services = {each["metadata"]["name"] for each in manifest if each["kind"] == "Service"}
     assert services >= set(Containers.NAMES)
-    secret = tmp_path / "secret"
+    secret = api.secrets / "paxledger"
     kubectl = tmp_path / "kubectl"
     kubectl.write_text(
         f"""#!/bin/bash
 case "$1 $2" in
   "get service") echo -n shop ;;
-  "create secret") cp -r "${{5#--from-file=}}" {tmp_path}/secret${{4#paxledger}} ;;
+  "create secret") mkdir {api.secrets}/$4; [[ -z $5 ]] || cp "${{5#*=}}"/* {api.secrets}/$4 ;;
   "patch secret") [[ $5 != --patch-file=* ]] || cat "${{5#*=}}" > {tmp_path}/patch ;;
   "exec paxledger-2") exec {shlex.join(pods.inside("paxledger-2"))} "${{@:4}}" ;;
 esac
@@ -80,20 +92,20 @@ esac
     kubectl.chmod(0o755)
     environment = {**os.environ, "PATH": f"{tmp_path}:{BIN_DIR}:{os.environ['PATH']}"}
     subprocess.run([DEPLOY / "kubernetes-found"], check=True, env=environment)
-    (script,) = manifest[0]["spec"]["template"]["spec"]["containers"][0]["args"]
-    nodes = Containers(pods, script.replace("/etc/paxledger", str(secret)), ".shop.svc")
+    api.prepare(1, 2, 3, FOUND="false")
+    nodes = Containers(pods, container_script("kubernetes.yaml"), ".shop.svc")
     nodes.give_addresses("10.0.0.")
     for name in nodes.NAMES:
         nodes.start(name)
     wait_until("the pod has started", (tmp_path / "paxledger-1/data/node-1").exists)
     pods.run("paxledger-1", "paxledger put k v --timeout 20s")
     nodes.wait_ready()
-    (secret / "found").unlink()
 
     # The secret keeps the old key.
     pods.run("paxledger-3", "paxledger member renew-key")
     nodes.stop("paxledger-3")
     pods.run("paxledger-3", "chmod -R g+rw data")  # as fsGroup does
+    api.prepare(3)
     nodes.start("paxledger-3")
     nodes.wait_ready()
 
@@ -103,6 +115,7 @@ esac
         (secret / file).write_bytes(base64.b64decode(content))
     nodes.stop("paxledger-2")
     pods.run("paxledger-2", "rm -r *")
+    api.prepare(2)
     nodes.start("paxledger-2")
     nodes.wait_ready()
 
@@ -115,8 +128,7 @@ esac
     nodes.give_addresses("10.0.0.")
     nodes.wait_ready()
     subprocess.run([DEPLOY / "kubernetes-found-etcd", "2"], check=True, env=environment)
-    (fronts,) = [each for each in manifest if each["kind"] == "Deployment"]
-    (script,) = fronts["spec"]["template"]["spec"]["containers"][0]["args"]
+    script = container_script("kubernetes-etcd.yaml")
     Containers(pods, script.replace("/etc/paxledger", str(secret))).start("paxledger-1")
     request = (
         r"printf 'POST /v3/kv/range HTTP/1.0\r\nContent-Length: 14\r\n\r\n{\42key\42:\42aw==\42}'"

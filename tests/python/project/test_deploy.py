@@ -23,6 +23,11 @@ __all__ = ["make_front"]
 DEPLOY = ROOT / "deploy"
 
 
+def specs(kind: str, manifest: str) -> list:
+    objects = yaml.safe_load_all((DEPLOY / manifest).read_bytes())
+    return [each["spec"] for each in objects if each["kind"] == kind]
+
+
 def test_alerts_and_dashboard_name_metrics_that_a_node_has(make_cluster, make_front, tmp_path):
     cluster = make_cluster().start()
     text = cluster.node(1).http("/metrics")[1]
@@ -41,9 +46,9 @@ def test_alerts_and_dashboard_name_metrics_that_a_node_has(make_cluster, make_fr
 def test_every_server_has_a_memory_limit() -> None:
     for unit in ("paxledger", "paxledger-etcd"):
         assert "\nMemoryMax=" in (DEPLOY / f"systemd/{unit}.service").read_text(encoding="utf-8")
-    nodes = next(yaml.safe_load_all((DEPLOY / "kubernetes.yaml").read_bytes()))
-    (node,) = nodes["spec"]["template"]["spec"]["containers"]
-    assert node["resources"]["limits"]["memory"] == node["resources"]["requests"]["memory"]
+    (nodes,) = specs("StatefulSet", "kubernetes.yaml")
+    (node,) = nodes["template"]["spec"]["containers"]
+    assert node["resources"]["limits"]["memory"] == "2Gi"
 
 
 def test_a_scheduled_backup_is_repeated_only_if_the_cluster_did_not_answer(
@@ -51,8 +56,8 @@ def test_a_scheduled_backup_is_repeated_only_if_the_cluster_did_not_answer(
 ) -> None:
     unit = (DEPLOY / "systemd/paxledger-backup.service").read_text(encoding="utf-8")
     settings = dict(re.findall(r"^(Restart\w*)=(.+)$", unit, re.M))
-    cron_job = next(yaml.safe_load_all((DEPLOY / "kubernetes-backup.yaml").read_bytes()))
-    job = cron_job["spec"]["jobTemplate"]["spec"]
+    (cron_job,) = specs("CronJob", "kubernetes-backup.yaml")
+    job = cron_job["jobTemplate"]["spec"]
     (rule,) = job["podFailurePolicy"]["rules"]
     final = rule["onExitCodes"]["values"]
     assert settings["Restart"] == "on-failure" and job["backoffLimit"] > 0
@@ -70,11 +75,10 @@ def test_a_scheduled_backup_is_repeated_only_if_the_cluster_did_not_answer(
 
 
 def test_nodes_and_fronts_have_disruption_budgets() -> None:
-    manifest = list(yaml.safe_load_all((DEPLOY / "kubernetes.yaml").read_bytes()))
-    budgets = [each["spec"] for each in manifest if each["kind"] == "PodDisruptionBudget"]
-    servers = [each["spec"] for each in manifest if "replicas" in each["spec"]]
-    assert [each["selector"] for each in budgets] == [each["selector"] for each in servers]
-    assert [each["maxUnavailable"] for each in budgets] == [1, 1]
+    for kind, file in (("StatefulSet", "kubernetes.yaml"), ("Deployment", "kubernetes-etcd.yaml")):
+        (servers,) = specs(kind, file)
+        (budget,) = specs("PodDisruptionBudget", file)
+        assert (budget["selector"], budget["maxUnavailable"]) == (servers["selector"], 1)
 
 
 @pytest.mark.parametrize(

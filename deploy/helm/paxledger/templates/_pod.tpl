@@ -28,7 +28,8 @@ priorityClassName: {{ quote . }}
 
 {{/* The fields that all containers have. The schema allows only names of images that need no quotes. */}}
 {{- define "paxledger.container" -}}
-image: {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{- /* A tag may be a number, which JSON writes without an exponent. */ -}}
+image: {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion | toJson | trimAll "\"" }}
 {{- with .Values.image.pullPolicy }}
 imagePullPolicy: {{ . }}
 {{- end }}
