@@ -1,18 +1,37 @@
-# Three nodes on one machine, which find each other by name: docker compose -f deploy/compose.yaml up --wait
-# `--profile etcd` adds two etcd fronts, which every container of the network can use until you enable authentication.
+# Three nodes, the console and an etcd front on one machine: docker compose -f deploy/compose.yaml up --wait
+# The credentials and links for the host are then in deploy/access. docs/guide/compose.md is the manual.
+#
+# Ports are published at 127.0.0.1 only, and each demands credentials, a certificate or a token.
+# The commands compose-* are the scripts of deploy/compose, which the image includes.
 name: paxledger
 
-x-node: &node
+x-settings: &settings
+  PAXLEDGER_PORT_1: ${PAXLEDGER_PORT_1:-7111}
+  PAXLEDGER_PORT_2: ${PAXLEDGER_PORT_2:-7112}
+  PAXLEDGER_PORT_3: ${PAXLEDGER_PORT_3:-7113}
+  PAXLEDGER_PORT_CONSOLE: ${PAXLEDGER_PORT_CONSOLE:-7300}
+  PAXLEDGER_PORT_ETCD: ${PAXLEDGER_PORT_ETCD:-2379}
+  PAXLEDGER_PORT_LAB: ${PAXLEDGER_PORT_LAB:-8888}
+  PAXLEDGER_ETCD_USER: ${PAXLEDGER_ETCD_USER:-etcd}
+
+x-image: &image
   image: paxledger:0.5.0
   pull_policy: never
-  depends_on: {found: {condition: service_completed_successfully}}
+  environment: *settings
+
+x-access: &access {type: bind, source: "${PAXLEDGER_ACCESS:-./access}", target: /volumes/access, bind: {selinux: z}}
+
+x-health: &health {interval: 15s, timeout: 15s, start_period: 5m}
+
+x-set-up: &set-up
+  <<: *image
+  user: root
+  working_dir: /volumes
+  entrypoint: [env]
+
+x-server: &server
+  <<: *image
   entrypoint: [sh, -euc]
-  command:
-    - |
-      # Once only: a node that loses its data must not vote as if it were new.
-      if rm found 2>/dev/null; then exec paxledgerd --initialise; fi
-      exec paxledgerd
-  healthcheck: {test: [CMD, paxledger, member, list], interval: 5s, timeout: 10s, start_period: 1h}
   restart: unless-stopped
   stop_grace_period: 30s
   mem_limit: 2g  # allows 496 MiB of data (docs/guide/memory.md)
@@ -21,65 +40,106 @@ x-node: &node
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 
+x-node: &node
+  <<: *server
+  depends_on: {found: {condition: service_completed_successfully}}
+  command:
+    - |
+      # Once only: a node that loses its data must not vote as if it were new.
+      if rm found 2>/dev/null; then exec paxledgerd --initialise; fi
+      exec paxledgerd
+  healthcheck: {<<: *health, test: [CMD, compose-probe, "7301", /readyz]}
+
 x-front: &front
-  <<: *node
-  profiles: [etcd]
+  <<: *server
   depends_on: {etcd-user: {condition: service_completed_successfully}}
+  volumes: ["etcd:/var/lib/paxledger:ro", /var/tmp]  # a snapshot waits in the second
+
+# Every container of the network can use these until you enable authentication. Never publish them.
+x-open-front: &open-front
+  <<: *front
+  profiles: [etcd]
   command:
     - |
       exec paxledger etcd --credentials credentials --insecure --listen 0.0.0.0:2379 --name "$$HOSTNAME" \
         --advertise-client-urls http://etcd-1:2379,http://etcd-2:2379
-  healthcheck:
-    test: [CMD, bash, -c, 'exec 3<>/dev/tcp/127.0.0.1/2379; printf "GET /readyz HTTP/1.0\r\n\r\n" >&3; grep -q " 200 " <&3']
-    interval: 5s
-    timeout: 10s
-  volumes: ["etcd:/var/lib/paxledger:ro", /var/tmp]  # a snapshot waits in the second
+  healthcheck: {<<: *health, test: [CMD, compose-probe, "2379", /readyz]}
 
 services:
-  # Makes the keys and cluster.yaml, unless a node has data.
   found:
-    image: paxledger:0.5.0
+    <<: *set-up
     build: {context: .., dockerfile: deploy/Containerfile}
-    user: root
+    pull_policy: build
     network_mode: none
-    working_dir: /nodes
-    volumes: ["data-1:/nodes/1", "data-2:/nodes/2", "data-3:/nodes/3"]
-    entrypoint: [sh, -euc]
+    command: [compose-found]
+    volumes: ["data-1:/volumes/1", "data-2:/volumes/2", "data-3:/volumes/3", "keys:/volumes/keys"]
+
+  paxledger-1:
+    <<: *node
+    volumes: ["data-1:/var/lib/paxledger"]
+    ports: ["127.0.0.1:${PAXLEDGER_PORT_1:-7111}:7101"]
+  paxledger-2:
+    <<: *node
+    volumes: ["data-2:/var/lib/paxledger"]
+    ports: ["127.0.0.1:${PAXLEDGER_PORT_2:-7112}:7101"]
+  paxledger-3:
+    <<: *node
+    volumes: ["data-3:/var/lib/paxledger"]
+    ports: ["127.0.0.1:${PAXLEDGER_PORT_3:-7113}:7101"]
+
+  users:
+    <<: *set-up
+    depends_on: [paxledger-1, paxledger-2, paxledger-3]
+    mem_limit: 256m
+    command: [compose-users]
+    volumes: ["keys:/volumes/keys:ro", "admin:/volumes/admin", "console:/volumes/console", *access]
+
+  console:
+    <<: *server
+    depends_on: {users: {condition: service_completed_successfully}}
     command:
       - |
-        for data in */data/node-*/; do [ ! -e "$$data" ] || exit 0; done
-        printf 'cluster: paxledger\nnodes:\n' >1/cluster.yaml
-        for node in 1 2 3; do
-          host=paxledger-$$node
-          key=$$(paxledger keygen "$$node/data/node-$$node.key")
-          echo "  - {id: $$node, peer: $$host:7201, client: $$host:7101, http: 127.0.0.1:7301, key: \"$$key\"}" >>1/cluster.yaml
-        done
-        cp 1/cluster.yaml 2
-        cp 1/cluster.yaml 3
-        touch 1/found 2/found 3/found
-        chown --recursive paxledger: 1 2 3
-        sync --file-system 1 2 3
-  paxledger-1: {<<: *node, volumes: ["data-1:/var/lib/paxledger"]}
-  paxledger-2: {<<: *node, volumes: ["data-2:/var/lib/paxledger"]}
-  paxledger-3: {<<: *node, volumes: ["data-3:/var/lib/paxledger"]}
-  # Adds the user of the fronts, once.
-  etcd-user:
-    image: paxledger:0.5.0
-    pull_policy: never
-    profiles: [etcd]
-    depends_on: {paxledger-1: {condition: service_healthy}}
-    mem_limit: 256m
-    volumes: ["etcd:/var/lib/paxledger", "data-1:/node"]
-    entrypoint: [sh, -euc]
-    # It tries the volume first, because the secret of a user is printed only once.
-    command:
-      - |-
-        if [ ! -s credentials ]; then
-          head -c 16384 /dev/zero >credentials.new
-          paxledger user add etcd --role write -f /node/cluster.yaml --timeout 30s >credentials.new
-          mv credentials.new credentials
-        fi
-  etcd-1: {<<: *front, hostname: etcd-1}
-  etcd-2: {<<: *front, hostname: etcd-2}
+        echo "On the host, the link with the token is in deploy/access/console.link."
+        exec paxledger console --credentials credentials --publish 0.0.0.0:7300 --token-file token --allow-undo
+    healthcheck: {<<: *health, test: [CMD, compose-probe, "7300", /, "403"]}
+    volumes: ["console:/var/lib/paxledger"]
+    ports: ["127.0.0.1:${PAXLEDGER_PORT_CONSOLE:-7300}:7300"]
 
-volumes: {data-1: {}, data-2: {}, data-3: {}, etcd: {}}
+  etcd-user:
+    <<: *set-up
+    depends_on: [paxledger-1, paxledger-2, paxledger-3]
+    mem_limit: 256m
+    command: [compose-etcd-user]
+    volumes: ["keys:/volumes/keys:ro", "etcd:/volumes/etcd", *access]
+
+  etcd:
+    <<: *front
+    command:
+      - |
+        exec paxledger etcd --credentials credentials --listen 0.0.0.0:2379 --listen-metrics-urls http://127.0.0.1:2381 \
+          --cert-file tls/server.crt --key-file tls/server.key --trusted-ca-file tls/ca.crt --client-cert-auth \
+          --advertise-client-urls "https://127.0.0.1:$$PAXLEDGER_PORT_ETCD"
+    healthcheck: {<<: *health, test: [CMD, compose-probe, "2381", /readyz]}
+    ports: ["127.0.0.1:${PAXLEDGER_PORT_ETCD:-2379}:2379"]
+  etcd-1: {<<: *open-front, hostname: etcd-1}
+  etcd-2: {<<: *open-front, hostname: etcd-2}
+
+  lab:
+    <<: *server
+    profiles: [lab]
+    image: paxledger-lab:0.5.0
+    build: {context: .., dockerfile: deploy/Containerfile, target: lab}
+    pull_policy: build
+    depends_on: {users: {condition: service_completed_successfully}}
+    init: true  # collects the nodes that notebooks leave behind
+    mem_limit: 4g
+    command:
+      - |
+        export JUPYTER_TOKEN="$$(cat /etc/paxledger/lab.token)"
+        : "$${JUPYTER_TOKEN:?is empty, which would let everybody in}"
+        exec paxledger notebooks course --no-browser --port 8888 -- --ip 0.0.0.0
+    healthcheck: {<<: *health, test: [CMD, compose-probe, "8888", /api]}
+    volumes: ["lab:/var/lib/paxledger", "admin:/etc/paxledger:ro", /tmp, /var/tmp]
+    ports: ["127.0.0.1:${PAXLEDGER_PORT_LAB:-8888}:8888"]
+
+volumes: {data-1: {}, data-2: {}, data-3: {}, keys: {}, admin: {}, console: {}, etcd: {}, lab: {}}

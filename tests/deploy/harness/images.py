@@ -12,17 +12,24 @@ from harness.paths import DEB, GUEST, ROOT, VERSION, wheel
 BASE = "debian:bookworm-slim"
 IMAGE = f"paxledger:{VERSION}"
 PAUSE = "pause:local"
+EMPTY_FOLDERS = (
+    "bindings cmake cpp deploy/access docs examples python scripts tests/planted".split()
+)
+FILES = (
+    ".dockerignore CMakeLists.txt CMakePresets.json LICENSE README.md pyproject.toml "
+    "tests/requirements-lab.txt"
+).split()
 BUILDAH = 'buildah --root "$HOME/images" --runroot "$HOME/images-run" --storage-driver vfs'
 
 
 def make_context(folder: Path) -> Path:
     """Make a clone whose scripts copy the finished packages, and compile nothing."""
     shutil.rmtree(folder, ignore_errors=True)
-    shutil.copytree(ROOT / "deploy", folder / "deploy")
-    for name in ("cmake", "cpp", "scripts"):
-        (folder / name).mkdir()
-    for name in ("CMakeLists.txt", "CMakePresets.json"):
-        shutil.copy(ROOT / name, folder)
+    shutil.copytree(ROOT / "deploy", folder / "deploy", ignore=shutil.ignore_patterns("access"))
+    for name in EMPTY_FOLDERS:
+        (folder / name).mkdir(parents=True)
+    for name in FILES:
+        shutil.copy(ROOT / name, folder / name)
     for script, package in (("package", DEB), ("wheel", wheel())):
         shutil.copy(package, folder / "cpp")
         file = folder / "scripts" / script
