@@ -87,6 +87,7 @@ struct Received {
   paxos::Message message;
   Incarnation incarnation = kFirstIncarnation;  // of `from` when it sent the message
   std::uint64_t log_position = 0;  // the same; see core/engine/membership/peer_log_positions.hpp
+  std::optional<Timestamp> wall;   // A forwarded command may be proposed in this step.
 };
 // This node's clients sent commands. `wall` is the wall-clock time.
 struct CommandsReceived {

@@ -169,6 +169,7 @@ void Replica::Impl::step(Input input, Instant now, Output& out) {
 }
 
 void Replica::Impl::on(Received& input) {
+  wall_ = input.wall.value_or(wall_);
   if (!election_.peers().contains(input.from)) return;
   const paxos::Member sender{input.from, input.incarnation};
   election_.on_heard(sender, now_);

@@ -8,7 +8,7 @@ import shutil
 import signal
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from datetime import timedelta
+from datetime import datetime, timedelta, timezone
 from pathlib import Path
 
 import pytest
@@ -278,3 +278,14 @@ def test_a_time_may_be_a_text(db):
         assert db.get("as text", at="2126-02-01 12:00") == b"v"
     with pytest.raises(paxledger.BadRequest, match="invalid at"):
         db.get("as text", at="01/02/2026")
+
+
+@pytest.mark.quick
+def test_a_write_has_a_time_within_its_call_through_any_node(serving):
+    for node in serving.nodes:
+        with paxledger.Client([node.endpoint], timeout=scaled(20)) as db:
+            for _ in range(5):
+                sent = datetime.now(timezone.utc)
+                db.put("timed", "value")
+                answered = datetime.now(timezone.utc)
+                assert sent <= next(db.history("timed")).time <= answered

@@ -41,6 +41,7 @@ void Node::drain_peers(engine::Output& out) {
     }
     if (!packet->has_value()) return;
     if (is_reopening()) continue;
+    const Timestamp wall = wall_now();
     for (paxos::Message& message : (*packet)->messages) {
       ++counters_.peer_messages_in;
       if (const auto* blocks = std::get_if<paxos::Blocks>(&message)) {
@@ -54,7 +55,7 @@ void Node::drain_peers(engine::Output& out) {
       const auto* const piece = std::get_if<paxos::SnapshotPiece>(&message);
       if (piece != nullptr && !may_install(header.from, *piece)) continue;
       replica_->step(engine::Received{header.from, std::move(message), header.incarnation,
-                                      header.log_position},
+                                      header.log_position, wall},
                      now_, out);
     }
   }
