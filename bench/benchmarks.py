@@ -377,6 +377,16 @@ NEW_NODE = Benchmark(
     (Option("--megabytes", positive, 50, "least size of the small one", tiny=1), ROUNDS, PROGRAMS),
 )
 
+IDLE = Benchmark(
+    "idle",
+    "three nodes without clients",
+    (Part("nodes", "idle.idle_nodes", "their processor time with health checks, and a failover"),),
+    (Option("--seconds", positive_float, 15, "length of a round", tiny=0.5), ROUNDS),
+    needs="programs etcd",
+    operands=SYSTEMS,
+    takes_against=True,
+)
+
 RETENTION = Benchmark(
     "retention",
     "the block files under a retention by size",
@@ -438,6 +448,6 @@ BENCHMARKS = {
     for each in (
         *(SPEED, COMPARE, CLIENTS, FEATURES, COORDINATION),
         *(ETCD_FRONT, KUBERNETES, ETCD_MOVE, MIRROR, PAST, KUBE, BUS, CELERY),
-        *(CURVES, HISTORY, OPERATIONS, UPKEEP, NEW_NODE, RETENTION, BACKUP, CHECKS, BUILD),
+        *(CURVES, HISTORY, OPERATIONS, UPKEEP, NEW_NODE, IDLE, RETENTION, BACKUP, CHECKS, BUILD),
     )
 }

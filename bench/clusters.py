@@ -205,8 +205,8 @@ class System(ABC):
         found["cpu_us"] = 1e6 * (self.cpu_seconds() - before) / requests
         return found
 
-    def failover_ms(self) -> float:
-        """Kill the leader while a client writes; return how long its slowest write took."""
+    def failover_ms(self, *, is_silent: bool = False) -> float:
+        """Kill or pause the leader while a client writes; return the time of its slowest write."""
         leader = self.leader()
         nodes = sorted(self.ports, key=lambda node: node != leader)
         load = Load(outstanding=1, connections=1, seconds=3, warm_up=0)
@@ -218,8 +218,13 @@ class System(ABC):
             for line in generator.stderr:
                 if re.match(r" *\d+\.\d s ", line):  # the load has begun
                     break
-            self.kill(leader)
+            if is_silent:
+                self.servers[leader].pause()
+            else:
+                self.kill(leader)
             printed, _ = generator.communicate()
+        if is_silent:
+            self.kill(leader)
         self.start(leader)
         self.wait_until_ready()
         return float(json.loads(printed)["latency_ms"]["max"])
@@ -248,10 +253,21 @@ class Paxledger(System):
     first_start_options = ("--initialise",)
 
     def __init__(
-        self, folder: Path, nodes: int = 3, programs: Path = PROGRAMS, settings: str = ""
+        self,
+        folder: Path,
+        nodes: int = 3,
+        programs: Path = PROGRAMS,
+        settings: str = "",
+        *,
+        with_keys: bool = False,
     ) -> None:
         self.cluster = Cluster(
-            folder, nodes, name="bench", fault_injection=False, settings=f"{settings}\n"
+            folder,
+            nodes,
+            name="bench",
+            fault_injection=False,
+            settings=f"{settings}\n",
+            with_keys=with_keys,
         )
         self.programs = programs.resolve()
         self.http = {node.id: node.http_port for node in self.cluster.nodes}

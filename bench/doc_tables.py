@@ -222,6 +222,15 @@ TABLES = (
         (Row("block files of a node, MB"), Row("time until a new node votes, s", "a tenth")),
     ),
     Table(
+        "idle",
+        "idle",
+        (
+            Row("processor time of three idle nodes, ms per second", "etcd"),
+            Row("the same with keys, ms per second", "etcd"),
+            Row("longest write while the leader is silent, ms", "etcd"),
+        ),
+    ),
+    Table(
         "retention",
         "retention",
         (

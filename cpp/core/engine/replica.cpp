@@ -237,7 +237,7 @@ void Replica::Impl::on(TimerFired& input) {
   if (now_ >= heartbeat_at_) {
     watch_versions();
     send_to_peers(own_heartbeat());
-    heartbeat_at_ = now_ + settings_.timing.heartbeat_interval;
+    heartbeat_at_ = settings_.next_heartbeat(now_);
     catch_up(false);
     change_.note_height(this_step());
     if (leader_ && !is_changing_voters()) change_.replace_lost_members(gate_, this_step());

@@ -8,9 +8,9 @@ namespace {
 
 void hash_into(StateHasher& hasher, const Settings& settings) {
   const auto& [self, incarnation, cluster, timing, limits, work_bits, program_version,
-               allowed_version, reconnect_time, history_bytes_max] = settings;
+               allowed_version, reconnect_time, history_bytes_max, aligns_heartbeats] = settings;
   hasher.add(self, incarnation, cluster, work_bits, program_version, allowed_version,
-             reconnect_time.count(), history_bytes_max);
+             reconnect_time.count(), history_bytes_max, aligns_heartbeats);
   const auto& [heartbeat_interval, election_timeout, resend_interval, batch_wait_max] = timing;
   hasher.add(heartbeat_interval.count(), election_timeout.count(), resend_interval.count(),
              batch_wait_max.count());

@@ -23,6 +23,14 @@ struct Settings {
   Version allowed_version{UINT32_MAX};  // it lets the cluster rise no higher
   Duration reconnect_time{0};           // within which a running peer connects after a start
   std::uint64_t history_bytes_max = UINT64_MAX;  // the setting `history`, if it is a size
+  // Nodes that share a clock then wake together, which costs an idle machine much less.
+  bool aligns_heartbeats = false;
+
+  // It is never more than one interval away.
+  [[nodiscard]] Instant next_heartbeat(Instant now) const {
+    const Duration interval = timing.heartbeat_interval;
+    return now + (aligns_heartbeats ? interval - now.since_origin() % interval : interval);
+  }
 
   // How long after a start a peer may be silent although it runs.
   [[nodiscard]] Duration peers_max_wait() const {

@@ -166,7 +166,8 @@ void Node::start_replica(NodeStorage::Opened opened) {
                             .limits = configuration_.limits,
                             .work_bits = configuration_.work_bits,
                             .program_version = kv::kVersionMax,
-                            .reconnect_time = kReconnectTime};
+                            .reconnect_time = kReconnectTime,
+                            .aligns_heartbeats = true};
   if (configuration_.cluster_version) settings.allowed_version = *configuration_.cluster_version;
   settings.history_bytes_max = configuration_.history.bytes_max.value_or(UINT64_MAX);
   const bool founds = !identity.founders.empty() && opened.recovered.applied.height() == Height(0);
