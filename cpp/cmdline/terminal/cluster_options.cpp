@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 #include "base/text.hpp"
 #include "base/try.hpp"
@@ -23,16 +24,52 @@ std::vector<net::Address> addresses_of(std::string_view endpoint) {
   return found ? *found : std::vector<net::Address>();
 }
 
+// Behind a forwarded port, any of the nodes may listen. Only that node's key completes a handshake,
+// so nobody else is trusted.
+Result<std::string> try_server_keys(const client::Options& to, const std::string& endpoint) {
+  std::set<std::string> keys;
+  for (const auto& [known, key] : to.server_keys) keys.insert(key);
+  Error failure{ErrorCode::io, "it has none of their keys"};
+  for (const std::string& key : keys) {
+    client::Options attempt = to;
+    attempt.endpoints = {endpoint};
+    attempt.server_keys = {{endpoint, key}};
+    const auto client = client::Client::connect(std::move(attempt));
+    if (!client) return Error{ErrorCode::configuration, client.error().message};
+    const client::Outcome answer = (*client)->admin("status", {}, {.endpoint = 0}).get();
+    if (answer.ok()) return key;
+    failure = answer.error();
+  }
+  failure.message = fmt::format("no node of the cluster {} answers at {}: {}", to.cluster_name,
+                                endpoint, failure.message);
+  return failure;
+}
+
 // --endpoint may name a node whose IP address the configuration has, or the other way round.
-void find_server_key(client::Options& to, const std::string& endpoint) {
-  if (to.server_keys.empty() || to.server_keys.contains(endpoint)) return;
+Result<void> find_server_key(client::Options& to, const std::string& endpoint) {
+  if (to.secret_key.empty() || to.server_keys.contains(endpoint)) return {};
   const auto wanted = addresses_of(endpoint);
   for (const auto& [known, key] : to.server_keys) {
     const auto found = addresses_of(known);
     if (std::ranges::find_first_of(found, wanted) == found.end()) continue;
     to.server_keys.emplace(endpoint, key);
-    return;
+    return {};
   }
+  ASSIGN_OR_RETURN(key, try_server_keys(to, endpoint));
+  to.server_keys.emplace(endpoint, std::move(key));
+  return {};
+}
+
+// On a machine of a cluster, `up --nodes` would make a second one.
+std::string advice_without_configuration() {
+  std::error_code error;
+  if (std::filesystem::exists("/var/lib/paxledger/cluster.yaml", error)) {
+    return "The cluster of this machine is in /var/lib/paxledger, so run the command there";
+  }
+  if (error == std::errc::permission_denied) {
+    return "For a node that runs as a service, run the command as root in /var/lib/paxledger";
+  }
+  return "`paxledger up --nodes 3` creates a cluster here";
 }
 
 }  // namespace
@@ -53,10 +90,9 @@ Result<config::Configuration> read_configuration(const CommonOptions& options) {
   }
   std::error_code ignored;
   if (options.file.empty() && !std::filesystem::exists("cluster.yaml", ignored)) {
-    return Error{
-        ErrorCode::configuration,
-        "no cluster.yaml in this directory. `paxledger up --nodes 3` creates a cluster here; "
-        "-f FILE names another configuration, and --endpoint HOST:PORT a node"};
+    return Error{ErrorCode::configuration,
+                 "no cluster.yaml in this directory. " + advice_without_configuration() +
+                     "; -f FILE names another configuration, and --endpoint HOST:PORT a node"};
   }
   ASSIGN_OR_RETURN(configuration, config::read_configuration(options.file.empty() ? "cluster.yaml"
                                                                                   : options.file));
@@ -88,7 +124,7 @@ Result<NamedCluster> find_cluster(const CommonOptions& options) {
     }
     to.endpoints.push_back(endpoint.find("://") == std::string::npos ? "tcp://" + endpoint
                                                                      : endpoint);
-    find_server_key(to, to.endpoints.back());
+    RETURN_IF_ERROR(find_server_key(to, to.endpoints.back()));
   }
   return cluster;
 }

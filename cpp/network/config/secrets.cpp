@@ -1,5 +1,9 @@
 #include "network/config/secrets.hpp"
 
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
 #include <algorithm>
 
 #include "base/text.hpp"
@@ -19,11 +23,15 @@ bool is_key(std::string_view text) {
 }
 
 Result<void> check_private(const std::filesystem::path& path) {
-  namespace fs = std::filesystem;
-  std::error_code missing;
-  const fs::file_status status = fs::status(path, missing);
-  const fs::perms open = status.permissions() & (fs::perms::group_all | fs::perms::others_all);
-  if (!fs::is_regular_file(status) || open == fs::perms::none) return {};
+  struct stat file {};
+  if (::stat(path.c_str(), &file) != 0 || !S_ISREG(file.st_mode)) return {};
+  const mode_t open = file.st_mode & (S_IRWXG | S_IRWXO);
+  if (open == 0) return {};
+  // root has given it to a group, as Kubernetes does for a pod's fsGroup.
+  if (open == S_IRGRP && file.st_uid == 0 && ::geteuid() != 0) return {};
+  // A mounted secret cannot be changed here. Whoever mounted it has decided who sees it.
+  struct statvfs mount {};
+  if (::statvfs(path.c_str(), &mount) == 0 && (mount.f_flag & ST_RDONLY) != 0) return {};
   return Error{ErrorCode::configuration,
                path.string() + ": other users may read this secret; chmod 600 it"};
 }
