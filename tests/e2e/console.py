@@ -29,7 +29,8 @@ class Console:
     def __init__(self, cluster: Cluster | None, *arguments: str, port: int = 0) -> None:
         page = ["sim", "--play"] if cluster is None else ["console", "-f", str(cluster.config)]
         # It does not outlive the tests.
-        command = ["setpriv", "--pdeathsig", "KILL", str(COMMAND), *page, "--port", str(port)]
+        command = ["setpriv", "--pdeathsig", "KILL", str(COMMAND), *page]
+        command += [] if "--publish" in arguments else ["--port", str(port)]
         command += ["-o", "json", *arguments]
         self.process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
         assert self.process.stdout is not None

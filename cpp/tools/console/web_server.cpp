@@ -13,6 +13,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/invariant.hpp"
 #include "base/json/text.hpp"
 #include "base/try.hpp"
 #include "tools/console/page.hpp"
@@ -24,11 +25,26 @@ namespace {
 using Response = std::unique_ptr<MHD_Response, decltype(&MHD_destroy_response)>;
 
 constexpr const char* kJson = "application/json";
+constexpr const char* kHtml = "text/html; charset=utf-8";
 constexpr const char* kText = "text/plain; charset=utf-8";
 constexpr const char* kEventStream = "text/event-stream";
 constexpr unsigned kConnectionTimeoutSeconds = 30;
 constexpr auto kKeepAliveInterval = std::chrono::seconds(10);
 constexpr std::size_t kStreamBlockBytes = 32 << 10;
+
+constexpr std::string_view kTokenForm = R"(<!doctype html>
+<html lang="en">
+<title>Paxledger console</title>
+<meta name="viewport" content="width=device-width">
+<meta name="color-scheme" content="light dark">
+<form style="font: 1rem/1.5 system-ui; max-width: 34rem; margin: 20vh auto; padding: 1rem">
+  <h1>Paxledger console</h1>
+  <p>This console needs its token. Open the link that <code>paxledger console</code> printed, or
+  enter the token here. In a container, its log has the link, or names the file with the token.</p>
+  <label>Token <input name="token" type="password" required autofocus></label>
+  <button>Open</button>
+</form>
+)";
 
 struct File {
   std::string_view path;
@@ -36,7 +52,7 @@ struct File {
   const std::string_view& content;
 };
 const std::array<File, 3> kFiles = {{
-    {"/", "text/html; charset=utf-8", kIndexHtml},
+    {"/", kHtml, kIndexHtml},
     {"/console.js", "text/javascript; charset=utf-8", kConsoleJs},
     {"/console.css", "text/css; charset=utf-8", kConsoleCss},
 }};
@@ -103,11 +119,12 @@ struct Stream {
 // Its callbacks run in the threads of connections.
 class WebServer::Impl {
  public:
-  Impl(Source& source, config::Address address, Rights rights)
+  Impl(Source& source, config::Address address, Rights rights, std::string token, bool is_published)
       : source_(source),
         address_(std::move(address)),
         rights_(rights),
-        token_(rights == Rights::all ? "" : make_token()) {}
+        token_(std::move(token)),
+        is_published_(is_published) {}
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
   ~Impl() { source_.close(); }  // ends what the connections wait for
@@ -169,6 +186,9 @@ class WebServer::Impl {
 
   MHD_Result answer(MHD_Connection* connection, std::string_view path, std::string_view method,
                     const std::string& body) const {
+    if (is_published_ && path == "/" && !has_token(connection)) {
+      return send(connection, 403, kHtml, kTokenForm);
+    }
     if (const char* problem = refusal(connection, path)) {
       return send(connection, 403, kText, problem);
     }
@@ -194,7 +214,7 @@ class WebServer::Impl {
     if (!origin.empty() && origin != "http://" + std::string(host)) {
       return "another website may not use the console\n";
     }
-    if (rights_ != Rights::watch) {
+    if (!is_published_) {
       const std::lock_guard opened(address_mutex_);
       const std::string port = ":" + std::to_string(address_.port);
       const bool is_here = host == address_.text() || host == "localhost" + port;
@@ -231,6 +251,7 @@ class WebServer::Impl {
   config::Address address_;
   const Rights rights_;
   const std::string token_;  // empty with Rights::all
+  const bool is_published_;
   // Last, so that its threads end before what they use.
   std::unique_ptr<MHD_Daemon, decltype(&MHD_stop_daemon)> daemon_{nullptr, &MHD_stop_daemon};
 };
@@ -240,7 +261,17 @@ WebServer::~WebServer() = default;
 
 Result<std::unique_ptr<WebServer>> WebServer::open(Source& source, const config::Address& address,
                                                    Rights rights) {
-  auto impl = std::make_unique<Impl>(source, address, rights);
+  auto impl = std::make_unique<Impl>(source, address, rights,
+                                     rights == Rights::all ? "" : make_token(), false);
+  RETURN_IF_ERROR(impl->open());
+  return std::unique_ptr<WebServer>(new WebServer(std::move(impl)));
+}
+
+Result<std::unique_ptr<WebServer>> WebServer::publish(Source& source,
+                                                      const config::Address& address, Rights rights,
+                                                      std::string token) {
+  invariant(!token.empty(), "a published console has a token");
+  auto impl = std::make_unique<Impl>(source, address, rights, std::move(token), true);
   RETURN_IF_ERROR(impl->open());
   return std::unique_ptr<WebServer>(new WebServer(std::move(impl)));
 }

@@ -14,7 +14,7 @@ namespace paxledger::console {
 //
 // Invariants:
 //  1. A request that another website makes is refused: one whose `Origin` is not the host that it
-//     asks, or, except for an audience, one that asks for a host other than this address or
+//     asks, or, unless the server is published, one that asks for a host other than this address or
 //     localhost.
 //  2. At most kConnectionsMax connections are open.
 //  3. A body is at most kBodyBytesMax long.
@@ -26,10 +26,12 @@ class WebServer {
   // At port 0 the system chooses one. `rights` is the most that a request can get:
   //  - all:   every request gets it.
   //  - undo:  a request gets it with the token of url(), and can only watch without a token.
-  //  - watch: for an audience. Every request needs the token, and may name any host.
   // Errors: io, if it cannot listen there.
   static Result<std::unique_ptr<WebServer>> open(Source& source, const config::Address& address,
                                                  Rights rights);
+  // For an address that others reach: every request needs the token, and may name any host.
+  static Result<std::unique_ptr<WebServer>> publish(Source& source, const config::Address& address,
+                                                    Rights rights, std::string token);
   // Closes the source, and waits for all connections.
   ~WebServer();
   WebServer(const WebServer&) = delete;

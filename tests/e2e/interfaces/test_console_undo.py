@@ -292,3 +292,34 @@ def test_credentials_for_a_part_of_kubernetes_plan_no_objects(
     assert effects(plan_as("other", "/services/")) == {b"/services/web": "delete"}
     assert set(effects(plan_as("whole", "/registry/")).values()) == {"none"}
     assert "the whole --etcd-prefix" in plan_as("part", "/registry/configmaps/")["error"]
+
+
+@pytest.mark.parametrize("may_undo", [True, False])
+def test_a_published_console_serves_nobody_without_its_token(make_cluster, open_console, may_undo):
+    cluster = make_cluster(1).start()
+    cluster.json("put", "a", "1")
+    file = cluster.root / "token"
+    options = ["--publish", "127.0.0.1:0", "--token-file", str(file), *["--allow-undo"] * may_undo]
+    assert "found no token" in cluster.command("console", *options).stderr
+    file.touch(0o600)
+    for unfit in ("short", "sixteen&characters"):
+        file.write_text(unfit)
+        assert "found no token" in cluster.command("console", *options).stderr
+
+    token = "0123456789abcdef"
+    file.write_text(token + "\n")
+    console = open_console(cluster, *options)
+    assert token not in console.url
+    for query in ("", "?token=", f"?token={token[:-1]}"):
+        status, page = console.request(f"{console.url}/{query}")
+        assert status == 403 and 'name="token"' in page
+        assert console.request(f"{console.url}/events{query}")[0] == 403
+        assert console.request(f"{console.url}/command{query}", {"action": "scan"})[0] == 403
+    link = f"{console.url}/?token={token}"
+    assert console.request(link, Host="localhost:17300")[0] == 200
+    assert console.request(link, Origin="http://other.example")[0] == 403
+
+    console.token = token
+    assert "can only watch" in console.order("put", key="61", value="32")["error"]
+    console.order("undo", prefix="61", since=0, until=1)
+    assert cluster.command("get", "a").returncode == (1 if may_undo else 0)
