@@ -16,6 +16,7 @@
 #include "cmdline/terminal/cluster_options.hpp"
 #include "cmdline/terminal/streams.hpp"
 #include "network/net/input_file.hpp"
+#include "network/net/service_manager.hpp"
 #include "network/net/sockets/curve.hpp"
 #include "servers/etcd/program/flags.hpp"
 #include "servers/etcd/program/setup.hpp"
@@ -104,6 +105,7 @@ Error run_front(Flags& flags, char** arguments) {
   listening = server.get();
   for (const Listener& each : flags.server.listeners)
     log_line((each.is_for_metrics ? "serves metrics at " : "serves ") + each.url());
+  net::notify_started();
 
   std::thread([&] {
     pollfd pending{signals, POLLIN, 0};

@@ -19,10 +19,12 @@
 #include "network/config/configuration.hpp"
 #include "network/config/memory.hpp"
 #include "network/net/polling/descriptors.hpp"
+#include "network/net/service_manager.hpp"
 #include "servers/node/clients/admin.hpp"
 #include "servers/node/clock.hpp"
 #include "servers/node/exit_codes.hpp"
 #include "servers/node/node.hpp"
+#include "servers/node/start_progress.hpp"
 
 namespace {
 
@@ -184,12 +186,16 @@ int run(Options options) {
   }
   const int stop = stop_descriptor();
   node::Extensions extensions = for_old_programs(*configuration);
+  auto progress = std::make_optional<node::StartProgress>();
   auto started = node::Node::start(std::move(*configuration), self, mode_of(options), stop, *faults,
                                    std::move(extensions));
+  progress.reset();
   if (const auto* failure = std::get_if<node::StartFailure>(&started)) {
     logging::critical("{}", failure->message);
     return failure->exit_code;
   }
+  // It does not wait for its peers, whose machines may wait for this one.
+  net::notify_started();
   std::get<std::unique_ptr<node::Node>>(started)->run();
   ::close(stop);
   return node::kExitStopped;

@@ -121,7 +121,10 @@ class SpawnPlan {
     pointers.push_back(nullptr);
     std::vector<char*> variables = {variable.data()};
     for (char** each = environ; *each != nullptr; ++each) {
-      if (!std::string_view(*each).starts_with(kPidFileVariable)) variables.push_back(*each);
+      const std::string_view entry(*each);
+      // If the caller is a service, its children must not speak to systemd in its name.
+      if (entry.starts_with(kPidFileVariable) || entry.starts_with("NOTIFY_SOCKET=")) continue;
+      variables.push_back(*each);
     }
     variables.push_back(nullptr);
     return posix_spawn(&pid, pointers[0], &actions_, &attributes_, pointers.data(),

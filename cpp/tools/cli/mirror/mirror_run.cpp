@@ -8,6 +8,7 @@
 #include "base/logging/log.hpp"
 #include "cmdline/terminal/end_signals.hpp"
 #include "core/ledger/sha256.hpp"
+#include "network/net/service_manager.hpp"
 #include "tools/cli/mirror/etcd_options.hpp"
 #include "tools/cli/mirror/mirror_commands.hpp"
 #include "tools/local_cluster/mirror_process.hpp"
@@ -66,6 +67,7 @@ Result<ExitCode> run_mirror(const CommonOptions& options, const MirrorRunArgumen
   });
   const auto log = [](const std::string& text) { logging::info("{}", escape_message(text)); };
   log("started, for the etcd at " + access.endpoints_text());
+  net::notify_started();
   const auto served = mirror::serve(settings, *connection.client, name, log, stop.get_token());
   logging::flush();
   if (!served) return served.error();
