@@ -283,7 +283,12 @@ auto changing(Result<void> (LocalCluster::*method)(Arguments...)) {
 
 std::vector<ProcessStatus> processes_of(ClusterBinding& self) {
   return self.look([](const LocalCluster& cluster) {
-    return Result<std::vector<ProcessStatus>>(cluster.processes());
+    std::vector<ProcessStatus> all = cluster.processes();
+    for (ProcessStatus& each : all) {
+      if (each.pid == 0 && cluster.is_foreign(each.node))
+        each.state = local_cluster::ProcessState::running;
+    }
+    return Result<std::vector<ProcessStatus>>(std::move(all));
   });
 }
 

@@ -167,6 +167,7 @@ Result<ControlLock> LocalCluster::lock(const char* file, bool wait) const {
 Result<void> LocalCluster::signal(NodeId node, int number) {
   auto process = find_process(node);
   if (!process) {
+    RETURN_IF_ERROR(check_not_foreign({node}));
     return Error{ErrorCode::bad_request, name(node) + " is not running"};
   }
   RETURN_IF_ERROR(check_identity(node));
@@ -220,6 +221,7 @@ Result<void> LocalCluster::end_all(bool kill) {
 
 Result<void> LocalCluster::stop(NodeId node) {
   RETURN_IF_ERROR(check_node(configuration_, node));
+  RETURN_IF_ERROR(check_not_foreign({node}));
   return end({node}, false);
 }
 
@@ -251,6 +253,9 @@ Result<std::size_t> LocalCluster::down() {
   RETURN_IF_ERROR(end(running, false));
   if (!fronts_ended) return fronts_ended.error();
   RETURN_IF_ERROR(write_fault_record(fault_file(), {}));
+  if (const auto ours = check_not_foreign(configuration_.nodes_here()); !ours) {
+    tell("warning: not all nodes are stopped: " + ours.error().message);
+  }
   return running.size();
 }
 
@@ -258,8 +263,8 @@ Result<std::size_t> LocalCluster::down() {
 
 Result<StartPlan> LocalCluster::plan(const std::set<NodeId>& wanted, bool is_new) const {
   std::set<NodeId> running;
-  for (const ProcessStatus& each : processes()) {
-    if (each.state != ProcessState::stopped) running.insert(each.node);
+  for (const NodeId node : configuration_.nodes_here()) {
+    if (state_of(node) != ProcessState::stopped) running.insert(node);
   }
   std::vector<NodeData> nodes = inspect_data(configuration_, running);
   // Nodes with keys may be on several machines, even if this file names only one.
@@ -409,6 +414,7 @@ Result<void> LocalCluster::start_all(const std::vector<NodeId>& nodes, Need need
       continue;
     }
     startable.insert(node);
+    if (is_foreign(node)) tell(name(node) + " is already running, as a service or by hand");
     const ProcessStatus now = process(node);
     if (now.pid == 0) continue;
     tell(fmt::format("{} is already {} (process {})", name(node), to_string(now.state), now.pid));
@@ -456,6 +462,7 @@ Result<void> LocalCluster::restart(NodeId node) {
 
 Result<void> LocalCluster::restart_all(Duration timeout) {
   // Before a node is stopped.
+  RETURN_IF_ERROR(check_not_foreign(configuration_.nodes_here()));
   ASSIGN_OR_RETURN(client, connect());
   for (const NodeId node : configuration_.node_ids()) {
     const auto status = await(client->admin("status", {}, call_to(node)));
@@ -497,7 +504,7 @@ Result<void> LocalCluster::wait_for(const std::vector<NodeId>& nodes, Need need,
   for (;;) {
     std::vector<std::pair<NodeId, std::future<client::Outcome>>> answers;
     for (const NodeId node : nodes) {
-      if (process(node).state != ProcessState::running) continue;
+      if (state_of(node) != ProcessState::running) continue;
       client::CallOptions read = call_to(node);
       read.deadline = kReadyReadTimeout;
       answers.emplace_back(node,

@@ -109,6 +109,11 @@ class LocalCluster {
   [[nodiscard]] Result<void> heal(Duration timeout);
   [[nodiscard]] Result<FaultRecord> faults() const;
 
+  // A foreign node is one that no LocalCluster has started, such as a service. It is left alone: a
+  // call that would stop, signal or wipe it fails with bad_request, and down() warns of it.
+  [[nodiscard]] bool is_foreign(NodeId node) const;
+  // A foreign node counts as running here, but not in the next three.
+  [[nodiscard]] ProcessState state_of(NodeId node) const;
   [[nodiscard]] std::vector<ProcessStatus> processes() const;
   [[nodiscard]] ProcessStatus process(NodeId node) const;
   // Whether a process of a node runs, and was not told to end.
@@ -167,6 +172,7 @@ class LocalCluster {
   // Which processes of this object have ended since the last call, how, and what they wrote last.
   std::vector<std::string> take_ended();
   Result<void> signal(NodeId node, int number);
+  Result<void> check_not_foreign(std::vector<NodeId> nodes) const;
   // Errors: bad_request, if the node's data is of another cluster.
   Result<void> check_identity(NodeId node) const;
   // Sends an admin request about faults, e.g. {"heal": true}.

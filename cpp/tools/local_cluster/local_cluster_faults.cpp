@@ -76,6 +76,7 @@ Result<void> LocalCluster::resume(NodeId node) {
 
 Result<void> LocalCluster::wipe(NodeId node) {
   RETURN_IF_ERROR(check_node(configuration_, node));
+  RETURN_IF_ERROR(check_not_foreign({node}));
   RETURN_IF_ERROR(finish_stop(node));
   if (process(node).pid != 0) {
     return Error{ErrorCode::bad_request,

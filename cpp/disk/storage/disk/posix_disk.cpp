@@ -192,10 +192,18 @@ std::string holder_of(int descriptor) {
 }
 
 Result<void> lock_file(const Descriptor& descriptor, const std::string& path, int kind) {
-  if (uninterrupted([&] { return ::flock(descriptor.number(), kind | LOCK_NB); }) == 0) return {};
-  if (errno != EWOULDBLOCK) return io_error("locking of", path, errno);
+  // `paxledger status` is a reader for a moment, which must not keep a node from starting.
+  constexpr int kAttempts = 50;
+  constexpr useconds_t kPauseMicroseconds = 20'000;
+  bool is_read = true;
+  for (int attempt = 0; is_read && attempt < kAttempts; ++attempt) {
+    if (attempt > 0) ::usleep(kPauseMicroseconds);
+    if (uninterrupted([&] { return ::flock(descriptor.number(), kind | LOCK_NB); }) == 0) return {};
+    if (errno != EWOULDBLOCK) return io_error("locking of", path, errno);
+    is_read = ::flock(descriptor.number(), LOCK_SH | LOCK_NB) == 0;
+    ::flock(descriptor.number(), LOCK_UN);
+  }
   // A reader leaves the pid of the last writer in the file.
-  const bool is_read = ::flock(descriptor.number(), LOCK_SH | LOCK_NB) == 0;
   return Error{ErrorCode::configuration,
                path + " is locked: " +
                    (is_read ? "a command such as `paxledger verify`"

@@ -62,9 +62,10 @@ Result<ExitCode> up(const CommonOptions& options, const UpArguments& arguments) 
   std::size_t running = 0;
   for (const auto& process : cluster->processes()) {
     const auto* entry = configuration.find(process.node);
-    running += process.state == local_cluster::ProcessState::running ? 1 : 0;
+    const local_cluster::ProcessState state = cluster->state_of(process.node);
+    running += state == local_cluster::ProcessState::running ? 1 : 0;
     nodes.push_back({{"node", process.node.value()},
-                     {"process", local_cluster::to_string(process.state)},
+                     {"process", local_cluster::to_string(state)},
                      {"pid", process.pid},
                      {"client", entry->client.tcp()},
                      {"http", entry->http.http()}});
@@ -99,7 +100,8 @@ Result<ExitCode> restart(const CommonOptions& options, Duration wait) {
   RETURN_IF_ERROR(cluster->restart_all(wait));
   const std::size_t nodes = cluster->processes().size();
   const std::string fronts = report_front_access(cluster->configuration());
-  return print(options, {{"restarted", nodes}}, fmt::format("restarted {} nodes{}", nodes, fronts));
+  return print(options, {{"restarted", nodes}},
+               fmt::format("restarted {} node{}{}", nodes, nodes == 1 ? "" : "s", fronts));
 }
 
 Result<ExitCode> queue(const CommonOptions& options, Connection& connection,

@@ -29,7 +29,7 @@ Result<ExitCode> fault_node(const CommonOptions& options, const std::string& nam
   ASSIGN_OR_RETURN(cluster, local_cluster(options));
   ASSIGN_OR_RETURN(node, find_named_node(options, name));
   RETURN_IF_ERROR(((*cluster).*action)(node));
-  const auto state = local_cluster::to_string(cluster->process(node).state);
+  const auto state = local_cluster::to_string(cluster->state_of(node));
   return print(options, {{"node", node.value()}, {"process", state}},
                fmt::format("node {} is {}", node.value(), state));
 }

@@ -7,6 +7,8 @@
 #include <chrono>
 #include <iostream>
 
+#include "base/try.hpp"
+#include "tools/cli/cluster/await_voters.hpp"
 #include "tools/cli/cluster/front_access.hpp"
 #include "tools/cli/cluster/injected_faults.hpp"
 #include "tools/cli/terminal.hpp"
@@ -163,7 +165,6 @@ void mark_locked_fronts(const Connection& connection, std::vector<NodeReport>& n
   for (NodeReport& node : nodes) node.is_front_locked = has_front(node);
 }
 
-// A node that runs as a service has no pid file, so it counts as stopped even while it answers.
 void hint_at_halted_nodes(const std::vector<NodeReport>& nodes) {
   const auto any_is = [&nodes](std::string_view state) {
     return std::ranges::any_of(nodes, [state](const NodeReport& node) {
@@ -175,7 +176,8 @@ void hint_at_halted_nodes(const std::vector<NodeReport>& nodes) {
   if (any_is("paused")) say("To resume paused nodes, run `paxledger fault heal`.");
 }
 
-Result<ExitCode> show_status(const CommonOptions& options, Connection& connection) {
+Result<ExitCode> show_status(const CommonOptions& options, Connection& connection, Duration wait) {
+  if (wait > Duration::zero()) RETURN_IF_ERROR(await_voters(connection, wait));
   auto nodes = node_status(connection);
   mark_locked_fronts(connection, nodes);
   for (const NodeReport& node : nodes) {
@@ -235,15 +237,19 @@ std::vector<NodeReport> node_status(Connection& connection) {
     if (!local) continue;
     const NodeId id = connection.configuration->nodes[endpoint].id;
     if (node.node == 0) node.node = id.value();
-    if (is_here(id)) node.process = local_cluster::to_string(local->process(id).state);
+    if (is_here(id)) node.process = local_cluster::to_string(local->state_of(id));
     if (fronts.contains(id)) node.etcd_front = local_cluster::to_string(fronts.at(id));
   }
   return nodes;
 }
 
 void add_status_command(CommandLine& line) {
-  line.add("status", "Show every node, and whether the cluster takes writes", show_status)
-      .example("Check the cluster", "paxledger status")
+  const auto wait = std::make_shared<Duration>();
+  Command& command = line.add("status", "Show every node, and whether the cluster takes writes",
+                              show_status, wait);
+  command.option("--wait", *wait, "First wait so long for every voter to vote, or fail");
+  command.example("Check the cluster", "paxledger status")
+      .example("Wait until the next node may be restarted", "paxledger status --wait 10m")
       .example("Check it in a script", "paxledger status -o json");
 }
 

@@ -89,13 +89,14 @@ Result<std::vector<Survivor>> find_survivors(const CommonOptions& options) {
     return Error{ErrorCode::bad_request,
                  "the cluster serves; `paxledger member replace N` replaces a lost node"};
   }
+  ASSIGN_OR_RETURN(cluster, local_cluster(options));
   const auto reports = node_status(connection);
   std::vector<Survivor> survivors;
   for (std::size_t i = 0; i < reports.size(); ++i) {
     const NodeId node = configuration.nodes[i].id;
     const std::string& process = reports[i].process;  // It is empty on other machines.
     const bool answers = reports[i].is_reachable;
-    if (answers && process == "stopped") {
+    if ((answers && process == "stopped") || cluster->is_foreign(node)) {
       return Error{ErrorCode::bad_request,
                    fmt::format("a service runs node {}: stop it first. After the recovery, use "
                                "`paxledger down`, and start the service",
