@@ -4,7 +4,8 @@ install(PROGRAMS ../cpp/tools/cli/kube/kubectl-paxledger DESTINATION bin COMPONE
 install(FILES systemd/paxledger.service systemd/paxledger-backup.service systemd/paxledger-backup.timer
               systemd/paxledger-mirror.service
         DESTINATION lib/systemd/system COMPONENT server)
-set(control_files debian/postinst debian/prerm debian/triggers)
+install(FILES ../LICENSE DESTINATION share/doc/paxledger RENAME copyright COMPONENT server)
+set(control_files debian/postinst debian/prerm debian/postrm debian/triggers)
 if(TARGET program_paxledger-etcd)
   install(TARGETS program_paxledger-etcd RUNTIME DESTINATION bin COMPONENT server)
   install(FILES systemd/paxledger-etcd.service DESTINATION lib/systemd/system COMPONENT server)
