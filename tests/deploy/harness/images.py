@@ -48,7 +48,12 @@ def build_pause_image(network: Network) -> Path:
     """Return an archive with the image that holds the namespaces of a pod."""
     folder = network.folder / "pause"
     folder.mkdir(exist_ok=True)
-    (folder / "Containerfile").write_text(f'FROM {BASE}\nENTRYPOINT ["sleep", "infinity"]\n')
+    files = ("/bin/sleep", "/lib/x86_64-linux-gnu/libc.so.6", "/lib64/ld-linux-x86-64.so.2")
+    lines = ["FROM scratch", 'ENTRYPOINT ["/bin/sleep", "infinity"]']
+    for file in map(Path, files):
+        shutil.copy(file, folder)
+        lines.append(f"COPY {file.name} {file}")
+    (folder / "Containerfile").write_text("\n".join(lines))
     return _build(network, PAUSE, "pause")
 
 

@@ -3,20 +3,21 @@
 import base64
 import json
 import re
+import sys
 
 import pytest
 import yaml
 
 from harness.guide import Guide
-from harness.kubernetes import start_kubernetes
-from harness.release import GUIDE, SLOW, TIMING, Release
+from kubernetes.installation import use_namespace
+from kubernetes.release import GUIDE, SLOW, TIMING, Release
 
 PODS = "kubectl get pods --selector app=ledger -o jsonpath='{.items[*].metadata.uid}'"
 
 
 @pytest.fixture(scope="module", autouse=True)
 def ledger(guest):
-    start_kubernetes(guest)
+    use_namespace(guest.network, "default")
     return Release(guest.network, "ledger")
 
 
@@ -28,7 +29,7 @@ def test_helm_install_alone_founds_a_cluster_with_a_drawn_name(ledger, network):
     network.run("kubectl label namespace default pod-security.kubernetes.io/enforce=restricted")
     ledger.follow("helm install")
     assert re.fullmatch("ledger-[0-9a-f]{8}", ledger.wait_healthy())
-    network.until(GUIDE.command("ledger-1 -- paxledger status"))
+    network.until(GUIDE.command("exec ledger-1 -- paxledger status"))
     network.until(GUIDE.command("put alice"))
 
 
@@ -48,10 +49,13 @@ def test_a_pod_connects_with_the_secret_of_its_user(ledger, network):
     assert "555-0100" in ledger.run_program()
 
 
-def test_the_command_line_connects_at_a_forwarded_port(ledger, network):
+def test_the_command_line_and_python_connect_at_a_forwarded_port(ledger, network):
     ledger.follow("{.data.credentials}")
     with ledger.forwarding("port-forward service/ledger-1"):
         network.until(GUIDE.command("--endpoint 127"), "555-0100")
+        ledger.follow("> forwarded.credentials")
+        program = GUIDE.command("python3 -c").replace("python3", sys.executable)
+        network.until(program, "555-0100")
 
 
 def test_the_console_answers_at_a_forwarded_port(ledger, network):
@@ -149,3 +153,4 @@ def test_a_release_mirrors_an_etcd_and_undoes_a_deletion(network):
     network.run(f"kubectl exec mirror-1 -- {undo}")
     assert "555-0199" in network.run(f"{etcdctl} get alice")
     assert "555-0199" in mirror.run_program()
+    mirror.follow("helm uninstall")

@@ -6,3 +6,4 @@ clusterDNS: [10.0.0.254]
 clusterDomain: cluster.local
 staticPodPath: /etc/kubernetes/manifests
 runtimeRequestTimeout: 10m
+localStorageCapacityIsolation: false

@@ -13,7 +13,7 @@ from harness.images import build_image, build_pause_image
 from harness.network import Network
 from harness.paths import ROOT
 
-FILES = Path(__file__).with_name("kubernetes_files")
+FILES = Path(__file__).with_name("files")
 VOLUMES = 30
 ETCD = """etcd --unsafe-no-fsync --{listen,advertise}-client-urls=https://10.0.0.254:2379
     --cert-file pki/etcd/server.crt --key-file pki/etcd/server.key
@@ -51,6 +51,12 @@ def start_kubernetes(guest: Guest) -> None:
     start_kubelet(guest)
 
 
+def use_namespace(network: Network, name: str) -> None:
+    """Make it the current one, and create it if it is missing."""
+    network.run(f"kubectl get namespace {name} || kubectl create namespace {name}")
+    network.run(f"kubectl config set-context --current --namespace {name}")
+
+
 def start_kubelet(guest: Guest) -> None:
     """Run this after each boot."""
     guest.run("modprobe -a br_netfilter nf_conntrack overlay; sysctl -q net.ipv4.ip_forward=1")
@@ -59,7 +65,9 @@ def start_kubelet(guest: Guest) -> None:
         ("kubelet", "--config /root/kubelet.yaml --node-ip 10.0.0.1 --housekeeping-interval 60s"),
         ("kube-proxy", "--cluster-cidr 10.244.0.0/24 --iptables-min-sync-period 5s"),
     ):
-        guest.run(f"systemd-run --unit {program} {program} --kubeconfig /root/kubeconfig {options}")
+        # Fewer garbage collections leave more of the emulated core to the pods.
+        service = f"systemd-run --unit {program} --setenv GOGC=800"
+        guest.run(f"{service} {program} --kubeconfig /root/kubeconfig {options}")
     guest.network.until("kubectl wait node/m1 --for condition=Ready", timeout=400)
 
 

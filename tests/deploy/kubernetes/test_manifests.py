@@ -9,9 +9,9 @@ import yaml
 
 from harness.guide import Guide
 from harness.images import IMAGE
-from harness.kubernetes import start_kubelet, start_kubernetes
 from harness.paths import ROOT
-from harness.release import GUIDE, TIMING, Release
+from kubernetes.installation import start_kubelet, use_namespace
+from kubernetes.release import GUIDE, TIMING, Release
 
 RELEASE_0_4_0 = "88e8cea"
 APPLY = "kubectl apply -f deploy/kubernetes.yaml"
@@ -20,7 +20,7 @@ SETTINGS = f"timing: {json.dumps(TIMING)}"
 
 @pytest.fixture(scope="module", autouse=True)
 def plain(guest):
-    start_kubernetes(guest)
+    use_namespace(guest.network, "plain")
     file = guest.network.folder / "deploy/kubernetes.yaml"
     objects = list(yaml.safe_load_all(file.read_text()))
     (prepare,) = pod_of_nodes(objects)["initContainers"]
@@ -97,9 +97,7 @@ def test_a_backup_is_restored_into_a_new_namespace(plain, network):
 
 
 def test_the_manifests_apply_over_a_cluster_of_the_last_release(plain, network):
-    network.run(
-        "kubectl create namespace old; kubectl config set-context --current --namespace old"
-    )
+    use_namespace(network, "old")
     objects = list(
         yaml.safe_load_all(released("kubernetes.yaml").replace("paxledger:0.4.0", IMAGE))
     )
