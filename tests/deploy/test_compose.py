@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from harness.guide import Guide
-from harness.images import BASE, IMAGE, build_image, make_context
+from harness.images import BASE, IMAGE, base_image, build_image, make_context
 from harness.paths import ROOT, VERSION
 
 CLONE = "/root/paxledger"
@@ -23,10 +23,13 @@ STATUS_CODE = "curl -sS -o /dev/null -w '%{http_code}'"
 @pytest.fixture(scope="module")
 def host(guest):
     """Runs a script in the folder deploy of a clone."""
-    guest.copy(make_context(guest.network.folder / "clone"), CLONE)
+    clone = make_context(guest.network.folder / "clone")
+    for file in (clone / "deploy/compose.yaml", *clone.glob("deploy/compose/*")):
+        file.write_text(slowed(file.read_text()))
+    guest.copy(clone, CLONE)
     guest.run(f"chown {OWNER} {DEPLOY}/access; systemctl start docker")
     if not guest.run(f"docker images --quiet {BASE}"):
-        guest.run(f"docker import base.tar {BASE}")
+        load(guest, base_image(guest.network))
         guest.unpack_programs()
         guest.install_python_package()
 
@@ -38,6 +41,17 @@ def host(guest):
             raise
 
     return run
+
+
+def slowed(text):
+    """Makes heartbeats and health checks rare, because they would fill the emulated core."""
+    timing = "timing: {heartbeat: 1s, election_timeout: 6s, resend: 3s}"
+    text = text.replace(r"\nnodes:", rf"\n{timing}\nnodes:")
+    return re.sub(r"interval: \d+s, timeout: \d+s", "interval: 45s, timeout: 90s", text)
+
+
+def load(guest, archive):
+    guest.run(f"curl -fsS {guest.network.offer(archive)} | docker load --quiet", timeout=900)
 
 
 def follow(host, *commands):
@@ -122,10 +136,10 @@ def test_a_backup_is_restored_with_its_users(host):
 def test_a_cluster_of_the_last_release_keeps_its_name_its_data_and_its_fronts(host, guest):
     """Only the Compose file is old. tests/releases has the programs of that release."""
     old = subprocess.check_output(["git", "show", "88e8cea:deploy/compose.yaml"], cwd=ROOT)
-    # Its health checks alone would fill the emulated core.
-    guest.write(f"{DEPLOY}/old.yaml", old.replace(b"interval: 5s", b"interval: 20s"))
+    guest.write(f"{DEPLOY}/old.yaml", slowed(old.decode()))
     host(f"docker compose --profile '*' down --volumes; docker tag {IMAGE} paxledger:0.4.0")
-    host("docker compose -f old.yaml --profile etcd up --wait")
+    host("docker compose -f old.yaml up --detach")
+    host("docker compose -f old.yaml run --rm --no-deps etcd-user")
     host("docker exec paxledger-paxledger-1-1 paxledger put alice 555-0100 --timeout 60s")
     secret = "grep ^secret: /var/lib/docker/volumes/paxledger_etcd/_data/credentials"
     before = configuration(host), host(secret)
@@ -147,8 +161,7 @@ def test_down_leaves_nothing_running(host):
 
 def test_a_notebook_starts_a_cluster_and_connects_to_that_of_compose(host, guest, network):
     # In the guest, pip would take longer than all other tests together.
-    guest.copy(build_image(network, f"paxledger-lab:{VERSION}", "--target lab"), "lab.tar")
-    host("docker load --input ~/lab.tar; rm ~/lab.tar")
+    load(guest, build_image(network, f"paxledger-lab:{VERSION}", "--target lab"))
     follow(host, *section("Notebooks"))
     link = host("cat access/lab.link").strip()
     assert host(f"{STATUS_CODE} http://127.0.0.1:8888/api/contents") == "403"

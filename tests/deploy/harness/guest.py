@@ -46,6 +46,15 @@ ControlMaster auto
 ControlPath control
 ControlPersist 300
 """
+# A context switch is very costly in the emulator. With fewer, a busy guest is much faster.
+FEWER_CONTEXT_SWITCHES = """\
+cd /sys/kernel/debug/sched
+echo NO_WAKEUP_PREEMPTION >features
+echo 20000000 >min_granularity_ns
+echo 100000000 >latency_ns
+for task in /proc/[0-9]*/task/*; do
+  echo 10000000 >/proc/${task##*/}/timerslack_ns || true
+done 2>/dev/null"""
 BOOT_ID = "/proc/sys/kernel/random/boot_id"
 
 
@@ -83,6 +92,7 @@ class Guest(Shell):
         self._disconnect()
         ask = f"timeout 40 ssh -F ssh -S none guest grep -v {before} {BOOT_ID}"
         self.network.until(ask, timeout=400)
+        self.run(FEWER_CONTEXT_SWITCHES)
 
     def write(self, path: str, content: str | bytes, mode: int = 0o644) -> None:
         self.run(f"install -D -m {mode:o} /dev/stdin {shlex.quote(path)}", stdin=content)
@@ -92,20 +102,15 @@ class Guest(Shell):
 
     def copy(self, source: Path, path: str) -> None:
         """Copy a file, or the content of a folder, to that path of the guest."""
-        # Plain HTTP, because ssh's cipher is slow in an emulated processor.
-        served, target = self.network.folder / "served", shlex.quote(path)
-        served.mkdir(exist_ok=True)
-        (served / "file").unlink(missing_ok=True)
-        if not self.network.is_running("files"):
-            self.network.serve("files", served, 24081)
-        fetch = "curl -fsS http://10.0.0.254:24081/file"
+        target = shlex.quote(path)
         if source.is_dir():
-            subprocess.run(["tar", "-cf", served / "file", "-C", source, "."], check=True)
-            self.run(f"mkdir -p {target}; {fetch} | tar -x --no-same-owner -C {target}")
+            packed = self.network.folder / "copied.tar"
+            subprocess.run(["tar", "-cf", packed, "-C", source, "."], check=True)
+            url = self.network.offer(packed)
+            self.run(f"mkdir -p {target}; curl -fsS {url} | tar -x --no-same-owner -C {target}")
         else:
-            (served / "file").symlink_to(source.resolve())
-            mode = source.stat().st_mode & 0o777
-            self.run(f"{fetch} --create-dirs -o {target}; chmod {mode:o} {target}")
+            url, mode = self.network.offer(source), source.stat().st_mode & 0o777
+            self.run(f"curl -fsS {url} --create-dirs -o {target}; chmod {mode:o} {target}")
 
     def unpack_programs(self) -> None:
         """Put the command line on the PATH, without the services of the Debian package."""
@@ -124,6 +129,7 @@ class Guest(Shell):
     def _boot(self) -> None:
         self.network.spawn("qemu", QEMU)
         self.until("true", timeout=400)
+        self.run(FEWER_CONTEXT_SWITCHES)
 
     def _disconnect(self) -> None:
         self.network.attempt("ssh -F ssh -O exit guest")

@@ -52,14 +52,28 @@ def build_pause_image(network: Network) -> Path:
     return _build(network, PAUSE, "pause")
 
 
-def _build(network: Network, name: str, arguments: str) -> Path:
+def base_image(network: Network) -> Path:
+    """Return an archive with the image that the Containerfile starts from."""
+    _add_base(network)
+    return _save(network, BASE)
+
+
+def _add_base(network: Network) -> None:
     if not (network.folder / "images").exists():
         network.run(f"{BUILDAH} from --name base scratch")
         network.run(f"{BUILDAH} add base {shlex.quote(str(GUEST / 'base.tar'))}")
         network.run(f"{BUILDAH} commit --quiet --rm base {BASE}")
-    archive = network.folder / f"{name.partition(':')[0]}.tar"
-    archive.unlink(missing_ok=True)
+
+
+def _build(network: Network, name: str, arguments: str) -> Path:
+    _add_base(network)
     build = f"{BUILDAH} build --isolation chroot --pull-never --format docker"
     network.run(f"{build} --tag {name} {arguments}", timeout=900)
+    return _save(network, name)
+
+
+def _save(network: Network, name: str) -> Path:
+    archive = network.folder / f"{name.partition(':')[0]}.tar"
+    archive.unlink(missing_ok=True)
     network.run(f"{BUILDAH} push --quiet {name} docker-archive:{archive.name}:{name}")
     return archive

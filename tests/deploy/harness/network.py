@@ -63,6 +63,16 @@ class Network(Shell):
         self.spawn(name, shlex.join(server), cwd=folder)
         self.until(f": </dev/tcp/10.0.0.254/{port}")
 
+    def offer(self, file: Path) -> str:
+        """Return a URL of the file, valid until the next call. ssh is slow in the guest."""
+        link = self.folder / "served/file"
+        link.parent.mkdir(exist_ok=True)
+        link.unlink(missing_ok=True)
+        link.symlink_to(file.resolve())
+        if not self.is_running("files"):
+            self.serve("files", link.parent, 24081)
+        return "http://10.0.0.254:24081/file"
+
     def remove(self) -> None:
         """End all processes in the namespace, and remove it and the folder."""
         if self._namespace.exists():
