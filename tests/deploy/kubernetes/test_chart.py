@@ -27,7 +27,7 @@ def all_secrets(ledger):
 
 def test_helm_install_alone_founds_a_cluster_with_a_drawn_name(ledger, network):
     network.run("kubectl label namespace default pod-security.kubernetes.io/enforce=restricted")
-    ledger.follow("helm install")
+    ledger.follow("helm install", SLOW)
     assert re.fullmatch("ledger-[0-9a-f]{8}", ledger.wait_healthy())
     network.until(GUIDE.command("exec ledger-1 -- paxledger status"))
     network.until(GUIDE.command("put alice"))

@@ -2,6 +2,7 @@
 
 import json
 import re
+import shutil
 import subprocess
 
 import pytest
@@ -107,10 +108,11 @@ def test_the_manifests_apply_over_a_cluster_of_the_last_release(plain, network):
     term["topologyKey"] = "none"
     pod["containers"][0]["resources"]["requests"] = {"cpu": "10m", "memory": "64Mi"}
     network.run("kubectl apply -f -", stdin=yaml.safe_dump_all(objects))
-    network.run(released("kubernetes-found"), timeout=600)
+    network.run(released("kubernetes-found").replace("nodes:", f"{SETTINGS}\nnodes:"), timeout=600)
     add_user_and_key(plain, network)
     before = plain.secret()
 
+    shutil.copy(ROOT / "deploy/kubernetes.yaml", network.folder / "deploy")
     network.run(Guide("kubernetes.md", "Upgrade the manifests").block(APPLY))
     network.run("kubectl delete -f deploy/kubernetes-etcd.yaml")
     plain.follow("deploy/kubernetes-found")
