@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import secrets
+import shlex
 import shutil
 from pathlib import Path
 
@@ -15,7 +16,9 @@ from harness.paths import ROOT
 
 FILES = Path(__file__).with_name("files")
 VOLUMES = 30
-ETCD = """etcd --unsafe-no-fsync --{listen,advertise}-client-urls=https://10.0.0.254:2379
+# The etcd of conda-forge is too old for a mirror.
+ETCD = f"""{shlex.quote(str(ROOT / "build/etcd/bin/etcd"))} --unsafe-no-fsync
+    --{{listen,advertise}}-client-urls=https://10.0.0.254:2379
     --cert-file pki/etcd/server.crt --key-file pki/etcd/server.key
     --trusted-ca-file pki/etcd/ca.crt --client-cert-auth"""
 API_SERVER = """kube-apiserver --{bind,advertise}-address=10.0.0.254
