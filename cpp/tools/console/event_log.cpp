@@ -56,6 +56,11 @@ std::shared_ptr<EventLog::Reader> EventLog::read(const Json& first) {
   return reader;
 }
 
+bool EventLog::has_readers() {
+  const std::lock_guard locked(mutex_);
+  return !readers_.empty();
+}
+
 void EventLog::clear() {
   const std::lock_guard locked(mutex_);
   latest_.clear();

@@ -43,6 +43,8 @@ class EventLog {
   // `first` is the event that a reader gets before all others.
   [[nodiscard]] std::shared_ptr<Reader> read(const Json& first);
 
+  [[nodiscard]] bool has_readers();
+
   // Forgets what is kept for new readers.
   void clear();
 

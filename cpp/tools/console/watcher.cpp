@@ -12,6 +12,7 @@ namespace {
 
 constexpr auto kStatusTimeout = std::chrono::milliseconds(500);
 constexpr auto kSampleInterval = std::chrono::seconds(1);
+constexpr auto kUnwatchedAfter = std::chrono::seconds(10);
 constexpr int kWritesPerInterval = 2;
 constexpr std::uint64_t kBlocksAtStart = 32;  // also how many are repeated to a new page
 constexpr std::uint64_t kBlocksPerInterval = 8;
@@ -49,6 +50,7 @@ void Watcher::switch_workload(bool on) {
 
 void Watcher::run() {
   switch_workload(false);
+  auto watched_at = Clock::now();
   std::unique_lock locked(mutex_);
   for (auto next = Clock::now(); !ended_; changed_.wait_until(locked, next)) {
     if (Clock::now() < next) continue;
@@ -56,7 +58,10 @@ void Watcher::run() {
     const int writes = workload_on_ ? kWritesPerInterval : 0;
     locked.unlock();
     for (int i = 0; i < writes; ++i) workload_.write();
-    look();
+    // A console that runs as a service mostly has no page. It then looks only for its samples.
+    if (events_.has_readers()) watched_at = Clock::now();
+    const bool is_watched = Clock::now() - watched_at < kUnwatchedAfter;
+    if (is_watched || Clock::now() - sampled_ >= kSampleInterval) look();
     locked.lock();
   }
 }
@@ -132,10 +137,10 @@ void Watcher::add_nodes(const local_cluster::FaultRecord& faults) {
   for (std::size_t i = 0; i < nodes_.size(); ++i) {
     const NodeId id = configuration_.nodes[i].id;
     Node& node = nodes_[i];
-    const local_cluster::ProcessState process = cluster_.process(id).state;
+    const local_cluster::ProcessState process = cluster_.state_of(id);
     const bool is_killed =
         process == local_cluster::ProcessState::stopped && faults.killed.contains(id);
-    // A node without a process of its own here may run as a service.
+    // A node without a process of its own here may run on another machine.
     const bool is_running = process == local_cluster::ProcessState::running ||
                             (process == local_cluster::ProcessState::stopped && node.answering);
     const bool is_answering = is_running && !is_killed && node.answering;
