@@ -44,6 +44,9 @@ Result<void> check_source(const config::EtcdAccess& access) {
     }
     return error;
   }
+  // etcd 3.4 lacks this call, so its mirror could never pass a comparison.
+  const auto accounts = any.auth_status();
+  if (!accounts && accounts.error().code == ErrorCode::bad_request) return accounts.error();
   for (const std::string& url : access.endpoints) {
     config::EtcdAccess one = access;
     one.endpoints = {url};

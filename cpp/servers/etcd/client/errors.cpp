@@ -32,8 +32,9 @@ Error error_of_status(const Status& status) {
     case Code::invalid_argument:
     case Code::failed_precondition:
     case Code::out_of_range:
-    case Code::unimplemented:
       return {ErrorCode::bad_request, text};
+    case Code::unimplemented:
+      return {ErrorCode::bad_request, "this needs etcd 3.5 or newer (" + text + ")"};
     default:
       // Some methods of etcd 3.5 give this refusal without its code.
       if (text.ends_with("permission denied")) return {ErrorCode::unauthorized, text};
