@@ -75,7 +75,7 @@ def test_one_command_starts_a_cluster_with_a_name_of_its_own(host):
 
 
 def test_the_host_connects_with_the_command_line_python_and_etcdctl(host, guest):
-    guest.until(GUIDE.command("paxledger status"), "survives 1 more", cwd=DEPLOY)
+    guest.until(GUIDE.command("paxledger-1 paxledger status"), "survives 1 more", cwd=DEPLOY)
     host(GUIDE.command("put alice"))
     assert "555-0100" in host(GUIDE.command("python3"))
     assert host(GUIDE.command("etcdctl")) == "alice\n555-0100\n"
