@@ -57,7 +57,7 @@ def load(guest, archive):
 def follow(host, *commands):
     """Runs commands of the guide, without the build that would find nothing to do."""
     for command in commands:
-        host(command.replace(" up --wait", " up --no-build --wait"))
+        host(re.sub(r" (up|run) ", r" \1 --pull never ", command))
 
 
 def section(heading):

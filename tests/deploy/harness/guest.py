@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import compileall
 import contextlib
 import os
 import shlex
@@ -122,6 +123,7 @@ class Guest(Shell):
         unpacked, target = self.network.folder / "wheel", "/usr/local/lib/python3.11/dist-packages"
         with zipfile.ZipFile(wheel()) as archive:
             archive.extractall(unpacked)
+        compileall.compile_dir(unpacked, quiet=1)  # The guest would take a minute for that.
         self.copy(unpacked, target)
         self.copy(Path(msgpack.__file__).parent, f"{target}/msgpack")
         return target
