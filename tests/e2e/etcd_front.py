@@ -71,6 +71,7 @@ class Gateway:
     def __init__(self, port: int, tls: ssl.SSLContext | None = None) -> None:
         self.port, self.tls = port, tls
         self.headers: dict[str, str] = {}
+        self.call_timeout = 20.0
         self.address = f"127.0.0.1:{port}"
         self.url = f"{'https' if tls else 'http'}://{self.address}"
 
@@ -93,7 +94,7 @@ class Gateway:
 
     def call(self, method: str, **request: Any) -> Message:
         """The decoded answer to POST /v3/`method`. Raises EtcdError."""
-        status, body = self.http(f"/v3/{method}", encode(request))
+        status, body = self.http(f"/v3/{method}", encode(request), self.call_timeout)
         assert body.startswith("{"), f"{method}: HTTP {status}: {body}"
         answer = json.loads(body)
         if status != 200:
@@ -104,7 +105,7 @@ class Gateway:
     @contextlib.contextmanager
     def stream(self, method: str, **request: Any) -> Iterator[Iterator[Message]]:
         """The decoded answers of a streaming call. Raises EtcdError if there is none."""
-        with contextlib.closing(self.connect()) as connection:
+        with contextlib.closing(self.connect(self.call_timeout)) as connection:
             connection.request("POST", f"/v3/{method}", encode(request), self.headers)
             with connection.getresponse() as response:
                 if response.status != 200:

@@ -127,6 +127,9 @@ class Faults(contextlib.ExitStack):
         self.events = []  # These come from etcd's own watch.
         self.compactions = 0
         self.healthy = list(etcd.servers)
+        # etcd turns 100,000 events, or 9 MB of values, into JSON slowly.
+        for member in etcd.servers:
+            member.call_timeout = 120
         self.writes = 0
         self.stopping = threading.Event()
         self.writer = threading.Thread(target=self.write, args=[random.Random(-seed)])
