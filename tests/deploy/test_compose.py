@@ -51,7 +51,7 @@ def slowed(text):
 
 
 def load(guest, archive):
-    guest.run(f"curl -fsS {guest.network.offer(archive)} | docker load --quiet", timeout=900)
+    guest.run(f"curl -fsS {guest.network.offer(archive)} | docker load --quiet", timeout=1500)
 
 
 def follow(host, *commands):
@@ -160,7 +160,7 @@ def test_down_leaves_nothing_running(host):
 
 
 def test_a_notebook_starts_a_cluster_and_connects_to_that_of_compose(host, guest, network):
-    # In the guest, pip would take longer than all other tests together.
+    # pip is too slow in the guest, so this image is built outside.
     load(guest, build_image(network, f"paxledger-lab:{VERSION}", "--target lab"))
     follow(host, *section("Notebooks"))
     link = host("cat access/lab.link").strip()
