@@ -27,7 +27,7 @@ def all_secrets(ledger):
 
 def test_helm_install_alone_founds_a_cluster_with_a_drawn_name(ledger, network):
     network.run("kubectl label namespace default pod-security.kubernetes.io/enforce=restricted")
-    ledger.follow("helm install", SLOW)
+    ledger.follow("helm install", f"--timeout 10m {SLOW}")
     assert re.fullmatch("ledger-[0-9a-f]{8}", ledger.wait_healthy())
     network.until(GUIDE.command("exec ledger-1 -- paxledger status"))
     network.until(GUIDE.command("put alice"))
@@ -145,7 +145,7 @@ def test_a_release_mirrors_an_etcd_and_undoes_a_deletion(network):
     values = mirror.adapt(guide.block("mirror:")).replace("ETCD", "10.0.0.254")
     (network.folder / "mirror.yaml").write_text(values)
     mirror.follow("create secret", guide=guide)
-    mirror.follow("helm install", f"--set users.app.role=read {SLOW}", guide)
+    mirror.follow("helm install", f"--set users.app.role=read --timeout 10m {SLOW}", guide)
     network.until(guide.command("paxledger status"), "mirror +of https://10.0.0.254:2379")
 
     deleted = json.loads(network.run(f"{etcdctl} del alice -w json"))["header"]["revision"]
