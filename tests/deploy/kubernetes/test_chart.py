@@ -154,3 +154,17 @@ def test_a_release_mirrors_an_etcd_and_undoes_a_deletion(network):
     assert "555-0199" in network.run(f"{etcdctl} get alice")
     assert "555-0199" in mirror.run_program()
     mirror.follow("helm uninstall")
+
+
+def test_the_account_of_the_nodes_replaces_no_entry_and_makes_no_other_secret(network):
+    render = "helm template probe deploy/helm/paxledger --show-only templates/node-scripts.yaml"
+    network.run(f"""
+        {render} | kubectl -n default apply -f -
+        mkdir -p account && cp pki/ca.crt account && echo default >account/namespace
+        kubectl -n default create token probe-nodes >account/token
+        sed 's/ACCOUNT=.*/ACCOUNT=account/' deploy/helm/paxledger/files/secrets.sh >secrets.sh""")
+    start = "KUBERNETES_SERVICE_HOST=10.0.0.254 KUBERNETES_SERVICE_PORT=6443; source ./secrets.sh"
+    network.until(f"{start}; echo first >entry; add_to_secret probe entry")
+    for name, code in (("probe", 409), ("other", 403)):
+        refused = network.attempt(f"{start}; echo second >entry; add_to_secret {name} entry")
+        assert refused.returncode == 1 and f"answered {code}" in refused.stderr
