@@ -27,7 +27,7 @@ def all_secrets(ledger):
 
 def test_helm_install_alone_founds_a_cluster_with_a_drawn_name(ledger, network):
     network.run("kubectl label namespace default pod-security.kubernetes.io/enforce=restricted")
-    ledger.follow("helm install", SLOW)
+    ledger.follow("helm install", f"--timeout 10m {SLOW}")
     assert re.fullmatch("ledger-[0-9a-f]{8}", ledger.wait_healthy())
     network.until(GUIDE.command("exec ledger-1 -- paxledger status"))
     network.until(GUIDE.command("put alice"))
@@ -145,7 +145,7 @@ def test_a_release_mirrors_an_etcd_and_undoes_a_deletion(network):
     values = mirror.adapt(guide.block("mirror:")).replace("ETCD", "10.0.0.254")
     (network.folder / "mirror.yaml").write_text(values)
     mirror.follow("create secret", guide=guide)
-    mirror.follow("helm install", f"--set users.app.role=read {SLOW}", guide)
+    mirror.follow("helm install", f"--set users.app.role=read --timeout 10m {SLOW}", guide)
     network.until(guide.command("paxledger status"), "mirror +of https://10.0.0.254:2379")
 
     deleted = json.loads(network.run(f"{etcdctl} del alice -w json"))["header"]["revision"]
@@ -154,3 +154,17 @@ def test_a_release_mirrors_an_etcd_and_undoes_a_deletion(network):
     assert "555-0199" in network.run(f"{etcdctl} get alice")
     assert "555-0199" in mirror.run_program()
     mirror.follow("helm uninstall")
+
+
+def test_the_account_of_the_nodes_replaces_no_entry_and_makes_no_other_secret(network):
+    render = "helm template probe deploy/helm/paxledger --show-only templates/node-scripts.yaml"
+    network.run(f"""
+        {render} | kubectl -n default apply -f -
+        mkdir -p account && cp pki/ca.crt account && echo default >account/namespace
+        kubectl -n default create token probe-nodes >account/token
+        sed 's/ACCOUNT=.*/ACCOUNT=account/' deploy/helm/paxledger/files/secrets.sh >secrets.sh""")
+    start = "KUBERNETES_SERVICE_HOST=10.0.0.254 KUBERNETES_SERVICE_PORT=6443; source ./secrets.sh"
+    network.until(f"{start}; echo first >entry; add_to_secret probe entry")
+    for name, code in (("probe", 409), ("other", 403)):
+        refused = network.attempt(f"{start}; echo second >entry; add_to_secret {name} entry")
+        assert refused.returncode == 1 and f"answered {code}" in refused.stderr
