@@ -12,7 +12,7 @@ from option_types import Options
 from results import Figure, Figures
 from turns import in_turns
 
-CHECK_SECONDS = 5  # Compose and Kubernetes ask each node so often whether it is ready.
+CHECK_SECONDS = 5  # Kubernetes asks each node so often whether it is ready.
 
 
 def nanoseconds_on_processor(system: System) -> int:
