@@ -29,7 +29,8 @@ GROUPS = {
 # A subfolder without a row follows that of its module.
 # docs/internals/architecture.md describes the modules.
 NET = (
-    "net/addresses net/polling net/sockets net/input_file.hpp net/key_file.hpp net/replace_file.hpp"
+    "net/addresses net/polling net/sockets net/input_file.hpp net/key_file.hpp "
+    "net/replace_file.hpp net/service_manager.hpp"
 )
 PACK = "base wire/pack.hpp wire/unpack.hpp"
 CLIENT = f"{PACK} {NET} json wire/client ledger kv"
