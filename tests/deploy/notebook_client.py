@@ -8,7 +8,8 @@ import websocket
 
 link, code = sys.argv[1:]
 base, token = link.split("/?")
-with urllib.request.urlopen(f"{base}/api/kernels?{token}", data=b"{}", timeout=200) as reply:
+direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))  # It ignores `http_proxy`.
+with direct.open(f"{base}/api/kernels?{token}", data=b"{}", timeout=200) as reply:
     kernel = json.load(reply)["id"]
 url = f"{base.replace('http', 'ws')}/api/kernels/{kernel}/channels?{token}"
 channels = websocket.create_connection(url, timeout=200)

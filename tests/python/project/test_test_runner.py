@@ -81,7 +81,7 @@ def test_a_failure_outside_of_any_test_ends_the_run_and_is_counted(tree):
 
 def test_the_long_tests_continue_after_a_failure_and_resume_at_the_same_commit(tree):
     code, output, everything = tree.run("thorough", broken="drill")
-    assert (code, everything[-1]) == (1, "bare")
+    assert (code, everything[-1]) == (1, "deploy")
     assert re.search(r"(?m)^drill +failed ", output)
 
     code, output, ran = tree.run("thorough")
