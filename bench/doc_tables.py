@@ -222,7 +222,7 @@ TABLES = (
         (Row("block files of a node, MB"), Row("time until a new node votes, s", "a tenth")),
     ),
     Table(
-        "idle",
+        "idle-nodes",
         "idle",
         (
             Row("processor time of three idle nodes, ms per second", "etcd"),
