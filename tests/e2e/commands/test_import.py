@@ -31,7 +31,8 @@ FILES = {
 def dry_run(text, *options, file="-"):
     command = [COMMAND, "import", file, "--dry-run", "-o", "json", *options]
     data = text.encode(errors="surrogateescape")
-    run = subprocess.run(command, input=data, capture_output=True, timeout=60, check=False)
+    limit = 60 * TIME_SCALE
+    run = subprocess.run(command, input=data, capture_output=True, timeout=limit, check=False)
     result = json.loads(run.stdout)
     assert run.returncode == (REFUSED if "error" in result else 0)
     return result.get("message") or {each["key"]: each["value"] for each in result["items"]}
