@@ -15,7 +15,7 @@ from pathlib import Path
 import msgpack
 
 from harness.network import Network
-from harness.paths import DEB, GUEST, wheel
+from harness.paths import GUEST, wheel
 from harness.shell import Shell
 from waiting import wait_until
 
@@ -25,7 +25,7 @@ KERNEL_OPTIONS = (
     "selinux=0 apparmor=0 audit=0 mitigations=off norandmaps init_on_alloc=0"
 )
 QEMU = (
-    "qemu-system-x86_64 -accel tcg,tb-size=1024 -cpu qemu64 -smp 1 -m 4096 -nodefaults "
+    "qemu-system-x86_64 -accel tcg,tb-size=1024 -cpu qemu64 -smp 1 -m 9216 -nodefaults "
     "-display none -serial stdio -device virtio-rng-pci "
     f"-kernel guest/root/boot/vmlinuz-* -initrd guest/root/boot/small -append '{KERNEL_OPTIONS}' "
     "-drive file=disk.qcow2,if=virtio,cache=unsafe "
@@ -115,8 +115,7 @@ class Guest(Shell):
 
     def unpack_programs(self) -> None:
         """Put the command line on the PATH, without the services of the Debian package."""
-        self.network.run(f"dpkg-deb --extract {shlex.quote(str(DEB))} package")
-        self.copy(self.network.folder / "package/usr/bin", "/usr/local/bin")
+        self.copy(self.network.programs, "/usr/local/bin")
 
     def install_python_package(self) -> str:
         """Let `python3` import paxledger. Return the folder, which a container can mount."""

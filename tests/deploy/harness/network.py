@@ -12,7 +12,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from harness.paths import GUEST, LOGS, ROOT, WORK
+from harness.paths import DEB, GUEST, LOGS, ROOT, WORK
 from harness.shell import Shell
 from waiting import wait_until
 
@@ -27,12 +27,13 @@ class Network(Shell):
     prompt = "outside"
     folder = WORK / "run"
     names = folder / "names"
+    programs = folder / "package/usr/bin"
 
     def __init__(self) -> None:
         self._name = f"paxledger-{hashlib.sha256(bytes(WORK)).hexdigest()[:8]}"
         self._namespace = Path("/run/netns", self._name)
         self._pids = self.folder / "pids"
-        programs = [ROOT / "build/bin", GUEST / "tools/bin", ROOT / "build/etcd/kubernetes/bin"]
+        programs = [self.programs, GUEST / "tools/bin", ROOT / "build/etcd/kubernetes/bin"]
         self.environment = {
             "PATH": ":".join([*map(str, programs), "/usr/sbin", "/usr/bin", "/sbin", "/bin"]),
             "HOME": str(self.folder),
@@ -48,6 +49,7 @@ class Network(Shell):
         for folder in (self.names, self._pids, LOGS):
             folder.mkdir(parents=True, exist_ok=True)
         subprocess.run(["ip", "netns", "add", self._name], check=True)
+        self.run(f"dpkg-deb --extract {shlex.quote(str(DEB))} package")
         self.run("ip link set lo up && ip tuntap add tap0 mode tap && ip link set tap0 up")
         self.run("for last in 254 2 3; do ip address add 10.0.0.$last/24 dev tap0; done")
         self.spawn(
