@@ -326,7 +326,7 @@ spec:
               memory: 2Gi
             requests:
               cpu: 100m
-              memory: 512Mi
+              memory: 2Gi
           volumeMounts:
             - {name: data, mountPath: /var/lib/paxledger}
             - {name: scripts, mountPath: /scripts, readOnly: true}
@@ -360,7 +360,7 @@ spec:
               memory: 2Gi
             requests:
               cpu: 100m
-              memory: 512Mi
+              memory: 2Gi
           volumeMounts:
             - {name: data, mountPath: /var/lib/paxledger}
             - {name: temporary, mountPath: /var/tmp}

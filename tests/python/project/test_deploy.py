@@ -49,6 +49,7 @@ def test_every_server_has_a_memory_limit() -> None:
     (nodes,) = specs("StatefulSet", "kubernetes.yaml")
     (node,) = nodes["template"]["spec"]["containers"]
     assert node["resources"]["limits"]["memory"] == "2Gi"
+    assert node["resources"]["requests"]["memory"] == node["resources"]["limits"]["memory"]
 
 
 def test_a_scheduled_backup_is_repeated_only_if_the_cluster_did_not_answer(
