@@ -154,6 +154,23 @@ def test_only_a_restore_follows_the_loss_of_all_nodes(project):
     assert project.name() != old
 
 
+def test_the_last_node_with_data_gives_a_backup(project):
+    project.up()
+    project.admin("put k v")
+    assert project.admin("get k --node 2") == "v\n"
+    project.stop(*NODES)
+    project.lose("1", "3")
+    assert "the nodes 1 and 3 have lost their data" in project.set_up("found", succeeds=False)
+    assert "has no data" in project.set_up("found", "compose-recover", "1", "saved", succeeds=False)
+    before = {file: file.stat().st_mtime_ns for file in project.volumes.glob("2/**/*")}
+    project.set_up("found", "compose-recover", "2", "saved")
+    assert {file: file.stat().st_mtime_ns for file in project.volumes.glob("2/**/*")} == before
+    project.lose("2")
+    project.set_up("found", "compose-restore", "saved")
+    project.up()
+    assert project.admin("get k") == "v\n"
+
+
 def test_the_host_gets_private_files_and_the_published_front_demands_them(project):
     require_front()
     project.up()
