@@ -76,6 +76,9 @@ def test_values_reach_the_nodes_as_they_were_written():
         ("users.app.role=root", "/users/app/role"),
         ("users.My_App.role=read", "My_App"),
         ("users.etcd.role=read", "the user of the fronts"),
+        ("users.false.role=read", "put it in quotes"),
+        ("users.app.role=admin,users.app.prefix=a/", "does not limit an administrator"),
+        ("settings.history=30m", "ambiguous"),
         ("backups.schedule=hourly", "/backups/schedule"),
         ("backups.newAfter=7x", "/backups/newAfter"),
         ("mirror.from={etcd}", "/mirror/from"),
@@ -85,6 +88,10 @@ def test_values_reach_the_nodes_as_they_were_written():
 def test_a_wrong_value_is_refused_by_its_name(value, named):
     done = template("--set", value)
     assert done.returncode != 0 and named in done.stderr, done.stderr
+
+
+def test_scrub_can_be_off_without_quotes():
+    assert r'scrub: \"off\"' in template("--set", "settings.scrub=false").stdout
 
 
 def test_a_name_that_no_service_can_have_is_refused():

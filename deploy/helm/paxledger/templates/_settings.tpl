@@ -1,6 +1,13 @@
 {{/* The lines that each node adds to its cluster.yaml. */}}
 {{- define "paxledger.settings" -}}
 {{- $settings := deepCopy .Values.settings }}
+{{- if regexMatch "^[0-9.]+ ?m?$" (default "" $settings.history) }}
+  {{- fail (printf "settings.history: the unit of %q is ambiguous; write a time such as 30d, or a size such as 30MB" $settings.history) }}
+{{- end }}
+{{- /* YAML reads `off` as false. */}}
+{{- if kindIs "bool" $settings.scrub }}
+  {{- $_ := set $settings "scrub" "off" }}
+{{- end }}
 {{- with .Values.mirror }}
   {{- if .from }}
     {{- $mirror := dict "from" .from }}

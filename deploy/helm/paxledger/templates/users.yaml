@@ -11,7 +11,13 @@
   {{- if eq $user "etcd" }}
     {{- fail "users.etcd is the user of the fronts; choose another name" }}
   {{- end }}
+  {{- if has $user (list "true" "false") }}
+    {{- fail (printf "YAML has read the name of a user as %s; put it in quotes" $user) }}
+  {{- end }}
   {{- if $rights }}
+    {{- if and (eq $rights.role "admin") $rights.prefix }}
+      {{- fail (printf "users.%s: a prefix does not limit an administrator; use the role write" $user) }}
+    {{- end }}
     {{- $secret := print $release "-user-" $user }}
     {{- $secrets = append $secrets $secret }}
     {{- $arguments = concat $arguments (list $user $secret $rights.role (default "" $rights.prefix)) }}
