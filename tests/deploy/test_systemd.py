@@ -140,7 +140,7 @@ def test_a_long_recovery_extends_the_timeout(guest, network, m1):
 def test_an_upgrade_leaves_no_old_program_running(guest, m1):
     steps = Guide("upgrade.md", "Restart one node after another")
     guest.run(steps.command("apt install") + " --reinstall", cwd="/var/tmp")
-    for part in ("systemctl restart", "try-restart", "status"):
+    for part in ("status", "systemctl restart", "try-restart", "status"):
         m1(steps.command(part))
     for unit in ("paxledger", "paxledger-etcd"):
         assert "deleted" not in m1(f"readlink /proc/{main_pid(guest, unit)}/exe")
