@@ -29,6 +29,7 @@
 #include "core/engine/replica.hpp"
 #include "core/engine/step.hpp"
 #include "core/engine/writes/admission.hpp"
+#include "core/engine/writes/batch_roots.hpp"
 #include "core/engine/writes/data_limit.hpp"
 #include "core/engine/writes/requests.hpp"
 #include "core/paxos/acceptor.hpp"
@@ -286,6 +287,7 @@ class Replica::Impl {
   AppliedState applied_;
   BlockSync blocks_;
   paxos::Learner learner_;
+  BatchRoots roots_;
   CatchUp catch_up_;
   Shortcut shortcut_;
   HistoryVotes history_votes_;

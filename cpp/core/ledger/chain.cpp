@@ -9,7 +9,8 @@
 namespace paxledger::ledger {
 
 Block Chain::extend(SharedBytes ops, const std::vector<std::string_view>& commands,
-                    const Proposal& proposal, std::uint8_t work_bits, std::uint64_t nonce) {
+                    const Proposal& proposal, std::uint8_t work_bits, std::uint64_t nonce,
+                    const std::optional<Digest>& root) {
   invariant(commands.size() <= UINT32_MAX, "a block's commands are counted in 32 bits");
   Block block;
   BlockHeader& header = block.header;
@@ -18,7 +19,7 @@ Block Chain::extend(SharedBytes ops, const std::vector<std::string_view>& comman
   header.height = height_.next();
   header.proposal = proposal;
   header.previous = hash_;
-  header.ops_root = ops_root(commands);
+  header.ops_root = root ? *root : ops_root(commands);
   // A chosen batch always becomes a block, and every block must pass decode_block. So replace a
   // nonce that does not do the work.
   header.nonce = has_work(header.ops_root, nonce, header.work_bits)

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "base/ids.hpp"
 #include "base/result.hpp"
@@ -21,8 +22,10 @@ class Chain {
   [[nodiscard]] const Digest& hash() const { return hash_; }
 
   // Appends the block of the commands that were chosen next. Every node derives the same block.
+  // `root` is their ops_root(), if the caller has it already.
   Block extend(SharedBytes ops, const std::vector<std::string_view>& commands,
-               const Proposal& proposal, std::uint8_t work_bits, std::uint64_t nonce);
+               const Proposal& proposal, std::uint8_t work_bits, std::uint64_t nonce,
+               const std::optional<Digest>& root = {});
 
   // Appends a block from a file or a peer, if its height and previous hash fit the head.
   // Precondition: the block came from decode_block. Errors: damaged; the chain is unchanged.

@@ -32,6 +32,12 @@ Digest merkle_leaf(std::string_view entry) {
   return sha256({kLeafDomain, entry});
 }
 
+std::vector<Digest> merkle_leaves(std::span<const std::string_view> entries) {
+  std::vector<Digest> leaves(entries.size());
+  hash_each(kLeafDomain[0], entries, leaves);
+  return leaves;
+}
+
 Digest merkle_node(const Digest& left, const Digest& right) {
   return sha256({kNodeDomain, left.view(), right.view()});
 }

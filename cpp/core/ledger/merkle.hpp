@@ -41,6 +41,8 @@ class MerkleFrontier {
   std::uint64_t size_ = 0;
 };
 
+// As merkle_leaf(), for many entries at once.
+[[nodiscard]] std::vector<Digest> merkle_leaves(std::span<const std::string_view> entries);
 // The root over leaves (results of merkle_leaf).
 [[nodiscard]] Digest merkle_root(std::span<const Digest> leaves);
 // The root over entries.

@@ -9,6 +9,7 @@
 
 #ifdef __x86_64__
 #include <cpuid.h>
+#include <immintrin.h>
 #endif
 
 namespace paxledger::ledger {
@@ -16,7 +17,6 @@ namespace paxledger::ledger {
 #ifdef __x86_64__
 namespace {
 
-constexpr std::size_t kLanes = 8;
 constexpr std::size_t kShaBlockBytes = 64;
 using Words = std::uint32_t __attribute__((vector_size(4 * kLanes)));  // one of each lane
 
@@ -69,6 +69,34 @@ template <int kBits>
 #pragma GCC unroll 8
   for (std::size_t i = 0; i < 8; ++i) lanes.hash[i] += v[i];
 }
+
+using Blocks = std::array<const char*, kLanes>;  // one for each lane
+
+// Turns eight blocks into sixteen vectors, each with the same big-endian word of all blocks.
+[[gnu::target("avx512vl")]] void load_blocks(Lanes& lanes, const Blocks& blocks) {
+  const __m256i swap_bytes = _mm256_broadcastsi128_si256(
+      _mm_setr_epi8(3, 2, 1, 0, 7, 6, 5, 4, 11, 10, 9, 8, 15, 14, 13, 12));
+#pragma GCC unroll 4
+  for (std::size_t word = 0; word < 16; word += 4) {
+    // Each half of the four rows is a matrix of four words of four lanes, which is then transposed.
+    __m256i rows[4];
+#pragma GCC unroll 4
+    for (std::size_t row = 0; row < 4; ++row) {
+      const auto* const low = reinterpret_cast<const __m128i_u*>(blocks[row] + 4 * word);
+      const auto* const high = reinterpret_cast<const __m128i_u*>(blocks[row + 4] + 4 * word);
+      rows[row] = _mm256_shuffle_epi8(_mm256_loadu2_m128i(high, low), swap_bytes);
+    }
+    const __m256i upper_left = _mm256_unpacklo_epi32(rows[0], rows[1]);
+    const __m256i upper_right = _mm256_unpackhi_epi32(rows[0], rows[1]);
+    const __m256i lower_left = _mm256_unpacklo_epi32(rows[2], rows[3]);
+    const __m256i lower_right = _mm256_unpackhi_epi32(rows[2], rows[3]);
+    Words* const columns = lanes.block + word;
+    columns[0] = reinterpret_cast<Words>(_mm256_unpacklo_epi64(upper_left, lower_left));
+    columns[1] = reinterpret_cast<Words>(_mm256_unpackhi_epi64(upper_left, lower_left));
+    columns[2] = reinterpret_cast<Words>(_mm256_unpacklo_epi64(upper_right, lower_right));
+    columns[3] = reinterpret_cast<Words>(_mm256_unpackhi_epi64(upper_right, lower_right));
+  }
+}
 // NOLINTEND(*-avoid-c-arrays)
 
 // The input that one lane works on.
@@ -85,35 +113,31 @@ class Lane {
     for (std::size_t i = 0; i < 8; ++i) lanes.hash[i][lane] = kInitialHash[i];
   }
 
-  // Loads the next block of: domain, input, 0x80, zeros, and the length in bits (§5.1.1).
-  void load(Lanes& lanes, std::size_t lane) {
-    std::array<char, kShaBlockBytes> padded;
-    const char* block = padded.data();
-    const std::size_t skip = domain_.size();
-    const std::size_t length = skip + input_.size();
-    if (at_ >= skip && at_ + kShaBlockBytes <= length) {
-      block = input_.data() + at_ - skip;
-    } else {
-      padded.fill('\0');
-      if (at_ < skip) padded[0] = domain_[0];
-      if (at_ == 0) input_.copy(&padded[skip], kShaBlockBytes - skip);
-      if (at_ > 0 && at_ < length) input_.copy(padded.data(), kShaBlockBytes, at_ - skip);
-      if (at_ <= length && length < at_ + kShaBlockBytes) padded[length - at_] = '\x80';
-      const std::uint64_t bits = __builtin_bswap64(8 * length);
-      if (is_in_last_block())
-        std::memcpy(&padded[kShaBlockBytes - sizeof bits], &bits, sizeof bits);
-    }
-    for (std::size_t i = 0; i < 16; ++i) {
-      std::uint32_t word = 0;
-      std::memcpy(&word, block + 4 * i, sizeof word);
-      lanes.block[i][lane] = __builtin_bswap32(word);
-    }
+  // Returns how many of the next blocks consist of input alone.
+  [[nodiscard]] std::size_t plain_blocks() const {
+    const std::size_t length = domain_.size() + input_.size();
+    return at_ < domain_.size() || at_ > length ? 0 : (length - at_) / kShaBlockBytes;
   }
 
-  // After compress().
-  void advance(const Lanes& lanes, std::size_t lane) {
+  // Returns the next block of: domain, input, 0x80, zeros, and the length in bits (§5.1.1).
+  const char* next_block() {
+    const std::size_t skip = domain_.size();
+    const std::size_t length = skip + input_.size();
+    if (plain_blocks() > 0) return input_.data() + at_ - skip;
+    padded_.fill('\0');
+    if (at_ < skip) padded_[0] = domain_[0];
+    if (at_ == 0) input_.copy(&padded_[skip], kShaBlockBytes - skip);
+    if (at_ > 0 && at_ < length) input_.copy(padded_.data(), kShaBlockBytes, at_ - skip);
+    if (at_ <= length && length < at_ + kShaBlockBytes) padded_[length - at_] = '\x80';
+    const std::uint64_t bits = __builtin_bswap64(8 * length);
+    if (is_in_last_block()) std::memcpy(&padded_[kShaBlockBytes - sizeof bits], &bits, sizeof bits);
+    return padded_.data();
+  }
+
+  // Call it after so many blocks were compressed.
+  void advance(const Lanes& lanes, std::size_t lane, std::size_t blocks) {
     if (!is_in_last_block()) {
-      at_ += kShaBlockBytes;
+      at_ += blocks * kShaBlockBytes;
       return;
     }
     for (std::size_t i = 0; i < 8; ++i) {
@@ -132,7 +156,21 @@ class Lane {
   std::string_view input_;
   Digest* digest_ = nullptr;
   std::size_t at_ = 0;
+  std::array<char, kShaBlockBytes> padded_{};
 };
+
+// Compresses `count` blocks of each lane, which follow each other in memory.
+void compress_run(Lanes& lanes, Blocks blocks, std::size_t count) {
+  constexpr std::size_t kBlocksAhead = 4;
+  for (; count > 0; --count) {
+    load_blocks(lanes, blocks);
+    for (const char*& block : blocks) {
+      if (count > kBlocksAhead) __builtin_prefetch(block + kBlocksAhead * kShaBlockBytes);
+      block += kShaBlockBytes;
+    }
+    compress(lanes);
+  }
+}
 
 // Leaves out the inputs of more than `bytes_max`.
 void hash_in_lanes(std::string_view domain, std::span<const std::string_view> inputs,
@@ -145,19 +183,30 @@ void hash_in_lanes(std::string_view domain, std::span<const std::string_view> in
         if (inputs[next].size() <= bytes_max)
           all[i].begin(lanes, i, domain, inputs[next], digests[next]);
       }
-      if (all[i].is_busy()) all[i].load(lanes, i);
     }
-    if (std::ranges::none_of(all, &Lane::is_busy)) return;
-    compress(lanes);
+    const auto* const busy = std::ranges::find_if(all, &Lane::is_busy);
+    if (busy == all.end()) return;
+
+    Blocks blocks{};
+    std::size_t count = SIZE_MAX;
     for (std::size_t i = 0; i < kLanes; ++i) {
-      if (all[i].is_busy()) all[i].advance(lanes, i);
+      if (!all[i].is_busy()) continue;
+      blocks[i] = all[i].next_block();
+      count = std::clamp<std::size_t>(all[i].plain_blocks(), 1, count);
+    }
+    // An idle lane repeats the work of another.
+    const char* const repeated = blocks[static_cast<std::size_t>(busy - all.data())];
+    std::ranges::replace(blocks, nullptr, repeated);
+    compress_run(lanes, blocks, count);
+    for (std::size_t i = 0; i < kLanes; ++i) {
+      if (all[i].is_busy()) all[i].advance(lanes, i, count);
     }
   }
 }
 
-bool are_lanes_faster() {
+bool lacks_sha_instructions() {
   unsigned a = 0, b = 0, c = 0, d = 0;
-  return supports_lanes() && __get_cpuid_count(7, 0, &a, &b, &c, &d) != 0 && (b & bit_SHA) == 0;
+  return __get_cpuid_count(7, 0, &a, &b, &c, &d) != 0 && (b & bit_SHA) == 0;
 }
 
 }  // namespace
@@ -171,13 +220,21 @@ bool supports_lanes() {
 #endif
 }
 
+bool are_lanes_faster() {
+#ifdef __x86_64__
+  static const bool are_faster = supports_lanes() && lacks_sha_instructions();
+  return are_faster;
+#else
+  return false;
+#endif
+}
+
 void hash_each(std::optional<char> domain, std::span<const std::string_view> inputs,
                std::span<Digest> digests, [[maybe_unused]] UseLanes use_lanes) {
   const std::string_view prefix = domain ? std::string_view(&*domain, 1) : "";
   std::size_t alone_from = 0;  // inputs of this size are hashed one by one
 #ifdef __x86_64__
-  static const bool are_faster = are_lanes_faster();
-  if ((are_faster || use_lanes == UseLanes::always) && inputs.size() >= 3) {
+  if ((are_lanes_faster() || use_lanes == UseLanes::always) && inputs.size() >= 3) {
     // A larger one would leave the other lanes idle for most of its time.
     std::size_t bytes = 0;
     for (const std::string_view input : inputs) bytes += input.size();

@@ -9,8 +9,12 @@
 
 namespace paxledger::ledger {
 
+inline constexpr std::size_t kLanes = 8;
+
 // Tells whether this processor has the instructions of AVX-512 that the lanes need.
 [[nodiscard]] bool supports_lanes();
+// Tells whether it also lacks the instructions for SHA, which are faster still.
+[[nodiscard]] bool are_lanes_faster();
 
 // Tests pass `always`, which requires supports_lanes().
 enum class UseLanes : bool { if_faster, always };

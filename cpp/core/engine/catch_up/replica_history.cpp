@@ -24,6 +24,7 @@ void Replica::Impl::apply_chosen() {
     auto batch = decode_batch(*value);
     invariant(batch.ok(), "a chosen value is a batch: acceptors check before they accept");
     if (leader_) leader_->batch_wait.on_answered(batch->commands.size(), now_);
+    batch->root = roots_.root_of(applied_slot().next(), *batch, acceptor_);
     on_applied(applied_.apply_batch(*batch));
   }
 }

@@ -23,7 +23,8 @@ AppliedState::AppliedState(ClusterId cluster) : cluster_(cluster), chain_(cluste
 }
 
 AppliedState::Applied AppliedState::apply_batch(const Batch& batch) {
-  return run(chain_.extend(batch.ops, batch.commands, batch.proposal, batch.work_bits, batch.nonce),
+  return run(chain_.extend(batch.ops, batch.commands, batch.proposal, batch.work_bits, batch.nonce,
+                           batch.root),
              batch.commands);
 }
 

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -25,6 +26,7 @@ struct Batch {
   std::uint64_t nonce = 0;
   std::vector<std::string_view> commands;  // views into `ops`
   SharedBytes ops;
+  std::optional<Digest> root;  // of the commands, if they were hashed already
 };
 
 // Also finds the nonce for `work_bits`.
