@@ -81,6 +81,34 @@ TEST_F(SnapshotTest, ARestoredStateContinuesAsTheOriginal) {
   }
 }
 
+TEST_F(SnapshotTest, ALargeOneIsHashedInParts) {
+  take_checkpoint();
+  StateCopy copy = *state.logged_checkpoint();
+  for (int i = 0; i < 4000; ++i) {
+    copy.tree.write(std::to_string(prng.next()), std::string(4096, 'v'), Revision(1));
+  }
+  copy.record.checkpoint.state = copy.tree.digest();
+  std::vector<Digest> parts;
+  SnapshotDecoder decoder(kCluster, [&](const kv::Tree& part) { parts.push_back(part.digest()); });
+  for (SnapshotEncoder encoder(copy, 100'000); const auto piece = encoder.next();) {
+    ASSERT_TRUE(decoder.add(*piece));
+  }
+  const AppliedState restored = decoder.finish().value();
+  EXPECT_EQ(parts.size(), 2U);
+  EXPECT_EQ(restored.store().tree().size(), copy.tree.size());
+  EXPECT_EQ(restored.store().tree().encoded_bytes(), copy.tree.encoded_bytes());
+}
+
+TEST_F(SnapshotTest, ARepeatedPieceIsDamage) {
+  take_checkpoint();
+  SnapshotEncoder encoder(*state.logged_checkpoint(), 1);
+  SnapshotDecoder decoder(kCluster);
+  ASSERT_TRUE(decoder.add(*encoder.next()));
+  const std::string piece = *encoder.next();
+  ASSERT_TRUE(decoder.add(piece));
+  EXPECT_EQ(decoder.add(piece).error().code, ErrorCode::damaged);
+}
+
 TEST_F(SnapshotTest, AReplayKeepsTheTreesOfTheLastCheckpointsOnly) {
   const auto digest_of = [](const std::optional<StateCopy>& copy) {
     return copy ? copy->tree.digest() : Digest();

@@ -106,6 +106,20 @@ TEST(Tree, ACheckingCursorGivesUpWhatItHasPassed) {
   EXPECT_FALSE(first->is_shared());
 }
 
+TEST(Tree, ACheckingCursorFindsAFlippedBitInAnyOfManyLargeValues) {
+  Tree tree;
+  for (int i = 0; i < 100; ++i)
+    tree.put({std::to_string(i), std::string(i % 3 == 0 ? 9 : 600, 'v')});
+  static_cast<void>(tree.digest());
+  for (int i = 0; i < 100; ++i) {
+    char& byte = const_cast<char&>(tree.find(std::to_string(i))->value[0]);
+    byte ^= 1;
+    EXPECT_FALSE(checked_pairs(tree)) << i;
+    byte ^= 1;
+  }
+  EXPECT_TRUE(checked_pairs(tree));
+}
+
 TEST(Tree, CountsTheVersionsOfAKeySinceItWasCreated) {
   Tree tree;
   EXPECT_FALSE(tree.write("k", "a", Revision(3)).first.get());

@@ -37,13 +37,23 @@ Result<void> SnapshotDecoder::add(std::string_view piece) {
     if (in.failed() || entry.key.size() > kv::kKeyBytesMax) {
       return Error{ErrorCode::damaged, "the snapshot has a malformed entry"};
     }
+    if (entries.empty() ? entry.key <= last_key_ : entry.key <= entries.back().key) {
+      return Error{ErrorCode::damaged, "the entries of the snapshot are not in order"};
+    }
     entries.push_back(entry);
   }
-  copy_.tree.put_all(entries);
+  if (!entries.empty()) last_key_ = entries.back().key;
+  parts_.back().put_all(entries);
+  if (parts_.back().encoded_bytes() < kPartBytes) return {};
+  if (hash_) hash_(parts_.back());
+  parts_.emplace_back();
   return {};
 }
 
 Result<AppliedState> SnapshotDecoder::finish() {
+  for (kv::Tree& part : parts_) {
+    if (part.size() > 0) copy_.tree.graft(part.cut({}));
+  }
   if (copy_.tree.digest() != copy_.record.checkpoint.state) {
     return Error{ErrorCode::damaged, "the entries of the snapshot do not match its checkpoint"};
   }

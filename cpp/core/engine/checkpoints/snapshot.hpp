@@ -4,8 +4,10 @@
 //   other pieces := entry+ (core/kv/entry.hpp), by rising keys
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "core/engine/state/applied_state.hpp"
 
@@ -28,20 +30,28 @@ class SnapshotEncoder {
   std::optional<kv::Tree::CheckingCursor> cursor_;
 };
 
-// Errors: damaged.
+// Builds a separate tree for each part of the keys, so that other threads can hash them, and joins
+// these at the end. Errors: damaged.
 class SnapshotDecoder {
  public:
-  explicit SnapshotDecoder(ClusterId cluster) : cluster_(cluster) {}
+  // Even of the largest values, a part has several for the lanes of the hash.
+  static constexpr std::uint64_t kPartBytes = 7'500'000;
+  // It gets each complete part, and may call its digest() in any thread, until finish() is called.
+  using HashPart = std::function<void(const kv::Tree&)>;
+
+  explicit SnapshotDecoder(ClusterId cluster, HashPart hash = {})
+      : cluster_(cluster), hash_(std::move(hash)), parts_(1) {}
 
   Result<void> add(std::string_view piece);
-  // The entries so far. If another thread hashes a copy meanwhile, finish() has less to do.
-  [[nodiscard]] const kv::Tree& tree() const { return copy_.tree; }
   // Checks the entries against the checkpoint.
   Result<AppliedState> finish();
 
  private:
   ClusterId cluster_;
+  HashPart hash_;
   StateCopy copy_;
+  std::vector<kv::Tree> parts_;  // by rising keys; the last one is not complete
+  std::optional<std::string> last_key_;
 };
 
 // A snapshot replaces a node's history, so its sender alone must not be able to make one up.

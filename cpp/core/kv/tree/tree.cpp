@@ -7,6 +7,7 @@
 #include "base/invariant.hpp"
 #include "core/kv/commands/command.hpp"
 #include "core/kv/tree/node_digests.hpp"
+#include "core/ledger/sha256_lanes.hpp"
 
 namespace paxledger::kv {
 namespace {
@@ -338,10 +339,22 @@ Tree::CheckingCursor::CheckingCursor(Tree tree) {
 std::optional<Entry> Tree::CheckingCursor::next() {
   if (subtrees_.empty()) return std::nullopt;
   while (!subtrees_.back()->is_leaf()) descend();
+  if (subtrees_.back()->stores_digest() && checked_leaves_ == 0) check_leaves();
   leaf_ = std::move(subtrees_.back());
   subtrees_.pop_back();
-  if (leaf_->stores_digest() && !leaf_->has_right_digest()) is_intact_ = false;
+  if (leaf_->stores_digest()) --checked_leaves_;
   return leaf_->entry();
+}
+
+// Hashes the next large leaves together. Small ones were hashed with their parents.
+void Tree::CheckingCursor::check_leaves() {
+  Nodes leaves;
+  for (auto node = subtrees_.rbegin(); node != subtrees_.rend() && (*node)->is_leaf(); ++node) {
+    if ((*node)->stores_digest()) leaves.push_back(node->get());
+    if (leaves.size() == ledger::kLanes) break;
+  }
+  if (!have_right_digests(leaves)) is_intact_ = false;
+  checked_leaves_ = leaves.size();
 }
 
 // Replaces the next subtrees by their children.

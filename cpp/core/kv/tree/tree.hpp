@@ -120,9 +120,11 @@ class Tree {
 
    private:
     void descend();
+    void check_leaves();
 
     std::vector<NodePointer> subtrees_;  // the next one last
     NodePointer leaf_;
+    std::size_t checked_leaves_ = 0;  // of the next ones that store a digest
     bool is_intact_ = true;
   };
 

@@ -176,10 +176,6 @@ void TreeNode::store_digest(const Digest& computed) const {
   needs_hashing_ = false;
 }
 
-bool TreeNode::has_right_digest() const {
-  return stored_digest() == compute_digest();
-}
-
 Digest TreeNode::digest() const {
   return stores_digest_ ? stored_digest() : compute_digest();
 }

@@ -81,10 +81,9 @@ class TreeNode {
   // Inner nodes store their digest, and so do leaves with a large key or value.
   [[nodiscard]] bool stores_digest() const { return stores_digest_; }
   [[nodiscard]] bool needs_hashing() const { return needs_hashing_; }
-  // Precondition: no child needs hashing. The next two also need stores_digest().
+  // Precondition: no child needs hashing. store_digest() also needs stores_digest().
   [[nodiscard]] Digest compute_digest() const;
   void store_digest(const Digest& computed) const;
-  [[nodiscard]] bool has_right_digest() const;
   // Precondition: !needs_hashing().
   [[nodiscard]] Digest digest() const;
 

@@ -4,7 +4,9 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <deque>
 #include <future>
+#include <thread>
 #include <utility>
 
 #include "base/invariant.hpp"
@@ -73,16 +75,17 @@ storage::StorageOptions storage_options(const config::Configuration& configurati
 storage::SnapshotConsumer snapshot_consumer(ClusterId cluster, engine::AppliedState& state) {
   const auto load = [cluster,
                      &state](storage::SnapshotReader& reader) -> Result<storage::ChainHead> {
-    engine::SnapshotDecoder decoder(cluster);
-    std::future<Digest> hashing;
-    const auto read = reader.read_all([&](const SharedBytes& piece) {
-      if (!hashing.valid() || hashing.wait_for(seconds(0)) == std::future_status::ready) {
-        hashing =
-            std::async(kInThreadIfPossible, [tree = decoder.tree()] { return tree.digest(); });
-      }
-      return decoder.add(piece.view());
+    // This thread allocates all entries, because malloc reuses memory only within one thread's
+    // heap.
+    const std::size_t cores = std::max(std::thread::hardware_concurrency(), 1U);
+    std::deque<std::future<Digest>> hashing;
+    engine::SnapshotDecoder decoder(cluster, [&hashing, cores](const kv::Tree& part) {
+      for (; hashing.size() >= cores; hashing.pop_front()) hashing.front().get();
+      hashing.push_back(std::async(kInThreadIfPossible, [part] { return part.digest(); }));
     });
-    if (hashing.valid()) hashing.get();
+    const auto read =
+        reader.read_all([&decoder](const SharedBytes& piece) { return decoder.add(piece.view()); });
+    for (; !hashing.empty(); hashing.pop_front()) hashing.front().get();
     if (!read) return read.error();
     ASSIGN_OR_RETURN(loaded, decoder.finish());
     state = std::move(loaded);
@@ -103,6 +106,15 @@ upkeep::Options upkeep_options(const config::Configuration& configuration, NodeI
           .counters = counters};
 }
 
+// Outside the main thread, glibc extends a heap by one system call for each page. A large
+// allocation extends it at once, for the entries of the next block, and touches no memory.
+void extend_heap_after(const ledger::Block& block) {
+  constexpr std::size_t kBlockBytesMin = std::size_t{16} << 10;
+  if (block.ops.size() < kBlockBytesMin) return;
+  void* volatile room = ::operator new(2 * block.ops.size(), std::nothrow);
+  ::operator delete(room);
+}
+
 // This thread reads and verifies blocks while another one applies them.
 Result<storage::RecoveredStorage> recover(storage::Disk& disk,
                                           const storage::StorageOptions& options,
@@ -115,7 +127,11 @@ Result<storage::RecoveredStorage> recover(storage::Disk& disk,
         if (applying.valid()) applying.get();
         applying = std::async(kInThreadIfPossible, task);
       },
-      limits, std::bind_front(&upkeep::HistoryRecovery::add, &history));
+      limits,
+      [&history](const ledger::Block& block, kv::BlockRecord record) {
+        history.add(block, std::move(record));
+        extend_heap_after(block);
+      });
   const auto add = [&replay](const ledger::Block& block) -> Result<void> {
     replay.add(block);
     return {};
