@@ -65,7 +65,7 @@ bool fuzz_log_records(std::string_view input) {
   const auto records = storage::decode_records(SharedBytes::copy_of(input));
   if (!records) return false;
   std::string again;
-  storage::append_records(again, *records);
+  for (const auto& part : storage::encode_records(*records)) again += part.view();
   invariant(again == input, "records have one encoding");
   return true;
 }

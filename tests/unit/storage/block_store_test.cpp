@@ -343,10 +343,9 @@ TEST(BlockStore, KeepsEverythingSyncedWhereverACrashStrikes) {
   }
 }
 
-TEST(BlockStore, GoesOnWhereTheDiskWasFullWhenThereIsRoom) {
-  const auto chain = make_chain(kBlocks);
+void continue_after_each_full_disk(const std::vector<ledger::Block>& chain, std::uint64_t step) {
   const std::uint64_t all = chain_on_disk(chain)->bytes_used();
-  for (std::uint64_t limit = 0; limit < all; limit += 37) {
+  for (std::uint64_t limit = 0; limit < all; limit += step) {
     SCOPED_TRACE(limit);
     auto disk = new_block_disk();
     auto store = open_blocks(*disk).store;
@@ -359,8 +358,13 @@ TEST(BlockStore, GoesOnWhereTheDiskWasFullWhenThereIsRoom) {
     ASSERT_TRUE(store->sync().ok());
     Prng random(Seed{1});
     disk->power_loss(sim::SimulatedDisk::Unsynced::lost, random);
-    ASSERT_EQ(open_blocks(*disk, Height(kBlocks)).blocks.size(), kBlocks);
+    ASSERT_EQ(open_blocks(*disk, Height(chain.size())).blocks.size(), chain.size());
   }
+}
+
+TEST(BlockStore, GoesOnWhereTheDiskWasFullWhenThereIsRoom) {
+  continue_after_each_full_disk(make_chain(kBlocks), 37);
+  continue_after_each_full_disk(make_chain(5, 70'000), 9001);  // These are written in two parts.
 }
 
 TEST(BlockStore, StartsWithoutTheBlocksThatCannotBeReadIfPeersHaveThem) {

@@ -99,7 +99,7 @@ TEST(LogReuse, TakesNoOldValueForAFrame) {
   busy.fill(4);
   ASSERT_NE(busy.mark(), kSectorMark);
   std::string payload;
-  append_records(payload, std::vector{promise_record(666)});
+  for (const auto& part : encode_records(std::vector{promise_record(666)})) payload += part.view();
   // What a client can make who knows all but the secret, in a sector of an earlier segment.
   const auto sequence = *parse_segment_name(busy.head().substr(kLogPlace.directory.size() + 1));
   for (const std::uint32_t salt : {0U, static_cast<std::uint32_t>(sequence)}) {

@@ -67,12 +67,12 @@ Result<BlockFileHeader> decode_block_file_header(std::string_view data) {
   return header;
 }
 
-void append_frame(std::string& out, Height height, std::string_view block) {
+void append_frame(std::string& out, Height height, std::string_view block, std::string_view rest) {
   const std::size_t start = out.size();
   append_le(out, kFrameMagic);
-  append_le(out, static_cast<std::uint32_t>(block.size()));
+  append_le(out, static_cast<std::uint32_t>(block.size() + rest.size()));
   append_le(out, height.value());
-  append_le(out, crc32c(block));
+  append_le(out, crc32c(rest, crc32c(block)));
   append_le(out, crc32c(std::string_view(out).substr(start)));
   out += block;
 }

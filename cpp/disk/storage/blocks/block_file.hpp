@@ -69,7 +69,9 @@ struct FrameHeader {
 // Errors: damaged; configuration for a newer format.
 [[nodiscard]] Result<BlockFileHeader> decode_block_file_header(std::string_view data);
 
-void append_frame(std::string& out, Height height, std::string_view block);
+// With a `rest`, the block consists of both parts, and the caller must put that after `out`.
+void append_frame(std::string& out, Height height, std::string_view block,
+                  std::string_view rest = {});
 // The header at the start of `data`, if its checksum is right.
 [[nodiscard]] std::optional<FrameHeader> decode_frame_header(std::string_view data);
 

@@ -18,6 +18,8 @@ constexpr std::size_t kCopyBytes = std::size_t{4} << 20;
 // Bytes between two calls of start_writeback(). Smaller pieces would be written more than once,
 // because the next append changes their last page.
 constexpr std::uint64_t kWritebackBytes = std::uint64_t{256} << 10;
+// Larger ops are written from where they are, because a copy costs more than a system call.
+constexpr std::size_t kCopiedOpsBytesMax = std::size_t{64} << 10;
 
 }  // namespace
 
@@ -202,8 +204,8 @@ Result<void> BlockStore::append(std::span<const ledger::Block> blocks) {
 Result<void> BlockStore::write(std::span<const ledger::Block> blocks) {
   std::string frames;
   std::vector<std::uint64_t> offsets;
-  const auto flush = [&]() -> Result<void> {
-    RETURN_IF_ERROR(write_frames(frames));
+  const auto flush = [&](std::string_view rest = {}) -> Result<void> {
+    RETURN_IF_ERROR(write_frames(frames, rest));
     for (const std::uint64_t offset : offsets) files_.back().frames.add(offset);
     height_ = height_.plus(offsets.size());
     hash_ = blocks[height_.value() - blocks.front().header.height.value()].hash;
@@ -220,18 +222,26 @@ Result<void> BlockStore::write(std::span<const ledger::Block> blocks) {
       RETURN_IF_ERROR(begin_file(height, block.header.previous));
     }
     offsets.push_back(files_.back().end + frames.size());
-    append_frame(frames, height, ledger::encode_block(block));
+    append_frame(frames, height, ledger::encode_header(block.header), block.ops.view());
+    if (block.ops.size() <= kCopiedOpsBytesMax) {
+      frames += block.ops.view();
+    } else {
+      RETURN_IF_ERROR(flush(block.ops.view()));
+    }
   }
   return frames.empty() ? Result<void>() : flush();
 }
 
-Result<void> BlockStore::write_frames(std::string_view frames) {
+// `rest` is the end of the last frame.
+Result<void> BlockStore::write_frames(std::string_view frames, std::string_view rest) {
   BlockFile& file = files_.back();
-  const auto written = head_->write_at(file.end, frames);
+  auto written = head_->write_at(file.end, frames);
+  if (written && !rest.empty()) written = head_->write_at(file.end + frames.size(), rest);
   if (!written) return fail(written.error());
-  file.end += frames.size();
-  unsynced_bytes_ += frames.size();
-  appended_bytes_ += frames.size();
+  const std::size_t bytes = frames.size() + rest.size();
+  file.end += bytes;
+  unsynced_bytes_ += bytes;
+  appended_bytes_ += bytes;
   if (file.end - writeback_end_ >= kWritebackBytes) {
     head_->start_writeback(writeback_end_, file.end - writeback_end_);
     writeback_end_ = file.end;

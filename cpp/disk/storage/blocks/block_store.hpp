@@ -157,7 +157,7 @@ class BlockStore {
   BlockStore(Disk& disk, BlockPlace place, BlockStoreOptions options);
   Result<void> begin_file(Height first, const Digest& previous);
   Result<void> write(std::span<const ledger::Block> blocks);
-  Result<void> write_frames(std::string_view frames);
+  Result<void> write_frames(std::string_view frames, std::string_view rest);
   Result<std::unique_ptr<File>> open_to_write(Height first);
   Result<void> open_head();
   Result<void> write_unsynced_again();

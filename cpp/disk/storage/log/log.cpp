@@ -143,9 +143,8 @@ void Log::remember(const paxos::DurableRecord& record) {
 
 Result<void> Log::append(std::span<const paxos::DurableRecord> records) {
   if (failed_) return failure_;
-  std::string payload;
-  append_records(payload, records);
-  if (payload.size() > kLogFramePayloadMax) {
+  const std::vector<SharedBytes> payload = encode_records(records);
+  if (size_of_parts(payload) > kLogFramePayloadMax) {
     return fail({ErrorCode::too_large, "a frame of the log holds at most 1 GiB"});
   }
   RETURN_IF_ERROR(write_frame(LogFrameKind::records, payload));
@@ -153,8 +152,8 @@ Result<void> Log::append(std::span<const paxos::DurableRecord> records) {
   return {};
 }
 
-Result<void> Log::write_frame(LogFrameKind kind, std::string_view payload) {
-  const std::uint64_t bytes = sectors_for(payload.size()) * kSectorBytes;
+Result<void> Log::write_frame(LogFrameKind kind, const std::vector<SharedBytes>& payload) {
+  const std::uint64_t bytes = sectors_for(size_of_parts(payload)) * kSectorBytes;
   if (head_offset_ + bytes > segments_.back().bytes - kSectorBytes) RETURN_IF_ERROR(rotate(bytes));
   const auto written = head_->write_at(
       head_offset_, encode_log_frame(kind, next_sequence_, payload, segments_.back().stamp));
@@ -265,8 +264,8 @@ Result<void> Log::remove_covered(Height blocks_through) {
   }
   // Write the trim frame before removing files. After a crash in between, open() removes them.
   const std::uint64_t begin = segments_[keep_from].first;
-  RETURN_IF_ERROR(
-      write_frame(LogFrameKind::trim, encode_trim({begin, complete_above, blocks_through})));
+  const SharedBytes payload(encode_trim({begin, complete_above, blocks_through}));
+  RETURN_IF_ERROR(write_frame(LogFrameKind::trim, {payload}));
   complete_above_ = complete_above;
   blocks_through_ = blocks_through;
   for (const Segment& old : std::span(segments_).first(keep_from)) {

@@ -84,7 +84,7 @@ class Log {
   };
 
   Log(Disk& disk, LogPlace place, LogOptions options);
-  Result<void> write_frame(LogFrameKind kind, std::string_view payload);
+  Result<void> write_frame(LogFrameKind kind, const std::vector<SharedBytes>& payload);
   Result<void> remove_covered(Height blocks_through);
   Result<void> rotate(std::uint64_t bytes_needed);
   // Returns the path of a file for the next segment, and sets its stamp.

@@ -1,6 +1,7 @@
 #include "disk/storage/log/log_format.hpp"
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <charconv>
 #include <cstdio>
@@ -50,32 +51,45 @@ std::optional<std::uint64_t> parse_segment_name(std::string_view name) {
 
 std::string encode_log_frame(LogFrameKind kind, std::uint64_t sequence, std::string_view payload,
                              Stamp stamp) {
-  invariant(payload.size() <= kLogFramePayloadMax, "a frame is within its limit");
+  return encode_log_frame(kind, sequence, std::array{SharedBytes(nullptr, payload)}, stamp);
+}
+
+std::size_t size_of_parts(std::span<const SharedBytes> payload) {
+  std::size_t size = 0;
+  for (const SharedBytes& part : payload) size += part.size();
+  return size;
+}
+
+std::string encode_log_frame(LogFrameKind kind, std::uint64_t sequence,
+                             std::span<const SharedBytes> payload, Stamp stamp) {
+  const std::size_t size = size_of_parts(payload);
+  invariant(size <= kLogFramePayloadMax, "a frame is within its limit");
+  std::uint32_t payload_crc = 0;
+  for (const SharedBytes& part : payload) payload_crc = crc32c(part.view(), payload_crc);
   std::string header;
   header.reserve(kLogFrameHeaderBytes);
   append_le(header, kLogFrameMagic);
   append_le(header, static_cast<std::uint8_t>(kind));
   header.append(3, '\0');
-  append_le(header, static_cast<std::uint32_t>(payload.size()));
+  append_le(header, static_cast<std::uint32_t>(size));
   append_le(header, sequence);
-  append_le(header, crc32c(payload));
+  append_le(header, payload_crc);
   append_le(header, crc32c(header) ^ (kind == LogFrameKind::segment_header ? 0 : stamp.salt));
 
-  const std::uint64_t sectors = sectors_for(payload.size());
-  std::string out(sectors * kSectorBytes, '\0');
-  const std::size_t beside_header = std::min(payload.size(), kSectorContentBytes - header.size());
-  std::copy(header.begin(), header.end(), out.begin());
-  std::copy_n(payload.data(), beside_header, out.data() + header.size());
-  payload.remove_prefix(beside_header);
-  for (std::uint64_t sector = 0; sector < sectors; ++sector) {
-    char* const start = out.data() + sector * kSectorBytes;
-    if (sector > 0) {
-      const std::size_t count = std::min(payload.size(), kSectorContentBytes);
-      std::copy_n(payload.data(), count, start);
-      payload.remove_prefix(count);
+  const std::size_t frame_bytes = sectors_for(size) * kSectorBytes;
+  std::string out;
+  out.reserve(frame_bytes);
+  out += header;
+  for (const SharedBytes& part : payload) {
+    for (std::string_view rest = part.view(); !rest.empty();) {
+      if (out.size() % kSectorBytes == kSectorContentBytes) out += stamp.mark;
+      const auto fitting = rest.substr(0, kSectorContentBytes - out.size() % kSectorBytes);
+      out += fitting;
+      rest.remove_prefix(fitting.size());
     }
-    start[kSectorContentBytes] = stamp.mark;
   }
+  out.resize(frame_bytes);
+  out.back() = stamp.mark;
   return out;
 }
 
@@ -104,16 +118,22 @@ std::string join_sectors(std::string_view sectors) {
   return content;
 }
 
-void append_records(std::string& payload, std::span<const paxos::DurableRecord> records) {
-  for (const paxos::DurableRecord& record : records) {
-    const std::size_t length_at = payload.size();
-    append_le(payload, std::uint32_t{0});
-    wire::append_log_record(payload, record);
+std::vector<SharedBytes> encode_records(std::span<const paxos::DurableRecord> records) {
+  std::vector<SharedBytes> parts;
+  parts.reserve(2 * records.size());
+  std::string head;
+  for (paxos::DurableRecord record : records) {
+    // The value is the end of a record, so all that is before it can be encoded without it.
+    auto* const accept = std::get_if<paxos::AcceptRecord>(&record);
+    SharedBytes value = accept != nullptr ? std::exchange(accept->value, {}) : SharedBytes();
+    head.clear();
+    wire::append_log_record(head, record);
     std::string length;
-    append_le(length, static_cast<std::uint32_t>(payload.size() - length_at - 4));
-    std::copy(length.begin(), length.end(),
-              payload.begin() + static_cast<std::ptrdiff_t>(length_at));
+    append_le(length, static_cast<std::uint32_t>(head.size() + value.size()));
+    parts.push_back(SharedBytes::copy_of(head.insert(0, length)));
+    parts.push_back(std::move(value));
   }
+  return parts;
 }
 
 Result<std::vector<paxos::DurableRecord>> decode_records(const SharedBytes& payload) {

@@ -105,13 +105,19 @@ struct TrimPayload {
 // A frame as on disk: whole sectors with their marks.
 [[nodiscard]] std::string encode_log_frame(LogFrameKind kind, std::uint64_t sequence,
                                            std::string_view payload, Stamp stamp = {});
+// The same for a payload in several parts, which are copied only once.
+[[nodiscard]] std::string encode_log_frame(LogFrameKind kind, std::uint64_t sequence,
+                                           std::span<const SharedBytes> payload, Stamp stamp);
+[[nodiscard]] std::size_t size_of_parts(std::span<const SharedBytes> payload);
 // The header at the start of `content`, if its checksum is right.
 [[nodiscard]] std::optional<LogFrameHeader> decode_log_frame_header(std::string_view content,
                                                                     Stamp stamp = {});
 // The contents of whole sectors, without the marks.
 [[nodiscard]] std::string join_sectors(std::string_view sectors);
 
-void append_records(std::string& payload, std::span<const paxos::DurableRecord> records);
+// Returns the parts of a payload. They share the values of the records.
+[[nodiscard]] std::vector<SharedBytes> encode_records(
+    std::span<const paxos::DurableRecord> records);
 [[nodiscard]] Result<std::vector<paxos::DurableRecord>> decode_records(const SharedBytes& payload);
 
 [[nodiscard]] std::string encode_segment_header(const SegmentHeader& header);

@@ -118,7 +118,11 @@ Sent send_packet(zmq::socket_t& socket, std::string_view routing_id, std::string
 }
 
 SharedBytes to_shared_bytes(const zmq::message_t& frame) {
-  return SharedBytes::copy_of({static_cast<const char*>(frame.data()), frame.size()});
+  constexpr std::size_t kSharedBytesMin = std::size_t{16} << 10;
+  if (frame.size() < kSharedBytesMin) return SharedBytes::copy_of(frame.to_string_view());
+  const auto owner = std::make_shared<zmq::message_t>();
+  owner->copy(const_cast<zmq::message_t&>(frame));  // This only counts a reference.
+  return {owner, owner->to_string_view()};
 }
 
 }  // namespace paxledger::net

@@ -84,6 +84,7 @@ class QueuedBytes {
 Sent send_packet(zmq::socket_t& socket, std::string_view routing_id, std::string payload,
                  std::shared_ptr<QueuedBytes> queued = nullptr);
 
+// A large frame is shared with libzmq instead of copied.
 [[nodiscard]] SharedBytes to_shared_bytes(const zmq::message_t& frame);
 
 }  // namespace paxledger::net
