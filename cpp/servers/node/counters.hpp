@@ -12,6 +12,7 @@ struct Counters {
   std::uint64_t reads_linearizable = 0;
   std::uint64_t reads_local = 0;
   std::uint64_t polls = 0;  // of watches
+  std::uint64_t pulses = 0;
   std::uint64_t chain_requests = 0;
   std::uint64_t admin_requests = 0;
   std::map<std::string, std::uint64_t> replies;  // by outcome: "ok", "no quorum", …

@@ -189,6 +189,7 @@ void write_traffic(MetricsText& text, const Report& report) {
   text.counters("reads_total", "Reads of this node's clients.", "consistency",
                 {{"linearizable", counters.reads_linearizable}, {"local", counters.reads_local}});
   text.counter("watch_requests_total", "Requests for the next changes of a watch.", counters.polls);
+  text.counter("watch_pulses_total", "Pulses sent to clients with a watch.", counters.pulses);
   text.counter("chain_requests_total", "Requests for blocks.", counters.chain_requests);
   text.counter("admin_requests_total", "Admin requests.", counters.admin_requests);
   text.counters("replies_total", "Replies to clients, by outcome.", "outcome", counters.replies);

@@ -104,7 +104,9 @@ class Access {
     return refused("read the log, which has all keys");
   }
   Result<void> operator()(const wire::AdminRequest& request) const {
-    if (user_.role == kv::Role::admin || request.action == "status") return {};
+    const std::string& action = request.action;
+    const bool is_for_all = action == "status" || action == "leader" || action == "pulse";
+    if (user_.role == kv::Role::admin || is_for_all) return {};
     return refused("use \"" + printable(request.action) + "\", which is for administrators");
   }
 

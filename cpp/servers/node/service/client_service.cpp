@@ -101,9 +101,7 @@ bool ClientService::take(net::ConnectionId connection, std::string_view key,
       return !refuse_unread(connection, call.id);
     } else if constexpr (std::is_same_v<Kind, wire::AdminRequest>) {
       ++counters_->admin_requests;
-      if (each.action != "prove") return !refuse_unread(connection, call.id);
-      prove_unlogged(call, each.argument);
-      return false;
+      return !take_action(call, each) && !refuse_unread(connection, call.id);
     } else {
       take(call, each);
       return false;
@@ -153,6 +151,21 @@ void ClientService::take(const Call& call, wire::ProveRequest& request) {
   const auto consistency =
       request.at == Height(0) ? kv::Consistency::linearizable : kv::Consistency::local;
   add_read(call, cost, consistency, std::move(prove));
+}
+
+bool ClientService::take_action(const Call& call, const wire::AdminRequest& request) {
+  if (request.action == "prove") {
+    prove_unlogged(call, request.argument);
+  } else if (request.action == "pulse") {
+    subscribe_to_pulses(call, request.argument);
+  } else if (request.action == "leader") {
+    sink_->reply(call.connection, wire::ValueReply{.id = call.id,
+                                                   .height = replica_->applied().height(),
+                                                   .leader = replica_->status(call.now).leader});
+  } else {
+    return false;
+  }
+  return true;
 }
 
 void ClientService::prove_unlogged(const Call& call, std::string_view argument) {
@@ -213,6 +226,7 @@ std::vector<engine::ClientRead> ClientService::take_reads(Instant now) {
     reads.reserve(reads.size() + keys.size());
   }
   new_keys_.clear();
+  begin_pulses(now, reads);
   begin_reads(local_reads_, now, reads);
   begin_reads(linearizable_reads_, now, reads);
   return reads;
@@ -236,7 +250,8 @@ void ClientService::begin_reads(ReadQueue& queue, Instant now,
 
 Instant ClientService::next_deadline(Instant now) const {
   if (local_reads_.can_begin() || linearizable_reads_.can_begin()) return now;
-  return std::min(local_reads_.next_expiry(), linearizable_reads_.next_expiry());
+  return std::min(
+      {local_reads_.next_expiry(), linearizable_reads_.next_expiry(), pulses_.next_due()});
 }
 
 // --- replies ---------------------------------------------------------------------------------
@@ -251,6 +266,8 @@ std::optional<RequestKey> ClientService::add_pending(const PendingRequests::Requ
 void ClientService::answer(engine::Reply reply, ClusterTime now) {
   if (auto poll = polls_.extract(reply.request))
     return answer_poll(std::move(poll.mapped()), std::move(reply), now);
+  if (const auto due = unconfirmed_pulses_.extract(reply.request))
+    return send_pulses(due.mapped(), reply, now);
   if (!lease_reads_.empty()) {
     const auto read = lease_reads_.extract(reply.request);
     auto* const result = read ? &std::get<kv::CommandResult>(reply.what) : nullptr;

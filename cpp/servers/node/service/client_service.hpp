@@ -29,6 +29,7 @@
 #include "servers/node/counters.hpp"
 #include "servers/node/service/block_reads.hpp"
 #include "servers/node/service/pending_requests.hpp"
+#include "servers/node/service/pulses.hpp"
 #include "servers/node/service/read_queue.hpp"
 
 namespace paxledger::node {
@@ -45,7 +46,8 @@ class ReplySink {
 // The caller passes requests to take(), steps the replica with take_commands() and take_reads(),
 // and passes its replies to answer().
 //
-// Invariant: every request is answered once, here or by the caller.
+// Invariant: every request is answered once, here or by the caller. Only the request for pulses has
+// any number of replies.
 class ClientService {
  public:
   // The references must outlive the service. The replica may be replaced, after fail_all().
@@ -77,7 +79,7 @@ class ClientService {
   void answer_from_disk(const ClientBlockRead& read, Result<HistoryPage> page);
   // Ends all requests that wait.
   void fail_all(ErrorCode writes, ErrorCode reads, const std::string& message);
-  // Ends only the polls of watches, which are not among pending().
+  // Ends only the polls of watches and their pulses, which are not among pending().
   void end_polls(const Error& error);
 
   // --- for the requests that the caller serves ---
@@ -139,6 +141,8 @@ class ClientService {
   void take(const Call& call, wire::ScanRequest& request);
   void take(const Call& call, wire::ProveRequest& request);
   void take(const Call& call, wire::ViewRequest& request);
+  // Returns whether the action is one of the service.
+  bool take_action(const Call& call, const wire::AdminRequest& request);
   void prove_unlogged(const Call& call, std::string_view argument);
   // client_history.cpp
   void take(const Call& call, wire::HistoryRequest& request);
@@ -160,6 +164,11 @@ class ClientService {
   void answer_poll(PendingPoll poll, engine::Reply reply, ClusterTime now);
   [[nodiscard]] SharedBytes lease_page_for(const LeaseRead& read, const SharedBytes& all,
                                            ClusterTime now) const;
+  // client_pulses.cpp
+  void subscribe_to_pulses(const Call& call, std::string_view argument);
+  void begin_pulses(Instant now, std::vector<engine::ClientRead>& reads);
+  void send_pulses(const std::vector<Pulses::Subscription>& due, const engine::Reply& read,
+                   ClusterTime now);
 
   void count_read(kv::Consistency consistency);
   // Queues a read whose reply has about `cost` bytes. Returns nothing if it has refused the read.
@@ -180,6 +189,8 @@ class ClientService {
   std::map<RequestKey, PendingPoll> polls_;
   std::size_t poll_bytes_ = 0;
   std::vector<engine::ClientRead> new_polls_;
+  Pulses pulses_;
+  std::map<RequestKey, std::vector<Pulses::Subscription>> unconfirmed_pulses_;  // by their read
   std::vector<SharedBytes> new_keys_;  // of gets, to load their paths together
   ReadQueue local_reads_{kLocalReadBytes};
   ReadQueue linearizable_reads_{kLinearizableReadBytes};

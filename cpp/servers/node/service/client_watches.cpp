@@ -64,6 +64,8 @@ void ClientService::answer_poll(PendingPoll poll, engine::Reply reply, ClusterTi
 void ClientService::end_polls(const Error& error) {
   new_polls_.clear();
   poll_bytes_ = 0;
+  pulses_ = {};
+  unconfirmed_pulses_.clear();
   for (const auto& [name, poll] : std::exchange(polls_, {})) {
     refuse(poll.connection, poll.request.id, error);
   }
