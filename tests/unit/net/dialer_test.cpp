@@ -83,6 +83,19 @@ TEST_F(DialerTest, ReportsAClosedAndARefusedConnectionAndDialsAgain) {
   EXPECT_TRUE(delivers(dialer));
 }
 
+TEST_F(DialerTest, WaitsLongWhileTheConnectionIsNotNeeded) {
+  const std::string endpoint = listen();
+  Dialer dialer = dial({.endpoint = endpoint, .unneeded_pause = 1h});
+  dialer.set_needed(false);
+  ASSERT_EQ(next(dialer).value().kind, Kind::up);
+  router_.close();
+  EXPECT_EQ(next(dialer).value().kind, Kind::closed);
+  listen(endpoint);
+  EXPECT_FALSE(next(dialer, 200ms));
+  dialer.set_needed(true);
+  EXPECT_EQ(next(dialer).value().kind, Kind::up);
+}
+
 TEST_F(DialerTest, DialsAgainAfterAnAnswerThatIsNotZeroMq) {
   std::optional<test::PlainServer> proxy(std::in_place, test::kServiceUnavailable);
   const std::string endpoint = proxy->endpoint();

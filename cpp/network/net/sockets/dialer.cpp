@@ -122,6 +122,13 @@ void Dialer::hurry() {
   wake_after(now, since_ + kRedialPauseMin - now);
 }
 
+void Dialer::set_needed(bool is_needed) {
+  is_needed_ = is_needed;
+  if (!is_needed || phase_ != Phase::pausing || due_ <= due_if_needed_) return;
+  const auto now = Clock::now();
+  wake_after(now, due_if_needed_ - now);
+}
+
 std::optional<DialEvent> Dialer::on_monitor_event(MonitorEvent event, Clock::time_point now) {
   using Kind = DialEvent::Kind;
   switch (event.kind) {
@@ -282,7 +289,9 @@ std::optional<DialEvent> Dialer::fail(DialEvent::Kind kind, Clock::time_point no
     return std::nullopt;
   }
   const bool has_waited = kind == DialEvent::Kind::timed_out;
-  enter(Phase::pausing, now, has_waited ? kRedialPauseMin : pause_);
+  const Duration pause = has_waited ? kRedialPauseMin : pause_;
+  due_if_needed_ = now + pause;
+  enter(Phase::pausing, now, is_needed_ ? pause : std::max(pause, settings_.unneeded_pause));
   pause_ = std::min(2 * pause_, kRedialPauseMax);
   return std::exchange(reason_, std::nullopt);
 }

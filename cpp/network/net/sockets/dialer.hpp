@@ -30,6 +30,7 @@ struct DialerSettings {
   SocketBounds bounds{};
   Resolver resolver = resolve;
   Duration handshake_timeout = kHandshakeTimeout;
+  Duration unneeded_pause{};  // see Dialer::set_needed()
 };
 
 struct DialEvent {
@@ -66,7 +67,8 @@ struct DialEvent {
 // Invariants:
 //  1. A round tries every address of the host. Each round that fails, and each connection, ends
 //     with one event that is_down(). Queued packets are dropped; the next round follows in 0.5 s.
-//  2. While the other machine is silent, a SYN leaves about once per second.
+//  2. While the other machine is silent, a SYN leaves about once per second. The times of both
+//     invariants hold only while the connection is needed.
 //  3. A connection is given up only if the other side's kernel is silent (OutageDetector), never
 //     because its process is paused or reads slowly.
 //  4. A name is looked up again for each round. While the lookup hangs or fails, the
@@ -86,6 +88,9 @@ class Dialer {
   [[nodiscard]] std::optional<DialEvent> next_event();
   // Somebody waits for the connection: shortens the pause before the next round to 20 ms.
   void hurry();
+  // While the connection is not needed, the pause after a round is `unneeded_pause`. When it is
+  // needed again, that pause ends as the usual one would have. At first it is needed.
+  void set_needed(bool is_needed);
 
   [[nodiscard]] bool is_up() const { return phase_ == Phase::up; }
   // As send_packet; not_connected unless is_up().
@@ -135,10 +140,12 @@ class Dialer {
   std::vector<Target> round_;        // still to be tried, the next one last
   std::optional<DialEvent> reason_;  // the most telling failure of this round
   Phase phase_ = Phase::pausing;
-  Clock::time_point began_;  // of this round
-  Clock::time_point since_;  // of phase_
-  Clock::time_point due_;    // of on_time()
-  Duration pause_;           // before the next round
+  Clock::time_point began_;          // of this round
+  Clock::time_point since_;          // of phase_
+  Clock::time_point due_;            // of on_time()
+  Duration pause_;                   // before the next round
+  Clock::time_point due_if_needed_;  // of the next round
+  bool is_needed_ = true;
 };
 
 }  // namespace paxledger::net
