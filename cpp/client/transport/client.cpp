@@ -50,6 +50,9 @@ Result<void> check(const Options& options) {
       options.session_ttl > milliseconds(kv::kSessionMillisecondsMax)) {
     return refused("the time to live of a session must be between 1 s and 24 h");
   }
+  if (options.watch_failover < kWatchFailoverMin || options.watch_failover > kWatchFailoverMax) {
+    return refused("the failover time of watches must be 3 to 600 seconds");
+  }
   if (options.outstanding_max == 0) return refused("at least one call must be allowed at once");
   return {};
 }

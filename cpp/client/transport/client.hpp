@@ -56,13 +56,15 @@ using Body =
                  wire::LeasesRequest, wire::DiffRequest, wire::TopicsRequest>;
 
 inline constexpr std::size_t kEndpointsMax = 64;
+inline constexpr Duration kWatchFailoverMin = std::chrono::seconds(3);
+inline constexpr Duration kWatchFailoverMax = std::chrono::minutes(10);
 
 // The version of the client protocol that is spoken (docs/reference/client-protocol.md).
 [[nodiscard]] std::uint64_t protocol_version();
 
 struct Options {
-  // Where the nodes listen for clients, e.g. "tcp://db1:7101" or "tcp://[::1]:7101". The first is
-  // asked first.
+  // Where the nodes listen for clients, e.g. "tcp://db1:7101" or "tcp://[::1]:7101". Without
+  // `balance`, the first is asked first.
   std::vector<std::string> endpoints;
   // For a cluster with keys: the caller's secret key, and the public key of the node at each
   // endpoint.
@@ -83,6 +85,10 @@ struct Options {
   Duration session_ttl = std::chrono::minutes(2);
   // Calls under way at once; one more is `overloaded`.
   std::size_t outstanding_max = 4096;
+  // The client begins at a random node, and moves to the leader when it is busy.
+  bool balance = false;
+  // A watch leaves a silent node within this time. A longer one makes idle watches cheaper.
+  Duration watch_failover = kWatchFailoverMin;
 };
 
 struct CallOptions {
@@ -145,6 +151,7 @@ struct Counters {
   std::atomic<std::uint64_t> retries = 0;
   std::atomic<std::uint64_t> sessions_opened = 0;
   std::atomic<std::uint64_t> malformed_replies = 0;
+  std::atomic<std::uint64_t> moves = 0;  // to the leader
   // When a connection or a session last came further. A short wait for an answer begins no earlier,
   // since these steps take many round trips.
   std::atomic<Clock::time_point> set_up_at{};

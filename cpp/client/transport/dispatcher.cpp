@@ -26,6 +26,13 @@ bool may_be_restarting(const std::optional<net::DialEvent>& obstacle) {
                       obstacle->kind == Kind::accepted);
 }
 
+// Adds one of the client's own requests, if there is one. Returns false if the packet is full.
+bool add_own(auto& request, wire::RequestWriter& packet) {
+  if (request && !packet.add(*request)) return false;
+  request.reset();
+  return true;
+}
+
 }  // namespace
 
 Dispatcher::Dispatcher(const Options& options, std::string public_key, Seed seed, Host& host)
@@ -35,6 +42,7 @@ Dispatcher::Dispatcher(const Options& options, std::string public_key, Seed seed
       prng_(seed),
       links_(options.endpoints.size()) {
   invariant(!links_.empty(), "a dispatcher has somewhere to send to");
+  if (options.balance) preferred_ = prng_.below(links_.size());
 }
 
 void Dispatcher::submit(Request request, Clock::time_point now) {
@@ -80,11 +88,16 @@ void Dispatcher::dispatch(std::uint64_t id, Clock::time_point now) {
     links_[*endpoint].is_wanted |= links_[*endpoint].state == LinkState::down;
     request.endpoint = *endpoint;
     links_[*endpoint].queue.push_back(id);
-    return;
+    return limit_drain(request, now);
   }
+  note_trouble(now);
   const auto other = std::find_if(links_.begin(), links_.end(),
                                   [](const Link& link) { return !link.other_cluster.empty(); });
   const bool is_worth_waiting = request.may_answer_later.any() && !request.is_cluster_replaced;
+  // A call that fails at once must not leave the next one without a node that has returned.
+  if (!request.only_endpoint && (request.inability || other != links_.end())) {
+    for (Link& link : links_) link.is_wanted |= link.state == LinkState::down;
+  }
   if (request.inability && !is_worth_waiting) {
     fail_as_unable(id, *request.inability, now);
   } else if (other != links_.end() && !request.is_unknown()) {
@@ -123,15 +136,12 @@ std::optional<std::size_t> Dispatcher::choose_endpoint(const Request& request,
 void Dispatcher::fill_packet(std::size_t endpoint, wire::RequestWriter& packet,
                              Clock::time_point now) {
   Link& link = links_[endpoint];
-  if (link.probe && !packet.add(*link.probe)) return;
-  link.probe.reset();
   std::uint64_t count = 0;
   while (has_queued(endpoint)) {
-    if (link.question) {
-      if (!packet.add(*link.question)) break;
-      link.question.reset();
-      continue;
-    }
+    const bool has_room = add_own(link.probe, packet) && add_own(link.question, packet) &&
+                          add_own(link.leader_question, packet) &&
+                          add_own(link.pulse_request, packet);
+    if (!has_room || !has_queued(endpoint)) break;
     const std::uint64_t id = link.queue.front();
     const auto found = requests_.find(id);
     const bool is_here = found != requests_.end() && found->second.phase == Phase::queued &&
@@ -194,6 +204,7 @@ void Dispatcher::end_attempt(Request& request) {
 
 void Dispatcher::try_next_node(std::uint64_t id, Clock::time_point now) {
   Request& request = requests_.at(id);
+  if (!request.only_endpoint) note_trouble(now);
   request.next_endpoint = after(request.endpoint);
   if (request.inability && !request.is_write()) {
     // A slow node may have what another has pruned. But a replaced cluster does not come back.
@@ -218,6 +229,16 @@ void Dispatcher::back_off(Request& request, Clock::time_point now) {
 
 void Dispatcher::prefer_another(std::size_t endpoint) {
   if (preferred_ == endpoint) preferred_ = after(endpoint);
+}
+
+void Dispatcher::note_trouble(Clock::time_point now) {
+  troubled_until_ = now + kSuspectTime;
+  end_move(now);
+}
+
+bool Dispatcher::needs_more_nodes(Clock::time_point now) const {
+  const auto is_down = [](const Link& link) { return link.state == LinkState::down; };
+  return (now < troubled_until_ && !idle()) || std::ranges::all_of(links_, is_down);
 }
 
 void Dispatcher::suspect(std::size_t endpoint, Clock::time_point now) {
@@ -265,9 +286,7 @@ void Dispatcher::connected(std::size_t endpoint, Clock::time_point now) {
   }
 }
 
-void Dispatcher::disconnected(std::size_t endpoint, Clock::time_point now) {
-  Link& link = links_[endpoint];
-  link.state = LinkState::down;
+void Dispatcher::forget_connection(Link& link) {
   link.is_old = false;
   link.other_cluster.clear();
   link.queue.clear();
@@ -277,6 +296,16 @@ void Dispatcher::disconnected(std::size_t endpoint, Clock::time_point now) {
   link.cluster = std::make_shared<KnownCluster>();
   link.question.reset();
   link.inquiry = {};
+  link.leader_question.reset();
+  link.pulse_request.reset();
+  link.renews_pulses_at = {};
+}
+
+void Dispatcher::disconnected(std::size_t endpoint, Clock::time_point now) {
+  Link& link = links_[endpoint];
+  link.state = LinkState::down;
+  forget_connection(link);
+  drop_from_move(endpoint, now);
   prefer_another(endpoint);
   unpark_all(endpoint);
   std::vector<std::uint64_t> affected;
@@ -338,6 +367,7 @@ bool Dispatcher::may_copy(const Request& request, Clock::time_point now) {
 
 void Dispatcher::tick(Clock::time_point now) {
   ticked_at_ = now;
+  tend_move(now);
   for (std::size_t endpoint = 0; endpoint < links_.size(); ++endpoint) tend_polls(endpoint, now);
   for (Link& link : links_) tend_inquiry(link, now);
   std::vector<std::uint64_t> expired, slow, ready;
@@ -394,6 +424,8 @@ void Dispatcher::check_invariants() const {
     invariant(link.state != LinkState::down || link.polls.empty(),
               "no poll waits on a broken connection");
   }
+  invariant(!move_ || !move_->is_draining || links_[*move_->to].state == LinkState::up,
+            "requests wait for a move only while its target is connected");
   invariant((session_state_ == SessionState::opening) == requests_.contains(opening_),
             "a session is opening exactly while its request is under way");
 }

@@ -17,6 +17,8 @@
 //     whose bytes are still on their way (dispatcher_transfers.cpp).
 //  8. At its deadline expire() ends it, and says what the nodes answered.
 //  9. Every request ends in finish(), which forgets it and calls its `done`.
+//
+// New requests begin at the preferred node. A busy client changes that (dispatcher_moves.cpp).
 #pragma once
 
 #include <cstddef>
@@ -32,6 +34,7 @@
 
 #include "base/prng.hpp"
 #include "client/transport/client.hpp"
+#include "client/transport/move.hpp"
 #include "client/transport/request.hpp"
 #include "client/transport/session.hpp"
 #include "network/net/sockets/dialer.hpp"
@@ -70,13 +73,19 @@ class Dispatcher {
   void fill_packet(std::size_t endpoint, wire::RequestWriter& packet, Clock::time_point now);
   [[nodiscard]] bool has_queued(std::size_t endpoint) const {
     const Link& link = links_[endpoint];
-    return link.probe || link.question || (!link.queue.empty() && link.sent_bytes < kLinkBytesMax);
+    if (link.probe || link.question || link.leader_question || link.pulse_request) return true;
+    return !link.queue.empty() && link.sent_bytes < kLinkBytesMax && !is_draining(endpoint);
   }
 
   // Whether a call has found the connection down since this was last asked.
   [[nodiscard]] bool take_dial_wish(std::size_t endpoint) {
     return std::exchange(links_[endpoint].is_wanted, false);
   }
+  // Whether the connection is left over from a move. If so, the driver must close it, and report
+  // nothing more of it.
+  [[nodiscard]] bool take_hang_up_wish(std::size_t endpoint);
+  // Whether nodes that are down should be dialled often, because no other node serves.
+  [[nodiscard]] bool needs_more_nodes(Clock::time_point now) const;
 
   // Decodes a packet of replies, and passes its parts to the next three functions.
   void received(std::size_t endpoint, const SharedBytes& frame, Clock::time_point now);
@@ -156,6 +165,13 @@ class Dispatcher {
     bool is_checking = false;
     bool received_during_check = false;  // bytes of any reply
     bool check_failed = false;
+    std::optional<wire::AdminRequest> pulse_request;  // to be sent
+    Clock::time_point renews_pulses_at;               // kNever: the node sends none
+    bool expects_pulse = false;                       // by `check_at`
+    // dispatcher_moves.cpp
+    NodeId node;                                        // that has last answered at this endpoint
+    std::optional<wire::AdminRequest> leader_question;  // to be sent
+    bool is_spare = false;                              // see take_hang_up_wish()
     // dispatcher_clusters.cpp
     std::shared_ptr<KnownCluster> cluster = std::make_shared<KnownCluster>();
     std::optional<wire::GetRequest> question;  // for kv::kIdBaseKey, to be sent
@@ -177,6 +193,8 @@ class Dispatcher {
   void back_off(Request& request, Clock::time_point now);
   void wait_for_handshake(std::size_t endpoint, Clock::time_point now);
   void prefer_another(std::size_t endpoint);
+  void note_trouble(Clock::time_point now);
+  static void forget_connection(Link& link);
   void suspect(std::size_t endpoint, Clock::time_point now);
   [[nodiscard]] bool takes_too_long(const Request& request, Clock::time_point now) const;
   [[nodiscard]] bool may_copy(const Request& request, Clock::time_point now);
@@ -199,6 +217,25 @@ class Dispatcher {
   std::vector<std::uint64_t> unpark_all(std::size_t endpoint,
                                         Clock::time_point due_by = Clock::time_point::max());
   void tend_polls(std::size_t endpoint, Clock::time_point now);
+  void ask_for_pulses(Link& link, Clock::time_point now) const;
+  // Returns whether the reply is to that request.
+  bool take_pulse(std::size_t endpoint, const wire::ValueReply& reply, Clock::time_point now);
+
+  // The move to the leader (dispatcher_moves.cpp).
+  void count_demand(const Request& request, std::size_t endpoint, Clock::time_point now);
+  void ask_who_leads(std::size_t endpoint, Clock::time_point now);
+  void try_next_candidate(Clock::time_point now);
+  void take_leader(const wire::ValueReply& reply, Clock::time_point now);
+  void begin_to_drain(Clock::time_point now);
+  void limit_drain(const Request& request, Clock::time_point now);
+  void tend_move(Clock::time_point now);
+  void drop_from_move(std::size_t endpoint, Clock::time_point now);
+  void complete_move(Clock::time_point now);
+  void give_up_move(Clock::time_point now);
+  void end_move(Clock::time_point now);
+  [[nodiscard]] bool is_draining(std::size_t endpoint) const {
+    return move_ && move_->is_draining && move_->from == endpoint;
+  }
 
   // Clusters that replace each other (dispatcher_clusters.cpp).
   [[nodiscard]] static Match match(const KnownCluster* wanted, const Link& link);
@@ -275,6 +312,9 @@ class Dispatcher {
   Clock::time_point copies_since_;  // the time over which copied_bytes_ counts
   std::size_t copied_bytes_ = 0;
   Counters counters_;
+  Clock::time_point troubled_until_;  // A node has lately failed to serve a request.
+  Demand demand_;
+  std::optional<Move> move_;
 
   SessionState session_state_ = SessionState::none;
   Session session_;

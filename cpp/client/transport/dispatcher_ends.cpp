@@ -148,6 +148,7 @@ void Dispatcher::finish(std::uint64_t id, wire::ClientReply reply, Clock::time_p
 
 void Dispatcher::close(Clock::time_point now, const std::vector<LeaseId>& leases) {
   closing_ = true;
+  end_move(now);
   for (std::size_t endpoint = 0; endpoint < links_.size(); ++endpoint) unpark_all(endpoint);
   waiting_.clear();
   std::vector<std::uint64_t> ids;

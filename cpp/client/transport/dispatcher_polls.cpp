@@ -1,8 +1,9 @@
 // Polls of watches, which wait at their node for many seconds.
 //
 // They are kept apart, so that thousands of them cost the other requests nothing. Their silence
-// says nothing about the node. So each second one small linearizable request checks it for all, and
-// if that fails, they go to the next node.
+// says nothing about the node. So the client asks the node for pulses (docs/decisions/0100).
+// Without a pulse, one small linearizable request checks the node. If that fails, all polls go to
+// the next.
 #include <algorithm>
 
 #include "client/transport/dispatcher.hpp"
@@ -10,20 +11,36 @@
 namespace paxledger::client {
 namespace {
 
-constexpr auto kCheckInterval = std::chrono::seconds(1);
-constexpr int kCheckAttemptTimeouts = 3;
+using std::chrono::milliseconds;
+
+// All pulses have this id, far above those of requests.
+constexpr std::uint64_t kPulseId = std::uint64_t{1} << 59;
+constexpr Duration kPulseLateAfter = milliseconds(200);
+constexpr Duration kPulseRenewal = std::chrono::minutes(2);
+
+// A check begins `lead` before the end of Options::watch_failover, and may take so many attempt
+// timeouts. It gets fewer if the node has missed a pulse already.
+struct CheckTimes {
+  Duration lead;
+  int attempt_timeouts;
+};
+constexpr CheckTimes kWithoutPulses{milliseconds(2000), 3};
+constexpr CheckTimes kAfterPulse{milliseconds(1100), 2};
 
 // The time is rounded down, so that one wake-up serves many clients of a process.
-Clock::time_point time_of_next_check(Clock::time_point now) {
-  constexpr auto kRounding = std::chrono::milliseconds(20);
-  return now + kCheckInterval - now.time_since_epoch() % kRounding;
+Clock::time_point rounded(Clock::time_point time) {
+  return time - time.time_since_epoch() % milliseconds(20);
 }
 
 }  // namespace
 
 void Dispatcher::park(std::size_t endpoint, std::uint64_t id, Clock::time_point now) {
   Link& link = links_[endpoint];
-  if (link.polls.empty() && link.check_at < now) link.check_at = now + kCheckInterval;
+  if (link.polls.empty() && link.check_at < now) {
+    link.check_at = now + options_.watch_failover - kWithoutPulses.lead;
+    link.expects_pulse = false;
+  }
+  if (link.expects_pulse && now >= link.renews_pulses_at) ask_for_pulses(link, now);
   --link.sent;
   link.polls.insert(requests_.extract(id));
 }
@@ -58,7 +75,10 @@ void Dispatcher::tend_polls(std::size_t endpoint, Clock::time_point now) {
     }
   }
   if (link.polls.empty() || link.is_checking || now < link.check_at) return;
-  link.check_at = time_of_next_check(now);
+  const CheckTimes times = std::exchange(link.expects_pulse, false) ? kAfterPulse : kWithoutPulses;
+  link.check_at = rounded(now + options_.watch_failover - kWithoutPulses.lead);
+  // A short wait needs no pulses, so the first check asks for them.
+  if (link.renews_pulses_at != kNever) ask_for_pulses(link, now);
   link.is_checking = true;
   // The check uses the range of any poll, because the user has the right to watch that. If the user
   // was removed, the check fails, and the watches end too.
@@ -67,7 +87,7 @@ void Dispatcher::tend_polls(std::size_t endpoint, Clock::time_point now) {
   Request check;
   check.body = wire::WatchRequest{.query = {range}};
   check.only_endpoint = endpoint;
-  check.deadline = now + kCheckAttemptTimeouts * options_.attempt_timeout;
+  check.deadline = now + times.attempt_timeouts * options_.attempt_timeout;
   check.done = [&link](const Ended& ended) {
     const auto* const failed = std::get_if<wire::ValueReply>(&ended.reply);
     // A reply that is still arriving, or a busy node, is no reason to leave.
@@ -78,6 +98,29 @@ void Dispatcher::tend_polls(std::size_t endpoint, Clock::time_point now) {
   link.received_during_check = false;
   unpark_all(endpoint, now);  // tick() then ends those whose deadline has passed.
   submit(std::move(check), now);
+}
+
+void Dispatcher::ask_for_pulses(Link& link, Clock::time_point now) const {
+  const Duration interval = options_.watch_failover - kAfterPulse.lead - kPulseLateAfter;
+  const Duration budget = 2 * kPulseRenewal + interval;
+  link.pulse_request = {kPulseId, static_cast<std::uint32_t>(budget / milliseconds(1)), "pulse",
+                        std::to_string(interval / milliseconds(1))};
+  link.renews_pulses_at = now + kPulseRenewal;
+}
+
+bool Dispatcher::take_pulse(std::size_t endpoint, const wire::ValueReply& reply,
+                            Clock::time_point now) {
+  if (reply.id != kPulseId) return false;
+  Link& link = links_[endpoint];
+  // Nodes before 0.5 do not know the request.
+  if (reply.code == ErrorCode::bad_request || reply.code == ErrorCode::unauthorized)
+    link.renews_pulses_at = kNever;
+  if (reply.code != ErrorCode::ok) return true;
+  link.check_at = now + options_.watch_failover - kAfterPulse.lead;
+  link.expects_pulse = true;
+  link.received_during_check = true;
+  unpark_all(endpoint, now);  // tick() then ends those whose deadline has passed.
+  return true;
 }
 
 }  // namespace paxledger::client

@@ -62,10 +62,12 @@ void Dispatcher::received(std::size_t endpoint, const SharedBytes& frame, Clock:
     return;
   }
   heard_from(endpoint, packet->cluster);
+  links_[endpoint].node = packet->node;
   if (options_.cluster && packet->cluster != *options_.cluster) {
     return refused_by_other_cluster(endpoint, *packet, now);
   }
   for (auto& reply : packet->replies) replied(endpoint, std::move(reply), now);
+  tend_move(now);
 }
 
 void Dispatcher::replied(std::size_t endpoint, wire::ClientReply reply, Clock::time_point now) {
@@ -79,6 +81,9 @@ void Dispatcher::replied(std::size_t endpoint, wire::ClientReply reply, Clock::t
   }
   auto* const value = std::get_if<wire::ValueReply>(&reply);
   if (value != nullptr && take_cluster(endpoint, *value, now)) return;
+  if (value != nullptr && take_pulse(endpoint, *value, now)) return;
+  if (value != nullptr && move_ && !move_->is_draining && id == move_->question)
+    return take_leader(*value, now);
   link.last_reply = now;
   if (!link.polls.empty()) unpark(endpoint, id);
   const auto found = requests_.find(id);
@@ -151,6 +156,7 @@ void Dispatcher::on_value(std::size_t endpoint, std::uint64_t id, wire::ValueRep
       }
     }
     session_was_used(request, reply.code);
+    count_demand(request, endpoint, now);
     finish(id, std::move(reply), now);
   }
 }
@@ -219,6 +225,7 @@ void Dispatcher::refused(std::uint64_t id, ErrorCode code, Clock::time_point now
   const bool is_overloaded = code == ErrorCode::overloaded;
   request.next_endpoint = is_overloaded ? request.endpoint : after(request.endpoint);
   if (is_refusal(code) && !is_overloaded) prefer_another(request.endpoint);
+  if (!is_overloaded && !request.only_endpoint) note_trouble(now);
   end_attempt(request);
   const bool asked_all = request.only_endpoint || request.refusals >= links_.size();
   if (asked_all || is_overloaded || code == ErrorCode::timeout) {

@@ -12,7 +12,7 @@ Clock::time_point Dispatcher::next_tick() const {
   constexpr std::size_t kRequestsToLookAt = 16;
   const Clock::time_point soon = ticked_at_ + kTickInterval;
   if (requests_.size() > kRequestsToLookAt) return soon;
-  Clock::time_point due = kNever;
+  Clock::time_point due = move_ ? move_->until : kNever;
   for (const auto& [id, request] : requests_) {
     due = std::min({due, request.deadline, next_tick_for(request)});
   }

@@ -20,6 +20,11 @@ net::SocketBounds bounds() {
   return bounds;
 }
 
+// Each connection has its own, so that the clients of a dead node do not dial it all at once.
+Duration draw_unneeded_pause() {
+  return std::chrono::milliseconds(20'000 + draw_random() % 40'000);
+}
+
 }  // namespace
 
 Result<std::unique_ptr<SocketDriver>> SocketDriver::start(const Options& options) {
@@ -198,7 +203,13 @@ Clock::time_point SocketDriver::send_output() {
     has_ended_.notify_all();
     return kNever;
   }
-  for (std::size_t endpoint = 0; endpoint < connections_.size(); ++endpoint) flush(endpoint);
+  const bool needs_more_nodes = dispatcher_.needs_more_nodes(Clock::now());
+  for (std::size_t endpoint = 0; endpoint < connections_.size(); ++endpoint) {
+    Connection& connection = connections_[endpoint];
+    if (dispatcher_.take_hang_up_wish(endpoint)) hang_up(connection);
+    if (connection.dialer) connection.dialer->set_needed(needs_more_nodes);
+    flush(endpoint);
+  }
   bool has_work = closing_ && dispatcher_.idle();
   for (std::size_t endpoint = 0; endpoint < connections_.size(); ++endpoint) {
     if (!settle(endpoint)) has_work = true;
@@ -269,7 +280,8 @@ Result<void> SocketDriver::open(std::size_t endpoint) {
   const net::DialerSettings settings{.endpoint = address,
                                      .keys = keys_,
                                      .server_key = keys_ ? options_.server_keys.at(address) : "",
-                                     .bounds = bounds()};
+                                     .bounds = bounds(),
+                                     .unneeded_pause = draw_unneeded_pause()};
   ASSIGN_OR_RETURN(dialer, net::Dialer::open(loop_->context(), settings));
   RETURN_IF_ERROR(selector_.add(dialer.descriptor(), kFirstDialerTag + endpoint));
   connections_[endpoint].dialer = std::move(dialer);

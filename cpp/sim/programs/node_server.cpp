@@ -66,7 +66,7 @@ void NodeServer::receive(net::ConnectionId connection, const std::string& key,
   for (wire::ClientRequest& request : packet->requests) {
     const bool is_for_node =
         service_->take(connection, key, request, {world.clock(id_), cluster_time()});
-    invariant(!is_for_node, "programs send neither admin requests nor requests for blocks");
+    invariant(!is_for_node, "programs ask neither for blocks nor about the node itself");
   }
 
   std::vector<engine::ClientCommand> commands = service_->take_commands();
@@ -88,11 +88,16 @@ void NodeServer::begin_reads() {
 }
 
 void NodeServer::tend_waiting_reads() {
-  if (is_tending_) return;
-  if (service_->next_deadline(environment_.world.clock(id_)) == Instant::never()) return;
-  is_tending_ = true;
-  environment_.after(std::chrono::milliseconds(1), [this] {
-    is_tending_ = false;
+  const Instant clock = environment_.world.clock(id_);
+  const Instant deadline = service_->next_deadline(clock);
+  if (deadline == Instant::never()) return;
+  const Duration wait = std::max<Duration>(deadline - clock, std::chrono::milliseconds(1));
+  const Instant due = environment_.world.now() + wait;
+  if (tends_at_ <= due) return;
+  tends_at_ = due;
+  environment_.after(wait, [this, due] {
+    if (tends_at_ != due) return;
+    tends_at_ = Instant::never();
     begin_reads();
   });
 }
@@ -114,6 +119,7 @@ bool NodeServer::answered(const Answered& answered) {
   service_->answer(std::move(renamed), cluster_time());
   for (const node::ClientBlockRead& read : service_->take_history_reads()) read_disk_soon(read);
   service_->check_invariants();
+  tend_waiting_reads();
   return true;
 }
 

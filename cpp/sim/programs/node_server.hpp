@@ -29,6 +29,7 @@ class NodeServer final : public node::ReplySink {
   // Returns the kinds of the commands that clients have sent it.
   [[nodiscard]] const std::set<kv::CommandKind>& commands() const { return commands_; }
   [[nodiscard]] std::uint64_t disk_reads() const { return disk_reads_; }
+  [[nodiscard]] std::uint64_t pulses() const { return counters_.pulses; }
 
   void reply(net::ConnectionId connection, wire::ClientReply reply) override;
   [[nodiscard]] bool wants_more(net::ConnectionId connection) const override {
@@ -56,7 +57,7 @@ class NodeServer final : public node::ReplySink {
   std::set<RequestKey> too_new_;  // These commands need a cluster version that the node lacked.
   std::map<net::ConnectionId, Connection*> connections_;
   net::ConnectionId last_connection_;
-  bool is_tending_ = false;
+  Instant tends_at_ = Instant::never();
   std::set<kv::CommandKind> commands_;
   std::uint64_t disk_reads_ = 0;
 };

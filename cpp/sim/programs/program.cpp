@@ -18,6 +18,7 @@ client::Options draw_client_options(Prng& prng, const std::vector<NodeServer*>& 
   if (prng.chance(1, 2))
     options.session_ttl = std::chrono::milliseconds(kv::kSessionMillisecondsMin);
   if (prng.chance(1, 8)) options.outstanding_max = prng.between(4, 8);
+  options.balance = prng.chance(3, 4);
   return options;
 }
 

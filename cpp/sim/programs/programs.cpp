@@ -172,4 +172,12 @@ void Programs::judge(bool duplicated) {
   if (!duplicated) environment_.report(observations_.writes.check_refused());
 }
 
+std::uint64_t Programs::moves() const {
+  std::uint64_t moves = 0;
+  for (const auto* const programs : {&running_, &ended_}) {
+    for (const auto& program : *programs) moves += program->driver().counters().moves;
+  }
+  return moves;
+}
+
 }  // namespace paxledger::sim

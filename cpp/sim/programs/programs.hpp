@@ -39,6 +39,8 @@ class Programs {
   [[nodiscard]] const std::string& violation() const { return environment_.violation; }
   [[nodiscard]] const Observations& observations() const { return observations_; }
   [[nodiscard]] const std::deque<NodeServer>& servers() const { return servers_; }
+  // Returns how often a client has moved to the leader.
+  [[nodiscard]] std::uint64_t moves() const;
 
  private:
   [[nodiscard]] NodeServer& server(NodeId id) { return servers_[id.value() - 1]; }

@@ -56,7 +56,13 @@ void SimulatedDriver::take_turn() {
     return;
   }
 
-  for (std::size_t endpoint = 0; endpoint < routes_.size(); ++endpoint) flush(endpoint);
+  const bool needs_more_nodes = dispatcher_.needs_more_nodes(host_.now());
+  for (std::size_t endpoint = 0; endpoint < routes_.size(); ++endpoint) {
+    if (dispatcher_.take_hang_up_wish(endpoint)) hang_up(endpoint);
+    if (dispatcher_.take_dial_wish(endpoint) || needs_more_nodes)
+      dial_by(endpoint, routes_[endpoint].dials_if_needed_at);
+    flush(endpoint);
+  }
   dispatcher_.check_invariants();
   wake_at(dispatcher_.next_tick());
 }
@@ -73,7 +79,8 @@ void SimulatedDriver::take_submitted() {
 void SimulatedDriver::flush(std::size_t endpoint) {
   Route& route = routes_[endpoint];
   if (!dispatcher_.has_queued(endpoint)) return;
-  if (!std::exchange(route.is_used, true)) dial_after(endpoint, {});
+  if (!std::exchange(route.is_used, true))
+    dial_by(endpoint, host_.now() + environment_.draw_latency());
   wire::RequestWriter writer(wire::kAnyCluster);
   while (route.connection != nullptr && dispatcher_.has_queued(endpoint)) {
     dispatcher_.fill_packet(endpoint, writer, host_.now());
@@ -84,8 +91,23 @@ void SimulatedDriver::flush(std::size_t endpoint) {
 
 // --- connections --------------------------------------------------------------------------------
 
-void SimulatedDriver::dial_after(std::size_t endpoint, Duration pause) {
-  host_.at(host_.now() + pause + environment_.draw_latency(), [this, endpoint] { dial(endpoint); });
+void SimulatedDriver::hang_up(std::size_t endpoint) {
+  Route& route = routes_[endpoint];
+  if (route.connection != nullptr) route.connection->requests.close();
+  route.connection = nullptr;
+  route.is_used = false;
+  route.dials_at = route.dials_if_needed_at = client::kNever;
+}
+
+void SimulatedDriver::dial_by(std::size_t endpoint, client::Clock::time_point due) {
+  Route& route = routes_[endpoint];
+  if (route.dials_at <= due) return;
+  route.dials_at = due;
+  host_.at(std::max(due, host_.now()), [this, &route, endpoint, due] {
+    if (route.dials_at != due) return;
+    route.dials_at = route.dials_if_needed_at = client::kNever;
+    dial(endpoint);
+  });
 }
 
 void SimulatedDriver::dial(std::size_t endpoint) {
@@ -103,26 +125,31 @@ void SimulatedDriver::dial(std::size_t endpoint) {
                           Pipe(environment_, route.replies_stalled_until)});
   route.connection = &connections_.back();
   route.server->accept(*route.connection, key_);
-  const auto receive = [this, endpoint](const SharedBytes& frame) {
-    if (state_ == State::closed) return;
+  const auto is_hung_up = [&route, own = route.connection] { return route.connection != own; };
+  const auto closed = [this, endpoint, is_hung_up] {
+    if (!is_hung_up()) report(endpoint, Dial::closed);
+  };
+  const auto receive = [this, endpoint, is_hung_up](const SharedBytes& frame) {
+    if (state_ == State::closed || is_hung_up()) return;
     host_.run([&] { dispatcher_.received(endpoint, frame, host_.now()); });
     invariant(counters().malformed_replies == 0, "the service sends well-formed replies");
     wake_at(host_.now());
   };
   route.connection->replies.connect(
-      {.is_paused = [this] { return host_.is_paused(); },
-       .receive = receive,
-       .closed = [this, endpoint] { report(endpoint, Dial::closed); }});
+      {.is_paused = [this] { return host_.is_paused(); }, .receive = receive, .closed = closed});
   report(endpoint, Dial::up);
 }
 
 void SimulatedDriver::report(std::size_t endpoint, net::DialEvent::Kind kind) {
   constexpr std::uint64_t kRedialUsMax = 100'000;
+  constexpr Duration kUnneededPause = std::chrono::seconds(20);
   if (state_ == State::closed) return;
   const net::DialEvent event{.kind = kind, .began = host_.now()};
   if (event.is_down()) {
     routes_[endpoint].connection = nullptr;
-    dial_after(endpoint, environment_.draw_time(kRedialUsMax));
+    const Duration pause = environment_.draw_time(kRedialUsMax);
+    routes_[endpoint].dials_if_needed_at = host_.now() + pause + environment_.draw_latency();
+    dial_by(endpoint, host_.now() + kUnneededPause);
   }
   host_.run([&] { dispatcher_.dialled(endpoint, event, host_.now()); });
   wake_at(host_.now());

@@ -47,6 +47,8 @@ class SimulatedDriver final : public client::Driver {
     NodeServer* server = nullptr;
     Connection* connection = nullptr;  // It is null while the connection is down.
     bool is_used = false;              // From the first request on, the driver keeps dialling.
+    client::Clock::time_point dials_at = client::kNever;
+    client::Clock::time_point dials_if_needed_at = client::kNever;
     Instant requests_stalled_until;
     Instant replies_stalled_until;
   };
@@ -55,7 +57,8 @@ class SimulatedDriver final : public client::Driver {
   void take_turn();
   void take_submitted();
   void flush(std::size_t endpoint);
-  void dial_after(std::size_t endpoint, Duration pause);
+  void hang_up(std::size_t endpoint);
+  void dial_by(std::size_t endpoint, client::Clock::time_point due);
   void dial(std::size_t endpoint);
   void report(std::size_t endpoint, net::DialEvent::Kind kind);
 

@@ -24,13 +24,13 @@ class DispatcherTicks : public DispatcherTest {
     now_ = end;
     return ticks;
   }
-  void park_a_poll() {
+  void park_a_poll(milliseconds deadline = 25s) {
     dispatcher_->connected(0, now_);
     get("k");
     answer(ids(0).at(0));
     wire::WatchRequest poll;
     poll.wait_ms = 20'000;
-    submit(poll, 25s, std::nullopt);
+    submit(poll, deadline, std::nullopt);
     ASSERT_EQ(ids(0).size(), 1U);
   }
 };
@@ -83,7 +83,7 @@ TEST_F(DispatcherTicks, WakesEachSecondToCheckTheNodeOfAPoll) {
   park_a_poll();
   EXPECT_EQ(dispatcher_->next_tick(), now_ + 1s);
   pass(1s);
-  const std::uint64_t check = ids(0).at(0);
+  const std::uint64_t check = ids(0).back();
   pass(100ms);
   dispatcher_->replied(0, wire::ChangesReply{.id = check}, now_);
   EXPECT_EQ(dispatcher_->next_tick(), now_ + 900ms);
@@ -93,16 +93,48 @@ TEST_F(DispatcherTicks, RoundsTheTimeOfACheckDown) {
   now_ += 7ms;
   park_a_poll();
   pass(1s);
-  dispatcher_->replied(0, wire::ChangesReply{.id = ids(0).at(0)}, now_);
+  dispatcher_->replied(0, wire::ChangesReply{.id = ids(0).back()}, now_);
   EXPECT_EQ(dispatcher_->next_tick(), now_ + 993ms);
 }
 
 TEST_F(DispatcherTicks, MovesAPollOffAStalledConnectionAfterOneCheck) {
   park_a_poll();
   pass(1s);
-  EXPECT_EQ(ids(0).size(), 1U);
+  EXPECT_EQ(ids(0).size(), 2U) << "the request for pulses, and the check";
   EXPECT_EQ(ticks_in(1520ms), 5);
   EXPECT_EQ(ids(1).size(), 1U);
+}
+
+TEST_F(DispatcherTicks, NeedsNoneWhilePulsesComeAndLeavesInTimeWithout) {
+  for (const milliseconds failover : {3s, 30s}) {
+    const Options options{.endpoints = {"tcp://a:1", "tcp://b:1"}, .watch_failover = failover};
+    dispatcher_.emplace(options, "", Seed{1});
+    park_a_poll(1h);
+    pass(failover - 2s);
+    const auto requests = packet(0);
+    const auto& wish = std::get<wire::AdminRequest>(requests.at(0));
+    answer(wire::id_of(requests.at(1)));
+    answer(wish.id);
+    for (int pulse = 0; pulse < 5; ++pulse) {
+      EXPECT_EQ(ticks_in(milliseconds(std::stoi(wish.argument))), 0);
+      answer(wish.id);
+    }
+    ticks_in(failover - 1s);
+    EXPECT_EQ(ids(0).size(), 2U);
+    EXPECT_FALSE(dispatcher_->has_queued(1));
+    ticks_in(950ms);
+    EXPECT_EQ(ids(1).size(), 1U);
+  }
+}
+
+TEST_F(DispatcherTicks, AsksAnOldNodeForPulsesOnlyOnce) {
+  park_a_poll();
+  pass(1s);
+  const auto first = ids(0);
+  reply(0, first.at(0), ErrorCode::bad_request);
+  answer(first.at(1));
+  pass(1s);
+  EXPECT_EQ(ids(0).size(), 1U);
 }
 
 }  // namespace

@@ -23,6 +23,8 @@ TEST(SimulatedPrograms, SendEveryCommandAndCompleteEveryOperation) {
                                 "acknowledge", "fail a job", "keep a job",    "inbox",
                                 "old scan",    "old get",    "history",       "undo"};
   std::uint64_t disk_reads = 0;
+  std::uint64_t moves = 0;
+  std::uint64_t pulses = 0;
   // Some operations are rare, such as keeping a job through an outage.
   for (std::uint64_t seed = 1; seed <= 80 || (!missing.empty() && seed <= 500); ++seed) {
     Simulation simulation(plan_with_programs(seed));
@@ -31,9 +33,11 @@ TEST(SimulatedPrograms, SendEveryCommandAndCompleteEveryOperation) {
     commands.insert(simulation.mirror_commands().begin(), simulation.mirror_commands().end());
     const Programs& programs = *simulation.programs();
     for (const auto& [name, count] : programs.observations().successes) missing.erase(name);
+    moves += programs.moves();
     for (const NodeServer& server : programs.servers()) {
       commands.insert(server.commands().begin(), server.commands().end());
       disk_reads += server.disk_reads();
+      pulses += server.pulses();
     }
   }
 
@@ -45,6 +49,8 @@ TEST(SimulatedPrograms, SendEveryCommandAndCompleteEveryOperation) {
   EXPECT_EQ(commands.size(), std::variant_size_v<kv::Operation> + 1);
   EXPECT_EQ(missing, std::set<std::string>());
   EXPECT_GT(disk_reads, 0U);
+  EXPECT_GT(moves, 40U);
+  EXPECT_GT(pulses, 40U);
 }
 
 TEST(SimulatedPrograms, GiveTheSameTraceAgainFromTheStoredPlan) {
