@@ -156,7 +156,8 @@ std::shared_ptr<ClientBinding> make_client(std::vector<std::string> endpoints,
                                            const std::optional<std::filesystem::path>& keys_file,
                                            const std::optional<std::filesystem::path>& trust_file,
                                            std::optional<Duration> session_ttl,
-                                           std::optional<Duration> attempt_timeout) {
+                                           std::optional<Duration> attempt_timeout, bool balance,
+                                           std::optional<Duration> watch_failover) {
   client::Options options;
   if (file) {
     const auto configuration = value_or_raise(config::read_configuration(*file));
@@ -168,6 +169,8 @@ std::shared_ptr<ClientBinding> make_client(std::vector<std::string> endpoints,
   options.outstanding_max = kOutstandingMax;
   if (session_ttl) options.session_ttl = *session_ttl;
   if (attempt_timeout) options.attempt_timeout = *attempt_timeout;
+  options.balance = balance;
+  if (watch_failover) options.watch_failover = *watch_failover;
   std::optional<ledger::ClusterKeys> keys;
   if (keys_file) keys = value_or_raise(client::read_keys(*keys_file));
   return std::make_shared<ClientBinding>(std::move(options), std::move(keys),
@@ -182,6 +185,7 @@ py::typing::Dict<py::str, int> counters_of(ClientBinding& self) {
   all["retries"] = counted.retries.load();
   all["sessions_opened"] = counted.sessions_opened.load();
   all["malformed_replies"] = counted.malformed_replies.load();
+  all["moves"] = counted.moves.load();
   return all;
 }
 
@@ -237,7 +241,8 @@ void define_client(py::module_& module) {
       .def(py::init(&make_client), py::kw_only(), py::arg("endpoints"), py::arg("cluster"),
            py::arg("timeout"), py::arg("file") = py::none(), py::arg("keys") = py::none(),
            py::arg("trust_file") = py::none(), py::arg("session_ttl") = py::none(),
-           py::arg("attempt_timeout") = py::none())
+           py::arg("attempt_timeout") = py::none(), py::arg("balance") = false,
+           py::arg("watch_failover") = py::none())
       .def("trust", &trust_of)
       .def("evidence", [](ClientBinding& self) { return self.verifier().evidence(); })
       .def("counters", &counters_of)

@@ -19,6 +19,8 @@ Client::Client(const std::vector<std::string>& addresses, const ClientOptions& o
   client::Options connection =
       value_or_throw(connection_to(addresses, options.cluster, state_->nodes));
   connection.deadline = *duration_of(options.timeout);
+  connection.balance = options.balance;
+  connection.watch_failover = *duration_of(options.watch_failover);
   std::optional<ledger::ClusterKeys> keys;
   if (!options.keys.empty()) keys = value_or_throw(client::read_keys(options.keys));
   // The program may change its working directory later.

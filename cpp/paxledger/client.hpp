@@ -48,6 +48,10 @@ struct ClientOptions {
   std::string keys{};
   // Where to remember the keys and the newest checkpoint for later clients.
   std::string trust_file{};
+  // Begin at a random node, and move to the leader when busy. False: ask the nodes in their order.
+  bool balance = true;
+  // A watch leaves a silent node within this time, 3 to 600 s. Longer makes idle watches cheaper.
+  std::chrono::duration<double> watch_failover = std::chrono::seconds(3);
 };
 
 struct CallOptions {

@@ -165,6 +165,8 @@ class Client:
         trust_file: os.PathLike[str] | str | bytes | None = None,
         session_ttl: float | None = None,
         attempt_timeout: float | None = None,
+        balance: bool = False,
+        watch_failover: float | None = None,
     ) -> None: ...
     def admin(self, action: str, argument: bytes, how: _How) -> typing.Any: ...
     def begin_close(self, abandon_session: bool = False) -> None:

@@ -27,7 +27,7 @@ def connect(cluster: Cluster, first: Node | None = None, **options: Any) -> paxl
     if first is None:
         return paxledger.Client(cluster.config, timeout=SOON, **options)
     nodes = {node.id: node.endpoint for node in [first, *cluster.others(first)]}
-    return paxledger.Client(nodes, timeout=SOON, **options)
+    return paxledger.Client(nodes, timeout=SOON, balance=False, **options)
 
 
 def as_user(cluster: Cluster, name: str, *rights: str) -> paxledger.Client:

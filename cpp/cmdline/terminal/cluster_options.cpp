@@ -113,6 +113,8 @@ Result<NamedCluster> find_cluster(const CommonOptions& options) {
   if (!options.endpoints.empty()) to.endpoints.clear();
   if (options.timeout > Duration::zero()) to.deadline = options.timeout;
   to.session_ttl = std::chrono::seconds(30);
+  to.balance = options.may_balance && !options.no_balance;
+  to.watch_failover = options.watch_failover;
   for (const std::string& typed : options.endpoints) {
     const std::string endpoint(trimmed(typed));
     std::error_code missing;

@@ -19,6 +19,9 @@ struct CommonOptions {
   std::string output = "table";        // -o
   Duration timeout{0};                 // --timeout; 0: the default of the command
   bool is_output_taken = false;        // by a file; the result goes to standard error
+  bool may_balance = false;            // The command can run for long.
+  bool no_balance = false;             // --no-balance
+  Duration watch_failover = std::chrono::seconds(3);  // --watch-failover
   // If set, print() lets it add to a JSON object, with the text for people.
   std::function<void(nlohmann::ordered_json&, const std::string&)> amend;
   [[nodiscard]] bool json() const { return output != "table"; }

@@ -9,6 +9,8 @@
 #include <iostream>
 #include <set>
 
+#include <algorithm>
+#include <array>
 #include "client/transport/client.hpp"
 #include "cmdline/arguments/completion.hpp"
 #include "cmdline/arguments/parser.hpp"
@@ -45,6 +47,20 @@ void group_commands(Command& program) {
   program.group("Machines and users", {"init", "join", "member", "user", "keygen"});
   program.group("Backup and recovery", {"backup", "restore", "recover", "lost", "upgrade"});
   program.group("Test and learn", {"fault", "bench", "sim", "explore", "notebooks"});
+}
+
+// These commands can run for long, so they choose their node as the clients of programs do.
+constexpr std::array<std::string_view, 8> kBalancingCommands = {
+    "watch", "lock", "elect", "leader", "subscribe", "work", "publish", "import"};
+
+void add_balance_options(Command& program, CommonOptions& common) {
+  for (const std::string_view name : kBalancingCommands) {
+    Command& command = program.command_named(name);
+    command.option("--no-balance", common.no_balance, "Ask the nodes in their order");
+    if (name == "publish" || name == "import") continue;
+    command.option("--watch-failover", common.watch_failover,
+                   "Leave a silent node within this time, 3s to 10m");
+  }
 }
 
 // The `paxledger` of the Python package runs this command before it starts this program.
@@ -129,6 +145,7 @@ int parse_and_run(const std::vector<std::string>& arguments) {
   common.arguments = arguments;
   describe_program(line.program, common);
   add_all_commands(line);
+  add_balance_options(line.program, common);
   accept_old_names(line, common);
   const auto parsed = arguments::parse(line.program, common.arguments);
   if (!parsed) return refuse_usage(parsed.error());
@@ -141,6 +158,7 @@ int parse_and_run(const std::vector<std::string>& arguments) {
     return static_cast<int>(ExitCode::ok);
   }
   line.after_parsing();
+  common.may_balance = std::ranges::count(kBalancingCommands, command.path().at(1)) > 0;
   const auto is_output_taken = claim_streams(command);
   if (!is_output_taken) return refuse_usage(is_output_taken.error());
   common.is_output_taken = *is_output_taken;

@@ -55,7 +55,12 @@ class Store:
     def __init__(self, url: Url, timeout: float | None = None) -> None:
         self.url = url
         self.root = f"{url.prefix}celery/"
-        self.db = Client(url.nodes, timeout=timeout or url.timeout)
+        self.db = Client(
+            url.nodes,
+            timeout=timeout or url.timeout,
+            balance=url.balance,
+            watch_failover=url.watch_failover,
+        )
         self._was_reached = False
 
     def key(self, kind: str, *names: str) -> str:

@@ -2,6 +2,7 @@
 
     url     := "paxledger://" ( file | address { "," address } ) [ "?" option { "&" option } ]
     option  := "prefix=" text | "ttl=" seconds | "timeout=" seconds
+             | "balance=" ( "true" | "false" ) | "watch_failover=" seconds
 
 The file is a cluster.yaml, or the credentials of a user. So a URL never contains a secret.
 """
@@ -29,12 +30,16 @@ class Url:
         prefix: What all keys begin with, before "celery/".
         ttl: Seconds after which the tasks of a dead worker go to another.
         timeout: Seconds for each request.
+        balance: As in `Client`.
+        watch_failover: As in `Client`.
     """
 
     nodes: Path | str
     prefix: str
     ttl: float
     timeout: float
+    balance: bool = True
+    watch_failover: float = 3
 
 
 def parse_url(text: str) -> Url:
@@ -52,6 +57,8 @@ def parse_url(text: str) -> Url:
             prefix=options["prefix"],
             ttl=_seconds("ttl", options["ttl"]),
             timeout=_seconds("timeout", options["timeout"]),
+            balance=_truth("balance", options["balance"]),
+            watch_failover=_seconds("watch_failover", options["watch_failover"], 3, 600),
         )
     except ValueError as error:
         raise ConfigurationError(f"invalid URL paxledger://{place}: {error}") from None
@@ -75,18 +82,25 @@ def _nodes(place: str) -> Path | str:
 
 
 def _options(query: str) -> dict[str, str]:
-    options = {"prefix": "", "ttl": "10", "timeout": "10"}
+    options = {"prefix": "", "ttl": "10", "timeout": "10", "balance": "true", "watch_failover": "3"}
     for pair in filter(None, query.split("&")):
         name, has_value, value = pair.partition("=")
         if name not in options or not has_value:
-            raise ValueError(f"unknown option {name!r}; expected prefix=, ttl= or timeout=")
+            known = ", ".join(f"{each}=" for each in options)
+            raise ValueError(f"unknown option {name!r}; expected one of {known}")
         options[name] = unquote(value)
     if "#" in options["prefix"]:
         raise ValueError("the prefix must not contain #")
     return options
 
 
-def _seconds(name: str, text: str) -> float:
-    if not re.fullmatch(r"\d+(\.\d+)?", text) or not 0.1 <= float(text) <= 86400:
-        raise ValueError(f"{name} must be 0.1 to 86400 seconds, not {text!r}")
+def _truth(name: str, text: str) -> bool:
+    if text.lower() not in ("true", "false"):
+        raise ValueError(f"{name} must be true or false, not {text!r}")
+    return text.lower() == "true"
+
+
+def _seconds(name: str, text: str, least: float = 0.1, most: float = 86400) -> float:
+    if not re.fullmatch(r"\d+(\.\d+)?", text) or not least <= float(text) <= most:
+        raise ValueError(f"{name} must be {least} to {most} seconds, not {text!r}")
     return float(text)

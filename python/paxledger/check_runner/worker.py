@@ -64,7 +64,7 @@ class _Worker:
         self._channel = channel
         self._program = program
         self._settings = settings
-        self._options = {"codec": codec, "timeout": settings["timeout"]}
+        self._options = {"codec": codec, "timeout": settings["timeout"], "balance": False}
         self._sending = threading.RLock()
         self._strikes = Strikes(self._tell)
         self._tracer = Tracer(self._tell, self._strikes, list(settings["routes"].values()))

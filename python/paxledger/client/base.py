@@ -37,6 +37,8 @@ class BaseClient(HistoryCalls, BackupCalls):
         pending_max: int = 1024,
         keys: str | os.PathLike[str] | None = None,
         trust_file: str | os.PathLike[str] | None = None,
+        balance: bool = True,
+        watch_failover: float = 3.0,
     ) -> None:
         """Create a client. It connects when it is first used.
 
@@ -50,6 +52,10 @@ class BaseClient(HistoryCalls, BackupCalls):
             keys: A cluster.pub, with the keys that must have signed verified reads and receipts.
                 By default the client trusts the keys that the nodes name on first use.
             trust_file: Where to remember keys and newest checkpoint for later clients.
+            balance: Begin at a random node, and move to the leader when busy. With False, the
+                nodes are asked in their order.
+            watch_failover: Seconds within which a watch leaves a silent node, 3 to 600. More
+                make an idle watch cheaper.
 
         Raises:
             BadRequest: An address or an option is invalid.
@@ -63,6 +69,8 @@ class BaseClient(HistoryCalls, BackupCalls):
                 pending_max=pending_max,
                 keys=keys,
                 trust_file=trust_file,
+                balance=balance,
+                watch_failover=watch_failover,
             ),
             codec,
         )

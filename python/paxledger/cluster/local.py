@@ -342,7 +342,8 @@ class Cluster(BaseCluster):
         """Return a new `Client`, which is closed with the cluster.
 
         Args:
-            **options: Options of `Client`, such as `codec` and `timeout`.
+            **options: Options of `Client`, such as `codec` and `timeout`. Here `balance` is False
+                by default, so that an experiment always begins at the first node.
 
         Example:
             >>> db = cluster.client(codec="json")
@@ -350,6 +351,7 @@ class Cluster(BaseCluster):
             >>> db.get("bob", node=2)["phone"]
             '555-0100'
         """
+        options.setdefault("balance", False)
         return self._adopt(Client(self._address, **options))
 
     def async_client(self, **options: Any) -> AsyncClient:
@@ -358,6 +360,7 @@ class Cluster(BaseCluster):
         Args:
             **options: Options of `AsyncClient`.
         """
+        options.setdefault("balance", False)
         return self._adopt(AsyncClient(self._address, **options))
 
     def _adopt(self, client: AnyClient) -> AnyClient:
@@ -414,7 +417,7 @@ class Cluster(BaseCluster):
         state = self.node(node).state
         if state in ("stopped", "paused"):
             raise BadRequest(f"node {node} is {state}; start it with cluster.start({node})")
-        return node, Client(self._address)
+        return node, Client(self._address, balance=False)
 
     def chain(
         self, node: NodeName | None = None, first: int | None = None, last: int | None = None

@@ -43,8 +43,12 @@ class Connection:
         pending_max: int,
         keys: str | os.PathLike[str] | None = None,
         trust_file: str | os.PathLike[str] | None = None,
+        balance: bool = False,
+        watch_failover: float = 3.0,
         timing: Mapping[str, float] | None = None,
     ) -> None:
+        if not isinstance(balance, bool):
+            raise TypeError(f"balance must be True or False, not {type(balance).__qualname__}")
         file = None
         if isinstance(address, os.PathLike) or (isinstance(address, str) and names_file(address)):
             file = os.fspath(typed_path(address, "address"))
@@ -78,6 +82,8 @@ class Connection:
             file=file,
             keys=None if keys is None else typed_path(keys, "keys"),
             trust_file=trust_file,
+            balance=balance,
+            watch_failover=seconds(watch_failover, "watch_failover"),
             **(timing or {}),
         )
         _open_connections[id(self)] = self

@@ -228,7 +228,7 @@ def test_reads_of_the_past_leave_a_node_whose_index_write_hangs(make_cluster: Ma
         def read_all() -> None:
             """Each read has a new client, which begins at node 1."""
             for read in (lambda db: db.history("config"), lambda db: db.watch("config", after=0)):
-                with paxledger.Client(cluster.endpoints, timeout=scaled(20)) as db:
+                with paxledger.Client(cluster.endpoints, timeout=scaled(20), balance=False) as db:
                     assert [each.value for each in itertools.islice(read(db), 1)] == [b"good"]
             assert cluster.command("log", "--from", 1, "--to", 1).returncode == 0
 

@@ -216,6 +216,8 @@ def test_what_is_not_a_message_becomes_a_dead_letter(shop, connection):
         ("me:secret@127.0.0.1:7101", "name a file of credentials"),
         ("127.0.0.1:7101?password=secret", "unknown option 'password'"),
         ("127.0.0.1:7101?ttl=nan", "ttl must be 0.1 to"),
+        ("127.0.0.1:7101?balance=no", "balance must be true or false"),
+        ("127.0.0.1:7101?watch_failover=1", "watch_failover must be 3 to 600"),
         ("127.0.0.1:7101?prefix=a%23", "must not contain #"),
         ("etc/shop/cluster.yaml", "needs three slashes"),
         ("/no/such/cluster.yaml", "/no/such/cluster.yaml"),

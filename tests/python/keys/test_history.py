@@ -179,7 +179,7 @@ def test_other_nodes_answer_while_one_derives_its_history(make_cluster, tmp_path
             with pytest.raises(paxledger.Repairing):
                 writer.history(1)
             assert next(db.history(prefix="", node=1, after=writer.changes[0][0] - 1))
-            with paxledger.Client([each.endpoint for each in cluster.nodes]) as other:
+            with paxledger.Client(cluster.endpoints, balance=False) as other:
                 assert len(list(other.history(prefix=""))) == len(writer.changes)
         finally:
             os.kill(tracer, signal.SIGKILL)  # which lets it store the index

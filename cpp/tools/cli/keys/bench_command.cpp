@@ -28,6 +28,12 @@ struct BenchArguments {
   std::size_t outstanding_max = 100'000;  // open loop
   std::size_t connections = 1;
   bool any_node = false;
+  bool default_clients = false;
+
+  [[nodiscard]] const char* via() const {
+    if (default_clients) return "default";
+    return any_node ? "any" : "leader";
+  }
 };
 
 // Opens a client for each connection. Errors: those of Client::connect().
@@ -40,8 +46,9 @@ Result<Clients> open_clients(Connection& connection, const BenchArguments& argum
     std::rotate(to.endpoints.begin(), to.endpoints.begin() + static_cast<std::ptrdiff_t>(endpoint),
                 to.endpoints.end());
   };
+  to.balance = arguments.default_clients;
   // At the leader no request is forwarded.
-  if (!arguments.any_node) {
+  if (!arguments.any_node && !arguments.default_clients) {
     const auto leader = local_cluster::find_leader(*connection.client);
     begin_with(leader ? leader->endpoint : 0);
   }
@@ -76,7 +83,7 @@ Json result_json(const BenchArguments& arguments, const LoadResult& result) {
     json["outstanding"] = arguments.plan.outstanding;
   }
   json.update({{"connections", arguments.connections},
-               {"via", arguments.any_node ? "any" : "leader"},
+               {"via", arguments.via()},
                {"value_bytes", arguments.plan.value_bytes},
                {"keys", arguments.plan.keys},
                {"seconds", seconds_of(result.measured)},
@@ -195,6 +202,11 @@ void add_bench_command(CommandLine& line) {
       .option("--connections", arguments->connections, "Clients, each with a connection of its own")
       .between(1, 256);
   command.option("--any-node", arguments->any_node, "Ask all nodes instead of the leader");
+  command
+      .option("--default-clients", arguments->default_clients,
+              "Let each client choose its node, as that of a program does")
+      .excludes({"--any-node"});
+  command.option("--fresh-values", plan.has_fresh_values, "Put new random bytes each time");
   command.example("Measure the latency of 200 writes a second",
                   "paxledger bench --rate 200 --duration 1s");
 }

@@ -96,36 +96,40 @@ class Run : public std::enable_shared_from_this<Run> {
     bool read = false;
     std::uint64_t number = 0;
     LoadTally::RequestIndex index = 0;
+    std::string fresh;
     {
       const std::lock_guard lock(mutex_);
       if (closed_) return;
       read = plan_.workload == Workload::get ||
              (plan_.workload == Workload::mixed && prng_.chance(1, 2));
       number = prng_.below(plan_.keys);
+      if (plan_.has_fresh_values && !read) fresh = random_value(prng_, plan_.value_bytes);
       index = tally_.begin(due ? *due : now_instant());
     }
     auto done = [run = shared_from_this(), &db, index](const client::Outcome& outcome) {
       run->finished(db, index, outcome);
     };
     const std::string key = key_of(number);
+    const std::string& value = plan_.has_fresh_values ? fresh : value_;
     if (plan_.workload > Workload::mixed) {
-      begin_many(db, number, std::move(done));
+      begin_many(db, number, value, std::move(done));
     } else if (read) {
       db.get(key, kv::Consistency::linearizable, {}, std::move(done));
     } else {
-      db.execute(kv::Put{key, value_}, {}, std::move(done));
+      db.execute(kv::Put{key, value}, {}, std::move(done));
     }
   }
 
   // Starts a request for several keys, of which `number` is the first.
-  void begin_many(client::Client& db, std::uint64_t number, client::Client::Callback done) const {
+  void begin_many(client::Client& db, std::uint64_t number, std::string_view value,
+                  client::Client::Callback done) const {
     const auto key = [&](std::uint64_t step) { return key_of((number + step) % plan_.keys); };
     kv::TransactionWriter writer;
     if (plan_.workload == Workload::txn) {
       writer.when(
           {kv::Condition::Target::version, kv::Condition::Relation::less, {key(0)}, UINT32_MAX});
-      writer.then({kv::Step::Kind::put, {key(0)}, value_})
-          .then({kv::Step::Kind::put, {key(plan_.keys / 2)}, value_});
+      writer.then({kv::Step::Kind::put, {key(0)}, value})
+          .then({kv::Step::Kind::put, {key(plan_.keys / 2)}, value});
       return db.commit(writer.encode(), {}, std::move(done));
     }
     if (plan_.workload == Workload::range) {
@@ -140,7 +144,7 @@ class Run : public std::enable_shared_from_this<Run> {
     }
     client::PutBatch batch;
     for (std::size_t step = 0; step < kBatchKeys; ++step) {
-      const auto added = batch.add(key(step), value_);
+      const auto added = batch.add(key(step), value);
       invariant(added && *added, "the options are checked");
     }
     batch.send(db, {}, std::move(done));
@@ -206,12 +210,13 @@ class Run : public std::enable_shared_from_this<Run> {
 client::Outcome fill(client::Client& db, const LoadPlan& plan) {
   constexpr std::size_t kAtOnce = 256;
   Prng prng(plan.seed);
-  const std::string value = random_value(prng, plan.value_bytes);
+  std::string value = random_value(prng, plan.value_bytes);
   std::vector<std::future<client::Outcome>> puts;
   const std::size_t keys =
       plan.workload == Workload::put || plan.workload == Workload::batch ? 1 : plan.keys;
   for (std::size_t number = 0; number < keys; ++number) {
     const std::string key = key_of(number);
+    if (plan.has_fresh_values) value = random_value(prng, plan.value_bytes);
     puts.push_back(db.execute(kv::Put{key, value}));
     if (puts.size() < kAtOnce && number + 1 < keys) continue;
     for (auto& put : puts) {

@@ -39,7 +39,8 @@ struct LoadPlan {
   Duration duration = std::chrono::seconds(10);  // after the warm-up
   Duration grace = std::chrono::seconds(10);     // for what is under way then
   std::size_t value_bytes = 256;
-  std::size_t keys = 10'000;  // bench/00000000 …, drawn uniformly
+  bool has_fresh_values = false;  // Otherwise all puts have the same value, which compresses well.
+  std::size_t keys = 10'000;      // bench/00000000 …, drawn uniformly
   Seed seed{1};
 };
 
