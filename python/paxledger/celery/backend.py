@@ -13,10 +13,9 @@ from celery.backends.base import KeyValueStoreBackend
 from celery.result import GroupResult
 from celery.utils.functional import _regen
 
-from paxledger import op
 from paxledger.celery.chords import Chord
 from paxledger.celery.store import OUTAGES, RETRY_PAUSE_S, store_of
-from paxledger.errors import Pruned, TooLarge
+from paxledger.errors import CompareFailed, NotFound, Pruned, TooLarge
 
 Meta = dict[str, Any]  # Celery's record of a task, with "status" and "result".
 
@@ -39,6 +38,8 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
         self.task_keyprefix = self.store.key("result", "")
         self.group_keyprefix = self.store.key("group", "")
         super().__init__(app=app, url=url, **options)
+        # The key and the revision of the last state that this backend stored, apart from successes.
+        self._replaceable = b"", 0
         self._failure_expires = self.expires
         if (expires := app.conf.get("result_failure_expires")) is not None:
             self._failure_expires = self.prepare_expires(expires)
@@ -88,28 +89,37 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
         meta = self._get_result_meta(result, state, traceback, request)
         meta["task_id"] = task_id.decode() if isinstance(task_id, bytes) else task_id
         ttl = _ttl(self._failure_expires if state == states.FAILURE else self.expires)
+        key = self.get_key_for_task(task_id)
         try:
-            self._put_unless_succeeded(self.get_key_for_task(task_id), self.encode(meta), ttl)
+            revision = self._put_unless_succeeded(key, self.encode(meta), ttl)
         except TooLarge as error:
             raise type(error)(f"cannot store the result of the task: {error}") from None
+        if revision is not None and state != states.SUCCESS:
+            self._replaceable = key, revision
         return result
 
-    def _put_unless_succeeded(self, key: bytes, value: str | bytes, ttl: float | None) -> None:
-        """Never replace a success. The first state of a task takes one request, without a read."""
-        revision = 0
+    def _put_unless_succeeded(
+        self, key: bytes, value: str | bytes, ttl: float | None
+    ) -> int | None:
+        """Store a state and return its revision. Return None if the key holds a success.
+
+        Usually the key is missing, or holds the previous state that this backend has stored. The
+        put has that guess as its condition, so only a wrong guess costs a read.
+        """
+        db = self.store.db
+        last_key, last_revision = self._replaceable
+        revision = last_revision if key == last_key else 0
         while True:
-            commit = self.store.call(
-                self.store.db.commit,
-                when=[op.revision(key) == revision],
-                then=[op.put(key, value, ttl=ttl)],
-                otherwise=[op.get(key)],
-            )
-            if commit.succeeded:
-                return
-            (present,) = commit.results
-            if present is not None and self.decode(present.value)["status"] == states.SUCCESS:
-                return
-            revision = 0 if present is None else present.revision
+            with contextlib.suppress(CompareFailed):
+                return self.store.call(db.put, key, value, if_revision=revision, ttl=ttl)
+            try:
+                present = self.store.call(db.entry, key)
+            except NotFound:
+                revision = 0
+                continue
+            if self.decode(present.value)["status"] == states.SUCCESS:
+                return None
+            revision = present.revision
 
     # ---- waiting
 

@@ -11,6 +11,7 @@ from celery.app.task import Context
 from celery_fixtures import SOON, make_shop, shop, url_of
 
 import paxledger
+from paxledger.celery import Backend
 from paxledger.celery.envelope import unpack
 from waiting import wait_until
 
@@ -30,6 +31,23 @@ def test_any_state_but_a_success_can_be_replaced(shop):
         seen.append(shop.app.AsyncResult("t").state)
     assert seen == ["STARTED", "PROGRESS", "SUCCESS", "SUCCESS"]
     assert pickle.loads(pickle.dumps(shop.app.AsyncResult("t"))).state == "SUCCESS"
+
+
+@pytest.mark.parametrize("expires", [None, 3600])
+def test_a_backend_notices_what_another_did_since_its_last_state(shop, expires):
+    shop.app.conf.result_expires = expires
+    ours, other = Backend(shop.app, shop.url), Backend(shop.app, shop.url)
+    ours.mark_as_started("t")
+    other.forget("t")
+    ours.store_result("t", 1, "PROGRESS")
+    assert other.get_result("t") == 1
+    other.mark_as_started("t")
+    ours.store_result("t", 2, "PROGRESS")
+    assert other.get_result("t") == 2
+    other.mark_as_done("t", 3)
+    for _ in range(2):
+        ours.store_result("t", 4, "PROGRESS")
+    assert other.get_result("t") == 3
 
 
 def test_on_message_gets_every_state(shop):
