@@ -15,7 +15,7 @@ from paxledger.celery.bindings import Binding, read_bindings
 from paxledger.celery.broadcasts import is_for_control, is_for_events
 from paxledger.celery.envelope import Envelope, describe, pack
 from paxledger.celery.outbox import publish_or_collect, refuse_in_transaction
-from paxledger.celery.queues import Queue
+from paxledger.celery.queues import Queue, publication_for
 from paxledger.celery.receiver import Delivery, Receiver
 from paxledger.celery.store import OUTAGES, Store, log
 from paxledger.transport.calls import P, T
@@ -206,7 +206,7 @@ class Channel(virtual.Channel):
         # do, because `retry` sends a new message with that id.
         identity = message["properties"].setdefault("delivery_tag", secrets.token_urlsafe(12))
         priority = self._get_message_priority(message)  # type: ignore[no-untyped-call]
-        publication = Queue(self._store, queue).publication(message, priority)
+        publication = publication_for(self._store, queue, message, priority)
         publish_or_collect(publication, identity, timeout)
 
     # ---- receiving

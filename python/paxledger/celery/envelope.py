@@ -14,6 +14,8 @@ from kombu.utils import json
 
 Envelope = dict[str, Any]  # It has the fields of the head, and "body".
 
+_ENCODER = json.JSONEncoder(separators=(",", ":"))
+
 
 def pack(envelope: Envelope) -> bytes:
     """Return the bytes of a message."""
@@ -21,7 +23,7 @@ def pack(envelope: Envelope) -> bytes:
     body = head.pop("body")
     if isinstance(body, str):
         body = body.encode()
-    return b"\n".join([json.dumps(head, separators=(",", ":")).encode(), body or b""])  # type: ignore[no-untyped-call]
+    return b"\n".join([_ENCODER.encode(head).encode(), body or b""])
 
 
 def unpack(data: bytes) -> Envelope:

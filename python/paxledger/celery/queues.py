@@ -7,15 +7,17 @@ exists, so senders need not wait for the first worker.
 
 from __future__ import annotations
 
+import functools
 import time
-from dataclasses import dataclass
 from datetime import datetime, timedelta, timezone
+from typing import NamedTuple
 
 from paxledger.celery.envelope import Envelope, describe, pack
 from paxledger.celery.store import Store
 from paxledger.client.transactions import Workspace
 from paxledger.coordination.statuses import TopicStatus
 from paxledger.coordination.subscriptions import Subscription
+from paxledger.coordination.topics import Topic
 from paxledger.errors import TooLarge
 
 GROUP = "workers"
@@ -27,21 +29,21 @@ _DELAY_MAX_S = 365 * 86400
 _EARLIEST_ZONE = timezone(timedelta(hours=14))
 # Each remembered id takes memory in the nodes. This covers Celery's default of three retries.
 _TIMEOUTS_PER_ID = 6
+_CACHED_TOPICS_MAX = 256
 
 
-@dataclass(frozen=True)
-class Publication:
+class Publication(NamedTuple):
     """A message that is ready for its topic."""
 
     store: Store
-    topic: str
+    topic: Topic
     data: bytes
     delay: float | None
     description: str
 
     def publish(self, identity: str, timeout: float | None = None) -> None:
         """Add the message, unless one with the same identity was added a short while ago."""
-        publish = self.store.db.topic(self.topic).publish
+        publish = self.topic.publish
         id_ttl = _TIMEOUTS_PER_ID * max(self.store.url.timeout, timeout or 0)
         try:
             self.store.call(
@@ -52,7 +54,7 @@ class Publication:
 
     def add_to(self, txn: Workspace) -> None:
         """Add the message when a transaction commits."""
-        txn.publish(self.topic, self.data, delay=self.delay, codec="bytes")
+        txn.publish(self.topic.name, self.data, delay=self.delay, codec="bytes")
 
 
 class Queue:
@@ -66,12 +68,6 @@ class Queue:
         self._store = store
         first = store.key("queue", name)
         self.topics = [f"{first}/{priority}" if priority else first for priority in _PRIORITIES]
-
-    def publication(self, envelope: Envelope, priority: int) -> Publication:
-        """Return a message for this queue. The priority is 0 to 9."""
-        topic = self.topics[priority // _PRIORITIES[1]]
-        delay = _delay_until(envelope["headers"].get("eta"))
-        return Publication(self._store, topic, pack(envelope), delay, describe(envelope))
 
     def create(self) -> None:
         """Give each topic its group and its retention, unless it has them."""
@@ -107,6 +103,18 @@ class Queue:
     def _statuses(self) -> dict[str, TopicStatus]:
         found = self._store.call(self._store.db.topics, self.topics[0])
         return {name: found[name] for name in self.topics if name in found}
+
+
+def publication_for(store: Store, queue: str, envelope: Envelope, priority: int) -> Publication:
+    """Return a message for a queue. The priority is 0 to 9."""
+    topic = _topic_of(store, queue, priority)
+    delay = _delay_until(envelope["headers"].get("eta"))
+    return Publication(store, topic, pack(envelope), delay, describe(envelope))
+
+
+@functools.lru_cache(_CACHED_TOPICS_MAX)
+def _topic_of(store: Store, queue: str, priority: int) -> Topic:
+    return store.db.topic(Queue(store, queue).topics[priority // _PRIORITIES[1]])
 
 
 def _delay_until(eta: object) -> float | None:
