@@ -14,7 +14,10 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
+
+from celery import Celery
 
 from celery_app import make_app
 from clusters import Paxledger, SingleServer, System, wait_for
@@ -24,6 +27,7 @@ from results import ROOT, Figures, compared
 TASKS_PER_SECOND = 500
 TTL_S = 10
 PATIENCE_S = 600
+MESSAGE_BYTES = 800  # An empty task has about this size.
 
 
 class Redis(SingleServer):
@@ -50,6 +54,17 @@ def url_of(system: System) -> str:
 
 
 @contextlib.contextmanager
+def app_of(system: System) -> Iterator[Celery]:
+    """Make an app, and close its client, which would redial the dead nodes in later rounds."""
+    app = make_app(url_of(system))
+    try:
+        yield app
+    finally:
+        if isinstance(system, Paxledger):
+            app.backend.store.db.close()
+
+
+@contextlib.contextmanager
 def worker(system: System, *options: str) -> Iterator[None]:
     """Start a worker, and kill it at the end."""
     url = url_of(system)
@@ -69,9 +84,22 @@ def worker(system: System, *options: str) -> Iterator[None]:
         process.wait()
 
 
-def measure(system: System, count: int) -> dict[str, float]:
+def bare_send_ms(system: System, app: Celery, count: int) -> float:
+    """Return the mean time of the one write that `delay()` cannot do without."""
+    if isinstance(system, Paxledger):
+        send = app.backend.store.db.topic("bare").publish
+    else:
+        send = partial(app.backend.client.lpush, "bare")
+    message = os.urandom(MESSAGE_BYTES)
+    begin = time.monotonic()
+    for _ in range(count):
+        send(message)
+    return 1000 * (time.monotonic() - begin) / count
+
+
+def measure(system: System, app: Celery, count: int) -> dict[str, float]:
     """Fill the queue, let a worker empty it, and then send one task at a time."""
-    clock = make_app(url_of(system)).tasks["clock"]
+    clock = app.tasks["clock"]
     first = clock.delay()
     begin = time.monotonic()
     results = [clock.delay() for _ in range(count)]
@@ -90,6 +118,7 @@ def measure(system: System, count: int) -> dict[str, float]:
         "tasks sent per second": count / sending,
         "tasks run per second": count / (max(times) - min(times)),
         "ms of delay().get(), median": 1000 * statistics.median(trips),
+        "ms to send a message without Celery": bare_send_ms(system, app, count // 2),
     }
 
 
@@ -97,10 +126,10 @@ def speed(folder: Path, options: Options) -> Figures:
     """Each round has new servers."""
     count = round(TASKS_PER_SECOND * options.seconds)
     for number in range(options.rounds):
-        with Paxledger(folder / f"own-{number}") as own:
-            ours = measure(own, count)
-        with Redis(folder / f"redis-{number}") as redis:
-            theirs = measure(redis, count)
+        with Paxledger(folder / f"own-{number}") as own, app_of(own) as app:
+            ours = measure(own, app, count)
+        with Redis(folder / f"redis-{number}") as redis, app_of(redis) as app:
+            theirs = measure(redis, app, count)
         for row in ours:
             yield from compared(row, ours[row], "Redis", theirs[row])
 
@@ -110,7 +139,7 @@ def crash(folder: Path, options: Options) -> Figures:
     for number in range(options.rounds):
         started = folder / f"started-{number}"
         with Paxledger(folder / f"own-{number}") as own, contextlib.ExitStack() as survivors:
-            app = make_app(url_of(own))
+            app = survivors.enter_context(app_of(own))
             app.tasks["hang"].delay(str(started))
             with worker(own):
                 wait_for(started.exists, "the task")
