@@ -38,9 +38,11 @@ func openIdle(key string) func() {
 	// The client keeps renewing although nobody reads the answers.
 	_, err = client.KeepAlive(context.Background(), lease.ID)
 	check(err)
-	_, err = client.Put(limited, key, "first", clientv3.WithLease(lease.ID))
+	first, err := client.Put(limited, key, "first", clientv3.WithLease(lease.ID))
 	check(err)
-	watch := client.Watch(context.Background(), key, clientv3.WithCreatedNotify())
+	// The watch may reach a member that has not applied that put yet.
+	afterFirst := clientv3.WithRev(first.Header.Revision + 1)
+	watch := client.Watch(context.Background(), key, afterFirst, clientv3.WithCreatedNotify())
 	created := <-watch
 	check(created.Err())
 

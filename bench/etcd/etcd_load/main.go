@@ -28,7 +28,7 @@ import (
 var (
 	endpoints   = flag.String("endpoints", "127.0.0.1:2379", "addresses, separated by commas")
 	user        = flag.String("user", "", "to log in as, with the password \"secret\"")
-	workload    = flag.String("workload", "put", "put, get, mixed (half of each), txn, update or range; fill only writes each key once; idle only holds leases and watches")
+	workload    = flag.String("workload", "put", "put, get, mixed (half of each), txn, update or range; fill only writes each key once; idle only holds leases and watches; list reads all keys with --prefix, and prints their number")
 	connections = flag.Int("connections", 16, "number of connections")
 	outstanding = flag.Int("outstanding", 64, "requests that are pending at any time")
 	rate        = flag.Int("rate", 0, "requests per second of all workers together; 0 means as many as possible")
@@ -39,6 +39,9 @@ var (
 	timeout     = flag.Duration("timeout", 30*time.Second, "time for a request and its repetitions")
 	attempt     = flag.Duration("attempt", time.Minute, "time until a request is repeated")
 	progress    = flag.Bool("progress", false, "report the completed requests every second")
+	freshValues = flag.Bool("fresh-values", false, "give each put new random bytes")
+	prefix      = flag.String("prefix", "bench/", "of the keys that the workload list reads")
+	tlsFolder   = flag.String("tls", "", "folder with ca.crt, client.crt and client.key")
 )
 
 func check(err error) {
@@ -58,6 +61,7 @@ func connect() *clientv3.Client {
 		Password:    password,
 		Endpoints:   strings.Split(*endpoints, ","),
 		DialTimeout: 5 * time.Second,
+		TLS:         tlsConfig(),
 		Logger:      zap.NewNop(),
 	})
 	check(err)
@@ -148,6 +152,24 @@ func fill() {
 	writers.Wait()
 }
 
+// list reads the keys with the prefix and their values in pages, and returns their number.
+func list() (count int) {
+	const pageKeys = 2000
+	client := connect()
+	toEnd := clientv3.WithRange(clientv3.GetPrefixRangeEnd(*prefix))
+	for from := *prefix; ; {
+		limited, cancel := context.WithTimeout(context.Background(), *timeout)
+		page, err := client.Get(limited, from, toEnd, clientv3.WithLimit(pageKeys))
+		cancel()
+		check(err)
+		count += len(page.Kvs)
+		if !page.More {
+			return count
+		}
+		from = string(page.Kvs[len(page.Kvs)-1].Key) + "\x00"
+	}
+}
+
 func processorSeconds() float64 {
 	var usage syscall.Rusage
 	check(syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
@@ -175,6 +197,10 @@ func main() {
 		fill()
 		return
 	}
+	if *workload == "list" {
+		fmt.Println(list())
+		return
+	}
 	if *workload == "idle" {
 		idle()
 		return
@@ -184,11 +210,12 @@ func main() {
 		clients[i] = connect()
 		check(request(clients[i], "bench/probe", nil))
 	}
-	value := strings.Repeat("v", *valueBytes)
 	if *workload != "put" { // write every key, so that gets find something
 		const writers = 256
 		inParallel(writers, func(number int) {
+			nextValue := valueSource()
 			for ; number < *keys; number += writers {
+				value := nextValue()
 				check(request(clients[number%len(clients)], key(number), &value))
 			}
 		})
@@ -216,12 +243,14 @@ func main() {
 	inParallel(*outstanding, func(number int) {
 		random := rand.New(rand.NewSource(int64(number)))
 		client := clients[number%len(clients)]
+		nextValue := valueSource()
 		for start := time.Now(); start.Before(end); {
 			if *rate > 0 {
 				due := time.Duration(turns.Add(1)) * time.Second / time.Duration(*rate)
 				time.Sleep(time.Until(begin.Add(due - *warmUp)))
 				start = time.Now()
 			}
+			value := nextValue()
 			what := &value
 			if *workload == "get" || *workload == "mixed" && random.Intn(2) == 0 {
 				what = nil
