@@ -61,6 +61,9 @@ FAILOVERS = Option("--failovers", count, 10, "leaders to kill", tiny=1)
 PROCESSES = Option("--processes", positive, 32, "processes with one request each", tiny=2)
 UNOPTIMISED = Option("--allow-unoptimised", bool, False, "mark such builds, do not refuse them")
 SYSTEMS = Option("systems", str, [THIS_BUILD, "etcd"], "etcd, a commit, or a folder of programs")
+NAMED_SYSTEMS = Option("--systems", names, f"{THIS_BUILD},etcd", "these, commits, or folders")
+FOLDER = Option("--folder", Path, Path("build"), "folder for the data")
+FRESH_VALUES = Option("--fresh-values", bool, False, "each timed put has new random bytes")
 # Many benchmarks have always taken these three, although some of their parts need none.
 COMMON = (ROUNDS, SECONDS, WRITES)
 
@@ -114,7 +117,8 @@ CLIENTS = Benchmark(
         Part("python", "clients.python", "32 processes in Python"),
         Part("connections", "clients.connections", "one process with many connections"),
         Part("blocking", "clients.blocking", "one Python process that waits for each answer"),
-        Part("idle", "clients.idle", "5,000 clients with a lease and a watch, beside puts"),
+        Part("idle", "clients.idle", "5,000 clients with a lease and a watch; puts; a dead node"),
+        Part("patient", "clients.patient", "the same clients alone, with `watch_failover=30`"),
         Part("upkeep", "clients.upkeep", "latency over ten minutes with snapshots"),
     ),
     (
@@ -133,12 +137,80 @@ CLIENTS = Benchmark(
         Option("--upkeep-keys", positive, 1_000_000, "keys of that load", tiny=1000),
         Option("--history", str, "1GB", "history that the nodes keep during that load"),
         Option("--rate", positive, None, "its puts per second, instead of a third of the highest"),
+        Option("--at-leader", bool, False, "give the clients only the leader's address"),
         UNOPTIMISED,
     ),
     needs="programs etcd module echo",
     driver="clients.on_candidates",
     takes_against=True,
     in_all="--seconds 2 --warm-up 1",
+)
+
+LEADER = Benchmark(
+    "leader",
+    "what it costs that clients do not know the leader",
+    (
+        Part("first-node", "leader.first_node", "puts of clients whose first node follows"),
+        Part("silent", "leader.silent", "the longest write while the leader is silent"),
+    ),
+    (ROUNDS, SECONDS),
+    needs="programs etcd",
+)
+
+SECURED = Benchmark(
+    "secured",
+    "a cluster with keys against etcd with TLS",
+    (Part("loads", "secured.loads", "puts and gets of a user"),),
+    (ROUNDS, Option("--seconds", positive_float, 2, "length of each load", tiny=0.5)),
+    needs="programs etcd",
+)
+
+VALUES = Benchmark(
+    "values",
+    "values of 4 KiB, 64 KiB and 1 MB",
+    (
+        Part("loads", "large_values.loads", "puts and gets", "programs etcd"),
+        Part("limits", "limits.limits", "the puts that SHA-256 and synced writes allow here"),
+    ),
+    (
+        NAMED_SYSTEMS,
+        ROUNDS,
+        Option("--seconds", positive_float, 1.5, "length of each load", tiny=0.3),
+        Option("--value-bytes", positives, "4096,65536,1000000", "sizes of values", tiny="4096"),
+        FRESH_VALUES,
+    ),
+    needs="",
+    takes_against=True,
+)
+
+LARGE = Benchmark(
+    "large",
+    "three nodes with 1 GB of values",
+    # The parts share their clusters, so the memory is measured before anything is overwritten.
+    (
+        Part("memory", "large_data.memory", "the memory of a node after a full list"),
+        Part("puts", "large_data.puts", "puts, their 99th percentile, and a restart"),
+        Part("written", "large_data.written", "written bytes over whole snapshot intervals"),
+    ),
+    (
+        NAMED_SYSTEMS,
+        ROUNDS,
+        Option("--seconds", positive_float, 15, "length of each load of `puts`", tiny=0.5),
+        Option("--keys", positive, 250_000, "number of values", tiny=1000),
+        Option("--value-bytes", positive, 4096, "size of a value"),
+        FRESH_VALUES,
+        FOLDER,
+    ),
+    needs="programs etcd",
+    driver="large_data.on_filled_clusters",
+    takes_against=True,
+)
+
+LARGE_NODE = Benchmark(
+    "large-node",
+    "one node with 4 GiB of values, once",
+    (Part("node", "large_node.one_node", "its memory, its snapshot and its start"),),
+    (Option("--mebibytes", positive, 4096, "size of all values", tiny=4), PROGRAMS),
 )
 
 FEATURES = Benchmark(
@@ -208,7 +280,7 @@ KUBERNETES = Benchmark(
         ROUNDS,
         Option("--seconds", positive_float, 30, "length of each load", tiny=1),
         Option("--objects", positives, "20000,200000", "leases, and pods", tiny="500,1000"),
-        Option("--folder", Path, Path("build"), "folder for the data"),
+        FOLDER,
     ),
     needs="programs front etcd",
     operands=SYSTEMS,
@@ -446,7 +518,8 @@ BUILD = Benchmark(
 BENCHMARKS = {
     each.name: each
     for each in (
-        *(SPEED, COMPARE, CLIENTS, FEATURES, COORDINATION),
+        *(SPEED, COMPARE, CLIENTS, LEADER, SECURED, VALUES, LARGE, LARGE_NODE),
+        *(FEATURES, COORDINATION),
         *(ETCD_FRONT, KUBERNETES, ETCD_MOVE, MIRROR, PAST, KUBE, BUS, CELERY),
         *(CURVES, HISTORY, OPERATIONS, UPKEEP, NEW_NODE, IDLE, RETENTION, BACKUP, CHECKS, BUILD),
     )

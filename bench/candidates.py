@@ -48,7 +48,7 @@ def slow_symbols_reason(symbols: str) -> str | None:
 
 
 def python_command(kind: str, system: System) -> list[str]:
-    """Return the command of a Python process that connects to the leader."""
+    """Return the command of a Python process that connects to a system."""
     return [sys.executable, str(ROOT / "bench/clients_python.py"), kind, system.address()]
 
 
@@ -58,6 +58,7 @@ class Candidate(ABC):
     def __init__(self, name: str, programs: list[Path]) -> None:
         self.name = name
         self.programs = programs
+        self.clients_know_only_leader = False
 
     @abstractmethod
     def new_system(self, folder: Path, settings: str = "") -> System:
@@ -69,7 +70,7 @@ class Candidate(ABC):
 
     def native_client(self, system: System) -> list[str]:
         """Return the command of the load generator in C++ or Go."""
-        return system.generator([system.leader()])
+        return system.generator(system.client_nodes())
 
     @contextmanager
     def started(self, settings: str = "") -> Iterator[System]:
@@ -77,6 +78,7 @@ class Candidate(ABC):
         with new_folder() as folder, self.new_system(folder / "nodes", settings) as system:
             if isinstance(system, Paxledger):
                 system.wait_for_transactions()
+            system.clients_know_only_leader = self.clients_know_only_leader
             yield system
 
 

@@ -8,15 +8,19 @@ from __future__ import annotations
 import statistics
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
+from background import count_in_logs
 from candidates import Build, Candidate, Database, candidates_named, check_optimised
 from clients_window import (
+    CLIENTS_TIME,
     OTHER_PROCESSES,
     PATIENCE_SECONDS,
+    Generator,
     Values,
     measure_window,
     read_until,
@@ -30,7 +34,8 @@ from results import Figure, Figures, GoalMissedError
 from turns import in_turns
 
 THREADS_PER_IDLE_CLIENT = 5  # A client with a lease and a watch can have so many.
-PARTS_WITH_PYTHON = {"python", "blocking", "idle"}
+PARTS_WITH_PYTHON = {"python", "blocking", "idle", "patient"}
+PATIENT_FAILOVER_SECONDS = 30
 
 Part = Callable[[list[Candidate], Options], Figures]
 
@@ -43,6 +48,7 @@ def on_candidates(parts: list[Part], options: Options) -> Figures:
             if isinstance(candidate, Build) and PARTS_WITH_PYTHON.intersection(options.parts):
                 candidate.assemble_package(packages / str(number))
             check_optimised(candidate, options.allow_unoptimised)
+            candidate.clients_know_only_leader = options.at_leader
         missed = None
         for part in parts:
             try:
@@ -152,8 +158,46 @@ def require_threads(needed: int) -> None:
         sys.exit(f"the clients need up to {needed:,} of {limit:,} threads; lower --idle-clients")
 
 
+@contextmanager
+def idle_clients(system: System, client: list[str], options: Options) -> Iterator[list[Generator]]:
+    """Run processes of idle clients. Their leases and watches must still work after the block."""
+    commands = [
+        [*client, *load_of(options, "idle", share).options()]
+        for share in shares(options.idle_clients, options.idle_processes)
+    ]
+    with running(commands) as groups:
+        require_connections(system, options.idle_clients)
+        yield groups
+        # At the end of its input, a process checks its leases and watches, and reports again.
+        for group in groups:
+            group.process.stdin.close()
+        read_until(groups, lambda: all(len(each.reports) == 2 for each in groups))
+
+
+def idle_costs(system: System, groups: list[Generator], seconds: float) -> Values:
+    """Measure servers and idle clients for so long."""
+    before = usage_now(system, groups)
+    time.sleep(seconds)
+    return usage_now(system, groups).since(before).per_second()
+
+
+def costs_with_dead_node(
+    system: System, groups: list[Generator], seconds: float, without: Values
+) -> Values:
+    """Kill the first node of the clients, and measure once they have moved to the others."""
+    first, *others = system.client_nodes()
+    if not others:
+        return {}
+    system.kill(first)
+    time.sleep(seconds / 2)
+    costs = idle_costs(system, groups, seconds)
+    if without[CLIENTS_TIME]:  # A few clients need less than one tick of the clock.
+        costs["clients, × without"] = costs[CLIENTS_TIME] / without[CLIENTS_TIME]
+    return costs
+
+
 def idle_round(database: Database, options: Options) -> Figures:
-    """Measure puts alone, then idle clients alone, and then both."""
+    """Measure puts alone, idle clients alone, both, and then the idle clients with a dead node."""
     count = options.idle_clients
     load = load_of(options, "put", *options.connections[0])
     puts = partial(
@@ -162,29 +206,22 @@ def idle_round(database: Database, options: Options) -> Figures:
     with database.started() as system:
         without = puts(system, database.native_client(system))
 
-    with database.started() as system:
-        commands = [
-            [*database.idle_client(system), *load_of(options, "idle", share).options()]
-            for share in shares(count, options.idle_processes)
-        ]
-        with running(commands) as groups:
-            require_connections(system, count)
-            before = usage_now(system, groups)
-            time.sleep(options.idle_seconds)
-            alone = usage_now(system, groups).since(before).per_second()
-            memory = sum(each.process.memory_info().rss for each in groups)
-            alone["memory of all clients, MiB"] = memory / 2**20
-            alone["threads of all clients"] = sum(each.process.num_threads() for each in groups)
-            alone["memory of a node, MiB"] = system.memory_mib()
-            beside = puts(system, database.native_client(system))
-            # At the end of its input, a process checks its leases and watches, and reports again.
-            for group in groups:
-                group.process.stdin.close()
-            read_until(groups, lambda: all(len(each.reports) == 2 for each in groups))
+    with (
+        database.started() as system,
+        idle_clients(system, database.idle_client(system), options) as groups,
+    ):
+        alone = idle_costs(system, groups, options.idle_seconds)
+        memory = sum(each.process.memory_info().rss for each in groups)
+        alone["memory of all clients, MiB"] = memory / 2**20
+        alone["threads of all clients"] = sum(each.process.num_threads() for each in groups)
+        alone["memory of a node, MiB"] = system.memory_mib()
+        beside = puts(system, database.native_client(system))
+        with_dead_node = costs_with_dead_node(system, groups, options.idle_seconds, alone)
 
     kept = beside["requests per second"] / without["requests per second"]
     title = f"puts on {load.connections} connections"
     yield from titled(f"{count:,} idle clients alone", database, alone)
+    yield from titled(f"{count:,} idle clients with a dead node", database, with_dead_node)
     yield from titled(f"{title} without idle clients", database, without)
     yield from titled(
         f"{title} beside {count:,} idle clients", database, {"rate, × without": kept, **beside}
@@ -212,6 +249,23 @@ def idle(candidates: list[Candidate], options: Options) -> Figures:
         for database, rounds in completed.items():
             yield from titled(title, database, {f"completed rounds of {options.rounds}": rounds})
         raise GoalMissedError("a system has failed; see the row FAILURES")
+
+
+def patient(candidates: list[Candidate], options: Options) -> Figures:
+    """Measure idle clients whose watches may take longer to leave a silent node."""
+    databases = [each for each in candidates if isinstance(each, Database)]
+    require_threads(THREADS_PER_IDLE_CLIENT * options.idle_clients)
+    title = f"{options.idle_clients:,} idle clients with watch_failover={PATIENT_FAILOVER_SECONDS}"
+    for database in in_turns(databases, options.rounds):
+        with database.started() as system:
+            client = database.idle_client(system)
+            if isinstance(system, Paxledger):
+                if not system.has_default_clients:  # Such a build lacks the option too.
+                    continue
+                client.append(f"--watch-failover={PATIENT_FAILOVER_SECONDS}s")
+            with idle_clients(system, client, options) as groups:
+                costs = idle_costs(system, groups, options.idle_seconds)
+        yield from titled(title, database, costs)
 
 
 def upkeep(candidates: list[Candidate], options: Options) -> Figures:
@@ -242,9 +296,9 @@ def upkeep(candidates: list[Candidate], options: Options) -> Figures:
         with build.started(settings) as system:
             assert isinstance(system, Paxledger)
             fill(system, steady.keys)
-            before = {text: history.count_in_logs(system, text) for text in events.values()}
+            before = {text: count_in_logs(system, text) for text in events.values()}
             latency = system.run(steady)["latency_ms"]
             figures = {f"{name}, ms": latency[name] for name in ("p50", "p99", "p99.9", "max")}
             for name, text in events.items():
-                figures[f"{name} of all nodes"] = history.count_in_logs(system, text) - before[text]
+                figures[f"{name} of all nodes"] = count_in_logs(system, text) - before[text]
         yield from titled(f"{seconds} s with upkeep", build, {"puts per second": rate, **figures})

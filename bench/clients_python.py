@@ -1,6 +1,6 @@
 """One process of Python clients for bench/clients.py, with the options of `paxledger bench`.
 
-It imports only the client that it measures, and uses only what release 0.3.0 offers too.
+It imports only the client that it measures, and by default only uses what release 0.3.0 offers.
 """
 
 from __future__ import annotations
@@ -36,7 +36,9 @@ def etcd_request(options: argparse.Namespace, value: bytes) -> Request:
     import grpc  # type: ignore[import-untyped]
     from aetcd import rpc  # type: ignore[import-untyped]
 
-    stub = rpc.KVStub(grpc.insecure_channel(options.address, [("grpc.enable_http_proxy", 0)]))
+    # etcd's own client takes the members in turn. grpcio alone would stay at the first, a follower.
+    settings = [("grpc.enable_http_proxy", 0), ("grpc.lb_policy_name", "round_robin")]
+    stub = rpc.KVStub(grpc.insecure_channel(f"ipv4:{options.address}", settings))
     if options.workload == "get":
         return lambda key: stub.Range(rpc.RangeRequest(key=key), options.timeout).kvs[0].value
     return lambda key: stub.Put(rpc.PutRequest(key=key, value=value), options.timeout)
@@ -62,10 +64,11 @@ def idle(options: argparse.Namespace) -> None:
     import paxledger
 
     began = time.monotonic()
+    settings = {"watch_failover": options.watch_failover} if options.watch_failover else {}
     clients = []
     for number in range(options.connections):
         key = f"idle/{os.getpid()}/{number}"
-        db = paxledger.Client(options.address, timeout=options.timeout)
+        db = paxledger.Client(options.address, timeout=options.timeout, **settings)
         lease = db.lease(ttl=LEASE_SECONDS)
         db.put(key, b"first", lease=lease)
         watch = db.watch(key=key)
@@ -97,6 +100,7 @@ def main() -> None:
         parser.add_argument(name, type=int, required=True)
     for name in ("--duration", "--timeout"):
         parser.add_argument(name, type=seconds, required=True)
+    parser.add_argument("--watch-failover", type=seconds)
     options, _ = parser.parse_known_args()
     if options.workload == "idle":
         idle(options)

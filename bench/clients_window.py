@@ -25,6 +25,7 @@ import psutil  # type: ignore[import-untyped]
 
 from clusters import System
 
+CLIENTS_TIME = "clients, % of a core"
 OTHER_PROCESSES = "other processes, % of a core"
 PATIENCE_SECONDS = 600  # Thousands of clients need minutes to start on a small machine.
 Values = dict[str, float]
@@ -143,7 +144,7 @@ class Usage(NamedTuple):
         """Return the costs of clients that make no requests of their own."""
         return {
             "servers, % of a core": 100 * self.server_seconds / self.seconds,
-            "clients, % of a core": 100 * self.client_seconds / self.seconds,
+            CLIENTS_TIME: 100 * self.client_seconds / self.seconds,
             "TCP segments per second": self.segments / self.seconds,
             "context switches per second": self.switches / self.seconds,
         }

@@ -19,6 +19,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
+from functools import cache
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -50,6 +51,7 @@ class Load:
     seconds: float = 5
     warm_up: float = 1
     rate: int = 0  # requests per second instead of `outstanding`
+    fresh_values: bool = False  # Otherwise, all puts have the same value.
 
     def options(self) -> list[str]:
         """The options of both load generators: `paxledger bench` and `etcd_load`."""
@@ -62,7 +64,14 @@ class Load:
             f"--duration={round(1000 * self.seconds)}ms",
             f"--warm-up={round(1000 * self.warm_up)}ms",
             "--timeout=30s",
+            *(["--fresh-values"] if self.fresh_values else []),
         ]
+
+
+@cache
+def generator_has(programs: Path, option: str) -> bool:
+    """Whether `paxledger bench` of a build has an option, which older releases may lack."""
+    return option in subprocess.check_output([programs / "paxledger", "bench", "--help"], text=True)
 
 
 @contextmanager
@@ -99,6 +108,7 @@ class System(ABC):
         self.folder = folder
         self.servers = servers
         self.ports = ports  # Clients connect to these.
+        self.clients_know_only_leader = False
 
     @abstractmethod
     def start(self, node: int, *options: str) -> None:
@@ -178,9 +188,20 @@ class System(ABC):
         """The port at which one client gets the best service."""
         return self.ports[self.leader()]
 
-    def address(self) -> str:
-        """The address of the leader."""
-        return f"127.0.0.1:{self.ports[self.leader()]}"
+    def client_nodes(self) -> list[int]:
+        """The nodes that clients get. The leader is last, so that no round is lucky."""
+        leader = self.leader()
+        if self.clients_know_only_leader:
+            return [leader]
+        return sorted(self.ports, key=lambda node: node == leader)
+
+    def address(self, *nodes: int) -> str:
+        """The addresses of these nodes, by default of `client_nodes`, separated by commas."""
+        return ",".join(f"127.0.0.1:{self.ports[node]}" for node in nodes or self.client_nodes())
+
+    def etcd_addresses(self) -> list[str]:
+        """The addresses that clients of etcd's API get."""
+        return [self.address(node) for node in self.client_nodes()]
 
     def follower(self) -> int:
         """A node that is not the leader."""
@@ -194,8 +215,8 @@ class System(ABC):
         return float(nodes + ended.ru_utime + ended.ru_stime)
 
     def run(self, load: Load, node: int | None = None) -> dict[str, Any]:
-        """Load one node, by default the leader. Return what the load generator measured."""
-        command = [*self.generator([node or self.leader()]), *load.options()]
+        """Load the cluster, or only one node. Return what the load generator measured."""
+        command = [*self.generator([node] if node else self.client_nodes()), *load.options()]
         before = self.cpu_seconds()
         done = subprocess.run(command, capture_output=True, text=True)
         if done.returncode != 0:
@@ -205,10 +226,12 @@ class System(ABC):
         found["cpu_us"] = 1e6 * (self.cpu_seconds() - before) / requests
         return found
 
-    def failover_ms(self, *, is_silent: bool = False) -> float:
+    def failover_ms(self, *, is_silent: bool = False, through_follower: bool = False) -> float:
         """Kill or pause the leader while a client writes; return the time of its slowest write."""
         leader = self.leader()
         nodes = sorted(self.ports, key=lambda node: node != leader)
+        if through_follower:
+            nodes = [self.follower()]
         load = Load(outstanding=1, connections=1, seconds=3, warm_up=0)
         command = [*self.generator(nodes), *self.failover_options, *load.options()]
         with subprocess.Popen(
@@ -299,10 +322,25 @@ class Paxledger(System):
         status = http_answer(self.http[node], "/status")
         return status != "" and json.loads(status)["role"] == "leader"
 
+    @property
+    def has_default_clients(self) -> bool:
+        """Whether the clients of this build move to the leader by themselves."""
+        return generator_has(self.programs, "--default-clients")
+
+    def client_nodes(self) -> list[int]:
+        """Older builds get the leader, with which their published figures were measured."""
+        return super().client_nodes() if self.has_default_clients else [self.leader()]
+
+    def connection_options(self, nodes: list[int]) -> list[str]:
+        """The options with which the command line reaches these nodes."""
+        return ["--endpoints", self.address(*nodes)]
+
     def generator(self, nodes: list[int]) -> list[str]:
         """The load generator, connected to these nodes."""
-        endpoints = ",".join(f"127.0.0.1:{self.ports[node]}" for node in nodes)
-        return [str(self.programs / "paxledger"), "bench", "-o", "json", "--endpoints", endpoints]
+        command = [str(self.programs / "paxledger"), "bench", "-o", "json"]
+        if self.has_default_clients:
+            command.append("--default-clients")
+        return [*command, *self.connection_options(nodes)]
 
 
 class WithFront(Paxledger):
@@ -323,6 +361,10 @@ class WithFront(Paxledger):
     def client_port(self) -> int:
         """The port of the front."""
         return self.front_port
+
+    def etcd_addresses(self) -> list[str]:
+        """The address of the front."""
+        return [f"127.0.0.1:{self.front_port}"]
 
     def generator(self, nodes: list[int]) -> list[str]:
         """The load generator for etcd, connected to the front."""
@@ -374,14 +416,17 @@ class Etcd(OtherSystem):
 
     # A member that lost its leader keeps a request for up to seven seconds.
     failover_options = ("--attempt=100ms",)
+    scheme = "http"
 
     def __init__(self, folder: Path, nodes: int = 3) -> None:
         super().__init__(folder, nodes)
-        self.peers = {node: f"http://127.0.0.1:{self.port_block.take()}" for node in self.ports}
+        self.peers = {
+            node: f"{self.scheme}://127.0.0.1:{self.port_block.take()}" for node in self.ports
+        }
 
     def command(self, node: int) -> list[str]:
         """The command that runs a node."""
-        client = f"http://127.0.0.1:{self.ports[node]}"
+        client = f"{self.scheme}://{self.address(node)}"
         options = {
             "name": f"node{node}",
             "data-dir": str(self.folder / f"node-{node}"),
@@ -407,5 +452,4 @@ class Etcd(OtherSystem):
 
     def generator(self, nodes: list[int]) -> list[str]:
         """The load generator, connected to these nodes."""
-        endpoints = ",".join(f"127.0.0.1:{self.ports[node]}" for node in nodes)
-        return [str(ETCD_LOAD), "--endpoints", endpoints]
+        return [str(ETCD_LOAD), "--endpoints", self.address(*nodes)]

@@ -13,8 +13,9 @@ from typing import Any
 
 from candidates import Candidate, candidates_named
 from clusters import Load, System, new_folder
+from contents import list_at_each_node
 from option_types import Options
-from results import Figure, Figures, save_plot
+from results import ROOT, Figure, Figures, save_plot
 from turns import in_turn, in_turns
 
 OUTSTANDING = (1, 4, 16, 64, 256, 1000)
@@ -24,9 +25,9 @@ Curves = dict[str, dict[str, Any]]  # These are a generator's results by system 
 
 
 @contextmanager
-def side_by_side(candidates: list[Candidate]) -> Iterator[Systems]:
+def side_by_side(candidates: list[Candidate], parent: Path = ROOT / "build") -> Iterator[Systems]:
     """Run a cluster of each candidate, all at the same time."""
-    with new_folder() as folder, ExitStack() as stack:
+    with new_folder(parent) as folder, ExitStack() as stack:
         yield {
             candidate.name: stack.enter_context(candidate.new_system(folder / str(number)))
             for number, candidate in enumerate(candidates)
@@ -51,11 +52,12 @@ def puts(
 
 
 def with_paused_follower(system: System, load: Load) -> dict[str, Any]:
-    """Run a load while one follower does not answer."""
+    """Run a load at the leader while one follower does not answer."""
+    leader = system.leader()
     follower = system.servers[system.follower()]
     follower.pause()
     try:
-        return system.run(load)
+        return system.run(load, leader)
     finally:
         follower.resume()
 
@@ -100,7 +102,9 @@ def many_keys(_: Path, options: Options) -> Figures:
         with new_folder() as folder, each.new_system(folder / "large") as system:
             # Before a load of gets, the generator writes every key.
             system.run(Load(workload="get", keys=options.keys, seconds=1, warm_up=0))
-            yield Figure(f"memory of a node with {keys}, MiB", system.memory_mib(), each.name)
+            list_at_each_node(system, "bench/", options.keys)
+            row = f"memory of a node with {keys} after a full list, MiB"
+            yield Figure(row, system.memory_mib(), each.name)
             for _restart in range(options.restarts):
                 row = f"restart of all nodes with {keys}, ms"
                 yield Figure(row, system.restart_ms(), each.name)

@@ -1,7 +1,8 @@
 // Measures watches, leases and locks of a cluster, and prints one number.
 //
-//   paxledger_coordination WHAT LEADER WATCHED SECONDS
+//   paxledger_coordination WHAT NODES WATCHED SECONDS
 //
+// Writers get the addresses NODES, and watchers WATCHED. Both are separated by commas.
 // bench/etcd/etcd_coordination does the same with etcd; bench/methods.md describes the loads.
 #include <algorithm>
 #include <cstdlib>
@@ -9,6 +10,7 @@
 #include <map>
 #include <thread>
 
+#include "base/text.hpp"
 #include "client/coordination/hold.hpp"
 #include "client/coordination/watch.hpp"
 #include "core/kv/leases/leases.hpp"
@@ -36,8 +38,8 @@ void require(bool is_ok, const std::string& message) {
 
 class Load {
  public:
-  Load(std::string leader, std::string watched, Seconds length)
-      : leader_(std::move(leader)), watched_(std::move(watched)), length_(length) {}
+  Load(std::string nodes, std::string watched, Seconds length)
+      : nodes_(std::move(nodes)), watched_(std::move(watched)), length_(length) {}
 
   // Events per second, summed over 100 watchers.
   double events(std::size_t outstanding) {
@@ -45,7 +47,7 @@ class Load {
       follow(connection(watched_, 1 + i % kConnections), [this](std::string_view) { ++count_; });
     for (std::size_t i = 0; i < outstanding; ++i) {
       repeat([this, key = "bench/" + std::to_string(i)](const Again& again) {
-        connection(leader_, 0).execute(kv::Put{key, value_}, {}, then(again, 0));
+        connection(nodes_, 0).execute(kv::Put{key, value_}, {}, then(again, 0));
       });
     }
     return per_second();
@@ -62,7 +64,7 @@ class Load {
       std::this_thread::sleep_until(at);
       std::string value = std::to_string(Clock::now().time_since_epoch().count());
       value.resize(kValueBytes, ' ');
-      connection(leader_, 0).execute(kv::Put{"bench/delay", value}, {}, then([] {}, 0));
+      connection(nodes_, 0).execute(kv::Put{"bench/delay", value}, {}, then([] {}, 0));
     }
     std::this_thread::sleep_for(std::chrono::milliseconds(200));
     const std::lock_guard lock(mutex_);
@@ -75,7 +77,7 @@ class Load {
     std::vector<std::vector<LeaseId>> shares(senders);
     for (std::size_t first = 0; first < kLeases; first += 1000) {
       std::vector<std::future<Outcome>> grants(1000);
-      for (auto& grant : grants) grant = connection(leader_, 0).execute(kv::GrantLease(60'000));
+      for (auto& grant : grants) grant = connection(nodes_, 0).execute(kv::GrantLease(60'000));
       for (std::size_t i = 0; i < grants.size(); ++i) {
         const Outcome granted = grants[i].get();
         require(granted.ok(), granted.message);
@@ -84,7 +86,7 @@ class Load {
     }
     begin_ = Clock::now() + kWarmUp;
     for (std::size_t i = 0; i < senders; ++i) {
-      repeat([this, &client = connection(leader_, i % kConnections), share = shares[i], per_request,
+      repeat([this, &client = connection(nodes_, i % kConnections), share = shares[i], per_request,
               at = std::make_shared<std::size_t>()](const Again& again) {
         std::vector<LeaseId> ids(per_request);
         for (LeaseId& id : ids) id = share[(*at)++ % share.size()];
@@ -101,7 +103,7 @@ class Load {
   // Hand-overs of one lock per second.
   double hand_overs() {
     for (std::size_t i = 0; i < kConnections; ++i) {
-      repeat([this, &client = connection(leader_, i)](const Again& again) {
+      repeat([this, &client = connection(nodes_, i)](const Again& again) {
         const auto hold = std::make_shared<client::Hold>(client);
         hold->run(std::make_unique<recipes::LockWaiter>("bench", "", 2'000), {}, {},
                   then([this, hold, again] { hold->release(then(again, 1)); }, 0));
@@ -113,13 +115,14 @@ class Load {
  private:
   static constexpr auto kWarmUp = std::chrono::milliseconds(500);
 
-  Client& connection(const std::string& address, std::size_t number) {
+  Client& connection(const std::string& addresses, std::size_t number) {
     const std::lock_guard lock(mutex_);
-    auto& client = clients_[{address, number}];
+    auto& client = clients_[{addresses, number}];
     if (client) return *client;
-    auto made =
-        Client::connect({.endpoints = {"tcp://" + address}, .deadline = std::chrono::seconds(30)});
-    require(made.ok(), "cannot connect to " + address);
+    std::vector<std::string> endpoints = split(addresses, ',');
+    for (std::string& endpoint : endpoints) endpoint.insert(0, "tcp://");
+    auto made = Client::connect({.endpoints = endpoints, .deadline = std::chrono::seconds(30)});
+    require(made.ok(), "cannot connect to " + addresses);
     return *(client = std::move(*made));
   }
 
@@ -159,7 +162,7 @@ class Load {
     return static_cast<double>(count_ - before) / Seconds(Clock::now() - began).count();
   }
 
-  std::string leader_;
+  std::string nodes_;
   std::string watched_;
   Seconds length_;
   Clock::time_point begin_ = Clock::now() + kWarmUp;
@@ -177,7 +180,7 @@ int main(int count, char** values) {
   using namespace paxledger;
   using std::chrono::milliseconds;
   const std::vector<std::string> arguments(values + 1, values + count);
-  require(arguments.size() == 4, "expected WHAT LEADER WATCHED SECONDS");
+  require(arguments.size() == 4, "expected WHAT NODES WATCHED SECONDS");
   Load load(arguments[1], arguments[2], Seconds(std::stod(arguments[3])));
   const std::map<std::string, std::function<double()>> measures = {
       {"events", [&] { return load.events(kOutstanding); }},

@@ -38,9 +38,9 @@ def measure(system: System, what: str, seconds: float) -> float:
         program = system.programs.parent / "release/bench/paxledger_coordination"
     else:
         program = ROOT / "build/bench/etcd_coordination"
-    watched = system.follower() if what == "lone-delay" else system.leader()
-    nodes = (f"127.0.0.1:{system.ports[node]}" for node in (system.leader(), watched))
-    return float(subprocess.check_output([program, what, *nodes, str(seconds)]))
+    nodes = system.address()
+    watched = system.address(system.follower()) if what == "lone-delay" else nodes
+    return float(subprocess.check_output([program, what, nodes, watched, str(seconds)]))
 
 
 def against_etcd(folder: Path, options: Options) -> Rounds:
@@ -66,11 +66,11 @@ def metric(system: Paxledger, name: str, node: int | None = None) -> float:
 
 @contextlib.contextmanager
 def watching(system: Paxledger, prefixes: list[str]) -> Iterator[None]:
-    """Watches that nobody reads, at most 10,000 per client."""
+    """Watches at the leader that nobody reads, at most 10,000 per client."""
     with contextlib.ExitStack() as stack:
         watches: list[paxledger.Watch] = []
         for first in range(0, len(prefixes), 10_000):
-            db = stack.enter_context(paxledger.Client(system.address(), timeout=30))
+            db = stack.enter_context(paxledger.Client(system.address(system.leader()), timeout=30))
             with ThreadPoolExecutor(16) as pool:
                 watches += pool.map(db.watch, prefixes[first : first + 10_000])
         yield

@@ -27,6 +27,11 @@ class Table:
     rows: tuple[Row, ...]
 
 
+def rows_of(title: str, against: str, *labels: str) -> tuple[Row, ...]:
+    """Return rows whose figures begin with a title, which the table leaves out."""
+    return tuple(Row(f"{title}: {label}", against, label) for label in labels)
+
+
 PUTS = "puts per second, 64 outstanding"
 NATIVE = "32 processes in C++ or Go: requests per second"
 PYTHON = "32 processes in Python: requests per second"
@@ -34,6 +39,11 @@ CONNECTIONS = "one process, 256 connections × 1 outstanding: requests per secon
 BLOCKING = "one blocking client in Python: requests per second"
 IDLE = "5,000 idle clients alone"
 BESIDE_IDLE = "puts on 64 connections beside 5,000 idle clients"
+DEAD_NODE = "5,000 idle clients with a dead node"
+PATIENT = "5,000 idle clients with watch_failover=30"
+SIZES = ("4 KiB", "64 KiB", "1 MB")
+LARGE = "250,000 values of 4 KiB"
+LISTED = "memory of all servers after a full list, MiB"
 UPKEEP = "600 s with upkeep"
 ELSEWHERE = "ms, with 1,000,000 changes elsewhere"
 
@@ -57,7 +67,7 @@ TABLES = (
             Row("puts per second, 1,000 outstanding", "etcd"),
             Row(f"{PUTS}, through a follower", "etcd"),
             Row("linearizable gets per second, 64 outstanding", "etcd"),
-            Row("memory of a node with 300,000 keys, MiB", "etcd"),
+            Row("memory of a node with 300,000 keys after a full list, MiB", "etcd"),
             Row("restart of all nodes with 300,000 keys, ms", "etcd"),
         ),
     ),
@@ -83,6 +93,107 @@ TABLES = (
             Row(f"{IDLE}: memory of a node, MiB", "etcd", "memory of a node, MiB"),
             Row(f"{BESIDE_IDLE}: requests per second", "etcd", "puts per second beside them"),
             Row(f"{BESIDE_IDLE}: rate, × without", "etcd", "the same, × without them"),
+            Row(
+                f"{DEAD_NODE}: clients, × without",
+                "etcd",
+                "clients' time with a dead node, × without",
+            ),
+        ),
+    ),
+    Table(
+        "patient",
+        "clients",
+        rows_of(PATIENT, "etcd", "servers, % of a core", "clients, % of a core"),
+    ),
+    Table(
+        "first-node",
+        "leader",
+        (
+            Row(f"{PUTS}, first node follows", "at the leader"),
+            Row("puts per second, 1 outstanding, first node follows", "at the leader"),
+            Row(f"{PUTS}, at the leader", "etcd"),
+        ),
+    ),
+    Table(
+        "silent",
+        "leader",
+        (
+            Row("longest write with a silent leader, ms", "etcd"),
+            Row("longest write with a silent leader, through a follower, ms", "etcd"),
+        ),
+    ),
+    Table(
+        "secured",
+        "secured",
+        (
+            Row("secured puts per second, 64 outstanding", "etcd"),
+            Row("secured puts per second, 1 outstanding", "etcd"),
+            Row("secured gets per second, 64 outstanding", "etcd"),
+            Row("secured puts of 64 KiB per second, 16 outstanding", "etcd"),
+        ),
+    ),
+    Table(
+        "values",
+        "values",
+        (
+            *(Row(f"puts of {size} per second", "etcd") for size in SIZES),
+            *(Row(f"puts of {size} per second, at the leader", "etcd") for size in SIZES),
+            *(Row(f"gets of {size} per second", "etcd") for size in SIZES),
+        ),
+    ),
+    Table(
+        "limits",
+        "values",
+        (
+            Row("SHA-256 on one core, MB/s"),
+            Row("SHA-256 on all cores, MB/s"),
+            Row("synced writes of 4 KiB per second"),
+            Row("synced writes of 16 MiB, MB/s"),
+            *(Row(f"puts of {size} per second that SHA-256 allows") for size in SIZES),
+            *(Row(f"puts of {size} per second that the disk allows") for size in SIZES),
+        ),
+    ),
+    Table(
+        "large-puts",
+        "large",
+        rows_of(
+            LARGE,
+            "etcd",
+            "puts per second",
+            "99th percentile, ms",
+            "puts per second at the leader",
+            "99th percentile at the leader, ms",
+            "restart of all nodes, s",
+        ),
+    ),
+    Table(
+        "large-memory",
+        "large",
+        rows_of(
+            LARGE,
+            "etcd",
+            "memory of a node before any read, MiB",
+            "memory of a node after a full list, MiB",
+        ),
+    ),
+    Table(
+        "large-written",
+        "large",
+        rows_of(LARGE, "etcd", "bytes that a node writes for each byte of a value"),
+    ),
+    Table(
+        "large-node",
+        "large-node",
+        rows_of(
+            "one node with 4 GiB",
+            "",
+            "memory after a full list, MiB",
+            "peak memory, MiB",
+            "snapshot, MiB",
+            "time to write it, s",
+            "start right after it, s",
+            "start after a quarter is overwritten, s",
+            "peak memory of that start, MiB",
         ),
     ),
     Table(
@@ -104,7 +215,7 @@ TABLES = (
             Row("ranges of 1,000 keys per second, 16 outstanding", "etcd"),
             Row("history of ten changes among 10,000,000 writes, ms", "a tenth"),
             Row("keys per second of put_many in Python", "C++"),
-            Row("bytes on disk per put"),
+            Row("bytes on disk per put", label="bytes on disk per put of one repeated value"),
         ),
     ),
     Table(
@@ -144,10 +255,8 @@ TABLES = (
         "kubernetes",
         (
             Row("20,000 objects: writes per second", "etcd", "writes per second with 20,000 pods"),
-            Row("20,000 objects: memory of all servers, MiB", "etcd", "memory of all servers, MiB"),
-            Row(
-                "200,000 objects: memory of all servers, MiB", "etcd", "the same with 200,000 pods"
-            ),
+            Row(f"20,000 objects: {LISTED}", "etcd", LISTED),
+            Row(f"200,000 objects: {LISTED}", "etcd", "the same with 200,000 pods"),
         ),
     ),
     Table(

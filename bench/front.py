@@ -1,7 +1,7 @@
 """Compare three nodes behind the etcd front with three members of etcd, through the same clients.
 
-etcd's Go client sends puts and transactions; kube-apiserver updates ConfigMaps. Both talk to one
-endpoint: the front, or etcd's leader. Each round starts each system anew and alone.
+etcd's Go client sends puts and transactions; kube-apiserver updates ConfigMaps. Both get the
+front, or all members of etcd. Each round starts each system anew and alone.
 """
 
 from __future__ import annotations
@@ -48,8 +48,9 @@ def measure_kubernetes(system: System, options: Options) -> dict[int, float]:
     """Return the processor time that each process of a system spends on the updates."""
     names = [f"bench-{number}" for number in range(options.writers)]
     shares = [len(range(first, options.updates, len(names))) for first in range(len(names))]
+    urls = ",".join(f"http://{address}" for address in system.etcd_addresses())
     with (
-        ApiServer(system.folder / "api", f"http://127.0.0.1:{system.client_port()}") as api,
+        ApiServer(system.folder / "api", urls) as api,
         ThreadPoolExecutor(len(names)) as pool,
     ):
         with contextlib.closing(api.connect()) as connection:

@@ -19,6 +19,7 @@ from pathlib import Path
 import matplotlib.pyplot as plt
 import psutil  # type: ignore[import-untyped]
 
+from background import count_in_logs, is_writing_snapshot
 from clusters import Load, Paxledger, http_answer, wait_for
 from option_types import Options
 from results import FOLDER, Figure, Figures, compared, figures_of
@@ -85,18 +86,6 @@ def start_seconds(system: Paxledger) -> float:
         process.resume()
     system.wait_until_ready()
     return taken
-
-
-def count_in_logs(system: Paxledger, text: str) -> int:
-    """How often the nodes have logged a text."""
-    return sum(file.read_text("utf-8").count(text) for file in system.folder.glob("node-*.log"))
-
-
-def is_writing_snapshot(system: Paxledger) -> bool:
-    """Whether a running node has begun a snapshot and not ended it yet."""
-    logs = [(system.folder / f"node-{node}.log").read_text("utf-8") for node in system.processes]
-    events = "(begins|wrote|cannot write|loaded) the snapshot"
-    return any(re.findall(events, log)[-1:] == ["begins"] for log in logs)
 
 
 def summary(values: Iterable[float]) -> str:
@@ -201,10 +190,10 @@ def transfer(root: Path, options: Options) -> Figures:
         folder.symlink_to(memory)
         for _ in timed_rounds(options, default_minutes=3):
             wait_for(lambda: not is_writing_snapshot(system), "the snapshots")
-            before = system.run(load)["latency_ms"]
+            before = system.run(load, system.leader())["latency_ms"]
             system.start(node)
             os.sched_setscheduler(system.processes[node].pid, os.SCHED_IDLE, os.sched_param(0))
-            during = system.run(load)["latency_ms"]
+            during = system.run(load, system.leader())["latency_ms"]
             system.wait_until_ready()
             system.kill(node)
             subprocess.run(["find", memory, "-mindepth", "1", "-delete"], check=True)

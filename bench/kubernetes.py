@@ -8,14 +8,13 @@ from __future__ import annotations
 
 import itertools
 import json
-import os
 import subprocess
-import sys
-import time
 from pathlib import Path
 
+from background import device_bytes, wait_until_quiet
 from candidates import candidates_named
 from clusters import System, new_folder
+from contents import list_at_each_node
 from option_types import Options
 from results import ROOT, Figure, Figures
 from turns import in_turn
@@ -24,29 +23,16 @@ GENERATOR = ROOT / "build/bench/etcd_kubernetes"
 PROCESSOR_TIME = "processor time of all servers per write, µs"
 
 
-def device_bytes(folder: Path) -> int:
-    """The bytes that were written to the device of a folder, by any process."""
-    os.sync()
-    device = folder.stat().st_dev
-    counters = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
-    if not counters.exists():
-        sys.exit(f"{folder} is not on a block device; choose another one with --folder")
-    return 512 * int(counters.read_text(encoding="ascii").split()[6])
-
-
 def settle(system: System) -> tuple[float, int]:
     """Wait until the work in the background has ended; return processor time and bytes so far."""
-    seconds = -1.0
-    while (now := sum(system.processor_seconds().values())) > seconds + 0.15:
-        seconds = now
-        time.sleep(1.2)
-    return now, device_bytes(system.folder)
+    wait_until_quiet(system)
+    return sum(system.processor_seconds().values()), device_bytes(system.folder)
 
 
 def measure(system: System, objects: int, seconds: float) -> dict[str, float]:
     """Fill a new system, and run the load. Return the figures by their titles."""
-    port = system.client_port()
-    options = [f"--endpoint=127.0.0.1:{port}", f"--objects={objects}", f"--duration={seconds}s"]
+    endpoints = ",".join(system.etcd_addresses())
+    options = [f"--endpoint={endpoints}", f"--objects={objects}", f"--duration={seconds}s"]
     with subprocess.Popen(
         [GENERATOR, *options], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
     ) as generator:
@@ -57,13 +43,14 @@ def measure(system: System, objects: int, seconds: float) -> dict[str, float]:
     if generator.returncode != 0:
         raise RuntimeError(f"the load failed with exit code {generator.returncode}")
     found = json.loads(printed)
-    memory = sum(process.memory_info().rss for process in system.processes.values())
     seconds_after, bytes_after = settle(system)
+    list_at_each_node(system, "/registry/", 2 * objects)
+    memory = sum(process.memory_info().rss for process in system.processes.values())
     payload = found["payload_bytes"] * len(system.ports)
     return {
         "writes per second": found["per_second"],
         "99th percentile, ms": found["p99_ms"],
-        "memory of all servers, MiB": memory / (1 << 20),
+        "memory of all servers after a full list, MiB": memory / (1 << 20),
         PROCESSOR_TIME: 1e6 * (seconds_after - seconds_before) / found["writes"],
         "bytes to the device per node and byte written": (bytes_after - bytes_before) / payload,
     }

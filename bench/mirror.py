@@ -31,7 +31,7 @@ def revision_of(etcd: Etcd) -> int:
 def mirror_of(etcd: Etcd) -> Iterator[Mirror]:
     """Run a new mirror of the leader, from the end of its first comparison."""
     with new_folder(etcd.folder) as folder, Mirror(folder / "mirror") as mirror:
-        mirror.prepare(f"http://{etcd.address()}")
+        mirror.prepare(f"http://{etcd.address(etcd.leader())}")
         mirror.start()
         mirror.wait_for(revision_of(etcd))
         wait_for(lambda: mirror.status()["comparison"], "the first comparison")
@@ -41,7 +41,13 @@ def mirror_of(etcd: Etcd) -> Iterator[Mirror]:
 @contextmanager
 def etcdctl_watch(etcd: Etcd) -> Iterator[None]:
     """Watch all keys at the leader."""
-    command = [str(TOOLS / "etcdctl"), f"--endpoints={etcd.address()}", "watch", "--prefix", ""]
+    command = [
+        str(TOOLS / "etcdctl"),
+        f"--endpoints={etcd.address(etcd.leader())}",
+        "watch",
+        "--prefix",
+        "",
+    ]
     with subprocess.Popen(command, stdout=subprocess.DEVNULL) as watch:
         try:
             yield
@@ -73,7 +79,7 @@ def lags_under(load: Load, etcd: Etcd, mirror: Mirror) -> list[float]:
                 lags.append(time.monotonic() - float(sent))
             return lags
 
-        received, loaded = pool.submit(receive), pool.submit(etcd.run, load)
+        received, loaded = pool.submit(receive), pool.submit(etcd.run, load, etcd.leader())
         try:
             while not loaded.done():
                 call(etcd.ports[1], "kv/put", key=b"probe", value=b"%f" % time.monotonic())
@@ -88,7 +94,7 @@ def lags_under(load: Load, etcd: Etcd, mirror: Mirror) -> list[float]:
 def microseconds_per_write(etcd: Etcd, load: Load) -> float:
     """Return the processor time of all members."""
     first, before = revision_of(etcd), sum(etcd.processor_seconds().values())
-    etcd.run(load)
+    etcd.run(load, etcd.leader())
     return 1e6 * (sum(etcd.processor_seconds().values()) - before) / (revision_of(etcd) - first)
 
 
@@ -96,7 +102,8 @@ def catch_up(etcd: Etcd, mirror: Mirror, seconds: float) -> tuple[float, float, 
     """Return etcd's highest rate during an outage, the mirror's rate after it, and its memory."""
     mirror.follower.kill()
     first = revision_of(etcd)
-    highest = etcd.run(Load(outstanding=256, seconds=seconds, warm_up=0))["per_second"]
+    load = Load(outstanding=256, seconds=seconds, warm_up=0)
+    highest = etcd.run(load, etcd.leader())["per_second"]
     last, begin = revision_of(etcd), time.perf_counter()
     mirror.start()
     mirror.wait_for(last)
@@ -130,7 +137,7 @@ def seconds_with_snapshot(etcd: Etcd) -> float:
     """Take a snapshot, and restore it into one node."""
     with new_folder(etcd.folder) as folder:
         begin, snapshot = time.perf_counter(), folder / "etcd.db"
-        save = [f"--endpoints={etcd.address()}", "snapshot", "save", str(snapshot)]
+        save = [f"--endpoints={etcd.address(etcd.leader())}", "snapshot", "save", str(snapshot)]
         subprocess.run([TOOLS / "etcdctl", *save], check=True, capture_output=True)
         saved = time.perf_counter() - begin
         return saved + restore_paxledger(folder / "new", snapshot, 1)["Paxledger"]

@@ -59,6 +59,13 @@ def spread(values: Sequence[float]) -> str:
     return middle if len(values) == 1 else f"{middle} [{low} … {high}]"
 
 
+def size_text(size: int) -> str:
+    """Return a number of bytes in the largest unit that divides it."""
+    units = {"GiB": 1 << 30, "MiB": 1 << 20, "MB": 10**6, "KiB": 1 << 10, "bytes": 1}
+    name = next(name for name, unit in units.items() if size % unit == 0)
+    return f"{size // units[name]:,} {name}"
+
+
 def markdown_table(heads: Sequence[str], lines: Sequence[Sequence[str]]) -> str:
     """Return a table. An empty cell has one space."""
     texts = ["|".join(f" {cell} " if cell else " " for cell in line) for line in (heads, *lines)]

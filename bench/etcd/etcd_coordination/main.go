@@ -1,6 +1,6 @@
 // Measures watches, leases and locks of an etcd cluster, as bench/coordination.cpp does for Paxledger.
 //
-//	etcd_coordination WHAT LEADER WATCHED SECONDS
+//	etcd_coordination WHAT NODES WATCHED SECONDS
 package main
 
 import (
@@ -29,10 +29,10 @@ const (
 )
 
 var (
-	leader, watched string
-	length          time.Duration
-	count           atomic.Int64
-	forever         = context.Background()
+	nodes, watched string
+	length         time.Duration
+	count          atomic.Int64
+	forever        = context.Background()
 )
 
 func check(err error) {
@@ -47,9 +47,9 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-func connect(address string, number int) (clients []*clientv3.Client) {
+func connect(addresses string, number int) (clients []*clientv3.Client) {
 	for range number {
-		config := clientv3.Config{Endpoints: []string{address}, Logger: zap.NewNop()}
+		config := clientv3.Config{Endpoints: strings.Split(addresses, ","), Logger: zap.NewNop()}
 		clients = append(clients, must(clientv3.New(config)))
 	}
 	return clients
@@ -83,7 +83,7 @@ func follow(client *clientv3.Client, take func(value []byte)) {
 }
 
 func events(writers int) float64 {
-	clients, writer := connect(watched, connections), connect(leader, 1)[0]
+	clients, writer := connect(watched, connections), connect(nodes, 1)[0]
 	for i := range 100 {
 		follow(clients[i%connections], func([]byte) { count.Add(1) })
 	}
@@ -106,7 +106,7 @@ func delay(interval time.Duration) float64 {
 			delays = append(delays, time.Since(zero)-sent)
 		}
 	})
-	writer := connect(leader, 1)[0]
+	writer := connect(nodes, 1)[0]
 	for at := time.Since(zero); at < warmUp+length; at += interval {
 		time.Sleep(at - time.Since(zero))
 		go func() {
@@ -121,7 +121,7 @@ func delay(interval time.Duration) float64 {
 
 // Each sender has a stream, as etcd's client does, and `atOnce` renewals under way in it.
 func renewals(senders, atOnce int) float64 {
-	clients := connect(leader, connections)
+	clients := connect(nodes, connections)
 	ids := make([]int64, leases)
 	var group sync.WaitGroup
 	for first := range 200 {
@@ -152,7 +152,7 @@ func renewals(senders, atOnce int) float64 {
 }
 
 func handOvers() float64 {
-	for _, client := range connect(leader, connections) {
+	for _, client := range connect(nodes, connections) {
 		mutex := concurrency.NewMutex(must(concurrency.NewSession(client, concurrency.WithTTL(2))), "bench")
 		repeat(func() {
 			check(mutex.Lock(forever))
@@ -174,8 +174,8 @@ func main() {
 		"hand-overs":      handOvers,
 	}
 	if len(os.Args) != 5 || measures[os.Args[1]] == nil {
-		check(fmt.Errorf("expected WHAT LEADER WATCHED SECONDS"))
+		check(fmt.Errorf("expected WHAT NODES WATCHED SECONDS"))
 	}
-	leader, watched, length = os.Args[2], os.Args[3], must(time.ParseDuration(os.Args[4]+"s"))
+	nodes, watched, length = os.Args[2], os.Args[3], must(time.ParseDuration(os.Args[4]+"s"))
 	fmt.Printf("%f\n", measures[os.Args[1]]())
 }

@@ -13,6 +13,7 @@ import (
 	"math/rand"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,7 +23,7 @@ import (
 )
 
 var (
-	endpoint = flag.String("endpoint", "127.0.0.1:2379", "address of the server")
+	endpoint = flag.String("endpoint", "127.0.0.1:2379", "addresses, separated by commas")
 	objects  = flag.Int("objects", 20000, "number of leases, and of pods")
 	writers  = flag.Int("writers", 64, "writes that are pending at any time")
 	duration = flag.Duration("duration", 30*time.Second, "time of the load")
@@ -48,7 +49,7 @@ func check(err error) {
 
 // kube-apiserver has one connection for each kind.
 func connect() *clientv3.Client {
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{*endpoint}, Logger: zap.NewNop()})
+	client, err := clientv3.New(clientv3.Config{Endpoints: strings.Split(*endpoint, ","), Logger: zap.NewNop()})
 	check(err)
 	return client
 }
