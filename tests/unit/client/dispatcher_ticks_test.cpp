@@ -113,7 +113,7 @@ TEST_F(DispatcherTicks, NeedsNoneWhilePulsesComeAndLeavesInTimeWithout) {
     pass(failover - 2s);
     const auto requests = packet(0);
     const auto& wish = std::get<wire::AdminRequest>(requests.at(0));
-    answer(wire::id_of(requests.at(1)));
+    dispatcher_->replied(0, wire::ChangesReply{.id = wire::id_of(requests.at(1))}, now_);
     answer(wish.id);
     for (int pulse = 0; pulse < 5; ++pulse) {
       EXPECT_EQ(ticks_in(milliseconds(std::stoi(wish.argument))), 0);
@@ -132,7 +132,7 @@ TEST_F(DispatcherTicks, AsksAnOldNodeForPulsesOnlyOnce) {
   pass(1s);
   const auto first = ids(0);
   reply(0, first.at(0), ErrorCode::bad_request);
-  answer(first.at(1));
+  dispatcher_->replied(0, wire::ChangesReply{.id = first.at(1)}, now_);
   pass(1s);
   EXPECT_EQ(ids(0).size(), 1U);
 }
