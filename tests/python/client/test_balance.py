@@ -3,9 +3,9 @@
 import contextlib
 
 import pytest
+from coordination_fixtures import SOON, as_user, connect
 
 import paxledger
-from coordination_fixtures import SOON, as_user, connect
 from waiting import wait_until
 
 

@@ -91,7 +91,7 @@ def test_a_wrong_value_is_refused_by_its_name(value, named):
 
 
 def test_scrub_can_be_off_without_quotes():
-    assert r'scrub: \"off\"' in template("--set", "settings.scrub=false").stdout
+    assert r"scrub: \"off\"" in template("--set", "settings.scrub=false").stdout
 
 
 def test_a_name_that_no_service_can_have_is_refused():
