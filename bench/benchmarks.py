@@ -170,7 +170,9 @@ VALUES = Benchmark(
     "values of 4 KiB, 64 KiB and 1 MB",
     (
         Part("loads", "large_values.loads", "puts and gets", "programs etcd"),
-        Part("limits", "limits.limits", "the puts that SHA-256 and synced writes allow here"),
+        Part(
+            "limits", "machine_limits.limits", "the puts that SHA-256 and synced writes allow here"
+        ),
     ),
     (
         NAMED_SYSTEMS,

@@ -16,7 +16,7 @@ import clients  # noqa: E402
 import command_line  # noqa: E402
 import doc_writer  # noqa: E402
 import large_data  # noqa: E402
-import limits  # noqa: E402
+import machine_limits  # noqa: E402
 from background import put_until_snapshot  # noqa: E402
 from clusters import Etcd, Load, Paxledger  # noqa: E402
 from contents import fill_randomly, list_at_each_node  # noqa: E402
@@ -93,9 +93,11 @@ def test_written_bytes_cover_whole_intervals_with_their_snapshots(monkeypatch):
 
 
 def test_the_limits_are_those_of_three_nodes_and_fit_their_table(monkeypatch, tmp_path):
-    monkeypatch.setattr("limits.hashed_bytes_per_second", lambda *_: 600e6)
-    monkeypatch.setattr("limits.syncs_per_second", lambda _, count, size, __: 96e6 / count / size)
-    results = collected(limits.limits(tmp_path, options_of("--values --rounds 1")))
+    monkeypatch.setattr("machine_limits.hashed_bytes_per_second", lambda *_: 600e6)
+    monkeypatch.setattr(
+        "machine_limits.syncs_per_second", lambda _, count, size, __: 96e6 / count / size
+    )
+    results = collected(machine_limits.limits(tmp_path, options_of("--values --rounds 1")))
     assert results.rows["puts of 1 MB per second that SHA-256 allows"] == {OWN: [200]}
     assert results.rows["puts of 1 MB per second that the disk allows"] == {OWN: [32]}
     (table,) = (table for table in TABLES if table.name == "limits")
