@@ -186,6 +186,8 @@ TEST_F(DispatcherMoves, EndBeforeARequestRunsOutOfTime) {
 
 TEST_F(DispatcherMoves, NeedADeadNodeOnlyWhileNoOtherServes) {
   nodes_[0].is_dead = true;
+  run(1ms, 1ms, [&] { get("k"); });
+  EXPECT_FALSE(dispatcher_->idle() || dispatcher_->needs_more_nodes(now_));
   write_for(2s);
   get("k");
   EXPECT_FALSE(dispatcher_->needs_more_nodes(now_));
