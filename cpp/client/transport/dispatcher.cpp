@@ -245,7 +245,11 @@ void Dispatcher::note_trouble(Clock::time_point now) {
 
 bool Dispatcher::needs_more_nodes(Clock::time_point now) const {
   const auto is_down = [](const Link& link) { return link.state == LinkState::down; };
-  return (now < troubled_until_ && !idle()) || std::ranges::all_of(links_, is_down);
+  const auto down = static_cast<std::size_t>(std::ranges::count_if(links_, is_down));
+  // If a majority is left, every quorum has one of them, so a node that returns could serve no
+  // more.
+  if (2 * down < links_.size()) return false;
+  return down == links_.size() || (now < troubled_until_ && !idle());
 }
 
 void Dispatcher::suspect(std::size_t endpoint, Clock::time_point now) {

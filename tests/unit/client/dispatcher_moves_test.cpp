@@ -192,6 +192,8 @@ TEST_F(DispatcherMoves, NeedADeadNodeOnlyWhileNoOtherServes) {
   get("k");
   EXPECT_FALSE(dispatcher_->needs_more_nodes(now_));
   reply(2, ids(2).at(0), ErrorCode::no_quorum);
+  EXPECT_FALSE(dispatcher_->needs_more_nodes(now_)) << "a majority is left";
+  dispatcher_->disconnected(1, now_);
   EXPECT_TRUE(dispatcher_->needs_more_nodes(now_));
 }
 
