@@ -193,7 +193,7 @@ TEST_F(DispatcherMoves, NeedADeadNodeOnlyWhileNoOtherServes) {
   EXPECT_FALSE(dispatcher_->needs_more_nodes(now_));
   reply(2, ids(2).at(0), ErrorCode::no_quorum);
   EXPECT_FALSE(dispatcher_->needs_more_nodes(now_)) << "a majority is left";
-  dispatcher_->disconnected(1, now_);
+  for (const std::size_t endpoint : {0U, 1U}) dispatcher_->disconnected(endpoint, now_);
   EXPECT_TRUE(dispatcher_->needs_more_nodes(now_));
 }
 
