@@ -204,13 +204,8 @@ void Dispatcher::end_attempt(Request& request) {
 
 void Dispatcher::try_next_node(std::uint64_t id, Clock::time_point now) {
   Request& request = requests_.at(id);
-  // When a node dies, thousands of clients may lose it at once. If they all dialled it again, that
-  // would slow the other nodes' answers, and so cause more dialling. So the loss alone is no
-  // trouble, and a poll first tries all nodes that are left.
-  const auto is_left = [](const Link& link) { return link.state != LinkState::down; };
-  const bool has_more_to_try =
-      request.is_poll() && request.attempts < std::ranges::count_if(links_, is_left);
-  if (!request.only_endpoint && is_left(links_[request.endpoint]) && !has_more_to_try)
+  // The loss of a node alone is no trouble, or thousands of clients might dial it again at once.
+  if (!request.only_endpoint && links_[request.endpoint].state != LinkState::down)
     note_trouble(now);
   request.next_endpoint = after(request.endpoint);
   if (request.inability && !request.is_write()) {

@@ -54,10 +54,17 @@ Height checkpoint_needed(const Prove& prove, const Step& step) {
   return std::max(lowest, step.applied.changed_at());
 }
 
+// A poll without a place is how clients check their node. If it waited behind slow reads, they
+// would take their watches to another node, and overload that too.
+bool is_cheap(const ClientRead& read) {
+  const auto* const poll = std::get_if<Poll>(&read.what);
+  return std::holds_alternative<Lookup>(read.what) || (poll != nullptr && !poll->query.from);
+}
+
 }  // namespace
 
 Answers::Missing Answers::answer(const ClientRead& read, const Step& step) {
-  if (std::holds_alternative<Lookup>(read.what) || !backlog_.is_busy(step.now)) {
+  if (is_cheap(read) || !backlog_.is_busy(step.now)) {
     return answer_now(read, false, step);
   }
   postpone(read, false, step);

@@ -24,6 +24,7 @@ void RecentChanges::trim(std::uint64_t bytes_max, ClusterTime now, std::vector<T
       __builtin_prefetch(soon.before.get(), 1);
       __builtin_prefetch(soon.after.get(), 1);
     }
+    if (!sorted_runs_.empty()) sorted_runs_.erase(trimmed_ / kRunChanges);
     bytes_ -= oldest.bytes;
     oldest_ = oldest.change.revision;
     if (oldest.change.is_of_range()) released.emplace_back(std::move(oldest.change.before));

@@ -6,6 +6,8 @@
 #include <deque>
 #include <vector>
 
+#include <map>
+#include <string_view>
 #include "core/kv/changes/change_page.hpp"
 #include "core/kv/transactions/write_transaction.hpp"
 #include "core/kv/tree/tree.hpp"
@@ -15,6 +17,7 @@ namespace paxledger::kv {
 // Invariants:
 //  1. It has every change above the revision oldest().
 //  2. After trim(), what it keeps alive takes at most `bytes_max`, and is at most kAgeMax old.
+//     Sorted runs add 16 bytes per change.
 class RecentChanges {
  public:
   static constexpr std::uint64_t kAgeMax = 600'000'000;  // microseconds
@@ -51,10 +54,25 @@ class RecentChanges {
     std::uint64_t bytes = 0;
   };
 
+  // When a node dies, thousands of watches ask another for the same changes, and want none of them.
+  // So they search a run of changes by key, instead of looking at each.
+  static constexpr std::uint64_t kRunChanges = 512;
+  struct SortedRun {
+    std::vector<std::string_view> keys;  // The changes own their bytes.
+    std::vector<NodePointer> deleted_ranges;
+  };
+  // Returns the position of the first change from `position` on that may be in the range.
+  [[nodiscard]] std::uint64_t skip_unrelated(std::uint64_t position, const KeyRange& range,
+                                             std::uint64_t work_end, std::uint64_t& work) const;
+  [[nodiscard]] const SortedRun& sorted_run(std::uint64_t number, std::uint64_t& work) const;
+
   std::deque<Kept> changes_;
   std::uint64_t trimmed_ = 0;
   std::uint64_t bytes_ = 0;
   Revision oldest_;
+  // By position / kRunChanges. A run is sorted when a watch first needs it, and is forgotten when
+  // it loses a change.
+  mutable std::map<std::uint64_t, SortedRun> sorted_runs_;
 };
 
 }  // namespace paxledger::kv

@@ -23,7 +23,7 @@ struct SocketBounds {
   int messages_to_send_max = 256;      // waiting to be sent, per connection
   int messages_received_max = 256;     // received but not yet read, per connection
   std::int64_t frame_bytes_max = 0;    // a connection that sends a larger frame is closed; 0: 8 MiB
-  int connections_waiting_max = 1024;  // listen backlog
+  int connections_waiting_max = 4096;  // listen backlog
 };
 
 // Owns libzmq's I/O thread. Must outlive every socket that it opened. Thread-safe.
