@@ -15,13 +15,12 @@ def cluster(make_cluster):
 
 
 @pytest.mark.quick
-def test_idle_clients_spread_and_busy_ones_follow_the_leader(make_cluster):
-    # With keys, a follower can refuse the first write of a new session, which also moves a client.
-    cluster = make_cluster().start()
+def test_idle_clients_spread_and_busy_ones_follow_the_leader(cluster):
     with contextlib.ExitStack() as stack:
+        stack.enter_context(as_user(cluster, "app", "--role", "write", "--prefix", "app/"))
         clients = {}
         for _ in range(60):
-            db = paxledger.Client(cluster.config, timeout=SOON)
+            db = paxledger.Client(cluster.root / "app.credentials", timeout=SOON)
             clients[node_of(cluster, stack.enter_context(db))] = db
             if set(clients) >= set(cluster.nodes):
                 break

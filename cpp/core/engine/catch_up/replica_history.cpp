@@ -34,6 +34,14 @@ void Replica::Impl::on_applied(AppliedState::Applied applied) {
   catch_up_.on_progress(now_);
   if (candidate_) candidate_->progressed_at = now_;
   if (!requests_.empty()) {
+    // With keys, a node refuses the commands of a session that it has not applied. So a follower
+    // must hear of the decision before its client does.
+    const auto opens_with_key = [](const kv::Command& each) {
+      const auto* const opening = each.as<kv::OpenSession>();
+      return opening != nullptr && !opening->owner.empty();
+    };
+    if (leader_ && std::ranges::any_of(applied.commands, opens_with_key))
+      send_to_peers(own_heartbeat());
     for (std::size_t i = 0; i < applied.commands.size(); ++i) {
       resolve(command_key(applied.commands[i]), applied.results[i]);
     }
