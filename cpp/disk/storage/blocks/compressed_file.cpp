@@ -48,10 +48,15 @@ Result<std::string> read_padded(File& file, std::uint64_t offset, std::uint64_t 
   return bytes;
 }
 
+Result<void> fill_from(File& file, std::uint64_t offset, std::string& bytes) {
+  ASSIGN_OR_RETURN(read, file.read_at(offset, bytes));
+  if (read == bytes.size()) return {};
+  return Error{ErrorCode::io, "a block file became shorter while it was read"};
+}
+
 Result<std::string> read_exactly(File& file, std::uint64_t offset, std::uint64_t count) {
   std::string bytes(count, '\0');
-  ASSIGN_OR_RETURN(read, file.read_at(offset, bytes));
-  if (read < count) return Error{ErrorCode::io, "a block file became shorter while it was read"};
+  RETURN_IF_ERROR(fill_from(file, offset, bytes));
   return bytes;
 }
 
@@ -114,15 +119,24 @@ class CompressedFile final : public ReadOnlyFile {
   std::shared_ptr<PieceCache> cache_;
 };
 
-Result<std::string> compress_piece(ZSTD_CCtx* context, const std::string& plain) {
-  std::string piece(ZSTD_compressBound(plain.size()), '\0');
+// All pieces of a file share these, so that no memory is allocated or cleared for each.
+struct CompressionBuffers {
+  std::string plain;
+  std::string compressed;
+  std::string decompressed;
+};
+
+// Compresses `buffers.plain`. The result is a part of `buffers.compressed`.
+Result<std::string_view> compress_piece(ZSTD_CCtx* context, CompressionBuffers& buffers) {
+  auto& [plain, compressed, decompressed] = buffers;
+  compressed.resize(ZSTD_compressBound(plain.size()));
   const std::size_t size =
-      ZSTD_compress2(context, piece.data(), piece.size(), plain.data(), plain.size());
+      ZSTD_compress2(context, compressed.data(), compressed.size(), plain.data(), plain.size());
   if (ZSTD_isError(size) != 0) return Error{ErrorCode::io, ZSTD_getErrorName(size)};
-  piece.resize(size);
-  std::string again(plain.size(), '\0');
-  decompress_piece(piece, again);
-  if (again != plain)
+  const std::string_view piece(compressed.data(), size);
+  decompressed.resize(plain.size());
+  decompress_piece(piece, decompressed);
+  if (decompressed != plain)
     return Error{ErrorCode::io, "a compressed piece does not give its bytes back"};
   return piece;
 }
@@ -179,11 +193,12 @@ Result<std::uint64_t> compress_block_file(Disk& disk, const std::string& path,
   const Pieces pieces{source.size, piece_bytes};
   std::string start = pieces.header();
   std::uint64_t end = pieces.first_at();
+  CompressionBuffers buffers;
   for (std::uint64_t index = 0; index < pieces.count(); ++index) {
     if (pace) RETURN_IF_ERROR(pace());
-    ASSIGN_OR_RETURN(plain,
-                     read_exactly(*source.file, index * piece_bytes, pieces.bytes_of(index)));
-    ASSIGN_OR_RETURN(piece, compress_piece(context.get(), plain));
+    buffers.plain.resize(pieces.bytes_of(index));
+    RETURN_IF_ERROR(fill_from(*source.file, index * piece_bytes, buffers.plain));
+    ASSIGN_OR_RETURN(piece, compress_piece(context.get(), buffers));
     RETURN_IF_ERROR(write_steadily(*file, end, piece));
     end += piece.size();
     append_le(start, end);
