@@ -292,6 +292,7 @@ TABLES = (
             Row("tasks sent per second", "Redis"),
             Row("tasks run per second", "Redis"),
             Row("ms of delay().get(), median", "Redis"),
+            Row("ms to send a message without Celery", "Redis"),
             Row("seconds until a killed worker's task runs again", "ttl"),
             Row("MiB of a node after 100,000 tasks", "a tenth"),
         ),
