@@ -220,6 +220,7 @@ class Dispatcher {
   void ask_for_pulses(Link& link, Clock::time_point now) const;
   // Returns whether the reply is to that request.
   bool take_pulse(std::size_t endpoint, const wire::ValueReply& reply, Clock::time_point now);
+  void postpone_check(Link& link, const wire::ChangesReply& reply, Clock::time_point now) const;
 
   // The move to the leader (dispatcher_moves.cpp).
   void count_demand(const Request& request, std::size_t endpoint, Clock::time_point now);

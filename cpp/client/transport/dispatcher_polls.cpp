@@ -123,4 +123,17 @@ bool Dispatcher::take_pulse(std::size_t endpoint, const wire::ValueReply& reply,
   return true;
 }
 
+// A node ends a long wait without changes only after a majority has confirmed that, which is as
+// good as a check. So with a `watch_failover` above the waits, a client needs neither checks nor
+// pulses.
+void Dispatcher::postpone_check(Link& link, const wire::ChangesReply& reply,
+                                Clock::time_point now) const {
+  const auto found = link.polls.find(reply.id);
+  if (found == link.polls.end() || !reply.page.changes.empty()) return;
+  const Request& poll = found->second;
+  const milliseconds wait(std::get<wire::WatchRequest>(poll.body).wait_ms);
+  if (options_.watch_failover <= wait || now - poll.since < wait * 9 / 10) return;
+  link.check_at = std::max(link.check_at, now + options_.watch_failover - kWithoutPulses.lead);
+}
+
 }  // namespace paxledger::client

@@ -85,6 +85,8 @@ void Dispatcher::replied(std::size_t endpoint, wire::ClientReply reply, Clock::t
   if (value != nullptr && move_ && !move_->is_draining && id == move_->question)
     return take_leader(*value, now);
   link.last_reply = now;
+  if (const auto* changes = std::get_if<wire::ChangesReply>(&reply))
+    postpone_check(link, *changes, now);
   if (!link.polls.empty()) unpark(endpoint, id);
   const auto found = requests_.find(id);
   if (found == requests_.end()) return;  // it was answered before, or its deadline passed

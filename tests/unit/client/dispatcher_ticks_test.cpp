@@ -127,6 +127,23 @@ TEST_F(DispatcherTicks, NeedsNoneWhilePulsesComeAndLeavesInTimeWithout) {
   }
 }
 
+TEST_F(DispatcherTicks, TakesTheEndOfALongWaitForACheck) {
+  for (const auto& [waited, until_check] : {std::pair{15s, 28s}, std::pair{1s, 27s}}) {
+    const Options options{.endpoints = {"tcp://a:1", "tcp://b:1"}, .watch_failover = 30s};
+    dispatcher_.emplace(options, "", Seed{1});
+    park_a_poll(1h);
+    Request request;
+    request.body = wire::WatchRequest{.wait_ms = 15'000};
+    request.deadline = now_ + 1h;
+    request.done = [](const Ended& /*ended*/) {};
+    dispatcher_->submit(std::move(request), now_);
+    const std::uint64_t poll = ids(0).at(0);
+    ticks_in(waited);
+    dispatcher_->replied(0, wire::ChangesReply{.id = poll}, now_);
+    EXPECT_EQ(dispatcher_->next_tick(), now_ + until_check);
+  }
+}
+
 TEST_F(DispatcherTicks, AsksAnOldNodeForPulsesOnlyOnce) {
   park_a_poll();
   pass(1s);

@@ -5,6 +5,15 @@
 #include "servers/node/service/client_service.hpp"
 
 namespace paxledger::node {
+namespace {
+
+// Long waits end at the moments of the pulses, so that one round with a majority confirms many.
+Instant end_of_wait(Instant now, Duration wait) {
+  const Instant end = now + wait;
+  return wait < 20 * Pulses::kStep ? end : end - end.since_origin() % Pulses::kStep;
+}
+
+}  // namespace
 
 // Estimates the memory that a waiting poll takes, here and in the replica.
 std::size_t ClientService::bytes_of(const kv::ChangeQuery& query) {
@@ -27,11 +36,11 @@ void ClientService::take(const Call& call, wire::WatchRequest& request) {
   const std::chrono::milliseconds wait(std::min(request.wait_ms, prunes ? 2'000U : 60'000U));
   const RequestKey name = pending_.draw_key();
   poll_bytes_ += bytes_of(request.query);
-  new_polls_.push_back(
-      {name, kv::Consistency::linearizable,
-       engine::Poll{
-           .query = request.query, .waits_until = call.now + wait, .is_turn = request.is_turn},
-       call.deadline});
+  new_polls_.push_back({name, kv::Consistency::linearizable,
+                        engine::Poll{.query = request.query,
+                                     .waits_until = end_of_wait(call.now, wait),
+                                     .is_turn = request.is_turn},
+                        call.deadline});
   polls_.emplace(
       name, PendingPoll{call.connection, std::string(call.key), std::move(request), call.deadline});
 }
