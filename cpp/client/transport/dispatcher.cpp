@@ -18,12 +18,14 @@ constexpr auto kUnreachableBackoff = milliseconds(50);
 constexpr auto kBackoffMin = milliseconds(20);
 constexpr auto kBackoffMax = milliseconds(500);
 constexpr auto kHandshakeGrace = std::chrono::seconds(1);
+constexpr auto kOldNewsAfter = std::chrono::seconds(5);
 
-// Its machine answers, so another try to connect ends quickly.
-bool may_be_restarting(const std::optional<net::DialEvent>& obstacle) {
+// Either the machine answers, so that another try to connect ends quickly, or the last try is old.
+bool is_worth_another_try(const std::optional<net::DialEvent>& obstacle, Clock::time_point now) {
   using Kind = net::DialEvent::Kind;
-  return obstacle && (obstacle->kind == Kind::closed || obstacle->kind == Kind::refused ||
-                      obstacle->kind == Kind::accepted);
+  if (!obstacle) return false;
+  return obstacle->kind == Kind::closed || obstacle->kind == Kind::refused ||
+         obstacle->kind == Kind::accepted || obstacle->began < now - kOldNewsAfter;
 }
 
 // Adds one of the client's own requests, if there is one. Returns false if the packet is full.
@@ -128,7 +130,7 @@ std::optional<std::size_t> Dispatcher::choose_endpoint(const Request& request,
   for (std::size_t endpoint = 0; endpoint < links_.size(); ++endpoint) {
     const Link& link = links_[endpoint];
     if (request.unable[endpoint] || request.redialled[endpoint]) continue;
-    if (may_be_restarting(link.obstacle) && now >= link.suspect_until) return endpoint;
+    if (is_worth_another_try(link.obstacle, now) && now >= link.suspect_until) return endpoint;
   }
   return std::nullopt;
 }
@@ -236,13 +238,19 @@ void Dispatcher::prefer_another(std::size_t endpoint) {
 void Dispatcher::note_trouble(Clock::time_point now) {
   troubled_until_ = now + kSuspectTime;
   end_move(now);
+
+  // If the trouble outlasts an election, perhaps only a node that was lost can serve.
+  const auto is_down = [](const Link& link) { return link.state == LinkState::down; };
+  if (std::ranges::none_of(links_, is_down) || (redial_at_ && now < *redial_at_)) return;
+  const bool has_lasted = redial_at_ && now - *redial_at_ < kOldNewsAfter;
+  for (Link& link : links_) link.is_wanted |= has_lasted && is_down(link);
+  redial_at_ = now + milliseconds(static_cast<std::int64_t>(prng_.between(1000, 2000)));
 }
 
 bool Dispatcher::needs_more_nodes(Clock::time_point now) const {
   const auto is_down = [](const Link& link) { return link.state == LinkState::down; };
   const auto down = static_cast<std::size_t>(std::ranges::count_if(links_, is_down));
-  // If a majority is left, every quorum has one of them, so a node that returns could serve no
-  // more.
+  // If a majority is left, a node that returns seldom serves more. note_trouble() covers that case.
   if (2 * down < links_.size()) return false;
   return down == links_.size() || (now < troubled_until_ && !idle());
 }

@@ -313,7 +313,8 @@ class Dispatcher {
   Clock::time_point copies_since_;  // the time over which copied_bytes_ counts
   std::size_t copied_bytes_ = 0;
   Counters counters_;
-  Clock::time_point troubled_until_;  // A node has lately failed to serve a request.
+  Clock::time_point troubled_until_;            // A node has lately failed to serve a request.
+  std::optional<Clock::time_point> redial_at_;  // Trouble from then on dials the lost nodes.
   Demand demand_;
   std::optional<Move> move_;
 

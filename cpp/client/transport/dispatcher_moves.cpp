@@ -84,10 +84,13 @@ void Dispatcher::ask_who_leads(std::size_t endpoint, Clock::time_point now) {
 void Dispatcher::try_next_candidate(Clock::time_point now) {
   if (move_->to) links_[*move_->to].is_spare = true;
   move_->to.reset();
+  const auto rank = [this](const Link& link) {
+    return std::pair(link.node == move_->leader, link.state != LinkState::down);
+  };
   for (std::size_t endpoint = 0; endpoint < links_.size(); ++endpoint) {
     const Link& link = links_[endpoint];
     if (move_->tried[endpoint] || now < link.suspect_until || !link.other_cluster.empty()) continue;
-    if (!move_->to || link.node == move_->leader) move_->to = endpoint;
+    if (!move_->to || rank(link) > rank(links_[*move_->to])) move_->to = endpoint;
   }
   if (!move_->to) return give_up_move(now);
   move_->tried.set(*move_->to);
@@ -192,7 +195,7 @@ bool Dispatcher::take_hang_up_wish(std::size_t endpoint) {
   if (link.sent > 0 || !link.queue.empty() || !link.polls.empty() || !link.inquiry.held.empty())
     return false;
   link.is_spare = false;
-  if (endpoint == preferred_) return false;
+  if (endpoint == preferred_ || link.state == LinkState::down) return false;
   forget_connection(link);
   link.state = LinkState::untried;
   link.obstacle.reset();

@@ -205,5 +205,17 @@ TEST_F(DispatcherTest, AReadThatNoConnectedNodeCanAnswerDialsThoseThatWereDown) 
   EXPECT_EQ(ids(2).size(), 1U);
 }
 
+TEST_F(DispatcherTest, SuchAReadAlsoDialsAMachineThatWasSilentLongAgo) {
+  start({"tcp://a:1", "tcp://b:1"});
+  dispatcher_->dialled(1, {.kind = net::DialEvent::Kind::timed_out, .began = now_}, now_);
+  pass(milliseconds(6000));
+  const auto read = submit(wire::LeasesRequest{}, milliseconds(5000), std::nullopt);
+  reply(0, ids(0).at(0), ErrorCode::pruned, "gone");
+  ASSERT_FALSE(read->end);
+  EXPECT_TRUE(dispatcher_->take_dial_wish(1));
+  pass(milliseconds(600));
+  EXPECT_EQ(read->end.value().code, ErrorCode::pruned);
+}
+
 }  // namespace
 }  // namespace paxledger::client

@@ -197,5 +197,24 @@ TEST_F(DispatcherMoves, NeedADeadNodeOnlyWhileNoOtherServes) {
   EXPECT_TRUE(dispatcher_->needs_more_nodes(now_));
 }
 
+TEST_F(DispatcherMoves, DialALostNodeNowAndThenWhileTheMajorityRefuses) {
+  dispatcher_->disconnected(0, now_);
+  for (const std::size_t endpoint : {1U, 2U}) dispatcher_->connected(endpoint, now_);
+  get("k", std::nullopt, 1min);
+  const auto dials_in = [&](Duration time) {
+    int dials = 0;
+    for (const auto end = now_ + time; now_ < end; pass(10ms)) {
+      for (const std::size_t endpoint : {1U, 2U}) {
+        for (const std::uint64_t id : ids(endpoint)) reply(endpoint, id, ErrorCode::no_quorum);
+      }
+      dials += dispatcher_->take_dial_wish(0) ? 1 : 0;
+    }
+    return dials;
+  };
+  EXPECT_EQ(dials_in(1s), 0);
+  EXPECT_GE(dials_in(1600ms), 1);
+  EXPECT_LE(dials_in(10s), 10);
+}
+
 }  // namespace
 }  // namespace paxledger::client
