@@ -112,7 +112,9 @@ class LoadFaults:
             target.nodes = {node: target.gate.route(endpoints[node]) for node in ids}
         if target.db is None or target.db.closed:
             options: dict[str, Any] = {"timeout": workload.timeout, "pending_max": pending_max}
-            target.db = AsyncClient(target.nodes, cluster=self._cluster.name, **options)
+            target.db = AsyncClient(
+                target.nodes, cluster=self._cluster.name, balance=False, **options
+            )
         return target.db
 
     def mend(self) -> None:

@@ -147,7 +147,7 @@ class Recorder:
             return self._cluster.async_client(**options)
         # Asking the nodes would delay the first requests, which would look like a stall.
         nodes = {node: self._cluster._nodes[self._cluster._id(node)]["client"] for node in ids}
-        return AsyncClient(nodes, cluster=self._cluster.name, **options)
+        return AsyncClient(nodes, cluster=self._cluster.name, balance=False, **options)
 
     def _fill(self, workload: Workload) -> None:
         operations = list(workload.initial(Random(f"{self._seed}/initial")))
