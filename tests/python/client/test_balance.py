@@ -1,11 +1,14 @@
 """Which node a client uses, and what an idle one costs."""
 
 import contextlib
+import re
+import urllib.request
 
 import pytest
 from coordination_fixtures import SOON, as_user, connect
 
 import paxledger
+from paxledger import lab
 from waiting import wait_until
 
 
@@ -49,6 +52,18 @@ def node_of(cluster, db):
     db.put("app/where", "")
     asked = [node for node, count in before.items() if node.metric("commands_total") > count]
     return asked[0] if len(asked) == 1 else None
+
+
+def test_a_workload_of_the_laboratory_stays_at_its_first_node():
+    with paxledger.Cluster(nodes=3) as cluster:
+        leader = cluster.wait_for_leader()
+        first = next(node for node in cluster.status() if node.id != leader)
+        workload = lab.Workload(nodes=[first.id, leader], reads=0, rate=200)
+        lab.run(cluster, workload, duration=1)
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with opener.open(f"http://{first.http.removeprefix('http://')}/metrics") as reply:
+            count = re.search(rb"^paxledger_commands_total\S* (\d+)", reply.read(), re.MULTILINE)
+        assert int(count[1]) > 100
 
 
 def test_a_watch_gets_pulses_and_ends_with_its_user(cluster):
