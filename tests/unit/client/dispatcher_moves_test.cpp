@@ -131,6 +131,14 @@ TEST_F(DispatcherMoves, FindTheLeaderOfOldNodesAndPastADeadOne) {
   EXPECT_EQ(moves(), 1U);
 }
 
+TEST_F(DispatcherMoves, TryALostNodeLast) {
+  dispatcher_->disconnected(1, now_);
+  run(10s, 1s, [] {});
+  write_for(200ms);
+  EXPECT_EQ(moves(), 1U);
+  EXPECT_EQ(nodes_[1].questions, 0);
+}
+
 TEST_F(DispatcherMoves, PassOverASilentNode) {
   nodes_[1].round_trip = 1h;
   write_for(2500ms);

@@ -300,6 +300,14 @@ TEST_F(DeepReads, ProofsThatWaitedForACheckpointAreAnsweredAFewAtATime) {
   EXPECT_LT(most_replies_, 10U);
 }
 
+TEST_F(DeepReads, DoNotDelayTheChecksOfWatches) {
+  read(last_scan());
+  const std::uint64_t scan = requests_;
+  read(Poll{.query = {kv::KeyRange::of_key("k")}});
+  EXPECT_TRUE(std::holds_alternative<kv::ChangePage>(reply(requests_).what));
+  EXPECT_FALSE(replies_.contains(scan));
+}
+
 TEST_F(DeepReads, ThatDoNotGetTheirTurnAreRefusedInTime) {
   read(last_scan(), 5ms);
   pass(5ms);

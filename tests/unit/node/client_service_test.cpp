@@ -61,5 +61,17 @@ TEST_F(ServiceOfClients, LeavesToTheNodeOnlyWhatItAdmits) {
                                     {4, ErrorCode::overloaded}}));
 }
 
+TEST_F(ServiceOfClients, EndsLongWaitsTogetherAndShortOnesOnTime) {
+  const auto end_ms = [this](std::uint32_t wait_ms) {
+    take(wire::WatchRequest{.id = wait_ms, .budget_ms = 60'000, .wait_ms = wait_ms});
+    const auto reads = service.take_reads(Instant());
+    const Instant end = std::get<engine::Poll>(reads.at(0).what).waits_until;
+    return end.since_origin() / std::chrono::milliseconds(1);
+  };
+  EXPECT_EQ(end_ms(20'010), 20'000);
+  EXPECT_EQ(end_ms(20'090), 20'000);
+  EXPECT_EQ(end_ms(190), 190);
+}
+
 }  // namespace
 }  // namespace paxledger::node

@@ -4,10 +4,10 @@
 
 #include <cstdint>
 #include <deque>
-#include <vector>
-
 #include <map>
 #include <string_view>
+#include <vector>
+
 #include "core/kv/changes/change_page.hpp"
 #include "core/kv/transactions/write_transaction.hpp"
 #include "core/kv/tree/tree.hpp"
