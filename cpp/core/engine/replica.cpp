@@ -341,6 +341,7 @@ Status Replica::Impl::status(Instant now) const {
     entry.conflicting = history_votes_.contradicts(node);
     entry.disk_full = peer.last.disk_full;
     entry.versions = peer.last.versions;
+    entry.snapshot = peer.last.snapshot;
     status.peers.push_back(entry);
   }
   if (checkpoints_.verified()) status.checkpoint = checkpoints_.verified()->record;

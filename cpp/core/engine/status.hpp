@@ -28,6 +28,7 @@ struct PeerStatus {
   bool conflicting = false;  // its chain differs from this node's
   bool disk_full = false;    // from its last heartbeat
   paxos::Versions versions;  // the same
+  Height snapshot;           // the same
 };
 
 struct Status {

@@ -79,6 +79,17 @@ TEST(Readiness, AFollowerFarBehindItsLeaderDoesNotServe) {
   EXPECT_EQ(not_ready_because(report), "catching up: 65 blocks behind the leader");
 }
 
+TEST(Readiness, AFollowerThatMayYetInstallASnapshotDoesNotServe) {
+  Report report = serving_report();
+  report.status.leader = NodeId(1);
+  engine::PeerStatus& leader = report.status.peers[0];
+  leader.head.height = Height(110);
+  leader.snapshot = Height(100);
+  EXPECT_EQ(not_ready_because(report), std::nullopt);
+  leader.snapshot = Height(101);
+  EXPECT_EQ(not_ready_because(report), "catching up: 10 blocks behind the leader");
+}
+
 TEST(StatusJson, TellsEverythingThatTheDocumentationNames) {
   const json status = json::parse(status_json(serving_report()));
   EXPECT_EQ(status["node"], 2);

@@ -179,6 +179,13 @@ std::string_view stage_name(engine::QueuedItem::Stage stage) {
   return "read";
 }
 
+// Such a node may yet install that snapshot, and neither votes nor serves while it does.
+bool is_behind_a_snapshot(const engine::Status& status) {
+  return std::ranges::any_of(status.peers, [&status](const engine::PeerStatus& peer) {
+    return peer.heard && !peer.conflicting && peer.snapshot > status.head.height;
+  });
+}
+
 }  // namespace
 
 std::optional<std::string> not_ready_because(const Report& report) {
@@ -187,7 +194,7 @@ std::optional<std::string> not_ready_because(const Report& report) {
   for (const engine::PeerStatus& peer : status.peers) {
     if (peer.node != status.leader || peer.head.height <= status.head.height) continue;
     const std::uint64_t lag = peer.head.height.value() - status.head.height.value();
-    if (lag > kReadyLagMax)
+    if (lag > kReadyLagMax || is_behind_a_snapshot(status))
       return "catching up: " + std::to_string(lag) + " blocks behind the leader";
   }
   if (status.awaits_peers && status.hears_quorum) return "starting: waits to hear all other nodes";
