@@ -19,6 +19,7 @@ constexpr Activity kActivities[] = {
     {"reads", &ProgramProfile::keys, 1, read_a_key},
     {"runs a transaction", &ProgramProfile::keys, 2, run_a_transaction},
     {"waits for changes", &ProgramProfile::watches, 2, follow_a_watch},
+    {"keeps a quiet watch", &ProgramProfile::watches, 2, keep_a_quiet_watch},
     {"waits for a lock or a lease", &ProgramProfile::locks, 2, hold_the_lock, outlive_a_lease},
     {"publishes", &ProgramProfile::jobs, 3, publish_jobs},
     {"waits for the end of all jobs", &ProgramProfile::jobs, 3, nullptr, work_in_shared_group},

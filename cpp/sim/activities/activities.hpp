@@ -29,6 +29,7 @@ Async<void> run_a_transaction(Program& program);
 Async<void> read_a_key(Program& program);
 Async<void> read_the_past(Program& program);
 Async<void> follow_a_watch(Program& program);
+Async<void> keep_a_quiet_watch(Program& program);
 Async<void> hold_the_lock(Program& program);
 Async<void> publish_jobs(Program& program);
 Async<void> change_or_undo(Program& program);

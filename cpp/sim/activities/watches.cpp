@@ -1,4 +1,4 @@
-// A watch of all keys of the programs, with a reader that takes its time. The rule:
+// Watches of all keys of the programs, and of a key that never changes. The rule:
 //  - watch: it gives the present keys of one revision if asked, and then exactly the changes of the
 //    model, in their order. Only a pruning ends it. After the faults it catches up.
 #include <algorithm>
@@ -103,6 +103,25 @@ Async<void> follow_a_watch(Program& program) {
     if (program.is_finishing() ? expected.next() == nullptr : program.prng().chance(1, 30)) break;
     co_await program.sleep(100);
   }
+  watch->close();
+}
+
+// Its poll stays at the node, so that the client needs checks and pulses.
+Async<void> keep_a_quiet_watch(Program& program) {
+  const std::string key = std::string(kProgramsPrefix) + "quiet";
+  const client::WatchQuery query{.range = kv::KeyRange::of_key(key)};
+  const auto watch =
+      std::make_shared<client::Watch>(program.client(), query, client::CallOptions());
+  const Revision oldest(program.model().revision());
+  const auto start = [&](const auto& done) { watch->start(done); };
+  const client::Outcome started = co_await program.call(start);
+  if (!program.record_past("watch", started.error(), oldest)) co_return;
+
+  while (!program.is_finishing()) co_await program.sleep(100);
+  const auto taken = watch->take(true);
+  program.record_past("quiet watch", taken, watch->through().value_or(oldest));
+  if (taken && !taken->empty()) program.report("watch: it gives a change that nobody made");
+  if (!taken && taken.error().code != ErrorCode::pruned) program.report("watch: an outage ends it");
   watch->close();
 }
 

@@ -18,10 +18,10 @@ Plan plan_with_programs(std::uint64_t seed) {
 // A run in which every call failed would pass most rules.
 TEST(SimulatedPrograms, SendEveryCommandAndCompleteEveryOperation) {
   std::set<kv::CommandKind> commands;
-  std::set<std::string> missing{"write",       "get",        "transaction",   "watched change",
-                                "lease",       "lock",       "guarded write", "publish",
-                                "acknowledge", "fail a job", "keep a job",    "inbox",
-                                "old scan",    "old get",    "history",       "undo"};
+  std::set<std::string> missing{
+      "write",         "get",     "transaction", "watched change", "lease",      "lock",
+      "guarded write", "publish", "acknowledge", "fail a job",     "keep a job", "inbox",
+      "old scan",      "old get", "history",     "undo",           "quiet watch"};
   std::uint64_t disk_reads = 0;
   std::uint64_t moves = 0;
   std::uint64_t pulses = 0;
