@@ -252,7 +252,7 @@ bool Dispatcher::needs_more_nodes(Clock::time_point now) const {
   const auto down = static_cast<std::size_t>(std::ranges::count_if(links_, is_down));
   // If a majority is left, a node that returns seldom serves more. note_trouble() covers that case.
   if (2 * down < links_.size()) return false;
-  return down == links_.size() || (now < troubled_until_ && !idle());
+  return down == links_.size() || (now < troubled_until_ && (!idle() || has_polls()));
 }
 
 void Dispatcher::suspect(std::size_t endpoint, Clock::time_point now) {
@@ -298,6 +298,9 @@ void Dispatcher::connected(std::size_t endpoint, Clock::time_point now) {
   for (auto& [id, request] : requests_) {
     if (request.phase == Phase::backing_off && request.backoffs == 0) request.resume_at = now;
   }
+  // Polls return to a node that has failed its check if no other one is connected.
+  for (Link& other : links_)
+    other.check_failed |= now < other.suspect_until && !other.polls.empty();
 }
 
 void Dispatcher::forget_connection(Link& link) {

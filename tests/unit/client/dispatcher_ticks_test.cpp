@@ -105,6 +105,29 @@ TEST_F(DispatcherTicks, MovesAPollOffAStalledConnectionAfterOneCheck) {
   EXPECT_EQ(ids(1).size(), 1U);
 }
 
+TEST_F(DispatcherTicks, MovesAPollToALostNodeThatHasReturnedAfterOneCheck) {
+  park_a_poll();
+  for (const std::size_t endpoint : {1U, 2U}) dispatcher_->disconnected(endpoint, now_);
+  pass(1s);
+  ASSERT_EQ(ids(0).size(), 2U);
+  EXPECT_FALSE(dispatcher_->needs_more_nodes(now_));
+
+  ticks_in(1520ms);
+  ASSERT_EQ(ids(0).size(), 1U) << "the poll has no other node";
+  EXPECT_TRUE(dispatcher_->needs_more_nodes(now_));
+  dispatcher_->connected(2, now_);
+  ticks_in(20ms);
+  EXPECT_EQ(ids(2).size(), 1U);
+}
+
+TEST_F(DispatcherTicks, LeavesAPollAtItsNodeWhenAnotherReturns) {
+  park_a_poll();
+  dispatcher_->disconnected(1, now_);
+  dispatcher_->connected(1, now_);
+  ticks_in(500ms);
+  EXPECT_FALSE(dispatcher_->has_queued(1));
+}
+
 TEST_F(DispatcherTicks, NeedsNoneWhilePulsesComeAndLeavesInTimeWithout) {
   for (const milliseconds failover : {3s, 30s}) {
     const Options options{.endpoints = {"tcp://a:1", "tcp://b:1"}, .watch_failover = failover};
