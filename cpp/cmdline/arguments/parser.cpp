@@ -29,13 +29,22 @@ void accept_or_throw(Option& option, const std::string& text) {
   if (!problem.empty()) throw CLI::ValidationError(option.name(), problem);
 }
 
+// CLI11 itself would end the program at --flag=word, or take it for false.
+std::string read_flag(std::string& text) {
+  bool is_set = false;
+  if (!CLI::detail::lexical_cast(text, is_set))
+    return "found '" + text + "', expected true or false";
+  text = is_set ? "true" : "false";
+  return {};
+}
+
 CLI::Option* declare_option(CLI::App& app, Option& option) {
   const std::string names = join(option.names, ",");
   if (option.is_flag()) {
     const auto set = [&option](std::int64_t count) {
       accept_or_throw(option, count > 0 ? "true" : "false");
     };
-    return app.add_flag_function(names, set)->take_last();
+    return app.add_flag_function(names, set)->take_last()->transform(CLI::Validator(read_flag, ""));
   }
   if (!option.is_list) {
     const auto set = [&option](const std::string& text) { accept_or_throw(option, text); };

@@ -58,6 +58,18 @@ TEST(Parser, TheLastValueOfAFlagCounts) {
   EXPECT_FALSE(tool.yes);
 }
 
+TEST(Parser, AFlagTakesTheUsualWordsAndAnyNumber) {
+  for (const auto& [text, is_set] : {std::pair{"on", true},
+                                     {"No", false},
+                                     {"0", false},
+                                     {"2", true},
+                                     {"99999999999999999999", true}}) {
+    Tool tool;
+    ASSERT_EQ(tool.problem_of({"run", std::string("--yes=") + text}), "");
+    EXPECT_EQ(tool.yes, is_set) << text;
+  }
+}
+
 TEST(Parser, WordsAfterTwoDashesStayAsTheyAre) {
   Tool tool;
   ASSERT_EQ(tool.problem_of({"run", "--", "sh", "-c", "[ -f a,b ]", "[]", "{}", "", "--yes="}), "");
@@ -71,6 +83,8 @@ TEST(Parser, RefusesWithTheOptionAndTheCause) {
            {"run --port= 1", "--port: must not be empty"},
            {"run --size 99999999999t", "too large"},
            {"run --size 1kk", "expected a size"},
+           {"run --yes=abc", "--yes: found 'abc', expected true or false"},
+           {"run --no-start=x", "--no-start: found 'x'"},
            {"run --yes --no-start", "excludes"},
            {"run --save x", "requires --yes"},
            {"run --prot=1", "Did you mean '--port'?\nSee 'tool run --help'."},
