@@ -7,6 +7,17 @@
 #include "paxledger/connection.hpp"
 
 namespace paxledger {
+namespace {
+
+Duration failover_of(Seconds time) {
+  // chrono's <= is true for a NaN, but its > is not.
+  if (time > Seconds::zero() && time >= client::kWatchFailoverMin &&
+      time <= client::kWatchFailoverMax)
+    return *duration_of(time);
+  throw BadRequest("watch_failover must be 3 to 600 seconds, not " + std::to_string(time.count()));
+}
+
+}  // namespace
 
 Client::Client(const std::string& address, const ClientOptions& options)
     : Client(std::vector<std::string>{address}, options) {}
@@ -20,7 +31,7 @@ Client::Client(const std::vector<std::string>& addresses, const ClientOptions& o
       value_or_throw(connection_to(addresses, options.cluster, state_->nodes));
   connection.deadline = *duration_of(options.timeout);
   connection.balance = options.balance;
-  connection.watch_failover = *duration_of(options.watch_failover);
+  connection.watch_failover = failover_of(options.watch_failover);
   std::optional<ledger::ClusterKeys> keys;
   if (!options.keys.empty()) keys = value_or_throw(client::read_keys(options.keys));
   // The program may change its working directory later.

@@ -256,6 +256,8 @@ TEST(InstalledClient, RefusesMistakes) {
               ThrowsMessage<BadRequest>(HasSubstr("neither a file nor an address")));
   EXPECT_THROW(Client("").close(), BadRequest);
   EXPECT_THROW(Client("127.0.0.1:1,").close(), BadRequest);
+  EXPECT_THAT([] { Client("127.0.0.1:1", {.watch_failover = -1s}).close(); },
+              ThrowsMessage<BadRequest>(HasSubstr("watch_failover must be 3 to 600")));
   EXPECT_THROW(Client(std::vector<std::string>()).close(), BadRequest);
   EXPECT_THROW(Client("cluster.yaml", {.cluster = "a b"}).close(), BadRequest);
   Client db("cluster.yaml");

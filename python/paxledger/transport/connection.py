@@ -83,7 +83,7 @@ class Connection:
             keys=None if keys is None else typed_path(keys, "keys"),
             trust_file=trust_file,
             balance=balance,
-            watch_failover=seconds(watch_failover, "watch_failover"),
+            watch_failover=seconds(watch_failover, "watch_failover", 3, 600),
             **(timing or {}),
         )
         _open_connections[id(self)] = self
@@ -132,12 +132,12 @@ class Connection:
         self.core.begin_close(abandon_session=True)
 
 
-def seconds(value: float, what: str) -> float:
-    """Return a number of seconds from 0 to a day. Raises TypeError, BadRequest."""
+def seconds(value: float, what: str, least: int = 0, most: int = 86400) -> float:
+    """Return a number of seconds within its bounds. Raises TypeError, BadRequest."""
     if isinstance(value, bool) or not isinstance(value, Real):
         raise TypeError(f"{what} must be a number of seconds, not {type(value).__qualname__}")
-    if not 0 <= value <= 86400:
-        raise BadRequest(f"{what} must be 0 to 86400 seconds, not {_shown(value)}")
+    if not least <= value <= most:
+        raise BadRequest(f"{what} must be {least} to {most} seconds, not {_shown(value)}")
     return float(value)
 
 

@@ -97,7 +97,7 @@ def test_a_wrong_interval_of_pulses_is_refused(serving, interval):
     assert "expected 1000 to 600000" in serving.client().admin("pulse", interval).message
 
 
-@pytest.mark.parametrize("seconds", [0, 2.9, 601, float("nan")])
+@pytest.mark.parametrize("seconds", [-1, 0, 2.9, 601, 1e30, float("nan")])
 def test_a_wrong_failover_time_is_refused(silent, seconds):
-    with pytest.raises(paxledger.BadRequest, match="failover"):
+    with pytest.raises(paxledger.BadRequest, match="watch_failover must be 3 to 600 seconds, not"):
         paxledger.Client(silent, watch_failover=seconds)
