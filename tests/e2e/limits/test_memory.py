@@ -34,11 +34,13 @@ def write_all(endpoints, kind, keys, value=b"", window=1000):
         while waiting and pipeline.has_room(window):
             key = waiting.pop()
             sent[pipeline.submit(kind, key, value)] = key
-        codes.update((sent[sequence], reply.code) for sequence, reply in pipeline.poll(0.05))
-        return len(codes) == len(keys)
+        answers = {sent[sequence]: reply.code for sequence, reply in pipeline.poll(0.05)}
+        codes.update(answers)
+        return answers
 
     try:
-        wait_until("all writes are answered", progress, timeout=60, interval=0)
+        while len(codes) < len(keys):
+            wait_until("a further write is answered", progress, timeout=30, interval=0)
     finally:
         pipeline.close()
     return codes
