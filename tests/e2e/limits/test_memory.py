@@ -34,13 +34,11 @@ def write_all(endpoints, kind, keys, value=b"", window=1000):
         while waiting and pipeline.has_room(window):
             key = waiting.pop()
             sent[pipeline.submit(kind, key, value)] = key
-        answers = {sent[sequence]: reply.code for sequence, reply in pipeline.poll(0.05)}
-        codes.update(answers)
-        return answers
+        codes.update((sent[sequence], reply.code) for sequence, reply in pipeline.poll(0.05))
+        return len(codes) == len(keys)
 
     try:
-        while len(codes) < len(keys):
-            wait_until("a further write is answered", progress, timeout=30, interval=0)
+        wait_until("all writes are answered", progress, timeout=60, interval=0)
     finally:
         pipeline.close()
     return codes
