@@ -12,13 +12,16 @@ from cluster import Cluster, Node, wait_log
 from cluster_fixtures import SMALL_FILES, MakeCluster
 from load import Load, check_kept
 from plain_client import (
+    EXECUTE,
     GET,
     LINEARIZABLE,
     NO_QUORUM,
     NOT_FOUND,
     OK,
+    PUT,
     TIMEOUT,
     Connection,
+    PlainClient,
     Reply,
 )
 from waiting import scaled, wait_until
@@ -56,6 +59,14 @@ def open_session(node: Node) -> int:
     return client.session
 
 
+def put_within_a_second(client: PlainClient) -> Reply | None:
+    """A node answers 0.1 s before the deadline, so the client must be connected already."""
+    connection = client.connection()
+    request = connection.new_id()
+    connection.post([EXECUTE, request, 1000, client.next_command(PUT, b"x", b"?").data()])
+    return connection.wait(request, 0.9 + scaled(0.1))
+
+
 def test_five_nodes_serve_with_two_down_and_say_no_quorum_with_three(five: Cluster) -> None:
     with Load(five, writers=2) as load:
         load.wait_progress(200)
@@ -71,8 +82,9 @@ def test_five_nodes_serve_with_two_down_and_say_no_quorum_with_three(five: Clust
     sessions = {node.id: open_session(node) for node in last_two}
     third.kill()
     attempts: list[tuple[bytes, Reply]] = []
+    clients = {node.id: node.client() for node in last_two}
     for node in last_two:
-        client = node.client()
+        client = clients[node.id]
         client.session, client.is_open = sessions[node.id], True
         for number in range(2):
             key = f"without quorum {node.id}.{number}".encode()
@@ -84,8 +96,8 @@ def test_five_nodes_serve_with_two_down_and_say_no_quorum_with_three(five: Clust
     # Once a node knows that it hears no majority, it says so within the client's deadline.
     node = last_two[0]
     node.wait_status("hears no majority", lambda status: not status["hears_quorum"])
-    refused = node.client().put(b"x", b"?", deadline=1.0)
-    assert refused.code == NO_QUORUM, refused
+    refused = put_within_a_second(clients[node.id])
+    assert refused is not None and refused.code == NO_QUORUM, refused
     assert node.http("/readyz")[0] == 503
 
     for node in [*down, third]:
