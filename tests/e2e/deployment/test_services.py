@@ -112,8 +112,9 @@ def test_a_short_look_at_the_lock_does_not_keep_a_node_from_starting(make_cluste
 def test_status_waits_until_every_voter_votes(cluster):
     node = cluster.node(3)
     node.kill()
-    late = cluster.command("status", "--wait", "300ms")
-    assert late.returncode == NO_QUORUM and "waited 0.3 s" in late.stderr
+    seconds = f"{scaled(0.3):g}"
+    late = cluster.command("status", "--wait", f"{seconds}s")
+    assert late.returncode == NO_QUORUM and f"waited {seconds} s" in late.stderr
     assert "node 3: stopped" in late.stderr
 
     node.wipe()
@@ -121,5 +122,5 @@ def test_status_waits_until_every_voter_votes(cluster):
     cluster.json("status", "--wait", "50s")
     cluster.node(1).kill()
     cluster.json("put", "a", "1", "--timeout", "30s")
-    ask_one = ("status", "--wait", "300ms", "--endpoint", cluster.node(2).endpoint)
+    ask_one = ("status", "--wait", f"{seconds}s", "--endpoint", cluster.node(2).endpoint)
     wait_until("node 2 misses node 1", lambda: "node 1: " in cluster.command(*ask_one).stderr)

@@ -19,7 +19,7 @@ from plain_client import (
     Connection,
     Pipeline,
 )
-from waiting import scaled, wait_until
+from waiting import TIME_SCALE, scaled, wait_until
 
 PROVE = 6
 
@@ -136,4 +136,9 @@ def test_a_packet_of_deep_reads_does_not_hold_up_other_clients(make_cluster):
             (SCAN, LINEARIZABLE, deepest, b"", 1, 0),
             (PROVE, deepest, deepest + b"\0", 0, 0),
         ]:
-            assert work_during_one_put(node, connection, other, *read) < scaled(0.15), read[0]
+            before = loop_seconds(node)
+            longest = work_during_one_put(node, connection, other, *read)
+            # Without a sanitizer, 0.15 s are a fifteenth of the proofs. ThreadSanitizer makes
+            # them 18 times slower, which is more than waits are scaled.
+            share = (loop_seconds(node) - before) / 15 if TIME_SCALE > 1 else 0
+            assert longest < max(scaled(0.15), share), read[0]
