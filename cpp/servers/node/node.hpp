@@ -223,6 +223,8 @@ class Node {
   // pending.
   void read_from_disk(ClientBlockRead read);
   // Sends clients to another node while the block thread hangs.
+  // Why the block thread cannot answer, if it cannot.
+  [[nodiscard]] std::optional<Error> obstacle_to_reads();
   void refuse_reads_if_stalled();
   void begin_reads(engine::Output& out);
   void serve(net::ConnectionId connection, const wire::ChainRequest& request);

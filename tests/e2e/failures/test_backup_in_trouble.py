@@ -15,7 +15,7 @@ from chain_files import flip
 from cluster import Cluster, Node
 from cluster_fixtures import MakeCluster
 from failures.test_disk_failures import FIRST_BLOCK_FILE, SmallDisk, small_disk  # noqa: F401
-from plain_client import BAD_REQUEST, COMPARE_FAILED
+from plain_client import BAD_REQUEST, COMPARE_FAILED, OK, REPAIRING
 from recovery.test_backup_folder import age, rotate
 from recovery.test_history_backup import contents
 from recovery.test_snapshots import LIMITS, fill, wait_compressed
@@ -127,23 +127,29 @@ def test_a_node_with_room_signs_no_unlogged_state(make_cluster: MakeCluster) -> 
         assert client.admin("prove", wrong).code == BAD_REQUEST
 
 
+@pytest.mark.parametrize("is_slow", [False, True])
 def test_the_state_is_saved_after_all_directories_were_deleted(
-    make_cluster: MakeCluster, tmp_path: Path
+    make_cluster: MakeCluster, tmp_path: Path, is_slow: bool
 ) -> None:
     cluster, folder = make_cluster(with_keys=True).start(), tmp_path / "backups"
     old = Path(rotate(cluster, folder)["file"])
     keys = save_keys(cluster)
     cluster.json("put", "key", "only in memory")
     for node in cluster.nodes:
+        if is_slow:
+            time.sleep(1)  # Then the block threads usually meet the deletion, and end.
         node.pause()  # Otherwise it may create a file while its folder is being removed.
         shutil.rmtree(node.directory)
         node.resume()
     for node in cluster.nodes:
         node.wait_status("cannot write", lambda status: status["disk_full"])
+        assert node.client().chain(1).code in (OK, REPAIRING), "silence would stop the backup"
     cluster.json("backup", tmp_path / "plain")
     # The newest blocks may still be readable through open files.
-    run = cluster.command("backup", folder, "--history", "--keep=1", "--timeout=1s", "-o", "json")
+    timeout = f"--timeout={scaled(1):g}s"
+    run = cluster.command("backup", folder, "--history", "--keep=1", timeout, "-o", "json")
     saved = json.loads(run.stdout)
+    assert "lacks" in saved, run
     assert run.returncode == (OTHER if saved["lacks"] else 0) and old.exists()
     cluster.kill()
     for file in (tmp_path / "plain", saved["file"]):

@@ -79,6 +79,8 @@ class BlockThread {
   // Returns the size of the blocks that are not written yet.
   [[nodiscard]] std::size_t queued_bytes() const { return queued_bytes_; }
   [[nodiscard]] bool is_disk_full() const { return disk_full_; }
+  // From then on, operations are dropped without a callback.
+  [[nodiscard]] bool has_failed();
 
  private:
   struct Append {
@@ -109,7 +111,6 @@ class BlockThread {
   bool run_task(Sync& task);
   bool run_task(Quarantine& task);
   void sync_store();
-  [[nodiscard]] bool has_failed();
   void fail(const Error& error);
 
   Disk& disk_;

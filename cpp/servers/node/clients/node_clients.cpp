@@ -74,8 +74,19 @@ void Node::serve(net::ConnectionId connection, const wire::ChainRequest& request
   }
 }
 
+std::optional<Error> Node::obstacle_to_reads() {
+  if (is_deleted_ && storage_ && storage_->has_block_thread_failed()) {
+    return Error{ErrorCode::repairing,
+                 "the data directory of this node was deleted, so it cannot read its history"};
+  }
+  if (is_block_thread_stalled()) return stalled_disk();
+  return std::nullopt;
+}
+
 void Node::read_from_disk(ClientBlockRead read) {
-  if (is_block_thread_stalled()) return service_->refuse_pending(read.request, stalled_disk());
+  if (const auto obstacle = obstacle_to_reads()) {
+    return service_->refuse_pending(read.request, *obstacle);
+  }
   const auto refused = block_reads_.add_for_client(std::move(read));
   if (!refused) return begin_client_reads();
   service_->refuse_pending(
@@ -101,12 +112,14 @@ void Node::begin_client_reads() {
 }
 
 void Node::refuse_reads_if_stalled() {
-  if (block_reads_.is_idle_for_clients() || !is_block_thread_stalled()) return;
+  if (block_reads_.is_idle_for_clients()) return;
+  const auto obstacle = obstacle_to_reads();
+  if (!obstacle) return;
   for (const RequestKey request : std::exchange(reads_in_block_thread_, {})) {
-    service_->refuse_pending(request, stalled_disk());
+    service_->refuse_pending(request, *obstacle);
   }
   for (const RequestKey request : block_reads_.take_waiting()) {
-    service_->refuse_pending(request, stalled_disk());
+    service_->refuse_pending(request, *obstacle);
   }
 }
 

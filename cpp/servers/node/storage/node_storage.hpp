@@ -91,6 +91,8 @@ class NodeStorage {
   // Answers by a BlocksDurable event. If no blocks are missing, also cleans the quarantine.
   void sync_blocks(bool has_all_blocks);
 
+  // A node outlives this only if its directory was deleted. No read is answered afterwards.
+  [[nodiscard]] bool has_block_thread_failed() { return blocks_ && blocks_->has_failed(); }
   // Each answers by a BlocksRead or HistoryAnswered event.
   void read_for_peer(const engine::LoadBlocks& wanted);
   // If `read.first` is 0, it begins with the first block on disk.
