@@ -137,14 +137,17 @@ def test_the_state_is_saved_after_all_directories_were_deleted(
     cluster.json("put", "key", "only in memory")
     for node in cluster.nodes:
         if is_slow:
-            time.sleep(1)  # Then the block threads usually meet the deletion, and end.
+            time.sleep(1)
         node.pause()  # Otherwise it may create a file while its folder is being removed.
         shutil.rmtree(node.directory)
         node.resume()
     for node in cluster.nodes:
         node.wait_status("cannot write", lambda status: status["disk_full"])
-        assert node.client().chain(1).code in (OK, REPAIRING), "silence would stop the backup"
     cluster.json("backup", tmp_path / "plain")
+    if is_slow:
+        time.sleep(5)  # Meanwhile the block threads usually meet the deletion, and end.
+    for node in cluster.nodes:
+        assert node.client().chain(1).code in (OK, REPAIRING), "silence would stop the backup"
     # The newest blocks may still be readable through open files.
     timeout = f"--timeout={scaled(1):g}s"
     run = cluster.command("backup", folder, "--history", "--keep=1", timeout, "-o", "json")
