@@ -10,6 +10,7 @@
 #include <type_traits>
 
 #include "base/json/base64.hpp"
+#include "base/json/numbers.hpp"
 #include "base/result.hpp"
 
 namespace paxledger::terminal {
@@ -29,8 +30,8 @@ void set_bytes(Json& json, const std::string& name, std::string_view bytes);
 // The JSON that a node answered; not an object if it is malformed.
 [[nodiscard]] Json parse(std::string_view text);
 
-// json[name], or `otherwise` if it is missing or has another type: nodes of other versions may
-// answer more or less.
+// json[name], or `otherwise` if it is missing, has another type or is out of range: nodes of other
+// versions may answer more or less.
 template <class Value>
 [[nodiscard]] Value get_or(const Json& json, const char* name, Value otherwise) {
   const auto found = json.is_object() ? json.find(name) : json.end();
@@ -39,8 +40,10 @@ template <class Value>
     return found->is_string() ? found->template get<std::string>() : otherwise;
   } else if constexpr (std::is_same_v<Value, bool>) {
     return found->is_boolean() ? found->template get<bool>() : otherwise;
+  } else if constexpr (std::is_same_v<Value, double>) {
+    return found->is_number() ? found->template get<double>() : otherwise;
   } else {
-    return found->is_number() ? found->template get<Value>() : otherwise;
+    return json::to_unsigned<Value>(*found).value_or(otherwise);
   }
 }
 

@@ -149,7 +149,8 @@ LiveView::Json LiveView::carry_out(const Json& command) {
   if (!failed_assertion_.empty()) throw std::invalid_argument("the simulation has ended");
   if (action == "time") {
     playing_ = command.value("playing", playing_);
-    slowdown_ = std::clamp<std::int64_t>(command.value("slowdown", slowdown_), 1, 100'000);
+    const double slowdown = command.value("slowdown", static_cast<double>(slowdown_));
+    slowdown_ = static_cast<std::int64_t>(std::clamp(slowdown, 1.0, 100'000.0));
   } else if (action == "step") {
     playing_ = false;
     step();

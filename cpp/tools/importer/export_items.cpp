@@ -94,7 +94,7 @@ Result<void> ExportItems::add_json(const Json& item, std::uint64_t line) {
     has_plain_value_ = is_ours || !looks_like_base64(*value);
     has_encoded_value_ = !has_plain_value_;
   }
-  const bool has_lease = terminal::get_or(item, "lease", std::uint64_t{0}) != 0;
+  const bool has_lease = terminal::get_or(item, "lease", 0.0) != 0;  // etcd's may be negative
   ImportedKey imported{line, std::move(*key), std::move(*value), has_lease};
   return refusal_ ? add_foreign(item, std::move(imported)) : sink_(std::move(imported));
 }

@@ -93,6 +93,13 @@ def test_import_skips_locks_and_warns_of_leases(one):
         one.json("leader", "l", code=1)
 
 
+def test_import_takes_any_number_but_zero_for_a_lease(one):
+    leases = (0, -7, 2**63, 1e30)
+    keys = "".join(json.dumps({"key": f"k/{n}", "value": "v!", "lease": n}) + "\n" for n in leases)
+    run = one.command("import", "-", "-o", "json", "--leased", "skip", input_text=keys)
+    assert json.loads(run.stdout) == {"imported": 1, "skipped": 3}
+
+
 def test_verify_with_a_timeout_checks_the_nodes_that_answer(cluster):
     cluster.node(2).pause()
     run = cluster.command("verify", "--timeout", f"{round(scaled(1500))}ms", "-o", "json")

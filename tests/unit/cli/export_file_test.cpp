@@ -52,6 +52,11 @@ TEST(Export, OfANewerClusterVersionIsRefusedAndNotCalledDamaged) {
   EXPECT_EQ(summary.error().code, ErrorCode::configuration);
 }
 
+TEST(Export, WithAVersionBeyondAllIntegersHasNoHeader) {
+  EXPECT_EQ(verify(R"({"paxledger_chain": 1e105, "cluster": "demo"})").problem,
+            "line 1: not the header of an export");
+}
+
 TEST(Export, ThatWasInterruptedIsRefused) {
   const auto l = lines();
   EXPECT_EQ(verify(l[0] + l[1] + l[2]).problem,

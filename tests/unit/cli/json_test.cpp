@@ -18,7 +18,13 @@ TEST(Json, IsReadWithDefaults) {
   const Json json = parse(R"({"height": 7, "role": 3})");
   EXPECT_EQ(get_or(json, "height", std::uint64_t{0}), 7u);
   EXPECT_EQ(get_or(json, "role", std::string("?")), "?");
-  EXPECT_EQ(get_or(parse("not JSON"), "height", 5), 5);
+  EXPECT_EQ(get_or(parse("not JSON"), "height", 5u), 5u);
+}
+
+TEST(Json, HasNoNumberThatIsOutOfRange) {
+  for (const char* text : {R"({"n": 1e30})", R"({"n": -1})", R"({"n": 4294967297})"}) {
+    EXPECT_EQ(get_or(parse(text), "n", std::uint32_t{5}), 5u) << text;
+  }
 }
 
 }  // namespace

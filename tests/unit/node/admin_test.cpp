@@ -118,5 +118,10 @@ TEST(VerifyAnswer, OfDamageNamesItAndSaysWhetherTheRepairBegins) {
   }
 }
 
+TEST(VotersArgument, WithAnEpochThatWouldWrapAroundIsRefused) {
+  EXPECT_TRUE(parse_voters(R"({"epoch": 4294967295, "voters": [1, 2, 3]})").ok());
+  EXPECT_FALSE(parse_voters(R"({"epoch": 4294967297, "voters": [1, 2, 3]})").ok());
+}
+
 }  // namespace
 }  // namespace paxledger::node

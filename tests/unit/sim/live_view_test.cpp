@@ -146,6 +146,12 @@ TEST(LiveView, TellsFaultsOfNodesAndLinks) {
   EXPECT_EQ(page.simulation.world().running(NodeId(2)), true);
 }
 
+TEST(LiveView, ASlowdownBeyondAllIntegersIsTheSlowest) {
+  Page page(kQuiet);
+  page.run({{"action", "time"}, {"slowdown", 1e30}});
+  EXPECT_EQ(page.last("time")["slowdown"], 100'000);
+}
+
 TEST(LiveView, WrongCommandsAreErrors) {
   Page page(kQuiet);
   for (const char* command :

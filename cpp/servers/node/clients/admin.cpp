@@ -106,7 +106,8 @@ Result<std::pair<Epoch, std::vector<NodeId>>> parse_voters(std::string_view json
   if (!request.is_object()) return expected;
   const Json epoch = request.value("epoch", Json());
   const Json list = request.value("voters", Json());
-  if (!epoch.is_number_unsigned() || !list.is_array() || list.size() > kVotersMax) return expected;
+  if (!epoch.is_number_unsigned() || epoch > UINT32_MAX) return expected;
+  if (!list.is_array() || list.size() > kVotersMax) return expected;
   std::vector<NodeId> voters;
   for (const Json& each : list) {
     if (!each.is_number_unsigned() || each > UINT32_MAX || each == 0) return expected;

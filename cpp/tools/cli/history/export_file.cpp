@@ -17,7 +17,7 @@
 namespace paxledger::cli {
 namespace {
 
-constexpr int kFormatVersion = static_cast<int>(ExportVersion::new_commands);  // the newest
+constexpr auto kFormatVersion = static_cast<unsigned>(ExportVersion::new_commands);  // the newest
 
 // Reads the next line that is not blank. `number` counts the blank ones too.
 bool next_line(std::istream& in, std::string& line, std::uint64_t& number) {
@@ -102,7 +102,7 @@ Result<ExportSummary> verify_export(std::istream& in) {
     return summary;
   }
   const Json header = parse(line);
-  const auto version = get_or(header, "paxledger_chain", std::int64_t{0});
+  const auto version = get_or(header, "paxledger_chain", std::uint64_t{0});
   if (version > kFormatVersion) {
     return Error{ErrorCode::configuration,
                  fmt::format("the export has version {}, and this program reads up to {}; use the "
