@@ -222,9 +222,9 @@ class Node {
   // Queues a read for the block thread, or refuses it if too many wait. Its request must be
   // pending.
   void read_from_disk(ClientBlockRead read);
-  // Sends clients to another node while the block thread hangs.
   // Why the block thread cannot answer, if it cannot.
   [[nodiscard]] std::optional<Error> obstacle_to_reads();
+  // Sends clients to another node while the block thread hangs, or after it has ended.
   void refuse_reads_if_stalled();
   void begin_reads(engine::Output& out);
   void serve(net::ConnectionId connection, const wire::ChainRequest& request);
