@@ -12,6 +12,7 @@
 
 #include "client/keys/scan.hpp"
 #include "unit/client/fake_node.hpp"
+#include "unit/net/greeting.hpp"
 #include "unit/net/plain_server.hpp"
 
 namespace paxledger::client {
@@ -126,23 +127,23 @@ TEST(Client, RefusesBadOptions) {
 
 TEST(Client, ConnectsAgainToANodeThatRefusedIt) {
   const net::KeyPair server = net::draw_key_pair();
-  auto node = std::make_unique<FakeNode>(FakeNode::always(ErrorCode::ok));  // without keys
-  const std::string endpoint = node->endpoint();
+  // A FakeNode without keys could close before it has greeted, which a real node never does.
+  std::optional<net::test::PlainServer> without_keys(net::test::greeting("NULL"));
+  const std::string endpoint = without_keys->endpoint();
   Options options;
   options.endpoints = {endpoint};
   options.secret_key = net::draw_key_pair().secret_key;
   EXPECT_FALSE(Client::connect(options).ok()) << "the node's key is missing";
   options.server_keys[endpoint] = server.public_key;
   const auto db = *Client::connect(options);
-  // The node's libzmq may close before it has sent the greeting that shows the mismatch.
+  // A call waits until its deadline, which a busy machine may reach before the handshake.
   Outcome refused;
   for (int attempt = 0; attempt < 40 && refused.code != ErrorCode::unauthorized; ++attempt) {
     refused = db->get("key", kv::Consistency::linearizable, within(milliseconds(500))).get();
   }
   EXPECT_EQ(refused.code, ErrorCode::unauthorized) << refused.error().message;
-  node.reset();
-  node =
-      std::make_unique<FakeNode>(FakeNode::always(ErrorCode::ok), endpoint, ClusterId(1), server);
+  without_keys.reset();
+  const FakeNode node(FakeNode::always(ErrorCode::ok), endpoint, ClusterId(1), server);
   EXPECT_TRUE(db->get("key").get().ok());
 }
 

@@ -5,19 +5,16 @@
 
 #include <string>
 
+#include "unit/net/greeting.hpp"
+
 namespace paxledger::net {
 namespace {
 
 using namespace std::chrono_literals;
+using test::greeting;
 using Verdict = Intake::Verdict;
 
 constexpr std::size_t kLargest = std::size_t{4} << 20;
-
-std::string greeting(const std::string& mechanism) {
-  std::string bytes = "\xff" + std::string(8, '\0') + "\x7f\x03\x01" + mechanism;
-  bytes.resize(64);
-  return bytes;
-}
 
 std::string header(std::uint64_t size) {
   if (size < 256) return {'\x01', static_cast<char>(size)};

@@ -1,11 +1,15 @@
 #include "network/net/sockets/listener.hpp"
 
 #include <gtest/gtest.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include <list>
 
+#include "network/net/addresses/address.hpp"
 #include "network/net/sockets/intake.hpp"
 #include "network/net/sockets/monitor.hpp"
+#include "unit/net/greeting.hpp"
 #include "unit/net/sockets.hpp"
 
 namespace paxledger::net {
@@ -100,6 +104,32 @@ TEST_P(ListenerTest, ClosesConnectionsBeyondItsShareOfDescriptors) {
   served.say(1, 1);
   EXPECT_TRUE(refused.is_closed_soon());
   EXPECT_TRUE(hears(other));
+}
+
+// In this order, libzmq by itself closes before it names its mechanism.
+TEST_P(ListenerTest, NamesItsMechanismBeforeItClosesForAnotherOne) {
+  const Listener listener = listen();
+  SocketAddress address = *SocketAddress::of(*parse_endpoint(listener.endpoint()));
+  const int connection = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  ASSERT_EQ(::connect(connection, address.raw(), address.length), 0);
+  const auto say = [&](const std::string& bytes) {
+    EXPECT_EQ(::send(connection, bytes.data(), bytes.size(), MSG_NOSIGNAL), std::ssize(bytes));
+  };
+  const auto hear = [&](std::size_t count) {
+    std::string bytes(count, '?');
+    EXPECT_EQ(::recv(connection, bytes.data(), count, MSG_WAITALL), std::ssize(bytes));
+    return bytes;
+  };
+
+  constexpr std::size_t kSignatureBytes = 10;
+  constexpr std::size_t kMajorVersionEnd = 11;
+  const std::string ours = test::greeting(GetParam() ? "NULL" : "CURVE");
+  say(ours.substr(0, kSignatureBytes));
+  hear(kMajorVersionEnd);
+  say(ours.substr(kSignatureBytes));
+  const std::string rest = hear(ours.size() - kMajorVersionEnd);
+  EXPECT_NE(rest.find(GetParam() ? "CURVE" : "NULL"), std::string::npos);
+  ::close(connection);
 }
 
 INSTANTIATE_TEST_SUITE_P(Keys, ListenerTest, testing::Bool());
