@@ -136,6 +136,10 @@ class Reader {
     const Json* value = find(name);
     if (value == nullptr) return;
     if (!value->is_number_integer()) refuse(name, "a whole number", *value);
+    // Both would overflow: one when it is read, and the other when its sign is dropped.
+    const bool fits = value->is_number_unsigned() ? value->get<std::uint64_t>() <= INT64_MAX
+                                                  : value->get<std::int64_t>() != INT64_MIN;
+    if (!fits) refuse(name, "a whole number between -2^63 and 2^63", *value);
     into = value->get<std::int64_t>();
   }
   void flag(std::string_view name, bool& into) {

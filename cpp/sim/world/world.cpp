@@ -12,6 +12,7 @@ namespace paxledger::sim {
 namespace {
 
 constexpr std::int64_t kMillion = 1'000'000;
+constexpr std::int64_t kWallStartUs = 1'800'000'000 * kMillion;
 
 }  // namespace
 
@@ -68,14 +69,16 @@ void World::set_now(Instant time) {
 }
 
 void World::shift_wall(NodeId id, std::int64_t microseconds) {
-  node(id).wall_shift_us += microseconds;
+  // A clock goes back to 1970 at most, and not so far ahead that sums overflow.
+  constexpr std::int64_t kShiftMax = INT64_MAX / 2;
+  std::int64_t& shift = node(id).wall_shift_us;
+  shift += std::clamp(microseconds, -kWallStartUs - shift, kShiftMax - shift);
 }
 
 Timestamp World::wall(const Node& n) const {
-  const auto base = std::int64_t{1'800'000'000} * 1'000'000;
   const auto passed =
       std::chrono::duration_cast<std::chrono::microseconds>(now_.since_origin()).count();
-  return Timestamp(static_cast<std::uint64_t>(base + passed + n.wall_shift_us));
+  return Timestamp(static_cast<std::uint64_t>(kWallStartUs + passed + n.wall_shift_us));
 }
 
 void World::set_clock_rate(NodeId id, std::int64_t ppm) {

@@ -4,7 +4,10 @@
 #include <gtest/gtest.h>
 
 #include <set>
+#include <string>
 #include <string_view>
+
+#include "sim/plan/plan_json.hpp"
 
 namespace paxledger::sim {
 namespace {
@@ -42,6 +45,28 @@ TEST(SimulatedRun, SoonReachesEveryKindOfBackgroundWork) {
     (void)sim::run(plan, [&](const Event& event) { missing.erase(event.name); });
   }
   EXPECT_EQ(missing, std::set<std::string_view>());
+}
+
+std::string clock_jump(const std::string& amount) {
+  return R"({"at_ns": 300000000, "kind": "clock_jump", "node": 1, "amount": )" + amount + "}";
+}
+
+TEST(SimulatedRun, RefusesAnAmountThatWouldOverflow) {
+  for (const std::string amount : {"9223372036854775808", "-9223372036854775808"}) {
+    EXPECT_EQ(parse_fault(clock_jump(amount), 3).error().message,
+              "fault.amount: expected a whole number between -2^63 and 2^63, found " + amount);
+  }
+}
+
+TEST(SimulatedRun, SurvivesTheLargestJumpsOfAClock) {
+  for (const std::string amount : {"9223372036854775807", "-9223372036854775807"}) {
+    const std::string script = clock_jump(amount) + "," + clock_jump(amount);
+    const auto plan =
+        parse_plan(R"({"seed": 3, "random_faults": false, "safety_phase_ms": 1000, "script": [)" +
+                   script + "]}");
+    ASSERT_TRUE(plan.ok()) << plan.error().message;
+    EXPECT_EQ(sim::run(*plan).result.failure, "") << amount;
+  }
 }
 
 }  // namespace
