@@ -22,7 +22,7 @@ def count_in_logs(system: Paxledger, text: str) -> int:
 
 def is_writing_snapshot(system: Paxledger) -> bool:
     """Whether a running node has begun a snapshot and not ended it yet."""
-    logs = [(system.folder / f"node-{node}.log").read_text("utf-8") for node in system.processes]
+    logs = [node.log_text() for node in system.cluster.nodes if node.running]
     events = "(begins|wrote|cannot write|loaded) the snapshot"
     return any(re.findall(events, log)[-1:] == ["begins"] for log in logs)
 

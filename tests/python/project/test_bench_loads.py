@@ -17,8 +17,8 @@ import command_line  # noqa: E402
 import doc_writer  # noqa: E402
 import large_data  # noqa: E402
 import machine_limits  # noqa: E402
-from background import put_until_snapshot  # noqa: E402
-from clusters import Etcd, Load, Paxledger  # noqa: E402
+from background import is_writing_snapshot, put_until_snapshot  # noqa: E402
+from clusters import Etcd, Load, Paxledger, WithFront  # noqa: E402
 from contents import fill_randomly, list_at_each_node  # noqa: E402
 from doc_tables import TABLES  # noqa: E402
 from results import OWN, Results  # noqa: E402
@@ -66,6 +66,16 @@ def test_a_real_node_is_filled_listed_and_loaded_up_to_a_snapshot(tmp_path):
         load = Load("put", 4, 1, 64 << 10, keys=20, seconds=0.1, warm_up=0, fresh_values=True)
         assert put_until_snapshot(system, load) > 0
         system.cluster.node(1).wait_status("has a snapshot", lambda status: status["snapshot"])
+
+
+def test_only_the_log_of_a_running_node_shows_a_snapshot_in_progress(tmp_path):
+    with WithFront(tmp_path, BIN_DIR) as system:
+        assert not is_writing_snapshot(system)
+        with system.cluster.node(1).log_file.open("a") as log:
+            log.write("node 1: begins the snapshot\n")
+        assert is_writing_snapshot(system)
+        system.kill(1)
+        assert not is_writing_snapshot(system)
 
 
 def test_written_bytes_cover_whole_intervals_with_their_snapshots(monkeypatch):
