@@ -224,6 +224,42 @@ TEST(Repair, DeletesNoDetachedBlocksBehindAFileThatCannotBeRead) {
   }));
 }
 
+TEST(Repair, TheKeptHistoryOutlastsDamageToAnIndexThatAllPeersHavePruned) {
+  for (const char* how : {"flip first", "flip middle", "flip last", "cut", "delete"}) {
+    SCOPED_TRACE(how);
+    SmallCluster cluster(10);  // Without block 1, no node can derive the index.
+    SmallNode& late = cluster.nodes[0];
+    SmallNode& peer = cluster.nodes[1];
+    late.prunable_through = Height(0);
+    for (SmallNode& node : cluster.nodes) {
+      node.policy.bytes_max = 7000;
+      node.start();
+    }
+    cluster.pass(4);
+    const Height first = peer.blocks().first();
+
+    const std::vector<std::string> paths = late.files(".history");
+    const std::string oldest_of_peer = peer.files(".history").front();
+    ASSERT_LT(paths.at(1), oldest_of_peer);
+    for (const std::string& path : paths) {
+      if (path != paths.front() && path < oldest_of_peer) harm(*late.disk, path, how);
+    }
+    cluster.verify();
+    cluster.pass(4);
+    const auto past = late.past(first);
+    EXPECT_EQ(past ? *past : past.error().message, *peer.past(first));
+
+    // The new base may lack values that were overwritten before `first`.
+    for (const Hole& hole : late.status.holes) {
+      EXPECT_EQ(hole.part, Hole::Part::base);
+      EXPECT_LT(hole.last.next(), first);
+    }
+    late.prunable_through = peer.prunable_through;
+    cluster.pass(4);
+    EXPECT_TRUE(late.status.holes.empty()) << late.said;
+  }
+}
+
 TEST(Repair, LosesNoLastCopyInAnyCrash) {
   bool has_crashed = true;
   for (std::uint64_t operation = 0; has_crashed && !HasFailure(); ++operation) {

@@ -29,6 +29,7 @@ class NeedFinder {
  private:
   using Part = Hole::Part;
   using Cause = Need::Cause;
+  using State = history::SegmentHeader::State;
 
   void add(Part part, Cause cause, HeightRange heights, storage::FileDamage damage = {}) {
     if (!heights.empty()) needs_.push_back({part, cause, heights, std::move(damage)});
@@ -38,8 +39,7 @@ class NeedFinder {
     if (need.part == Part::base || !context_.has_missed(need.heights)) return false;
     if (need.part == Part::blocks) return !need.damage.is_flawed;
     return std::ranges::none_of(history_.segments(), [&need](const auto& segment) {
-      return segment.state == history::SegmentHeader::State::damaged &&
-             segment.span.heights().overlaps(need.heights);
+      return segment.state == State::damaged && segment.span.heights().overlaps(need.heights);
     });
   }
 
@@ -80,7 +80,6 @@ class NeedFinder {
   }
 
   void find_index() {
-    using State = history::SegmentHeader::State;
     const Height first_block = std::max(context_.blocks.first(), context_.situation.mark.first);
     const Height floor = std::max(first_block, first_to_keep_);
     for (const history::SegmentHeader& segment : history_.segments() | std::views::reverse) {
@@ -111,7 +110,7 @@ class NeedFinder {
   }
 
   // Nothing fills a gap that is due for pruning, but the history after it needs values from it.
-  // The gaps of a flawed file count too. Its repair is tried first, but all peers may have pruned.
+  // Damaged blocks and segments count too. Their repair comes first, but all peers may have pruned.
   [[nodiscard]] Height first_after_old_gaps() const {
     Height first = context_.blocks.first();
     for (const auto& [heights, damage] : context_.blocks.defects()) {
@@ -121,7 +120,8 @@ class NeedFinder {
       }
     }
     for (const history::SegmentHeader& segment : history_.segments()) {
-      const bool is_gap = segment.state == history::SegmentHeader::State::missing;
+      const bool is_gap = segment.state == State::missing ||
+                          (segment.state == State::damaged && segment.span.last < first_to_keep_);
       if (is_gap && segment.span.first < first_to_keep_ && segment.span.last >= first) {
         first = std::max(first, std::min(first_to_keep_, segment.span.last.next()));
       }
