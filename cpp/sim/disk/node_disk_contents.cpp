@@ -1,4 +1,6 @@
 // What the checkers read from the disk of a node.
+#include <algorithm>
+
 #include "disk/storage/blocks/block_file.hpp"
 #include "disk/storage/recovery/verify.hpp"
 #include "sim/disk/node_disk.hpp"
@@ -22,6 +24,11 @@ std::string NodeDisk::find_damage() const {
   // A node that has skipped blocks by a snapshot keeps the older ones, and so has a gap.
   if (has_ever_received_) {
     const Inventory files = inventory();
+    // A start has found this flip. The file stays detached until the node has its other blocks.
+    const auto is_set_aside = [&](const auto& flip) {
+      return flip.path == files.damage.second && flip.path.starts_with(paths().detached());
+    };
+    if (std::ranges::any_of(disk_->flips(), is_set_aside)) return "";
     if (!files.is_whole() && !files.has_damaged_snapshot) return files.damage.second;
   }
   engine::AppliedState state(cluster_);
