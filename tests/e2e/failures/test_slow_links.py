@@ -20,8 +20,8 @@ SETTINGS = "history: 1MiB\nlimits: {block_file: 1MiB, checkpoint_bytes: 4KiB}\n"
 # to wait longer.
 PATIENT_PUT = f"""
 import paxledger, sys
-with paxledger.connect("cluster.yaml", timeout=60, attempt_timeout={scaled(0.5)}) as db:
-    db.put("small", "finds the leader")
+with paxledger.connect("leader.yaml", timeout=60, attempt_timeout={scaled(0.5)}) as db:
+    db.put("small", "opens the session")
     db.put(sys.argv[1], sys.stdin.read())
 """
 
@@ -48,6 +48,9 @@ class SlowCluster:
         machines.run("m1", "paxledger put small before")
         self.leader = NAMES[self.status("m1")["leader"] - 1]
         self.follower, self.last = (name for name in NAMES if name != self.leader)
+        # A client of all nodes may begin at a follower, whose link a value then crosses twice.
+        (entry,) = re.findall(rf"  - {{id: {NAMES.index(self.leader) + 1},.*\n", text)
+        (root / self.leader / "leader.yaml").write_text(f"cluster: slow\nnodes:\n{entry}")
 
     def page(self, name, path):
         get = f"exec 3<>/dev/tcp/127.0.0.1/7301; printf 'GET {path} HTTP/1.0\\r\\n\\r\\n' >&3"
