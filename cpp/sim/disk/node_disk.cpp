@@ -332,6 +332,8 @@ void NodeDisk::quarantine_blocks(Height first) {
 // --- ends -------------------------------------------------------------------------------------
 
 void NodeDisk::close() {
+  // A repair may have replaced the file with the flipped bit, and still lack some of its blocks.
+  if (open() && was_ever_damaged_ && !storage_->blocks->defects().empty()) blocks_lost_ = true;
   upkeep_.reset();
   history_.reset();
   records_.clear();

@@ -218,7 +218,9 @@ class NodeDisk {
   // The first problem that a verification of all files finds, or nothing.
   [[nodiscard]] std::string find_damage() const;
   [[nodiscard]] Inventory inventory() const;
-  // Describes a hole in the blocks that neither damage nor the snapshot of a peer explains.
+  // The node has copied older blocks. Its peers may lack those between them and `first`.
+  void note_copy_below(Height first) { copied_below_ = std::max(copied_below_, first); }
+  // Describes a hole in the blocks that no damage, snapshot of a peer or such copy explains.
   [[nodiscard]] std::string unexplained_hole() const;
   [[nodiscard]] Height synced() const { return synced_; }
   // The encoded blocks that are not pruned. Reads all files.
@@ -279,6 +281,7 @@ class NodeDisk {
   Height synced_;
   Height decided_at_start_;
   Height snapshot_;
+  Height copied_below_;
   bool lacks_snapshot_ = false;  // for its pruned blocks
   bool has_rot_ = false;         // or other damage that SimulatedDisk::flips() does not show
   bool was_ever_damaged_ = false;

@@ -16,7 +16,10 @@ Inventory NodeDisk::inventory() const {
 
 std::string NodeDisk::unexplained_hole() const {
   if (was_ever_damaged_ || has_ever_received_ || failure_) return {};
-  const auto defects = storage_->blocks->defects();
+  auto defects = storage_->blocks->defects();
+  std::erase_if(defects, [this](const auto& defect) {
+    return !defect.damage.is_flawed && defect.heights.last < copied_below_;
+  });
   return defects.empty() || has_flipped_bits() ? "" : defects.front().damage.text;
 }
 

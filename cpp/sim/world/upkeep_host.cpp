@@ -81,6 +81,7 @@ void World::UpkeepHost::check() {
     world_.checkpoints_.has_snapshot(node_.id, snapshot_);
   }
   const Height first = disk.first_block();
+  if (first < first_block_) disk.note_copy_below(first_block_);
   if (std::exchange(first_block_, first) < first) check_pruning(first);
   // Pruning by the setting begins with a higher base, which lacks the values of what is about to
   // go.
