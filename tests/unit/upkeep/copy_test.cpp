@@ -258,6 +258,24 @@ TEST(WrongPeer, GarbledMessagesHarmNobody) {
   }
 }
 
+TEST(Copies, LateAnswersDoNotMultiplyTheQuestionsOfANodeWhoseHoldingsChange) {
+  SmallCluster cluster;
+  SmallNode& node = cluster.nodes[0];
+  SmallNode& peer = cluster.nodes[1];
+  node.upkeep->note_backup(Timestamp(1));
+  ASSERT_EQ(node.outbox.at(0).first, peer.id);
+  peer.upkeep->receive(node.id, node.outbox.at(0).second);
+  const paxos::UpkeepMessage answer = peer.outbox.at(0).second;
+  ASSERT_TRUE(answer.is_answer);
+
+  node.outbox.clear();
+  for (std::uint64_t time = 2; time < 7; ++time) {
+    node.upkeep->note_backup(Timestamp(time));
+    node.upkeep->receive(peer.id, answer);
+  }
+  EXPECT_EQ(node.outbox.size(), 1U);
+}
+
 TEST(Copies, CountTheRarestPart) {
   const auto lacking = [](std::uint64_t first, std::uint64_t last) {
     return Holdings{.gaps = {{Hole::Part::blocks, {Height(first), Height(last)}}}};

@@ -75,6 +75,7 @@ void Peers::announce(Holdings own) {
     const bool is_news = has_changed && std::exchange(peer.knows_ours, false);
     if (!peer.can_answer() || (!is_news && context_.host.now() < peer.tell_at)) continue;
     context_.host.send(node, {own_id_, false, encode_message(own_)});
+    peer.told_id = own_id_;
     peer.tell_at = context_.host.now() + (1 << peer.missed_holdings) * context_.options.tick / 2;
     peer.missed_holdings = std::min(peer.missed_holdings + 1, kDoublingsMax);
   }
@@ -92,7 +93,8 @@ void Peers::on_holdings(NodeId from, const paxos::UpkeepMessage& message, Holdin
   if (!message.is_answer) return context_.host.send(from, {message.id, true, encode_message(own_)});
 
   peer.missed_holdings = 0;
-  if (peer.knows_ours && message.id != own_id_) return;  // This is a late copy.
+  // If each late copy caused a question, they would multiply for as long as our holdings change.
+  if (message.id != peer.told_id) return;
   peer.knows_ours = message.id == own_id_;
   peer.tell_at = context_.after_ticks(peer.knows_ours ? kTicksBetweenHoldings : 0);
 }

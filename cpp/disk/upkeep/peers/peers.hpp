@@ -24,6 +24,7 @@ class Peers {
     std::optional<Holdings> holdings;  // They stay while it is silent.
     bool is_current = false;           // It has sent them since it was last silent.
     bool knows_ours = false;
+    std::uint64_t told_id = 0;  // of the holdings that this node has sent it last
     Instant tell_at;
     int missed_answers = 0;
     int missed_holdings = 0;
