@@ -6,6 +6,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
@@ -89,9 +90,10 @@ class PromptnessCheck {
     NodeId leader;                // who led by the newest word that counts, or kNobody
     paxos::Ballot leader_ballot;  // or the one that it has asked promises for since
     Instant leader_heard_at;
-    Epoch led_in;                      // the last epoch in which it led
-    std::set<paxos::Ballot> asked_by;  // the leaders that asked it to take over
-    paxos::Ballot asked_with;          // the ballot with which it did
+    Epoch led_in;  // the last epoch in which it led
+    // The leaders that asked it to take over, each with the epoch in which it heard that.
+    std::set<std::pair<paxos::Ballot, Epoch>> asked_by;
+    paxos::Ballot asked_with;  // the ballot with which it did
     paxos::Ballot leads_with;          // when its timer last rang, and since when
     Instant leads_since;
     std::uint64_t backlog_bytes = 0;
