@@ -67,5 +67,21 @@ TEST_F(UpkeepUrgency, FollowsALostSnapshotButNotOneThatFailed) {
   EXPECT_FALSE(context_->is_urgent());
 }
 
+TEST(UpkeepRest, DoesNotDelayAnOperatorsPrune) {
+  SmallCluster cluster;
+  cluster.mark = {Height(10), Height(10)};
+  cluster.tick();
+  for (int steps = 0; cluster.nodes[0].files(".base").empty(); ++steps) {
+    ASSERT_LT(steps, 100);
+    cluster.step();
+    cluster.now = cluster.now + std::chrono::minutes(1);  // The base is slow.
+  }
+  cluster.pass(4);
+  ASSERT_EQ(cluster.nodes[0].blocks().first(), Height(10));
+
+  cluster.prune(20);
+  EXPECT_EQ(cluster.nodes[0].blocks().first(), Height(20));
+}
+
 }  // namespace
 }  // namespace paxledger::upkeep

@@ -105,7 +105,8 @@ bool Repairer::is_due(const Need& need) const {
   const Instant now = context_.host.now();
   if (need.part == Hole::Part::base && situation.is_disk_full) return false;
   if (need.cause == Need::Cause::pruning) {
-    if (now < next_base_at_ && !context_.is_pruning_late()) return false;
+    const bool is_asked_for = context_.history.base_height().next() < situation.mark.first;
+    if (now < next_base_at_ && !is_asked_for && !context_.is_pruning_late()) return false;
   } else if (situation.is_catching_up && !need.damage.is_flawed) {
     return false;  // Voting comes first, and the node may not know the last prune mark yet.
   }
