@@ -139,9 +139,10 @@ void Replica::Impl::on(BlocksLoaded& input) {
 }
 
 // Without the damage, the start would have applied these blocks. They count as copied all the same,
-// so that they make this node no second witness of the peer that filled the gap.
+// so that they make this node no second witness of the peer that filled the gap. They may reach
+// beyond the end of its repair, and a peer may be unable to vote without them.
 void Replica::Impl::on(OwnBlocksFound& input) {
-  if (leader_ || log_.disk().backlogged || !blocks_.is_repairing()) return;
+  if (leader_ || log_.disk().backlogged) return;
   for (std::size_t i = 0; i < input.blocks.size(); ++i) {
     if (input.first.plus(i) <= applied_.height()) continue;
     const auto block = ledger::decode_block(input.blocks[i]);

@@ -102,7 +102,7 @@ Result<void> detach_stray_files(Context& context) {
 }
 
 void feed_replica(Context& context) {
-  if (!context.situation.is_catching_up) return;
+  if (!may_continue_chain(context)) return;
   const Height next = context.blocks.height().next();
   auto blocks = context.detached.read(next, 4 * context.options.message_bytes);
   if (!blocks.empty()) context.host.tell_replica(engine::OwnBlocksFound{next, std::move(blocks)});
