@@ -13,6 +13,8 @@
 namespace paxledger::sim {
 namespace {
 
+constexpr std::uint64_t kTtlMsMin = 200;
+
 QueueCheck& updated_check(Program& program) {
   QueueCheck& check = program.observations().jobs;
   check.follow(program.model());
@@ -36,7 +38,7 @@ Async<void> prepare_topic(Program& program, const client::Topic& topic) {
 }
 
 client::MemberSettings draw_member_settings(Prng& prng, std::string_view group) {
-  client::MemberSettings settings{.ttl_ms = prng.between(200, 900)};
+  client::MemberSettings settings{.ttl_ms = prng.between(kTtlMsMin, 900)};
   settings.keeps_in_outage = prng.chance(1, 2);
   if (group == kSingleGroup) return settings;
   if (prng.chance(1, 2)) settings.attempts_max = 3;
@@ -104,11 +106,31 @@ Async<void> work_on(Program& program, client::Message& job, std::string_view gro
   program.record("fail a job", outcome);
 }
 
-Async<void> work_in(Program& program, std::string_view group) {
+// Says how long a member stays. With a tiny window, one with a short lease gives up in the end.
+class Stay {
+ public:
+  Stay(Program& program, std::uint64_t ttl_ms)
+      : program_(program),
+        may_give_up_(has_tiny_window(program) && ttl_ms < kLongLeaseMs),
+        calm_since_(program.world().now()) {}
+
+  [[nodiscard]] bool goes_on() {
+    constexpr Duration kPatience = std::chrono::seconds(8);
+    if (program_.observations().is_topic_drained) return false;
+    if (!program_.is_finishing()) calm_since_ = program_.world().now();
+    return !may_give_up_ || program_.world().now() - calm_since_ < kPatience;
+  }
+
+ private:
+  Program& program_;
+  const bool may_give_up_;
+  Instant calm_since_;
+};
+
+Async<void> work_in(Program& program, std::string_view group, client::MemberSettings settings) {
   Prng& prng = program.prng();
-  const auto member = client::Member::open(program.client(), kProgramsTopic, group,
-                                           draw_member_settings(prng, group));
-  while (!program.observations().is_topic_drained) {
+  const auto member = client::Member::open(program.client(), kProgramsTopic, group, settings);
+  for (Stay stay(program, settings.ttl_ms); stay.goes_on();) {
     const auto wanted = std::make_shared<client::Fetch>();
     wanted->count = group == kSingleGroup ? 1 : prng.between(1, 3);
     const Duration max_wait =
@@ -148,7 +170,7 @@ Async<void> work_through_inbox(Program& program) {
     inbox->add(id, *members.back(), prng.chance(1, 2) ? 1 : 0);
   }
 
-  while (!program.observations().is_topic_drained) {
+  for (Stay stay(program, kTtlMsMin); stay.goes_on();) {
     co_await program.sleep(20);
     if (!program.is_finishing() && prng.chance(1, 30)) {
       inbox->remove(0);
@@ -167,6 +189,14 @@ Async<void> work_through_inbox(Program& program) {
     if (!jobs.empty()) program.record("inbox", client::Outcome());
     for (const auto& job : jobs) co_await work_on(program, *job, kSharedGroup);
   }
+}
+
+// Takes the place of a member that has given up.
+Async<void> finish_with_long_lease(Program& program, std::string_view group) {
+  if (program.observations().is_topic_drained) co_return;
+  program.count_excuse(Excuse::tiny_window);
+  const client::MemberSettings settings{.ttl_ms = kLongLeaseMs};
+  co_await work_in(program, group, settings);
 }
 
 }  // namespace
@@ -189,12 +219,20 @@ Async<void> publish_jobs(Program& program) {
 }
 
 Async<void> work_in_shared_group(Program& program) {
-  if (program.prng().chance(1, 3)) return work_through_inbox(program);
-  return work_in(program, kSharedGroup);
+  if (program.prng().chance(1, 3)) {
+    co_await work_through_inbox(program);
+  } else {
+    const client::MemberSettings settings = draw_member_settings(program.prng(), kSharedGroup);
+    co_await work_in(program, kSharedGroup, settings);
+  }
+  co_await finish_with_long_lease(program, kSharedGroup);
 }
 
 Async<void> work_in_single_group(Program& program) {
-  if (program.number() == kSingleMember) co_await work_in(program, kSingleGroup);
+  if (program.number() != kSingleMember) co_return;
+  const client::MemberSettings settings = draw_member_settings(program.prng(), kSingleGroup);
+  co_await work_in(program, kSingleGroup, settings);
+  co_await finish_with_long_lease(program, kSingleGroup);
 }
 
 }  // namespace paxledger::sim

@@ -106,11 +106,6 @@ Async<void> hold_the_lock(Program& program) {
 }
 
 Async<void> outlive_a_lease(Program& program) {
-  // Where the window has only a few bytes, many writes wait for a resend, even without faults.
-  // The shortest lease cannot last there, so each further attempt takes a longer one.
-  constexpr std::size_t kTinyWindowBytesMax = 1000;
-  constexpr std::uint64_t kTtlMsMax = 1200;
-  const bool is_window_tiny = program.profile().options.limits.window_bytes <= kTinyWindowBytesMax;
   std::uint64_t ttl_ms = 150;
   for (bool has_lasted = false; !has_lasted;) {
     co_await program.think();
@@ -122,9 +117,9 @@ Async<void> outlive_a_lease(Program& program) {
     co_await keep_holding(program, *hold, ttl_ms);
     has_lasted = !hold->ending();
     co_await release_hold(program, *hold);
-    if (has_lasted || !is_window_tiny) continue;
+    if (has_lasted || !has_tiny_window(program)) continue;
     program.count_excuse(Excuse::tiny_window);
-    ttl_ms = std::min(2 * ttl_ms, kTtlMsMax);
+    ttl_ms = std::min(2 * ttl_ms, kLongLeaseMs);
   }
 }
 
