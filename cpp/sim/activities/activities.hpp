@@ -20,8 +20,8 @@ inline constexpr std::size_t kSingleMember = 0;
   return "program" + std::to_string(number);
 }
 
-// Where the window has only a few bytes, many writes wait for a resend, even without faults. A short
-// lease cannot last there, so it may grow to kLongLeaseMs.
+// Where the window has only a few bytes, many writes wait for a resend, even without faults. A
+// short lease cannot last there, so it may grow to kLongLeaseMs.
 [[nodiscard]] inline bool has_tiny_window(const Program& program) {
   return program.profile().options.limits.window_bytes <= 1000;
 }

@@ -94,7 +94,7 @@ class PromptnessCheck {
     // The leaders that asked it to take over, each with the epoch in which it heard that.
     std::set<std::pair<paxos::Ballot, Epoch>> asked_by;
     paxos::Ballot asked_with;  // the ballot with which it did
-    paxos::Ballot leads_with;          // when its timer last rang, and since when
+    paxos::Ballot leads_with;  // when its timer last rang, and since when
     Instant leads_since;
     std::uint64_t backlog_bytes = 0;
     std::optional<Instant> backlogged_since;

@@ -187,6 +187,7 @@ TEST(Repair, KeepsDetachedBlocksThatContinueTheChain) {
   node.start();
   cluster.pass(3);
   EXPECT_THAT(node.files(".blocks"), testing::Contains(detached));
+  EXPECT_EQ(node.fed_from, next.header.height);  // although the replica does not repair
 
   ASSERT_TRUE(node.blocks().append({&next, 1}) && node.upkeep->add(record));
   cluster.pass(3);

@@ -152,7 +152,9 @@ class SmallNode final : public Host {
     message.bytes = encode_message(content);
     outbox.emplace_back(to, std::move(message));
   }
-  void tell_replica(engine::Input /*input*/) override {}
+  void tell_replica(engine::Input input) override {
+    if (const auto* found = std::get_if<engine::OwnBlocksFound>(&input)) fed_from = found->first;
+  }
   void want_state() override {
     const kv::StateMachine& state = around_.ledger.state.store();
     run({.work = [] {},
@@ -182,6 +184,7 @@ class SmallNode final : public Host {
   std::deque<std::pair<NodeId, paxos::UpkeepMessage>> outbox;
   Status status;
   std::string said;
+  Height fed_from;  // the first of the detached blocks that the replica got last
   Duration paused{0};
   bool has_failed = false;
   bool used_unconfirmed = false;  // in the last past()
