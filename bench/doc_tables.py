@@ -43,6 +43,7 @@ DEAD_NODE = "5,000 idle clients with a dead node"
 PATIENT = "5,000 idle clients with watch_failover=30"
 SIZES = ("4 KiB", "64 KiB", "1 MB")
 LARGE = "250,000 values of 4 KiB"
+UNLISTED = "memory of all servers before a full list, MiB"
 LISTED = "memory of all servers after a full list, MiB"
 UPKEEP = "600 s with upkeep"
 ELSEWHERE = "ms, with 1,000,000 changes elsewhere"
@@ -255,6 +256,8 @@ TABLES = (
         "kubernetes",
         (
             Row("20,000 objects: writes per second", "etcd", "writes per second with 20,000 pods"),
+            Row(f"20,000 objects: {UNLISTED}", "etcd", UNLISTED),
+            Row(f"200,000 objects: {UNLISTED}", "etcd", "the same with 200,000 pods"),
             Row(f"20,000 objects: {LISTED}", "etcd", LISTED),
             Row(f"200,000 objects: {LISTED}", "etcd", "the same with 200,000 pods"),
         ),

@@ -29,6 +29,11 @@ def settle(system: System) -> tuple[float, int]:
     return sum(system.processor_seconds().values()), device_bytes(system.folder)
 
 
+def memory_mib(system: System) -> float:
+    """Return the resident memory of all servers."""
+    return sum(process.memory_info().rss for process in system.processes.values()) / (1 << 20)
+
+
 def measure(system: System, objects: int, seconds: float) -> dict[str, float]:
     """Fill a new system, and run the load. Return the figures by their titles."""
     endpoints = ",".join(system.etcd_addresses())
@@ -44,13 +49,14 @@ def measure(system: System, objects: int, seconds: float) -> dict[str, float]:
         raise RuntimeError(f"the load failed with exit code {generator.returncode}")
     found = json.loads(printed)
     seconds_after, bytes_after = settle(system)
+    memory_before_list = memory_mib(system)
     list_at_each_node(system, "/registry/", 2 * objects)
-    memory = sum(process.memory_info().rss for process in system.processes.values())
     payload = found["payload_bytes"] * len(system.ports)
     return {
         "writes per second": found["per_second"],
         "99th percentile, ms": found["p99_ms"],
-        "memory of all servers after a full list, MiB": memory / (1 << 20),
+        "memory of all servers before a full list, MiB": memory_before_list,
+        "memory of all servers after a full list, MiB": memory_mib(system),
         PROCESSOR_TIME: 1e6 * (seconds_after - seconds_before) / found["writes"],
         "bytes to the device per node and byte written": (bytes_after - bytes_before) / payload,
     }
