@@ -31,7 +31,8 @@ def settle(system: System) -> tuple[float, int]:
 
 def memory_mib(system: System) -> float:
     """Return the resident memory of all servers."""
-    return sum(process.memory_info().rss for process in system.processes.values()) / (1 << 20)
+    resident: int = sum(process.memory_info().rss for process in system.processes.values())
+    return resident / (1 << 20)
 
 
 def measure(system: System, objects: int, seconds: float) -> dict[str, float]:
