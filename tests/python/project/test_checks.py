@@ -502,7 +502,7 @@ def test_a_step_prints_one_line_and_the_end_of_the_output_if_it_fails(tmp_path: 
         for name in ("good", "bad")
     )
     assert (good.returncode, good.stderr) == (0, "")
-    assert re.fullmatch(r"Count +\d+m \d\ds\n", good.stdout)
+    assert re.fullmatch(r"Count +0m \d\ds\n", good.stdout)
     assert bad.returncode == 1
     assert "build/log/bad.log" in bad.stderr and bad.stderr.endswith("\n999\n1000\n")
     assert "\n500\n" not in bad.stderr

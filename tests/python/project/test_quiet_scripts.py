@@ -18,7 +18,7 @@ def test_make_test_shows_the_output_of_apt_only_if_it_fails(tmp_path, code):
     (scripts / "internal/venv").write_text("#!/bin/sh\n")
     run = subprocess.run([scripts / "test", "deps"], capture_output=True, text=True)
     assert run.returncode == code
-    assert re.fullmatch(r"== .*\nInstall packages +\d+m \d\ds\n(-- deps took \d+s\n)?", run.stdout)
+    assert re.fullmatch(r"== .*\nInstall packages +0m \d\ds\n(-- deps took \d+s\n)?", run.stdout)
     assert run.stderr.endswith("499\n500\n") if code else not run.stderr
     assert len((tmp_path / "build/log/install-deps.log").read_text().split()) == 500
 
