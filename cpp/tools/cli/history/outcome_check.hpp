@@ -1,6 +1,9 @@
 // Checks outcomes against the blocks, by applying the blocks to an empty state.
 #pragma once
 
+#include <algorithm>
+#include <vector>
+
 #include "base/result.hpp"
 #include "base/try.hpp"
 #include "client/keys/block_reader.hpp"
@@ -8,6 +11,16 @@
 #include "tools/backup/files/cluster_versions.hpp"
 
 namespace paxledger::cli {
+
+// Tells whether a node has told the outcomes that were derived. It leaves kv::Outcome::puts out of
+// a large reply, so those count only where it has sent them.
+[[nodiscard]] inline bool agree(const std::vector<kv::Outcome>& told,
+                                const std::vector<kv::Outcome>& derived) {
+  return std::ranges::equal(told, derived, [](const kv::Outcome& given, kv::Outcome right) {
+    if (given.puts.empty()) right.puts.clear();
+    return given == right;
+  });
+}
 
 // It needs as much memory as the cluster's keys and values.
 class OutcomeCheck {

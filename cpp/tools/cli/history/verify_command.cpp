@@ -391,7 +391,7 @@ void check_outcomes(Connection& connection, std::size_t endpoint, VerifiedChain&
     show_progress(fmt::format("{}: outcomes of block {} of {}", chain.name, height, chain.height));
     ASSIGN_OR_RETURN(derived, check.derive(block));
     if (!told) missing += block.header.op_count;
-    if (told && told != derived && chain.problems.empty()) {
+    if (told && !agree(*told, *derived) && chain.problems.empty()) {
       chain.add_problem("damaged", height,
                         fmt::format("the outcomes of block {} are not what follows from the "
                                     "blocks{}",
