@@ -20,7 +20,7 @@ def drill(*arguments: object) -> subprocess.CompletedProcess[str]:
 
 
 def last_release() -> Path:
-    return Path(os.environ.get("PAXLEDGER_LAST_RELEASE") or programs_of("88e8cea", "node"))
+    return Path(os.environ.get("PAXLEDGER_LAST_RELEASE") or programs_of("ed69d5f", "node"))
 
 
 def run_seed_that_begins(steps: str, *options: object) -> subprocess.CompletedProcess[str]:
@@ -45,6 +45,14 @@ def test_a_short_seed_passes(tmp_path: Path) -> None:
 def test_a_short_seed_passes_after_an_upgrade(tmp_path: Path) -> None:
     require_namespaces()
     options = ("--last-release", last_release(), "--keep", tmp_path)
+    run = drill(1, "--steps", "upgrade,erase,damage,replace", *options)
+    assert run.returncode == 0, run.stdout + run.stderr
+
+
+@pytest.mark.long
+def test_a_short_seed_passes_after_an_upgrade_that_raises_the_version(tmp_path: Path) -> None:
+    require_namespaces()
+    options = ("--last-release", programs_of("88e8cea"), "--keep", tmp_path)
     run = drill(1, "--steps", "upgrade,erase,damage,replace", *options)
     assert run.returncode == 0, run.stdout + run.stderr
 

@@ -1,4 +1,4 @@
-"""Nodes and clients of 0.2.0 to 0.4.0, built from the history, work with those of today."""
+"""Nodes and clients of 0.2.0 to 0.5.0, built from the history, work with those of today."""
 
 import json
 
@@ -23,8 +23,8 @@ from waiting import scaled
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 
-CLUSTER_VERSIONS = {"327ff43": 2, "85e0529": 3, "88e8cea": 4}
-LAST_RELEASE = "88e8cea"
+CLUSTER_VERSIONS = {"327ff43": 2, "85e0529": 3, "88e8cea": 4, "ed69d5f": 5}
+LAST_RELEASE = "ed69d5f"
 
 
 @pytest.fixture(params=CLUSTER_VERSIONS)
@@ -62,6 +62,8 @@ def test_upgrade_go_back_and_upgrade_under_load(make_cluster, release, old, with
         restart(two, DAEMON, load)
         wait_newest_version(cluster)
         restart(cluster.leader(), DAEMON, load, kill=True, wipe=True)
+        if newest_version(one) == CLUSTER_VERSIONS[release]:  # Then the way back stays open.
+            restart(cluster.leader(), old / "paxledgerd", load)
     check_kept(cluster, load.promise)
     assert not any("another state" in node.log_text() for node in cluster.nodes)
 

@@ -16,7 +16,7 @@ from .shell import ISOLATE, Setup
 from .steps import STEPS
 
 ROOT = Path(__file__).resolve().parents[3]
-LAST_RELEASE = "88e8cea"
+LAST_RELEASE = "ed69d5f"
 
 
 def _seeds(text: str) -> range:
