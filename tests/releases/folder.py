@@ -22,7 +22,7 @@ class Folder:
         self._ports = PortBlock()
 
     def use_free_ports(self) -> None:
-        """Rewrites the ports in cluster.yaml, in its copies and in the credentials."""
+        """Rewrites the ports in cluster.yaml and its copies, the credentials, and local.yaml."""
         replaced: dict[str, str] = {}
 
         def replace(found: re.Match[str]) -> str:
@@ -30,9 +30,13 @@ class Folder:
                 replaced[found[0]] = f"127.0.0.1:{self._ports.take()}"
             return replaced[found[0]]
 
-        patterns = ("cluster.yaml", "data/*.yaml", "*.credentials")
+        patterns = ("cluster.yaml", "data/*.yaml", "**/*.credentials")
         for file in (file for pattern in patterns for file in self.path.glob(pattern)):
             file.write_text(re.sub(r"127\.0\.0\.1:\d+", replace, file.read_text()))
+        for file in self.path.glob("data/local.yaml"):  # `nodes: N` takes 30 ports in a row.
+            assert not replaced
+            base = f"base_port: {self._ports.take()}"
+            file.write_text(re.sub(r"base_port: \d+", base, file.read_text()))
 
     def run(self, *arguments: object) -> subprocess.CompletedProcess[str]:
         return subprocess.run(

@@ -8,19 +8,22 @@ import re
 import subprocess
 import sys
 import tempfile
-import urllib.request
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
 import cpp_surface
+import deployment_surface
 import help_text
+import kubernetes_files
+import mirror_surface
+import paxledger
+from answer_surface import Facts, fetch, fields, http_facts, metric_types
 from cluster import BIN_DIR
 from etcd_front import FRONT
 from folder import Folder
-from waiting import scaled, wait_until
-
-Facts = dict[str, list[str]]
+from paxledger.celery.url import parse_url
+from waiting import wait_until
 
 SUBMODULES = "aio audit celery errors lab op sim".split()
 MODULES = ["paxledger", *(f"paxledger.{name}" for name in SUBMODULES)]
@@ -58,6 +61,14 @@ COMMANDS = [
     "kube history cm/settings -n shop", "kube undo -n shop --since IMPORTED --settle 1ms --dry-run",
     "kube undelete -n shop --since IMPORTED --settle 1ms --yes", "kube get cm -n shop",
     "fault partition 1,2 3", "fault heal", "restart",
+    "status --wait 1m", "fault drop all 1%", "fault delay leader 1ms", "fault list -o json",
+    "fault heal -o json", "import profiles.yaml --document 2",
+    "import helm.jsonl", "scan /registry/secrets/ --count", "import upgrade.jsonl",
+    "kube undo --release web -n shop --settle 1ms --no-wait --yes",
+    "activity -n shop", "activity --by prefix",
+    "delete /registry/clusterroles/web", "import terminating.jsonl",
+    "kube undelete -n shop --since INSTALLED --settle 1ms --no-wait --dry-run",
+    "sim --seed 1", "sim --seeds 1..2",
     "prune --before now --yes", "down",
 ]  # fmt: skip
 # Words of those commands that are replaced by a field of an earlier answer.
@@ -68,20 +79,10 @@ PLACEHOLDERS = {
     "HEIGHT": ("scan --count", "height"),
     "IMPORTED": ("scan /registry/ --count", "revision"),
     "DELAYED": ("publish o later --delay 2h", "revision"),
+    "INSTALLED": ("scan /registry/secrets/ --count", "revision"),
 }
+STILL_BEING_DELETED = 3  # the exit code of the command with INSTALLED
 INCREMENT = {"then": [{"op": "increment", "key": "n", "amount": 2}]}
-KUBERNETES_OBJECTS = {
-    "/registry/namespaces/shop": {
-        "apiVersion": "v1",
-        "kind": "Namespace",
-        "metadata": {"name": "shop", "uid": "1"},
-    },
-    "/registry/configmaps/shop/settings": {
-        "apiVersion": "v1",
-        "kind": "ConfigMap",
-        "metadata": {"name": "settings", "namespace": "shop", "uid": "2"},
-    },
-}
 TRANSACTION = {
     "when": [{"key": "t", "value": "v"}],
     "then": [
@@ -92,10 +93,8 @@ TRANSACTION = {
         {"op": "transaction", "then": [{"op": "get", "key": "t"}]},
     ],
 }
-ROUTES = ["/livez", "/readyz", "/status", "/metrics"]
 FRONT_ROUTES = ["/version", "/health", "/livez", "/readyz", "/metrics"]
 OWN_PROGRAMS = [("etcd",), ("notebooks",)]  # commands without the common flags
-DEPENDS_ON_TRAFFIC = ("sent", "replies", "dropped", "malformed")
 
 # ---- Python
 
@@ -136,7 +135,17 @@ def members(name: str, cls: type) -> Iterator[str]:
                     yield from parameters(f"{name}.{member}", getattr(cls, member))
 
 
+def celery_options() -> Iterator[str]:
+    """The error about an unknown option lists the known ones."""
+    try:
+        parse_url("paxledger://127.0.0.1:1?zzzzzz=1")
+    except paxledger.Error as error:
+        known = re.findall(r"\w+=", str(error).partition("expected")[2])
+        yield from (f"Celery's URL takes {name}" for name in known)
+
+
 def python_facts() -> Iterator[str]:
+    yield from celery_options()
     plugin = importlib.import_module("pytest_paxledger")
     yield from (f"the fixture {name}" for name in vars(plugin) if name.startswith("paxledger_"))
     for module in map(importlib.import_module, MODULES):
@@ -189,50 +198,21 @@ def yaml_facts(folder: Folder) -> Iterator[str]:
     """The error about an unknown key lists the known ones."""
     nodes = "nodes: [{id: 1, peer: 127.0.0.1:1, client: 127.0.0.1:2, http: 127.0.0.1:3%s}]"
     probes = {"": nodes % "" + "\nzzzzzz: 1", "nodes.": nodes % ", zzzzzz: 1"}
-    for section in ("timing", "limits", "ledger", "etcd"):
+    for section in ("timing", "limits", "ledger", "etcd", "mirror"):
         probes[f"{section}."] = nodes % "" + f"\n{section}: {{zzzzzz: 1}}"
+    probes["sites.*."] = nodes % "" + "\nfault_injection: true\nsites: {east: {zzzzzz: 1}}"
     for prefix, text in probes.items():
         (folder.path / "probe.yaml").write_text(f"cluster: probe\n{text}\n")
         error = folder.run("down", "-f", "probe.yaml").stderr
         known = re.search(r"unknown key.*expected (?:one of:? )?(.*)", error)
         yield from (prefix + key for key in re.findall(r"\w+", known[1] if known else ""))
 
-
-def fields(value: Any, path: str) -> Iterator[str]:
-    if isinstance(value, dict):
-        for key, inner in value.items():
-            yield f"{path}.{key}"
-            if key not in DEPENDS_ON_TRAFFIC:
-                yield from fields(inner, f"{path}.{key}")
-    elif isinstance(value, list):
-        for inner in value:
-            yield from fields(inner, f"{path}[]")
-
-
-def fetch(address: str, routes: Sequence[str]) -> dict[str, str]:
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    pages = {}
-    for route in routes:
-        url = f"http://{address}{route}"
-        with contextlib.suppress(OSError), opener.open(url, timeout=scaled(10)) as answer:
-            pages[route] = answer.read().decode()
-    return pages
-
-
-def metric_types(page: str) -> list[str]:
-    return re.findall(r"^# TYPE (\w+ \w+)", page, re.M)
-
-
-def http_facts(address: str) -> Facts:
-    pages = fetch(address, ROUTES)
-    metrics = pages.get("/metrics", "")
-    labels = re.findall(r"^(\w+)\{(.*)\}", metrics, re.M)
-    return {
-        "routes": list(pages),
-        "status": list(fields(json.loads(pages.get("/status", "{}")), "status")),
-        "metrics": metric_types(metrics)
-        + [f"{name}{{{key}}}" for name, text in labels for key in re.findall(r'(\w+)="', text)],
-    }
+    counted = folder.path / "counted"
+    (counted / "data").mkdir(parents=True)
+    (counted / "data/local.yaml").write_text("cluster: probe\nbase_port: 26100\n")
+    (counted / "cluster.yaml").write_text("nodes: 5\n")
+    if folder.run("down", "-f", counted / "cluster.yaml").returncode == 0:
+        yield "nodes as a number"
 
 
 def configure(folder: Folder) -> list[dict[str, Any]]:
@@ -250,8 +230,8 @@ def configure(folder: Folder) -> list[dict[str, Any]]:
     (folder.path / "txn.json").write_text(json.dumps(TRANSACTION))
     (folder.path / "keys.jsonl").write_text('{"key": "t2", "value": "v"}\n')
     (folder.path / "increment.json").write_text(json.dumps(INCREMENT))
-    entries = [{"key": key, "value": json.dumps(each)} for key, each in KUBERNETES_OBJECTS.items()]
-    (folder.path / "objects.jsonl").write_text("\n".join(map(json.dumps, entries)))
+    (folder.path / "profiles.yaml").write_text("port: 1\n---\nport: 2\n")
+    kubernetes_files.write(folder.path)
     return json.loads(file.read_text())["nodes"]
 
 
@@ -259,7 +239,7 @@ def words_of(command: str, answers: dict[str, Any]) -> list[object]:
     if command == "log":  # which blocks are the last ten depends on elections
         return ["log", "--from", 1, "--to", answers["scan"]["height"]]
     known = {word: answers[of][name] for word, (of, name) in PLACEHOLDERS.items() if of in answers}
-    return [known.get(word, word) for word in command.split()]
+    return [known.get(word, word) for word in command.removesuffix(" -o json").split()]
 
 
 def cluster_facts(folder: Folder, commands: Sequence[str] = COMMANDS) -> Facts:
@@ -268,7 +248,8 @@ def cluster_facts(folder: Folder, commands: Sequence[str] = COMMANDS) -> Facts:
     facts: Facts = {"json": []}
     answers: dict[str, Any] = {}
     for command in commands:
-        answers[command] = folder.json(*words_of(command, answers))
+        code = STILL_BEING_DELETED if "INSTALLED" in command else 0
+        answers[command] = folder.json(*words_of(command, answers), code=code)
         facts["json"] += fields(answers[command], f"{command}: ")
         if command == "up" and "etcd" in node:  # a front raises the revision only before any write
             wait_until("the front is healthy", lambda: fetch(node["etcd"], ["/health"]))
@@ -295,10 +276,13 @@ def record(path: Path) -> Facts:
         "python": list(python_facts()),
         "commands": list(command_facts()),
         "cpp": list(cpp_surface.facts()),
+        "deployment": list(deployment_surface.facts()),
     }
     with contextlib.closing(Folder(path)) as folder:
         facts["yaml"] = list(yaml_facts(folder))
         facts |= cluster_facts(folder)
+    if FRONT.exists():
+        facts |= mirror_surface.facts(path / "mirrored")
     return {
         surface: sorted({fact for fact in found if not NOT_PROMISED.match(fact)})
         for surface, found in facts.items()

@@ -15,35 +15,15 @@ import pytest
 
 import sample_content
 import sample_etcd
+import sample_mirror
+import sample_sites
 from etcd_front import require_front
 from folder import Folder
 from paxledger import audit
+from sample_keys import as_bytes, check_items, check_scan, check_undo, values
 from waiting import scaled
 
 HERE = Path(__file__).parent
-
-
-def as_bytes(item, name):
-    return item[name].encode() if name in item else base64.b64decode(item[f"{name}_base64"])
-
-
-def values(items):
-    return {as_bytes(item, "key"): as_bytes(item, "value") for item in items}
-
-
-def check_items(found, expected):
-    assert values(found) == values(expected["items"])
-    revisions = {as_bytes(item, "key"): item["revision"] for item in expected["items"]}
-    assert {as_bytes(item, "key"): item["revision"] for item in found} == revisions
-
-
-def check_scan(folder, expected, *options):
-    found = folder.json("scan", *options)["items"]
-    check_items(found, expected)
-    by_key = {as_bytes(item, "key"): item for item in found}
-    for item in expected["items"]:
-        for name in item.keys() & {"created", "version", "lease"}:
-            assert by_key[as_bytes(item, "key")].get(name) == item[name]
 
 
 def check_users(folder, users):
@@ -84,17 +64,6 @@ def check_history(folder, expected):
     assert folder.json("verify", "--outcomes")["ok"]
 
 
-def check_undo(folder, past):
-    prefix, moment = past["prefix"], past["revision"]
-    check_scan(folder, past, prefix, "--at", moment)
-    plain = folder.json("diff", prefix, "--since", moment)
-    signed = folder.json("diff", prefix, "--since", moment, "--verify")
-    for answer in (plain, signed):
-        sample_content.check_includes(answer["changes"], past["diff"], "diff")
-    folder.json("undo", "--prefix", prefix, "--since", moment, "--yes")
-    assert values(folder.json("scan", prefix)["items"]) == values(past["items"])
-
-
 def check_backup_continues(folder, expected):
     """The release's backup gains only new blocks, with the write of check_it_serves()."""
     file = expected["backup"]
@@ -124,8 +93,10 @@ def check_cluster(folder, expected):
     folder.json("up")
     folder.json("fault", "heal")  # waits until every node has every block
     check_scan(folder, expected)
-    for node in (1, 2, 3):
+    for node in range(1, expected.get("nodes", 3) + 1):
         check_scan(folder, expected, "--node", node)
+    if "sites" in expected:
+        sample_sites.check_cluster(folder, expected)
     (block,) = folder.json(*log)["blocks"]
     assert block["hash"] == expected["head"]
     if "session" in expected:
@@ -195,15 +166,20 @@ def check_owners(folder, expected):
     assert audit.main([str(folder.path / "data/node-1")]) == 0
 
 
+def make_node_keys(folder):
+    """A backup lacks the secret keys of the nodes."""
+    (folder.path / "data").mkdir(exist_ok=True)
+    keys = (folder.run("keygen", f"data/node-{n}.key").stdout.strip() for n in (1, 2, 3))
+    file = folder.path / "cluster.yaml"
+    file.write_text(re.sub(r'key: ".{40}"', lambda _: f'key: "{next(keys)}"', file.read_text()))
+
+
 def check_backup(folder, expected):
     report = folder.json("verify", expected["file"], "--keys", expected["keys"])
     for name in ("height", "state", "revision"):
         assert report[name] == expected[name]
-    if "users" in expected:  # a backup lacks the secret keys of the nodes
-        (folder.path / "data").mkdir()
-        keys = (folder.run("keygen", f"data/node-{n}.key").stdout.strip() for n in (1, 2, 3))
-        file = folder.path / "cluster.yaml"
-        file.write_text(re.sub(r'key: ".{40}"', lambda _: f'key: "{next(keys)}"', file.read_text()))
+    if "users" in expected:
+        make_node_keys(folder)
     folder.json("restore", expected["file"], "--keys", expected["keys"])
     check_restored(folder, expected)
 
@@ -241,6 +217,9 @@ def check_history_backup(folder, expected):
     for question, changes in questions.items():
         answer = folder.json(*question, "--backup", file, keys)
         sample_content.check_includes(answer["changes"], changes, question[0])
+    if "within_gap" in expected:  # It is the history of a secured mirror.
+        sample_mirror.check_gap(folder, "diff", "--since", expected["within_gap"], "--backup", file)
+        make_node_keys(folder)
     folder.json("restore", file, keys, "--at", past["revision"])
     assert values(folder.json("scan", past["prefix"])["items"]) == values(past["items"])
     check_it_serves(folder, expected["report"])
@@ -273,6 +252,8 @@ def check_receipt(folder, expected):
 def check_sim_case(folder, expected):
     # Not the trace hash, which changes with the protocol.
     assert folder.json("sim", "--case", expected["file"])["verdict"] == expected["verdict"]
+    if "sites" in expected:
+        sample_sites.check_world(folder, expected)
 
 
 def check_lab_result(folder, expected):
@@ -290,11 +271,14 @@ CHECKS = {
     "timers": check_timers,
     "celery": check_celery,
     "owners": check_owners,
+    "mirror": sample_mirror.check_mirror,
+    "promoted-mirror": sample_mirror.check_promoted_mirror,
     "proofs": check_proofs,
     "export": check_export,
     "receipt": check_receipt,
     "sim-case": check_sim_case,
     "lab-result": check_lab_result,
+    "lab-results": sample_sites.check_lab_results,
 }
 
 

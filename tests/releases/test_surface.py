@@ -22,7 +22,7 @@ from paxledger.compat.renamed import OldNames
 FIRST = Path(__file__).parent / "6ae62e5/surface.json"
 RECORDS = sorted(set(Path(__file__).parent.glob("*/surface.json")) - {FIRST})
 # The operation with a revision is the one that a front logs in an empty cluster.
-NEEDS_FRONT = re.compile(r"etcd|^front |operations\[\]\.revision$")
+NEEDS_FRONT = re.compile(r"etcd|^front |^mirror |operations\[\]\.revision$")
 # The facts of the first release that do not hold; docs/reference/first-release.md lists them.
 CONFLICTS = [
     r"sim\.World\.run\(until at 0",

@@ -19,7 +19,8 @@ from cluster import COMMAND, DAEMON, ROOT
 from folder import Folder
 from format1 import SECOND, accept, begin, close, put
 from paxledger import audit
-from test_samples import HERE, as_bytes, check_items, unpack
+from sample_keys import as_bytes, check_items
+from test_samples import HERE, unpack
 from waiting import scaled
 
 USAGE, NO_QUORUM, CORRUPT = 2, 4, 7
