@@ -63,16 +63,18 @@ void Context::apply_policy() {
   is_pruning_late_ = bytes > usual && bytes - usual > extra;
 }
 
-bool Context::is_urgent() const {
-  // The next snapshot and the next base must fit.
+bool Context::lacks_room() const {
   const std::uint64_t room = options.reserve_bytes + 2 * situation.data_bytes;
-  const bool lacks_room = situation.is_disk_full || status.free_bytes < room;
+  return situation.is_disk_full || status.free_bytes < room;
+}
+
+bool Context::is_urgent() const {
   const bool is_asked_to_prune = situation.mark.asked_at > status.pruned;
   // A snapshot that has only failed leaves the earlier ones as they were.
   const bool has_loss = snapshot_wanted_above && status.snapshot_error.empty();
   // Neither a start nor a peer could use a snapshot whose next block is pruned.
   const bool lacks_snapshot = has_loss || snapshots.newest().next() < blocks.first();
-  return lacks_room || is_asked_to_prune || is_pruning_late_ || lacks_snapshot ||
+  return lacks_room() || is_asked_to_prune || is_pruning_late_ || lacks_snapshot ||
          situation.is_catching_up;
 }
 

@@ -71,6 +71,8 @@ class Context {
   [[nodiscard]] Height first_to_keep() const;
   // It is lower while a base that is still to be written may need older blocks, or their index.
   [[nodiscard]] Height first_needed() const;
+  // Tells whether the next snapshot and the next base may not fit on the disk.
+  [[nodiscard]] bool lacks_room() const;
   // Tells whether the disk is too full to wait for a base.
   [[nodiscard]] bool must_free_space() const;
   // Tells whether a gap is one that the node has skipped, and so is no damage.

@@ -54,7 +54,8 @@ struct Situation {
   Timestamp wall;
   engine::Retention retention;
   kv::PruneMark mark;
-  Height urgent_first;  // Whole files below it go too: the disk is too full to log a kv::Prune.
+  // Whole files below it go too, because the disk is too full to log or to learn of a kv::Prune.
+  Height urgent_first;
   std::vector<Peer> peers;
   std::size_t quorum = 1;
   Height peers_height;  // the highest head of a peer that is heard, and has room for its blocks

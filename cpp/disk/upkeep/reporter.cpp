@@ -81,7 +81,8 @@ Holdings Reporter::holdings() const {
                .first_indexed = has_blocks ? context_.history.first() : kHeightMax,
                .is_catching_up = context_.situation.is_catching_up || has_unlisted_holes,
                .bytes_max = policy.bytes_max.value_or(UINT64_MAX),
-               .last_backup_us = last_backup_.value().value_or(0)};
+               .last_backup_us = last_backup_.value().value_or(0),
+               .marked_first = context_.situation.mark.first};
   if (policy.age_max) {
     own.age_max_us = static_cast<std::uint64_t>(*policy.age_max / std::chrono::microseconds(1));
   }

@@ -134,6 +134,11 @@ void Upkeep::tick(Situation situation) {
   context.apply_policy();
   context.close_blocks();
   chores_->peers.follow_situation();
+  // A node that has missed a prune finds it in a block or a snapshot, and both need room.
+  if (context.lacks_room()) {
+    Height& urgent_first = context.situation.urgent_first;
+    urgent_first = std::max(urgent_first, chores_->peers.pruned_by_mark());
+  }
   chores_->answerer.drop_unused();
   chores_->snapshotter.ask_if_needed();
   context.pace.follow(context.situation, context.is_urgent());

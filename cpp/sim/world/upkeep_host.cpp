@@ -43,6 +43,10 @@ bool World::UpkeepHost::tick_if_due() {
   if (world_.options_.disk.compressed_piece_bytes == 0) situation.may_compress = false;
   for (auto& peer : situation.peers) peer.is_too_old = peer.is_too_old || is_too_old();
   marked_ = situation.mark.first;
+  // A node that is short of room may follow a prune that it has not applied, once that is decided.
+  if (situation.is_disk_full || free_bytes() < 2 * situation.data_bytes) {
+    marked_ = std::max(marked_, world_.checkpoints_.prune_mark(world_.history().height()).first);
+  }
   const paxos::Membership& voters = node_.replica->membership();
   if (voters_.empty() || voters_.back().epoch() != voters.epoch()) voters_.push_back(voters);
   node_.disk.upkeep().tick(std::move(situation));

@@ -201,6 +201,42 @@ def test_full_disks_are_freed(
     cluster.stop()
 
 
+@pytest.mark.long
+def test_a_full_node_that_has_missed_a_prune_frees_its_disk_and_catches_up(
+    make_cluster: MakeCluster,
+    small_disk: SmallDisk,  # noqa: F811
+) -> None:
+    cluster = make_cluster(settings=LIMITS)
+    full = cluster.node(3)
+    small_disk.hold(full)
+    for node in cluster.nodes:
+        node.start("--initialise", wrapper=small_disk.inside if node is full else [])
+    cluster.wait_serving()
+    client = cluster.client()
+    for _ in range(4):
+        before = max(node.status()["height"] for node in cluster.nodes)
+        for _ in range(30):
+            assert client.put(b"key", os.urandom(100_000)).ok
+        wait_until("it has a new snapshot", lambda old=before: newest_snapshot(full) > old)
+    small_disk.fill()
+
+    def is_full() -> bool:
+        client.put(b"key", os.urandom(100_000))
+        return full.status()["disk_full"]
+
+    wait_until("its disk is full", is_full, 60)
+    full.kill()
+    assert client.put(b"missed", b"value").ok
+    result = cluster.command("prune", "--before", "now", "-y", "-o", "json")
+    assert json.loads(result.stdout)["pruned"] == ["node 1", "node 2"]
+
+    full.start(wrapper=small_disk.inside)
+    wait_until("it has pruned", lambda: "has carried out the prune" in full.log_text(), 60)
+    full.wait_ready()
+    assert cluster.json("get", "missed", "--node", 3)["value"] == "value"
+    cluster.stop()
+
+
 def test_compressed_files_are_read_audited_and_repaired(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(settings=LIMITS).start()
     first = cluster.json("put", "large/0", "first")["revision"]

@@ -176,6 +176,8 @@ class SmallNode final : public Host {
   Height prunable_through = Surroundings::kHeight;
   std::uint64_t free = 1'000'000;
   bool is_catching_up = false;
+  bool is_disk_full = false;
+  bool knows_mark = true;
   std::function<void(Message&)> forge;  // It changes what the node sends.
 
   std::unique_ptr<sim::SimulatedDisk> disk = std::make_unique<sim::SimulatedDisk>();
@@ -227,9 +229,10 @@ class SmallCluster : public Surroundings {
     for (SmallNode& node : nodes) {
       Situation situation{.wall = Timestamp(wall),
                           .retention = {node.prunable_through},
-                          .mark = mark,
+                          .mark = node.knows_mark ? mark : kv::PruneMark(),
                           .quorum = 2,
-                          .is_catching_up = node.is_catching_up};
+                          .is_catching_up = node.is_catching_up,
+                          .is_disk_full = node.is_disk_full};
       for (const SmallNode& peer : nodes) {
         if (peer.id != node.id) situation.peers.push_back({peer.id, peer.runs()});
       }

@@ -54,6 +54,26 @@ void get_field(ByteReader& in, T& value) {
   }
 }
 
+template <class T>
+void put_message(std::string& out, const T& message) {
+  put_field(out, message);
+  if constexpr (requires { T::appended_fields(message); }) {
+    std::apply([&](const auto&... each) { (put_field(out, each), ...); },
+               T::appended_fields(message));
+  }
+}
+
+template <class T>
+void get_message(ByteReader& in, T& message) {
+  get_field(in, message);
+  if constexpr (requires { T::appended_fields(message); }) {
+    const auto get_if_sent = [&in](auto& field) {
+      if (!in.empty()) get_field(in, field);
+    };
+    std::apply([&](auto&... each) { (get_if_sent(each), ...); }, T::appended_fields(message));
+  }
+}
+
 template <std::size_t index = 0>
 Message empty_message_of(std::size_t kind) {
   if constexpr (index == std::variant_size_v<Message>) {
@@ -67,14 +87,14 @@ Message empty_message_of(std::size_t kind) {
 
 SharedBytes encode_message(const Message& message) {
   std::string bytes(1, static_cast<char>(message.index()));
-  std::visit([&bytes](const auto& one) { put_field(bytes, one); }, message);
+  std::visit([&bytes](const auto& one) { put_message(bytes, one); }, message);
   return SharedBytes(std::move(bytes));
 }
 
 Message decode_message(std::string_view bytes) {
   ByteReader in(bytes);
   Message message = empty_message_of(in.number<std::uint8_t>());
-  std::visit([&in](auto& one) { get_field(in, one); }, message);
+  std::visit([&in](auto& one) { get_message(in, one); }, message);
   if (in.failed()) return Unable();
   return message;
 }

@@ -3,7 +3,8 @@
 //   message := kind:u8 field*        `kind` is the index in Message; the fields are in their order
 //
 // Numbers and flags are unsigned LEB128. Bytes and lists follow their length. A later program may
-// append fields, and add kinds.
+// append fields, and add kinds. A message may end before any of its `appended_fields`, which then
+// keep their defaults.
 #pragma once
 
 #include <optional>
@@ -40,11 +41,13 @@ struct Holdings {
   std::uint64_t age_max_us = UINT64_MAX;  // These two are its setting `history`.
   std::uint64_t bytes_max = UINT64_MAX;
   std::uint64_t last_backup_us = 0;
+  Height marked_first{0};  // kv::PruneMark::first of its state. Programs before 0.6.0 omit it.
 
   static auto fields(auto& self) {
     return std::tie(self.first_block, self.first_indexed, self.gaps, self.is_catching_up,
                     self.age_max_us, self.bytes_max, self.last_backup_us);
   }
+  static auto appended_fields(auto& self) { return std::tie(self.marked_first); }
   bool operator==(const Holdings&) const = default;
 };
 

@@ -41,6 +41,18 @@ void Peers::note_vanished(const Peer& peer) {
     (void)vanished_.set(first.value());
 }
 
+// The first block alone would not do, since a peer may have lost blocks, or keep fewer. The mark
+// alone would not do either: a peer that has not pruned yet may need our blocks for its base.
+Height Peers::pruned_by_mark() const {
+  Height first;
+  for (const auto& [node, peer] : peers_) {
+    const bool was_wrong = std::ranges::count(context_.status.wrong_peers, node) > 0;
+    if (!peer.can_answer() || !peer.is_current || was_wrong) continue;
+    first = std::max(first, std::min(peer.holdings->marked_first, peer.holdings->first_block));
+  }
+  return first;
+}
+
 void Peers::follow_situation() {
   const bool has_it_all =
       context_.history.first() <= std::max(first_vanished(), context_.first_to_keep());

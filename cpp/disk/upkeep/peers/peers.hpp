@@ -38,6 +38,8 @@ class Peers {
   [[nodiscard]] Height first_vanished() const {
     return Height(vanished_.value().value_or(kHeightMax.value()));
   }
+  // A peer has pruned the blocks below this height because of a logged kv::Prune; 0 if none has.
+  [[nodiscard]] Height pruned_by_mark() const;
   // Returns those that can answer, the best source first. The leader has other work.
   [[nodiscard]] std::vector<NodeId> reachable() const;
 
