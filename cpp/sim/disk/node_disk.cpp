@@ -144,7 +144,7 @@ Result<engine::Recovered> NodeDisk::start() {
   pending_.clear();
   remembered_.synced = std::exchange(synced_, storage_->blocks->synced());
   remembered_.log_lost = std::exchange(log_lost_, false);
-  remembered_.blocks_lost = blocks_lost_;
+  remembered_.blocks_lost = blocks_lost_ || is_unrepaired(recovered.applied.height().next());
   remembered_.torn = torn_;
   remembered_.looks_torn = std::exchange(looks_torn_, false);
   // The log remembers missing blocks until they are durable again.
@@ -332,8 +332,7 @@ void NodeDisk::quarantine_blocks(Height first) {
 // --- ends -------------------------------------------------------------------------------------
 
 void NodeDisk::close() {
-  // A repair may have replaced the file with the flipped bit, and still lack some of its blocks.
-  if (open() && was_ever_damaged_ && !storage_->blocks->defects().empty()) blocks_lost_ = true;
+  if (open()) note_unrepaired_gaps();
   upkeep_.reset();
   history_.reset();
   records_.clear();

@@ -248,6 +248,9 @@ class NodeDisk {
   void end(Prng& chaos, const End& how);
   void go_down(Prng& chaos, const End& how);
   void note_flips();
+  void note_damaged_file(const std::string& path);
+  void note_unrepaired_gaps();
+  [[nodiscard]] bool is_unrepaired(Height height) const;
 
   std::string root_;
   std::string cluster_name_;
@@ -282,8 +285,10 @@ class NodeDisk {
   Height decided_at_start_;
   Height snapshot_;
   Height copied_below_;
-  bool lacks_snapshot_ = false;  // for its pruned blocks
-  bool has_rot_ = false;         // or other damage that SimulatedDisk::flips() does not show
+  std::vector<storage::HeightRange> damaged_;     // the heights of block files that a fault has hit
+  std::vector<storage::HeightRange> unrepaired_;  // those that were holes when the node last ended
+  bool lacks_snapshot_ = false;                   // for its pruned blocks
+  bool has_rot_ = false;  // or other damage that SimulatedDisk::flips() does not show
   bool was_ever_damaged_ = false;
   bool has_ever_received_ = false;
   bool log_lost_ = false;

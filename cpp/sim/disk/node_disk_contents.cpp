@@ -26,12 +26,14 @@ std::string NodeDisk::unexplained_hole() const {
 std::string NodeDisk::find_damage() const {
   // A node that has skipped blocks by a snapshot keeps the older ones, and so has a gap.
   if (has_ever_received_) {
-    const Inventory files = inventory();
-    // A start has found this flip. The file stays detached until the node has its other blocks.
-    const auto is_set_aside = [&](const auto& flip) {
-      return flip.path == files.damage.second && flip.path.starts_with(paths().detached());
-    };
-    if (std::ranges::any_of(disk_->flips(), is_set_aside)) return "";
+    // A file with a flipped bit stays detached until the node has its other blocks. Only that bit
+    // is excused, so the check reads a copy of the disk in which it is flipped back.
+    const auto copy = disk_->copy();
+    for (const SimulatedDisk::Flip& flip : disk_->flips()) {
+      if (flip.path.starts_with(paths().detached())) copy->flip(flip.path, flip.offset, flip.mask);
+    }
+    Inventory files = Inventory::of(*copy, paths(), cluster_);
+    files.synced = synced_;
     if (!files.is_whole() && !files.has_damaged_snapshot) return files.damage.second;
   }
   engine::AppliedState state(cluster_);

@@ -5,6 +5,7 @@
 #include "base/invariant.hpp"
 #include "core/engine/checkpoints/snapshot.hpp"
 #include "core/ledger/chain.hpp"
+#include "disk/storage/blocks/block_file.hpp"
 #include "disk/storage/disk/height_files.hpp"
 #include "sim/disk/node_disk.hpp"
 
@@ -66,6 +67,7 @@ std::optional<SimulatedDisk::Flip> NodeDisk::flip_bit(Prng& random) {
   }
   const auto mask = static_cast<unsigned char>(1U << random.below(8));
   disk_->flip(path, offset, mask);
+  note_damaged_file(path);
   was_ever_damaged_ = true;
   // Compression carries the flip into a new file.
   if (options_.compressed_piece_bytes > 0 && path.starts_with(paths().blocks())) has_rot_ = true;
@@ -84,7 +86,39 @@ bool NodeDisk::has_flipped_bits() const {
 
 void NodeDisk::suffer(const Rot& rot) {
   has_rot_ = was_ever_damaged_ = true;
+  note_damaged_file(rot.path);
   rot.apply(*disk_);
+}
+
+void NodeDisk::note_damaged_file(const std::string& path) {
+  const std::string directory = paths().blocks() + "/";
+  if (!path.starts_with(directory)) return;
+  const auto first = storage::parse_block_file_name(path.substr(directory.size()));
+  if (!first) return;
+
+  storage::HeightRange heights{*first, storage::kHeightMax};  // The newest file still grows.
+  for (const std::string& other : disk_->paths()) {
+    if (!other.starts_with(directory)) continue;
+    const auto next = storage::parse_block_file_name(other.substr(directory.size()));
+    if (next > first) heights.last = std::min(heights.last, storage::height_below(*next));
+  }
+  damaged_.push_back(heights);
+}
+
+// A repair may have replaced a damaged file, and still lack some of its blocks. The next start may
+// stop at such a gap, and at no other.
+void NodeDisk::note_unrepaired_gaps() {
+  unrepaired_.clear();
+  for (const storage::BlockStore::Defect& defect : storage_->blocks->defects()) {
+    for (const storage::HeightRange& heights : damaged_) {
+      if (defect.heights.overlaps(heights)) unrepaired_.push_back(defect.heights.within(heights));
+    }
+  }
+}
+
+bool NodeDisk::is_unrepaired(Height height) const {
+  return std::ranges::any_of(unrepaired_,
+                             [height](const auto& gap) { return gap.contains(height); });
 }
 
 void NodeDisk::forget_healed_rot() {
@@ -103,7 +137,9 @@ void NodeDisk::damage_blocks(Height keep) {
   for (const std::string& path : disk_->paths()) {
     if (!path.starts_with(paths().blocks() + "/")) continue;
     const std::size_t found = disk_->content(path).find(damaged);
-    if (found != std::string::npos) disk_->flip(path, found + 8, 1);
+    if (found == std::string::npos) continue;
+    disk_->flip(path, found + 8, 1);
+    note_damaged_file(path);
   }
   blocks_lost_ = was_ever_damaged_ = true;
   if (options_.compressed_piece_bytes > 0) has_rot_ = true;

@@ -65,6 +65,32 @@ TEST(NodeDisk, LosesAtAPowerLossTheBlocksThatWereNotSyncedAndKeepsThemWhenOnlyTh
   }
 }
 
+// The second block file rots and heals. Then a file loses its end without a fault that the checker
+// knows, as it does between two steps of a repair, and the node notices that before it ends.
+TEST(NodeDisk, ExcusesAGapOnlyWhereAFaultHasDamagedTheBlocks) {
+  for (const std::size_t cut : {1U, 2U}) {
+    DiskLife life({8192, 1000});
+    for (int i = 0; i < 30; ++i) life.decide(100);
+    life.disk.sync_blocks();
+    SimulatedDisk& disk = life.disk.disk();
+    std::vector<std::string> files = disk.paths();
+    std::erase_if(files, [](const std::string& path) { return !path.ends_with(".blocks"); });
+    const Rot flip{Rot::Kind::flipped, files.at(1), 200};
+    life.disk.suffer(flip);
+    life.disk.suffer(flip);
+    life.disk.forget_healed_rot();
+
+    disk.overwrite(files.at(cut), disk.content(files[cut]).substr(0, 500));
+    for (Height height(1); height <= Height(30); height = height.next()) {
+      (void)life.disk.load(height, 0);
+    }
+    life.disk.kill(nullptr);
+    ASSERT_TRUE(life.start());
+    ASSERT_NE(life.last->damage, "");
+    EXPECT_EQ(life.violations().empty(), cut == 1);
+  }
+}
+
 // --- crashes anywhere ---------------------------------------------------------------------------
 
 TEST(NodeDisk, KeepsEveryPromiseThroughThousandsOfCrashesAnywhere) {
