@@ -16,6 +16,7 @@ Context::Context(Host& its_host, Stores stores, history::Store its_history, Opti
       blocks(stores.blocks),
       snapshots(stores.snapshots),
       detached(stores.disk, stores.blocks.place()),
+      leftovers(stores.disk, stores.blocks),
       history(std::move(its_history)),
       options(std::move(its_options)),
       began_without_history(blocks.first() > snapshots.newest()),
@@ -102,6 +103,13 @@ Duration Context::repair_pause(Instant began) const {
   if (!appended_at || now - *appended_at > options.tick / 4) return Duration(0);
   // The limit keeps a distant peer from slowing the repair down sevenfold.
   return std::min(kRestPerWork * (now - began), options.tick / 8);
+}
+
+Result<storage::BlockRun> Context::read_last_spare(HeightRange range, std::size_t bytes_max) {
+  storage::BlockRun run = detached.read_last(range, bytes_max);
+  ASSIGN_OR_RETURN(higher, leftovers.read_last(range.from(run.heights().last.next()), bytes_max));
+  if (!higher.blocks.empty()) run = std::move(higher);
+  return run;
 }
 
 history::Reader Context::reader(std::optional<Height>* unreadable) {

@@ -14,6 +14,7 @@
 #include "disk/history/past_keys.hpp"
 #include "disk/history/reader.hpp"
 #include "disk/storage/blocks/detached_blocks.hpp"
+#include "disk/storage/blocks/leftover_blocks.hpp"
 #include "disk/upkeep/host.hpp"
 #include "disk/upkeep/inputs.hpp"
 #include "disk/upkeep/pace.hpp"
@@ -41,6 +42,7 @@ class Context {
   storage::BlockStore& blocks;
   storage::SnapshotStore& snapshots;
   storage::DetachedBlocks detached;
+  storage::LeftoverBlocks leftovers;
   history::Store history;
   const Options options;
   // The node had no block below its snapshot at the start, as after it has received one.
@@ -127,6 +129,10 @@ class Context {
   [[nodiscard]] Instant after_ticks(int count) const { return host.now() + count * options.tick; }
 
   // --- reading the history
+
+  // Reads the highest blocks of `range` that the node has outside its store, as detached blocks or
+  // as leftovers of a repair. The caller checks their hashes. Errors: io.
+  Result<storage::BlockRun> read_last_spare(HeightRange range, std::size_t bytes_max);
 
   // The reader must not outlast a co_await.
   // If `unreadable` is given, it gets the height of the newest block that is damaged or missing.

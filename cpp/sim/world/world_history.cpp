@@ -141,14 +141,7 @@ void World::rot(NodeId id, Prng& random) {
     if (!drawn) continue;
     const auto trial = own.disk().copy();
     drawn->apply(*trial);
-    Inventory after = Inventory::of(*trial, own.paths(), cluster_);
-    if (drawn->kind == Rot::Kind::deleted) {
-      // The file before a deleted one does not answer for its heights, whatever it still holds.
-      trial->overwrite(drawn->path, "");
-      const Inventory seen = std::exchange(after, Inventory::of(*trial, own.paths(), cluster_));
-      // Only a start finds those blocks, but the next fault would count them as a copy.
-      if (running(id) && seen.blocks != after.blocks) continue;
-    }
+    const Inventory after = Inventory::of(*trial, own.paths(), cluster_);
     if (!has_other_copies(before, after, others)) continue;
     own.suffer(*drawn);
     return note({.kind = Event::Kind::notice, .node = id, .name = "rotten"},

@@ -137,7 +137,12 @@ Result<void> Pruner::give_up_blocks(Height through) {
 
   // Freeing space comes first. The next base has what is still current, and what peers have.
   const bool lacks_room = context_.must_free_space();
-  if (!lacks_room) through = std::min(through, context_.history.base_height());
+  if (!lacks_room) {
+    through = std::min(through, context_.history.base_height());
+    const HeightRange going{blocks.first(), std::min(through, height_below(wanted))};
+    ASSIGN_OR_RETURN(needed, context_.leftovers.find_needed_file(going, context_.first_needed()));
+    if (needed) through = height_below(*needed);
+  }
   assert_may_prune(context_, blocks.first_after_pruning(through, situation.wall, unwanted_below));
   RETURN_IF_ERROR(blocks.prune(through, situation.wall, unwanted_below));
   // The index may reach below the blocks while those are copied back.

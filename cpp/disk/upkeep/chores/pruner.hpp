@@ -2,7 +2,8 @@
 // (docs/decisions/0061). Each tick has one round, which does what it can and may be repeated.
 //
 // Blocks go only once two own snapshots and those of a majority cover them, and the base has their
-// values that the kept history still needs. Only a full disk does not wait for the base.
+// values that the kept history still needs. A file also stays while its leftovers fill a hole in
+// the kept history. Only a full disk waits for neither the base nor that repair.
 #pragma once
 
 #include "disk/upkeep/context.hpp"

@@ -46,8 +46,8 @@ Result<Message> Answerer::blocks(const AskBlocks& question) {
   const HeightRange heights = question.heights;
   const std::size_t bytes_max = std::min(question.bytes_max, context_.options.message_bytes);
   ASSIGN_OR_RETURN(run, context_.blocks.read_last(heights, bytes_max));
-  storage::BlockRun higher =
-      context_.detached.read_last(heights.from(run.heights().last.next()), bytes_max);
+  const HeightRange above = heights.from(run.heights().last.next());
+  ASSIGN_OR_RETURN(higher, context_.read_last_spare(above, bytes_max));
   if (!higher.blocks.empty()) run = std::move(higher);
   if (run.blocks.empty() && !context_.has_surveyed_detached) return Message(Unable());
   return Message(OldBlocks{run.first, std::move(run.blocks)});

@@ -105,7 +105,8 @@ class BlockFiller {
         accuse(node, answer.first);
       }
     }
-    if (const auto head = head_of(context_.detached.read_last(range, 0).blocks, range)) {
+    CO_ASSIGN_OR_RETURN(spare, context_.read_last_spare(range, 0));
+    if (const auto head = head_of(spare.blocks, range)) {
       heads.emplace(head->height, std::pair(kNobody, head->hash));
     }
     co_return heads;
@@ -158,8 +159,8 @@ class BlockFiller {
     CO_ASSIGN_OR_RETURN(stored, blocks_.read_last(wanted, bytes));
     CO_RETURN_IF_ERROR(co_await take(stored));
     if (next_.height == wanted.last) {
-      const BlockRun detached = context_.detached.read_last(wanted, bytes);
-      CO_RETURN_IF_ERROR(co_await take(detached));
+      CO_ASSIGN_OR_RETURN(spare, context_.read_last_spare(wanted, bytes));
+      CO_RETURN_IF_ERROR(co_await take(spare));
     }
     const Height own = stored.heights().last;
     co_return own < wanted.last ? wanted.from(own.next()) : wanted;
@@ -249,7 +250,17 @@ class BlockFiller {
     co_return stored;
   }
 
+  // A new file that begins at `first` replaces the old one there, with all its leftovers.
+  Result<void> check_may_replace(Height first) {
+    ASSIGN_OR_RETURN(needed,
+                     context_.leftovers.find_needed_file({first, first}, context_.first_needed()));
+    if (!needed) return {};
+    return Error{ErrorCode::repairing,
+                 "their file has copies of later blocks, whose repair comes first"};
+  }
+
   Result<void> install(const std::string& temporary, HeightRange heights) {
+    RETURN_IF_ERROR(check_may_replace(heights.first));
     ASSIGN_OR_RETURN(is_wanted, is_still_wanted(heights));
     if (!is_wanted) return {};
     invariant(context_.is_changing_old_files, "a copy and a pruning take turns");

@@ -60,7 +60,9 @@ Result<bool> ValueRescue::holds_part(Revision revision) {
   const HeightRange heights = possible_heights(revision);
   if (heights.empty()) return false;
   ASSIGN_OR_RETURN(stored, context_.blocks.read_last(heights, 0));
-  return !stored.blocks.empty() || !context_.detached.read_last(heights, 0).blocks.empty();
+  if (!stored.blocks.empty()) return true;
+  ASSIGN_OR_RETURN(spare, context_.read_last_spare(heights, 0));
+  return !spare.blocks.empty();
 }
 
 // --- the index -----------------------------------------------------------------------------------
@@ -155,7 +157,8 @@ Task<> ValueRescue::find_block(history::BlockSummary summary) {
   const std::vector<NodeId> nodes = peers_.reachable();
   const Message question = AskBlocks{heights, 0};
   CO_ASSIGN_OR_RETURN(answers, co_await peers_.ask<OldBlocks>(nodes, question));
-  std::vector<SharedBytes> copies = context_.detached.read_last(heights, 0).blocks;
+  CO_ASSIGN_OR_RETURN(spare, context_.read_last_spare(heights, 0));
+  std::vector<SharedBytes> copies = std::move(spare.blocks);
   for (const auto& [node, answer] : answers) {
     if (!answer.blocks.empty()) copies.push_back(answer.blocks.back());
   }
