@@ -163,6 +163,8 @@ std::shared_ptr<ClientBinding> make_client(std::vector<std::string> endpoints,
     const auto configuration = value_or_raise(config::read_configuration(*file));
     options = value_or_raise(membership::client_options(configuration));
   }
+  // The caller has read the same file, which may have got other nodes since.
+  if (endpoints.size() != options.endpoints.size()) options.order.clear();
   options.endpoints = std::move(endpoints);
   if (cluster) options.cluster = ClusterId(*cluster);
   options.deadline = timeout;

@@ -48,7 +48,7 @@ struct ClientOptions {
   std::string keys{};
   // Where to remember the keys and the newest checkpoint for later clients.
   std::string trust_file{};
-  // Begin at a random node, and move to the leader when busy. False: ask the nodes in their order.
+  // Use one of the nearest nodes, or a near leader when busy. False: ask the nodes in their order.
   bool balance = true;
   // A watch leaves a silent node within this time, 3 to 600 s. Longer makes idle watches cheaper.
   std::chrono::duration<double> watch_failover = std::chrono::seconds(3);

@@ -15,6 +15,7 @@ client::Options options_to_reach(const config::Configuration& configuration) {
   client::Options options;
   options.cluster = configuration.cluster_id;
   options.cluster_name = configuration.cluster;
+  options.order = configuration.order_of_nodes();
   for (const config::NodeEntry& entry : configuration.nodes) {
     options.endpoints.push_back(configuration.client_address(entry.id).tcp());
     if (entry.key.empty()) continue;

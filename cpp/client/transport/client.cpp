@@ -1,6 +1,7 @@
 #include "client/transport/client.hpp"
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
 
 #include "base/try.hpp"
@@ -32,6 +33,11 @@ Result<void> check(const Options& options) {
   if (options.endpoints.empty()) return refused("at least one endpoint is needed");
   if (options.endpoints.size() > kEndpointsMax) {
     return refused("too many endpoints: name at most " + std::to_string(kEndpointsMax));
+  }
+  std::vector<std::size_t> indices(options.endpoints.size());
+  std::iota(indices.begin(), indices.end(), std::size_t{0});
+  if (!options.order.empty() && !std::ranges::is_permutation(options.order, indices)) {
+    return refused("the order of the nodes must name each endpoint once");
   }
   for (const std::string& endpoint : options.endpoints) {
     const std::string wrong = fault_of(endpoint);

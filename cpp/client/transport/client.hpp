@@ -63,9 +63,10 @@ inline constexpr Duration kWatchFailoverMax = std::chrono::minutes(10);
 [[nodiscard]] std::uint64_t protocol_version();
 
 struct Options {
-  // Where the nodes listen for clients, e.g. "tcp://db1:7101" or "tcp://[::1]:7101". Without
-  // `balance`, the first is asked first.
+  // Where the nodes listen for clients, e.g. "tcp://db1:7101" or "tcp://[::1]:7101".
   std::vector<std::string> endpoints;
+  // The order in which the nodes are asked, as indices into `endpoints`. Empty: as they stand.
+  std::vector<std::size_t> order;
   // For a cluster with keys: the caller's secret key, and the public key of the node at each
   // endpoint.
   std::string secret_key;
@@ -76,16 +77,14 @@ struct Options {
   std::string cluster_name;
   // The deadline of calls that name none.
   Duration deadline = std::chrono::seconds(5);
-  // After this time without any reply from a node, its requests go to the next one. If the node
-  // answers other requests, it gets four times as long. Both times double after each round in which
-  // no node answered. Large requests and replies get more time while the node shows that it lives.
+  // A request without an answer for this time goes to the next node (dispatcher_resends.cpp).
   Duration attempt_timeout = std::chrono::milliseconds(500);
   // The session expires when the cluster has heard nothing of it for so long. Between
   // kv::kSessionMillisecondsMin and kv::kSessionMillisecondsMax.
   Duration session_ttl = std::chrono::minutes(2);
   // Calls under way at once; one more is `overloaded`.
   std::size_t outstanding_max = 4096;
-  // The client begins at a random node, and moves to the leader when it is busy.
+  // The client uses a random one of the nearest nodes, and moves to a near leader when it is busy.
   bool balance = false;
   // A watch leaves a silent node within this time. A longer one makes idle watches cheaper.
   Duration watch_failover = kWatchFailoverMin;
@@ -264,7 +263,8 @@ class Client {
   // waits only for a file that is being read or written.
   [[nodiscard]] bool wait_closed(std::chrono::steady_clock::time_point until);
 
-  // Later calls begin with this node, until it fails. The leader saves them a hop.
+  // Later calls begin with this node, until it fails. The leader saves them a hop. The wish is
+  // ignored for a node that has lately left requests undone.
   void prefer(std::size_t endpoint);
   // While this is on, new calls do not wake the I/O thread, so they share a packet. Turn it off
   // again before you wait for anything.

@@ -18,6 +18,8 @@ constexpr auto kUnreachableBackoff = milliseconds(50);
 constexpr auto kBackoffMin = milliseconds(20);
 constexpr auto kBackoffMax = milliseconds(500);
 constexpr auto kHandshakeGrace = std::chrono::seconds(1);
+// A handshake takes two to six round trips, so this stands for a few milliseconds of distance.
+constexpr auto kHeadStart = milliseconds(10);
 constexpr auto kOldNewsAfter = std::chrono::seconds(5);
 
 // Either the machine answers, so that another try to connect ends quickly, or the last try is old.
@@ -44,7 +46,13 @@ Dispatcher::Dispatcher(const Options& options, std::string public_key, Seed seed
       prng_(seed),
       links_(options.endpoints.size()) {
   invariant(!links_.empty(), "a dispatcher has somewhere to send to");
-  if (options.balance) preferred_ = prng_.below(links_.size());
+  const auto at = [&](std::size_t place) {
+    return options.order.empty() ? place : options.order[place];
+  };
+  for (std::size_t place = 0; place < links_.size(); ++place)
+    links_[at(place)].next = at((place + 1) % links_.size());
+  preferred_ = options.balance ? prng_.below(links_.size()) : at(0);
+  if (preferred_ != at(0)) race_ = Race{.drawn = preferred_, .rival = at(0)};
 }
 
 void Dispatcher::submit(Request request, Clock::time_point now) {
@@ -70,6 +78,8 @@ std::uint64_t Dispatcher::add(Request request, Clock::time_point now) {
   if (std::ranges::all_of(links_, [](const Link& link) { return link.state == LinkState::down; })) {
     for (Link& link : links_) link.is_wanted |= !request.only_endpoint;
   }
+  if (race_ && !request.only_endpoint)
+    race_->rival_starts_at = std::min(race_->rival_starts_at, now + kHeadStart);
   requests_.emplace(++last_id_, std::move(request));
   return last_id_;
 }
@@ -158,7 +168,8 @@ void Dispatcher::fill_packet(std::size_t endpoint, wire::RequestWriter& packet,
     if (!is_here) continue;
     Request& request = found->second;
     request.phase = Phase::sent;
-    request.since = now;
+    request.since = request.advanced_at = now;
+    request.serial = ++last_serial_;
     if (request.attempts > 0) ++counters_.retries;
     if (request.attempts++ == 0) request.first_sent = now;
     ++request.unanswered;
@@ -231,8 +242,10 @@ void Dispatcher::back_off(Request& request, Clock::time_point now) {
   request.resume_at = now + milliseconds(static_cast<std::int64_t>(prng_.between(half, 2 * half)));
 }
 
-void Dispatcher::prefer_another(std::size_t endpoint) {
-  if (preferred_ == endpoint) preferred_ = after(endpoint);
+void Dispatcher::prefer_another(std::size_t endpoint, Clock::time_point now) {
+  if (preferred_ != endpoint) return;
+  preferred_ = after(endpoint);
+  plan_survey(now);
 }
 
 void Dispatcher::note_trouble(Clock::time_point now) {
@@ -257,7 +270,7 @@ bool Dispatcher::needs_more_nodes(Clock::time_point now) const {
 
 void Dispatcher::suspect(std::size_t endpoint, Clock::time_point now) {
   links_[endpoint].suspect_until = now + kSuspectTime;
-  prefer_another(endpoint);
+  prefer_another(endpoint, now);
 }
 
 void Dispatcher::dialled(std::size_t endpoint, const net::DialEvent& event, Clock::time_point now) {
@@ -290,6 +303,9 @@ void Dispatcher::wait_for_handshake(std::size_t endpoint, Clock::time_point now)
 
 void Dispatcher::connected(std::size_t endpoint, Clock::time_point now) {
   Link& link = links_[endpoint];
+  if (race_ && (endpoint == race_->drawn || (endpoint == race_->rival && race_->has_rival_started)))
+    end_race(endpoint);
+  if (endpoint == preferred_ || link.state == LinkState::down) plan_survey(now);
   link.state = LinkState::up;
   link.refused = false;
   link.obstacle.reset();
@@ -320,10 +336,12 @@ void Dispatcher::forget_connection(Link& link) {
 
 void Dispatcher::disconnected(std::size_t endpoint, Clock::time_point now) {
   Link& link = links_[endpoint];
+  if (race_ && endpoint == race_->drawn) end_race(race_->rival);
+  if (race_ && endpoint == race_->rival) end_race(race_->drawn);
   link.state = LinkState::down;
   forget_connection(link);
   drop_from_move(endpoint, now);
-  prefer_another(endpoint);
+  prefer_another(endpoint, now);
   unpark_all(endpoint);
   std::vector<std::uint64_t> affected;
   for (const auto& [id, request] : requests_) {
@@ -350,45 +368,16 @@ void Dispatcher::disconnected(std::size_t endpoint, Clock::time_point now) {
   }
 }
 
-bool Dispatcher::takes_too_long(const Request& request, Clock::time_point now) const {
-  if (request.only_endpoint) return false;
-  const Link& link = links_[request.endpoint];
-  const auto waited = now - request.since;
-  if (request.phase == Phase::queued) {
-    const bool is_stuck =
-        link.state != LinkState::up || now < link.suspect_until || !link.inquiry.held.empty();
-    return is_stuck && waited > request.attempt_timeout;
-  }
-  if (request.phase != Phase::sent || request.is_admin()) return false;
-  if (now >= link.suspect_until && is_on_its_way(request, now)) return false;
-  // Once no node has answered, each round takes twice as long: a slow cluster must not get more and
-  // more copies.
-  const std::size_t rounds = (std::max(request.unanswered, 1u) - 1) / links_.size();
-  const auto timeout = request.attempt_timeout * (1 << std::min<std::size_t>(rounds, 5));
-  const bool is_silent = now - link.last_reply > timeout;
-  return waited > timeout * (is_silent ? 1 : kBusyNodeFactor);
-}
-
-// An overloaded cluster must not get everything twice. Of the writes that a node may still answer,
-// one packet's bytes go to another node per attempt_timeout; the rest once the node is suspect.
-bool Dispatcher::may_copy(const Request& request, Clock::time_point now) {
-  if (request.phase != Phase::sent || now < links_[request.endpoint].suspect_until) return true;
-  if (now - copies_since_ >= options_.attempt_timeout) {
-    copies_since_ = now;
-    copied_bytes_ = 0;
-  }
-  if (copied_bytes_ >= wire::kClientPacketBytesGoal) return false;
-  copied_bytes_ += request.command_bytes();
-  return true;
-}
-
 void Dispatcher::tick(Clock::time_point now) {
   ticked_at_ = now;
+  tend_race(now);
   tend_move(now);
+  tend_survey(now);
   for (std::size_t endpoint = 0; endpoint < links_.size(); ++endpoint) tend_polls(endpoint, now);
   for (Link& link : links_) tend_inquiry(link, now);
   std::vector<std::uint64_t> expired, slow, ready;
-  for (const auto& [id, request] : requests_) {
+  for (auto& [id, request] : requests_) {
+    advance(request);
     if (now >= request.deadline) {
       expired.push_back(id);
     } else if (request.phase == Phase::backing_off) {
@@ -399,6 +388,7 @@ void Dispatcher::tick(Clock::time_point now) {
       probe_if_silent(request, now);
     }
   }
+  for (Link& link : links_) link.oldest_answered.reset();
   // Keep the order of the calls. A write that waits for its session then ends before the request
   // that opens the session, and its error can quote the answers to that request.
   std::sort(expired.begin(), expired.end());

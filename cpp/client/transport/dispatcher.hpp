@@ -12,13 +12,14 @@
 //  5. replied() ends it with the first result, whichever node gives that.
 //  6. If the node refuses it without effect, refused() dispatches it to the next node. When all
 //     nodes have refused it, it waits a little first (Phase::backing_off).
-//  7. If the node is silent for too long or the connection breaks, try_next_node() sends a copy to
-//     the next one. An admin request is not copied, for it could run twice. Nor is a request
-//     whose bytes are still on their way (dispatcher_transfers.cpp).
+//  7. If the answer takes too long (dispatcher_resends.cpp) or the connection breaks,
+//     try_next_node() sends a copy to the next node. An admin request is not copied, for it could
+//     run twice. Nor is a request whose bytes are still on their way (dispatcher_transfers.cpp).
 //  8. At its deadline expire() ends it, and says what the nodes answered.
 //  9. Every request ends in finish(), which forgets it and calls its `done`.
 //
-// New requests begin at the preferred node. A busy client changes that (dispatcher_moves.cpp).
+// New requests begin at the preferred node. With Options::balance, that is a near one
+// (dispatcher_nearness.cpp), and for a busy client the leader (dispatcher_moves.cpp).
 #pragma once
 
 #include <cstddef>
@@ -47,7 +48,7 @@ namespace paxledger::client {
 inline constexpr std::size_t kLinkBytesMax = std::size_t{4} << 20;
 // The shortest time between two calls of tick().
 inline constexpr auto kTickInterval = std::chrono::milliseconds(10);
-// A node that answers other requests gets this many times as long.
+// A node that works through earlier requests gets at most this many times as long.
 inline constexpr int kBusyNodeFactor = 4;
 // How long close() waits for the cluster to close the session.
 inline constexpr auto kCloseSessionTimeout = std::chrono::milliseconds(250);
@@ -122,7 +123,14 @@ class Dispatcher {
 
   [[nodiscard]] Counters& counters() { return counters_; }
 
-  void prefer(std::size_t endpoint) { preferred_ = endpoint % links_.size(); }
+  void prefer(std::size_t endpoint) {
+    preferred_ = endpoint % links_.size();
+    race_.reset();
+  }
+  // Whether the node has lately left requests undone, so that only a failure may lead back to it.
+  [[nodiscard]] bool is_avoided(std::size_t endpoint, Clock::time_point now) const {
+    return now < links_[endpoint % links_.size()].avoided_until;
+  }
 
   // Looks at every request, so only the simulator calls it.
   void check_invariants() const;
@@ -139,8 +147,13 @@ class Dispatcher {
     std::set<std::uint64_t> held;  // requests in Phase::queued that wait for the answer
   };
   enum class Match : std::uint8_t { same, other, unknown };
+  struct Answered {
+    std::uint64_t serial = 0;  // as in Request
+    Clock::time_point at;
+  };
   // The connection to an endpoint.
   struct Link {
+    std::size_t next = 0;  // the endpoint that follows in Options::order
     LinkState state = LinkState::untried;
     bool accepted = false;      // the last TCP connection, perhaps by a paused process
     bool is_old = false;        // this connection is to a node without views, history and outcomes
@@ -159,9 +172,18 @@ class Dispatcher {
     std::optional<wire::GetRequest> probe;  // to be sent
     std::uint64_t probe_id = 0;             // of the one that has no reply yet
     Clock::time_point last_probe_reply;
+    // dispatcher_resends.cpp
+    std::optional<Answered> oldest_answered;  // of those since the last tick
+    Answered last_answered;
+    std::uint64_t newest_written = 0;  // the highest serial of a write that got its result here
+    Clock::time_point written_at;      // when a write last got its result here
+    std::optional<Clock::time_point> replaced_at;  // when another node last answered in its place
+    Clock::time_point avoided_until;
+    int avoidances = 0;  // in a row
     // dispatcher_polls.cpp
     std::unordered_map<std::uint64_t, Request> polls;  // in Phase::sent, but not counted in `sent`
     Clock::time_point check_at;
+    Clock::time_point swept_at;  // when postpone_check() last looked for overdue polls
     bool is_checking = false;
     bool received_during_check = false;  // bytes of any reply
     bool check_failed = false;
@@ -192,15 +214,20 @@ class Dispatcher {
   void try_next_node(std::uint64_t id, Clock::time_point now);
   void back_off(Request& request, Clock::time_point now);
   void wait_for_handshake(std::size_t endpoint, Clock::time_point now);
-  void prefer_another(std::size_t endpoint);
+  void prefer_another(std::size_t endpoint, Clock::time_point now);
   void note_trouble(Clock::time_point now);
   static void forget_connection(Link& link);
   void suspect(std::size_t endpoint, Clock::time_point now);
+  [[nodiscard]] std::size_t after(std::size_t endpoint) const { return links_[endpoint].next; }
+
+  // Requests without an answer (dispatcher_resends.cpp).
+  void note_answer(const Request& request, std::size_t endpoint, Clock::time_point now);
+  void advance(Request& request) const;
+  [[nodiscard]] bool is_overtaken(const Request& request) const;
   [[nodiscard]] bool takes_too_long(const Request& request, Clock::time_point now) const;
   [[nodiscard]] bool may_copy(const Request& request, Clock::time_point now);
-  [[nodiscard]] std::size_t after(std::size_t endpoint) const {
-    return (endpoint + 1) % links_.size();
-  }
+  void note_result(const Request& request, std::size_t endpoint, Clock::time_point now);
+  void avoid(std::size_t endpoint, Clock::time_point now);
 
   // The time of the next tick (dispatcher_ticks.cpp).
   [[nodiscard]] Clock::time_point next_tick_for(const Request& request) const;
@@ -220,18 +247,28 @@ class Dispatcher {
   void ask_for_pulses(Link& link, Clock::time_point now) const;
   // Returns whether the reply is to that request.
   bool take_pulse(std::size_t endpoint, const wire::ValueReply& reply, Clock::time_point now);
-  void postpone_check(Link& link, const wire::ChangesReply& reply, Clock::time_point now) const;
+  void postpone_check(std::size_t endpoint, const wire::ChangesReply& reply, Clock::time_point now);
 
-  // The move to the leader (dispatcher_moves.cpp).
+  // The choice of a near node (dispatcher_nearness.cpp).
+  void tend_race(Clock::time_point now);
+  void end_race(std::size_t winner);
+  void plan_survey(Clock::time_point now);
+  void tend_survey(Clock::time_point now);
+  void take_distance(const wire::ValueReply& reply, Clock::time_point now);
+  void try_next_neighbour(Clock::time_point now);
+
+  // The move to another node (dispatcher_moves.cpp).
   void count_demand(const Request& request, std::size_t endpoint, Clock::time_point now);
   void ask_who_leads(std::size_t endpoint, Clock::time_point now);
   void try_next_candidate(Clock::time_point now);
   void take_leader(const wire::ValueReply& reply, Clock::time_point now);
+  [[nodiscard]] bool is_move_within_cluster() const;
   void begin_to_drain(Clock::time_point now);
   void limit_drain(const Request& request, Clock::time_point now);
   void tend_move(Clock::time_point now);
   void drop_from_move(std::size_t endpoint, Clock::time_point now);
   void complete_move(Clock::time_point now);
+  void hand_over(std::size_t from, std::size_t to);
   void give_up_move(Clock::time_point now);
   void end_move(Clock::time_point now);
   [[nodiscard]] bool is_draining(std::size_t endpoint) const {
@@ -310,12 +347,15 @@ class Dispatcher {
   std::size_t preferred_ = 0;  // the endpoint that new requests begin with
   std::unordered_map<std::uint64_t, Request> requests_;
   std::uint64_t last_id_ = 0;
+  std::uint64_t last_serial_ = 0;
   Clock::time_point copies_since_;  // the time over which copied_bytes_ counts
   std::size_t copied_bytes_ = 0;
   Counters counters_;
   Clock::time_point troubled_until_;            // A node has lately failed to serve a request.
   std::optional<Clock::time_point> redial_at_;  // Trouble from then on dials the lost nodes.
   Demand demand_;
+  std::optional<Race> race_;
+  Survey survey_;
   std::optional<Move> move_;
 
   SessionState session_state_ = SessionState::none;

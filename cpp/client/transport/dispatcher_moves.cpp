@@ -6,7 +6,8 @@
 //  3. If the leader is no further away, new requests wait until the old node has answered all that
 //     it was sent. Then they go to the leader. So none overtakes another, and none is sent twice.
 //
-// Any trouble ends a move, and the requests that waited go to the old node after all.
+// Any trouble ends a move, and the requests that waited go to the old node after all. A move to a
+// nearer node (dispatcher_nearness.cpp) uses the same questions and the same last step.
 #include <algorithm>
 #include <utility>
 
@@ -35,18 +36,6 @@ bool needs_the_leader(const Request& request) {
   if (const auto* view = std::get_if<wire::ViewRequest>(&request.body))
     return view->consistency == kLinearizable && !view->revision;
   return request.is_write();
-}
-
-// A leader has more to do than a follower, so it may take a little longer at the same distance.
-bool is_no_further(Duration to_leader, Duration to_present) {
-  return to_leader <= to_present + to_present / 4 + std::chrono::milliseconds(2);
-}
-
-// Nodes before 0.5 refuse the question, but every refusal names the leader too.
-bool names_the_leader(const wire::ValueReply& reply) {
-  const bool is_serving = reply.code == ErrorCode::ok || reply.code == ErrorCode::bad_request ||
-                          reply.code == ErrorCode::unauthorized;
-  return is_serving && reply.leader != kNobody;
 }
 
 }  // namespace
@@ -84,23 +73,29 @@ void Dispatcher::ask_who_leads(std::size_t endpoint, Clock::time_point now) {
 void Dispatcher::try_next_candidate(Clock::time_point now) {
   if (move_->to) links_[*move_->to].is_spare = true;
   move_->to.reset();
+  if (move_->goal == Move::Goal::nearer_node) return try_next_neighbour(now);
   const auto rank = [this](const Link& link) {
     return std::pair(link.node == move_->leader, link.state != LinkState::down);
   };
   for (std::size_t endpoint = 0; endpoint < links_.size(); ++endpoint) {
     const Link& link = links_[endpoint];
     if (move_->tried[endpoint] || now < link.suspect_until || !link.other_cluster.empty()) continue;
+    if (is_avoided(endpoint, now)) {
+      if (link.node == move_->leader) return give_up_move(now);
+      continue;
+    }
     if (!move_->to || rank(link) > rank(links_[*move_->to])) move_->to = endpoint;
   }
   if (!move_->to) return give_up_move(now);
   move_->tried.set(*move_->to);
-  move_->to_leader = Duration::max();
+  move_->to_candidate = Duration::max();
   links_[*move_->to].is_spare = false;
   ask_who_leads(*move_->to, now);
 }
 
 void Dispatcher::take_leader(const wire::ValueReply& reply, Clock::time_point now) {
   Move& move = *move_;
+  if (move.goal == Move::Goal::nearer_node) return take_distance(reply, now);
   const Duration round_trip = now - move.asked_at;
   const bool leads = names_the_leader(reply) && reply.leader == links_[move.asked].node;
   if (move.asked == move.from) {
@@ -113,18 +108,21 @@ void Dispatcher::take_leader(const wire::ValueReply& reply, Clock::time_point no
   // A leader that was deposed may not know it yet.
   if (!leads || reply.leader != move.leader) return try_next_candidate(now);
 
-  move.to_leader = std::min(move.to_leader, round_trip);
-  const KnownCluster& present = *links_[move.from].cluster;
-  const KnownCluster& found = *links_[move.asked].cluster;
-  const bool is_same_cluster = present.id == found.id && present.instance == found.instance;
-  const bool is_near = is_no_further(move.to_leader, move.to_present);
-  if (++move.samples >= kDistanceSamplesMin && is_same_cluster && is_near) {
+  move.to_candidate = std::min(move.to_candidate, round_trip);
+  const bool is_near = is_no_further(move.to_candidate, move.to_present);
+  if (++move.samples >= kDistanceSamplesMin && is_move_within_cluster() && is_near) {
     begin_to_drain(now);
   } else if (move.samples < kDistanceSamplesMax) {
     ask_who_leads(move.from, now);
   } else {
     give_up_move(now);
   }
+}
+
+bool Dispatcher::is_move_within_cluster() const {
+  const KnownCluster& present = *links_[move_->from].cluster;
+  const KnownCluster& found = *links_[*move_->to].cluster;
+  return present.id == found.id && present.instance == found.instance;
 }
 
 void Dispatcher::begin_to_drain(Clock::time_point now) {
@@ -157,8 +155,16 @@ void Dispatcher::drop_from_move(std::size_t endpoint, Clock::time_point now) {
 }
 
 void Dispatcher::complete_move(Clock::time_point now) {
-  const std::size_t from = move_->from;
-  const std::size_t to = *std::exchange(move_->to, std::nullopt);
+  hand_over(move_->from, *std::exchange(move_->to, std::nullopt));
+  // A third node may be nearer still.
+  if (move_->goal == Move::Goal::nearer_node) plan_survey(now);
+  demand_.failed_searches = 0;
+  ++counters_.moves;
+  end_move(now);
+}
+
+// Makes `to` the preferred node, and gives it the requests that were not sent yet.
+void Dispatcher::hand_over(std::size_t from, std::size_t to) {
   for (auto& [id, request] : requests_) {
     if (request.next_endpoint == from && !request.only_endpoint) request.next_endpoint = to;
   }
@@ -172,21 +178,21 @@ void Dispatcher::complete_move(Clock::time_point now) {
   }
   preferred_ = to;
   links_[from].is_spare = true;
-  demand_.failed_searches = 0;
-  ++counters_.moves;
-  end_move(now);
 }
 
 void Dispatcher::give_up_move(Clock::time_point now) {
+  const bool sought_the_leader = move_->goal == Move::Goal::leader;
   end_move(now);
-  demand_.failed_searches = std::min(demand_.failed_searches + 1, kSearchPauseDoublingsMax);
+  if (sought_the_leader)
+    demand_.failed_searches = std::min(demand_.failed_searches + 1, kSearchPauseDoublingsMax);
 }
 
 void Dispatcher::end_move(Clock::time_point now) {
   if (!move_) return;
   if (move_->to) links_[*move_->to].is_spare = true;
+  if (move_->goal == Move::Goal::leader)
+    demand_.next_search = now + kSearchPause * (1 << demand_.failed_searches);
   move_.reset();
-  demand_.next_search = now + kSearchPause * (1 << demand_.failed_searches);
 }
 
 bool Dispatcher::take_hang_up_wish(std::size_t endpoint) {

@@ -16,6 +16,7 @@ using std::chrono::milliseconds;
 // All pulses have this id, far above those of requests.
 constexpr std::uint64_t kPulseId = std::uint64_t{1} << 59;
 constexpr Duration kPulseLateAfter = milliseconds(200);
+constexpr Duration kSweepPause = std::chrono::seconds(1);
 constexpr Duration kPulseRenewal = std::chrono::minutes(2);
 
 // A check begins `lead` before the end of Options::watch_failover, and may take so many attempt
@@ -126,14 +127,19 @@ bool Dispatcher::take_pulse(std::size_t endpoint, const wire::ValueReply& reply,
 // A node ends a long wait without changes only after a majority has confirmed that, which is as
 // good as a check. So with a `watch_failover` above the waits, a client needs neither checks nor
 // pulses.
-void Dispatcher::postpone_check(Link& link, const wire::ChangesReply& reply,
-                                Clock::time_point now) const {
+void Dispatcher::postpone_check(std::size_t endpoint, const wire::ChangesReply& reply,
+                                Clock::time_point now) {
+  Link& link = links_[endpoint];
   const auto found = link.polls.find(reply.id);
   if (found == link.polls.end() || !reply.page.changes.empty()) return;
   const Request& poll = found->second;
   const milliseconds wait(std::get<wire::WatchRequest>(poll.body).wait_ms);
   if (options_.watch_failover <= wait || now - poll.since < wait * 9 / 10) return;
   link.check_at = std::max(link.check_at, now + options_.watch_failover - kWithoutPulses.lead);
+  // The check would also have found the polls whose answer is lost.
+  if (now - link.swept_at < kSweepPause) return;
+  link.swept_at = now;
+  unpark_all(endpoint, now);  // tick() then ends those whose deadline has passed.
 }
 
 }  // namespace paxledger::client

@@ -14,6 +14,9 @@
 namespace paxledger::client {
 namespace {
 
+// These take about a second together.
+constexpr std::uint32_t kBackoffsAtOverloadedNode = 6;
+
 // What a node said instead of a result, e.g. "no quorum: hears nobody".
 std::string text_of(const wire::ValueReply& reply) {
   // Its own message would be about the command, which may be one that opens a session.
@@ -86,18 +89,20 @@ void Dispatcher::replied(std::size_t endpoint, wire::ClientReply reply, Clock::t
     return take_leader(*value, now);
   link.last_reply = now;
   if (const auto* changes = std::get_if<wire::ChangesReply>(&reply))
-    postpone_check(link, *changes, now);
+    postpone_check(endpoint, *changes, now);
   if (!link.polls.empty()) unpark(endpoint, id);
   const auto found = requests_.find(id);
   if (found == requests_.end()) return;  // it was answered before, or its deadline passed
   // One node must not answer in the name of another.
   if (found->second.only_endpoint.value_or(endpoint) != endpoint) return;
   found->second.answers.endpoint = endpoint;
+  note_answer(found->second, endpoint, now);
   if (value == nullptr || value->code == ErrorCode::ok)
     note_cluster(found->second, id == opening_, now);
   if (value != nullptr) {
     on_value(endpoint, id, std::move(*value), now);
   } else {
+    note_result(found->second, endpoint, now);
     finish(id, std::move(reply), now);
   }
 }
@@ -148,15 +153,7 @@ void Dispatcher::on_value(std::size_t endpoint, std::uint64_t id, wire::ValueRep
   } else if (is_denied && request.is_unknown()) {
     fail(id, {reply.code, text_of(reply)}, now);
   } else {
-    const auto silent = request.silent_endpoint;
-    if (is_current && silent && links_[*silent].last_reply < request.since) {
-      // With a short deadline the node may just be slow.
-      if (request.attempt_timeout < options_.attempt_timeout) {
-        prefer_another(*silent);
-      } else {
-        suspect(*silent, now);
-      }
-    }
+    note_result(request, endpoint, now);
     session_was_used(request, reply.code);
     count_demand(request, endpoint, now);
     finish(id, std::move(reply), now);
@@ -223,10 +220,13 @@ void Dispatcher::refused(std::uint64_t id, ErrorCode code, Clock::time_point now
     return;
   }
   ++request.refusals;
-  // Every node forwards to the leader, so an overloaded cluster is no faster at another one.
+  // Every node forwards to the leader, so an overloaded cluster is no faster at another one. But a
+  // node that stays overloaded may be the only one, because it cannot pass its requests on.
   const bool is_overloaded = code == ErrorCode::overloaded;
-  request.next_endpoint = is_overloaded ? request.endpoint : after(request.endpoint);
-  if (is_refusal(code) && !is_overloaded) prefer_another(request.endpoint);
+  const bool has_lasted = is_overloaded && request.backoffs >= kBackoffsAtOverloadedNode;
+  if (has_lasted) request.silent_endpoint = request.endpoint;
+  request.next_endpoint = is_overloaded && !has_lasted ? request.endpoint : after(request.endpoint);
+  if (is_refusal(code) && !is_overloaded) prefer_another(request.endpoint, now);
   if (!is_overloaded && !request.only_endpoint) note_trouble(now);
   end_attempt(request);
   const bool asked_all = request.only_endpoint || request.refusals >= links_.size();
@@ -258,7 +258,7 @@ void Dispatcher::found_other_cluster(std::size_t endpoint, std::uint64_t id,
                                      const std::string& message, Clock::time_point now) {
   links_[endpoint].last_reply = now;
   links_[endpoint].other_cluster = message;
-  prefer_another(endpoint);
+  prefer_another(endpoint, now);
   end_inquiry(links_[endpoint]);
   unpark(endpoint, id);
   const auto found = requests_.find(id);

@@ -12,7 +12,8 @@ Clock::time_point Dispatcher::next_tick() const {
   constexpr std::size_t kRequestsToLookAt = 16;
   const Clock::time_point soon = ticked_at_ + kTickInterval;
   if (requests_.size() > kRequestsToLookAt) return soon;
-  Clock::time_point due = move_ ? move_->until : kNever;
+  Clock::time_point due = move_ ? move_->until : survey_.at;
+  if (race_ && !race_->has_rival_started) due = std::min(due, race_->rival_starts_at);
   for (const auto& [id, request] : requests_) {
     due = std::min({due, request.deadline, next_tick_for(request)});
   }
@@ -36,7 +37,7 @@ Clock::time_point Dispatcher::next_tick_for(const Request& request) const {
   const Clock::time_point measurement =
       next_in_series(request.since, request.attempt_timeout / kMeasurementsPerAttempt);
   const Clock::time_point end_of_wait =
-      next_in_series(links_[request.endpoint].last_reply, request.attempt_timeout);
+      next_in_series(request.advanced_at, request.attempt_timeout);
   return std::min(measurement, end_of_wait);
 }
 

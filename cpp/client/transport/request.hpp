@@ -119,6 +119,8 @@ struct Request {
   Clock::time_point since;                     // when it was queued or sent
   Clock::time_point resume_at;                 // the end of Phase::backing_off
   std::uint32_t attempts = 0;                  // that were sent
+  std::uint64_t serial = 0;       // of the newest attempt, among all attempts of the client
+  Clock::time_point advanced_at;  // when it was sent, or its node answered an earlier request
   Clock::time_point first_sent;
   std::uint32_t refusals = 0;  // since it last backed off
   std::uint32_t backoffs = 0;

@@ -231,7 +231,8 @@ bool SocketDriver::take_submitted() {
     close_requested = close_requested_;
     session_abandoned = session_abandoned_;
     revoked.swap(revoked_);
-    if (preferred_) dispatcher_.prefer(*std::exchange(preferred_, std::nullopt));
+    const auto wish = std::exchange(preferred_, std::nullopt);
+    if (wish && !dispatcher_.is_avoided(*wish, Clock::now())) dispatcher_.prefer(*wish);
   }
   const auto now = Clock::now();
   for (Request& request : taken_) dispatcher_.submit(std::move(request), now);

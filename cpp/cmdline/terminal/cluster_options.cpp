@@ -33,6 +33,7 @@ Result<std::string> try_server_keys(const client::Options& to, const std::string
   for (const std::string& key : keys) {
     client::Options attempt = to;
     attempt.endpoints = {endpoint};
+    attempt.order.clear();
     attempt.server_keys = {{endpoint, key}};
     const auto client = client::Client::connect(std::move(attempt));
     if (!client) return Error{ErrorCode::configuration, client.error().message};
@@ -110,7 +111,10 @@ Result<NamedCluster> find_cluster(const CommonOptions& options) {
     if (configuration.secret_key.empty()) cluster.data_dir = configuration.data_dir;
     if (options.endpoints.empty()) cluster.configuration = std::move(configuration);
   }
-  if (!options.endpoints.empty()) to.endpoints.clear();
+  if (!options.endpoints.empty()) {
+    to.endpoints.clear();
+    to.order.clear();
+  }
   if (options.timeout > Duration::zero()) to.deadline = options.timeout;
   to.session_ttl = std::chrono::seconds(30);
   to.balance = options.may_balance && !options.no_balance;

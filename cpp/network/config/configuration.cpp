@@ -1,6 +1,8 @@
 #include "network/config/configuration.hpp"
 
 #include <algorithm>
+#include <numeric>
+#include <utility>
 
 #include "base/text.hpp"
 #include "base/try.hpp"
@@ -67,6 +69,15 @@ Address Configuration::client_address(NodeId id) const {
 
 std::filesystem::path Configuration::secret_key_file(NodeId id) const {
   return node_directory(id).string() + ".key";
+}
+
+std::vector<std::size_t> Configuration::order_of_nodes() const {
+  std::vector<std::size_t> order(nodes.size());
+  std::iota(order.begin(), order.end(), std::size_t{0});
+  std::ranges::sort(order, {}, [this](std::size_t index) {
+    return std::pair(std::ranges::find(written_order, nodes[index].id), index);
+  });
+  return order;
 }
 
 std::string Configuration::nodes_text() const {

@@ -55,8 +55,9 @@ struct Configuration {
   // These are the nodes that the file itself lists. `nodes` may be newer, or have moved.
   std::vector<NodeEntry> written_nodes;
   std::uint64_t written_version = 0;
-  AddressBook book;              // `nodes` has its moves
-  bool is_book_changed = false;  // it differs from book_file(), by an edit of this file
+  std::vector<NodeId> written_order;  // their ids, in the order of the file
+  AddressBook book;                   // `nodes` has its moves
+  bool is_book_changed = false;       // it differs from book_file(), by an edit of this file
   std::string listen;  // the host where this machine's nodes listen for peers and clients, or empty
   std::string secret_key;  // of the user whose credentials the file is; empty otherwise
   Timing timing;
@@ -104,6 +105,8 @@ struct Configuration {
   // configuration (not there, although the address is not on loopback; or open to other users).
   [[nodiscard]] Result<std::string> read_http_token(const Address& address) const;
   [[nodiscard]] std::vector<NodeId> node_ids() const;
+  // Indices into `nodes`, in the order of the file. Nodes that the file lacks come last.
+  [[nodiscard]] std::vector<std::size_t> order_of_nodes() const;
   // The nodes of this machine: with keys, those whose secret key is here.
   [[nodiscard]] std::vector<NodeId> nodes_here() const;
   [[nodiscard]] std::vector<NodeId> peers_of(NodeId id) const;

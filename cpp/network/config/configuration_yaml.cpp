@@ -153,6 +153,7 @@ void read_node_list(YamlDocument& document, const YAML::Node& yaml, Configuratio
                     "found the key of another node, expected one of its own for each node");
     }
     configuration.nodes.push_back(*entry);
+    configuration.written_order.push_back(entry->id);
   }
   std::sort(configuration.nodes.begin(), configuration.nodes.end(),
             [](const NodeEntry& a, const NodeEntry& b) { return a.id < b.id; });

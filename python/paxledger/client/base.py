@@ -52,8 +52,8 @@ class BaseClient(HistoryCalls, BackupCalls):
             keys: A cluster.pub, with the keys that must have signed verified reads and receipts.
                 By default the client trusts the keys that the nodes name on first use.
             trust_file: Where to remember keys and newest checkpoint for later clients.
-            balance: Begin at a random node, and move to the leader when busy. With False, the
-                nodes are asked in their order.
+            balance: Use a random one of the nearest nodes, and move to a near leader when busy.
+                With False, the nodes are asked in the order of the list or the file.
             watch_failover: Seconds within which a watch leaves a silent node, 3 to 600. More
                 make an idle watch cheaper.
 

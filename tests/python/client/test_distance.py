@@ -1,6 +1,7 @@
 """With the default settings, everything works at round trips of 300 ms."""
 
 import contextlib
+import functools
 import itertools
 import queue
 import socket
@@ -13,6 +14,10 @@ import pytest
 
 import paxledger
 from cluster import BIN_DIR
+from etcd_front import make_front
+from waiting import wait_until
+
+__all__ = ["make_front"]
 
 ONE_WAY = 0.15
 
@@ -106,3 +111,50 @@ def test_status_does_not_take_a_distant_node_for_a_silent_one(far_node):
     command = [BIN_DIR / "paxledger", "status", "--endpoint", far_node]
     status = subprocess.run(command, capture_output=True, text=True, timeout=30, check=False)
     assert "leader" in status.stdout, status
+
+
+def file_with(cluster, nodes, addresses):
+    """Write a cluster.yaml that lists these nodes in this order, some at other addresses."""
+    lines = cluster.config.read_text().splitlines(keepends=True)
+    text = f"cluster: {cluster.name}\nnodes:\n"
+    for node in nodes:
+        (line,) = (each for each in lines if f"{{id: {node.id}," in each)
+        text += line.replace(node.endpoint, addresses.get(node, node.endpoint))
+    file = cluster.root / "ordered.yaml"
+    file.write_text(text)
+    return file
+
+
+def is_served_by(node, write):
+    before = node.metric("commands_total")
+    write()
+    return node.metric("commands_total") > before
+
+
+def test_the_order_of_a_file_counts_without_balance(make_cluster):
+    cluster = make_cluster().start()
+    first = max(cluster.others(cluster.leader()), key=lambda node: node.id)
+    file = file_with(cluster, [first, *cluster.others(first)], {})
+    with paxledger.Client(file, balance=False) as db:
+        assert is_served_by(first, lambda: db.put("k", "v"))
+        assert db.admin("status", node=first.id)["node"] == first.id
+    put = [BIN_DIR / "paxledger", "put", "k", "v", "-f", file]
+    assert is_served_by(first, lambda: subprocess.run(put, check=True))
+
+
+def test_clients_and_the_front_stay_at_a_near_follower(make_cluster, make_front):
+    cluster = make_cluster().start()
+    leader = cluster.leader()
+    near, other = cluster.others(leader)
+    with contextlib.ExitStack() as stack:
+        far = {node: stack.enter_context(far_from(node.endpoint)) for node in (leader, other)}
+        file = file_with(cluster, [near, leader, other], far)
+        for _ in range(6):
+            with paxledger.Client(file) as db:
+                assert is_served_by(near, functools.partial(db.put, "k", "v"))
+
+        front = make_front(cluster, credentials=file)
+        found = "\netcd_server_leader_changes_seen_total 1"
+        wait_until("the front knows the leader", lambda: found in front.http("/metrics")[1])
+        assert is_served_by(near, lambda: front.call("kv/put", key=b"k", value=b"v"))
+        front.stop()

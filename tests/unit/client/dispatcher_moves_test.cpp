@@ -1,4 +1,5 @@
-// When a client moves to the leader, and that a move keeps the order of its requests.
+// When a client moves to the leader or to a nearer node, and that a move keeps the order of its
+// requests.
 #include <array>
 #include <map>
 #include <numeric>
@@ -18,6 +19,9 @@ class DispatcherMoves : public DispatcherTest {
     std::string instance = "first";
     bool is_connected = false;
     bool is_dead = false;
+    bool finishes_writes = true;
+    std::optional<Clock::time_point> dialled_at;
+    int reads = 0;
     int questions = 0;
     int writes = 0;
   };
@@ -46,6 +50,27 @@ class DispatcherMoves : public DispatcherTest {
     run(time, period, [&] { calls_.push_back(put("k", 5s, bytes)); });
     run(100ms, 1s, [] {});
   }
+  void read_for(Duration time) {
+    const wire::GetRequest local{.consistency = kv::Consistency::local, .key = SharedBytes("k")};
+    run(time, 100ms, [&] { submit(local, 5s, std::nullopt); });
+  }
+  // Returns the endpoint that gets a read now.
+  std::size_t node_in_use() {
+    for (Node& node : nodes_) node.reads = 0;
+    read_for(100ms);
+    return static_cast<std::size_t>(std::ranges::max_element(nodes_, {}, &Node::reads) -
+                                    nodes_.begin());
+  }
+  // Starts another client, which is connected to no node.
+  void start_client(std::uint64_t seed, const std::array<Duration, 3>& round_trips) {
+    dispatcher_.emplace(balanced(), "", Seed{seed});
+    replies_.clear();
+    for (std::size_t i = 0; i < nodes_.size(); ++i) nodes_[i] = {.round_trip = round_trips[i]};
+    handshake_round_trips_ = 3;
+  }
+  [[nodiscard]] auto connections() const {
+    return std::ranges::count_if(nodes_, &Node::is_connected);
+  }
   void expect_each_write_once_and_in_order() {
     std::vector<std::uint64_t> expected(calls_.size());
     std::iota(expected.begin(), expected.end(), 1);
@@ -65,9 +90,14 @@ class DispatcherMoves : public DispatcherTest {
 
   void serve(std::size_t endpoint) {
     Node& node = nodes_[endpoint];
-    if (dispatcher_->take_hang_up_wish(endpoint)) node.is_connected = false;
+    if (dispatcher_->take_hang_up_wish(endpoint)) {
+      node.is_connected = false;
+      node.dialled_at.reset();
+    }
     if (!dispatcher_->has_queued(endpoint)) return;
     if (node.is_dead) return dispatcher_->disconnected(endpoint, now_);
+    if (!node.dialled_at) node.dialled_at = now_;
+    if (now_ < *node.dialled_at + handshake_round_trips_ * node.round_trip) return;
     if (!std::exchange(node.is_connected, true)) dispatcher_->connected(endpoint, now_);
     for (const wire::ClientRequest& request : packet(endpoint)) answer(endpoint, request);
   }
@@ -84,9 +114,12 @@ class DispatcherMoves : public DispatcherTest {
       reply.leader = id_at(leader_);
     } else if (const auto* execute = std::get_if<wire::ExecuteRequest>(&request)) {
       ++node.writes;
+      if (!node.finishes_writes) return;
       sequence = kv::read_layout(execute->command.view())->sequence.value();
       reply.value = kv::encode_session_id(SessionId(1));
       if (endpoint != leader_) delay += 20ms;
+    } else if (std::get<wire::GetRequest>(request).key.view() == "k") {
+      ++node.reads;
     }
     replies_.emplace(now_ + delay, [this, endpoint, reply, sequence] {
       if (sequence != 0) applied_.push_back(sequence);
@@ -97,20 +130,78 @@ class DispatcherMoves : public DispatcherTest {
     });
   }
 
+  int handshake_round_trips_ = 0;
   std::multimap<Clock::time_point, std::function<void()>> replies_;
   std::vector<std::shared_ptr<Call>> calls_;
   std::vector<std::uint64_t> applied_;
 };
 
-TEST_F(DispatcherMoves, BeginAtAnyNode) {
-  std::array<int, 3> first{};
-  for (std::uint64_t seed = 1; seed <= 90; ++seed) {
-    dispatcher_.emplace(balanced(), "", Seed{seed});
-    get("k");
-    for (std::size_t endpoint = 0; endpoint < 3; ++endpoint)
-      first[endpoint] += dispatcher_->has_queued(endpoint) ? 1 : 0;
+TEST_F(DispatcherMoves, SpreadOverNodesThatAreEquallyNear) {
+  for (const Duration round_trip : {1ms, 30ms}) {
+    std::array<int, 3> clients{};
+    for (std::uint64_t seed = 1; seed <= 60; ++seed) {
+      start_client(seed, {round_trip, round_trip, round_trip});
+      read_for(2s);
+      ++clients.at(node_in_use());
+      EXPECT_EQ(moves(), 0U);
+      EXPECT_EQ(connections(), 1);
+    }
+    EXPECT_GT(std::ranges::min(clients), 10);
   }
-  EXPECT_GT(std::ranges::min(first), 15);
+}
+
+TEST_F(DispatcherMoves, SendEvenTheFirstRequestToANearNodeThatIsNamedFirst) {
+  for (std::uint64_t seed = 1; seed <= 12; ++seed) {
+    start_client(seed, {1ms, 100ms, 100ms});
+    const auto first = get("k");
+    run(20ms, 1s, [] {});
+    EXPECT_TRUE(first->end);
+    read_for(2s);
+    EXPECT_EQ(nodes_[1].reads + nodes_[2].reads + nodes_[1].questions + nodes_[2].questions, 0);
+  }
+}
+
+TEST_F(DispatcherMoves, FindTheNearestNodeWhereverItIsNamedAndThenAskNoMore) {
+  for (std::uint64_t seed = 1; seed <= 12; ++seed) {
+    start_client(seed, {100ms, 40ms, 10ms});
+    read_for(6s);
+    EXPECT_EQ(node_in_use(), 2U);
+    EXPECT_EQ(connections(), 1);
+    EXPECT_EQ(dispatcher_->next_tick(), kNever);
+  }
+}
+
+TEST_F(DispatcherMoves, ReturnToANearNodeThatWasDown) {
+  start_client(1, {1ms, 50ms, 50ms});
+  nodes_[0].is_dead = true;
+  read_for(5s);
+  EXPECT_NE(node_in_use(), 0U);
+  nodes_[0].is_dead = false;
+  dispatcher_->connected(0, now_);
+  read_for(2s);
+  EXPECT_EQ(node_in_use(), 0U);
+}
+
+// The node is the leader and the nearest, and answers everything but writes.
+TEST_F(DispatcherMoves, LeaveANodeThatFinishesNoWritesAndTryItLessAndLessOften) {
+  start_client(1, {1ms, 20ms, 20ms});
+  leader_ = 0;
+  write_for(100ms);
+  nodes_[0].finishes_writes = false;
+  const auto work_for = [&](Duration time) {
+    const int before = nodes_[0].writes;
+    run(time, 20ms, [&] {
+      put("k");
+      get("k");
+    });
+    return nodes_[0].writes - before;
+  };
+  EXPECT_LE(work_for(1s), 35) << "the writes of 0.7 s";
+  EXPECT_EQ(work_for(9s), 0);
+  EXPECT_LT(work_for(60s), 2 * 35);
+  nodes_[0].finishes_writes = true;
+  EXPECT_GT(work_for(120s), 0);
+  EXPECT_EQ(node_in_use(), 0U);
 }
 
 TEST_F(DispatcherMoves, FollowEachLeaderInOrderAndKeepOneConnection) {
@@ -156,7 +247,7 @@ TEST_F(DispatcherMoves, NeedManyRequestsThatNeedTheLeader) {
   const wire::GetRequest local{.consistency = kv::Consistency::local, .key = SharedBytes("k")};
   run(1s, 1ms, [&] { submit(local, 5s, std::nullopt); });
   run(1s, 1ms, [&] { get("k", 0); });
-  EXPECT_EQ(nodes_[0].questions, 0);
+  EXPECT_EQ(nodes_[0].questions, 1) << "for its distance";
   run(100ms, 1ms, [&] { get("k"); });
   EXPECT_EQ(moves(), 1U);
 }

@@ -110,18 +110,15 @@ TEST_F(DispatcherTest, TakesALateResultOfTheNodeThatWasPassedOver) {
   EXPECT_EQ(call->end->code, ErrorCode::ok);
 }
 
-TEST_F(DispatcherTest, IsPatientWithANodeThatAnswersOthers) {
-  const auto slow = put("slow");
-  open_session();
-  (void)sent(0);
-  for (int i = 0; i < 10; ++i) {
-    const auto quick = get("quick");
-    pass(milliseconds(100));
-    const auto asked = ids(0);
-    ASSERT_EQ(asked.size(), 1u);
-    reply(0, asked[0], ErrorCode::ok);
+TEST_F(DispatcherTest, AsksTheNodesInTheGivenOrder) {
+  const Options options{.endpoints = {"tcp://a:1", "tcp://b:1", "tcp://c:1"}, .order = {2, 1, 0}};
+  dispatcher_.emplace(options, "", Seed{1});
+  get("k");
+  for (const std::size_t endpoint : options.order) {
+    const auto asked = ids(endpoint);
+    ASSERT_EQ(asked.size(), 1U);
+    reply(endpoint, asked[0], ErrorCode::no_quorum);
   }
-  EXPECT_FALSE(dispatcher_->has_queued(1));
 }
 
 // 64 writes of 64 KiB: 4 MiB.

@@ -94,6 +94,21 @@ TEST(Configuration, ReadsTheSmallestFileWithDefaultsForTheRest) {
   EXPECT_TRUE(configuration->warnings.empty());
 }
 
+TEST(Configuration, RemembersTheOrderOfTheNodesInTheFile) {
+  const auto line = [](int id) {
+    const std::string host = "127.0.0." + std::to_string(id);
+    return node_line(id, host + ":7201", host + ":7101", host + ":7301");
+  };
+  auto configuration = parse("cluster: demo\nnodes:\n" + line(5) + line(2) + line(3));
+  ASSERT_TRUE(configuration.ok()) << configuration.error().message;
+  EXPECT_EQ(configuration->node_ids(), (std::vector{NodeId(2), NodeId(3), NodeId(5)}));
+  EXPECT_EQ(configuration->order_of_nodes(), (std::vector<std::size_t>{2, 0, 1}));
+
+  // A newer list has lost node 3, and has got node 1.
+  configuration->nodes = parse("cluster: demo\nnodes:\n" + line(1) + line(2) + line(5))->nodes;
+  EXPECT_EQ(configuration->order_of_nodes(), (std::vector<std::size_t>{2, 1, 0}));
+}
+
 TEST(Configuration, ReadsEveryKey) {
   const auto configuration = parse_with(R"(data_dir: /var/lib/paxledger
 timing: {heartbeat: 20ms, election_timeout: 1s, resend: 100ms, batch_wait: 300us}

@@ -91,6 +91,9 @@ class Backend {
   // Asks this node, or any node, for its status as JSON.
   Async<client::Outcome> status(std::optional<std::size_t> endpoint);
   [[nodiscard]] std::size_t endpoints() const { return client_->options().endpoints.size(); }
+  [[nodiscard]] std::size_t first_endpoint() const {
+    return client_->options().order.empty() ? 0 : client_->options().order.front();
+  }
   void prefer(std::size_t endpoint) { client_->prefer(endpoint); }
 
   // Returns the highest revision of any reply so far.

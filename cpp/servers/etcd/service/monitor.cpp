@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "client/transport/background.hpp"
+#include "client/transport/move.hpp"
 #include "client/transport/node_status.hpp"
 #include "core/ledger/block.hpp"
 #include "servers/etcd/auth/registration.hpp"
@@ -43,8 +44,10 @@ Monitor::Monitor(Backend& backend, std::function<void(const Error&)> on_failure)
 }
 
 Async<bool> Monitor::ask(std::optional<std::size_t> endpoint) {
+  const auto asked_at = client::Clock::now();
   const client::Outcome outcome = co_await backend_->status(endpoint);
   const auto status = client::NodeStatus::parse(outcome.value.view());
+  if (endpoint) note_distance(*endpoint, status, asked_at);
   if (!outcome.ok() || !status.is_parsed) co_return false;
   facts_ = {std::max(facts_.height, status.height),
             static_cast<std::int64_t>(status.data_bytes),
@@ -64,7 +67,7 @@ Async<bool> Monitor::find_leader() {
   for (std::size_t asked = 0; asked < backend_->endpoints(); ++asked) {
     const bool leads = co_await ask(leader_);
     if (leads) {
-      backend_->prefer(leader_);
+      backend_->prefer(best_endpoint());
       co_return true;
     }
     leader_ = (leader_ + 1) % backend_->endpoints();
@@ -72,11 +75,32 @@ Async<bool> Monitor::find_leader() {
   co_return false;
 }
 
+void Monitor::note_distance(std::size_t endpoint, const client::NodeStatus& status,
+                            client::Clock::time_point asked_at) {
+  if (!status.is_parsed || !status.is_ready() || !status.has_leader()) {
+    distances_.erase(endpoint);
+    return;
+  }
+  Duration& distance = distances_.try_emplace(endpoint, Duration::max()).first->second;
+  distance = std::min<Duration>(distance, client::Clock::now() - asked_at);
+}
+
+std::size_t Monitor::best_endpoint() const {
+  const auto leader = distances_.find(leader_);
+  if (leader == distances_.end()) return leader_;
+  const auto nearest =
+      std::ranges::min_element(distances_, {}, [](const auto& entry) { return entry.second; });
+  return client::is_no_further(leader->second, nearest->second) ? leader_ : nearest->first;
+}
+
 Detached Monitor::survey() {
   const Duration pause = std::chrono::seconds(1);
-  for (std::size_t next = 0;; next = (next + 1) % backend_->endpoints()) {
+  // The first node of the order is asked first, so the front does not leave it for a far leader.
+  for (std::size_t next = backend_->first_endpoint();; next = (next + 1) % backend_->endpoints()) {
+    const auto asked_at = client::Clock::now();
     const client::Outcome outcome = co_await backend_->status(next);
     const auto status = client::NodeStatus::parse(outcome.value.view());
+    note_distance(next, status, asked_at);
     if (outcome.ok() && status.log_sync) {
       syncs_[status.node] = {status.log_sync->buckets, status.counters.log_syncs,
                              status.log_sync->seconds};

@@ -6,6 +6,7 @@
 #include <map>
 #include <vector>
 
+#include "client/transport/node_status.hpp"
 #include "servers/etcd/service/backend.hpp"
 
 namespace paxledger::etcd {
@@ -48,13 +49,18 @@ class Monitor {
   // Returns whether that node leads.
   Async<bool> ask(std::optional<std::size_t> endpoint);
   Async<bool> find_leader();
+  void note_distance(std::size_t endpoint, const client::NodeStatus& status,
+                     client::Clock::time_point asked_at);
+  // Returns the leader's endpoint, or the nearest one if the leader is known to be further away.
+  [[nodiscard]] std::size_t best_endpoint() const;
 
   Backend* backend_;
   std::function<void(const Error&)> on_failure_;
   bool has_leader_ = true;
   bool serves_ = false;
   Facts facts_;
-  std::map<std::uint32_t, Histogram> syncs_;  // by node
+  std::map<std::uint32_t, Histogram> syncs_;   // by node
+  std::map<std::size_t, Duration> distances_;  // the quickest answer of each endpoint that serves
   std::uint64_t leader_changes_ = 0;
   std::uint32_t last_leader_ = 0;  // a node
   std::size_t leader_ = 0;         // an endpoint

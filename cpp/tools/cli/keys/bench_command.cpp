@@ -47,6 +47,7 @@ Result<Clients> open_clients(Connection& connection, const BenchArguments& argum
                 to.endpoints.end());
   };
   to.balance = arguments.default_clients;
+  if (!arguments.default_clients) to.order.clear();
   // At the leader no request is forwarded.
   if (!arguments.any_node && !arguments.default_clients) {
     const auto leader = local_cluster::find_leader(*connection.client);
