@@ -6,8 +6,8 @@ namespace paxledger::upkeep {
 namespace {
 
 // The repair of a file of node 1 has stopped halfway, because the only good copy of the file's
-// first block is on node 3, which is down. A new file has taken over the other heights. Then that
-// file is harmed, and both peers lose its last block. So only the old file still has that block.
+// first block is on node 3, which is down. New files have taken over the other heights. Then one
+// of them is harmed, and both peers lose its last block. So only the old file still has that block.
 class Leftovers : public testing::TestWithParam<const char*> {
  protected:
   void SetUp() override {
@@ -15,7 +15,6 @@ class Leftovers : public testing::TestWithParam<const char*> {
     std::size_t file = 1;
     while (files.at(file + 1).first < files[file].first.plus(3)) ++file;
     first_ = files[file].first;
-    last_ = storage::height_below(files[file + 1].first);
 
     cluster_.nodes[2].stop();
     cluster_.nodes[1].damage_block(first_.value());
@@ -24,6 +23,10 @@ class Leftovers : public testing::TestWithParam<const char*> {
     cluster_.verify();
     const std::string path = "d/blocks/" + storage::block_file_name(first_.next());
     ASSERT_THAT(node_.files(".blocks"), testing::Contains(path));
+
+    const auto now = node_.blocks().extent().files;
+    last_ = storage::height_below(now.at(file + 2).first);
+    ASSERT_GT(last_, first_.next());
 
     const std::string bytes = node_.disk->content(path);
     const std::string_view how = GetParam();
@@ -37,7 +40,7 @@ class Leftovers : public testing::TestWithParam<const char*> {
   SmallCluster cluster_;
   SmallNode& node_ = cluster_.nodes[0];
   Height first_;  // of the old file
-  Height last_;
+  Height last_;   // of the new file that follows it
 };
 
 TEST_P(Leftovers, HealTheNodeAndItsPeer) {
