@@ -35,6 +35,11 @@ TEST(OutageDetector, GivesUpWithinThreeSecondsOfSilence) {
   EXPECT_EQ(given_up_after({.window_closed = true}, until_a_minute), 63s);
 }
 
+TEST(OutageDetector, GivesUpIfKeepalivesAreAnsweredButNoDataArrives) {
+  const auto always = [](Duration /*now*/) { return true; };
+  EXPECT_EQ(given_up_after({.unacknowledged_bytes = 4000}, always), 2750ms);
+}
+
 TEST(OutageDetector, PausesUntilTheSilenceOfAnIdleConnectionCouldMatter) {
   OutageDetector detector;
   EXPECT_EQ(detector.pause_after({.silence = 500ms}), 1750ms);

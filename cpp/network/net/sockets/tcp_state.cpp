@@ -34,6 +34,14 @@ std::optional<TcpState> tcp_state(int descriptor) {
   return state;
 }
 
+Duration AckWait::sample(const TcpState& state, Instant now) {
+  const bool waits = state.unacknowledged_bytes > 0 && !state.window_closed;
+  if (!waits || state.bytes_acknowledged != acknowledged_bytes_) since_.reset();
+  acknowledged_bytes_ = state.bytes_acknowledged;
+  if (waits && !since_) since_ = now;
+  return since_ ? now - *since_ : Duration::zero();
+}
+
 bool OutageDetector::is_outage(const TcpState& state, Instant now) {
   if (!heard_ || state.segments_received != segments_) {
     if (heard_) longest_gap_ = std::max(longest_gap_, now - *heard_);
@@ -41,6 +49,8 @@ bool OutageDetector::is_outage(const TcpState& state, Instant now) {
     heard_ = now;
   }
   const Duration slack = 2 * state.round_trip;
+  // If only large packets are lost, keepalives are answered, and TCP backs off all the same.
+  const Duration unacknowledged_for = ack_wait_.sample(state, now);
   bool suspected = false;
   if (state.window_closed) {
     // Window probes replace this side's keepalives, and their interval doubles. The other side's
@@ -48,7 +58,7 @@ bool OutageDetector::is_outage(const TcpState& state, Instant now) {
     suspected = now - *heard_ > std::max(kSilenceMax, 2 * (longest_gap_ + kInterval)) + slack;
   } else {
     longest_gap_ = {};
-    suspected = state.silence > kSilenceMax + slack;
+    suspected = std::max(state.silence, unacknowledged_for) > kSilenceMax + slack;
   }
   // Twice in a row: after this machine was suspended, its kernel has not asked yet.
   return std::exchange(suspected_, suspected) && suspected;

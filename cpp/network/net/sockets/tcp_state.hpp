@@ -21,6 +21,18 @@ struct TcpState {
 // Nothing if the descriptor is not a TCP socket.
 [[nodiscard]] std::optional<TcpState> tcp_state(int descriptor);
 
+// Measures how long sent bytes have waited without any of them being acknowledged.
+class AckWait {
+ public:
+  // Returns that time, as far as the samples show it. It is 0 while the other process does not
+  // read, because then the network is not at fault.
+  [[nodiscard]] Duration sample(const TcpState& state, Instant now);
+
+ private:
+  std::uint64_t acknowledged_bytes_ = 0;
+  std::optional<Instant> since_;
+};
+
 // Tells an outage from a paused or slow process, whose kernel still answers
 // (docs/decisions/0007). Precondition: the connection sends a keepalive after one idle second.
 class OutageDetector {
@@ -38,6 +50,7 @@ class OutageDetector {
   std::uint32_t segments_ = 0;
   std::optional<Instant> heard_;  // when segments_ changed
   Duration longest_gap_{};        // between segments, while the window is closed
+  AckWait ack_wait_;
   bool suspected_ = false;
 };
 
