@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/invariant.hpp"
+#include "core/paxos/back_off.hpp"
 
 namespace paxledger::paxos {
 
@@ -31,7 +32,8 @@ Slot Leader::propose(Value value, Instant now) {
   const Slot slot = next_slot_;
   next_slot_ = next_slot_.next();
   window_bytes_ += value.size();
-  window_.emplace(slot, Open{std::move(value), {}, false, now});
+  if (!sample_ || value.size() > sample_->bytes) sample_ = Sample{slot, value.size(), now, {}};
+  window_.emplace(slot, Open{slot, std::move(value), {}, false, now, {}});
   return slot;
 }
 
@@ -40,10 +42,13 @@ void Leader::on_accepted(NodeId voter, Slot slot, const Membership& membership, 
   silence.since = now;
   silence.resends = 0;
   if (slot == silence.resent) silence.is_answered = true;
+  silence.highest = std::max(silence.highest, slot);
+  if (sample_ && sample_->slot == slot) sample_->answered.insert(voter);
   const auto found = window_.find(slot);
   if (found == window_.end()) return;
   auto& open = found->second;
-  open.votes.insert(voter);
+  const bool is_new = open.votes.insert(voter).second;
+  if (is_new && found == window_.begin()) progressed_at_ = now;
   // Paxos Made Simple §2.3: a value is chosen once a majority of the acceptors accepted it.
   if (membership.is_quorum(open.votes)) open.chosen = true;
 }
@@ -56,17 +61,22 @@ std::optional<Leader::Chosen> Leader::take_chosen() {
 }
 
 std::vector<Slot> Leader::take_unanswered(NodeId peer, Duration interval, std::size_t bytes_max,
-                                          Instant now) {
-  auto& [since, resends, resent, is_answered] = silences_[peer];
-  if (!is_answered && now - since < interval * (1 << resends)) return {};
+                                          Instant now, Instant cleared_before) {
+  auto& [since, resends, resent, is_answered, highest] = silences_[peer];
+  const bool is_silent = is_answered || now - since >= interval * (1 << resends);
   std::vector<Slot> slots;
   std::size_t bytes = 0;
-  for (const auto& [slot, open] : window_) {
-    if (open.chosen || now - open.proposed_at < interval) continue;
-    if (open.votes.contains(peer)) continue;
+  for (auto& [slot, open] : window_) {
+    if (open.chosen || open.votes.contains(peer)) continue;
+    const Copy copy = open.copy_for(peer);
+    const Duration age = now - copy.sent_at;
+    const bool is_overtaken = highest >= copy.next_slot && age >= back_off(interval, copy.resends);
+    const bool is_overdue = is_silent && age >= interval && copy.sent_at < cleared_before;
+    if (!is_overtaken && !is_overdue) continue;
     bytes += open.value.size();
     if (!slots.empty() && bytes > bytes_max) break;
     slots.push_back(slot);
+    open.resent[peer] = {now, next_slot_, copy.resends + 1};
   }
   if (!slots.empty()) {
     since = now;
@@ -75,6 +85,21 @@ std::vector<Slot> Leader::take_unanswered(NodeId peer, Duration interval, std::s
   }
   is_answered = false;
   return slots;
+}
+
+Slot Leader::highest_answered(NodeId peer) const {
+  const auto silence = silences_.find(peer);
+  return silence == silences_.end() ? Slot(0) : silence->second.highest;
+}
+
+Duration Leader::stalled_for(Instant now) const {
+  if (window_.empty()) return Duration::zero();
+  return now - std::max(progressed_at_, window_.begin()->second.proposed_at);
+}
+
+std::optional<Leader::Sample> Leader::take_sample(Duration age, Instant now) {
+  if (!sample_ || now - sample_->proposed_at < age) return std::nullopt;
+  return std::exchange(sample_, std::nullopt);
 }
 
 }  // namespace paxledger::paxos

@@ -26,16 +26,33 @@ namespace paxledger::paxos {
 //  5. A membership change ends a leadership: nothing is proposed above it.
 class Leader {
  public:
+  // The newest Accept of a slot that went to one peer.
+  struct Copy {
+    Instant sent_at;
+    Slot next_slot;  // If the peer answers this slot or a higher one first, the copy was lost.
+    int resends = 0;
+
+    friend void hash_into(StateHasher& hasher, const Copy& copy) {
+      const auto& [was_sent, its_next_slot, its_resends] = copy;
+      hasher.add(was_sent, its_next_slot, its_resends);
+    }
+  };
   // A slot of the window.
   struct Open {
+    Slot slot;
     Value value;
     std::set<NodeId> votes;
     bool chosen = false;  // by a quorum; waits for the slots before it
     Instant proposed_at;
+    std::map<NodeId, Copy> resent;
 
+    [[nodiscard]] Copy copy_for(NodeId peer) const {
+      const auto copy = resent.find(peer);
+      return copy == resent.end() ? Copy{proposed_at, slot.next()} : copy->second;
+    }
     friend void hash_into(StateHasher& hasher, const Open& open) {
-      const auto& [its_value, its_votes, is_chosen, was_proposed] = open;
-      hasher.add(its_value, its_votes, is_chosen, was_proposed);
+      const auto& [its_slot, its_value, its_votes, is_chosen, was_proposed, was_resent] = open;
+      hasher.add(its_value, its_votes, is_chosen, was_proposed, was_resent);
     }
   };
 
@@ -77,15 +94,37 @@ class Leader {
   };
   std::optional<Chosen> take_chosen();
 
-  // The slots to send to `peer` again. None while it answers. After `interval` without an answer:
-  // the oldest slots, about `bytes_max` bytes but at least one. Once it has answered these: the
-  // next ones at once. If it stays silent, the same slots after two, then every four intervals.
+  // The slots to send to `peer` again: the oldest that count as lost, about `bytes_max` bytes but
+  // at least one. A slot counts as lost no sooner than `interval` after it was sent, and then:
+  //  - if the peer has answered a slot that was sent later. Answers to other slots never postpone
+  //    this.
+  //  - if it was sent before `cleared_before`, so that it is no longer on its way, and the peer has
+  //    been silent for `interval`. Once the peer has answered these slots, the next ones follow at
+  //    once. If it stays silent, the same slots follow after two, then every four intervals.
+  // So a peer that is slow, and answers in order, gets no copies.
   std::vector<Slot> take_unanswered(NodeId peer, Duration interval, std::size_t bytes_max,
-                                    Instant now);
+                                    Instant now, Instant cleared_before = Instant::never());
+  // The highest slot that `peer` has accepted under this ballot.
+  [[nodiscard]] Slot highest_answered(NodeId peer) const;
+
+  // How long the oldest slot of the window has got no vote, nor a call of on_progress().
+  [[nodiscard]] Duration stalled_for(Instant now) const;
+  void on_progress(Instant now) { progressed_at_ = now; }
+
+  // The largest of the recent proposals, and who has answered it, also after it was chosen.
+  struct Sample {
+    Slot slot;
+    std::size_t bytes = 0;
+    Instant proposed_at;
+    std::set<NodeId> answered;
+  };
+  // Returns the sample once it is `age` old. The next proposal then begins a new one.
+  std::optional<Sample> take_sample(Duration age, Instant now);
 
   void hash_into(StateHasher& hasher) const {
+    // The progress and the sample only lead to tests of links, which no exploration has.
     const auto& [time, ballot, next_slot, window, window_bytes, silences, recovered, barrier,
-                 last_slot] = *this;
+                 last_slot, progressed_at, sample] = *this;
     hasher.add(time.count(), ballot, next_slot, window, window_bytes, silences, recovered, barrier,
                last_slot);
   }
@@ -98,10 +137,11 @@ class Leader {
     int resends = 0;           // since the last answer
     Slot resent;               // the newest slot that was sent again
     bool is_answered = false;  // the peer has answered `resent`: send the next ones at once
+    Slot highest;              // that the peer has answered
 
     friend void hash_into(StateHasher& hasher, const Silence& silence) {
-      const auto& [its_since, its_resends, its_resent, its_is_answered] = silence;
-      hasher.add(its_since, its_resends, its_resent, its_is_answered);
+      const auto& [its_since, its_resends, its_resent, its_is_answered, its_highest] = silence;
+      hasher.add(its_since, its_resends, its_resent, its_is_answered, its_highest);
     }
   };
 
@@ -113,6 +153,8 @@ class Leader {
   std::map<Slot, AcceptedValue> recovered_values_;  // not proposed yet
   Slot barrier_;
   std::optional<Slot> last_slot_;
+  Instant progressed_at_;
+  std::optional<Sample> sample_;
 };
 
 }  // namespace paxledger::paxos

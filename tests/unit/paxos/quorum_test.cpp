@@ -146,13 +146,49 @@ TEST_F(LeaderTest, SendsAgainLessAndLessOftenToAPeerThatDoesNotAnswer) {
   EXPECT_EQ(resent, (std::vector<int>{100, 300, 700, 1100, 1500, 1900}));
 }
 
-TEST_F(LeaderTest, SendsNothingAgainToAPeerThatIsAnswering) {
+TEST_F(LeaderTest, SendsNothingAgainToASlowPeerThatAnswersInOrder) {
   leader_.propose(SharedBytes("a"), now_);
   leader_.propose(SharedBytes("b"), now_);
   now_ = now_ + std::chrono::milliseconds(150);
-  accepted(3, 6);
+  accepted(3, 5);
   EXPECT_TRUE(unanswered(3, 50).empty());
-  EXPECT_EQ(unanswered(3, 100), std::vector<Slot>{Slot(5)});
+  EXPECT_EQ(unanswered(3, 100), std::vector<Slot>{Slot(6)});
+}
+
+TEST_F(LeaderTest, AnswersToLaterSlotsPostponeNoResend) {
+  const Slot lost = leader_.propose(SharedBytes("lost"), now_);
+  std::vector<int> resent;
+  for (int ms = 50; ms <= 1300; ms += 50) {
+    now_ = now_ + std::chrono::milliseconds(50);
+    accepted(3, leader_.propose(SharedBytes("later"), now_).value());
+    if (unanswered(3, 0) == std::vector<Slot>{lost}) resent.push_back(ms);
+  }
+  EXPECT_EQ(resent, (std::vector<int>{100, 200, 300, 500, 700, 900, 1300}));
+}
+
+TEST_F(LeaderTest, SendsNothingAgainThatMayBeOnItsWay) {
+  const Instant first_sent = now_;
+  leader_.propose(SharedBytes("a"), now_);
+  now_ = now_ + std::chrono::seconds(1);
+  leader_.propose(SharedBytes("b"), now_);
+  const auto due = [this](Instant cleared_before) {
+    return leader_.take_unanswered(NodeId(2), std::chrono::milliseconds(100), 1000,
+                                   now_ + std::chrono::seconds(1), cleared_before);
+  };
+  EXPECT_TRUE(due(first_sent).empty());
+  EXPECT_EQ(due(now_), std::vector<Slot>{Slot(5)});
+}
+
+TEST_F(LeaderTest, OnlyVotesForTheOldestSlotAreProgress) {
+  leader_.propose(SharedBytes("a"), now_);
+  leader_.propose(SharedBytes("b"), now_);
+  accepted(1, 5);
+  now_ = now_ + std::chrono::seconds(1);
+  accepted(1, 5);
+  accepted(2, 6);
+  EXPECT_EQ(leader_.stalled_for(now_), std::chrono::seconds(1));
+  accepted(2, 5);
+  EXPECT_EQ(leader_.stalled_for(now_), Duration::zero());
 }
 
 TEST_F(LeaderTest, SendsTheOldestSlotsAgainFirstAndNotAllAtOnce) {
@@ -171,7 +207,8 @@ TEST_F(LeaderTest, GoesOnSendingAgainAsSoonAsThePeerAnswers) {
   accepted(2, 6);
   accepted(2, 10);
   EXPECT_EQ(unanswered(2, 2, 250), (std::vector<Slot>{Slot(7), Slot(8)}));
-  EXPECT_TRUE(unanswered(2, 3, 250).empty());
+  EXPECT_EQ(unanswered(2, 3, 250), std::vector<Slot>{Slot(9)}) << "slot 10 has overtaken it";
+  EXPECT_TRUE(unanswered(2, 4, 250).empty());
 }
 
 }  // namespace
