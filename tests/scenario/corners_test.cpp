@@ -154,7 +154,9 @@ TEST(ExactlyOnce, ARefusalIsNoOutcomeWhereAnEarlierLeaderMayHaveAppliedTheComman
     const auto* forward = std::get_if<paxos::Forward>(&flight.message);
     if (forward != nullptr) forwards.push_back(forward->id);
   };
-  play.loses = [&](const InFlight& flight) { return is<paxos::Forward>(flight); };
+  play.loses = [&](const InFlight& flight) {
+    return is<paxos::Forward>(flight) || is<paxos::ForwardCheck>(flight);
+  };
   const RequestKey put = play.put(kTwo, 1, "v", seconds(30));
   play.world().crash(kOne, nullptr);
   play.elect(kThree);

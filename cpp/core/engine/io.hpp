@@ -144,8 +144,11 @@ struct ConnectionClosed {
 // Data is still on its way between this node and the peer. Repeated before each timer while it is.
 struct LinkBusy {
   NodeId peer;
-  bool sending = false;
-  bool receiving = false;
+  bool sending = false;    // bytes for the peer wait, and some have arrived there lately
+  bool receiving = false;  // bytes of an unfinished packet have come lately
+  bool stuck = false;      // bytes for the peer wait, and none arrive
+  // While `sending`: all data that was sent longer ago than this has arrived, or was lost.
+  std::optional<Duration> backlog_age;
 };
 
 // An operator wants these nodes, and no others, to be the voters. Answered once they have a leader;
@@ -159,6 +162,13 @@ struct VotersWanted {
 // The cluster has these nodes now, this one included, whether they vote or not.
 struct NodesChanged {
   std::vector<NodeId> nodes;
+};
+// An operator wants this voter to lead. For the leader, which answers once that node leads, or with
+// the reason why not (core/engine/membership/succession.hpp).
+struct LeadWanted {
+  RequestKey request;
+  NodeId node;
+  Instant deadline;
 };
 // The process is about to stop: if this node leads, another one takes over at once.
 struct HandOver {};
@@ -201,7 +211,7 @@ using Input =
     std::variant<Received, CommandsReceived, ReadsRequested, Persisted, TimerFired, BlocksLoaded,
                  BlocksSynced, DiskChanged, VotersWanted, NodesChanged, HandOver, StateHashed,
                  SnapshotsChanged, SnapshotLoaded, SnapshotStored, ConnectionClosed, LinkBusy,
-                 DirectoryRaised, SnapshotWanted, OwnBlocksFound>;
+                 DirectoryRaised, SnapshotWanted, OwnBlocksFound, LeadWanted>;
 
 // --- outputs --------------------------------------------------------------------------------
 

@@ -28,18 +28,6 @@ Seed derive(Seed seed, std::uint64_t purpose) {
 
 }  // namespace
 
-std::string_view to_string(Role role) {
-  switch (role) {
-    case Role::follower:
-      return "follower";
-    case Role::candidate:
-      return "candidate";
-    case Role::leader:
-      return "leader";
-  }
-  return "unknown";
-}
-
 Replica::Replica(paxos::Membership first, Settings settings, Recovered recovered, Seed seed,
                  Instant now)
     : impl_(std::make_unique<Impl>(std::move(first), settings, std::move(recovered), seed, now)) {}
@@ -164,6 +152,8 @@ void Replica::Impl::step(Input input, Instant now, Output& out) {
     }
   } else if (auto* wanted = std::get_if<VotersWanted>(&input)) {
     refuse(wanted->request, ErrorCode::repairing, "this node's history diverged");
+  } else if (auto* lead = std::get_if<LeadWanted>(&input)) {
+    refuse(lead->request, ErrorCode::repairing, "this node's history diverged");
   }
   out_ = nullptr;
 }
@@ -236,10 +226,13 @@ void Replica::Impl::on(TimerFired& input) {
   if (log_.disk().full && leader_ && full_disks() == 0) step_down("its disk is full");
   if (now_ >= heartbeat_at_) {
     watch_versions();
+    watch_health();
     send_to_peers(own_heartbeat());
     heartbeat_at_ = settings_.next_heartbeat(now_);
     catch_up(false);
+    if (auto fetch = links_.take_fetch_to_repeat(now_)) out_->send_now.push_back(std::move(*fetch));
     change_.note_height(this_step());
+    watch_preferred();
     if (leader_ && !is_changing_voters()) change_.replace_lost_members(gate_, this_step());
     tell_leader_of_checkpoint();
     if (const auto urge = checkpoints_.urge(applied_)) send_to_voters(*urge);
@@ -271,6 +264,7 @@ void Replica::Impl::resend_unanswered() {
   if (leader_) resend_accepts();
   if (candidate_) resend_prepares();
   forward_waiting();
+  check_forwards();
   resend_read_round();
   catch_up(blocks_.is_repairing() || !is_member());
 }
@@ -284,6 +278,7 @@ void Replica::Impl::advance() {
   vote_in_new_epoch();
   lead_if_elected();
   end_change();
+  if (succession_.is_under_way()) hand_over();
   if (leader_) propose_queued();
   drive_reads();
   for (const auto& read : reads_.take_ready(applied_slot())) answer_read(read);
@@ -297,68 +292,7 @@ Instant Replica::Impl::next_deadline() const {
   if (leader_) due = std::min(due, leader_->batch_leaves_at);
   if (is_busy()) due = std::min(due, retry_at_);
   return std::min({due, requests_.next_expiry(), reads_.next_deadline(), answers_.next_deadline(),
-                   change_.expires()});
-}
-
-Status Replica::Impl::status(Instant now) const {
-  Status status;
-  status.self = settings_.self;
-  status.role = role();
-  status.leader = election_.hears_healthy_leader(now) ? election_.leader() : kNobody;
-  status.promised = acceptor_.promised();
-  status.chosen = std::max(applied_slot(), learner_.highest());
-  status.head = applied_.head();
-  status.non_voting = is_non_voting();
-  status.repairing = is_incomplete() || diverged_;
-  status.repair_reason = repair_reason();
-  status.repair_through = blocks_.needed();
-  status.hears_quorum = election_.hears_quorum(now, !is_non_voting());
-  status.revision = applied_.store().revision();
-  status.keys = applied_.store().key_count();
-  status.sessions = applied_.store().session_count();
-  status.leases = applied_.store().leases().size();
-  status.watches = answers_.watches().size();
-  const DataLimit::Limit limit = data_limit_.lowest(voters_);
-  status.data_bytes = applied_.store().memory_bytes();
-  status.data_bytes_max = limit.bytes;
-  status.data_limit_node = limit.node;
-  status.queue_reserve_bytes = admission_.queue_reserve();
-  status.data_full = limit.is_reached_by(status.data_bytes);
-  status.queued_commands = requests_.queued();
-  status.queued_bytes = requests_.queued_bytes();
-  status.slots_in_flight = leader_ ? leader_->window().size() : 0;
-  status.pending_requests = requests_.size() + reads_.size() + answers_.postponed();
-  status.elections_started = election_.started();
-  status.leader_changes = election_.leader_changes();
-  for (const auto& [node, peer] : election_.peers()) {
-    PeerStatus entry;
-    entry.node = node;
-    entry.heard = election_.hears(node, now);
-    entry.ever_heard = peer.ever_heard;
-    if (peer.ever_heard) entry.silent_for = now - peer.heard_at;
-    entry.non_voting = peer.last.non_voting;
-    entry.head = peer.last.head;
-    entry.conflicting = history_votes_.contradicts(node);
-    entry.disk_full = peer.last.disk_full;
-    entry.versions = peer.last.versions;
-    entry.snapshot = peer.last.snapshot;
-    status.peers.push_back(entry);
-  }
-  if (checkpoints_.verified()) status.checkpoint = checkpoints_.verified()->record;
-  status.snapshot = snapshots_.newest();
-  status.disk_full = log_.disk().full;
-  status.versions = gate_.own(version());
-  status.awaits_peers = !peer_log_positions_.may_vote();
-  status.epoch = membership().epoch();
-  for (const auto& voter : membership().voters()) status.voters.push_back(voter.node);
-  return status;
-}
-
-std::vector<QueuedItem> Replica::Impl::queue(std::size_t count_max) const {
-  std::vector<QueuedItem> items;
-  requests_.describe(items, count_max);
-  reads_.describe(items, count_max);
-  return items;
+                   change_.expires(), succession_.next_deadline()});
 }
 
 void Replica::Impl::check_invariants() const {
@@ -386,8 +320,10 @@ void Replica::Impl::check_invariants() const {
 }
 
 void Replica::Impl::send(NodeId to, paxos::Message message) {
-  if (auto* heartbeat = std::get_if<paxos::Heartbeat>(&message))
+  if (auto* heartbeat = std::get_if<paxos::Heartbeat>(&message)) {
     heartbeat->seen = peer_log_positions_.of(to);
+    heartbeat->health = health_.told_to(to, election_, now_);
+  }
   if (links_.admit(to, message, now_)) out_->send_now.push_back({to, std::move(message)});
 }
 

@@ -8,9 +8,10 @@ namespace {
 
 void hash_into(StateHasher& hasher, const Settings& settings) {
   const auto& [self, incarnation, cluster, timing, limits, work_bits, program_version,
-               allowed_version, reconnect_time, history_bytes_max, aligns_heartbeats] = settings;
+               allowed_version, reconnect_time, history_bytes_max, aligns_heartbeats,
+               is_preferred] = settings;
   hasher.add(self, incarnation, cluster, work_bits, program_version, allowed_version,
-             reconnect_time.count(), history_bytes_max, aligns_heartbeats);
+             reconnect_time.count(), history_bytes_max, aligns_heartbeats, is_preferred);
   const auto& [heartbeat_interval, election_timeout, resend_interval, batch_wait_max] = timing;
   hasher.add(heartbeat_interval.count(), election_timeout.count(), resend_interval.count(),
              batch_wait_max.count());
@@ -25,13 +26,13 @@ void hash_into(StateHasher& hasher, const Settings& settings) {
 }  // namespace
 
 void Replica::Impl::hash_into(StateHasher& hasher) const {
-  const auto& [first, settings, voters, links, acceptor, log, election, candidate, leader, change,
-               runs_next, postponed_prepare, applied, blocks, learner, roots, catch_up, shortcut,
-               history_votes, diverged, checkpoints, snapshots, transfer, gate, id_base, sightings,
-               requests, admission, data_limit, reads, answers, told_applied, heartbeat_at,
-               retry_at, invalid_senders, wall, now, out] = *this;
+  const auto& [first, settings, voters, links, health, acceptor, log, election, candidate, leader,
+               change, succession, runs_next, postponed_prepare, applied, blocks, learner, roots,
+               catch_up, shortcut, history_votes, diverged, checkpoints, snapshots, transfer, gate,
+               id_base, sightings, requests, admission, data_limit, reads, answers, told_applied,
+               heartbeat_at, retry_at, invalid_senders, wall, now, out] = *this;
   // In an exploration, links are never busy, nothing is watched, and no version has a shortcut.
-  // The roots are only a cache.
+  // Heartbeats tell nothing of health there, and nobody hands over. The roots are only a cache.
   engine::hash_into(hasher, settings);
   hasher.add(first, acceptor, log, election, role(), change, runs_next, applied, blocks, learner,
              catch_up, history_votes, diverged, requests, reads, heartbeat_at, retry_at,

@@ -18,11 +18,13 @@
 #include "core/engine/checkpoints/checkpoints.hpp"
 #include "core/engine/checkpoints/snapshot_schedule.hpp"
 #include "core/engine/checkpoints/snapshot_transfer.hpp"
+#include "core/engine/consensus/health.hpp"
 #include "core/engine/consensus/links.hpp"
 #include "core/engine/consensus/log_progress.hpp"
 #include "core/engine/consensus/roles.hpp"
 #include "core/engine/membership/peer_log_positions.hpp"
 #include "core/engine/membership/planned_change.hpp"
+#include "core/engine/membership/succession.hpp"
 #include "core/engine/membership/version_gate.hpp"
 #include "core/engine/reads/answers.hpp"
 #include "core/engine/reads/reads.hpp"
@@ -63,6 +65,8 @@ class Replica::Impl {
   void hash_into(StateHasher& hasher) const;
 
  private:
+  [[nodiscard]] PeerStatus status_of(NodeId node, Instant now) const;
+
   // --- steps and timers (replica.cpp) ---
   void on(Received& input);
   void on(Persisted& input);
@@ -107,6 +111,25 @@ class Replica::Impl {
   void resend_prepares();
   [[nodiscard]] paxos::Promise promise_report(paxos::Ballot ballot, Slot first) const;
 
+  // --- stalls, and the way to the leader (replica_health.cpp) ---
+  void on(NodeId from, const paxos::LinkProbe& message);
+  void on(NodeId from, const paxos::LinkProbeAck& message);
+  void watch_health();
+  // Precondition of these two: this node leads.
+  void suspect_silent_voters();
+  // The size of the oldest proposal if it is stalled, or else 0.
+  [[nodiscard]] std::size_t stalled_bytes();
+  [[nodiscard]] bool is_stalled() const { return leader_ && health_.own().stuck_bytes > 0; }
+  // Where a follower sends commands and reads: to the leader, to a peer that passes them on, or to
+  // kNobody.
+  [[nodiscard]] NodeId way_to_leader() const;
+  // Whether this node takes the commands and reads of `peer`.
+  [[nodiscard]] bool serves(NodeId peer) const {
+    return leader_ || health_.relays_for(peer, this_step());
+  }
+  // The leader, or the way to it, has changed.
+  void send_requests_again();
+
   // --- history (replica_history.cpp) ---
   void on(BlocksLoaded& input);
   void on(OwnBlocksFound& input);
@@ -141,8 +164,6 @@ class Replica::Impl {
   // --- membership (replica_members.cpp) ---
   void on(VotersWanted& input);
   void on(NodesChanged& input);
-  void on(HandOver& input);
-  void on(NodeId from, const paxos::TakeOver& message);
   [[nodiscard]] bool is_member() const {
     return membership().contains(paxos::Member{settings_.self, settings_.incarnation});
   }
@@ -164,20 +185,34 @@ class Replica::Impl {
   [[nodiscard]] bool is_changing_voters() const { return leader_->is_ending() || change_.next(); }
   void propose_change();
   void end_change();
-  void ask_to_take_over(paxos::Ballot ballot);
   [[nodiscard]] std::optional<Slot> find_change(
       const std::map<Slot, paxos::AcceptedValue>& values) const;
 
-  // --- commands (replica_requests.cpp) ---
-  void on(CommandsReceived& input);
+  // --- handing the lead over (replica_succession.cpp) ---
+  void on(LeadWanted& input);
+  void on(HandOver& input);
+  void on(NodeId from, const paxos::TakeOver& message);
+  void watch_preferred();
+  // Precondition: a succession is under way.
+  void hand_over();
+  // kNobody if there is no other voter.
+  [[nodiscard]] NodeId best_successor() const;
+
+  // --- forwarded commands (replica_forwards.cpp) ---
   void on(NodeId from, const paxos::Forward& message);
   void on(NodeId from, const paxos::ForwardReply& message);
+  void on(NodeId from, const paxos::ForwardCheck& message);
+  void on(NodeId from, const paxos::ForwardMissing& message);
+  // The request keeps waiting if there is no way to a leader.
+  void forward(std::uint64_t id);
+  void forward_waiting();
+  void check_forwards();
+
+  // --- commands (replica_requests.cpp) ---
+  void on(CommandsReceived& input);
   // Answers a command at once if it must be refused or its result is known. Else adds it to
   // requests_, and queues or forwards it.
   void answer_or_add(Origin origin, SharedBytes command, Instant expires);
-  // A leader queues the request. Another node forwards it, or waits until it knows the leader.
-  void queue_or_forward(std::uint64_t id);
-  void forward_waiting();
   void propose_queued();
   // Refuses the commands that do not fit into the memory. Empty if the next one must wait.
   [[nodiscard]] std::vector<SharedBytes> cut_batch();
@@ -269,6 +304,7 @@ class Replica::Impl {
   Settings settings_;
   std::vector<NodeId> voters_;  // the peers that vote in this epoch
   Links links_;
+  HealthWatch health_{settings_};
 
   // Durable state, including records that are still being written.
   paxos::Acceptor acceptor_;
@@ -280,6 +316,7 @@ class Replica::Impl {
   std::optional<Leadership> leader_;
 
   PlannedChange change_;
+  Succession succession_;
   bool runs_next_ = false;  // for leader, as soon as it votes
   std::optional<paxos::Prepare> postponed_prepare_;
 

@@ -25,11 +25,17 @@ struct Settings {
   std::uint64_t history_bytes_max = UINT64_MAX;  // the setting `history`, if it is a size
   // Nodes that share a clock then wake together, which costs an idle machine much less.
   bool aligns_heartbeats = false;
+  bool is_preferred = false;  // the setting `prefer_leader` names this node
 
   // It is never more than one interval away.
   [[nodiscard]] Instant next_heartbeat(Instant now) const {
     const Duration interval = timing.heartbeat_interval;
     return now + (aligns_heartbeats ? interval - now.since_origin() % interval : interval);
+  }
+
+  // How long the oldest proposal may make no progress before the leader gives way.
+  [[nodiscard]] Duration stall_timeout() const {
+    return std::max(3 * timing.election_timeout, 8 * timing.resend_interval);
   }
 
   // How long after a start a peer may be silent although it runs.

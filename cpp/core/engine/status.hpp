@@ -18,17 +18,28 @@ namespace paxledger::engine {
 enum class Role : std::uint8_t { follower, candidate, leader };
 [[nodiscard]] std::string_view to_string(Role role);
 
+// Why data for a peer gets no timely answer, although heartbeats pass in both directions.
+enum class Holdup : std::uint8_t {
+  none,
+  slow_link,  // data has been on its way for an election timeout, and bytes still arrive
+  slow_disk,  // the peer says that a recent write of its log took an election timeout
+  lost_data,  // large packets do not reach the peer
+};
+[[nodiscard]] std::string_view to_string(Holdup holdup);
+
 struct PeerStatus {
   NodeId node;
   bool heard = false;      // within the election timeout
   Duration silent_for{0};  // since it was last heard; meaningful if ever_heard
   bool ever_heard = false;
   bool non_voting = false;
-  paxos::Head head;          // from its last heartbeat
-  bool conflicting = false;  // its chain differs from this node's
-  bool disk_full = false;    // from its last heartbeat
-  paxos::Versions versions;  // the same
-  Height snapshot;           // the same
+  paxos::Head head;           // from its last heartbeat
+  bool conflicting = false;   // its chain differs from this node's
+  bool disk_full = false;     // from its last heartbeat
+  paxos::Versions versions;   // the same
+  Height snapshot;            // the same
+  bool is_preferred = false;  // the same
+  Holdup holdup = Holdup::none;
 };
 
 struct Status {
@@ -68,6 +79,13 @@ struct Status {
   bool disk_full = false;
   paxos::Versions versions;
   bool awaits_peers = false;  // to tell what they have seen of it; it does not vote until then
+  Duration oldest_proposal_age{0};  // at a leader; 0 if no proposal is open
+  // This node leads, and its oldest proposal has made no progress for Settings::stall_timeout(). It
+  // gives way as soon as a majority of the others can do better.
+  bool is_stalled = false;
+  bool disk_slow = false;  // a recent write of the log took an election timeout
+  bool is_preferred = false;
+  NodeId detour;  // the peer through which this node reaches the leader, if it needs one
 };
 
 // One entry of `paxledger queue`.

@@ -8,7 +8,7 @@ namespace paxledger::paxos {
 
 Election::Election(NodeId self, const Membership& membership, ElectionTiming timing, Seed seed,
                    Instant now)
-    : self_(self), membership_(membership), timing_(timing), prng_(seed) {
+    : self_(self), membership_(membership), timing_(timing), prng_(seed), vacant_since_(now) {
   for (const Member& voter : membership_.voters()) {
     if (voter.node != self_) peers_.try_emplace(voter.node);
   }
@@ -93,9 +93,11 @@ void Election::on_heartbeat(NodeId from, const Heartbeat& heartbeat, Instant now
 }
 
 bool Election::on_leader(Ballot ballot, Instant now) {
-  if (ballot == leader_ballot_ && leader_ == ballot.node && is_closed(leader_)) {
+  vacant_since_ = now;
+  if (ballot == leader_ballot_ && leader_ == ballot.node &&
+      (standing_.challenges || is_closed(leader_))) {
     leader_heard_at_ = now;
-    return false;  // E5: the timer and the pre-vote stay as they are
+    return false;  // E5, E6: the timer and the pre-vote stay as they are
   }
   leader_ = ballot.node;
   leader_heard_at_ = now;
@@ -105,10 +107,12 @@ bool Election::on_leader(Ballot ballot, Instant now) {
   if (leader_ballot_ == ballot) return false;
   leader_ballot_ = ballot;
   ++leader_changes_;
+  standing_.leader_fails = standing_.challenges = false;
   return true;
 }
 
 void Election::on_leader_gone(Instant now) {
+  if (leader_ == self_) vacant_since_ = now;
   leader_ = kNobody;
   // All nodes notice at about the same time, so the random part matters most here.
   rearm_within(now, timing_.heartbeat_interval,
@@ -156,12 +160,25 @@ bool Election::hears_healthy_leader(Instant now) const {
   return leader_ != kNobody && now - leader_heard_at_ < timing_.election_timeout;
 }
 
+void Election::set_standing(Standing standing, Instant now) {
+  if (standing.challenges && !standing_.challenges) {
+    // E6. The others hear the next heartbeat first, which says that this node is tested.
+    deadline_ = std::min(deadline_, now + (turn(false, now) + 1) * timing_.heartbeat_interval);
+  }
+  standing_ = standing;
+}
+
 std::optional<PreVote> Election::on_timer(Instant now, Ballot promised, bool self_votes) {
   if (now < deadline_) return std::nullopt;
   if (leader_ != kNobody && leader_ != self_ && !hears_healthy_leader(now)) leader_ = kNobody;
   grants_.clear();
   // E1. Check again soon: the cluster may be starting, or a partition healing.
   if (!self_votes || !hears_quorum(now, self_votes)) {
+    vacant_since_ = now;
+    rearm_within(now, timing_.heartbeat_interval, 3 * timing_.heartbeat_interval);
+    return std::nullopt;
+  }
+  if (now - vacant_since_ < standing_.yields_for) {  // E7
     rearm_within(now, timing_.heartbeat_interval, 3 * timing_.heartbeat_interval);
     return std::nullopt;
   }
@@ -173,10 +190,17 @@ std::optional<PreVote> Election::on_timer(Instant now, Ballot promised, bool sel
   return PreVote{pre_vote_ballot_};
 }
 
+bool Election::is_tested(NodeId node) const {
+  const auto peer = peers_.find(node);
+  return peer != peers_.end() && peer->second.last.health && peer->second.last.health->is_tested;
+}
+
 PreVoteReply Election::answer(const PreVote& asked, Instant now, Ballot promised,
                               bool self_votes) const {
-  // E2, E5.
-  const bool misses_leader = !hears_healthy_leader(now) || is_closed(leader_);
+  // E2, E5, E6.
+  const bool is_leader_gone = !hears_healthy_leader(now) || is_closed(leader_);
+  const bool misses_leader =
+      is_leader_gone || (standing_.leader_fails && is_tested(asked.ballot.node));
   const bool granted = self_votes && misses_leader && asked.ballot > promised;
   return {asked.ballot, granted, promised};
 }
@@ -191,6 +215,8 @@ void Election::on_answered(const PreVoteReply& reply, Instant now) {
     if (deadline_ < closed_at + timing_.election_timeout / 2) {
       rearm_within(closed_at, timing_.election_timeout / 2, timing_.election_timeout);
     }
+  } else if (standing_.challenges) {
+    rearm_within(now, timing_.election_timeout / 2, timing_.election_timeout);  // E6, likewise
   }
 }
 
@@ -201,6 +227,12 @@ bool Election::on_pre_vote_reply(NodeId from, const PreVoteReply& reply) {
   return pre_vote_won();
 }
 
+// E7. Those that promised have waited for this node, so they run within two timeouts from now.
+void Election::on_candidacy_failed(Instant now) {
+  ++failed_candidacies_;
+  rearm_within(now, 2 * timing_.election_timeout, 3 * timing_.election_timeout);
+}
+
 Duration Election::candidacy_timeout() const {
   return timing_.election_timeout * (1 << std::min(failed_candidacies_, 4));
 }
@@ -208,8 +240,9 @@ Duration Election::candidacy_timeout() const {
 void Election::hash_into(StateHasher& hasher) const {
   const auto& [self, membership, timing, prng, peers, leader, leader_ballot, leader_changes,
                leader_heard_at, deadline, highest_round, pre_vote_ballot, grants, started,
-               failed_candidacies, refused, refused_at] = *this;
-  // Connections never close in an exploration, so a refused pre-vote has no effect.
+               failed_candidacies, refused, refused_at, standing, vacant_since] = *this;
+  // Connections never close in an exploration, so a refused pre-vote has no effect. Nor do its
+  // heartbeats tell of health, so no node challenges or yields.
   hasher.add(self, membership, timing.heartbeat_interval.count(), timing.election_timeout.count());
   hasher.add_jitter(prng);
   for (const auto& [node, peer] : peers) {

@@ -9,6 +9,10 @@
 //  E4. Timers are randomised.
 //  E5. A node whose connection to the leader was closed asks and grants at once, and otherwise
 //      follows the leader as before. The nodes take turns by their ids, so that only one runs.
+//  E6. A leader that is heard may still fail to commit. A node that has found so grants the
+//      pre-vote of a node whose links are tested, and asks itself once its own links are. The
+//      leader leads until one of them has a higher ballot.
+//  E7. A node whose candidacy has failed, or that would be a bad leader, lets the others run first.
 // Nothing here is durable, and safety does not depend on it.
 #pragma once
 
@@ -30,6 +34,13 @@ namespace paxledger::paxos {
 struct ElectionTiming {
   Duration heartbeat_interval;
   Duration election_timeout;
+};
+
+// What a node has found out about the leader and itself (core/engine/consensus/health.hpp).
+struct Standing {
+  bool leader_fails = false;  // E6
+  bool challenges = false;    // E6: the leader fails, and this node would do better
+  Duration yields_for{0};     // E7: how long the others have to elect a leader without it
 };
 
 class Election {
@@ -88,6 +99,7 @@ class Election {
   [[nodiscard]] const std::map<NodeId, Peer>& peers() const { return peers_; }
 
   // --- running ---
+  void set_standing(Standing standing, Instant now);
   [[nodiscard]] Instant deadline() const { return deadline_; }
   // The timer is due. Returns the PreVote to send to all peers, if this node may run.
   std::optional<PreVote> on_timer(Instant now, Ballot promised, bool self_votes);
@@ -109,7 +121,7 @@ class Election {
   // How long a candidacy may make no progress. Doubles with each one that failed since there was a
   // leader: with slow disks, a fixed limit could end every candidacy too early.
   [[nodiscard]] Duration candidacy_timeout() const;
-  void on_candidacy_failed() { ++failed_candidacies_; }
+  void on_candidacy_failed(Instant now);
 
   [[nodiscard]] std::uint64_t started() const { return started_; }
 
@@ -119,6 +131,7 @@ class Election {
  private:
   // How many nodes run before this one when the leader's connections close.
   [[nodiscard]] std::int64_t turn(bool lags, Instant now) const;
+  [[nodiscard]] bool is_tested(NodeId node) const;
   void rearm(Instant now);
   void rearm_within(Instant now, Duration low, Duration high);
 
@@ -139,6 +152,8 @@ class Election {
   int failed_candidacies_ = 0;  // since there was a leader
   Ballot refused_;              // the last pre-vote that this node refused
   Instant refused_at_;
+  Standing standing_;
+  Instant vacant_since_;  // since when the others could have elected a leader
 };
 
 }  // namespace paxledger::paxos

@@ -16,13 +16,19 @@ inline void hash_into(StateHasher& hasher, const Head& head) {
   const auto& [height, hash] = head;
   hasher.add(height, hash);
 }
+inline void hash_into(StateHasher& hasher, const Health& health) {
+  const auto& [is_preferred, can_lead, is_tested, reaches_leader, disk_slow, hears_you, loses_data,
+               stuck_bytes] = health;
+  hasher.add(is_preferred, can_lead, is_tested, reaches_leader, disk_slow, hears_you, loses_data,
+             stuck_bytes);
+}
 inline void hash_into(StateHasher& hasher, const Heartbeat& heartbeat) {
   const auto& [promised, leading, hears_leader, leader, non_voting, head, confirmed, repairing,
-               disputed, disk_full, snapshot, versions, data_bytes_max, seen, is_watched] =
+               disputed, disk_full, snapshot, versions, data_bytes_max, seen, is_watched, health] =
       heartbeat;
   // The engine keeps the versions, the limit and the log position, and hashes them there.
   hasher.add(promised, leading, hears_leader, leader, non_voting, head, confirmed, repairing,
-             disputed, disk_full, snapshot, is_watched);
+             disputed, disk_full, snapshot, is_watched, health);
 }
 inline void hash_into(StateHasher& hasher, const AcceptedValue& accepted) {
   const auto& [slot, ballot, value] = accepted;

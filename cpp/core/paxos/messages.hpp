@@ -9,6 +9,7 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -50,6 +51,23 @@ struct PeerLogPosition {
   bool operator==(const PeerLogPosition&) const = default;
 };
 
+// How well the work of a node gets done (core/engine/consensus/health.hpp). That its heartbeat
+// arrives proves only that small packets do.
+struct Health {
+  bool is_preferred = false;  // its configuration wants it to lead
+  bool can_lead = false;      // it votes, its disk works, and it knows no reason against its links
+  bool is_tested = false;     // its large packets have just reached a majority with working disks
+  bool reaches_leader = false;  // it can pass commands and reads on to the leader
+  bool disk_slow = false;       // a recent write of its log took an election timeout
+  bool hears_you = false;       // it hears the receiver
+  bool loses_data = false;      // its large packets do not reach the receiver
+  // If the leader fails, the size of the data that does not get through: of the leader's oldest
+  // proposal, or of what the sender tried to send to the leader. Otherwise 0.
+  std::uint32_t stuck_bytes = 0;
+
+  bool operator==(const Health&) const = default;
+};
+
 // Every node sends one to every other node, each heartbeat interval.
 struct Heartbeat {
   Ballot promised;            // the sender's promised ballot
@@ -67,6 +85,8 @@ struct Heartbeat {
   std::uint64_t data_bytes_max = 0;  // the sender's limit; 0: none, or not said
   PeerLogPosition seen;              // of the receiver
   bool is_watched = false;           // clients of the sender wait for changes
+  // Programs before 0.6.0 send none. They get no ForwardCheck and no LinkProbe.
+  std::optional<Health> health;
 };
 
 // Asks whether the sender may run for leader, before it spends a ballot (Raft thesis §9.6). The
@@ -119,9 +139,9 @@ struct Nack {
   Ballot promised;
 };
 
-// A client's command, for the leader. The sender keeps it until it is answered, and sends it again
-// only to the next leader; sessions make that safe. A refusal is for one copy: after an injected
-// `duplicate` fault, the other copy may still be applied.
+// A client's command, for the leader or for a peer that passes it on. The sender keeps it until it
+// is answered. It sends it again after a ForwardMissing, and to the next leader; sessions make that
+// safe. A refusal is for one copy: another copy may still be applied.
 struct Forward {
   std::uint64_t id = 0;         // chosen by the sender
   std::uint32_t budget_ms = 0;  // time left until the requester gives up
@@ -132,6 +152,20 @@ struct ForwardReply {
   ErrorCode code = ErrorCode::ok;
   Revision revision;
   SharedBytes value;
+};
+
+// Asks whether a Forward without an answer has arrived. It travels behind that Forward, so a slow
+// link or a slow leader gets no second copy of the command.
+struct ForwardCheck {
+  std::uint64_t id = 0;    // of the Forward
+  std::uint32_t copy = 0;  // how often the Forward has been sent
+  std::uint64_t session = 0;
+  std::uint64_t sequence = 0;
+};
+// The answer to a ForwardCheck, if the sender holds neither the command nor its result.
+struct ForwardMissing {
+  std::uint64_t id = 0;
+  std::uint32_t copy = 0;
 };
 
 // Linearizable reads at a follower (Raft thesis §6.4, read index).
@@ -167,8 +201,8 @@ struct Blocks {
   bool disputed = false;  // as in Heartbeat; also if the sender's state is wrong
 };
 
-// A leader that is about to stop, or that a membership change removed, asks a voter to run at once
-// (Raft thesis §3.10).
+// A leader asks a voter to run at once (Raft thesis §3.10): because it is about to stop, a
+// membership change removed it, or an operator or the configuration wants that voter to lead.
 struct TakeOver {
   Ballot ballot;  // of the leader
 };
@@ -210,11 +244,20 @@ struct UpkeepMessage {
   SharedBytes bytes;
 };
 
-using Message =
-    std::variant<Heartbeat, PreVote, PreVoteReply, Prepare, Promise, Accept, Accepted, Nack,
-                 Forward, ForwardReply, ReadIndexRequest, ReadIndexReply, ReadProbe, ReadProbeAck,
-                 FetchBlocks, Blocks, TakeOver, CheckpointWanted, CheckpointVote, FetchSnapshot,
-                 SnapshotPiece, UpkeepMessage>;
+// Tests whether large packets reach a peer (core/engine/consensus/link_tests.hpp).
+struct LinkProbe {
+  std::uint64_t id = 0;
+  SharedBytes bytes;  // zeros
+};
+struct LinkProbeAck {
+  std::uint64_t id = 0;
+};
+
+using Message = std::variant<Heartbeat, PreVote, PreVoteReply, Prepare, Promise, Accept, Accepted,
+                             Nack, Forward, ForwardReply, ReadIndexRequest, ReadIndexReply,
+                             ReadProbe, ReadProbeAck, FetchBlocks, Blocks, TakeOver,
+                             CheckpointWanted, CheckpointVote, FetchSnapshot, SnapshotPiece,
+                             UpkeepMessage, ForwardCheck, ForwardMissing, LinkProbe, LinkProbeAck>;
 
 // The names of the types of Message, in their order.
 inline constexpr std::array<const char*, std::variant_size_v<Message>> kMessageNames = {
@@ -223,7 +266,8 @@ inline constexpr std::array<const char*, std::variant_size_v<Message>> kMessageN
     "Forward",       "ForwardReply",     "ReadIndexRequest", "ReadIndexReply",
     "ReadProbe",     "ReadProbeAck",     "FetchBlocks",      "Blocks",
     "TakeOver",      "CheckpointWanted", "CheckpointVote",   "FetchSnapshot",
-    "SnapshotPiece", "UpkeepMessage"};
+    "SnapshotPiece", "UpkeepMessage",    "ForwardCheck",     "ForwardMissing",
+    "LinkProbe",     "LinkProbeAck"};
 
 [[nodiscard]] inline const char* name_of(const Message& message) {
   return kMessageNames[message.index()];

@@ -78,7 +78,7 @@ void PromptnessCheck::arrived(NodeId node, NodeId from, const paxos::Message& me
     of.leader_ballot = prepare->ballot;
   } else if (const auto* asked = std::get_if<paxos::TakeOver>(&message)) {
     const bool is_behind = asked->ballot.epoch > of.membership.epoch();
-    if (is_behind || (!before.promised.is_none() && before.promised != asked->ballot)) return;
+    if (is_behind || before.promised > asked->ballot) return;
     of.asked_by.emplace(asked->ballot, of.membership.epoch());
     if (asked->ballot == of.leader_ballot) of.leader = kNobody;
   } else if (const auto* accept = std::get_if<paxos::Accept>(&message)) {
@@ -133,7 +133,8 @@ std::string PromptnessCheck::check_pre_vote(const OfNode& of, const paxos::PreVo
                                             bool leads, bool votes, Instant now) const {
   const bool heard = leads || hears_leader(of, now);
   // A node that promised a higher ballot since, as in a new epoch, may ignore the leader.
-  if (reply.granted && (leads || (heard && reply.promised <= of.leader_ballot))) {
+  if (reply.granted &&
+      (leads || (heard && !of.said_leader_fails && reply.promised <= of.leader_ballot))) {
     return std::string("grant: grants a pre-vote though it ") +
            (leads ? "leads"
                   : "heard the leader, node " + std::to_string(of.leader.value()) + ", " +
@@ -149,6 +150,9 @@ std::string PromptnessCheck::check_pre_vote(const OfNode& of, const paxos::PreVo
 
 std::string PromptnessCheck::leaves(NodeId node, const paxos::Message& message, Instant now) {
   OfNode& of = nodes_.at(node);
+  if (const auto* heartbeat = std::get_if<paxos::Heartbeat>(&message)) {
+    of.said_leader_fails = heartbeat->health && heartbeat->health->stuck_bytes > 0;
+  }
   const auto* prepare = std::get_if<paxos::Prepare>(&message);
   if (prepare == nullptr) return {};
   if (of.ballot != prepare->ballot) of.promised_by.clear();

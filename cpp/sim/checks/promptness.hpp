@@ -24,8 +24,8 @@ namespace paxledger::sim {
 //  election     a node asks for votes only if it votes itself, heard a majority within an election
 //               timeout, and has a working disk; it runs only with a ballot that a majority
 //               granted, if it led until a membership change, or if the leader asked it to
-//  grant        a node that hears a leader refuses pre-votes; one that does not, or whose
-//               connection to it was closed, grants them
+//  grant        a node that hears a leader refuses pre-votes, unless it has said that the leader
+//               fails; one that hears none, or whose connection to it was closed, grants them
 //  resend       a candidate asks again for missing promises every resend interval
 //  heartbeat    heartbeats say whether their sender leads and votes
 //  backlog      the data that waits for a disk is bounded, and a leader that stays at the bound for
@@ -90,7 +90,8 @@ class PromptnessCheck {
     NodeId leader;                // who led by the newest word that counts, or kNobody
     paxos::Ballot leader_ballot;  // or the one that it has asked promises for since
     Instant leader_heard_at;
-    Epoch led_in;  // the last epoch in which it led
+    bool said_leader_fails = false;  // in its newest heartbeat
+    Epoch led_in;                    // the last epoch in which it led
     // The leaders that asked it to take over, each with the epoch in which it heard that.
     std::set<std::pair<paxos::Ballot, Epoch>> asked_by;
     paxos::Ballot asked_with;  // the ballot with which it did

@@ -69,6 +69,8 @@ void SmallNode::leave(paxos::Envelope envelope, Effects& effects) {
       return changes_voters(accepted.ballot.epoch, accepted.value);
     });
   }
+  // Health only decides who runs when, and what is sent again. An exploration tries that anyway.
+  if (auto* heartbeat = std::get_if<paxos::Heartbeat>(&envelope.message)) heartbeat->health.reset();
   const paxos::Message& message = envelope.message;
   paxos::Ballot told;
   if (const auto* promise = std::get_if<paxos::Promise>(&message)) {

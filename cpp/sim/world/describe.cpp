@@ -112,6 +112,14 @@ struct DescribeMessage {
   std::string operator()(const paxos::UpkeepMessage& m) const {
     return (m.is_answer ? " answer bytes=" : " question bytes=") + number(m.bytes.size());
   }
+  std::string operator()(const paxos::ForwardCheck& m) const {
+    return " session=" + number(m.session) + " sequence=" + number(m.sequence);
+  }
+  std::string operator()(const paxos::ForwardMissing& /*m*/) const { return {}; }
+  std::string operator()(const paxos::LinkProbe& m) const {
+    return " bytes=" + number(m.bytes.size());
+  }
+  std::string operator()(const paxos::LinkProbeAck& /*m*/) const { return {}; }
 
   static std::string ballot(const paxos::Ballot& b) { return " ballot=" + to_string(b); }
   static std::string slot(Slot s) { return " slot=" + number(s.value()); }

@@ -89,7 +89,7 @@ TEST_F(RequestsTest, GiveTheOldestToANewLeaderInPortions) {
   const auto second = add(RequestKey(2), two);
   const auto third = add(RequestKey(3), {SessionId(1), Sequence(3)});
   const std::size_t size = requests.find(first)->command.size();
-  requests.mark_forwarded(first);
+  requests.mark_forwarded(first, at(0));
   EXPECT_EQ(requests.waiting(2 * size), (std::vector<std::uint64_t>{second, third}));
   requests.on_new_leader();
   EXPECT_EQ(requests.waiting(2 * size), (std::vector<std::uint64_t>{first, second}));

@@ -202,7 +202,7 @@ TEST_F(TwoNodes, DropRatherThanWaitForAPeerThatDoesNotRead) {
   ASSERT_TRUE(test::eventually([this, now = kNow]() mutable {
     now = now + 1s;
     const auto busy = a_.find_busy_links(now);
-    return busy.size() == 1 && busy.front().sending;
+    return busy.size() == 1 && busy.front().outflow.sending;
   }));
   const std::uint64_t before = a_.traffic().packets_sent;
   const Message heartbeat = paxos::Heartbeat{};

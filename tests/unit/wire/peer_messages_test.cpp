@@ -71,6 +71,10 @@ TEST(PeerMessages, HaveTheDocumentedForm) {
   EXPECT_EQ(message_of(FetchSnapshot{Height(20), 64}), "[20,20,64]");
   EXPECT_EQ(message_of(SnapshotPiece{Height(20), 64, bytes("v"), true}), "[21,20,64,'v',true]");
   EXPECT_EQ(message_of(UpkeepMessage{7, true, bytes("v")}), "[22,7,true,'v']");
+  EXPECT_EQ(message_of(ForwardCheck{7, 2, 8, 9}), "[23,7,2,8,9]");
+  EXPECT_EQ(message_of(ForwardMissing{7, 2}), "[24,7,2]");
+  EXPECT_EQ(message_of(LinkProbe{7, bytes("v")}), "[25,7,'v']");
+  EXPECT_EQ(message_of(LinkProbeAck{7}), "[26,7]");
 }
 
 Heartbeat heartbeat_with_tail() {
@@ -102,6 +106,25 @@ TEST(PeerMessages, TheTailOfAHeartbeatLooksLikeAForwardReplyAndIsJoinedAgain) {
   EXPECT_EQ(received.versions, sent.versions);
   EXPECT_EQ(received.data_bytes_max, sent.data_bytes_max);
   EXPECT_EQ(received.seen, sent.seen);
+}
+
+TEST(PeerMessages, AHeartbeatHasHealthOnlyIfItsSenderToldIt) {
+  const auto received = [](const Heartbeat& sent) {
+    return std::get<Heartbeat>(decode(packet_of(sent))->messages.front());
+  };
+  Heartbeat sent = heartbeat_with_tail();
+  sent.is_watched = true;
+  EXPECT_FALSE(received(sent).health.has_value());
+
+  sent.is_watched = false;
+  for (const Health& health :
+       {Health{}, Health{.is_preferred = true, .stuck_bytes = 70'000},
+        Health{.can_lead = true, .disk_slow = true, .loses_data = true},
+        Health{.is_tested = true, .reaches_leader = true, .hears_you = true}}) {
+    sent.health = health;
+    EXPECT_EQ(received(sent).health, health);
+    EXPECT_FALSE(received(sent).is_watched);
+  }
 }
 
 TEST(PeerMessages, ATailCountsTowardsTheMessagesOfAPacket) {

@@ -79,8 +79,16 @@ class RandomMessages {
         return FetchSnapshot{Height(position()), prng_.next()};
       case 20:
         return SnapshotPiece{Height(position()), prng_.next(), bytes(), flag()};
-      default:
+      case 21:
         return UpkeepMessage{prng_.next(), flag(), bytes()};
+      case 22:
+        return ForwardCheck{prng_.next(), word(), prng_.next(), prng_.next()};
+      case 23:
+        return ForwardMissing{prng_.next(), word()};
+      case 24:
+        return LinkProbe{prng_.next(), bytes()};
+      default:
+        return LinkProbeAck{prng_.next()};
     }
   }
   paxos::Message peer_message() { return peer_message(prng_.below(kKinds)); }

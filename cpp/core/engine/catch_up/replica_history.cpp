@@ -156,6 +156,7 @@ void Replica::Impl::on(OwnBlocksFound& input) {
 }
 
 void Replica::Impl::on(NodeId from, const paxos::Blocks& message) {
+  links_.on_fetched(from);
   if (log_.disk().backlogged || !catch_up_.may_begin(election_, now_)) return;
   // A leader applies only values that were chosen under its own ballot.
   const bool progressed = !leader_ && apply_fetched(from, message);

@@ -49,15 +49,20 @@ void Replica::Impl::want_checkpoint(Height at_least) {
 
 // Repeated with each heartbeat, for lost messages and new leaders.
 void Replica::Impl::tell_leader_of_checkpoint() {
-  if (leader_ || !election_.hears_healthy_leader(now_)) return;
+  const NodeId next = way_to_leader();
+  if (next == kNobody) return;
   for (auto& message : checkpoints_.for_leader(applied_, is_member() && !is_disputed())) {
-    send(election_.leader(), std::move(message));
+    send(next, std::move(message));
   }
 }
 
-void Replica::Impl::on(NodeId /*from*/, const paxos::CheckpointWanted& message) {
+void Replica::Impl::on(NodeId from, const paxos::CheckpointWanted& message) {
   checkpoints_.on_urged(now_);
-  if (leader_) want_checkpoint(std::min(message.at_least, applied_.height().next()));
+  // The same message also urges all voters to hash faster. Only a peer that is cut off needs more.
+  const auto& health = election_.peers().at(from).last.health;
+  if (leader_ || (serves(from) && !health->reaches_leader)) {
+    want_checkpoint(std::min(message.at_least, applied_.height().next()));
+  }
 }
 
 void Replica::Impl::on(NodeId from, const paxos::CheckpointVote& message) {
@@ -129,6 +134,7 @@ void Replica::Impl::on(SnapshotLoaded& input) {
 }
 
 void Replica::Impl::on(NodeId from, const paxos::SnapshotPiece& piece) {
+  links_.on_fetched(from);
   if (leader_ || piece.height <= applied_.height() || !catch_up_.may_begin(election_, now_)) return;
   const paxos::Heartbeat& sender = election_.peers().at(from).last;
   if (history_votes_.fits_both_versions(sender) || history_votes_.contradicts(from)) return;

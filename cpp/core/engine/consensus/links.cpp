@@ -1,20 +1,60 @@
 #include "core/engine/consensus/links.hpp"
 
+#include <algorithm>
+#include <variant>
+
 namespace paxledger::engine {
 
 void Links::on_busy(const LinkBusy& busy, Instant now) {
-  if (busy.sending) sending_until_[busy.peer] = now + busy_for_;
-  if (busy.receiving) receiving_until_[busy.peer] = now + busy_for_;
+  Link& link = links_[busy.peer];
+  if (busy.receiving) link.receiving_until = now + busy_for_;
+  if (busy.stuck) link.stuck_until = now + busy_for_;
+  if (!busy.sending) return;
+  link.sending_until = now + busy_for_;
+  link.stuck_until = now;
+  link.backlog_age = busy.backlog_age.value_or(Duration::zero());
+  if (!busy.backlog_age || now - link.reported_at < busy_for_) return;
+  link.cleared_before = link.reported;
+  link.reported = now - *busy.backlog_age;
+  link.reported_at = now;
+}
+
+Links::Link Links::link_to(NodeId peer) const {
+  const auto link = links_.find(peer);
+  return link == links_.end() ? Link{} : link->second;
 }
 
 bool Links::is_sending(NodeId to, Instant now) const {
-  const auto until = sending_until_.find(to);
-  return until != sending_until_.end() && now < until->second;
+  return now < link_to(to).sending_until;
+}
+
+bool Links::is_stuck(NodeId to, Instant now) const {
+  return now < link_to(to).stuck_until;
 }
 
 bool Links::is_receiving(NodeId from, Instant now) const {
-  const auto until = receiving_until_.find(from);
-  return until != receiving_until_.end() && now < until->second;
+  return now < link_to(from).receiving_until;
+}
+
+Duration Links::backlog_age(NodeId to, Instant now) const {
+  return is_sending(to, now) && !is_stuck(to, now) ? link_to(to).backlog_age : Duration::zero();
+}
+
+Instant Links::cleared_before(NodeId to, Instant now) const {
+  if (is_stuck(to, now)) return {};
+  return is_sending(to, now) ? link_to(to).cleared_before : Instant::never();
+}
+
+std::optional<paxos::Envelope> Links::take_fetch_to_repeat(Instant now) {
+  if (!fetch_ || !fetch_->saw_other_data || !is_receiving(fetch_->request.to, now)) {
+    return std::nullopt;
+  }
+  // Each repetition makes the peer read from its disk.
+  if (now - fetch_->sent_at < busy_for_ * (2 << fetch_->repeats)) return std::nullopt;
+  fetch_->sent_at = now;
+  fetch_->repeats = std::min(fetch_->repeats + 1, 3);
+  fetch_->saw_other_data = false;
+  return fetch_->request;
 }
 
 // Nothing for messages that are no answers, or carry no data.
@@ -30,12 +70,16 @@ std::optional<Links::Subject> Links::subject_of(const paxos::Message& message) {
 }
 
 bool Links::admit(NodeId to, const paxos::Message& message, Instant now) {
+  if (std::holds_alternative<paxos::FetchBlocks>(message) ||
+      std::holds_alternative<paxos::FetchSnapshot>(message)) {
+    fetch_ = Fetch{{to, message}, now};
+  }
   const auto subject = subject_of(message);
   if (!subject) return true;
   const auto [entry, is_first] = answers_.try_emplace({to, message.index()});
   Answer& last = entry->second;
   const bool is_repeated = !is_first && last.subject == *subject && now - last.sent_at < max_wait_;
-  if (is_repeated && is_sending(to, now)) return false;
+  if (is_repeated && last.sent_at >= cleared_before(to, now)) return false;
   last = {*subject, now};
   return true;
 }

@@ -53,8 +53,8 @@ void Replica::Impl::watch_election() {
         !candidate_receives()) {
       notice(Notice::Level::info,
              "gave up its candidacy with ballot " + to_string(candidate_->ballot()));
-      election_.on_candidacy_failed();
       abandon_candidacy();
+      election_.on_candidacy_failed(now_);
     }
     return;
   }
@@ -125,6 +125,8 @@ void Replica::Impl::end_leadership() {
                 this_step());
   }
   election_.on_leader_gone(now_);
+  health_.on_new_leader();
+  succession_.on_leadership_ended();
   requests_.on_leadership_lost();
   reads_.abandon_rounds();
 }
@@ -142,9 +144,8 @@ void Replica::Impl::follow(Ballot ballot) {
   if (!election_.on_leader(ballot, now_)) return;
   notice(Notice::Level::info,
          "follows " + node_name(ballot.node) + " with ballot " + to_string(ballot));
-  reads_.ask_again_at(now_);
-  requests_.on_new_leader();
-  forward_waiting();
+  health_.on_new_leader();
+  send_requests_again();
 }
 
 // --- phase 1 ---------------------------------------------------------------------------------
@@ -220,6 +221,7 @@ void Replica::Impl::lead_if_elected() {
   leader_ = Leadership{{won.ballot(), applied_slot().next(), std::move(recovered), change},
                        BatchWait(settings_.timing.batch_wait_max)};
   election_.on_leader(won.ballot(), now_);
+  health_.on_new_leader();
   notice(Notice::Level::info, "leads with ballot " + to_string(won.ballot()));
 
   propose_recovered();
@@ -271,6 +273,7 @@ void Replica::Impl::on(NodeId from, const paxos::Accept& message) {
   if (message.ballot.node != from || refuses(from, message.ballot)) return;
   follow(message.ballot);
   hear_decided(message.ballot, message.applied);
+  links_.on_accept(from);
   if (votes_on(message.ballot)) accept_from(from, message);
   if (acceptor_.at(message.slot) == nullptr) catch_up_.on_skipped(message.slot);
 }
@@ -321,10 +324,11 @@ void Replica::Impl::on(NodeId from, const paxos::Nack& message) {
 
 void Replica::Impl::resend_accepts() {
   for (const NodeId voter : voters_) {
-    // If an Accept was lost nevertheless, the window fills, and then the link becomes idle.
-    if (links_.is_sending(voter, now_)) continue;
-    const auto slots = leader_->take_unanswered(voter, settings_.timing.resend_interval,
-                                                settings_.limits.catch_up_bytes, now_);
+    if (links_.is_stuck(voter, now_)) continue;  // A copy would only wait behind the first.
+    const Instant cleared_before = links_.cleared_before(voter, now_);
+    const auto slots =
+        leader_->take_unanswered(voter, settings_.timing.resend_interval,
+                                 settings_.limits.catch_up_bytes, now_, cleared_before);
     for (const Slot slot : slots) {
       send(voter, paxos::Accept{leader_->ballot(), slot, leader_->window().at(slot).value,
                                 applied_slot()});

@@ -17,6 +17,8 @@ class PlannedChange {
  public:
   [[nodiscard]] const std::optional<paxos::Membership>& next() const { return next_; }
   [[nodiscard]] Instant expires() const { return expires_; }  // for the operator
+  // The height that this node had one to two election timeouts ago.
+  [[nodiscard]] Height earlier_height() const { return earlier_height_; }
 
   // Call it at each heartbeat, in any role.
   void note_height(const Step& step);

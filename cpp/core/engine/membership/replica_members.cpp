@@ -5,7 +5,6 @@
 // epoch only. The last leader runs first, so that there is a new one after two rounds of messages.
 
 #include <algorithm>
-#include <tuple>
 #include <utility>
 
 #include "core/engine/membership/membership_change.hpp"
@@ -30,7 +29,7 @@ void Replica::Impl::begin_epoch() {
   election_.begin_epoch(membership(), now_);
   find_voters();
   runs_next_ = led && is_member();
-  if (led && !is_member()) ask_to_take_over(*led);
+  if (led && !is_member() && !voters_.empty()) send(best_successor(), paxos::TakeOver{*led});
   std::string voters;
   for (const auto& voter : membership().voters()) {
     voters += (voters.empty() ? "" : ", ") + std::to_string(voter.node.value());
@@ -49,6 +48,7 @@ void Replica::Impl::find_voters() {
 void Replica::Impl::on(NodesChanged& input) {
   election_.set_peers(input.nodes);
   history_votes_.set_nodes(input.nodes);
+  health_.on_peers_changed(election_);
   find_voters();
 }
 
@@ -73,6 +73,8 @@ void Replica::Impl::on(VotersWanted& input) {
     refuse(input.request, ErrorCode::no_quorum, "only the leader changes the voters");
   } else if (is_changing_voters()) {
     refuse(input.request, ErrorCode::overloaded, "another change of the voters is in progress");
+  } else if (succession_.pauses_proposals()) {
+    refuse(input.request, ErrorCode::overloaded, "the lead is being handed over");
   } else {
     change_.plan(input, this_step());
   }
@@ -111,36 +113,6 @@ std::optional<Slot> Replica::Impl::find_change(
     if (apply_change(membership().epoch(), batch->commands.front())) return value->first;
   }
   return std::nullopt;
-}
-
-// --- handing over ----------------------------------------------------------------------------
-
-void Replica::Impl::on(HandOver& /*input*/) {
-  if (leader_) ask_to_take_over(leader_->ballot());
-}
-
-// Asks the voter that has most blocks.
-void Replica::Impl::ask_to_take_over(Ballot ballot) {
-  const auto rank = [this](NodeId voter) {
-    const auto& last = election_.peers().at(voter).last;
-    return std::tuple(election_.hears(voter, now_), !last.non_voting, last.head.height);
-  };
-  const auto best = std::ranges::max_element(voters_, {}, rank);
-  if (best != voters_.end()) send(*best, paxos::TakeOver{ballot});
-}
-
-void Replica::Impl::on(NodeId from, const paxos::TakeOver& message) {
-  // A late copy names a leader that this node does not follow any more.
-  const bool has_promised =
-      !acceptor_.promised().is_none() && acceptor_.promised() != message.ballot;
-  const bool is_behind = message.ballot.epoch > membership().epoch();
-  if (message.ballot != election_.leader_ballot() || has_promised || is_behind || leader_ ||
-      candidate_) {
-    return;
-  }
-  notice(Notice::Level::info, node_name(from) + " asks it to take over");
-  election_.on_leader_gone(now_);
-  runs_next_ = true;
 }
 
 }  // namespace paxledger::engine

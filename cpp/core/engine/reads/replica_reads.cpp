@@ -67,8 +67,8 @@ void Replica::Impl::drive_reads() {
     send_probe();
     return count_ack(round.id, settings_.self);
   }
-  if (!election_.hears_healthy_leader(now_) || !reads_.may_ask(now_)) return;
-  const auto& round = reads_.begin_question(election_.leader(), now_);
+  if (way_to_leader() == kNobody || !reads_.may_ask(now_)) return;
+  const auto& round = reads_.begin_question(way_to_leader(), now_);
   send(round.asked, paxos::ReadIndexRequest{round.id});
 }
 
@@ -95,7 +95,7 @@ void Replica::Impl::count_ack(std::uint64_t probe, NodeId from) {
 void Replica::Impl::confirm_reads(std::uint64_t round, Slot index) {
   for (const auto& origin : reads_.finish_round(round, index, now_)) {
     // The heartbeat tells the peer at once that the index is applied.
-    if (leader_) send(origin.node, own_heartbeat());
+    send(origin.node, own_heartbeat());
     send(origin.node, paxos::ReadIndexReply{origin.id, true, index});
   }
 }
@@ -105,7 +105,7 @@ void Replica::Impl::on(NodeId from, const paxos::ReadIndexRequest& message) {
   const Duration max_wait =
       settings_.timing.resend_interval + 2 * settings_.timing.election_timeout;
   Reader reader{RemoteOrigin{from, message.id}, now_ + max_wait};
-  if (!leader_ || reads_.is_full()) return refuse_read(reader, ErrorCode::no_quorum, {});
+  if (!serves(from) || reads_.is_full()) return refuse_read(reader, ErrorCode::no_quorum, {});
   reads_.add(std::move(reader));
 }
 

@@ -9,11 +9,6 @@ namespace paxledger::engine {
 
 namespace {
 
-std::uint32_t milliseconds_until(Instant when, Instant now) {
-  const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(when - now).count();
-  return static_cast<std::uint32_t>(std::clamp<std::int64_t>(left, 1, UINT32_MAX));
-}
-
 // Explains a failure that has no message of its own.
 std::string explain(ErrorCode code) {
   switch (code) {
@@ -59,61 +54,12 @@ void Replica::Impl::answer_or_add(Origin origin, SharedBytes bytes, Instant expi
   if (requests_.is_full() || (leader_ && requests_.queue_is_full())) {
     return refuse(origin, ErrorCode::overloaded, "too many requests wait at this node");
   }
-  queue_or_forward(requests_.add(origin, std::move(bytes), *command, expires));
-}
-
-void Replica::Impl::queue_or_forward(std::uint64_t id) {
+  const std::uint64_t id = requests_.add(origin, std::move(bytes), *command, expires);
   if (leader_) {
     requests_.enqueue(id);
-    return;
+  } else {
+    forward(id);
   }
-  if (!election_.hears_healthy_leader(now_)) return;  // waits
-  const auto& request = *requests_.find(id);
-  send(election_.leader(),
-       paxos::Forward{id, milliseconds_until(request.expires, now_), request.command});
-  requests_.mark_forwarded(id);
-}
-
-// Each leader gets a command once, so that copies do not flood a slow one. If a message is lost,
-// the client retries. Each call forwards a limited amount, so that they do not flood a new leader
-// either.
-void Replica::Impl::forward_waiting() {
-  if (leader_ || requests_.empty() || !election_.hears_healthy_leader(now_)) return;
-  for (const std::uint64_t id : requests_.waiting(settings_.limits.catch_up_bytes)) {
-    queue_or_forward(id);
-  }
-}
-
-void Replica::Impl::on(NodeId from, const paxos::Forward& message) {
-  const RemoteOrigin origin{from, message.id};
-  if (!leader_) return refuse(origin, ErrorCode::no_quorum, {});
-  const Instant deadline = now_ + std::chrono::milliseconds(message.budget_ms);
-  answer_or_add(origin, message.command, expiry(deadline, now_));
-}
-
-void Replica::Impl::on(NodeId from, const paxos::ForwardReply& message) {
-  const auto* request = requests_.find(message.id);
-  if (request == nullptr) return;
-  // Whether this reply is about the only copy that left this node.
-  const bool definite = request->sends <= 1 && !request->was_proposed;
-  if (is_refusal(message.code) &&
-      (message.code != ErrorCode::overloaded || from != election_.leader_ballot().node)) {
-    requests_.mark_refused(message.id);  // `from` does not lead: wait for the next leader
-    return;
-  }
-  if (message.code == ErrorCode::too_large && message.value.empty()) {
-    return refuse_growth(requests_.take(message.id)->origin, definite);
-  }
-  kv::CommandResult result{message.code, message.revision, message.value};
-  if (result.has_refusal())
-    result.reason = static_cast<Reason>(std::exchange(result.revision, {}).value());
-  // An earlier leader may have proposed its copy.
-  if (message.code == ErrorCode::overloaded && !definite) result = {ErrorCode::timeout, {}, {}};
-  if (result.code == ErrorCode::timeout || is_refusal(result.code)) {
-    answer(requests_.take(message.id)->origin, result, {});
-    return;
-  }
-  resolve(request->key, result);
 }
 
 // Precondition: this node leads.
@@ -121,6 +67,7 @@ void Replica::Impl::propose_queued() {
   leader_->batch_leaves_at = Instant::never();
   propose_recovered();
   if (full_disks() > 0) return;  // the remaining space is for elections
+  if (succession_.pauses_proposals()) return;
   if (change_.next()) return propose_change();
   propose_checkpoint();
   propose_version();
@@ -240,6 +187,7 @@ void Replica::Impl::stop_serving(const std::string& reason) {
   if (leader_) step_down(reason);
   if (candidate_) abandon_candidacy();
   const std::string message = repair_reason();
+  succession_.end(ErrorCode::timeout, message, this_step());
   answers_.refuse_proofs(Instant::never(), ErrorCode::repairing, message, this_step());
   for (const auto& request : requests_.take_expired(Instant::never())) {
     refuse(request.origin, request.is_exposed() ? ErrorCode::timeout : ErrorCode::repairing,

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/invariant.hpp"
+#include "core/paxos/back_off.hpp"
 
 namespace paxledger::engine {
 
@@ -112,7 +113,10 @@ void Requests::on_leadership_won() {
 }
 
 void Requests::on_new_leader() {
-  for (Request& request : requests_) request.stage = Stage::waiting;
+  for (Request& request : requests_) {
+    request.stage = Stage::waiting;
+    request.checks = 0;
+  }
 }
 
 std::vector<std::uint64_t> Requests::waiting(std::size_t bytes_max) const {
@@ -126,10 +130,44 @@ std::vector<std::uint64_t> Requests::waiting(std::size_t bytes_max) const {
   return ids;
 }
 
-void Requests::mark_forwarded(std::uint64_t id) {
+void Requests::mark_forwarded(std::uint64_t id, Instant now) {
   Request& request = at(id);
   request.stage = Stage::forwarded;
   request.sends += 1;
+  request.copies += 1;
+  request.forwarded_at = request.checked_at = now;
+}
+
+std::vector<std::uint64_t> Requests::take_due_checks(Duration interval, Instant cleared_before,
+                                                     Instant now) {
+  // An overloaded leader has thousands of requests that are late, and not lost.
+  constexpr std::size_t kChecksMax = 256;
+  std::vector<std::uint64_t> ids;
+  by_id_.for_each([&](std::uint64_t id, Place place) {
+    Request& request = requests_[place];
+    if (ids.size() == kChecksMax || request.stage != Stage::forwarded) return;
+    if (request.forwarded_at >= cleared_before) return;
+    if (now - request.checked_at < paxos::back_off(interval, request.checks)) return;
+    request.checks += 1;
+    request.checked_at = now;
+    ids.push_back(id);
+  });
+  return ids;
+}
+
+bool Requests::mark_missing(std::uint64_t id, std::uint32_t copy) {
+  const Request* const request = find(id);
+  if (request == nullptr || request->stage != Stage::forwarded || request->copies != copy) {
+    return false;
+  }
+  at(id).stage = Stage::waiting;
+  return true;
+}
+
+bool Requests::holds(CommandKey key, const Origin& origin) {
+  bool is_held = false;
+  for_each_copy(key, [&](const Request& copy) { is_held = is_held || copy.origin == origin; });
+  return is_held;
 }
 
 void Requests::mark_refused(std::uint64_t id) {
@@ -200,13 +238,13 @@ void Requests::describe(std::vector<QueuedItem>& items, std::size_t count_max) c
 
 void Requests::hash_into(StateHasher& hasher) const {
   // The limits are settings, the indexes follow from the requests, and slots matter only
-  // near the limit for the data, which no exploration reaches.
+  // near the limit for the data, which no exploration reaches. Nor does one check its Forwards.
   const auto& [limits, next_id, requests, free, by_id, by_key, by_expiry, queue, queued_bytes,
                bytes, expired_through] = *this;
   hasher.add(next_id, size(), queue, queued_bytes, bytes);
   by_id.for_each([&](std::uint64_t, Place place) {
-    const auto& [id, origin, command, operation, key, expires, stage, slot, was_proposed, sends] =
-        requests_[place];
+    const auto& [id, origin, command, operation, key, expires, stage, slot, was_proposed, sends,
+                 copies, checks, forwarded_at, checked_at] = requests_[place];
     hasher.add(id, command, key.session, key.sequence, expires, stage, was_proposed, sends);
     hasher.add(origin);
   });

@@ -43,8 +43,8 @@ struct CommandKey {
 }
 
 // A request is in one of four stages:
-//   waiting    until a leader is known
-//   forwarded  to the current leader, once
+//   waiting    until a leader is known, or to be forwarded again
+//   forwarded  to the current leader, or to a peer on the way to it
 //   queued     this node leads and will propose it
 //   proposed   in a slot of this leadership
 //
@@ -69,7 +69,11 @@ class Requests {
     Stage stage = Stage::waiting;
     Slot slot;  // if proposed
     bool was_proposed = false;
-    std::uint32_t sends = 0;  // to a leader, not refused
+    std::uint32_t sends = 0;   // to a leader, not refused
+    std::uint32_t copies = 0;  // all Forwards of it
+    int checks = 0;            // ForwardChecks for the current leader
+    Instant forwarded_at;      // the last time
+    Instant checked_at;        // or forwarded, if that was later
 
     [[nodiscard]] bool is_exposed() const { return was_proposed || sends > 0; }
   };
@@ -118,7 +122,15 @@ class Requests {
 
   // The oldest requests in stage `waiting`, with commands of `bytes_max` bytes but at least one.
   [[nodiscard]] std::vector<std::uint64_t> waiting(std::size_t bytes_max) const;
-  void mark_forwarded(std::uint64_t id);
+  void mark_forwarded(std::uint64_t id, Instant now);
+  // The oldest forwarded requests whose ForwardCheck is due, a limited number. The first is due
+  // after `interval`, but only for a Forward that was sent before `cleared_before`.
+  [[nodiscard]] std::vector<std::uint64_t> take_due_checks(Duration interval,
+                                                           Instant cleared_before, Instant now);
+  // This copy of the Forward has not arrived. Returns whether the request now waits to be forwarded
+  // again; it does not if it has ended, or if a newer copy has left.
+  [[nodiscard]] bool mark_missing(std::uint64_t id, std::uint32_t copy);
+  [[nodiscard]] bool holds(CommandKey key, const Origin& origin);
   // The leader refused it without effect.
   void mark_refused(std::uint64_t id);
   // Null if it ended. Valid until the next add().

@@ -12,6 +12,8 @@ namespace {
 
 // The kernel counts time in ticks of up to 10 ms.
 constexpr Duration kKernelTick = std::chrono::milliseconds(10);
+// A packet that has not grown for so long is stuck.
+constexpr Duration kGapMax = std::chrono::seconds(1);
 
 // 0 if this is no socket.
 std::uint64_t cookie_of(int connection) {
@@ -31,6 +33,7 @@ bool Inflow::is_receiving(Instant now) const {
   socklen_t size = sizeof info;
   if (::getsockopt(connection_, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return false;
   const Instant data_at = now - std::chrono::milliseconds(info.tcpi_last_data_recv);
+  if (now - data_at > kGapMax) return false;
   return data_at > packet_at_ + kKernelTick && cookie_of(connection_) == cookie_;
 }
 

@@ -17,7 +17,7 @@ class Inflow {
   void on_packet(int connection, Instant now) {
     if (connection == connection_) packet_at_ = now;
   }
-  // Whether bytes have come since the last complete packet.
+  // Whether bytes have come since the last complete packet, and within the last second.
   [[nodiscard]] bool is_receiving(Instant now) const;
 
  private:

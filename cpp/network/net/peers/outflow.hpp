@@ -1,34 +1,39 @@
-// Tells whether data for a peer is still on its way, or has only just arrived.
+// Tells whether data for a peer is still on its way, has only just arrived, or is stuck.
 #pragma once
 
-#include <algorithm>
+#include <cstddef>
+#include <cstdint>
 #include <optional>
 
+#include "base/time.hpp"
 #include "network/net/sockets/tcp_state.hpp"
 
 namespace paxledger::net {
 
-// The peer answers once the data is on its disk, and a second copy would take as long as the first.
-// So a link stays busy for as long again as it was sending, but at most a second. Not if the
-// connection has closed, for then the data may be lost.
+// Watches one outgoing connection, by samples of what the kernel knows about it.
 class Outflow {
  public:
-  [[nodiscard]] bool is_sending(const std::optional<TcpState>& tcp, Instant now) {
-    // Less leaves within a resend interval, also at 5 Mbit/s for eight peers.
-    constexpr std::uint64_t kFewSegmentsBytes = 8192;
-    if (!tcp) until_ = now;
-    if (!tcp || tcp->unacknowledged_bytes <= kFewSegmentsBytes) {
-      since_ = Instant::never();
-      return now < until_;
-    }
-    since_ = std::min(since_, now);
-    until_ = std::max(until_, now + std::min<Duration>(now - since_, std::chrono::seconds(1)));
-    return true;
-  }
+  struct State {
+    bool sending = false;
+    bool stuck = false;       // bytes wait, and the peer's kernel acknowledges none
+    Duration backlog_age{0};  // while sending: all older data has arrived
+  };
+  // `tcp` is nothing without a connection. `queued_bytes` wait in front of the kernel.
+  [[nodiscard]] State sample(const std::optional<TcpState>& tcp, std::size_t queued_bytes,
+                             Instant now);
 
  private:
-  Instant since_ = Instant::never();
-  Instant until_;
+  // All data of `at` has arrived once the peer has acknowledged so many bytes.
+  struct Mark {
+    std::uint64_t acknowledged_bytes = 0;
+    Instant at;
+  };
+
+  AckWait ack_wait_;
+  Instant since_ = Instant::never();  // the link has been sending
+  Instant until_;                     // it counts as sending
+  std::optional<Mark> mark_;
+  std::optional<Instant> arrived_before_;  // all older data has arrived
 };
 
 }  // namespace paxledger::net

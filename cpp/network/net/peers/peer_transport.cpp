@@ -107,9 +107,9 @@ std::vector<BusyLink> PeerTransport::find_busy_links(Instant now) {
   if (now - links_checked_at_ < kLinkCheckInterval) return busy;
   links_checked_at_ = now;
   for (auto& [node, peer] : peers_) {
-    const BusyLink link{node, peer.outflow.is_sending(peer.data.tcp(), now),
+    const BusyLink link{node, peer.outflow.sample(peer.data.tcp(), peer.queued->bytes(), now),
                         peer.inflow && peer.inflow->is_receiving(now)};
-    if (link.sending || link.receiving) busy.push_back(link);
+    if (link.outflow.sending || link.outflow.stuck || link.receiving) busy.push_back(link);
   }
   return busy;
 }

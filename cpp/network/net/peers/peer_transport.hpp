@@ -77,7 +77,7 @@ struct PeerEvent {
 // Data that is still on its way between this node and a peer.
 struct BusyLink {
   NodeId peer;
-  bool sending = false;
+  Outflow::State outflow;
   bool receiving = false;
 };
 

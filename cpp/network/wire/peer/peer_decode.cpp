@@ -38,6 +38,16 @@ void get_field(Unpacker& in, T& value) {
   }
 }
 
+Health get_health(ByteReader& in) {
+  Health health;
+  const unsigned flags = in.number<std::uint8_t>();
+  for (std::size_t bit = 0; bit < kHealthFlags.size(); ++bit) {
+    health.*kHealthFlags.at(bit) = (flags & (1U << bit)) != 0;
+  }
+  health.stuck_bytes = in.number<std::uint32_t>();
+  return health;
+}
+
 // Later programs may append fields.
 bool add_tail(Heartbeat& m, std::string_view bytes) {
   ByteReader in(bytes);
@@ -45,6 +55,7 @@ bool add_tail(Heartbeat& m, std::string_view bytes) {
   m.data_bytes_max = in.number<std::uint64_t>();
   m.seen = {in.id<Incarnation>(), in.id<Epoch>(), in.number<std::uint64_t>()};
   m.is_watched = !in.empty() && in.number<std::uint8_t>() != 0;
+  if (!in.empty()) m.health = get_health(in);
   return !in.failed();
 }
 

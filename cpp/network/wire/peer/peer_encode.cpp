@@ -81,7 +81,16 @@ void put(Packer& out, const T& value) {
 
 bool has_tail(const Heartbeat& m) {
   return m.versions != Versions() || m.data_bytes_max != 0 || m.seen != PeerLogPosition() ||
-         m.is_watched;
+         m.is_watched || m.health;
+}
+
+void append_health(std::string& bytes, const Health& health) {
+  unsigned flags = 0;
+  for (std::size_t bit = 0; bit < kHealthFlags.size(); ++bit) {
+    if (health.*kHealthFlags.at(bit)) flags |= 1U << bit;
+  }
+  bytes += static_cast<char>(flags);
+  append_le(bytes, health.stuck_bytes);
 }
 
 ForwardReply tail_of(const Heartbeat& m) {
@@ -92,7 +101,8 @@ ForwardReply tail_of(const Heartbeat& m) {
   append_le(bytes, m.seen.incarnation.value());
   append_le(bytes, m.seen.epoch.value());
   append_le(bytes, m.seen.log_position);
-  if (m.is_watched) bytes += '\1';
+  if (m.is_watched || m.health) bytes += m.is_watched ? '\1' : '\0';
+  if (m.health) append_health(bytes, *m.health);
   return {.id = kHeartbeatTailId, .value = SharedBytes(std::move(bytes))};
 }
 

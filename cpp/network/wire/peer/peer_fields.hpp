@@ -2,6 +2,7 @@
 // the decoder both follow this table.
 #pragma once
 
+#include <array>
 #include <concepts>
 #include <cstdint>
 #include <tuple>
@@ -70,7 +71,17 @@ inline constexpr FieldTable kPeerFields{
       return fields<21>(m.height, m.offset, m.bytes, m.last);
     },
     [](Is<paxos::UpkeepMessage> auto& m) { return fields<22>(m.id, m.is_answer, m.bytes); },
+    [](Is<paxos::ForwardCheck> auto& m) { return fields<23>(m.id, m.copy, m.session, m.sequence); },
+    [](Is<paxos::ForwardMissing> auto& m) { return fields<24>(m.id, m.copy); },
+    [](Is<paxos::LinkProbe> auto& m) { return fields<25>(m.id, m.bytes); },
+    [](Is<paxos::LinkProbeAck> auto& m) { return fields<26>(m.id); },
 };
+
+// The flags of paxos::Health share one byte. The first has its lowest bit.
+inline constexpr std::array kHealthFlags{
+    &paxos::Health::is_preferred,   &paxos::Health::can_lead,  &paxos::Health::is_tested,
+    &paxos::Health::reaches_leader, &paxos::Health::disk_slow, &paxos::Health::hears_you,
+    &paxos::Health::loses_data};
 
 // The newer fields of a heartbeat follow it as a forward_reply with this id, which answers no
 // request. Older programs ignore that, whereas an unknown kind or field would cost the whole

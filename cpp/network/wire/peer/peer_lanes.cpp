@@ -20,6 +20,8 @@ bool carries_data(const paxos::Message& message) {
   }
   return std::holds_alternative<paxos::Accept>(message) ||
          std::holds_alternative<paxos::Forward>(message) ||
+         std::holds_alternative<paxos::ForwardCheck>(message) ||
+         std::holds_alternative<paxos::LinkProbe>(message) ||
          std::holds_alternative<paxos::Blocks>(message) ||
          std::holds_alternative<paxos::SnapshotPiece>(message) ||
          std::holds_alternative<paxos::UpkeepMessage>(message);

@@ -24,7 +24,9 @@ void Node::tend_connections(engine::Output& out) {
 void Node::report_busy_links(engine::Output& out) {
   // `now_` would be too old, because the kernel measures from the present.
   for (const net::BusyLink& link : peers_->find_busy_links(monotonic_now())) {
-    replica_->step(engine::LinkBusy{link.peer, link.sending, link.receiving}, now_, out);
+    const auto& [sending, stuck, backlog_age] = link.outflow;
+    replica_->step(engine::LinkBusy{link.peer, sending, link.receiving, stuck, backlog_age}, now_,
+                   out);
   }
 }
 
