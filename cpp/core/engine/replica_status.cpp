@@ -47,6 +47,7 @@ PeerStatus Replica::Impl::status_of(NodeId node, Instant now) const {
   entry.snapshot = peer.last.snapshot;
   entry.is_preferred = peer.last.health && peer.last.health->is_preferred;
   entry.holdup = health_.holdup(node, links_, election_, settings_.timing, now);
+  entry.says_data_is_lost = entry.heard && peer.last.health && peer.last.health->loses_data;
   return entry;
 }
 

@@ -40,6 +40,7 @@ struct PeerStatus {
   Height snapshot;            // the same
   bool is_preferred = false;  // the same
   Holdup holdup = Holdup::none;
+  bool says_data_is_lost = false;  // its large packets do not reach this node
 };
 
 struct Status {
