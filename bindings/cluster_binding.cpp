@@ -39,6 +39,12 @@ double parse_duration(const std::string& text) {
   return std::chrono::duration<double>(*duration).count();
 }
 
+std::uint64_t parse_size(const std::string& text) {
+  const auto bytes = config::parse_size(text, ", expected a size such as 1400B or 4KiB");
+  if (!bytes) throw py::value_error(bytes.error().message);
+  return *bytes;
+}
+
 std::uint64_t parse_time(const std::string& text) {
   const auto time = config::parse_time(text);
   if (!time) throw py::value_error(time.error().message);
@@ -101,6 +107,8 @@ py::dict to_python(const LinkFaultSetting& fault) {
   all["jitter_ms"] = fault.jitter_ms;
   all["duplicate"] = fault.duplicate;
   all["reorder"] = fault.reorder;
+  all["drop_large"] = fault.drop_large;
+  all["above_bytes"] = fault.above_bytes;
   all["text"] = fault.text();
   return all;
 }
@@ -300,7 +308,7 @@ py::list processes(ClusterBinding& self) {
   return list;
 }
 
-using Link = std::tuple<NodeId, NodeId, bool, double, double, double, double, double>;
+using Link = std::tuple<NodeId, NodeId, bool, double, double, double, double, double, double, std::uint64_t>;
 
 void inject(ClusterBinding& self, const std::vector<Link>& links) {
   std::vector<LinkFaultSetting> faults;
@@ -340,7 +348,7 @@ void define_cluster(py::module_& module) {
       .def("set_vote", changing(&LocalCluster::set_vote), py::arg("node"), py::arg("votes"),
            py::arg("patience"))
       .def("inject", &inject, py::arg("links"),
-           "All at once: [(from, to, block, drop, delay_ms, jitter_ms, duplicate, reorder)…]")
+           "All at once: [(from, to, and the fields of a LinkEffect)…]")
       .def_property_readonly("owned", &ClusterBinding::is_owned,
                              "Whether the nodes die with this interpreter.")
       .def("note_sibling", &ClusterBinding::note_sibling,
@@ -368,6 +376,8 @@ void define_cluster(py::module_& module) {
       .def("processes", &processes, "[(node, \"stopped\" | \"running\" | \"paused\", pid)…]");
   module.def("parse_duration", &parse_duration, py::arg("text"),
              "Seconds of a text such as '1h30m' or '60'. Raises ValueError.");
+  module.def("parse_size", &parse_size, py::arg("text"),
+             "Bytes of a text such as '1400B' or '4KiB'. Raises ValueError.");
   module.def("parse_time", &parse_time, py::arg("text"),
              "Microseconds since 1970 of a text such as '10m ago'. Raises ValueError.");
 }

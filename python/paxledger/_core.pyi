@@ -487,7 +487,7 @@ class LocalCluster:
         links: collections.abc.Sequence[tuple[int, int, bool, float, float, float, float, float]],
     ) -> None:
         """
-        All at once: [(from, to, block, drop, delay_ms, jitter_ms, duplicate, reorder)…]
+        All at once: [(from, to, and the fields of a LinkEffect)…]
         """
     def kill(self, node: int) -> None: ...
     def note_sibling(self) -> None:
@@ -617,6 +617,11 @@ def parse_duration(text: str) -> float:
 def parse_sites(text: str, nodes: collections.abc.Sequence[int]) -> dict[str, typing.Any]:
     """
     The sites of a YAML text that has only this key.
+    """
+
+def parse_size(text: str) -> int:
+    """
+    Bytes of a text such as '1400B' or '4KiB'. Raises ValueError.
     """
 
 def parse_time(text: str) -> int:

@@ -66,7 +66,8 @@ std::vector<local_cluster::LinkFaultSetting> link_faults_of(const Json& command)
     settings.push_back({to_node(link.at(0)), to_node(link.at(1)), fault.value("block", false),
                         fault.value("drop", 0.0), fault.value("delay_ms", 0.0),
                         fault.value("jitter_ms", 0.0), fault.value("duplicate", 0.0),
-                        fault.value("reorder", 0.0)});
+                        fault.value("reorder", 0.0), fault.value("drop_large", 0.0),
+                        number_in(fault, "above_bytes").value_or(0)});
   }
   return settings;
 }

@@ -242,6 +242,8 @@ void Watcher::add_links(const local_cluster::FaultRecord& faults) {
                      {"jitter_ms", link.jitter_ms},
                      {"duplicate", link.duplicate},
                      {"reorder", link.reorder},
+                     {"drop_large", link.drop_large},
+                     {"above_bytes", link.above_bytes},
                      {"text", link.text()}});
   }
   if (links == links_) return;

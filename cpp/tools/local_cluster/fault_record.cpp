@@ -19,10 +19,16 @@ using Json = nlohmann::ordered_json;
 constexpr double kDelayMillisecondsMax = 60'000;
 
 Json link_json(const LinkFaultSetting& fault) {
-  return {{"from", fault.from.value()},   {"to", fault.to.value()},
+  Json json{{"from", fault.from.value()},   {"to", fault.to.value()},
           {"block", fault.block},         {"drop", fault.drop},
           {"delay_ms", fault.delay_ms},   {"jitter_ms", fault.jitter_ms},
           {"duplicate", fault.duplicate}, {"reorder", fault.reorder}};
+  // Nodes before version 0.6.0 refuse these keys, so only a fault that needs them has them.
+  if (fault.drop_large > 0) {
+    json["drop_large"] = fault.drop_large;
+    json["above_bytes"] = fault.above_bytes;
+  }
+  return json;
 }
 
 NodeId recorded_node(const Json& value) {
@@ -41,13 +47,15 @@ LinkFaultSetting link_of(const Json& json) {
   fault.jitter_ms = json.at("jitter_ms").get<double>();
   fault.duplicate = json.at("duplicate").get<double>();
   fault.reorder = json.at("reorder").get<double>();
+  fault.drop_large = json.value("drop_large", 0.0);
+  fault.above_bytes = json.value("above_bytes", std::uint64_t{0});
   return fault;
 }
 
 }  // namespace
 
 bool LinkFaultSetting::is_clear() const {
-  return !block && drop == 0 && delay_ms == 0 && jitter_ms == 0 && duplicate == 0 && reorder == 0;
+  return !block && drop == 0 && delay_ms == 0 && jitter_ms == 0 && duplicate == 0 && reorder == 0 && drop_large == 0;
 }
 
 std::string LinkFaultSetting::text() const {
@@ -55,6 +63,7 @@ std::string LinkFaultSetting::text() const {
   const auto add = [&](const std::string& part) { text += (text.empty() ? "" : ", ") + part; };
   if (block) add("blocked");
   if (drop > 0) add(fmt::format("drop {:g} %", drop * 100));
+  if (drop_large > 0) add(fmt::format("drop {:g} % above {} B", drop_large * 100, above_bytes));
   if (jitter_ms > 0) {
     add(fmt::format("delay {:g} ms + up to {:g} ms", delay_ms, jitter_ms));
   } else if (delay_ms > 0) {
@@ -83,8 +92,11 @@ Result<void> check(const LinkFaultSetting& fault) {
   }
   for (const auto& [name, value] :
        {std::pair{"drop", fault.drop}, std::pair{"duplicate", fault.duplicate},
-        std::pair{"reorder", fault.reorder}}) {
+        std::pair{"reorder", fault.reorder}, std::pair{"drop_large", fault.drop_large}}) {
     if (!(value >= 0 && value <= 1)) return invalid(name, value, "a probability from 0 to 1");
+  }
+  if (fault.drop_large > 0 && fault.above_bytes == 0) {
+    return invalid("above_bytes", 0, "a size of 1 or more bytes");
   }
   for (const auto& [name, value] :
        {std::pair{"delay", fault.delay_ms}, std::pair{"jitter", fault.jitter_ms}}) {

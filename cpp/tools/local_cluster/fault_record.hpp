@@ -4,10 +4,13 @@
 //                 "duplicate": 0.0, "reorder": 0.0} … ],
 //     "killed": [3 …] }
 //
+// A link that loses large packets also has "drop_large" and "above_bytes".
+//
 // A link is one direction: what `from` sends to `to`. A process forgets the faults of its links
 // when it ends; LocalCluster starts the next one with them.
 #pragma once
 
+#include <cstdint>
 #include <filesystem>
 #include <set>
 #include <string>
@@ -29,6 +32,9 @@ struct LinkFaultSetting {
   double jitter_ms = 0;  // added to the delay, uniform between 0 and this
   double duplicate = 0;
   double reorder = 0;
+  // A packet of more than `above_bytes` is also dropped with this probability.
+  double drop_large = 0;
+  std::uint64_t above_bytes = 0;
 
   // Whether it does nothing.
   [[nodiscard]] bool is_clear() const;

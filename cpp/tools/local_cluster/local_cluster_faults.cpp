@@ -26,6 +26,14 @@ client::CallOptions with_fault_timeout(client::CallOptions call) {
   return call;
 }
 
+Error refusal_of(const LinkFaultSetting& fault, const Error& error) {
+  std::string text = names({fault.from}) + ": " + error.message;
+  if (error.code == ErrorCode::bad_request && fault.drop_large > 0) {
+    text += ". Loss by size needs version 0.6.0 or later on that node";
+  }
+  return {error.code, std::move(text)};
+}
+
 }  // namespace
 
 std::filesystem::path LocalCluster::fault_file() const {
@@ -134,7 +142,7 @@ Result<void> LocalCluster::inject(const std::vector<LinkFaultSetting>& all) {
                             process(fault->from).state == ProcessState::stopped;
     if (!outcome.ok() && !is_stopped) {
       if (!first_error) continue;
-      first_error = Error{outcome.code, names({fault->from}) + ": " + outcome.error().message};
+      first_error = refusal_of(*fault, outcome.error());
     } else {
       done.push_back(fault);
     }

@@ -20,7 +20,7 @@ from typing import Any
 
 from paxledger import display
 from paxledger.chain import Chain
-from paxledger.cluster.faults import Fault, Link, LinkEffect, parse_amount
+from paxledger.cluster.faults import Fault, Link, LinkEffect, parse_amount, parse_size
 from paxledger.cluster.sites import Sites
 from paxledger.cluster.status import ClusterStatus, NodeStatus
 from paxledger.codecs import Codec
@@ -295,6 +295,7 @@ class BaseCluster(ABC):
         probability: float | str | None = None,
         *,
         one_way: bool = False,
+        above: int | str | None = None,
     ) -> Fault:
         """Lose messages between two nodes at random.
 
@@ -303,10 +304,21 @@ class BaseCluster(ABC):
             b: Another node. If it is left out, as in `drop("all", 0.1)`, all others.
             probability: The share of messages that are lost: 0 to 1, or a text such as "10%".
             one_way: Only what `a` sends to `b`.
+            above: Only messages of more than this size, as with a wrong MTU: a number of bytes, or
+                a text such as "1400B". A link can have one such size at a time.
+
+        Example:
+            >>> with cluster.drop(2, "100%", above="1400B"):
+            ...     cluster.link_faults()[2, 1]
+            drop 1 above 1400 B
         """
         b, probability = self._end_and_amount(b, probability, "probability")
-        effect = LinkEffect(drop=_within(probability, 1, "probability"))
-        return self._disturb("drop", a, b, f" {probability:g}", effect, one_way)
+        share = _within(probability, 1, "probability")
+        if above is None:
+            return self._disturb("drop", a, b, f" {share:g}", LinkEffect(drop=share), one_way)
+        size = parse_size(above)
+        effect = LinkEffect(drop_large=share, above_bytes=size if share else 0)
+        return self._disturb("drop", a, b, f" {share * 100:g}% --above={size}B", effect, one_way)
 
     def delay(
         self,
@@ -346,7 +358,7 @@ class BaseCluster(ABC):
         *,
         one_way: bool = False,
     ) -> Fault:
-        """Deliver messages between two nodes twice at random. The arguments are those of `drop`."""
+        """Deliver messages between two nodes twice at random. See `drop` for the arguments."""
         b, probability = self._end_and_amount(b, probability, "probability")
         effect = LinkEffect(duplicate=_within(probability, 1, "probability"))
         return self._disturb("duplicate", a, b, f" {probability:g}", effect, one_way)
@@ -359,7 +371,7 @@ class BaseCluster(ABC):
         *,
         one_way: bool = False,
     ) -> Fault:
-        """Reorder messages between two nodes at random. The arguments are those of `drop`."""
+        """Reorder messages between two nodes at random. See `drop` for the arguments."""
         b, probability = self._end_and_amount(b, probability, "probability")
         effect = LinkEffect(reorder=_within(probability, 1, "probability"))
         return self._disturb("reorder", a, b, f" {probability:g}", effect, one_way)

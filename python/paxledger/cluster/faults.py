@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import operator
 import re
 import weakref
 from collections.abc import Mapping
@@ -10,9 +11,11 @@ from dataclasses import dataclass
 from typing import Any
 
 from paxledger import _core
+from paxledger.errors import BadRequest
 
 Link = tuple[int, int]  # (from, to)
 _DELAY_MS_MAX = 60_000.0
+_SIZE_MAX = 1 << 30
 
 
 def parse_amount(word: str) -> Any:
@@ -28,6 +31,19 @@ def parse_amount(word: str) -> Any:
     return float(number) if fraction else int(number)
 
 
+def parse_size(size: int | str) -> int:
+    """Return the bytes that 1400 or "1400B" stands for. Raises BadRequest, TypeError."""
+    if isinstance(size, bool | float):
+        raise TypeError(f'a size must be a number of bytes or a text such as "1400B", not {size!r}')
+    try:
+        count = _core.parse_size(size) if isinstance(size, str) else operator.index(size)
+    except ValueError as error:
+        raise BadRequest(f"invalid size: {error}") from None
+    if not 1 <= count <= _SIZE_MAX:
+        raise BadRequest(f"a size must be from 1 byte to 1 GiB, not {size!r}")
+    return count
+
+
 @dataclass(frozen=True)
 class LinkEffect:
     """What happens to the messages of one direction of a link.
@@ -39,6 +55,8 @@ class LinkEffect:
         jitter_ms: Up to how much more than that, uniformly.
         duplicate: The probability that a message arrives twice.
         reorder: The probability that a message is overtaken by the next one.
+        drop_large: The probability that a message of more than `above_bytes` is lost.
+        above_bytes: The size of the largest message that `drop_large` spares.
 
     Example:
         >>> with cluster.drop(1, 2, 0.25):
@@ -52,9 +70,16 @@ class LinkEffect:
     jitter_ms: float = 0.0
     duplicate: float = 0.0
     reorder: float = 0.0
+    drop_large: float = 0.0
+    above_bytes: int = 0
 
     def __add__(self, other: LinkEffect) -> LinkEffect:
         """Return both together, as if each message met one after the other."""
+        if self.drop_large and other.drop_large and self.above_bytes != other.above_bytes:
+            raise BadRequest(
+                f"the link already loses messages above {self.above_bytes} B; "
+                f"undo that before it loses those above {other.above_bytes} B"
+            )
         return LinkEffect(
             self.block or other.block,
             _either(self.drop, other.drop),
@@ -62,12 +87,15 @@ class LinkEffect:
             min(self.jitter_ms + other.jitter_ms, _DELAY_MS_MAX),
             _either(self.duplicate, other.duplicate),
             _either(self.reorder, other.reorder),
+            _either(self.drop_large, other.drop_large),
+            self.above_bytes if self.drop_large else other.above_bytes,
         )
 
     def __repr__(self) -> str:
         parts = [
             "cut" if self.block else "",
             f"drop {self.drop:.3g}" if self.drop else "",
+            f"drop {self.drop_large:.3g} above {self.above_bytes} B" if self.drop_large else "",
             f"delay {self.delay_ms:g} ms" if self.delay_ms else "",
             f"jitter {self.jitter_ms:g} ms" if self.jitter_ms else "",
             f"duplicate {self.duplicate:.3g}" if self.duplicate else "",

@@ -177,7 +177,7 @@ class WorldWidget(_PageWidget):
 
 def _name(fault: dict[str, Any]) -> str:
     """Return the method of `Cluster` for a fault of links."""
-    names = {"block": "cut", "delay_ms": "delay", "jitter_ms": "delay"}
+    names = {"block": "cut", "delay_ms": "delay", "jitter_ms": "delay", "drop_large": "drop"}
     field = next(iter(fault))
     return names.get(field, field)
 

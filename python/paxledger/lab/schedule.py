@@ -19,8 +19,8 @@ from typing import Any, NamedTuple, Protocol
 
 from pydantic import BaseModel, ConfigDict, Field, field_serializer, model_validator
 
-from paxledger.cluster.faults import Fault, parse_amount
-from paxledger.errors import NoQuorum
+from paxledger.cluster.faults import Fault, parse_amount, parse_size
+from paxledger.errors import BadRequest, NoQuorum
 
 # Methods of a cluster that a schedule may call. Those of the first line can be undone.
 FAULTS = "kill pause cut partition isolate drop delay duplicate reorder crash".split()
@@ -32,6 +32,7 @@ ACTIONS += [*CLIENT_FAULTS, *CHECK_FAULTS]
 _NODE_PARAMETERS = ("node", "a", "b", "groups")
 _ROLES = ("leader", "follower", "random")
 _OF_LINKS = "cut partition isolate drop delay duplicate reorder reconnect".split()
+_OPTIONS_WITH_VALUE = ("above", "jitter")
 _LEADER_WAIT_S = 5.0
 
 
@@ -71,7 +72,8 @@ def at(time: float, action: str | Callable[[Any], Any], *, duration: float | Non
         action: A method of the cluster with its arguments, as in `paxledger fault`:
             "kill leader", "cut 1 2 --one-way", "delay 1 2 50ms", "partition 1 2 | 3 4 5". A node is
             an id, "leader", "follower" or "random". Faults of links also take "all" or a site, as
-            in "drop all 10%" and "isolate tokyo". Or a function that takes the cluster.
+            in "drop all 10%" and "isolate tokyo". "drop 2 100% --above 1400B" loses only large
+            messages. Or a function that takes the cluster.
             Or a fault of a client: "kill_client", "pause_client", "cut_client" or "lose_reply",
             with the name of a workload, a role or a worker, or else for a random one.
             `check` also takes "stall_client", "lose_majority" and "lag_follower".
@@ -115,6 +117,8 @@ def parse(text: str) -> tuple[str, list[Any], dict[str, Any]]:
     Example:
         >>> parse("delay 1 2 50ms --jitter=5ms --one-way")
         ('delay', [1, 2, 0.05], {'jitter': 0.005, 'one_way': True})
+        >>> parse("drop 2 100% --above 1400B")
+        ('drop', [2, 1.0], {'above': 1400})
         >>> parse("partition 1 leader | 3 4 5")
         ('partition', [[1, 'leader'], [3, 4, 5]], {})
     """
@@ -123,10 +127,13 @@ def parse(text: str) -> tuple[str, list[Any], dict[str, Any]]:
         raise ValueError(f"unknown action: {text!r}; use one of {', '.join(ACTIONS)}")
     arguments: list[Any] = []
     options: dict[str, Any] = {}
-    for word in words[1:]:
+    rest = iter(words[1:])
+    for word in rest:
         if word.startswith("--"):
             name, _, value = word[2:].partition("=")
-            options[name.replace("-", "_")] = parse_amount(value) if value else True
+            if name in _OPTIONS_WITH_VALUE and not value:
+                value = next(rest, "")
+            options[name.replace("-", "_")] = _option_value(name, value)
         else:
             arguments.append(
                 word if words[0] in CLIENT_FAULTS + CHECK_FAULTS else parse_amount(word)
@@ -135,6 +142,17 @@ def parse(text: str) -> tuple[str, list[Any], dict[str, Any]]:
         groups = itertools.groupby(arguments, lambda word: word == "|")
         arguments = [list(group) for separator, group in groups if not separator]
     return words[0], arguments, options
+
+
+def _option_value(name: str, text: str) -> Any:
+    if name in _OPTIONS_WITH_VALUE and not text:
+        raise ValueError(f"--{name} needs a value")
+    if name != "above":
+        return parse_amount(text) if text else True
+    try:
+        return parse_size(text)
+    except BadRequest as error:
+        raise ValueError(f"--above: {error}") from None
 
 
 class Clients(Protocol):

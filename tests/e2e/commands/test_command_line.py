@@ -150,6 +150,11 @@ def test_faults_of_a_link_add_up_and_are_cleared_one_by_one(lab: Cluster) -> Non
     assert fault("delay", 1, 2, "5ms") == ["1 → 2: delay 5 ms", "2 → 1: delay 5 ms"]
     assert fault("drop", 1, 2, 0.5, "--one-way") == ["1 → 2: drop 50 %, delay 5 ms"]
     assert fault("delay", 1, 2, "0ms") == ["1 → 2: drop 50 %", "2 → 1: clear"]
+    large = fault("drop", 1, 2, "100%", "--above", "1400B", "--one-way")
+    assert large == ["1 → 2: drop 50 %, drop 100 % above 1400 B"]
+    assert lab.json("status")["faults"] == ["drop 50 %, drop 100 % above 1400 B on 1→2"]
+    for size in ("0", "large"):
+        assert "--above: " in lab.command("fault", "drop", 1, "100%", "--above", size).stderr
     assert fault("reconnect", 1, 2) == ["1 → 2: clear", "2 → 1: clear"]
     assert lab.command("down").returncode == 0
     refused = lab.command("fault", "cut", 1, 2)

@@ -47,6 +47,21 @@ def test_each_fault_reaches_the_nodes(lab_cluster: Cluster) -> None:
     ]
 
 
+def test_a_loss_by_size_adds_to_a_plain_loss(lab_cluster: Cluster) -> None:
+    lab_cluster.drop(1, 2, 0.25)
+    with lab_cluster.drop(2, "100%", above="2KiB") as fault:
+        assert fault.text == "drop 2 100% --above=2048B"
+        found = reported(lab_cluster)[2, 1]
+        assert (found["drop"], found["drop_large"], found["above_bytes"]) == (0.25, 1, 2048)
+        with pytest.raises(errors.BadRequest, match="already loses messages above 2048 B"):
+            lab_cluster.drop(1, 2, 0.5, above=1400)
+        assert reported(lab_cluster)[2, 1] == found
+    assert "drop_large" not in reported(lab_cluster)[2, 1]
+    for size in (0, "large", "50ms"):
+        with pytest.raises(errors.BadRequest, match="size"):
+            lab_cluster.drop(2, "100%", above=size)
+
+
 @pytest.mark.parametrize(
     ("groups", "links"),
     [

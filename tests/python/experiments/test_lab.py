@@ -66,6 +66,8 @@ def test_the_phone_book_has_a_key_for_each_person() -> None:
     [
         (lambda: lab.Workload(rate=0), "greater than 0"),
         (lambda: lab.phonebook(speed=3), "speed"),
+        (lambda: lab.at(1, "drop 2 100% --above"), "--above needs a value"),
+        (lambda: lab.at(1, "drop 2 100% --above 5ms"), "expected a size such as 1400B"),
         (lambda: lab.at(1, "kil 3"), "unknown action: 'kil 3'; use one of kill"),
         (lambda: lab.at(1, "heal", duration=2), "'heal' has no duration"),
         (lambda: lab.at(-1, "heal"), "greater than or equal to 0"),

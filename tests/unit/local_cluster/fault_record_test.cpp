@@ -21,6 +21,7 @@ class FaultRecordTest : public testing::Test {
 TEST_F(FaultRecordTest, IsReadAsItWasWritten) {
   FaultRecord record;
   record.set_link({.from = NodeId(1), .to = NodeId(2), .drop = 0.25, .delay_ms = 50});
+  record.set_link({.from = NodeId(2), .to = NodeId(1), .drop_large = 1, .above_bytes = 1400});
   record.killed = {NodeId(3)};
   ASSERT_TRUE(write_fault_record(file_, record).ok());
   const auto read = read_fault_record(file_);
@@ -54,6 +55,16 @@ TEST_F(FaultRecordTest, HasOneFaultForEachDirection) {
   EXPECT_EQ(record.links.size(), 2u);
   record.remove_link(fault);
   EXPECT_EQ(record.links.size(), 1u);
+}
+
+// An older node refuses the keys that it does not know.
+TEST(LinkFault, NamesASizeOnlyIfItHasOneAndNeverAsAPlainDrop) {
+  LinkFaultSetting fault{.from = NodeId(1), .to = NodeId(2)};
+  EXPECT_EQ(fault.admin_argument().find("above_bytes"), std::string::npos);
+  fault.drop_large = 1;
+  fault.above_bytes = 1400;
+  EXPECT_NE(fault.admin_argument().find(R"("above_bytes":1400)"), std::string::npos);
+  EXPECT_NE(fault.admin_argument().find(R"("drop":0.0)"), std::string::npos);
 }
 
 TEST(LinkFault, IsCheckedBeforeItIsSent) {

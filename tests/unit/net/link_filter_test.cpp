@@ -101,6 +101,17 @@ TEST(LinkFilter, DropsAboutAsManyAsItIsTold) {
   EXPECT_EQ(ready.size() + filter.drops().of(DropReason::fault_injected), 10'000U);
 }
 
+TEST(LinkFilter, LosesOnlyPacketsAboveTheSize) {
+  LinkFilter filter(Seed{3});
+  filter.set(kPeer, {.drop_large_ppm = parts_per_million(1), .above_bytes = 1400});
+  std::vector<OutgoingPacket> ready;
+  filter.offer({kPeer, std::string(1401, 'x')}, at(0ms), ready);
+  filter.offer({kPeer, std::string(1400, 'x')}, at(0ms), ready);
+  ASSERT_EQ(ready.size(), 1U);
+  EXPECT_EQ(ready[0].data.size(), 1400U);
+  EXPECT_EQ(filter.drops().of(DropReason::fault_injected), 1U);
+}
+
 TEST(LinkFilter, DuplicatesAndReorders) {
   LinkFilter filter(Seed{4});
   filter.set(kPeer, {.duplicate_ppm = 1'000'000});

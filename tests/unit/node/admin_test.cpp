@@ -45,7 +45,9 @@ TEST(FaultRequest, RefusesWhatItDoesNotUnderstandAndSaysWhatItExpects) {
         R"({"peer": 3})", R"({"peer": "2"})", R"({"peer": 2.5})", R"({"peer": -1})",
         R"({"peer": 2, "drop": 1.5})", R"({"peer": 2, "drop": -0.1})", R"({"peer": 2, "block": 1})",
         R"({"peer": 2, "delay_ms": -1})", R"({"peer": 2, "delay_ms": 60001})",
-        R"({"peer": 2, "dorp": 0.1})", R"({"block": true})"}) {
+        R"({"peer": 2, "dorp": 0.1})", R"({"block": true})", R"({"peer": 2, "drop_large": 1})",
+        R"({"peer": 2, "above_bytes": 9})", R"({"peer": 2, "drop_large": 1, "above_bytes": 0})",
+        R"({"peer": 2, "drop_large": 1, "above_bytes": -1})"}) {
     const auto order = parse_fault_request(text, kPeers);
     ASSERT_FALSE(order.ok()) << "accepted " << text;
     EXPECT_EQ(order.error().code, ErrorCode::bad_request) << text;
@@ -58,6 +60,8 @@ TEST(FaultList, IsMadeOfOrdersThatWouldMakeTheSameFaults) {
   faults[NodeId(1)].blocked = true;
   faults[NodeId(2)].drop_ppm = 100'000;
   faults[NodeId(2)].delay = milliseconds(50);
+  faults[NodeId(2)].drop_large_ppm = 500'000;
+  faults[NodeId(2)].above_bytes = 1400;
   faults[NodeId(5)];  // healed
   const json list = json::parse(faults_json(faults))["faults"];
   ASSERT_EQ(list.size(), 2u);

@@ -62,7 +62,8 @@ void LinkFilter::offer(OutgoingPacket packet, Instant now, std::vector<OutgoingP
   }
   LinkFault fault = found == faults_.end() ? LinkFault{} : found->second;
   if (distance != distances_.end()) fault.delay += distance->second;
-  if (fault.blocked || happens(fault.drop_ppm)) {
+  const bool is_large = packet.data.size() > fault.above_bytes;
+  if (fault.blocked || happens(fault.drop_ppm) || (is_large && happens(fault.drop_large_ppm))) {
     drops_.count(DropReason::fault_injected);
     return;
   }

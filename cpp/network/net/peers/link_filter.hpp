@@ -26,6 +26,9 @@ struct LinkFault {
   std::uint32_t reorder_ppm = 0;  // delayed so that later packets overtake it
   Duration delay{0};
   Duration jitter{0};  // added to delay, uniformly distributed; keeps the order
+  // A packet of more than `above_bytes` is also dropped with this probability, as by a wrong MTU.
+  std::uint32_t drop_large_ppm = 0;
+  std::size_t above_bytes = 0;
 
   bool operator==(const LinkFault&) const = default;
   [[nodiscard]] bool is_none() const { return *this == LinkFault{}; }

@@ -38,6 +38,11 @@ struct FaultMember {
         std::chrono::duration<double, std::milli>(value.get<double>()));
     return {};
   }
+  Result<void> read_bytes(std::size_t& bytes) const {
+    if (!value.is_number_unsigned() || value == 0) return expected("a size of 1 or more bytes");
+    bytes = value.get<std::size_t>();
+    return {};
+  }
   Result<void> read(NodeId& peer, const std::vector<NodeId>& peers) const {
     std::string ids;
     for (const NodeId each : peers) {
@@ -57,9 +62,11 @@ struct FaultMember {
     if (key == "reorder") return read(request.fault.reorder_ppm);
     if (key == "delay_ms") return read(request.fault.delay);
     if (key == "jitter_ms") return read(request.fault.jitter);
+    if (key == "drop_large") return read(request.fault.drop_large_ppm);
+    if (key == "above_bytes") return read_bytes(request.fault.above_bytes);
     return bad("found the unknown key \"" + key +
                "\", expected heal, or peer with block, block_incoming, drop, duplicate, reorder, "
-               "delay_ms and jitter_ms");
+               "delay_ms, jitter_ms, drop_large and above_bytes");
   }
 
   [[nodiscard]] bool is_up_to(double most) const {
@@ -94,6 +101,9 @@ Result<FaultRequest> parse_fault_request(std::string_view json, const std::vecto
   if (result.heal && request.size() > 1) return bad("found keys beside heal, expected it alone");
   if (!result.heal && result.peer == kNobody)
     return bad("found neither heal nor peer, expected one");
+  if (request.contains("drop_large") != request.contains("above_bytes"))
+    return bad("found one of drop_large and above_bytes, expected both or neither");
+  if (result.fault.drop_large_ppm == 0) result.fault.above_bytes = 0;
   return result;
 }
 
@@ -129,6 +139,10 @@ std::string faults_json(const std::map<NodeId, net::LinkFault>& faults) {
     json["jitter_ms"] = milliseconds_of(fault.jitter);
     json["duplicate"] = probability_of(fault.duplicate_ppm);
     json["reorder"] = probability_of(fault.reorder_ppm);
+    if (fault.drop_large_ppm > 0) {
+      json["drop_large"] = probability_of(fault.drop_large_ppm);
+      json["above_bytes"] = fault.above_bytes;
+    }
     list.push_back(std::move(json));
   }
   return json::to_text(Json{{"faults", std::move(list)}});

@@ -17,6 +17,7 @@ namespace paxledger::node {
 //   block, block_incoming        true or false
 //   drop, duplicate, reorder     probabilities, 0 … 1
 //   delay_ms, jitter_ms          milliseconds, 0 … 60000; jitter is added to delay
+//   drop_large, above_bytes      a probability for the packets above this size; both or neither
 // Replaces the fault that the link had.
 struct FaultRequest {
   bool heal = false;  // all links; then `peer` and `fault` mean nothing

@@ -20,6 +20,7 @@ namespace {
 using std::chrono::steady_clock;
 
 constexpr auto kPollInterval = std::chrono::milliseconds(50);
+constexpr std::uint64_t kAboveBytesMax = std::uint64_t{1} << 30;
 
 // Calls a method of LocalCluster for a node: an id, or "leader".
 using NodeAction = Result<void> (local_cluster::LocalCluster::*)(NodeId);
@@ -42,7 +43,11 @@ struct LinkArguments {
   Duration delay{0};
   Duration jitter{0};
   double probability = 0;
+  std::string above;  // This text gives `above_bytes`.
+  std::uint64_t above_bytes = 0;
 };
+// Turns the texts of the arguments into numbers.
+using ReadAmount = Result<void> (*)(LinkArguments&);
 // Adds a fault to those that the link has.
 using LinkChange = std::function<void(local_cluster::LinkFaultSetting&)>;
 
@@ -130,6 +135,26 @@ Result<void> read_probability(LinkArguments& link) {
   link.probability /= whole;
   if (wrong.empty()) return {};
   return Error{ErrorCode::configuration, "probability: " + wrong};
+}
+
+Result<void> read_loss(LinkArguments& link) {
+  RETURN_IF_ERROR(read_probability(link));
+  if (link.above.empty()) return {};
+  const auto bytes = config::parse_size(link.above, ", expected a size such as 1400B or 4KiB");
+  if (!bytes) return Error{ErrorCode::configuration, "--above: " + bytes.error().message};
+  if (*bytes == 0 || *bytes > kAboveBytesMax)
+    return Error{ErrorCode::configuration, "--above: must be from 1B to 1GiB"};
+  link.above_bytes = *bytes;
+  return {};
+}
+
+void set_loss(const LinkArguments& link, local_cluster::LinkFaultSetting& setting) {
+  if (link.above_bytes == 0) {
+    setting.drop = link.probability;
+    return;
+  }
+  setting.drop_large = link.probability;
+  setting.above_bytes = link.above_bytes;
 }
 
 struct PartitionArguments {
@@ -273,7 +298,7 @@ void add_link_faults(CommandLine& line) {
   using Setting = local_cluster::LinkFaultSetting;
   const auto link = std::make_shared<LinkArguments>();
   const auto add = [&](const char* path, const char* summary, const LinkChange& change,
-                       Result<void> (*read_amount)(LinkArguments&) = nullptr) -> Command& {
+                       ReadAmount read_amount = nullptr) -> Command& {
     Command& command =
         line.add(path, summary, [=](const CommonOptions& options) -> Result<ExitCode> {
           if (read_amount != nullptr) RETURN_IF_ERROR(read_amount(*link));
@@ -306,18 +331,24 @@ void add_link_faults(CommandLine& line) {
   delay.example("Imitate a distant machine", "paxledger fault delay 1 3 50ms --jitter 10ms");
   delay.example("Slow down all links of the leader", "paxledger fault delay leader 50ms");
 
-  const auto add_random = [&](const char* path, const char* summary, double Setting::*member) {
-    Command& command = add(
-        path, summary, [=](Setting& setting) { setting.*member = link->probability; },
-        read_probability);
+  const auto add_random = [&](const char* path, const char* summary, const LinkChange& change,
+                              ReadAmount read_amount = read_probability) -> Command& {
+    Command& command = add(path, summary, change, read_amount);
     command.option("probability", link->amount,
                    "The share of the messages, such as 0.1 or 10%; it is required");
     command.example("Affect one message in ten", fmt::format("paxledger {} 1 3 0.1", path));
     command.example("Do that on all links", fmt::format("paxledger {} all 10%", path));
+    return command;
   };
-  add_random("fault drop", "Lose messages at random", &Setting::drop);
-  add_random("fault duplicate", "Deliver messages twice at random", &Setting::duplicate);
-  add_random("fault reorder", "Reorder messages at random", &Setting::reorder);
+  Command& drop = add_random("fault drop", "Lose messages at random",
+                             [=](Setting& setting) { set_loss(*link, setting); }, read_loss);
+  drop.option("--above", link->above, "Only messages of more than this size, such as 1400B")
+      .shown_as("SIZE");
+  drop.example("Imitate a wrong MTU at node 2", "paxledger fault drop 2 100% --above 1400B");
+  add_random("fault duplicate", "Deliver messages twice at random",
+             [=](Setting& setting) { setting.duplicate = link->probability; });
+  add_random("fault reorder", "Reorder messages at random",
+             [=](Setting& setting) { setting.reorder = link->probability; });
   const auto clear = [](Setting& setting) { setting = {setting.from, setting.to}; };
   add("fault reconnect", "Clear the faults of a link", clear)
       .example("Repair one link", "paxledger fault reconnect 1 3");

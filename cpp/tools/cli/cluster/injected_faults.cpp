@@ -25,7 +25,8 @@ void add_reported_links(NodeId node, const Json& answer, LinksByEffect& links) {
     const NodeId peer(get_or(each, "peer", std::uint32_t{0}));
     add_link({node, peer, get_or(each, "block", false), get_or(each, "drop", 0.0),
               get_or(each, "delay_ms", 0.0), get_or(each, "jitter_ms", 0.0),
-              get_or(each, "duplicate", 0.0), get_or(each, "reorder", 0.0)},
+              get_or(each, "duplicate", 0.0), get_or(each, "reorder", 0.0),
+              get_or(each, "drop_large", 0.0), get_or(each, "above_bytes", std::uint64_t{0})},
              links);
     add_link({peer, node, get_or(each, "block_incoming", false)}, links);
   }

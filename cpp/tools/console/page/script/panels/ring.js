@@ -228,7 +228,8 @@ export class RingPanel {
     this.#openMenu(anchor, `Link ${a}–${b}`, [
       act("Cut", {block: true}), act(`Cut ${a} → ${b}`, {block: true}, [[a, b]]),
       act(`Cut ${b} → ${a}`, {block: true}, [[b, a]]), act("Delay by 200 ms", {delay_ms: 200}),
-      act("Drop 30 %", {drop: 0.3}), ...this.cluster.fault(a, b) || this.cluster.fault(b, a) ? [act("Heal", {})] : []]);
+      act("Drop 30 %", {drop: 0.3}), act("Drop above 1400 B", {drop_large: 1, above_bytes: 1400}),
+      ...this.cluster.fault(a, b) || this.cluster.fault(b, a) ? [act("Heal", {})] : []]);
   }
 
   // Drag a line across links to cut them all.
