@@ -308,6 +308,11 @@ py::list processes(ClusterBinding& self) {
   return list;
 }
 
+std::pair<std::uint32_t, std::string> lead(ClusterBinding& self, NodeId node, Duration timeout) {
+  auto moved = self.run([&](LocalCluster& cluster) { return cluster.lead(node, timeout); });
+  return {moved.previous, std::move(moved.warning)};
+}
+
 using Link = std::tuple<NodeId, NodeId, bool, double, double, double, double, double, double, std::uint64_t>;
 
 void inject(ClusterBinding& self, const std::vector<Link>& links) {
@@ -347,6 +352,8 @@ void define_cluster(py::module_& module) {
       .def("wipe", changing(&LocalCluster::wipe), py::arg("node"))
       .def("set_vote", changing(&LocalCluster::set_vote), py::arg("node"), py::arg("votes"),
            py::arg("patience"))
+      .def("lead", &lead, py::arg("node"), py::arg("patience"),
+           "Returns the previous leader, and a warning or an empty text.")
       .def("inject", &inject, py::arg("links"),
            "All at once: [(from, to, and the fields of a LinkEffect)…]")
       .def_property_readonly("owned", &ClusterBinding::is_owned,

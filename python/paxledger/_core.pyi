@@ -490,6 +490,10 @@ class LocalCluster:
         All at once: [(from, to, and the fields of a LinkEffect)…]
         """
     def kill(self, node: int) -> None: ...
+    def lead(self, node: int, patience: float) -> tuple[int, str]:
+        """
+        Returns the previous leader, and a warning or an empty text.
+        """
     def note_sibling(self) -> None:
         """
         Another object of this interpreter owns the nodes, so new ones die with it too.

@@ -168,6 +168,7 @@ class StatusReader {
     field("head", out.head);
     field("non_voting", out.non_voting);
     field("disk_full", out.disk_full);
+    field("preferred", out.preferred);
     field("versions", out.versions);
   }
 

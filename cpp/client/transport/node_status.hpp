@@ -33,9 +33,11 @@ struct NodeBasics {
   std::string head;
   bool non_voting = false;
   std::optional<bool> disk_full;
+  std::optional<bool> preferred;  // as the leader; nodes before version 0.6.0 do not tell
   std::optional<ReportedVersions> versions;
 
   [[nodiscard]] bool has_full_disk() const { return disk_full == true; }
+  [[nodiscard]] bool is_preferred() const { return preferred == true; }
 };
 
 // A node knows this of a peer from its heartbeats.
@@ -113,6 +115,8 @@ struct NodeStatus : NodeBasics {
 
   [[nodiscard]] bool is_ready() const { return ready == true; }
   [[nodiscard]] bool is_ready_leader() const { return is_ready() && role == "leader"; }
+  // Whether it knows the admin request `lead`, which came with the same release as `preferred`.
+  [[nodiscard]] bool can_move_lead() const { return preferred.has_value(); }
   [[nodiscard]] bool has_leader() const { return leader != 0; }
   [[nodiscard]] bool has_voter(std::uint32_t id) const;
 

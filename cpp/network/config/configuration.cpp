@@ -9,6 +9,7 @@
 #include "core/kv/user.hpp"
 #include "core/ledger/block.hpp"
 #include "network/config/counted_nodes.hpp"
+#include "network/config/preferred_leaders.hpp"
 #include "network/config/secrets.hpp"
 #include "network/net/input_file.hpp"
 
@@ -208,6 +209,7 @@ Result<Configuration> read_configuration(const std::filesystem::path& file,
   ASSIGN_OR_RETURN(book, AddressBook::read(configuration.book_file()));
   RETURN_IF_ERROR(take_newest_nodes(configuration));
   take_moves(configuration, book);
+  warn_of_unknown_preferred_leaders(configuration);
   return configuration;
 }
 

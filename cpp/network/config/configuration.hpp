@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -70,6 +71,7 @@ struct Configuration {
   std::optional<Version> cluster_version;  // the cluster rises no higher
   bool fault_injection = false;
   Sites sites;
+  std::set<NodeId> preferred_leaders;  // A node looks only for its own id.
   std::string bind;  // where this process listens, of `paxledgerd --bind`; empty: at its addresses
   std::vector<std::string> warnings;  // "file:line:column: text"; allowed, but worth reading
 

@@ -13,6 +13,7 @@
 #include "network/config/counted_nodes.hpp"
 #include "network/config/etcd_yaml.hpp"
 #include "network/config/mirror_yaml.hpp"
+#include "network/config/preferred_leaders.hpp"
 #include "network/config/quantities.hpp"
 #include "network/config/secrets.hpp"
 #include "network/config/typed_path.hpp"
@@ -353,7 +354,7 @@ void read_document(YamlDocument& document, const YAML::Node& root, Configuration
   const YamlSection top(document, root, "the configuration",
                         {"cluster", "data_dir", "history", "archive_dir", "nodes", "nodes_version",
                          "timing", "limits", "ledger", "fault_injection", "secret", "listen",
-                         "cluster_version", "etcd", "scrub", "mirror", "sites"},
+                         "cluster_version", "etcd", "scrub", "mirror", "sites", "prefer_leader"},
                         kOldTopKey);
   if (document.failed()) return;
   read_cluster_name(document, top, configuration);
@@ -381,6 +382,7 @@ void read_document(YamlDocument& document, const YAML::Node& root, Configuration
     configuration.work_bits = static_cast<std::uint8_t>(work_bits);
   }
   read_experiment(document, top, configuration);
+  read_preferred_leaders(document, top, configuration);
   std::size_t held = 0;
   top.read_count("cluster_version", held, 1, UINT32_MAX);
   if (held > 0) configuration.cluster_version = Version(static_cast<Version::rep>(held));

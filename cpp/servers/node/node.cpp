@@ -170,6 +170,7 @@ void Node::start_replica(NodeStorage::Opened opened) {
                             .aligns_heartbeats = true};
   if (configuration_.cluster_version) settings.allowed_version = *configuration_.cluster_version;
   settings.history_bytes_max = configuration_.history.bytes_max.value_or(UINT64_MAX);
+  settings.is_preferred = configuration_.preferred_leaders.contains(self_);
   const bool founds = !identity.founders.empty() && opened.recovered.applied.height() == Height(0);
   ++replicas_started_;
   replica_.emplace(founds ? paxos::Membership(identity.founders)
@@ -199,6 +200,7 @@ void Node::check_invariants() const {
   invariant((storage_ == nullptr) == is_reopening(), "a node has a storage, or reopens it");
   invariant(!repairs_.wanted, "a repair begins in the poll that asks for it");
   invariant(admin_.voters_wanted.empty(), "the replica gets a change of voters in the same poll");
+  invariant(admin_.leads_wanted.empty(), "the replica gets a wish for a leader in the same poll");
 }
 
 Node::Ready Node::wait() {

@@ -106,6 +106,7 @@ class Node {
     std::size_t reply_bytes = 0;                      // It counts the replies of this poll.
     std::size_t verifications = 0;                    // These are under way.
     std::vector<engine::VotersWanted> voters_wanted;  // The replica gets them after the commands.
+    std::vector<engine::LeadWanted> leads_wanted;     // The replica gets these last.
   };
 
   // Each limits how often one kind of trouble is logged.
@@ -230,6 +231,7 @@ class Node {
   void serve(net::ConnectionId connection, const wire::ChainRequest& request);
   void serve(net::ConnectionId connection, const wire::AdminRequest& request);
   void change_voters(net::ConnectionId connection, const wire::AdminRequest& request);
+  void move_lead(net::ConnectionId connection, const wire::AdminRequest& request);
   void audit_history(net::ConnectionId connection, const wire::AdminRequest& request);
   void set_fault(net::ConnectionId connection, const wire::AdminRequest& request);
   void start_verify(net::ConnectionId connection, const wire::AdminRequest& request);

@@ -30,6 +30,7 @@ namespace {
 
 constexpr auto kHealTimeout = std::chrono::seconds(30);
 constexpr auto kVoteTimeout = std::chrono::seconds(5);
+constexpr auto kLeadTimeout = std::chrono::seconds(5);
 constexpr std::size_t kOperationBytesMax = std::size_t{1} << 20;
 constexpr std::uint32_t kChangesAtOnce = 100;
 constexpr std::size_t kOperationsDescribed = 200;
@@ -72,6 +73,11 @@ Result<Json> start(const Context& context) {
 template <bool votes>
 Result<Json> set_vote(const Context& context) {
   return done(context.cluster().set_vote(node_of(context.command), votes, kVoteTimeout));
+}
+
+Result<Json> lead(const Context& context) {
+  ASSIGN_OR_RETURN(moved, context.cluster().lead(node_of(context.command), kLeadTimeout));
+  return moved.warning.empty() ? Json::object() : Json{{"warning", moved.warning}};
 }
 
 Result<Json> set_links(const Context& context) {
@@ -317,6 +323,7 @@ const std::map<std::string, Action>& actions() {
       {"start", {start}},
       {"add_voter", {set_vote<true>}},
       {"remove_voter", {set_vote<false>}},
+      {"lead", {lead}},
       {"links", {set_links}},
       {"heal", {heal}},
       {"workload", {switch_workload}},

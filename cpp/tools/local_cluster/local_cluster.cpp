@@ -491,6 +491,11 @@ Result<void> LocalCluster::set_vote(NodeId node, bool votes, Duration timeout) {
   return {};
 }
 
+Result<MovedLead> LocalCluster::lead(NodeId node, Duration timeout) {
+  ASSIGN_OR_RETURN(client, connect());
+  return move_lead(*client, node, timeout, interrupted_);
+}
+
 // --- Waiting ------------------------------------------------------------------------------------
 
 Result<void> LocalCluster::wait_for(const std::vector<NodeId>& nodes, Need need, Duration timeout,

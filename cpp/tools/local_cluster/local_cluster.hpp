@@ -28,6 +28,7 @@
 #include "tools/local_cluster/etcd_fronts.hpp"
 #include "tools/local_cluster/fault_record.hpp"
 #include "tools/local_cluster/mirror_process.hpp"
+#include "tools/local_cluster/move_lead.hpp"
 #include "tools/local_cluster/process.hpp"
 #include "tools/local_cluster/start_plan.hpp"
 
@@ -98,6 +99,8 @@ class LocalCluster {
 
   // Lets a node vote, or ends that. Errors: no_quorum, with the reason, once `timeout` ends.
   [[nodiscard]] Result<void> set_vote(NodeId node, bool votes, Duration timeout);
+  // Lets a node lead, wherever it runs. Errors: those of move_lead().
+  [[nodiscard]] Result<MovedLead> lead(NodeId node, Duration timeout);
 
   // Replaces the faults of links, at the same time, also on other machines. A node of this machine
   // that does not run gets them when it is started or resumed. Returns the first error, e.g.

@@ -27,10 +27,11 @@ std::optional<Leader> parse_leader(std::size_t endpoint, const client::Outcome& 
   const auto status = client::NodeStatus::parse(answer.value.view());
   if (!status.is_ready_leader() || status.voters.empty()) return std::nullopt;
   Leader leader{endpoint, status.epoch, Voters(status.voters.begin(), status.voters.end())};
-  leader.nodes.push_back({status.node, true, status.height});
+  leader.nodes.push_back({status.node, true, status.height, status.is_preferred()});
   for (const client::PeerView& peer : status.peers) {
-    leader.nodes.push_back({peer.node, peer.is_heard(), peer.height});
+    leader.nodes.push_back({peer.node, peer.is_heard(), peer.height, peer.is_preferred()});
   }
+  leader.can_move_lead = status.can_move_lead();
   return leader;
 }
 
@@ -43,6 +44,8 @@ bool sleep(const Interrupted& interrupted) {
 bool may_work_later(ErrorCode code) {
   return is_refusal(code) || code == ErrorCode::compare_failed || code == ErrorCode::timeout;
 }
+
+}  // namespace
 
 Result<Leader> find_leader_within(Duration timeout, client::Client& client,
                                   const Interrupted& interrupted) {
@@ -61,8 +64,6 @@ Result<Leader> find_leader_within(Duration timeout, client::Client& client,
   } while (Clock::now() < until);
   return Error{ErrorCode::no_quorum, "no node leads now; `paxledger status` shows them"};
 }
-
-}  // namespace
 
 Result<Leader> find_leader(client::Client& client, const Interrupted& interrupted) {
   return find_leader_within(client.options().deadline, client, interrupted);

@@ -24,17 +24,23 @@ struct Leader {
     std::uint32_t id = 0;
     bool heard = false;  // by the leader, within the election timeout
     std::uint64_t height = 0;
+    bool is_preferred = false;
     auto operator<=>(const Node&) const = default;
   };
   std::size_t endpoint = 0;  // where it answers: an index into the client's list
   std::uint32_t epoch = 0;
   Voters voters;
   std::vector<Node> nodes;  // the leader itself is the first one
+  bool can_move_lead = false;  // An older release cannot.
 };
 
 // Waits for an election. Errors: no_quorum.
 [[nodiscard]] Result<Leader> find_leader(client::Client& client,
                                          const Interrupted& interrupted = {});
+
+// Does the same with a timeout of its own.
+[[nodiscard]] Result<Leader> find_leader_within(Duration timeout, client::Client& client,
+                                                const Interrupted& interrupted = {});
 
 // Changes the voters, and returns the new ones. Tries again until `timeout` ends while a node
 // cannot vote yet, or somebody else changes them.

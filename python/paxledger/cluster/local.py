@@ -16,7 +16,7 @@ import threading
 import time
 import warnings
 import weakref
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -90,6 +90,7 @@ class Cluster(BaseCluster):
         election_timeout: float = 0.4,
         work_bits: int = 0,
         sites: Sites | None = None,
+        prefer_leader: int | str | Iterable[int | str] = (),
     ) -> None:
         """Open or create a cluster, without starting it.
 
@@ -106,6 +107,8 @@ class Cluster(BaseCluster):
             work_bits: The difficulty of the proof of work of each block.
             sites: Regions with round trips between them, as in cluster.yaml. A round trip is a
                 number of seconds, or a text such as "90ms".
+            prefer_leader: Ids or sites. The lead returns to one of these nodes once that has been
+                healthy for a while.
 
         Raises:
             BadRequest: The directory already has a cluster.
@@ -120,7 +123,9 @@ class Cluster(BaseCluster):
         if file is not None and sites:
             raise BadRequest("sites is for new clusters; write the sites into the existing file")
         nodes = 3 if nodes is None else nodes
-        placement = {"sites": as_setting(checked_sites(sites, nodes))} if sites else {}
+        placement = _placement(nodes, sites, prefer_leader)
+        if file is not None and placement:
+            raise BadRequest("prefer_leader is for new clusters; write it into the existing file")
         file = None if file is None else typed_path(file, "file")
         folder = None if directory is None else typed_path(directory, "directory")
         self._ports = None if file else PortBlock()
@@ -255,6 +260,32 @@ class Cluster(BaseCluster):
         """
         self._usable.heal(timeout)
         self.faults()
+
+    def lead(self, node: NodeName, timeout: float = 10.0) -> None:
+        """Let a node lead, and wait until it does.
+
+        It warns if `prefer_leader` will move the lead away again.
+
+        Args:
+            node: The node, which must be a voter.
+            timeout: Seconds.
+
+        Raises:
+            BadRequest: The node is unknown or no voter, or the leader runs an older release.
+            NoQuorum: The node is down, behind or otherwise unfit; the message says which.
+            Timeout: The node did not take over.
+
+        Example:
+            >>> cluster.lead(3)
+            >>> cluster.leader()
+            3
+        """
+        node = self._id(node)
+        previous, warning = self._usable.lead(node, timeout)
+        if previous != node:
+            self.wait_for_leader(timeout, other_than=previous)  # The others learn of it later.
+        if warning:
+            warnings.warn(warning, stacklevel=2)
 
     @property
     def closed(self) -> bool:
@@ -578,6 +609,18 @@ class Cluster(BaseCluster):
     def _usable(self) -> _core.LocalCluster:
         self._check_usable()
         return self._core
+
+
+def _placement(
+    nodes: int, sites: Sites | None, prefer_leader: int | str | Iterable[int | str] | None
+) -> dict[str, Any]:
+    """Return the keys `sites` and `prefer_leader` of cluster.yaml, as far as they are set."""
+    settings = {"sites": as_setting(checked_sites(sites, nodes))} if sites else {}
+    if isinstance(prefer_leader, int | str):
+        prefer_leader = [prefer_leader]
+    if preferred := list(prefer_leader or ()):
+        settings["prefer_leader"] = preferred
+    return settings
 
 
 def _addresses(nodes: int, ports: PortBlock) -> list[dict[str, Any]]:

@@ -49,6 +49,7 @@ class NodeStatus:
         http: Its address for `/status` and `/metrics`.
         directory: The path of its data.
         version: The release of its program, such as "0.2.0".
+        preferred: Whether `prefer_leader` names it, as the node itself says.
 
     Example:
         >>> node = cluster.node(1)
@@ -72,6 +73,7 @@ class NodeStatus:
     http: str = ""
     directory: str = ""
     version: str = ""
+    preferred: bool = False
 
 
 class ClusterStatus(tuple[NodeStatus, ...]):

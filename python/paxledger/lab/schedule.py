@@ -24,7 +24,7 @@ from paxledger.errors import BadRequest, NoQuorum
 
 # Methods of a cluster that a schedule may call. Those of the first line can be undone.
 FAULTS = "kill pause cut partition isolate drop delay duplicate reorder crash".split()
-ACTIONS = [*FAULTS, *"stop start restart resume wipe reconnect heal".split()]
+ACTIONS = [*FAULTS, *"stop start restart resume wipe reconnect heal lead".split()]
 ACTIONS += ["disk_fault", "clock_fault"]  # Only simulated clusters have these.
 CLIENT_FAULTS = ("kill_client", "pause_client", "cut_client", "lose_reply")
 CHECK_FAULTS = ("stall_client", "lose_majority", "lag_follower")  # Only `check` has these.
@@ -73,7 +73,7 @@ def at(time: float, action: str | Callable[[Any], Any], *, duration: float | Non
             "kill leader", "cut 1 2 --one-way", "delay 1 2 50ms", "partition 1 2 | 3 4 5". A node is
             an id, "leader", "follower" or "random". Faults of links also take "all" or a site, as
             in "drop all 10%" and "isolate tokyo". "drop 2 100% --above 1400B" loses only large
-            messages. Or a function that takes the cluster.
+            messages, and "lead 3" moves the lead. Or a function that takes the cluster.
             Or a fault of a client: "kill_client", "pause_client", "cut_client" or "lose_reply",
             with the name of a workload, a role or a worker, or else for a random one.
             `check` also takes "stall_client", "lose_majority" and "lag_follower".

@@ -55,6 +55,13 @@ TEST(FaultRequest, RefusesWhatItDoesNotUnderstandAndSaysWhatItExpects) {
   }
 }
 
+TEST(LeadRequest, NamesOneNode) {
+  EXPECT_EQ(*parse_lead(R"({"node": 3})"), NodeId(3));
+  for (const char* text : {"", "3", "{}", R"({"node": "3"})", R"({"node": 4294967299})"}) {
+    EXPECT_EQ(parse_lead(text).error().code, ErrorCode::bad_request) << text;
+  }
+}
+
 TEST(FaultList, IsMadeOfOrdersThatWouldMakeTheSameFaults) {
   std::map<NodeId, net::LinkFault> faults;
   faults[NodeId(1)].blocked = true;

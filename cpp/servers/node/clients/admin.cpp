@@ -126,6 +126,16 @@ Result<std::pair<Epoch, std::vector<NodeId>>> parse_voters(std::string_view json
   return std::pair(Epoch(epoch.get<std::uint32_t>()), std::move(voters));
 }
 
+Result<NodeId> parse_lead(std::string_view json) {
+  const Error expected{ErrorCode::bad_request, "lead: expected an object such as {\"node\": 3}"};
+  if (json.size() > 4096) return expected;
+  const Json request = json::parse<Json>(json);
+  if (!request.is_object()) return expected;
+  const Json node = request.value("node", Json());
+  if (!node.is_number_unsigned() || node > UINT32_MAX) return expected;
+  return NodeId(node.get<std::uint32_t>());
+}
+
 std::string faults_json(const std::map<NodeId, net::LinkFault>& faults) {
   Json list = Json::array();
   for (const auto& [peer, fault] : faults) {

@@ -32,6 +32,9 @@ struct FaultRequest {
 // Returns an epoch, and the voters that are to replace its voters. Errors: bad_request.
 [[nodiscard]] Result<std::pair<Epoch, std::vector<NodeId>>> parse_voters(std::string_view json);
 
+// Returns the node of {"node": N}, which is to lead. Errors: bad_request.
+[[nodiscard]] Result<NodeId> parse_lead(std::string_view json);
+
 // Returns {"faults": [{"peer": N, …}, …]}, with each fault as the request that would set it.
 [[nodiscard]] std::string faults_json(const std::map<NodeId, net::LinkFault>& faults);
 

@@ -53,6 +53,9 @@ void Node::drain_clients(engine::Output& out) {
   for (auto& wanted : std::exchange(admin_.voters_wanted, {})) {
     replica_->step(std::move(wanted), now_, out);
   }
+  for (const auto& wanted : std::exchange(admin_.leads_wanted, {})) {
+    replica_->step(wanted, now_, out);
+  }
 }
 
 void Node::begin_reads(engine::Output& out) {
@@ -144,6 +147,8 @@ void Node::serve(net::ConnectionId connection, const wire::AdminRequest& request
     answer_json(connection, request.id, faults_json(peers_->faults().faults()));
   } else if (request.action == "voters") {
     change_voters(connection, request);
+  } else if (request.action == "lead") {
+    move_lead(connection, request);
   } else if (request.action == "prune") {
     prune_urgently(connection, request);
   } else if (request.action == "backup") {
@@ -155,7 +160,7 @@ void Node::serve(net::ConnectionId connection, const wire::AdminRequest& request
                      Error{ErrorCode::bad_request,
                            "unknown action \"" + printable(request.action) +
                                "\", expected status, queue, verify, history, fault, "
-                               "faults, voters, prune, prove, backup, dismiss, leader or pulse"});
+                               "faults, voters, lead, prune, prove, backup, dismiss, leader or pulse"});
   }
 }
 
@@ -165,6 +170,14 @@ void Node::change_voters(net::ConnectionId connection, const wire::AdminRequest&
   if (const auto request_id = service_->add_pending({connection, request.id, true})) {
     admin_.voters_wanted.push_back({*request_id, voters->first, std::move(voters->second),
                                     deadline_of(request.budget_ms, now_)});
+  }
+}
+
+void Node::move_lead(net::ConnectionId connection, const wire::AdminRequest& request) {
+  const auto node = parse_lead(request.argument);
+  if (!node) return service_->refuse(connection, request.id, node.error());
+  if (const auto request_id = service_->add_pending({connection, request.id, true})) {
+    admin_.leads_wanted.push_back({*request_id, *node, deadline_of(request.budget_ms, now_)});
   }
 }
 

@@ -57,6 +57,7 @@ Json peer_json(const engine::PeerStatus& peer, const Report& report) {
   json["conflicting"] = peer.conflicting;
   json["non_voting"] = peer.non_voting;
   json["disk_full"] = peer.disk_full;
+  json["preferred"] = peer.is_preferred;
   json["versions"] = peer.ever_heard ? versions_json(peer.versions) : Json(nullptr);
   json["sent"] = sent_json(report, peer.node);
   return json;
@@ -232,6 +233,7 @@ std::string status_json(const Report& report) {
   json["voters"] = Json::array();
   for (const NodeId voter : status.voters) json["voters"].push_back(voter.value());
   json["non_voting"] = status.non_voting;
+  json["preferred"] = status.is_preferred;
   json["awaits_peers"] = status.awaits_peers;
   json["repairing"] = status.repairing;
   json["repair_reason"] = status.repair_reason;

@@ -1,4 +1,4 @@
-// member list, keys, trust, add, replace, remove and renew-key.
+// member list, lead, keys, trust, add, replace, remove and renew-key.
 //
 // A cluster has two lists. The voters are changed through the leader
 // (tools/local_cluster/voters.hpp). A secured cluster also replicates the addresses and keys of its
@@ -25,6 +25,7 @@
 #include "tools/cli/membership/move_command.hpp"
 #include "tools/cli/membership/nodes.hpp"
 #include "tools/cli/terminal.hpp"
+#include "tools/local_cluster/move_lead.hpp"
 #include "tools/local_cluster/upkeep_health.hpp"
 #include "tools/local_cluster/voters.hpp"
 
@@ -37,9 +38,24 @@ Duration max_wait_of(const CommonOptions& options) {
   return options.timeout > Duration::zero() ? options.timeout : std::chrono::seconds(5);
 }
 
+// Each node reads only its own file, and only when it starts.
+void warn_of_other_preference(const Connection& connection, const local_cluster::Leader& leader) {
+  if (!connection.configuration) return;
+  for (const auto& node : leader.nodes) {
+    const bool is_named = connection.configuration->preferred_leaders.contains(NodeId(node.id));
+    if (!is_named || !node.heard || node.is_preferred) continue;
+    say(fmt::format(
+        "warning: prefer_leader names node {}, but that node does not say so; put the setting "
+        "into the cluster.yaml of its machine, and restart it",
+        node.id));
+  }
+}
+
 Result<ExitCode> list(const CommonOptions& options, Connection& connection) {
   ASSIGN_OR_RETURN(leader, local_cluster::find_leader(*connection.client));
-  const auto [leads, heard, height] = leader.nodes.front();
+  warn_of_other_preference(connection, leader);
+  const std::uint32_t leads = leader.nodes.front().id;
+  const std::uint64_t height = leader.nodes.front().height;
   std::sort(leader.nodes.begin(), leader.nodes.end());
   Rows rows = {{"NODE", "VOTES", "BEHIND", "STATE"}};
   Json members = Json::array();
@@ -48,11 +64,23 @@ Result<ExitCode> list(const CommonOptions& options, Connection& connection) {
     const std::uint64_t behind = height - std::min(height, node.height);
     std::string state = node.heard ? "follows" : "cannot be reached";
     if (node.id == leads) state = "leads";
-    members.push_back({{"node", node.id}, {"votes", votes}, {"behind", behind}, {"state", state}});
+    members.push_back({{"node", node.id}, {"votes", votes}, {"behind", behind}, {"state", state}, {"preferred", node.is_preferred}});
+    if (node.is_preferred) state += ", preferred";
     rows.push_back(
         {fmt::format("node {}", node.id), votes ? "yes" : "no", std::to_string(behind), state});
   }
   return print(options, {{"epoch", leader.epoch}, {"members", members}}, format_table(rows));
+}
+
+Result<ExitCode> lead(const CommonOptions& options, Connection& connection, std::uint32_t node) {
+  ASSIGN_OR_RETURN(moved, local_cluster::move_lead(*connection.client, NodeId(node), max_wait_of(options)));
+  Json json{{"leader", node}, {"previous", moved.previous}, {"warnings", Json::array()}};
+  if (!moved.warning.empty()) {
+    say("warning: " + moved.warning);
+    json["warnings"].push_back(moved.warning);
+  }
+  return print(options, json,
+               fmt::format("node {} {}", node, moved.previous == node ? "already leads" : "leads now"));
 }
 
 Result<ExitCode> print_keys(const CommonOptions& options, Connection& connection) {
@@ -251,12 +279,21 @@ Result<ExitCode> renew_key(const CommonOptions& options) {
                            is_service ? "; restart its service now" : ""));
 }
 
+void add_lead_command(CommandLine& line) {
+  const auto node = std::make_shared<std::uint32_t>();
+  Command& command = line.add("member lead", "Let a node lead", lead, node);
+  command.option("node", *node, "Its id").required();
+  command.notes = "To keep the lead at certain nodes, set prefer_leader in cluster.yaml.";
+  command.example("Move the lead before the maintenance of a machine", "paxledger member lead 3");
+}
+
 }  // namespace
 
 void add_member_commands(CommandLine& line) {
   line.program.command("member", "Show and change the nodes of the cluster");
   line.add("member list", "Show which nodes vote", list)
       .example("List the nodes", "paxledger member list");
+  add_lead_command(line);
   line.add("member keys", "Print the keys that sign checkpoints, to keep as cluster.pub",
            print_keys)
       .example("Save them, to verify proofs and backups", "paxledger member keys > cluster.pub");

@@ -203,12 +203,14 @@ export class RingPanel {
 
   // Opens the menu again if the command fails.
   async #order(command, anchor, title, items) {
-    const {error} = await this.send(command);
-    if (error && anchor.isConnected) this.#openMenu(anchor, title, items, error);
+    const {error, warning} = await this.send(command);
+    if (!anchor.isConnected) return;
+    if (error) this.#openMenu(anchor, title, items, error);
+    else if (warning) this.#openMenu(anchor, title, [], `${capitalize(warning)}.`);
   }
 
   #openNodeMenu(id, anchor) {
-    const {state, problem} = this.cluster.nodes.get(id);
+    const {state, role, problem} = this.cluster.nodes.get(id);
     const others = [...this.cluster.nodes.keys()].filter(other => other !== id);
     const links = others.flatMap(other => [[id, other], [other, id]]);
     const act = action => [capitalize(action), {action, node: id}];
@@ -218,6 +220,8 @@ export class RingPanel {
       items.push(["Isolate", {action: "links", links, fault: {block: true}}]);
     if (links.some(link => this.cluster.fault(...link)))
       items.push(["Heal its links", {action: "links", links, fault: {}}]);
+    if (state === "running" && role !== "leader" && this.cluster.votes(id))
+      items.push(["Make it the leader", {action: "lead", node: id}]);
     if (this.cluster.votes(id)) items.push(["Remove from the voters", {action: "remove_voter", node: id}]);
     else if (state === "running") items.push(["Add to the voters", {action: "add_voter", node: id}]);
     this.#openMenu(anchor, `Node ${id}${problem && `: ${problem}`}`, items);

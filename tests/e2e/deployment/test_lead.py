@@ -1,0 +1,64 @@
+"""People choose the leader with `member lead` and `prefer_leader`."""
+
+from __future__ import annotations
+
+import pytest
+
+from cluster import Cluster
+from cluster_fixtures import SMALL_FILES, MakeCluster
+from load import Load, check_kept
+from waiting import wait_until
+
+
+@pytest.mark.quick
+def test_each_node_takes_the_lead_under_load(cluster: Cluster) -> None:
+    with Load(cluster) as load:
+        previous = cluster.leader()
+        for node in (*cluster.others(previous), previous):
+            load.wait_progress()
+            moved = cluster.json("member", "lead", node.id)
+            assert moved == {"leader": node.id, "previous": previous.id, "warnings": []}
+            assert node.status()["role"] == "leader"
+            previous = node
+        assert "already leads" in cluster.command("member", "lead", previous.id).stdout
+    check_kept(cluster, load.promise)
+
+
+def test_a_node_that_cannot_lead_is_refused_with_the_reason(five: Cluster) -> None:
+    leader = five.leader()
+    spare, down, *_ = five.others(leader)
+    five.json("member", "remove", spare.id)
+    leader = five.leader(five.others(spare))
+    if leader is down:
+        down = five.others(leader, spare)[0]
+    down.kill()
+    leader.wait_status(
+        "misses a node", lambda status: not all(peer["heard"] for peer in status["peers"])
+    )
+    ballot = leader.status()["ballot"]
+    for node, reason in ((9, "node 9"), (spare.id, "vote"), (down.id, "down")):
+        run = five.command("member", "lead", node)
+        assert run.returncode != 0 and reason in run.stderr, run
+    assert (leader.status()["role"], leader.status()["ballot"]) == ("leader", ballot)
+
+
+def test_only_an_administrator_moves_the_lead(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster(1, with_keys=True).start()
+    writer = cluster.add_user("app", "--role", "write")
+    run = cluster.command("member", "lead", 1, config=writer)
+    assert run.returncode != 0 and "for administrators" in run.stderr, run
+
+
+def test_the_lead_returns_to_a_preferred_node(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster(settings=SMALL_FILES + "prefer_leader: [3]\n").start()
+    wait_until("node 3 leads", lambda: cluster.leader().id == 3, timeout=30)
+    members = cluster.json("member", "list")["members"]
+    assert [member["preferred"] for member in members] == [False, False, True]
+    assert "ready, preferred" in cluster.command("status").stdout
+
+    run = cluster.command("member", "lead", 1)
+    assert "node 1 leads now" in run.stdout and "will return to node 3" in run.stderr, run
+    wait_until("node 3 leads again", lambda: cluster.leader().id == 3, timeout=30)
+
+    cluster.config.write_text(cluster.config.read_text().replace("leader: [3]", "leader: [2, 3]"))
+    assert "names node 2, but that node does not" in cluster.command("member", "list").stderr
