@@ -8,7 +8,7 @@ from etcd_front import FRONT
 from etcd_stores import REAL_ETCD
 from outside import installed, run
 
-UNSERVED = "MemberAdd MemberRemove MemberUpdate MemberPromote MoveLeader Downgrade List".split()
+UNSERVED = "MemberAdd MemberRemove MemberUpdate MemberPromote Downgrade List".split()
 
 
 def table_of(*command: object) -> set[tuple[str, ...]]:
@@ -31,7 +31,7 @@ def test_each_field_and_method_is_one_of_etcd(ours, theirs):
 
 def test_the_served_methods_lack_no_field(ours, theirs):
     needed = {each for each in theirs if each[0] == "rpc" and each[1].split("/")[2] not in UNSERVED}
-    assert len(needed) == 45
+    assert len(needed) == 46
     while True:
         messages = {word for line in needed for word in line[2:]}
         fields = {line for line in theirs if line[0] in messages}

@@ -19,6 +19,7 @@
 #include "network/net/service_manager.hpp"
 #include "network/net/sockets/curve.hpp"
 #include "servers/etcd/program/flags.hpp"
+#include "servers/etcd/program/member_nodes.hpp"
 #include "servers/etcd/program/setup.hpp"
 #include "servers/etcd/server/server.hpp"
 #include "servers/etcd/service/front.hpp"
@@ -76,6 +77,7 @@ int block_end_signals() {
 Error run_front(Flags& flags, char** arguments) {
   RETURN_IF_ERROR(settle(flags));
   ASSIGN_OR_RETURN(named, terminal::find_cluster(flags.common));
+  find_member_nodes(flags, named.configuration);
   client::Options& cluster = named.options;
   if (flags.common.timeout == Duration::zero()) cluster.deadline = kRequestTime;
   // The server limits the calls, and is fair about it.

@@ -52,6 +52,13 @@ net::Address front_listening(const config::Configuration& configuration, NodeId 
   return address;
 }
 
+// Whether the node has a front that clients of this machine can reach.
+bool is_listed_front(const config::Configuration& configuration, NodeId node) {
+  const auto address = configuration.etcd.addresses.find(node);
+  if (address == configuration.etcd.addresses.end()) return false;
+  return !address->second.is_loopback() || std::ranges::count(configuration.nodes_here(), node) > 0;
+}
+
 std::vector<std::string> front_flags(const config::Configuration& configuration, NodeId node) {
   const config::EtcdSettings& etcd = configuration.etcd;
   std::vector<std::string> flags{"--file",
@@ -69,6 +76,11 @@ std::vector<std::string> front_flags(const config::Configuration& configuration,
   if (etcd.insecure) flags.emplace_back("--insecure");
   flags.insert(flags.end(),
                {"--ignore-environment", "--member-url", etcd_url(configuration, node)});
+  for (const NodeId each : configuration.node_ids()) {
+    if (!is_listed_front(configuration, each)) continue;
+    const std::string url = etcd_url(configuration, each);
+    flags.insert(flags.end(), {"--node-url", fmt::format("{}={}", each.value(), url)});
+  }
   flags.insert(flags.end(), etcd.options.begin(), etcd.options.end());
   return flags;
 }
@@ -220,12 +232,9 @@ std::string etcd_url(const config::Configuration& configuration, NodeId node) {
 }
 
 std::vector<std::string> etcd_urls(const config::Configuration& configuration) {
-  const auto here = configuration.nodes_here();
   std::vector<std::string> urls;
-  for (const auto& [node, address] : configuration.etcd.addresses) {
-    if (configuration.find(node) == nullptr) continue;  // it has left the cluster
-    if (address.is_loopback() && std::ranges::find(here, node) == here.end()) continue;
-    urls.push_back(etcd_url(configuration, node));
+  for (const NodeId node : configuration.node_ids()) {
+    if (is_listed_front(configuration, node)) urls.push_back(etcd_url(configuration, node));
   }
   return urls;
 }

@@ -107,7 +107,7 @@ def test_what_is_not_implemented_names_the_command_for_it(front, connect):
     for method, command in {
         "Cluster/MemberAdd": "member|join",
         "Cluster/MemberRemove": "member",
-        "Maintenance/MoveLeader": "status",
+        "Cluster/MemberUpdate": "member",
     }.items():
         assert re.match(f"UNIMPLEMENTED: .*paxledger ({command})", etcd.refusal(method)), method
     with pytest.raises(EtcdError, match="paxledger member") as raised:

@@ -283,6 +283,10 @@ struct DefragmentResponse {
   ResponseHeader header;
 };
 
+struct MoveLeaderRequest {
+  std::uint64_t target_id = 0;
+};
+
 // Cluster
 
 struct MemberListRequest {
@@ -355,7 +359,7 @@ using Request =
                  AuthRoleGetRequest, AuthRoleListRequest, AuthRoleDeleteRequest,
                  AuthRoleGrantPermissionRequest, AuthRoleRevokePermissionRequest, HashRequest,
                  HashKVRequest, SnapshotRequest, HealthCheckRequest, LockRequest, UnlockRequest,
-                 CampaignRequest, ProclaimRequest, LeaderRequest, ResignRequest>;
+                 CampaignRequest, ProclaimRequest, LeaderRequest, ResignRequest, MoveLeaderRequest>;
 
 using Response =
     std::variant<RangeResponse, RangeStreamResponse, PutResponse, DeleteRangeResponse, TxnResponse,

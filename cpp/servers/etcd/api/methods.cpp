@@ -132,6 +132,7 @@ constexpr std::array<Rpc, kMethodCount> kRpcs = {
     rpc<ResignRequest, HeaderResponse>(Method::resign, "/v3electionpb.Election/Resign"),
     rpc<LeaderRequest, LeaderResponse>(Method::leader, "/v3electionpb.Election/Leader"),
     rpc<LeaderRequest, LeaderResponse>(Method::observe, "/v3electionpb.Election/Observe"),
+    rpc<MoveLeaderRequest, HeaderResponse>(Method::move_leader, "/etcdserverpb.Maintenance/MoveLeader"),
     rpc<HealthCheckRequest, HealthCheckResponse>(Method::health_check,
                                                  "/grpc.health.v1.Health/Check"),
     rpc<HealthCheckRequest, HealthCheckResponse>(Method::health_watch,

@@ -54,6 +54,7 @@ enum class Method : std::uint8_t {
   resign,
   leader,
   observe,
+  move_leader,
   health_check,
   health_watch,
 };

@@ -249,6 +249,10 @@ std::string_view fields(Is<DefragmentResponse> auto& m, auto&& f) {
   f(Field{1, "header", Field::unless_empty}, m.header);
   return "etcdserverpb.DefragmentResponse";
 }
+std::string_view fields(Is<MoveLeaderRequest> auto& m, auto&& f) {
+  f(Field{1, "targetID"}, m.target_id);
+  return "etcdserverpb.MoveLeaderRequest";
+}
 std::string_view fields(Is<MemberListRequest> auto& m, auto&& f) {
   f(Field{1, "linearizable"}, m.linearizable);
   return "etcdserverpb.MemberListRequest";

@@ -34,6 +34,9 @@ std::uint64_t member_id_of(std::string_view url) {
 
 std::uint64_t leading_member(const Parts& front) {
   if (!front.monitor.has_leader() || !front.monitor.facts().knows_leader) return 0;
+  for (const auto& [url, node] : front.options.member_nodes) {
+    if (node == front.monitor.facts().leader) return member_id_of(url);
+  }
   const auto& urls = front.options.advertised_urls;
   return member_id_of(urls.empty() ? front.options.own_url : urls.front());
 }

@@ -9,7 +9,8 @@ namespace paxledger::etcd {
 inline constexpr std::string_view kEtcdVersion = "3.7.0";
 
 [[nodiscard]] std::uint64_t member_id_of(std::string_view url);
-// Returns the member that is reported as the leader, or 0. Any front serves as well as another.
+// Returns the member that is reported as the leader, or 0: that beside the leading node, or else
+// the first. Any front serves as well as another.
 [[nodiscard]] std::uint64_t leading_member(const Parts& front);
 // Returns the alarms that were set, and NOSPACE while the nodes have no room.
 [[nodiscard]] std::vector<AlarmMember> active_alarms(const Parts& front);
@@ -20,6 +21,9 @@ Async<Result<StatusResponse>> serve(Context& context, const StatusRequest& reque
 Async<Result<AlarmResponse>> serve(Context& context, const AlarmRequest& request);
 Async<Result<DefragmentResponse>> serve(Context& context, const DefragmentRequest& request);
 Async<Result<MemberListResponse>> serve(Context& context, const MemberListRequest& request);
+
+// Lets the node beside a member lead (move_leader.cpp).
+Async<Result<HeaderResponse>> serve(Context& context, const MoveLeaderRequest& request);
 
 // These read all keys (whole_store.cpp).
 Async<Result<HashResponse>> serve(Context& context, const HashRequest& request);

@@ -31,6 +31,7 @@ void add_own_flags(arguments::Command& program, Flags& flags) {
   // `paxledger up` uses these.
   program.option("--die-with-parent", flags.parent, "").hidden();
   program.option("--member-url", flags.front.own_url, "").hidden();
+  program.option("--node-url", flags.node_urls, "").hidden();
   program.flag("--ignore-environment", "").hidden();
 }
 

@@ -23,6 +23,7 @@ struct Flags {
   bool checks = false;
   bool describes = false;
   int parent = 0;
+  std::vector<std::string> node_urls;  // Each is NODE=URL, for a front that `paxledger up` starts.
   std::vector<std::string> own_names;  // These long options are not etcd's.
 
   // settle() applies these options of etcd to `front`, `server` and the members below.

@@ -32,6 +32,7 @@ constexpr JsonRoute kJsonRoutes[] = {
     {"maintenance/status", Method::status},
     {"maintenance/alarm", Method::alarm},
     {"maintenance/defragment", Method::defragment},
+    {"maintenance/transfer-leadership", Method::move_leader},
     {"cluster/member/list", Method::member_list},
     {"auth/status", Method::auth_status},
     {"auth/authenticate", Method::authenticate},
@@ -73,8 +74,6 @@ constexpr Unserved kUnserved[] = {
     {"/etcdserverpb.Cluster/MemberRemove", "cluster/member/remove",
      "use `paxledger member remove`"},
     {"/etcdserverpb.Cluster/MemberUpdate", "cluster/member/update", "use `paxledger member move`"},
-    {"/etcdserverpb.Maintenance/MoveLeader", "maintenance/transfer-leadership",
-     "the nodes choose their leader; see `paxledger status`"},
     {"/etcdserverpb.Maintenance/Downgrade", "maintenance/downgrade",
      "`paxledger status` shows the versions of the nodes"},
 };

@@ -275,4 +275,11 @@ Async<client::Outcome> Backend::status(std::optional<std::size_t> endpoint) {
   co_return co_await answer.result();
 }
 
+Async<client::Outcome> Backend::lead(std::size_t endpoint, std::uint32_t node) {
+  Callback<client::Outcome> answer(*loop_);
+  client_->admin("lead", "{\"node\": " + std::to_string(node) + "}", {.endpoint = endpoint},
+                 answer.function());
+  co_return co_await answer.result();
+}
+
 }  // namespace paxledger::etcd

@@ -90,6 +90,8 @@ class Backend {
   Async<Result<kv::LeasePage>> leases(const kv::LeaseQuery& query, Call* caller = nullptr);
   // Asks this node, or any node, for its status as JSON.
   Async<client::Outcome> status(std::optional<std::size_t> endpoint);
+  // Asks the leader, which is at this endpoint, to hand over to a node.
+  Async<client::Outcome> lead(std::size_t endpoint, std::uint32_t node);
   [[nodiscard]] std::size_t endpoints() const { return client_->options().endpoints.size(); }
   [[nodiscard]] std::size_t first_endpoint() const {
     return client_->options().order.empty() ? 0 : client_->options().order.front();

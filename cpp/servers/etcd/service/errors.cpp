@@ -55,6 +55,7 @@ constexpr std::array<KnownError, static_cast<std::size_t>(Refusal::no_memory) + 
     {Code::unknown, "election: not leader"},
     {Code::unknown, "\"leader\" field must be provided"},
     {Code::not_found, "unknown service"},
+    {Code::failed_precondition, "etcdserver: bad leader transferee"},
     {Code::unimplemented, "RangeStream does not support custom sort orders"},
     {Code::unimplemented, "RangeStream does not support revision filters"},
     {Code::unimplemented,
@@ -99,7 +100,7 @@ bool is_outage(const Error& error) {
 }
 
 Status status_of(const Error& error) {
-  if (error.reason == Reason::front_locked) {
+  if (error.reason == Reason::front_locked || error.code == ErrorCode::compare_failed) {
     return {Code::failed_precondition, "paxledger: " + error.message};
   }
   if (const auto refusal = refusal_for(error)) {

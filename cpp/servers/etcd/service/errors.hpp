@@ -50,6 +50,7 @@ enum class Refusal : std::uint8_t {
   not_elected,
   leader_not_given,
   unknown_service,
+  bad_transferee,
   // Only the front has the following errors.
   stream_sorted,
   stream_filtered,

@@ -54,7 +54,8 @@ Async<bool> Monitor::ask(std::optional<std::size_t> endpoint) {
             static_cast<std::int64_t>(status.data_bytes_max),
             is_full(status),
             status.has_leader(),
-            status.keys};
+            status.keys,
+            status.leader};
   std::uint64_t& term = backend_->identity.raft_term;
   term = std::max(term, term_of(status.ballot));
   backend_->identity.cluster_id = ledger::cluster_id(status.cluster).value();

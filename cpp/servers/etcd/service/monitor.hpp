@@ -27,6 +27,7 @@ class Monitor {
     bool is_full = false;
     bool knows_leader = true;  // the node that answered
     std::uint64_t keys = 0;
+    std::uint32_t leader = 0;  // a node
   };
 
   // Calls `on_failure` after each check that failed for as long as a request may take.

@@ -1,7 +1,9 @@
 // What the calls of one front share.
 #pragma once
 
+#include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -20,6 +22,8 @@ struct FrontOptions {
   std::string own_url;  // one of the advertised ones, or else where it listens
   // MemberList names these. Without any, the one member has the address that the client has used.
   std::vector<std::string> advertised_urls;
+  // The node beside each member, by the member's URL. A front may have none.
+  std::map<std::string, std::uint32_t> member_nodes;
   Duration progress_interval = std::chrono::minutes(10);
   // These mean the same as etcd's flags.
   std::size_t operations_max = 128;
