@@ -20,6 +20,8 @@ tests:
       - {series: 'paxledger_peer_heard{job="paxledger", instance="a", peer="2"}', values: 1x30}
       - {series: 'paxledger_peer_heard{job="paxledger", instance="b", peer="3"}', values: 0x30}  # no leader
       - {series: 'paxledger_peer_conflicting{job="paxledger", instance="a", peer="2"}', values: 0x30}
+      - {series: 'paxledger_peer_loses_data{job="paxledger", instance="a", peer="2"}', values: 0x30}
+      - {series: 'paxledger_oldest_proposal_age_seconds{job="paxledger", instance="a"}', values: 0.3x30}
       - {series: 'paxledger_log_sync_seconds_bucket{job="paxledger", instance="a", le="0.05"}', values: 0+100x30}
       - {series: 'paxledger_log_sync_seconds_bucket{job="paxledger", instance="a", le="+Inf"}', values: 0+100x30}
       - {series: 'paxledger_open_descriptors{job="paxledger", instance="a"}', values: 100x30}
@@ -204,6 +206,18 @@ tests:
           - {labels: '{alertname="PaxledgerRepairing"}', value: 1}
           - {labels: '{alertname="PaxledgerNotVoting"}', value: 1}
           - {labels: '{alertname="PaxledgerPeerUnheard"}', value: 1}
+
+  - name: a leader whose large packets are lost cannot commit
+    interval: 1m
+    input_series:
+      - {series: 'paxledger_oldest_proposal_age_seconds{job="paxledger", instance="a"}', values: 0+60x3}
+      - {series: 'paxledger_peer_loses_data{job="paxledger", instance="a", peer="2"}', values: 1x3}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="PaxledgerWritesStalled"}', value: 1}
+          - {labels: '{alertname="PaxledgerLinkLosesData"}', value: 1}
 
   - name: a deleted directory is not reported as a full disk
     interval: 5m

@@ -149,6 +149,7 @@ class StatusReader {
     read_basics(out);
     field("heard", out.heard);
     field("conflicting", out.conflicting);
+    field("holdup", out.holdup);
     field("sent", out.sent);
   }
 
@@ -193,6 +194,8 @@ class StatusReader {
     field("not_ready_reason", out.not_ready_reason);
     field("hears_quorum", out.hears_quorum);
     field("awaits_peers", out.awaits_peers);
+    field("oldest_proposal_ms", out.oldest_proposal_ms);
+    field("writes_stalled", out.writes_stalled);
   }
 
   void read_state(NodeStatus& out) const {
@@ -218,6 +221,7 @@ class StatusReader {
     field("disk_free_bytes", out.disk_free_bytes);
     field("directory_deleted", out.directory_deleted);
     field("disk_stalled", out.disk_stalled);
+    field("disk_slow", out.disk_slow);
     field("disk_wait_ms", out.disk_wait_ms);
     field("log_sync", out.log_sync);
   }

@@ -44,9 +44,12 @@ struct NodeBasics {
 struct PeerView : NodeBasics {
   std::optional<bool> heard;
   bool conflicting = false;
+  std::string holdup;  // why data for the peer gets no timely answer; empty before version 0.6.0
   std::map<std::string, std::uint64_t> sent;  // It counts the messages to the peer by their kind.
 
   [[nodiscard]] bool is_heard() const { return heard == true; }
+  // Whether heartbeats reach the peer, and large packets do not.
+  [[nodiscard]] bool loses_data() const { return holdup == "lost_data"; }
 };
 
 struct NodeStatus : NodeBasics {
@@ -142,6 +145,8 @@ struct NodeStatus : NodeBasics {
   std::string not_ready_reason;
   bool hears_quorum = false;
   bool awaits_peers = false;
+  std::uint64_t oldest_proposal_ms = 0;
+  bool writes_stalled = false;
 
   // --- The replicated state ---
   std::uint64_t revision = 0;
@@ -165,6 +170,7 @@ struct NodeStatus : NodeBasics {
   std::optional<std::uint64_t> disk_free_bytes;
   bool directory_deleted = false;
   bool disk_stalled = false;
+  bool disk_slow = false;
   std::uint64_t disk_wait_ms = 0;
   std::optional<LogSync> log_sync;
 

@@ -11,6 +11,7 @@
 
 #include "base/invariant.hpp"
 #include "base/json/text.hpp"
+#include "tools/local_cluster/data_flow.hpp"
 #include "tools/local_cluster/mirror_health.hpp"
 #include "tools/local_cluster/node_report.hpp"
 #include "tools/local_cluster/problem_kinds.hpp"
@@ -63,6 +64,7 @@ class Assessment {
     choose_witness();
     for (const auto& [node, answer] : answers_) check_answer(node, answer);
     for (const std::uint32_t voter : health_.voters) check_voter(voter);
+    check_data_flow();
     check_data();
     check_versions();
     health_.upkeep = summarize_upkeep(answers_, now);
@@ -216,11 +218,14 @@ class Assessment {
     const bool votes = !best->non_voting;
     const bool differs = seen.conflicting || view(witness_, node).conflicting;
     const bool stalls = own.disk_stalled;
+    const bool is_starved = loses_data_to(answer_of(leader_), node);
     bool works = false;
     if (own.repairing) {
       if (!is_disputed(node)) add("repairing", node, "repairing");
     } else if (!votes) {
       add("non_voting", node, "not voting yet");
+    } else if (is_starved || loses_data_to(own, leader_)) {
+      // check_data_flow() reports it.
     } else if (lag > kHearsayLagMax || (leader_ != 0 && own.ready == false)) {
       add("behind", node, fmt::format("{} blocks behind", lag));
     } else {
@@ -232,11 +237,18 @@ class Assessment {
     if (full == true && !own.has_full_disk()) add("disk_full", node, "disk full");
     voting_ += votes ? 1 : 0;
     stalled_ += votes && stalls ? 1 : 0;
+    starved_ += is_starved ? 1 : 0;
+    accepting_ += votes && !is_starved && !stalls && full != true ? 1 : 0;
     full_ += full == true ? 1 : 0;
     deleted_ += own.directory_deleted ? 1 : 0;
     with_room_ += votes && full != true ? 1 : 0;
     with_known_room_ += votes && full == false ? 1 : 0;
     working_ += works ? 1 : 0;
+  }
+
+  void check_data_flow() {
+    for (auto& [node, text] : lossy_links(answers_, leader_)) add("loses_data", node, std::move(text));
+    if (why_writes_wait(answer_of(leader_))) add("writes_stalled", leader_, "leads, but cannot commit");
   }
 
   // A program that reports no versions has the first.
@@ -316,6 +328,14 @@ class Assessment {
     }
     if (is_disputed(witness_)) return refuse("no majority confirms one history");
     if (leader_ == 0) return refuse("it has no leader");
+    if (starved_ > 0 && accepting_ < quorum) {
+      return refuse(fmt::format("the data of node {}, the leader, reaches too few voters", leader_));
+    }
+    if (const auto wait = why_writes_wait(answer_of(leader_))) return refuse(*wait);
+    if (!answers_.contains(leader_) && loses_data_to(answer_of(witness_), leader_)) {
+      health_.verdict = "Only the leader could tell whether the cluster takes writes.";
+      return;
+    }
     if (full_ > 0 && with_room_ < quorum) {
       health_.verdict = "Writes can stop at any time: the majority needs a voter with a full disk.";
       return;
@@ -374,6 +394,8 @@ class Assessment {
   // Numbers of voters that are in touch.
   std::size_t voting_ = 0;
   std::size_t stalled_ = 0;  // of the voting ones
+  std::size_t starved_ = 0;  // get heartbeats of the leader, but not its data
+  std::size_t accepting_ = 0;  // voting, and neither starved, stalled nor full
   std::size_t full_ = 0;
   std::size_t deleted_ = 0;          // of the full ones
   std::size_t with_room_ = 0;        // voting, and not known to be full

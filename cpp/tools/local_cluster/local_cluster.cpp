@@ -17,6 +17,7 @@
 #include "client/membership/client_options.hpp"
 #include "client/transport/node_status.hpp"
 #include "disk/storage/directory.hpp"
+#include "tools/local_cluster/data_flow.hpp"
 #include "tools/local_cluster/end_processes.hpp"
 #include "tools/local_cluster/voters.hpp"
 
@@ -466,7 +467,9 @@ Result<void> LocalCluster::restart_all(Duration timeout) {
   ASSIGN_OR_RETURN(client, connect());
   for (const NodeId node : configuration_.node_ids()) {
     const auto status = await(client->admin("status", {}, call_to(node)));
-    RETURN_IF_ERROR(check_peer_protocol(node, client::NodeStatus::parse(status.value.view())));
+    const auto parsed = client::NodeStatus::parse(status.value.view());
+    RETURN_IF_ERROR(check_peer_protocol(node, parsed));
+    if (const auto warning = restart_warning(parsed)) tell("warning: " + *warning);
   }
   for (const NodeId node : configuration_.nodes_here()) {
     RETURN_IF_ERROR(restart(node));

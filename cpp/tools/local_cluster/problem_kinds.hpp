@@ -14,6 +14,8 @@ inline constexpr auto kProblemKinds = std::to_array<std::string_view>({
     "mirror_differs",
     "disk_full",
     "disk_stalled",
+    "loses_data",
+    "writes_stalled",
     "data_full",
     "history_lost",
     "down",

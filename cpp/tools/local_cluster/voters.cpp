@@ -1,5 +1,8 @@
 #include "tools/local_cluster/voters.hpp"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <chrono>
 #include <future>
@@ -29,7 +32,7 @@ std::optional<Leader> parse_leader(std::size_t endpoint, const client::Outcome& 
   Leader leader{endpoint, status.epoch, Voters(status.voters.begin(), status.voters.end())};
   leader.nodes.push_back({status.node, true, status.height, status.is_preferred()});
   for (const client::PeerView& peer : status.peers) {
-    leader.nodes.push_back({peer.node, peer.is_heard(), peer.height, peer.is_preferred()});
+    leader.nodes.push_back({peer.node, peer.is_heard(), peer.height, peer.is_preferred(), peer.loses_data()});
   }
   leader.can_move_lead = status.can_move_lead();
   return leader;
@@ -69,6 +72,21 @@ Result<Leader> find_leader(client::Client& client, const Interrupted& interrupte
   return find_leader_within(client.options().deadline, client, interrupted);
 }
 
+Result<void> check_data_reaches(const Voters& voters, const Leader& leader) {
+  std::vector<std::uint32_t> starved;
+  std::size_t reached = 0;
+  for (const Leader::Node& node : leader.nodes) {
+    if (!voters.contains(node.id) || !node.heard) continue;
+    if (node.is_starved) starved.push_back(node.id);
+    reached += node.is_starved ? 0 : 1;
+  }
+  if (starved.empty() || reached > voters.size() / 2) return {};
+  return Error{ErrorCode::no_quorum,
+               fmt::format("the voters {} would have no majority, because the leader's large packets "
+                           "do not reach node {}; check the MTU first",
+                           fmt::join(voters, ", "), fmt::join(starved, " or "))};
+}
+
 Result<Voters> change_voters(client::Client& client, Duration timeout, const EditVoters& edit,
                              const Interrupted& interrupted) {
   const auto until = Clock::now() + timeout;
@@ -78,6 +96,7 @@ Result<Voters> change_voters(client::Client& client, Duration timeout, const Edi
     Voters voters = leader.voters;
     edit(voters, leader);
     if (voters == leader.voters) return voters;
+    RETURN_IF_ERROR(check_data_reaches(voters, leader));
     const Json wanted = {{"epoch", leader.epoch}, {"voters", voters}};
     const auto outcome = client
                              .admin("voters", json::to_text(wanted),

@@ -25,6 +25,7 @@ struct Leader {
     bool heard = false;  // by the leader, within the election timeout
     std::uint64_t height = 0;
     bool is_preferred = false;
+    bool is_starved = false;  // It gets the leader's heartbeats, but not its large packets.
     auto operator<=>(const Node&) const = default;
   };
   std::size_t endpoint = 0;  // where it answers: an index into the client's list
@@ -41,6 +42,10 @@ struct Leader {
 // Does the same with a timeout of its own.
 [[nodiscard]] Result<Leader> find_leader_within(Duration timeout, client::Client& client,
                                                 const Interrupted& interrupted = {});
+
+// Errors: no_quorum, if a majority of `voters` would need a node that the leader's data does not
+// reach.
+[[nodiscard]] Result<void> check_data_reaches(const Voters& voters, const Leader& leader);
 
 // Changes the voters, and returns the new ones. Tries again until `timeout` ends while a node
 // cannot vote yet, or somebody else changes them.

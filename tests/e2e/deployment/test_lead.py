@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import subprocess
+
 import pytest
 
-from cluster import Cluster
+from cluster import COMMAND, Cluster
 from cluster_fixtures import SMALL_FILES, MakeCluster
 from load import Load, check_kept
 from waiting import wait_until
@@ -45,7 +47,9 @@ def test_a_node_that_cannot_lead_is_refused_with_the_reason(five: Cluster) -> No
 def test_only_an_administrator_moves_the_lead(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(1, with_keys=True).start()
     writer = cluster.add_user("app", "--role", "write")
-    run = cluster.command("member", "lead", 1, config=writer)
+    run = subprocess.run(
+        [COMMAND, "member", "lead", "1", "-f", writer], capture_output=True, text=True, check=False
+    )
     assert run.returncode != 0 and "for administrators" in run.stderr, run
 
 

@@ -42,6 +42,11 @@ class HealthTest : public testing::Test {
       }
     }
   }
+  void set_holdup(std::size_t from, int to, const char* holdup) {
+    for (json& peer : node(from)["peers"]) {
+      if (peer["node"] == to) peer["holdup"] = holdup;
+    }
+  }
   void stop(std::size_t id) { node(id) = {{"node", id}, {"process", "stopped"}}; }
   void make_old(std::size_t id) {
     node(id).erase("disk_full");
@@ -99,6 +104,51 @@ TEST_F(HealthTest, AMajorityThatNeedsAStalledDiskTakesNoWrites) {
   stop(3);
   EXPECT_EQ(health().takes_writes, false);
   EXPECT_THAT(problems(), ElementsAre("disk_stalled 2", "down 3"));
+}
+
+TEST_F(HealthTest, AVoterThatGetsHeartbeatsButNoDataIsNoReserve) {
+  for (const bool leader_says_so : {true, false}) {
+    begin(3);
+    if (leader_says_so) set_holdup(1, 3, "lost_data");
+    set_holdup(3, 1, leader_says_so ? "none" : "lost_data");
+    node(3)["ready"] = leader_says_so;
+    EXPECT_EQ(health().summary(),
+              "The cluster takes writes and survives no further failure. Needs attention: node 3: "
+              "only large packets are lost to or from node 1, check the MTU.");
+  }
+}
+
+TEST_F(HealthTest, TakesNoWritesIfTheLeadersDataReachesTooFewVoters) {
+  set_holdup(1, 2, "lost_data");
+  set_holdup(1, 3, "lost_data");
+  set_holdup(3, 1, "lost_data");
+  EXPECT_EQ(health().takes_writes, false);
+  EXPECT_THAT(problems(), ElementsAre("loses_data 2", "loses_data 3"));
+  set_holdup(1, 2, "none");
+  node(2)["disk_stalled"] = true;
+  EXPECT_THAT(health().verdict, HasSubstr("the data of node 1, the leader, reaches too few"));
+}
+
+TEST_F(HealthTest, TakesNoWritesWhileTheOldestProposalWaitsAndSaysForWhat) {
+  set_holdup(1, 2, "slow_link");
+  set_holdup(1, 3, "slow_disk");
+  node(1)["oldest_proposal_ms"] = 900;
+  EXPECT_EQ(health().takes_writes, true);
+  node(1)["oldest_proposal_ms"] = 7000;
+  EXPECT_EQ(health().verdict,
+            "The cluster takes NO writes: the oldest write has waited 7 s for the slow link to "
+            "node 2 and the slow disk of node 3.");
+  EXPECT_THAT(problems(), ElementsAre("writes_stalled 1"));
+  begin(3);
+  node(1)["writes_stalled"] = true;
+  EXPECT_EQ(health().takes_writes, false);
+}
+
+TEST_F(HealthTest, AFollowerWithoutDataDoesNotVouchForWrites) {
+  set_holdup(2, 1, "lost_data");
+  reports_ = json::array({node(2)});
+  EXPECT_EQ(health().takes_writes, std::nullopt);
+  EXPECT_THAT(problems(), ElementsAre("loses_data 2"));
 }
 
 TEST_F(HealthTest, AStalledThreadNeedsAttentionOnceAndOnlyAStalledDiskCostsTheReserve) {

@@ -32,6 +32,24 @@ TEST(StatusFields, AClientReadsWhatTheNodeSaysOfConsensus) {
   EXPECT_TRUE(status.peers[0].has_full_disk());
 }
 
+TEST(StatusFields, AClientReadsWhatHoldsWritesUp) {
+  Report report;
+  report.status.leader = NodeId(1);
+  report.status.oldest_proposal_age = std::chrono::seconds(2);
+  report.status.is_stalled = report.status.disk_slow = report.status.is_preferred = true;
+  engine::PeerStatus& peer = report.status.peers.emplace_back();
+  peer.node = NodeId(1);
+  peer.is_preferred = true;
+  peer.holdup = engine::Holdup::lost_data;
+
+  const NodeStatus status = NodeStatus::parse(status_json(report));
+  EXPECT_EQ(status.oldest_proposal_ms, 2000U);
+  EXPECT_TRUE(status.writes_stalled && status.disk_slow && status.is_preferred());
+  EXPECT_TRUE(status.peers.at(0).loses_data() && status.peers.at(0).is_preferred());
+  EXPECT_THAT(status.not_ready_reason, testing::StartsWith("no data: "));
+  EXPECT_THAT(metrics_text(report), testing::HasSubstr("oldest_proposal_age_seconds 2\n"));
+}
+
 TEST(StatusFields, AClientReadsWhatTheNodeSaysOfItsDisk) {
   Report report;
   report.status.disk_full = true;

@@ -100,6 +100,9 @@ void write_consensus(MetricsText& text, const engine::Status& status, bool ready
   text.gauge("is_voter", "1 if the node is one of the voters, whether it votes yet or not.",
              std::ranges::count(status.voters, status.self));
   text.gauge("repairing", "1 if the node restores its history from peers.", status.repairing);
+  text.gauge("oldest_proposal_age_seconds",
+             "How long the leader's oldest proposal has waited for a majority; 0 without one.",
+             seconds_of(status.oldest_proposal_age));
   text.counter("elections_total", "Elections that this node started.", status.elections_started);
   text.counter("leader_changes_total", "Changes of the leader that this node saw.",
                status.leader_changes);
@@ -109,6 +112,11 @@ void write_peers(MetricsText& text, const engine::Status& status) {
   text.family("peer_heard", "1 if the peer was heard within the election timeout.", "gauge");
   for (const auto& peer : status.peers) {
     text.sample("peer_heard", fmt::format("peer=\"{}\"", peer.node.value()), peer.heard);
+  }
+  text.family("peer_loses_data", "1 if heartbeats reach the peer, and large packets do not.", "gauge");
+  for (const auto& peer : status.peers) {
+    text.sample("peer_loses_data", fmt::format("peer=\"{}\"", peer.node.value()),
+                peer.holdup == engine::Holdup::lost_data);
   }
   text.family("peer_height", "Height of the peer's newest block, as it last said.", "gauge");
   for (const auto& peer : status.peers) {

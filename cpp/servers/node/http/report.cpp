@@ -58,6 +58,7 @@ Json peer_json(const engine::PeerStatus& peer, const Report& report) {
   json["non_voting"] = peer.non_voting;
   json["disk_full"] = peer.disk_full;
   json["preferred"] = peer.is_preferred;
+  json["holdup"] = to_string(peer.holdup);
   json["versions"] = peer.ever_heard ? versions_json(peer.versions) : Json(nullptr);
   json["sent"] = sent_json(report, peer.node);
   return json;
@@ -187,11 +188,19 @@ bool is_behind_a_snapshot(const engine::Status& status) {
   });
 }
 
+// Such a follower hears the leader, but cannot pass writes on or keep up.
+bool is_without_data(const engine::Status& status) {
+  return std::ranges::any_of(status.peers, [&status](const engine::PeerStatus& peer) {
+    return peer.node == status.leader && peer.holdup == engine::Holdup::lost_data;
+  });
+}
+
 }  // namespace
 
 std::optional<std::string> not_ready_because(const Report& report) {
   const engine::Status& status = report.status;
   if (status.repairing) return "repairing: " + status.repair_reason;
+  if (is_without_data(status)) return "no data: the link to the leader loses large packets";
   for (const engine::PeerStatus& peer : status.peers) {
     if (peer.node != status.leader || peer.head.height <= status.head.height) continue;
     const std::uint64_t lag = peer.head.height.value() - status.head.height.value();
@@ -229,6 +238,8 @@ std::string status_json(const Report& report) {
   json["ready"] = !reason.has_value();
   json["not_ready_reason"] = reason.value_or("");
   json["hears_quorum"] = status.hears_quorum;
+  json["oldest_proposal_ms"] = milliseconds_in(status.oldest_proposal_age);
+  json["writes_stalled"] = status.is_stalled;
   json["epoch"] = status.epoch.value();
   json["voters"] = Json::array();
   for (const NodeId voter : status.voters) json["voters"].push_back(voter.value());
@@ -243,6 +254,7 @@ std::string status_json(const Report& report) {
   json["directory_deleted"] = report.directory_deleted;
   json["disk_full"] = status.disk_full;
   json["disk_stalled"] = report.log.is_disk_stalled();
+  json["disk_slow"] = status.disk_slow;
   json["disk_wait_ms"] = milliseconds_in(report.log.disk_wait);
   json["stalled_threads"] = stalled_threads_json(report.threads);
   json["log_sync"] = {{"seconds", report.log.seconds_total}, {"buckets", Json::array()}};

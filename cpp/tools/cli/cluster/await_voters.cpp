@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "tools/cli/cluster/status_command.hpp"
+#include "tools/local_cluster/data_flow.hpp"
 #include "tools/local_cluster/health.hpp"
 
 namespace paxledger::cli {
@@ -27,8 +28,12 @@ std::string why_no_vote(std::uint32_t voter, const std::vector<NodeReport>& node
     if (own->non_voting) return "does not vote yet";
     if (own->has_full_disk()) return "disk full";
     if (own->disk_stalled) return "disk stalled";
+    if (const auto wait = local_cluster::why_writes_wait(*own)) return *wait;
   }
   for (const NodeReport& other : nodes) {
+    if (local_cluster::loses_data_to(other, voter)) {
+      return fmt::format("the large packets of node {} do not reach it", other.node);
+    }
     if (!other.is_ready() || other.node == voter || hears_vote_of(other, voter)) continue;
     return fmt::format("node {} does not hear it vote", other.node);
   }

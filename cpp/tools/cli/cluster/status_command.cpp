@@ -66,6 +66,9 @@ std::string state_text(const NodeReport& node, const std::vector<NodeReport>& no
   for (const std::uint32_t peer : unheard_by(node, nodes)) {
     text += fmt::format(", does not hear node {}", peer);
   }
+  for (const client::PeerView& peer : node.peers) {
+    if (peer.loses_data()) text += fmt::format(", its data does not reach node {}", peer.node);
+  }
   return escape_message(text);
 }
 

@@ -63,6 +63,7 @@ Result<ExitCode> list(const CommonOptions& options, Connection& connection) {
     const bool votes = leader.voters.contains(node.id);
     const std::uint64_t behind = height - std::min(height, node.height);
     std::string state = node.heard ? "follows" : "cannot be reached";
+    if (node.is_starved) state = "gets no data";
     if (node.id == leads) state = "leads";
     members.push_back({{"node", node.id}, {"votes", votes}, {"behind", behind}, {"state", state}, {"preferred", node.is_preferred}});
     if (node.is_preferred) state += ", preferred";
@@ -162,11 +163,11 @@ Result<void> check_dispensable(const local_cluster::Leader& leader, std::uint32_
   }
   const auto others = std::count_if(
       leader.nodes.begin(), leader.nodes.end(),
-      [&](const auto& each) { return each.id != node && each.heard && voters.contains(each.id); });
+      [&](const auto& each) { return each.id != node && each.heard && !each.is_starved && voters.contains(each.id); });
   if (!voters.contains(node) || static_cast<std::size_t>(others) > voters.size() / 2) return {};
   return Error{ErrorCode::no_quorum,
                fmt::format("without node {} only {} of {} voters can be reached, which is not a "
-                           "majority; start the others first",
+                           "majority; start the others first, and see `paxledger status`",
                            node, others, voters.size())};
 }
 

@@ -1,0 +1,62 @@
+"""Links lose large packets and spare heartbeats, as with a wrong MTU."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from cluster import Cluster
+from cluster_fixtures import MakeCluster
+from waiting import wait_until
+
+LARGE = "x" * 4000
+
+
+@pytest.fixture
+def lab(make_cluster: MakeCluster) -> Cluster:
+    return make_cluster(fault_injection=True).start()
+
+
+def lose_large_packets(cluster: Cluster, where: object) -> None:
+    cluster.json("fault", "drop", where, "100%", "--above", "1400B")
+
+
+def wait_attention(cluster: Cluster, kinds: set[str]) -> dict[str, Any]:
+    def look() -> dict[str, Any] | None:
+        status = cluster.json("status")
+        return status if {each["kind"] for each in status["attention"]} == kinds else None
+
+    return wait_until(f"status reports {kinds}", look)
+
+
+def test_a_follower_without_data_is_no_healthy_voter(lab: Cluster) -> None:
+    leader = lab.leader()
+    starved, healthy = lab.others(leader)
+    lose_large_packets(lab, starved.id)
+    assert leader.client().put(b"large", LARGE.encode()).ok
+    status = wait_attention(lab, {"loses_data"})
+    assert (status["takes_writes"], status["survives"]) == (True, 0)
+    assert f"node {starved.id}: only large packets are lost" in status["summary"]
+    assert leader.metric("peer_loses_data", peer=str(starved.id)) == 1
+    starved.wait_status("is not ready", lambda own: own["not_ready_reason"].startswith("no data"))
+
+    assert "large packets" in lab.command("status", "--wait", "1ms").stderr
+    assert "would have no majority" in lab.command("member", "remove", healthy.id).stderr
+    assert lab.command("member", "lead", starved.id).returncode != 0
+
+    lab.heal()
+    assert wait_attention(lab, set())["survives"] == 1
+
+
+def test_status_says_no_writes_while_no_link_carries_them(lab: Cluster) -> None:
+    leader = lab.leader()
+    lose_large_packets(lab, "all")
+    put = lab.command("put", "large", LARGE, "--timeout", "500ms", "--endpoint", leader.endpoint)
+    assert put.returncode != 0
+    status = wait_attention(lab, {"loses_data", "writes_stalled"})
+    assert status["takes_writes"] is False and "check the MTU" in status["summary"]
+    assert leader.metric("oldest_proposal_age_seconds") > 0.5
+
+    lab.heal()
+    assert wait_attention(lab, set())["takes_writes"]
