@@ -313,7 +313,8 @@ std::pair<std::uint32_t, std::string> lead(ClusterBinding& self, NodeId node, Du
   return {moved.previous, std::move(moved.warning)};
 }
 
-using Link = std::tuple<NodeId, NodeId, bool, double, double, double, double, double, double, std::uint64_t>;
+using Link =
+    std::tuple<NodeId, NodeId, bool, double, double, double, double, double, double, std::uint64_t>;
 
 void inject(ClusterBinding& self, const std::vector<Link>& links) {
   std::vector<LinkFaultSetting> faults;

@@ -150,6 +150,7 @@ class StatusReader {
     field("heard", out.heard);
     field("conflicting", out.conflicting);
     field("holdup", out.holdup);
+    field("says_data_is_lost", out.says_data_is_lost);
     field("sent", out.sent);
   }
 

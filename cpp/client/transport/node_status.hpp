@@ -45,11 +45,14 @@ struct PeerView : NodeBasics {
   std::optional<bool> heard;
   bool conflicting = false;
   std::string holdup;  // why data for the peer gets no timely answer; empty before version 0.6.0
+  bool says_data_is_lost = false;  // The peer's large packets do not reach the reporting node.
   std::map<std::string, std::uint64_t> sent;  // It counts the messages to the peer by their kind.
 
   [[nodiscard]] bool is_heard() const { return heard == true; }
   // Whether heartbeats reach the peer, and large packets do not.
   [[nodiscard]] bool loses_data() const { return holdup == "lost_data"; }
+  // Whether large packets are lost in either direction.
+  [[nodiscard]] bool has_lossy_link() const { return loses_data() || says_data_is_lost; }
 };
 
 struct NodeStatus : NodeBasics {

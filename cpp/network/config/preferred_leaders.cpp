@@ -30,8 +30,8 @@ void add_preferred_leader(YamlDocument& document, const YAML::Node& item, Config
     target.preferred_leaders.insert(node);
     return;
   }
-  document.fail(item.Mark(), "found " + found(item) + " in prefer_leader, expected " +
-                                 possible_leaders(target));
+  document.fail(item.Mark(),
+                "found " + found(item) + " in prefer_leader, expected " + possible_leaders(target));
 }
 
 }  // namespace

@@ -37,7 +37,7 @@ std::map<std::uint32_t, std::string> lossy_links(const NodeReports& reports, std
   std::map<std::uint32_t, std::set<std::uint32_t>> other_ends;
   for (const auto& [node, report] : reports) {
     for (const client::PeerView& peer : report.peers) {
-      if (!peer.loses_data()) continue;
+      if (!peer.has_lossy_link()) continue;
       const auto listed = other_ends.find(peer.node);
       if (node == leader || (listed != other_ends.end() && listed->second.contains(node))) {
         other_ends[peer.node].insert(node);

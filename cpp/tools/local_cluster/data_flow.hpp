@@ -19,7 +19,8 @@ namespace paxledger::local_cluster {
 [[nodiscard]] std::map<std::uint32_t, std::string> lossy_links(const NodeReports& reports,
                                                                std::uint32_t leader);
 
-// Returns how long the leader's writes have waited and for what, or nothing if they do not wait long.
+// Returns how long the leader's writes have waited and for what, or nothing if they do not wait
+// long.
 [[nodiscard]] std::optional<std::string> why_writes_wait(const client::NodeStatus& leader);
 
 // Returns a text if this node leads, and its data reaches too few voters to spare one of them.

@@ -20,9 +20,9 @@ constexpr double kDelayMillisecondsMax = 60'000;
 
 Json link_json(const LinkFaultSetting& fault) {
   Json json{{"from", fault.from.value()},   {"to", fault.to.value()},
-          {"block", fault.block},         {"drop", fault.drop},
-          {"delay_ms", fault.delay_ms},   {"jitter_ms", fault.jitter_ms},
-          {"duplicate", fault.duplicate}, {"reorder", fault.reorder}};
+            {"block", fault.block},         {"drop", fault.drop},
+            {"delay_ms", fault.delay_ms},   {"jitter_ms", fault.jitter_ms},
+            {"duplicate", fault.duplicate}, {"reorder", fault.reorder}};
   // Nodes before version 0.6.0 refuse these keys, so only a fault that needs them has them.
   if (fault.drop_large > 0) {
     json["drop_large"] = fault.drop_large;
@@ -55,7 +55,8 @@ LinkFaultSetting link_of(const Json& json) {
 }  // namespace
 
 bool LinkFaultSetting::is_clear() const {
-  return !block && drop == 0 && delay_ms == 0 && jitter_ms == 0 && duplicate == 0 && reorder == 0 && drop_large == 0;
+  return !block && drop == 0 && delay_ms == 0 && jitter_ms == 0 && duplicate == 0 && reorder == 0 &&
+         drop_large == 0;
 }
 
 std::string LinkFaultSetting::text() const {

@@ -218,13 +218,13 @@ class Assessment {
     const bool votes = !best->non_voting;
     const bool differs = seen.conflicting || view(witness_, node).conflicting;
     const bool stalls = own.disk_stalled;
-    const bool is_starved = loses_data_to(answer_of(leader_), node);
+    const bool is_starved = view(node, leader_).loses_data();
     bool works = false;
     if (own.repairing) {
       if (!is_disputed(node)) add("repairing", node, "repairing");
     } else if (!votes) {
       add("non_voting", node, "not voting yet");
-    } else if (is_starved || loses_data_to(own, leader_)) {
+    } else if (view(node, leader_).has_lossy_link() || view(leader_, node).has_lossy_link()) {
       // check_data_flow() reports it.
     } else if (lag > kHearsayLagMax || (leader_ != 0 && own.ready == false)) {
       add("behind", node, fmt::format("{} blocks behind", lag));
@@ -247,8 +247,10 @@ class Assessment {
   }
 
   void check_data_flow() {
-    for (auto& [node, text] : lossy_links(answers_, leader_)) add("loses_data", node, std::move(text));
-    if (why_writes_wait(answer_of(leader_))) add("writes_stalled", leader_, "leads, but cannot commit");
+    for (auto& [node, text] : lossy_links(answers_, leader_))
+      add("loses_data", node, std::move(text));
+    if (why_writes_wait(answer_of(leader_)))
+      add("writes_stalled", leader_, "leads, but cannot commit");
   }
 
   // A program that reports no versions has the first.
@@ -329,10 +331,11 @@ class Assessment {
     if (is_disputed(witness_)) return refuse("no majority confirms one history");
     if (leader_ == 0) return refuse("it has no leader");
     if (starved_ > 0 && accepting_ < quorum) {
-      return refuse(fmt::format("the data of node {}, the leader, reaches too few voters", leader_));
+      return refuse(
+          fmt::format("the data of node {}, the leader, reaches too few voters", leader_));
     }
     if (const auto wait = why_writes_wait(answer_of(leader_))) return refuse(*wait);
-    if (!answers_.contains(leader_) && loses_data_to(answer_of(witness_), leader_)) {
+    if (!answers_.contains(leader_) && view(leader_, witness_).has_lossy_link()) {
       health_.verdict = "Only the leader could tell whether the cluster takes writes.";
       return;
     }
@@ -393,8 +396,8 @@ class Assessment {
   std::uint32_t leader_ = 0;
   // Numbers of voters that are in touch.
   std::size_t voting_ = 0;
-  std::size_t stalled_ = 0;  // of the voting ones
-  std::size_t starved_ = 0;  // get heartbeats of the leader, but not its data
+  std::size_t stalled_ = 0;    // of the voting ones
+  std::size_t starved_ = 0;    // get heartbeats of the leader, but not its data
   std::size_t accepting_ = 0;  // voting, and neither starved, stalled nor full
   std::size_t full_ = 0;
   std::size_t deleted_ = 0;          // of the full ones

@@ -32,7 +32,8 @@ std::optional<Leader> parse_leader(std::size_t endpoint, const client::Outcome& 
   Leader leader{endpoint, status.epoch, Voters(status.voters.begin(), status.voters.end())};
   leader.nodes.push_back({status.node, true, status.height, status.is_preferred()});
   for (const client::PeerView& peer : status.peers) {
-    leader.nodes.push_back({peer.node, peer.is_heard(), peer.height, peer.is_preferred(), peer.loses_data()});
+    leader.nodes.push_back(
+        {peer.node, peer.is_heard(), peer.height, peer.is_preferred(), peer.loses_data()});
   }
   leader.can_move_lead = status.can_move_lead();
   return leader;
@@ -81,10 +82,11 @@ Result<void> check_data_reaches(const Voters& voters, const Leader& leader) {
     reached += node.is_starved ? 0 : 1;
   }
   if (starved.empty() || reached > voters.size() / 2) return {};
-  return Error{ErrorCode::no_quorum,
-               fmt::format("the voters {} would have no majority, because the leader's large packets "
-                           "do not reach node {}; check the MTU first",
-                           fmt::join(voters, ", "), fmt::join(starved, " or "))};
+  return Error{
+      ErrorCode::no_quorum,
+      fmt::format("the voters {} would have no majority, because the leader's large packets "
+                  "do not reach node {}; check the MTU first",
+                  fmt::join(voters, ", "), fmt::join(starved, " or "))};
 }
 
 Result<Voters> change_voters(client::Client& client, Duration timeout, const EditVoters& edit,

@@ -40,14 +40,28 @@ TEST(FaultRequest, HealsEverything) {
 }
 
 TEST(FaultRequest, RefusesWhatItDoesNotUnderstandAndSaysWhatItExpects) {
-  for (const char* text :
-       {"", "[]", "7", "{", R"({})", R"({"heal": false})", R"({"heal": true, "peer": 1})",
-        R"({"peer": 3})", R"({"peer": "2"})", R"({"peer": 2.5})", R"({"peer": -1})",
-        R"({"peer": 2, "drop": 1.5})", R"({"peer": 2, "drop": -0.1})", R"({"peer": 2, "block": 1})",
-        R"({"peer": 2, "delay_ms": -1})", R"({"peer": 2, "delay_ms": 60001})",
-        R"({"peer": 2, "dorp": 0.1})", R"({"block": true})", R"({"peer": 2, "drop_large": 1})",
-        R"({"peer": 2, "above_bytes": 9})", R"({"peer": 2, "drop_large": 1, "above_bytes": 0})",
-        R"({"peer": 2, "drop_large": 1, "above_bytes": -1})"}) {
+  for (const char* text : {"",
+                           "[]",
+                           "7",
+                           "{",
+                           R"({})",
+                           R"({"heal": false})",
+                           R"({"heal": true, "peer": 1})",
+                           R"({"peer": 3})",
+                           R"({"peer": "2"})",
+                           R"({"peer": 2.5})",
+                           R"({"peer": -1})",
+                           R"({"peer": 2, "drop": 1.5})",
+                           R"({"peer": 2, "drop": -0.1})",
+                           R"({"peer": 2, "block": 1})",
+                           R"({"peer": 2, "delay_ms": -1})",
+                           R"({"peer": 2, "delay_ms": 60001})",
+                           R"({"peer": 2, "dorp": 0.1})",
+                           R"({"block": true})",
+                           R"({"peer": 2, "drop_large": 1})",
+                           R"({"peer": 2, "above_bytes": 9})",
+                           R"({"peer": 2, "drop_large": 1, "above_bytes": 0})",
+                           R"({"peer": 2, "drop_large": 1, "above_bytes": -1})"}) {
     const auto order = parse_fault_request(text, kPeers);
     ASSERT_FALSE(order.ok()) << "accepted " << text;
     EXPECT_EQ(order.error().code, ErrorCode::bad_request) << text;

@@ -48,6 +48,12 @@ TEST(StatusFields, AClientReadsWhatHoldsWritesUp) {
   EXPECT_TRUE(status.peers.at(0).loses_data() && status.peers.at(0).is_preferred());
   EXPECT_THAT(status.not_ready_reason, testing::StartsWith("no data: "));
   EXPECT_THAT(metrics_text(report), testing::HasSubstr("oldest_proposal_age_seconds 2\n"));
+
+  peer.holdup = engine::Holdup::none;
+  peer.says_data_is_lost = true;
+  const NodeStatus receiver = NodeStatus::parse(status_json(report));
+  EXPECT_TRUE(receiver.peers.at(0).has_lossy_link());
+  EXPECT_FALSE(receiver.is_ready());
 }
 
 TEST(StatusFields, AClientReadsWhatTheNodeSaysOfItsDisk) {

@@ -156,11 +156,12 @@ void Node::serve(net::ConnectionId connection, const wire::AdminRequest& request
   } else if (request.action == "dismiss") {
     dismiss_lost_writes(connection, request);
   } else {
-    service_->refuse(connection, request.id,
-                     Error{ErrorCode::bad_request,
-                           "unknown action \"" + printable(request.action) +
-                               "\", expected status, queue, verify, history, fault, "
-                               "faults, voters, lead, prune, prove, backup, dismiss, leader or pulse"});
+    service_->refuse(
+        connection, request.id,
+        Error{ErrorCode::bad_request,
+              "unknown action \"" + printable(request.action) +
+                  "\", expected status, queue, verify, history, fault, "
+                  "faults, voters, lead, prune, prove, backup, dismiss, leader or pulse"});
   }
 }
 

@@ -113,7 +113,8 @@ void write_peers(MetricsText& text, const engine::Status& status) {
   for (const auto& peer : status.peers) {
     text.sample("peer_heard", fmt::format("peer=\"{}\"", peer.node.value()), peer.heard);
   }
-  text.family("peer_loses_data", "1 if heartbeats reach the peer, and large packets do not.", "gauge");
+  text.family("peer_loses_data", "1 if heartbeats reach the peer, and large packets do not.",
+              "gauge");
   for (const auto& peer : status.peers) {
     text.sample("peer_loses_data", fmt::format("peer=\"{}\"", peer.node.value()),
                 peer.holdup == engine::Holdup::lost_data);

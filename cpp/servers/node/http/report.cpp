@@ -59,6 +59,7 @@ Json peer_json(const engine::PeerStatus& peer, const Report& report) {
   json["disk_full"] = peer.disk_full;
   json["preferred"] = peer.is_preferred;
   json["holdup"] = to_string(peer.holdup);
+  json["says_data_is_lost"] = peer.says_data_is_lost;
   json["versions"] = peer.ever_heard ? versions_json(peer.versions) : Json(nullptr);
   json["sent"] = sent_json(report, peer.node);
   return json;
@@ -191,7 +192,8 @@ bool is_behind_a_snapshot(const engine::Status& status) {
 // Such a follower hears the leader, but cannot pass writes on or keep up.
 bool is_without_data(const engine::Status& status) {
   return std::ranges::any_of(status.peers, [&status](const engine::PeerStatus& peer) {
-    return peer.node == status.leader && peer.holdup == engine::Holdup::lost_data;
+    const bool is_lossy = peer.holdup == engine::Holdup::lost_data || peer.says_data_is_lost;
+    return peer.node == status.leader && is_lossy;
   });
 }
 
@@ -224,6 +226,7 @@ std::string status_json(const Report& report) {
   json["cluster"] = report.cluster;
   json["role"] = to_string(status.role);
   json["leader"] = status.leader.value();
+  json["detour"] = status.detour.value();
   json["ballot"] = paxos::to_string(status.promised);
   json["chosen"] = status.chosen.value();
   json["height"] = status.head.height.value();

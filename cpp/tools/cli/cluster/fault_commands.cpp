@@ -340,8 +340,9 @@ void add_link_faults(CommandLine& line) {
     command.example("Do that on all links", fmt::format("paxledger {} all 10%", path));
     return command;
   };
-  Command& drop = add_random("fault drop", "Lose messages at random",
-                             [=](Setting& setting) { set_loss(*link, setting); }, read_loss);
+  Command& drop = add_random(
+      "fault drop", "Lose messages at random", [=](Setting& setting) { set_loss(*link, setting); },
+      read_loss);
   drop.option("--above", link->above, "Only messages of more than this size, such as 1400B")
       .shown_as("SIZE");
   drop.example("Imitate a wrong MTU at node 2", "paxledger fault drop 2 100% --above 1400B");

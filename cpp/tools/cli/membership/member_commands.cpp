@@ -65,7 +65,11 @@ Result<ExitCode> list(const CommonOptions& options, Connection& connection) {
     std::string state = node.heard ? "follows" : "cannot be reached";
     if (node.is_starved) state = "gets no data";
     if (node.id == leads) state = "leads";
-    members.push_back({{"node", node.id}, {"votes", votes}, {"behind", behind}, {"state", state}, {"preferred", node.is_preferred}});
+    members.push_back({{"node", node.id},
+                       {"votes", votes},
+                       {"behind", behind},
+                       {"state", state},
+                       {"preferred", node.is_preferred}});
     if (node.is_preferred) state += ", preferred";
     rows.push_back(
         {fmt::format("node {}", node.id), votes ? "yes" : "no", std::to_string(behind), state});
@@ -74,14 +78,16 @@ Result<ExitCode> list(const CommonOptions& options, Connection& connection) {
 }
 
 Result<ExitCode> lead(const CommonOptions& options, Connection& connection, std::uint32_t node) {
-  ASSIGN_OR_RETURN(moved, local_cluster::move_lead(*connection.client, NodeId(node), max_wait_of(options)));
+  ASSIGN_OR_RETURN(
+      moved, local_cluster::move_lead(*connection.client, NodeId(node), max_wait_of(options)));
   Json json{{"leader", node}, {"previous", moved.previous}, {"warnings", Json::array()}};
   if (!moved.warning.empty()) {
     say("warning: " + moved.warning);
     json["warnings"].push_back(moved.warning);
   }
-  return print(options, json,
-               fmt::format("node {} {}", node, moved.previous == node ? "already leads" : "leads now"));
+  return print(
+      options, json,
+      fmt::format("node {} {}", node, moved.previous == node ? "already leads" : "leads now"));
 }
 
 Result<ExitCode> print_keys(const CommonOptions& options, Connection& connection) {
@@ -161,9 +167,10 @@ Result<void> check_dispensable(const local_cluster::Leader& leader, std::uint32_
     return Error{ErrorCode::bad_request,
                  fmt::format("there is no node {}; `paxledger member add` adds a machine", node)};
   }
-  const auto others = std::count_if(
-      leader.nodes.begin(), leader.nodes.end(),
-      [&](const auto& each) { return each.id != node && each.heard && !each.is_starved && voters.contains(each.id); });
+  const auto others =
+      std::count_if(leader.nodes.begin(), leader.nodes.end(), [&](const auto& each) {
+        return each.id != node && each.heard && !each.is_starved && voters.contains(each.id);
+      });
   if (!voters.contains(node) || static_cast<std::size_t>(others) > voters.size() / 2) return {};
   return Error{ErrorCode::no_quorum,
                fmt::format("without node {} only {} of {} voters can be reached, which is not a "
