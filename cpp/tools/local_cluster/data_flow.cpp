@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <set>
+#include <tuple>
 #include <vector>
 
 namespace paxledger::local_cluster {
@@ -38,16 +39,19 @@ std::map<std::uint32_t, std::string> lossy_links(const NodeReports& reports, std
   for (const auto& [node, report] : reports) {
     for (const client::PeerView& peer : report.peers) {
       if (!peer.has_lossy_link()) continue;
-      const auto listed = other_ends.find(peer.node);
-      if (node == leader || (listed != other_ends.end() && listed->second.contains(node))) {
-        other_ends[peer.node].insert(node);
-      } else {
-        other_ends[node].insert(peer.node);
-      }
+      other_ends[node].insert(peer.node);
+      other_ends[peer.node].insert(node);
     }
   }
+  const auto suspicion = [&](std::uint32_t node) {
+    return std::tuple(other_ends.at(node).size(), node != leader, node);
+  };
   std::map<std::uint32_t, std::string> texts;
-  for (const auto& [node, ends] : other_ends) {
+  for (const auto& [node, all_ends] : other_ends) {
+    std::set<std::uint32_t> ends = all_ends;
+    std::erase_if(ends,
+                  [&, own = suspicion(node)](std::uint32_t end) { return suspicion(end) > own; });
+    if (ends.empty()) continue;
     texts[node] = fmt::format("only large packets are lost to or from node{} {}, check the MTU",
                               ends.size() == 1 ? "" : "s", fmt::join(ends, ", "));
   }

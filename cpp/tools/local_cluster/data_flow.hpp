@@ -14,8 +14,8 @@ namespace paxledger::local_cluster {
 // Tells whether `sender` says that its large packets do not reach `receiver`.
 [[nodiscard]] bool loses_data_to(const client::NodeStatus& sender, std::uint32_t receiver);
 
-// Returns a text for each node with links that lose large packets. A link is listed once, under its
-// end that does not lead.
+// Returns a text for each node with links that lose large packets. A link is listed once, under the
+// end that has more such links, or else under that which does not lead.
 [[nodiscard]] std::map<std::uint32_t, std::string> lossy_links(const NodeReports& reports,
                                                                std::uint32_t leader);
 

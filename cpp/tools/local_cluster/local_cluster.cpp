@@ -496,7 +496,9 @@ Result<void> LocalCluster::set_vote(NodeId node, bool votes, Duration timeout) {
 
 Result<MovedLead> LocalCluster::lead(NodeId node, Duration timeout) {
   ASSIGN_OR_RETURN(client, connect());
-  return move_lead(*client, node, timeout, interrupted_);
+  auto moved = move_lead(*client, node, timeout, interrupted_);
+  if (moved || moved.error().code != ErrorCode::compare_failed) return moved;
+  return Error{ErrorCode::no_quorum, moved.error().message};
 }
 
 // --- Waiting ------------------------------------------------------------------------------------

@@ -99,7 +99,8 @@ class LocalCluster {
 
   // Lets a node vote, or ends that. Errors: no_quorum, with the reason, once `timeout` ends.
   [[nodiscard]] Result<void> set_vote(NodeId node, bool votes, Duration timeout);
-  // Lets a node lead, wherever it runs. Errors: those of move_lead().
+  // Lets a node lead, wherever it runs. Errors: those of move_lead(), but no_quorum for a node that
+  // cannot lead now, as in set_vote().
   [[nodiscard]] Result<MovedLead> lead(NodeId node, Duration timeout);
 
   // Replaces the faults of links, at the same time, also on other machines. A node of this machine

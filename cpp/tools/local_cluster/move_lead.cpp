@@ -69,8 +69,7 @@ Result<MovedLead> move_lead(client::Client& client, NodeId node, Duration timeou
     const Error& error = moved.error();
     const auto waited = steady_clock::now() - begin;
     if (error.code == ErrorCode::compare_failed) {
-      if (waited >= std::min<Duration>(timeout, kUnfitGrace))
-        return Error{ErrorCode::no_quorum, error.message};
+      if (waited >= std::min<Duration>(timeout, kUnfitGrace)) return error;
     } else if (!is_refusal(error.code) || waited >= timeout) {
       return error;
     }

@@ -19,7 +19,8 @@ struct MovedLead {
 
 // Asks the leader to hand over to `node`, and waits until that leads. Errors:
 //  - bad_request: the node is unknown or no voter, or the leader runs an older release.
-//  - no_quorum: the node cannot lead now, or no node leads.
+//  - compare_failed: the node cannot lead now; the message says why.
+//  - no_quorum: no node leads.
 //  - unauthorized: the user is no administrator.
 //  - timeout: the node did not take over. Only after this error may another node lead than before.
 [[nodiscard]] Result<MovedLead> move_lead(client::Client& client, NodeId node, Duration timeout,

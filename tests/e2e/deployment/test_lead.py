@@ -11,6 +11,8 @@ from cluster_fixtures import SMALL_FILES, MakeCluster
 from load import Load, check_kept
 from waiting import wait_until
 
+REFUSED = 6
+
 
 @pytest.mark.quick
 def test_each_node_takes_the_lead_under_load(cluster: Cluster) -> None:
@@ -38,9 +40,9 @@ def test_a_node_that_cannot_lead_is_refused_with_the_reason(five: Cluster) -> No
         "misses a node", lambda status: not all(peer["heard"] for peer in status["peers"])
     )
     ballot = leader.status()["ballot"]
-    for node, reason in ((9, "node 9"), (spare.id, "vote"), (down.id, "down")):
+    for node, reason in ((9, "is unknown"), (spare.id, "is no voter"), (down.id, "is down")):
         run = five.command("member", "lead", node)
-        assert run.returncode != 0 and reason in run.stderr, run
+        assert run.returncode == REFUSED and reason in run.stderr, run
     assert (leader.status()["role"], leader.status()["ballot"]) == ("leader", ballot)
 
 
@@ -50,7 +52,7 @@ def test_only_an_administrator_moves_the_lead(make_cluster: MakeCluster) -> None
     run = subprocess.run(
         [COMMAND, "member", "lead", "1", "-f", writer], capture_output=True, text=True, check=False
     )
-    assert run.returncode != 0 and "for administrators" in run.stderr, run
+    assert run.returncode == REFUSED and "for administrators" in run.stderr, run
 
 
 def test_the_lead_returns_to_a_preferred_node(make_cluster: MakeCluster) -> None:

@@ -118,12 +118,20 @@ TEST_F(HealthTest, AVoterThatGetsHeartbeatsButNoDataIsNoReserve) {
   }
 }
 
+TEST_F(HealthTest, NamesTheNodeThatAllLossyLinksShare) {
+  set_holdup(1, 2, "lost_data");
+  set_holdup(3, 2, "lost_data");
+  EXPECT_EQ(health().advice,
+            "Needs attention: node 2: only large packets are lost to or from nodes 1, 3, check the "
+            "MTU.");
+}
+
 TEST_F(HealthTest, TakesNoWritesIfTheLeadersDataReachesTooFewVoters) {
   set_holdup(1, 2, "lost_data");
   set_holdup(1, 3, "lost_data");
   set_holdup(3, 1, "lost_data");
   EXPECT_EQ(health().takes_writes, false);
-  EXPECT_THAT(problems(), ElementsAre("loses_data 2", "loses_data 3"));
+  EXPECT_THAT(problems(), ElementsAre("loses_data 1"));
   set_holdup(1, 2, "none");
   node(2)["disk_stalled"] = true;
   EXPECT_THAT(health().verdict, HasSubstr("the data of node 1, the leader, reaches too few"));

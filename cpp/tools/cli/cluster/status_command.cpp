@@ -66,9 +66,11 @@ std::string state_text(const NodeReport& node, const std::vector<NodeReport>& no
   for (const std::uint32_t peer : unheard_by(node, nodes)) {
     text += fmt::format(", does not hear node {}", peer);
   }
+  std::vector<NodeId> unreached;
   for (const client::PeerView& peer : node.peers) {
-    if (peer.loses_data()) text += fmt::format(", its data does not reach node {}", peer.node);
+    if (peer.loses_data()) unreached.emplace_back(peer.node);
   }
+  if (!unreached.empty()) text += ", its data does not reach " + local_cluster::names(unreached);
   return escape_message(text);
 }
 

@@ -78,8 +78,13 @@ Result<ExitCode> list(const CommonOptions& options, Connection& connection) {
 }
 
 Result<ExitCode> lead(const CommonOptions& options, Connection& connection, std::uint32_t node) {
-  ASSIGN_OR_RETURN(
-      moved, local_cluster::move_lead(*connection.client, NodeId(node), max_wait_of(options)));
+  const auto outcome =
+      local_cluster::move_lead(*connection.client, NodeId(node), max_wait_of(options));
+  // The exit code of compare_failed is for the revisions of keys.
+  if (!outcome && outcome.error().code == ErrorCode::compare_failed)
+    return Error{ErrorCode::bad_request, outcome.error().message};
+  if (!outcome) return outcome.error();
+  const local_cluster::MovedLead& moved = *outcome;
   Json json{{"leader", node}, {"previous", moved.previous}, {"warnings", Json::array()}};
   if (!moved.warning.empty()) {
     say("warning: " + moved.warning);
