@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <set>
 #include <tuple>
 #include <utility>
 
@@ -53,6 +54,10 @@ class Assessment {
       const std::string& front = report.etcd_front;
       if (!front.empty() && front != "running") add("front_down", node, "etcd front " + front);
       if (report.is_front_locked) add("front_down", node, "etcd front locked");
+      if (report.answers_only_small) {
+        only_small_.insert(node);
+        add("loses_data", node, "only large packets are lost on the way here, check the MTU");
+      }
       if (!report.is_reachable) continue;
       answers_[node] = report;
       for (const PeerView& peer : report.peers) views_[{node, peer.node}] = peer;
@@ -117,12 +122,19 @@ class Assessment {
     return std::nullopt;
   }
 
+  // Whether large packets are lost between a node and the leader, or between that node and here.
+  [[nodiscard]] bool has_lossy_link(std::uint32_t node) const {
+    return view(node, leader_).has_lossy_link() || view(leader_, node).has_lossy_link() ||
+           only_small_.contains(node);
+  }
+
   void add(const char* kind, std::uint32_t node, std::string text) {
     health_.attention.push_back({kind, node, std::move(text)});
   }
 
   Health without_answers() {
     for (const auto& [node, process] : listed_) {
+      if (only_small_.contains(node)) continue;
       add("down", node, halted(node).empty() ? "no answer" : process);
     }
     health_.verdict = "No node answers, so it is unknown whether the cluster takes writes.";
@@ -184,7 +196,7 @@ class Assessment {
       const bool heard = seen.is_heard() && halted(node).empty();
       if (!listed_.contains(node)) {
         health_.unlisted.push_back({node, node == leader_, heard, seen.height, seen.head});
-      } else if (heard) {
+      } else if (heard && !only_small_.contains(node)) {
         add("unreachable", node, fmt::format("no answer here, but node {} hears it", witness_));
       }
       if (!heard) add("down", node, halted(node).empty() ? "down or cut off" : halted(node));
@@ -224,7 +236,7 @@ class Assessment {
       if (!is_disputed(node)) add("repairing", node, "repairing");
     } else if (!votes) {
       add("non_voting", node, "not voting yet");
-    } else if (view(node, leader_).has_lossy_link() || view(leader_, node).has_lossy_link()) {
+    } else if (has_lossy_link(node)) {
       // check_data_flow() reports it.
     } else if (lag > kHearsayLagMax || (leader_ != 0 && own.ready == false)) {
       add("behind", node, fmt::format("{} blocks behind", lag));
@@ -335,7 +347,9 @@ class Assessment {
           fmt::format("the data of node {}, the leader, reaches too few voters", leader_));
     }
     if (const auto wait = why_writes_wait(answer_of(leader_))) return refuse(*wait);
-    if (!answers_.contains(leader_) && view(leader_, witness_).has_lossy_link()) {
+    const bool is_leader_lossy =
+        only_small_.contains(leader_) || view(leader_, witness_).has_lossy_link();
+    if (!answers_.contains(leader_) && is_leader_lossy) {
       health_.verdict = "Only the leader could tell whether the cluster takes writes.";
       return;
     }
@@ -390,6 +404,7 @@ class Assessment {
   const PeerView no_view_{};
   std::map<std::uint32_t, std::string> listed_;  // with the state of the process, if known
   NodeReports answers_;
+  std::set<std::uint32_t> only_small_;  // These answer small requests, but their status is lost.
   std::map<std::pair<std::uint32_t, std::uint32_t>, PeerView> views_;  // of a node on a peer
   bool all_are_stopped_ = true;
   std::uint32_t witness_ = 0;

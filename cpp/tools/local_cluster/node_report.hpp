@@ -15,6 +15,7 @@ struct NodeReport : client::NodeStatus {
   bool is_reachable = false;
   std::string answer;  // This is the JSON as the node sent it, if the caller prints it.
   std::string error;   // It says why there is no answer.
+  bool answers_only_small = false;  // Its status is lost on the way, but a smaller answer is not.
   // These name a ProcessState. They are empty unless the process belongs on this machine.
   std::string process;
   std::string etcd_front;

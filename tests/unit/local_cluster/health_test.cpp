@@ -159,6 +159,16 @@ TEST_F(HealthTest, AFollowerWithoutDataDoesNotVouchForWrites) {
   EXPECT_THAT(problems(), ElementsAre("loses_data 2"));
 }
 
+TEST_F(HealthTest, ALeaderWhoseStatusIsLostForItsSizeMayTakeNoWrites) {
+  std::vector<NodeReport> reports(1);
+  reports[0].node = 1;
+  reports[0].answers_only_small = true;
+  EXPECT_EQ(assess(reports).advice,
+            "Needs attention: node 1: only large packets are lost on the way here, check the MTU.");
+  reports.push_back({client::NodeStatus::parse(node(2).dump()), /*is_reachable=*/true});
+  EXPECT_EQ(assess(reports).takes_writes, std::nullopt);
+}
+
 TEST_F(HealthTest, AStalledThreadNeedsAttentionOnceAndOnlyAStalledDiskCostsTheReserve) {
   node(2)["stalled_threads"] = json::parse(R"([{"name": "archive", "wait_ms": 31000}])");
   EXPECT_THAT(health().advice, HasSubstr("node 2: thread `archive` stalled"));

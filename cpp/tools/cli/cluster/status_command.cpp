@@ -11,6 +11,7 @@
 #include "tools/cli/cluster/await_voters.hpp"
 #include "tools/cli/cluster/front_access.hpp"
 #include "tools/cli/cluster/injected_faults.hpp"
+#include "tools/cli/cluster/small_answers.hpp"
 #include "tools/cli/terminal.hpp"
 #include "tools/local_cluster/health.hpp"
 #include "tools/local_cluster/start_plan.hpp"
@@ -185,6 +186,7 @@ void hint_at_halted_nodes(const std::vector<NodeReport>& nodes) {
 Result<ExitCode> show_status(const CommonOptions& options, Connection& connection, Duration wait) {
   if (wait > Duration::zero()) RETURN_IF_ERROR(await_voters(connection, wait));
   auto nodes = node_status(connection);
+  find_small_answers(connection, nodes);
   mark_locked_fronts(connection, nodes);
   for (const NodeReport& node : nodes) {
     if (!node.is_reachable) continue;

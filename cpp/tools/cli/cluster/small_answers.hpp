@@ -1,0 +1,19 @@
+// Finds the nodes whose status is lost on its way here because of its size.
+//
+// A status fills more than one packet. So with a wrong MTU, the affected nodes look dead to
+// `paxledger status`, and cannot say what is wrong.
+#pragma once
+
+#include <vector>
+
+#include "tools/cli/connection.hpp"
+#include "tools/local_cluster/node_report.hpp"
+
+namespace paxledger::cli {
+
+// Sets `answers_only_small` of each silent node that answers a small request, and then again not
+// `status`. `nodes` has a report for each endpoint.
+void find_small_answers(const Connection& connection,
+                        std::vector<local_cluster::NodeReport>& nodes);
+
+}  // namespace paxledger::cli
