@@ -5,34 +5,27 @@
 
 #include <algorithm>
 #include <map>
-#include <nlohmann/json.hpp>
 #include <set>
 #include <tuple>
 #include <utility>
 
 #include "base/invariant.hpp"
-#include "base/json/text.hpp"
 #include "tools/local_cluster/data_flow.hpp"
 #include "tools/local_cluster/mirror_health.hpp"
 #include "tools/local_cluster/node_report.hpp"
 #include "tools/local_cluster/problem_kinds.hpp"
 #include "tools/local_cluster/upkeep_health.hpp"
+#include "tools/local_cluster/version_health.hpp"
 
 namespace paxledger::local_cluster {
 namespace {
 
-using Json = nlohmann::ordered_json;
 using client::PeerView;
 
 // In blocks. Heights that a node knows from heartbeats are a little old.
 constexpr std::uint64_t kHearsayLagMax = 1000;
 constexpr double kDataNearLimit = 0.8;
 constexpr std::uint64_t kDiskWarningDays = 7;
-
-template <class Value>
-Json value_or_null(const std::optional<Value>& value) {
-  return value ? Json(*value) : Json(nullptr);
-}
 
 std::string node_list(const std::vector<std::uint32_t>& nodes) {
   return fmt::format("node{} {}", nodes.size() == 1 ? "" : "s", fmt::join(nodes, ", "));
@@ -71,7 +64,7 @@ class Assessment {
     for (const std::uint32_t voter : health_.voters) check_voter(voter);
     check_data_flow();
     check_data();
-    check_versions();
+    assess_versions(answers_, health_);
     health_.upkeep = summarize_upkeep(answers_, now);
     assess_mirror(answer_of(witness_), now, health_);
     judge();
@@ -265,41 +258,6 @@ class Assessment {
       add("writes_stalled", leader_, "leads, but cannot commit");
   }
 
-  // A program that reports no versions has the first.
-  [[nodiscard]] static client::ReportedVersions versions_of(const client::NodeBasics& node) {
-    const auto [program, allowed, cluster] = node.versions.value_or(client::ReportedVersions());
-    return {std::max(program, 1U), std::max(allowed, 1U), std::max(cluster, 1U)};
-  }
-
-  void check_versions() {
-    std::uint32_t& cluster = health_.cluster_version;
-    std::map<std::uint32_t, client::ReportedVersions> nodes;
-    for (const auto& [pair, seen] : views_) {
-      if (seen.is_heard() && seen.versions) nodes[seen.node] = versions_of(seen);
-    }
-    for (const auto& [node, answer] : answers_) nodes[node] = versions_of(answer);
-    std::uint32_t newest = 0;
-    for (const auto& [node, versions] : nodes) {
-      cluster = std::max(cluster, versions.cluster);
-      newest = std::max(newest, versions.program);
-    }
-    std::vector<std::string> reasons;
-    for (const auto& [node, versions] : nodes) {
-      const std::uint32_t program = versions.program;
-      if (program < cluster) add("old_version", node, "a program that is too old for the cluster");
-      if (program < newest) {
-        reasons.push_back(fmt::format("node {} runs an older program", node));
-      } else if (versions.allowed < newest) {
-        reasons.push_back(fmt::format("node {} holds it back with cluster_version", node));
-      }
-    }
-    health_.version_text = fmt::format("Cluster version {}.", cluster);
-    if (cluster == newest) return;
-    if (reasons.empty()) reasons.emplace_back("it rises once all nodes are in touch");
-    health_.version_text =
-        fmt::format("Cluster version {} of {}: {}.", cluster, newest, fmt::join(reasons, "; "));
-  }
-
   void check_data() {
     const NodeReport& answer = answer_of(witness_);
     const auto limit = static_cast<double>(answer.data_bytes_max);
@@ -422,51 +380,10 @@ class Assessment {
   Health health_;
 };
 
-std::string text_member(const Json& object, const char* name) {
-  const auto found = object.find(name);
-  return found != object.end() && found->is_string() ? found->get<std::string>() : "";
-}
-
 }  // namespace
 
 Health assess(const std::vector<NodeReport>& reports, WallTime now) {
   return Assessment(reports).run(now);
-}
-
-Health assess(std::string_view reports, WallTime now) {
-  const Json list = json::parse<Json>(reports);
-  std::vector<NodeReport> parsed;
-  if (!list.is_array()) return assess(parsed, now);
-  for (const Json& each : list) {
-    NodeReport report{client::NodeStatus::parse(json::to_text(each))};
-    report.is_reachable = each.contains("height");
-    report.process = text_member(each, "process");
-    report.etcd_front = text_member(each, "etcd_front");
-    parsed.push_back(std::move(report));
-  }
-  return assess(parsed, now);
-}
-
-std::string to_json(const Health& health) {
-  Json json;
-  json["takes_writes"] = value_or_null(health.takes_writes);
-  json["survives"] = health.survives;
-  json["voters"] = health.voters;
-  json["cluster_version"] =
-      health.cluster_version > 0 ? Json(health.cluster_version) : Json(nullptr);
-  json["history_copies"] = value_or_null(health.upkeep.history_copies);
-  json["history_since"] = value_or_null(health.upkeep.history_since);
-  json["last_backup"] = value_or_null(health.upkeep.last_backup);
-  json["upkeep"] = Json::array();
-  for (const auto& [topic, text] : health.upkeep.lines) {
-    json["upkeep"].push_back({{"topic", topic}, {"text", text}});
-  }
-  json["attention"] = Json::array();
-  for (const auto& [kind, node, text] : health.attention) {
-    json["attention"].push_back({{"kind", kind}, {"node", node}, {"text", text}});
-  }
-  json["summary"] = health.summary();
-  return json::to_text(json);
 }
 
 }  // namespace paxledger::local_cluster
