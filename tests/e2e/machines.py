@@ -139,6 +139,12 @@ class Machines:
         for pid, device in self._cable_ends(name):
             self._run(pid, "tc", "qdisc", "replace", "dev", device, "root", *bucket)
 
+    def limit_packets(self, name: str, mtu: int) -> None:
+        """Lets the switch drop larger packets from and to the machine, which is not told."""
+        for each in self._folders:  # The switch must see the packets that a real one would.
+            self._run(self._pids[each], "ip", "link", "set", "eth0", "gso_max_segs", "1")
+        self._run(self._switch, "ip", "link", "set", self._cables[name], "mtu", str(mtu))
+
     def begin_outage(self, name: str) -> None:
         """Loses all packets from and to the machine. No sender gets an error."""
         for pid, device in self._cable_ends(name):

@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
+import contextlib
+import json
+from pathlib import Path
 from typing import Any
 
 import pytest
 
 from cluster import Cluster
 from cluster_fixtures import MakeCluster
+from failures.test_slow_links import NAMES, SlowCluster
+from machines import Machines
 from waiting import wait_until
 
 LARGE = "x" * 4000
@@ -60,3 +65,19 @@ def test_status_says_no_writes_while_no_link_carries_them(lab: Cluster) -> None:
 
     lab.heal()
     assert wait_attention(lab, set())["takes_writes"]
+
+
+@pytest.mark.long
+def test_a_wrong_mtu_at_the_leader_is_survived_and_named(tmp_path: Path) -> None:
+    with contextlib.closing(Machines(tmp_path, NAMES)) as machines:
+        cluster = SlowCluster(machines, tmp_path)
+        machines.limit_packets(cluster.leader, 1400)
+        machines.fail(cluster.leader, f"paxledger put large {LARGE} -f leader.yaml --timeout 1s")
+        machines.run(cluster.follower, "paxledger put small after --timeout 30s")
+
+        status = json.loads(machines.run(cluster.follower, "paxledger status -o json"))
+        suspect = NAMES.index(cluster.leader) + 1
+        assert status["nodes"][suspect - 1]["error"] == "answers only small requests"
+        assert (status["takes_writes"], status["survives"]) == (True, 0)
+        assert {each["node"] for each in status["attention"]} == {suspect}
+        assert "check the MTU" in status["summary"]
