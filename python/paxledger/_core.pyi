@@ -50,6 +50,7 @@ __all__: list[str] = [
     "leaders_of",
     "parse_duration",
     "parse_sites",
+    "parse_size",
     "parse_time",
     "plan_of_case",
     "random_fault_kinds",
@@ -484,7 +485,9 @@ class LocalCluster:
     def heal(self, patience: float) -> None: ...
     def inject(
         self,
-        links: collections.abc.Sequence[tuple[int, int, bool, float, float, float, float, float]],
+        links: collections.abc.Sequence[
+            tuple[int, int, bool, float, float, float, float, float, float, int]
+        ],
     ) -> None:
         """
         All at once: [(from, to, and the fields of a LinkEffect)…]

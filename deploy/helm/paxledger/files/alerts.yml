@@ -14,6 +14,14 @@ groups:
           summary: "{{ $labels.job }} has no leader and serves no requests"
           description: A majority of the nodes must run and reach each other. `paxledger status` shows which ones do.
 
+      - alert: PaxledgerWritesStalled
+        expr: paxledger_oldest_proposal_age_seconds > 5
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "The oldest write of {{ $labels.job }} has waited {{ $value | humanizeDuration }} for a majority"
+          description: All later writes wait behind it. `paxledger status` names the link or the disk that holds it up.
+
       - alert: PaxledgerOneFailureFromStop
         expr: |
           sum by (job) (paxledger_ready * (1 - paxledger_non_voting)
@@ -31,6 +39,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The leader of {{ $labels.job }} does not hear node {{ $labels.peer }}"
+
+      - alert: PaxledgerLinkLosesData
+        expr: paxledger_peer_loses_data == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Heartbeats of {{ $labels.instance }} reach node {{ $labels.peer }}, but large packets do not"
+          description: Check the MTU of both machines, and of each switch and tunnel between them.
 
       - alert: PaxledgerNodeBehind
         expr: |
