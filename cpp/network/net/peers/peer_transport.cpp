@@ -95,6 +95,7 @@ std::vector<PeerEvent> PeerTransport::tend_connections() {
     while (auto event = peer.control.next_event()) events.push_back({node, std::move(*event)});
     while (const auto event = peer.data.next_event()) {
       if (event->kind != DialEvent::Kind::up) continue;
+      peer.outflow = {};
       // Tells the peer which connection this is, before a packet that may take seconds.
       (void)peer.data.send(wire::encode_packet(header_to(node), {}));
     }
@@ -107,7 +108,7 @@ std::vector<BusyLink> PeerTransport::find_busy_links(Instant now) {
   if (now - links_checked_at_ < kLinkCheckInterval) return busy;
   links_checked_at_ = now;
   for (auto& [node, peer] : peers_) {
-    const BusyLink link{node, peer.outflow.sample(peer.data.tcp(), peer.queued->bytes(), now),
+    const BusyLink link{node, peer.outflow.sample(peer.data.tcp(), now),
                         peer.inflow && peer.inflow->is_receiving(now)};
     if (link.outflow.sending || link.outflow.stuck || link.receiving) busy.push_back(link);
   }
@@ -184,6 +185,7 @@ void PeerTransport::transmit() {
       sent = peer.control.send(std::move(packet.data));
     } else if (peer.queued->bytes() < kQueuedBytesMax) {
       sent = peer.data.send(std::move(packet.data), peer.queued);
+      if (sent == Sent::yes) peer.outflow.on_sent(bytes);
     }
     if (sent == Sent::yes) {
       ++traffic_.packets_sent;
