@@ -36,15 +36,19 @@ bool loses_data_to(const client::NodeStatus& sender, std::uint32_t receiver) {
 
 std::map<std::uint32_t, std::string> lossy_links(const NodeReports& reports, std::uint32_t leader) {
   std::map<std::uint32_t, std::set<std::uint32_t>> other_ends;
+  std::map<std::uint32_t, std::uint64_t> heights;
   for (const auto& [node, report] : reports) {
     for (const client::PeerView& peer : report.peers) {
       if (!peer.has_lossy_link()) continue;
       other_ends[node].insert(peer.node);
       other_ends[peer.node].insert(node);
+      heights[node] = report.height;
+      heights.try_emplace(peer.node, peer.height);
     }
   }
   const auto suspicion = [&](std::uint32_t node) {
-    return std::tuple(other_ends.at(node).size(), node != leader, node);
+    const std::uint64_t lag = UINT64_MAX - heights.at(node);
+    return std::tuple(other_ends.at(node).size(), node != leader, lag, node);
   };
   std::map<std::uint32_t, std::string> texts;
   for (const auto& [node, all_ends] : other_ends) {

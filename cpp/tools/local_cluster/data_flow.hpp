@@ -15,7 +15,7 @@ namespace paxledger::local_cluster {
 [[nodiscard]] bool loses_data_to(const client::NodeStatus& sender, std::uint32_t receiver);
 
 // Returns a text for each node with links that lose large packets. A link is listed once, under the
-// end that has more such links, or else under that which does not lead.
+// end that has more such links, or else under the follower that has fewer blocks.
 [[nodiscard]] std::map<std::uint32_t, std::string> lossy_links(const NodeReports& reports,
                                                                std::uint32_t leader);
 

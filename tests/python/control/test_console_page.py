@@ -157,14 +157,24 @@ def test_a_node_that_does_not_vote(page: Page) -> None:
     expect(log).to_contain_text("Node 3 votes.")
 
 
+def test_a_follower_is_made_the_leader(cluster: Cluster, page: Page) -> None:
+    follower = cluster.others(cluster.leader())[0]
+    expect(node(page, follower.id)).to_contain_text("Follower")
+    choose(page, f"Node {follower.id}", "Make it the leader")
+    expect(node(page, follower.id)).to_contain_text("Leader")
+    assert cluster.leader() is follower
+
+
 def test_the_menu_of_a_link(cluster: Cluster, page: Page) -> None:
     there, back = (1, 3), (3, 1)
+    large = {"drop_large": 1, "above_bytes": 1400}
     for item, links, fault, shown in (
         ("Cut", (there, back), {"block": True}, ""),
         ("Cut 1 → 3", (there,), {"block": True}, "3 → 1 only"),
         ("Cut 3 → 1", (back,), {"block": True}, "1 → 3 only"),
         ("Delay by 200 ms", (there, back), {"delay_ms": 200}, "delay 200 ms"),
         ("Drop 30 %", (there, back), {"drop": 0.3}, "drop 30 %"),
+        ("Drop above 1400 B", (there, back), large, "drop 100 % above 1400 B"),
     ):
         choose(page, "Link 1 to 3", item)
         wait_faults(cluster, links=dict.fromkeys(links, fault))

@@ -119,8 +119,11 @@ TEST_F(HealthTest, AVoterThatGetsHeartbeatsButNoDataIsNoReserve) {
 }
 
 TEST_F(HealthTest, NamesTheNodeThatAllLossyLinksShare) {
-  set_holdup(1, 2, "lost_data");
   set_holdup(3, 2, "lost_data");
+  node(2)["height"] = 4999;
+  set_seen(2, "height", 4999);
+  EXPECT_THAT(problems(), ElementsAre("loses_data 2"));
+  set_holdup(1, 2, "lost_data");
   EXPECT_EQ(health().advice,
             "Needs attention: node 2: only large packets are lost to or from nodes 1, 3, check the "
             "MTU.");

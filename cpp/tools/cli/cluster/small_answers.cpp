@@ -17,7 +17,7 @@ void find_small_answers(const Connection& connection,
   std::vector<std::size_t> silent;
   for (std::size_t endpoint = 0; endpoint < nodes.size(); ++endpoint) {
     const local_cluster::NodeReport& node = nodes[endpoint];
-    if (!node.is_reachable && node.process.empty()) silent.push_back(endpoint);
+    if (!node.is_reachable && node.process != "paused") silent.push_back(endpoint);
   }
   if (silent.empty()) return;
   // The lost status still blocks the first connection.
