@@ -174,7 +174,7 @@ def test_the_menu_of_a_link(cluster: Cluster, page: Page) -> None:
         ("Cut 3 → 1", (back,), {"block": True}, "1 → 3 only"),
         ("Delay by 200 ms", (there, back), {"delay_ms": 200}, "delay 200 ms"),
         ("Drop 30 %", (there, back), {"drop": 0.3}, "drop 30 %"),
-        ("Drop above 1400 B", (there, back), large, "drop 100 % above 1400 B"),
+        ("Drop above 1400 B", (there, back), large, "drop > 1400 B"),
     ):
         choose(page, "Link 1 to 3", item)
         wait_faults(cluster, links=dict.fromkeys(links, fault))

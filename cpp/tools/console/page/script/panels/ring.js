@@ -120,7 +120,7 @@ export class RingPanel {
     const busy = [a, b].some(id => cluster.nodes.get(id).role === "leader");
     setClass(shape, `link ${there || back ? "cut" : fault ? "slow" : ""} ${busy ? "busy" : ""}`);
     setText(shape.lastChild, there && back ? "" : there ? `${b} → ${a} only` : back ? `${a} → ${b} only`
-      : fault?.text ?? "");
+      : shorten(fault?.text ?? ""));
   }
 
   // The screen is slower than the network but keeps its order: a message leaves when what its sender received before
@@ -264,6 +264,9 @@ export class RingPanel {
     for (const type of ["pointerup", "pointerleave", "pointercancel"]) svg.addEventListener(type, end);
   }
 }
+
+// The labels of two links must fit side by side.
+const shorten = text => text.replace(/( 100 %)? above/, " >");
 
 const linkOf = shape => shape.dataset.link.split(" ").map(Number);
 
