@@ -29,8 +29,10 @@ std::optional<TcpState> tcp_state(int descriptor) {
   state.round_trip = std::chrono::microseconds(info.tcpi_rtt);
   state.silence =
       std::chrono::milliseconds(std::min(info.tcpi_last_ack_recv, info.tcpi_last_data_recv));
-  state.window_closed =
-      unacknowledged > 0 && (info.tcpi_unacked == 0 || (knows_window && info.tcpi_snd_wnd == 0));
+  // Nothing is in flight either if the packets are dropped before they leave this machine.
+  const bool is_held_back = info.tcpi_unacked == 0;
+  const bool lacks_room = info.tcpi_snd_wnd < (is_held_back ? info.tcpi_snd_mss : 1);
+  state.window_closed = unacknowledged > 0 && (knows_window ? lacks_room : is_held_back);
   return state;
 }
 
