@@ -6,8 +6,9 @@ namespace paxledger::wire {
 
 namespace {
 
-// A promise is a vote, and there is one per election.
-constexpr std::size_t kSmallPromiseBytes = 4096;
+// A promise is a vote, and should not wait behind data. But it must fit into a packet of any link,
+// or it could block the heartbeats behind it.
+constexpr std::size_t kSmallPromiseBytes = 768;
 // Enough for the result of a write. There may be thousands at once.
 constexpr std::size_t kSmallResultBytes = 16;
 
