@@ -120,7 +120,7 @@ export class RingPanel {
     const busy = [a, b].some(id => cluster.nodes.get(id).role === "leader");
     setClass(shape, `link ${there || back ? "cut" : fault ? "slow" : ""} ${busy ? "busy" : ""}`);
     setText(shape.lastChild, there && back ? "" : there ? `${b} → ${a} only` : back ? `${a} → ${b} only`
-      : shorten(fault?.text ?? ""));
+      : linkLabel(fault?.text ?? ""));
   }
 
   // The screen is slower than the network but keeps its order: a message leaves when what its sender received before
@@ -266,7 +266,7 @@ export class RingPanel {
 }
 
 // The labels of two links must fit side by side.
-const shorten = text => text.replace(/( 100 %)? above/, " >");
+const linkLabel = text => text.replace(/( 100 %)? above/, " >");
 
 const linkOf = shape => shape.dataset.link.split(" ").map(Number);
 
