@@ -26,6 +26,10 @@ std::string links_text(const std::vector<Link>& links) {
 std::string describe(const LinkEffect& effect) {
   std::string text;
   if (effect.drop_permille > 0) text += " drop " + std::to_string(effect.drop_permille) + "‰";
+  if (effect.drop_large_permille > 0) {
+    text += (effect.stalls ? " stall " : " drop ") + std::to_string(effect.drop_large_permille) +
+            "‰ above " + std::to_string(effect.above_bytes) + " bytes";
+  }
   if (effect.duplicate_permille > 0) {
     text += " duplicate " + std::to_string(effect.duplicate_permille) + "‰";
   }

@@ -29,6 +29,12 @@ struct LinkEffect {
   Duration delay{0};
   Duration jitter{0};                  // random additional delay
   std::uint64_t bytes_per_second = 0;  // 0: no limit
+  // Messages of more than `above_bytes` are lost with this probability.
+  std::uint32_t drop_large_permille = 0;
+  std::uint64_t above_bytes = 0;
+  // Such a loss stalls the lane of the message, as TCP does after a wrong MTU: the message and all
+  // later ones wait until the effect changes or the connection closes.
+  bool stalls = false;
   bool operator==(const LinkEffect&) const = default;
 };
 

@@ -35,11 +35,14 @@ class RandomFaults {
   [[nodiscard]] bool allows(const Fault& fault);
 
  private:
-  // --- single faults (random_faults.cpp)
+  // --- faults of links (random_link_faults.cpp)
   void cut_links();
   void disturb_link();
   void limit_links();
+  void lose_large_messages();
   void reset_connections();
+
+  // --- other single faults (random_faults.cpp)
   void crash_some();
   void restart_some();
   void lose_disk_for_a_while();

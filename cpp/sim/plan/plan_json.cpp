@@ -248,6 +248,10 @@ void check(const Fault& fault, const std::string& path) {
   if (fault.unsynced && kind != FaultKind::crash) {
     throw Refused(path + ".unsynced: only a crash loses what was not synced");
   }
+  const LinkEffect& effect = fault.effect;
+  if (effect.drop_large_permille == 0 && (effect.above_bytes > 0 || effect.stalls)) {
+    throw Refused(path + ".drop_large_permille: expected 1 to 1000 with above_bytes or stalls");
+  }
   if (kind == FaultKind::full_disk && fault.amount < 0) {
     throw Refused(path + ".amount: expected 0 bytes or more");
   }

@@ -124,6 +124,9 @@ void visit(In& in, Fault& fault) {
   in.time("delay_us", fault.effect.delay, std::chrono::microseconds(1), 0, kHourUs);
   in.time("jitter_us", fault.effect.jitter, std::chrono::microseconds(1), 0, kHourUs);
   in.number("bytes_per_second", fault.effect.bytes_per_second, 0, kAny);
+  in.number("drop_large_permille", fault.effect.drop_large_permille, 0, 1000);
+  in.number("above_bytes", fault.effect.above_bytes, 0, kAny);
+  in.flag("stalls", fault.effect.stalls);
   in.time("duration_us", fault.duration, std::chrono::microseconds(1), 0, kHourUs);
   in.integer("amount", fault.amount);
   in.one_of("unsynced", fault.unsynced, SimulatedDisk::Unsynced::torn);

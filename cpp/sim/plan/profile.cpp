@@ -198,6 +198,7 @@ constexpr FaultName kFaultNames[] = {
     {"restores", &FaultProfile::restores},
     {"rot", &FaultProfile::rot},
     {"replacements", &FaultProfile::replacements},
+    {"large_messages", &FaultProfile::large_messages},
 };
 
 }  // namespace

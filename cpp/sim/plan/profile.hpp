@@ -27,6 +27,7 @@ struct FaultProfile {
   std::uint64_t interrupt_permille = 0;  // of background tasks that a crash may interrupt
   bool partitions = false;
   bool links = false;                  // single links lose, delay, duplicate and reorder messages
+  bool large_messages = false;         // links lose large messages, or stall at the first one
   bool disks = false;                  // a minority of disks is lost or damaged
   std::uint64_t sequences_in_ten = 2;  // with `disks`: how many of ten faults are sequences
                                        // (random_fault_sequences.cpp)

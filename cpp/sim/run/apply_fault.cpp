@@ -41,7 +41,10 @@ void Simulation::carry_out(const Fault& fault) {
       if (fault.links.empty()) world_->mend_all();
       break;
     case FaultKind::disturb:
-      for (const Link& link : fault.links) network_.disturb(link, fault.effect);
+      for (const Link& link : fault.links) {
+        network_.disturb(link, fault.effect);
+        resend_stalled(link);
+      }
       break;
     case FaultKind::reset:
       for (const Link& link : fault.links) close_connection(link);
@@ -215,6 +218,7 @@ void Simulation::move_message(const Fault& fault) {
     arrive(id);
     return;
   }
+  if (flight->second.due == Instant::never()) return;  // It waits in a stalled lane.
   const Instant due = std::max(world_->now(), flight->second.due) + fault.duration;
   world_->delay(id, due);
   at_time(due, [this, id] { arrive(id); });
@@ -225,6 +229,9 @@ void Simulation::move_message(const Fault& fault) {
 void Simulation::heal() {
   world_->mend_all();
   network_.clear_effects();
+  for (const NodeId from : world_->nodes()) {
+    for (const NodeId to : world_->nodes()) resend_stalled({from, to});
+  }
   for (auto& [node, host] : hosts_) host.disk_slow_until = {};
   for (const NodeId node : world_->nodes()) {
     hosts_[node].paused_until = world_->now();

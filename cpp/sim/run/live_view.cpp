@@ -34,9 +34,9 @@ bool is_worth_seeing(std::string_view message) {
   return message != "Heartbeat";
 }
 
-// Whether it is on its way: it does not wait for a node that is paused.
+// Whether it is on its way: it does not wait for a node that is paused, or in a stalled lane.
 bool is_flying(const InFlight& flight, const World& world) {
-  return flight.due > world.now() && is_worth_seeing(paxos::name_of(flight.message));
+  return flight.due > world.now() && flight.due != Instant::never() && is_worth_seeing(paxos::name_of(flight.message));
 }
 
 bool has_messages(const World& world) {
@@ -198,10 +198,13 @@ void LiveView::set_links(const Json& command) {
   const auto thousandths = [&](const char* name) {
     return std::lround(1000 * fault.value(name, 0.0));
   };
+  const bool drops_large = thousandths("drop_large") != 0;
   apply({{"kind", fault.value("block", false) ? "cut" : "mend"}, {"links", links}});
   apply({{"kind", "disturb"},
          {"links", links},
          {"drop_permille", thousandths("drop")},
+         {"drop_large_permille", thousandths("drop_large")},
+         {"above_bytes", drops_large ? fault.at("above_bytes") : Json(0)},
          {"duplicate_permille", thousandths("duplicate")},
          {"reorder_permille", thousandths("reorder")},
          {"delay_us", thousandths("delay_ms")},
@@ -310,6 +313,8 @@ void LiveView::add_links() {
                        {"to", to.value()},
                        {"block", cut},
                        {"drop", effect.drop_permille / 1000.0},
+                       {"drop_large", effect.drop_large_permille / 1000.0},
+                       {"above_bytes", effect.above_bytes},
                        {"duplicate", effect.duplicate_permille / 1000.0},
                        {"reorder", effect.reorder_permille / 1000.0},
                        {"delay_ms", to_ms(effect.delay)},

@@ -13,6 +13,7 @@ constexpr std::uint64_t kCalmLatencyUsMax = 500;
 constexpr std::int64_t kSlowFactor = 20;
 constexpr std::size_t kHeaderBytes = 40;
 constexpr Duration kQueueMax = std::chrono::seconds(10);  // further data is dropped
+constexpr std::size_t kStalledMessagesMax = 256;  // in one lane; further ones are dropped
 
 }  // namespace
 
@@ -57,10 +58,46 @@ std::optional<Duration> Network::enqueue(const Link& link, std::size_t bytes, Du
   const Duration sending((kHeaderBytes + bytes) * 1'000'000'000 / bandwidth_of(link));
   queue.sent_until = std::max(queue.sent_until, now) + sending;
   queue.last_arrival = std::max(queue.sent_until + delay, queue.last_arrival + Duration(1));
+  while (!queue.entries.empty() && queue.entries.front().arrival <= now) queue.entries.pop_front();
+  queue.entries.push_back({now, queue.last_arrival});
   return queue.last_arrival - now;
 }
 
-Network::Fate Network::fate_of(const Link& link, const paxos::Message& message, Instant now) {
+std::optional<Duration> Network::backlog_age(const Link& link, Instant now) const {
+  if (!is_busy(link, now)) return std::nullopt;
+  const auto oldest = std::ranges::partition_point(
+      queues_.at(link).entries, [now](const Queue::Entry& entry) { return entry.arrival <= now; });
+  return now - oldest->sent;
+}
+
+std::optional<Network::Fate> Network::fate_by_size(const Link& link, std::uint64_t id,
+                                                   const paxos::Message& message) {
+  const LinkEffect effect = effect_on(link);
+  if (effect.drop_large_permille == 0) return std::nullopt;
+  const std::pair lane(link, wire::lane_of(message));
+  if (!stalled_.contains(lane)) {
+    const bool is_large = kHeaderBytes + wire::payload_bytes(message) > effect.above_bytes;
+    if (!is_large || !prng_.chance(effect.drop_large_permille, 1000)) return std::nullopt;
+    if (!effect.stalls) return Fate();
+  }
+  std::vector<std::uint64_t>& waiting = stalled_[lane];
+  if (waiting.size() == kStalledMessagesMax) return Fate();
+  waiting.push_back(id);
+  return Fate{.is_stalled = true};
+}
+
+std::vector<std::uint64_t> Network::release(const Link& link) {
+  std::vector<std::uint64_t> ids;
+  for (const wire::Lane lane : {wire::Lane::control, wire::Lane::data}) {
+    const auto waiting = stalled_.extract({link, lane});
+    if (!waiting.empty()) ids.insert(ids.end(), waiting.mapped().begin(), waiting.mapped().end());
+  }
+  return ids;
+}
+
+Network::Fate Network::fate_of(const Link& link, std::uint64_t id, const paxos::Message& message,
+                               Instant now) {
+  if (const auto by_size = fate_by_size(link, id, message)) return *by_size;
   Fate fate;
   Duration delay = latency();
   const LinkEffect effect = effect_on(link);

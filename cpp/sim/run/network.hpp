@@ -1,6 +1,7 @@
 // The network of a simulated cluster: whether and when a message arrives.
 #pragma once
 
+#include <deque>
 #include <map>
 #include <optional>
 #include <string>
@@ -38,7 +39,7 @@ struct NetworkProfile {
 // Deterministic: equal seeds and calls give equal fates.
 //
 // On a link with a bandwidth, the messages of the lane `data` wait for each other, and those of
-// `control` pass them.
+// `control` pass them. A stalled lane (LinkEffect::stalls) keeps its messages until release().
 class Network {
  public:
   Network(NetworkProfile profile, Prng prng) : profile_(std::move(profile)), prng_(prng) {}
@@ -47,8 +48,10 @@ class Network {
     std::optional<Duration> arrives_after;  // nothing: it is lost
     std::optional<Duration> copy_after;     // a second copy arrives, too
     bool is_queued = false;                 // the link has a bandwidth
+    bool is_stalled = false;                // no arrival is known, but release() will return `id`
   };
-  [[nodiscard]] Fate fate_of(const Link& link, const paxos::Message& message, Instant now);
+  [[nodiscard]] Fate fate_of(const Link& link, std::uint64_t id, const paxos::Message& message,
+                             Instant now);
   [[nodiscard]] Duration latency();
 
   // Whether data is on its way over a link with a bandwidth.
@@ -56,7 +59,15 @@ class Network {
     const auto queue = queues_.find(link);
     return queue != queues_.end() && queue->second.last_arrival > now;
   }
-  [[nodiscard]] bool has_queues() const { return !queues_.empty(); }
+  // How long ago the oldest such data was sent; nothing if the link is not busy.
+  [[nodiscard]] std::optional<Duration> backlog_age(const Link& link, Instant now) const;
+  // Whether data waits in a stalled lane of the link.
+  [[nodiscard]] bool is_stuck(const Link& link) const {
+    return stalled_.contains({link, wire::Lane::data});
+  }
+  [[nodiscard]] bool has_queues() const { return !queues_.empty() || !stalled_.empty(); }
+  // Ends the stalls of the link. Returns the ids of the messages that waited, in order.
+  [[nodiscard]] std::vector<std::uint64_t> release(const Link& link);
   [[nodiscard]] std::uint64_t bandwidth_of(const Link& link) const;
 
   [[nodiscard]] LinkEffect effect_on(const Link& link) const {
@@ -78,10 +89,18 @@ class Network {
  private:
   // The data that a link with a bandwidth has taken.
   struct Queue {
+    struct Entry {
+      Instant sent;
+      Instant arrival;
+    };
     Instant sent_until;
     Instant last_arrival;
+    std::deque<Entry> entries;  // in order; the first ones may have arrived
   };
 
+  // Returns the fate of a message that is too large for its link, or waits behind such a message.
+  [[nodiscard]] std::optional<Fate> fate_by_size(const Link& link, std::uint64_t id,
+                                                 const paxos::Message& message);
   // The time until data has left and arrived, if there is room for it in the queue.
   [[nodiscard]] std::optional<Duration> enqueue(const Link& link, std::size_t bytes, Duration delay,
                                                 Instant now);
@@ -95,6 +114,7 @@ class Network {
   std::map<Link, LinkEffect> effects_;
   std::map<Link, Instant> last_arrival_;
   std::map<Link, Queue> queues_;
+  std::map<std::pair<Link, wire::Lane>, std::vector<std::uint64_t>> stalled_;
 };
 
 }  // namespace paxledger::sim

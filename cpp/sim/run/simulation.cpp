@@ -124,6 +124,11 @@ Listeners Simulation::listeners() {
   listeners.answered = [this](const Answered& reply) { answered(reply); };
   listeners.replica_ends = [this](NodeId node, bool is_reopening) {
     if (programs_) programs_->replica_ends(node, is_reopening);
+    if (is_reopening) return;
+    for (const NodeId peer : world_->nodes()) {
+      drop_stalled({node, peer});
+      drop_stalled({peer, node});
+    }
   };
   return listeners;
 }
@@ -138,12 +143,22 @@ void Simulation::sent(InFlight& flight) {
   if (const auto* heartbeat = std::get_if<paxos::Heartbeat>(&flight.message)) {
     confirmed_[flight.from] = heartbeat->confirmed;
   }
+  transmit(flight);
+}
+
+void Simulation::transmit(InFlight& flight) {
   const std::uint64_t id = flight.id;
   const Link link{flight.from, flight.to};
   // Without a connection nothing is queued.
-  const bool is_refused = !world_->running(flight.to) && network_.bandwidth_of(link) > 0;
+  const bool is_refused = !world_->running(flight.to) &&
+                          (network_.bandwidth_of(link) > 0 || network_.effect_on(link).stalls);
   const auto fate =
-      is_refused ? Network::Fate() : network_.fate_of(link, flight.message, world_->now());
+      is_refused ? Network::Fate() : network_.fate_of(link, id, flight.message, world_->now());
+  if (fate.is_stalled) {
+    flight.due = Instant::never();
+    flight.delayed = true;
+    return;
+  }
   if (!fate.arrives_after) {
     after(Duration::zero(), [this, id] { world_->drop(id); });
     return;
@@ -160,6 +175,21 @@ void Simulation::sent(InFlight& flight) {
     const std::uint64_t copy = world_->duplicate(id);
     after(later, [this, copy] { arrive(copy); });
   });
+}
+
+void Simulation::resend_stalled(const Link& link) {
+  for (const std::uint64_t id : network_.release(link)) {
+    if (!world_->in_flight().contains(id)) continue;
+    InFlight flight = world_->in_flight().at(id);
+    transmit(flight);
+    world_->delay(id, flight.due);
+  }
+}
+
+void Simulation::drop_stalled(const Link& link) {
+  for (const std::uint64_t id : network_.release(link)) {
+    after(Duration::zero(), [this, id] { world_->drop(id); });
+  }
 }
 
 template <class What>
@@ -179,15 +209,21 @@ void Simulation::process_ended(NodeId node) {
 
 void Simulation::close_connection(const Link& link) {
   if (hold_while_paused(link.from, [this, link] { close_connection(link); })) return;
+  drop_stalled(link);
   world_->close_connection(link.from, link.to);
 }
 
 void Simulation::report_busy_links(NodeId node) {
   if (!network_.has_queues()) return;
+  const auto moves_bytes = [this](NodeId from, NodeId to) {
+    return network_.is_busy({from, to}, world_->now()) && !world_->is_cut(from, to) &&
+           world_->running(to);
+  };
   for (const NodeId peer : world_->nodes()) {
-    const engine::LinkBusy busy{peer, network_.is_busy({node, peer}, world_->now()),
-                                network_.is_busy({peer, node}, world_->now())};
-    if (busy.sending || busy.receiving) world_->report_busy(node, busy);
+    engine::LinkBusy busy{peer, moves_bytes(node, peer), moves_bytes(peer, node)};
+    busy.stuck = !busy.sending && network_.is_stuck({node, peer});
+    if (busy.sending) busy.backlog_age = network_.backlog_age({node, peer}, world_->now());
+    if (busy.sending || busy.receiving || busy.stuck) world_->report_busy(node, busy);
   }
 }
 

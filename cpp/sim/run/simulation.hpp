@@ -105,6 +105,10 @@ class Simulation {
   bool hold_while_paused(NodeId node, What what);
 
   void sent(InFlight& flight);
+  void transmit(InFlight& flight);
+  // The messages in the stalled lanes of the link are sent again, or lost with their connection.
+  void resend_stalled(const Link& link);
+  void drop_stalled(const Link& link);
   void arrive(std::uint64_t id);
   void process_ended(NodeId node);
   // The sender of the link sees its connection closed.

@@ -202,7 +202,7 @@ def faults_of(raw: Sequence[RawFault]) -> list[dict[str, Any]]:
             {
                 "start": time,
                 "end": _cleared(time, fault, parsed[place + 1 :]),
-                "kind": label if label in FAULTS else kind,
+                "kind": label if label in (*FAULTS, "wrong_mtu") else kind,
                 "nodes": " ".join(map(str, sorted(nodes))),
                 "text": words.replace(" node ", " "),
             }
@@ -243,8 +243,11 @@ def _overlaps(fault: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
 
 def disturbance_of(effect: LinkEffect) -> dict[str, int]:
     """Return the fields of a fault of the kind "disturb"."""
+    drop_large_permille = round(effect.drop_large * 1000)
     return {
         "drop_permille": round(effect.drop * 1000),
+        "drop_large_permille": drop_large_permille,
+        "above_bytes": effect.above_bytes if drop_large_permille else 0,
         "duplicate_permille": round(effect.duplicate * 1000),
         "reorder_permille": round(effect.reorder * 1000),
         "delay_us": round(effect.delay_ms * 1000),

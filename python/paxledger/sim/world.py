@@ -15,7 +15,7 @@ import pandas as pd
 from paxledger import _core
 from paxledger.chain import Block, Chain
 from paxledger.cluster.base import BaseCluster, NodeName
-from paxledger.cluster.faults import Fault, Link, LinkEffect
+from paxledger.cluster.faults import Fault, Link, LinkEffect, parse_size
 from paxledger.cluster.sites import Sites
 from paxledger.cluster.status import ClusterStatus
 from paxledger.codecs import Codec, find_codec
@@ -81,8 +81,8 @@ class World(BaseCluster):
             seed: Determines everything that is random.
             faults: Random faults: "all", or some of "crashes", "kills", "partitions", "links",
                 "disks", "pauses", "slow_disks", "clocks", "bit_flips", "disk_errors", "full_disks",
-                "forgery", "slow_links", "versions", "restores", "rot", "replacements" and
-                "members", which changes the voters and the leader.
+                "forgery", "slow_links", "versions", "restores", "rot", "replacements",
+                "large_messages" and "members", which changes the voters and the leader.
             faults_every: Seconds between two random faults, at most.
             clients: Clients that send random requests; by default there are none.
             timing: The timeouts of the nodes.
@@ -127,6 +127,7 @@ class World(BaseCluster):
         self._events: list[Event] = []
         self._interval = interval
         self._links: dict[Link, LinkEffect] = {}
+        self._stalling: set[Link] = set()  # the links with a wrong MTU
         self._player = Player(self, Random(self.seed), self._now)
         self._schedule: list[Action] = []
         self._outcome: dict[str, Any] = {}
@@ -332,6 +333,34 @@ class World(BaseCluster):
         self._apply("crash", node=node, **({"unsynced": unsynced} if unsynced else {}))
         return self._begin(Fault(self, f"crash {node}", (node,), {}, self.now))
 
+    def wrong_mtu(
+        self,
+        a: NodeName,
+        b: NodeName | None = None,
+        *,
+        above: int | str = 1400,
+        one_way: bool = False,
+    ) -> Fault:
+        """Lose large packets below TCP, so that the first large message stalls its connection.
+
+        All later messages of that connection wait until the fault ends. Heartbeats have another
+        connection. With `drop(…, above=…)`, only the large messages themselves are lost.
+
+        Args:
+            a: A node.
+            b: Another node; by default all others.
+            above: The size of the largest message that passes, in bytes or as a text like "1400B".
+            one_way: Only what `a` sends to `b`.
+
+        Example:
+            >>> with world.wrong_mtu(3):
+            ...     world.link_faults()[3, 1]
+            drop 1 above 1400 B
+        """
+        size = parse_size(above)
+        effect = LinkEffect(drop_large=1.0, above_bytes=size)
+        return self._disturb("wrong_mtu", a, b, f" --above={size}B", effect, one_way)
+
     def disk_fault(self, node: NodeName, kind: str, duration: float | None = None) -> None:
         """Disturb the disk of a node.
 
@@ -424,10 +453,20 @@ class World(BaseCluster):
             ]
             if links:
                 self._apply(kind, links=links, label=reason)
+        stalling = {
+            link
+            for fault in self._faults
+            if fault.kind == "wrong_mtu"
+            for link in fault._links
+            if effects.get(link, LinkEffect()).drop_large
+        }
         for link, effect in effects.items():
             disturbance = records.disturbance_of(effect)
-            if disturbance != records.disturbance_of(before[link]):
-                self._apply("disturb", links=[link], label=reason, **disturbance)
+            stalls = link in stalling
+            was = records.disturbance_of(before[link]), link in self._stalling
+            if (disturbance, stalls) != was:
+                self._apply("disturb", links=[link], label=reason, stalls=stalls, **disturbance)
+        self._stalling = (self._stalling - effects.keys()) | stalling
         self._links = {
             link: effect
             for link, effect in {**self._links, **effects}.items()
