@@ -28,6 +28,7 @@ void Replica::Impl::on(HandOver& /*input*/) {
 }
 
 void Replica::Impl::watch_preferred() {
+  succession_.watch_leader(this_step());
   if (!leader_ || succession_.is_under_way() || is_changing_voters()) return;
   succession_.watch_preferred({health_, change_.earlier_height()}, this_step());
 }

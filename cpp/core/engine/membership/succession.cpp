@@ -66,10 +66,26 @@ void Succession::plan(const LeadWanted& input, const Knowledge& known, const Ste
   attempt_->expires = std::min(attempt_->expires, expiry(input.deadline, step.now));
 }
 
+void Succession::count_return(Instant now) {
+  doublings_ = std::min(doublings_ + 1, kWaitDoublingsMax);
+  preferred_at_ = now;
+}
+
+void Succession::watch_leader(const Step& step) {
+  const Duration timeout = step.settings.timing.election_timeout;
+  if (step.now - preferred_at_ > kFailuresAreForgottenAfter * timeout) doublings_ = 0;
+  if (step.election.leader() == kNobody) return;
+  const auto leader = step.election.peers().find(step.election.leader());
+  const bool is_other = leader != step.election.peers().end();
+  const bool is_preferred =
+      is_other && leader->second.last.health && leader->second.last.health->is_preferred;
+  if (is_preferred && follows_other_) count_return(step.now);
+  follows_other_ = is_other && !is_preferred;
+}
+
 void Succession::watch_preferred(const Knowledge& known, const Step& step) {
   if (step.settings.is_preferred) return;
   const Duration timeout = step.settings.timing.election_timeout;
-  if (step.now - preferred_at_ > kFailuresAreForgottenAfter * timeout) doublings_ = 0;
   for (const auto& [node, peer] : step.election.peers()) {
     const auto& health = peer.last.health;
     const bool claims = health && health->is_preferred && health->is_tested;
@@ -82,8 +98,7 @@ void Succession::watch_preferred(const Knowledge& known, const Step& step) {
     step.notice(Notice::Level::info,
                 "hands the lead to " + node_name(node) + ", which is preferred");
     healthy_since_.clear();
-    doublings_ = std::min(doublings_ + 1, kWaitDoublingsMax);
-    preferred_at_ = step.now;
+    count_return(step.now);
     return begin(node, step);
   }
 }

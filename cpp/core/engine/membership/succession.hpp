@@ -41,6 +41,10 @@ class Succession {
   // The process is about to stop, so `node` is asked at once.
   void plan_at_once(NodeId node, const Step& step);
 
+  // Call it at each heartbeat, in any role. The next leader may be any node, so each counts how
+  // often the lead goes to a preferred one.
+  void watch_leader(const Step& step);
+
   // The node to send TakeOver to now, or kNobody. Precondition: is_under_way().
   [[nodiscard]] NodeId take_due(const paxos::Leader& leader, const Step& step);
   // Ends an attempt that has succeeded or failed. Precondition: is_under_way().
@@ -65,12 +69,14 @@ class Succession {
 
   // Why `node` cannot take over now; empty if it can.
   [[nodiscard]] static std::string obstacle(NodeId node, const Knowledge& known, const Step& step);
+  void count_return(Instant now);
   void begin(NodeId successor, const Step& step);
 
   std::optional<Attempt> attempt_;
   std::map<NodeId, Instant> healthy_since_;  // of the preferred voters
   int doublings_ = 0;
-  Instant preferred_at_;  // when this node last began to hand over to a preferred one
+  Instant preferred_at_;        // when the lead was last handed to a preferred node
+  bool follows_other_ = false;  // the last leader that this node saw was another, not preferred
 };
 
 }  // namespace paxledger::engine
