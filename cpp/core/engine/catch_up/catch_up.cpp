@@ -26,11 +26,13 @@ bool CatchUp::may_begin(const paxos::Election& election, Instant now) const {
 std::optional<NodeId> CatchUp::pick(const paxos::Election& election, const Links& links, Height own,
                                     Instant now, bool urgent) {
   if (fetch_ && election.is_closed(fetch_->peer)) fetch_.reset();
+  const bool is_repeated = fetch_ && !fetch_->useless;
   if (fetch_) {
     if (!fetch_->useless && links.may_bring_answer(fetch_->peer, fetch_->sent_at, now)) {
       return std::nullopt;
     }
-    const Duration wait = fetch_->useless ? retry_interval_ : answer_timeout_;
+    const Duration timeout = answer_timeout_ / (was_slow_ || fetch_->is_repeated ? 1 : 2);
+    const Duration wait = fetch_->useless ? retry_interval_ : timeout;
     if (now - fetch_->sent_at < wait) return std::nullopt;
     fetch_.reset();
   }
@@ -40,7 +42,7 @@ std::optional<NodeId> CatchUp::pick(const paxos::Election& election, const Links
   if (ahead.size() > 1 && last_asked_) std::erase(ahead, *last_asked_);
   if (ahead.empty()) return std::nullopt;
   const NodeId peer = ahead[prng_.below(ahead.size())];
-  fetch_ = Fetch{peer, own.next(), now};
+  fetch_ = Fetch{peer, own.next(), now, false, is_repeated};
   last_asked_ = peer;
   return peer;
 }
@@ -60,14 +62,14 @@ std::optional<NodeId> CatchUp::pick_instead_of(NodeId pruned, const paxos::Elect
 
 void CatchUp::hash_into(StateHasher& hasher) const {
   // Skipped slots matter only on busy links, tried peers after pruning, and the rest after
-  // damage. No exploration has those.
-  const auto& [retry_interval, answer_timeout, prng, started_at, progressed_at, fetch, last_asked,
-               skipped, tried, rests_until] = *this;
+  // damage. No exploration has those. Slow and repeated fetches only differ in their timeout.
+  const auto& [retry_interval, answer_timeout, prng, started_at, progressed_at, fetch, was_slow,
+               last_asked, skipped, tried, rests_until] = *this;
   hasher.add(retry_interval.count(), answer_timeout.count(), prng, started_at, progressed_at,
              last_asked);
   hasher.add(fetch.has_value());
   if (fetch) {
-    const auto& [peer, first, sent_at, useless] = *fetch;
+    const auto& [peer, first, sent_at, useless, is_repeated] = *fetch;
     hasher.add(peer, first, sent_at, useless);
   }
 }

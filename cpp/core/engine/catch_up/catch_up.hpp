@@ -16,6 +16,9 @@ namespace paxledger::engine {
 
 // Decides when to fetch and from which peer. There is one fetch at a time. If a peer does not
 // answer, or its answer does not help, the next fetch goes to another one.
+//
+// An answer is overdue after half of `answer_timeout`, and after all of it if the last one was slow
+// or lost. So a single loss costs little, and distant or slow peers are not asked twice.
 class CatchUp {
  public:
   CatchUp(Duration retry_interval, Duration answer_timeout, Seed seed, Instant now)
@@ -40,7 +43,8 @@ class CatchUp {
     NodeId peer;
     Height first;  // the first block that was asked for
     Instant sent_at;
-    bool useless = false;  // the answer did not bring the node further
+    bool useless = false;      // the answer did not bring the node further
+    bool is_repeated = false;  // the fetch before it has had no answer
   };
   [[nodiscard]] const std::optional<Fetch>& fetch() const { return fetch_; }
 
@@ -66,6 +70,7 @@ class CatchUp {
       if (fetch_->peer == from) fetch_->useless = true;
       return false;
     }
+    was_slow_ = fetch_->is_repeated || progressed_at_ - fetch_->sent_at > answer_timeout_ / 4;
     fetch_.reset();
     return true;
   }
@@ -79,6 +84,7 @@ class CatchUp {
   Instant started_at_;
   Instant progressed_at_;
   std::optional<Fetch> fetch_;
+  bool was_slow_ = false;             // the last answer
   std::optional<NodeId> last_asked_;  // the next fetch goes to another peer, if there is one
   Slot skipped_;
   std::map<NodeId, int> tried_;  // how often pick_instead_of() has named each, for the next block

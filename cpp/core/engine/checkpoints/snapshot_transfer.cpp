@@ -23,6 +23,7 @@ void SnapshotTransfer::on_piece(NodeId from, const paxos::SnapshotPiece& piece, 
              piece.offset != fetch_->next.offset) {
     return;
   }
+  was_slow_ = fetch_ && now - fetch_->progressed_at > timing_.resend_interval / 2;
   fetch_ = {from, {piece.height, piece.offset}, now, Instant::never()};
   out.snapshot_piece = piece;
 }
@@ -47,7 +48,7 @@ std::optional<paxos::Envelope> SnapshotTransfer::next_request(Height applied, co
   }
   if (now - fetch_->progressed_at > 8 * timing_.resend_interval) fetch_.reset();
   if (!fetch_ || now < fetch_->resend_at) return std::nullopt;
-  fetch_->resend_at = now + 2 * timing_.resend_interval;
+  fetch_->resend_at = now + (was_slow_ || was_asked_for ? 2 : 1) * timing_.resend_interval;
   return paxos::Envelope{fetch_->peer, fetch_->next};
 }
 

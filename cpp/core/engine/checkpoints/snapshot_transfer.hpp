@@ -51,6 +51,7 @@ class SnapshotTransfer {
   Height in_use_;
   Instant in_use_until_;
   std::optional<Fetch> fetch_;
+  bool was_slow_ = false;  // the last piece, so the next one gets twice the time
 };
 
 }  // namespace paxledger::engine
