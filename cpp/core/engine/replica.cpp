@@ -257,12 +257,14 @@ void Replica::Impl::on(TimerFired& input) {
 
 bool Replica::Impl::is_busy() const {
   return !requests_.empty() || !reads_.empty() || candidate_ || blocks_.is_repairing() ||
-         !is_member() || catch_up_.fetch() || (leader_ && !leader_->window().empty());
+         !is_member() || catch_up_.fetch() || transfer_.is_fetching() ||
+         election_.awaits_answers() || (leader_ && !leader_->window().empty());
 }
 
 void Replica::Impl::resend_unanswered() {
   if (leader_) resend_accepts();
   if (candidate_) resend_prepares();
+  resend_pre_votes();
   forward_waiting();
   check_forwards();
   resend_read_round();

@@ -108,6 +108,7 @@ class Replica::Impl {
   [[nodiscard]] bool window_has_room() const;
   void accept_from(NodeId leader, const paxos::Accept& message);
   void resend_accepts();
+  void resend_pre_votes();
   void resend_prepares();
   [[nodiscard]] paxos::Promise promise_report(paxos::Ballot ballot, Slot first) const;
 

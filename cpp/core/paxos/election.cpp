@@ -185,9 +185,20 @@ std::optional<PreVote> Election::on_timer(Instant now, Ballot promised, bool sel
   on_round(promised.round);
   pre_vote_ballot_ = next_ballot();
   grants_.insert(self_);
+  unanswered_.clear();
+  for (const Member& voter : membership_.voters()) {
+    if (voter.node != self_ && hears(voter.node, now)) unanswered_.insert(voter.node);
+  }
+  asked_at_ = now;
   ++started_;
   rearm_within(now, timing_.election_timeout / 2, timing_.election_timeout);
   return PreVote{pre_vote_ballot_};
+}
+
+std::set<NodeId> Election::take_unanswered(Duration interval, Instant now) {
+  if (!awaits_answers() || now - asked_at_ < interval || !hears_quorum(now, true)) return {};
+  asked_at_ = now;
+  return unanswered_;
 }
 
 bool Election::is_tested(NodeId node) const {
@@ -222,6 +233,7 @@ void Election::on_answered(const PreVoteReply& reply, Instant now) {
 
 bool Election::on_pre_vote_reply(NodeId from, const PreVoteReply& reply) {
   on_round(reply.promised.round);
+  if (reply.ballot == pre_vote_ballot_) unanswered_.erase(from);
   if (!reply.granted || reply.ballot != pre_vote_ballot_ || grants_.empty()) return false;
   grants_.insert(from);
   return pre_vote_won();
@@ -239,10 +251,12 @@ Duration Election::candidacy_timeout() const {
 
 void Election::hash_into(StateHasher& hasher) const {
   const auto& [self, membership, timing, prng, peers, leader, leader_ballot, leader_changes,
-               leader_heard_at, deadline, highest_round, pre_vote_ballot, grants, started,
-               failed_candidacies, refused, refused_at, standing, vacant_since] = *this;
+               leader_heard_at, deadline, highest_round, pre_vote_ballot, grants, unanswered,
+               asked_at, started, failed_candidacies, refused, refused_at, standing, vacant_since] =
+      *this;
   // Connections never close in an exploration, so a refused pre-vote has no effect. Nor do its
-  // heartbeats tell of health, so no node challenges or yields.
+  // heartbeats tell of health, so no node challenges or yields. A repeated PreVote does only what a
+  // late one would.
   hasher.add(self, membership, timing.heartbeat_interval.count(), timing.election_timeout.count());
   hasher.add_jitter(prng);
   for (const auto& [node, peer] : peers) {

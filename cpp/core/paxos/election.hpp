@@ -109,6 +109,10 @@ class Election {
   void on_answered(const PreVoteReply& reply, Instant now);
   // Returns whether a majority has granted the pre-vote: run with its ballot.
   bool on_pre_vote_reply(NodeId from, const PreVoteReply& reply);
+  // Whether a pre-vote is open, and a voter that was heard has not answered it.
+  [[nodiscard]] bool awaits_answers() const { return !grants_.empty() && !unanswered_.empty(); }
+  // These voters, if they were last asked `interval` ago: ask them again.
+  [[nodiscard]] std::set<NodeId> take_unanswered(Duration interval, Instant now);
   // The ballot of the current pre-vote.
   [[nodiscard]] Ballot pre_vote_ballot() const { return pre_vote_ballot_; }
   // Above all that this node has heard of.
@@ -148,6 +152,8 @@ class Election {
   Round highest_round_;
   Ballot pre_vote_ballot_;
   std::set<NodeId> grants_;
+  std::set<NodeId> unanswered_;
+  Instant asked_at_;
   std::uint64_t started_ = 0;
   int failed_candidacies_ = 0;  // since there was a leader
   Ballot refused_;              // the last pre-vote that this node refused

@@ -65,6 +65,13 @@ void Replica::Impl::watch_election() {
   }
 }
 
+void Replica::Impl::resend_pre_votes() {
+  if (leader_ || candidate_ || is_non_voting() || !disk_keeps_up()) return;
+  for (const NodeId voter : election_.take_unanswered(settings_.timing.resend_interval, now_)) {
+    send(voter, paxos::PreVote{election_.pre_vote_ballot()});
+  }
+}
+
 bool Replica::Impl::candidate_receives() const {
   return std::any_of(voters_.begin(), voters_.end(), [this](NodeId voter) {
     return links_.may_bring_answer(voter, candidate_->progressed_at, now_);
