@@ -208,5 +208,42 @@ TEST(FailedCandidate, LetsTheOthersRunFirst) {
   play.expect_no_violations();
 }
 
+TEST(FailingLeader, IsReplacedIfOneFollowerIsUnheardAndTheOtherLosesData) {
+  Serving play(nodes(3));
+  play.loses = [](const InFlight& flight) {
+    return flight.to == kOne && (flight.from == kTwo || is_large(flight));
+  };
+  EXPECT_TRUE(play.done(play.put(kThree, 1, large_value()), seconds(3)));
+  EXPECT_NE(play.leader(), kOne);
+  play.expect_no_violations();
+}
+
+// Heartbeats all arrive, so only the count of the other messages can show the loss.
+bool is_mostly_lost(const InFlight& flight, Prng& prng) {
+  return !is<paxos::Heartbeat>(flight) && prng.chance(2, 3);
+}
+
+TEST(FailingLeader, IsReplacedIfItsLinksLoseMostMessages) {
+  Serving play(nodes(3));
+  Prng prng(Seed{1});
+  play.loses = [&](const InFlight& flight) {
+    return across({kOne})(flight) && is_mostly_lost(flight, prng);
+  };
+  std::uint64_t sequence = 0;
+  const auto is_replaced = [&] { return play.leader() != kOne && play.leader() != kNobody; };
+  EXPECT_TRUE(write_until(play, kTwo, sequence, is_replaced, seconds(3)));
+  play.expect_no_violations();
+}
+
+TEST(FailingLeader, StaysIfAllLinksLoseMostMessages) {
+  Serving play(nodes(3));
+  Prng prng(Seed{1});
+  play.loses = [&](const InFlight& flight) { return is_mostly_lost(flight, prng); };
+  std::uint64_t sequence = 0;
+  EXPECT_FALSE(write_until(
+      play, kTwo, sequence, [&] { return play.leader() != kOne; }, seconds(10)));
+  play.expect_no_violations();
+}
+
 }  // namespace
 }  // namespace paxledger::sim

@@ -2,9 +2,12 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <iterator>
 
 namespace paxledger::engine {
 namespace {
+
+constexpr std::size_t kAnySize = 1;  // H6
 
 // The health of a peer with which heartbeats pass in both directions. Null for any other, and for
 // a program that tells none.
@@ -38,6 +41,8 @@ std::vector<paxos::Envelope> HealthWatch::judge(const Own& own, const Links& lin
   tests_.forget_if(
       [&](NodeId peer) { return health_of(peer, step.election, step.now) == nullptr; });
   if (own.disk_lags) disk_slow_until_ = step.now + step.settings.stall_timeout();
+  if (own.is_late) watch_own_links(step);
+  std::vector<paxos::Envelope> probes = losses_.take_due(links, step);
   own_.stuck_bytes = static_cast<std::uint32_t>(stuck_bytes(own, step));
   const std::size_t tested_bytes = begin_tests(links, step);
 
@@ -56,15 +61,32 @@ std::vector<paxos::Envelope> HealthWatch::judge(const Own& own, const Links& lin
   standing_.leader_fails = own_.stuck_bytes > 0 && heartbeat_of_leader(step) != nullptr;
   standing_.challenges = standing_.leader_fails && own_.is_tested;
   standing_.yields_for = time_to_yield(step);
-  return tests_.take_due(links, step.now);
+  std::ranges::move(tests_.take_due(links, step.now), std::back_inserter(probes));
+  return probes;
 }
 
-// H1.
+// H6.
+void HealthWatch::watch_own_links(const Step& step) {
+  for (const paxos::Member& voter : step.membership.voters()) losses_.watch(voter.node, step);
+  const auto is_sound = [&](NodeId node, const paxos::Heartbeat& /*last*/) {
+    return step.election.hears(node, step.now) && !losses_.is_lossy(node);
+  };
+  const auto is_lossy = [&](const paxos::Member& voter) { return losses_.is_lossy(voter.node); };
+  if (std::ranges::any_of(step.membership.voters(), is_lossy) && !is_majority(step, is_sound)) {
+    lossy_until_ = step.now + step.settings.stall_timeout();
+  }
+}
+
+// H1, H6.
 std::size_t HealthWatch::stuck_bytes(const Own& own, const Step& step) const {
   const paxos::Heartbeat* leader = heartbeat_of_leader(step);
-  if (leader == nullptr) return own.stalled_bytes;
+  if (leader == nullptr) return std::max(own.stalled_bytes, step.now < lossy_until_ ? kAnySize : 0);
   const std::size_t stalled = leader->leading && leader->health ? leader->health->stuck_bytes : 0;
-  return std::max(stalled, tests_.lost_bytes(step.election.leader()));
+  const bool has_no_way = cut_off_since_ && detour_ == kNobody &&
+                          step.now - *cut_off_since_ >= step.settings.timing.election_timeout;
+  const bool fails_any_size = has_no_way || losses_.is_lossy(step.election.leader());
+  return std::max(
+      {stalled, tests_.lost_bytes(step.election.leader()), fails_any_size ? kAnySize : 0});
 }
 
 // H2. A preferred node also tests its links before it gets the lead.
@@ -79,6 +101,7 @@ std::size_t HealthWatch::begin_tests(const Links& links, const Step& step) {
   const bool wants_lead = step.settings.is_preferred && leader != nullptr && leader->health &&
                           !leader->health->is_preferred;
   for (const paxos::Member& voter : step.membership.voters()) {
+    if (bytes > 0) losses_.watch(voter.node, step);
     if (bytes > 0 || wants_lead || links.is_stuck(voter.node, step.now)) {
       suspect(voter.node, bytes, step);
     }
@@ -102,6 +125,7 @@ bool HealthWatch::has_usable_majority(const Step& step) const {
 bool HealthWatch::has_tested_majority(std::size_t bytes, const Step& step) const {
   return is_majority(step, [&](NodeId node, const paxos::Heartbeat& last) {
     if (own_.stuck_bytes > 0 && node == step.election.leader()) return false;
+    if (losses_.is_lossy(node) || (bytes == kAnySize && !losses_.is_clean(node))) return false;
     const paxos::Health* health = health_of(node, step.election, step.now);
     return health != nullptr && !health->loses_data && !health->disk_slow && !last.disk_full &&
            tests_.passes(node, bytes, step.now);
@@ -135,7 +159,8 @@ bool HealthWatch::reaches_leader(const Step& step) const {
   const paxos::Heartbeat* leader = heartbeat_of_leader(step);
   if (leader == nullptr) return false;
   if (leader->health && !leader->health->hears_you) return false;
-  return tests_.lost_bytes(step.election.leader()) == 0;
+  return tests_.lost_bytes(step.election.leader()) == 0 &&
+         !losses_.is_lossy(step.election.leader());
 }
 
 // H5. The node keeps its detour while that works, because a change makes it send everything again.
@@ -148,11 +173,15 @@ NodeId HealthWatch::find_detour(const Step& step) const {
     return health != nullptr && health->reaches_leader && tests_.lost_bytes(node) == 0 &&
            step.election.peers().at(node).last.leader != step.settings.self;
   };
-  if (is_way(detour_)) return detour_;
+  // A lossy link to the leader is still a way, so only a clean detour is worth its second hop.
+  const bool has_lossy_way =
+      heartbeat_of_leader(step) != nullptr && losses_.is_lossy(step.election.leader());
+  if (is_way(detour_) && !losses_.is_lossy(detour_)) return detour_;
   for (const auto& [node, peer] : step.election.peers()) {
-    if (is_way(node)) return node;
+    if (is_way(node) && (has_lossy_way ? losses_.is_clean(node) : !losses_.is_lossy(node)))
+      return node;
   }
-  return kNobody;
+  return is_way(detour_) && !has_lossy_way ? detour_ : kNobody;
 }
 
 bool HealthWatch::relays_for(NodeId peer, const Step& step) const {
@@ -164,6 +193,7 @@ bool HealthWatch::relays_for(NodeId peer, const Step& step) const {
 
 void HealthWatch::on_new_leader() {
   own_.stuck_bytes = 0;
+  lossy_until_ = {};
   own_.reaches_leader = false;
   cut_off_since_.reset();
   detour_ = kNobody;

@@ -7,6 +7,7 @@
 
 #include "core/engine/consensus/link_tests.hpp"
 #include "core/engine/consensus/links.hpp"
+#include "core/engine/consensus/loss_watch.hpp"
 #include "core/engine/status.hpp"
 #include "core/engine/step.hpp"
 #include "core/paxos/election.hpp"
@@ -28,6 +29,10 @@ namespace paxledger::engine {
 //  H4. A node whose links are known to lose data lets the others run first.
 //  H5. A follower that cannot reach the leader sends its commands and reads through a peer that
 //      can. That peer passes them on to the leader only, so they cannot circle.
+//  H6. The leader also fails for a follower that has no way to it, or a lossy one. It fails for all
+//      if a proposal is late and each majority has a lossy link. No size is to blame then, so the
+//      heartbeats name one byte. Only a node with clean links to a majority challenges such a
+//      leader.
 // Nothing here is durable, and safety does not depend on it.
 class HealthWatch {
  public:
@@ -38,6 +43,7 @@ class HealthWatch {
     bool may_run = false;           // it votes, and its disk keeps up and has room
     bool disk_lags = false;         // a write of its log is taking an election timeout
     std::size_t stalled_bytes = 0;  // it leads, and its oldest proposal of this size is stalled
+    bool is_late = false;  // it leads, and its oldest proposal is older than an election timeout
   };
   // Call it before each round of heartbeats. Returns the probes to send.
   [[nodiscard]] std::vector<paxos::Envelope> judge(const Own& own, const Links& links,
@@ -46,7 +52,10 @@ class HealthWatch {
   void suspect(NodeId peer, std::size_t bytes, const Step& step);
   void on_ack(NodeId peer, const paxos::LinkProbeAck& ack, Instant now) {
     tests_.on_ack(peer, ack, now);
+    losses_.on_ack(peer, ack);
   }
+  // A request that went to the peer is late.
+  void watch(NodeId peer, const Step& step) { losses_.watch(peer, step); }
   // What was found about the last leader says nothing about the next.
   void on_new_leader();
   void on_peers_changed(const paxos::Election& election);
@@ -67,6 +76,7 @@ class HealthWatch {
 
  private:
   [[nodiscard]] std::size_t stuck_bytes(const Own& own, const Step& step) const;
+  void watch_own_links(const Step& step);
   // Returns the size that the tests of all links must pass.
   std::size_t begin_tests(const Links& links, const Step& step);
   [[nodiscard]] bool has_usable_majority(const Step& step) const;
@@ -76,7 +86,9 @@ class HealthWatch {
   [[nodiscard]] Duration time_to_yield(const Step& step) const;
 
   LinkTests tests_;
-  paxos::Health own_;  // without the fields that are about the receiver
+  LossWatch losses_;
+  Instant lossy_until_;  // H6, for a leader
+  paxos::Health own_;    // without the fields that are about the receiver
   paxos::Standing standing_;
   std::optional<Instant> cut_off_since_;  // from the leader
   NodeId detour_;

@@ -16,6 +16,9 @@ void Replica::Impl::watch_health() {
   if (leader_) {
     suspect_silent_voters();
     own.stalled_bytes = stalled_bytes();
+    const auto& window = leader_->window();
+    own.is_late = !window.empty() &&
+                  now_ - window.begin()->second.proposed_at >= settings_.timing.election_timeout;
   }
   for (auto& probe : health_.judge(own, links_, this_step())) {
     send(probe.to, std::move(probe.message));

@@ -67,6 +67,9 @@ class Reads {
   };
   // Precondition: a round is open.
   [[nodiscard]] const Round& newest_round() const { return rounds_.back(); }
+  [[nodiscard]] bool is_late(Instant now) const {
+    return !rounds_.empty() && now - rounds_.back().sent_at >= resend_interval_;
+  }
   // Call it in every step. Abandons rounds that began in another role.
   [[nodiscard]] bool needs_round(bool leads, Instant now);
   // All waiting reads share one round of messages, so a round waits for more reads, as a batch
@@ -118,9 +121,6 @@ class Reads {
 
  private:
   const Round& begin(Round round);
-  [[nodiscard]] bool is_late(Instant now) const {
-    return !rounds_.empty() && now - rounds_.back().sent_at >= resend_interval_;
-  }
 
   Limits limits_;
   Duration resend_interval_;

@@ -68,6 +68,7 @@ void Replica::Impl::drive_reads() {
     return count_ack(round.id, settings_.self);
   }
   if (way_to_leader() == kNobody || !reads_.may_ask(now_)) return;
+  if (reads_.is_late(now_)) health_.watch(way_to_leader(), this_step());
   const auto& round = reads_.begin_question(way_to_leader(), now_);
   send(round.asked, paxos::ReadIndexRequest{round.id});
 }
@@ -76,6 +77,7 @@ void Replica::Impl::resend_read_round() {
   if (!reads_.take_resend(now_)) return;
   const Reads::Round& late = reads_.newest_round();
   if (late.is_probe) return send_probe();
+  health_.watch(late.asked, this_step());
   send(late.asked, paxos::ReadIndexRequest{late.id});
 }
 

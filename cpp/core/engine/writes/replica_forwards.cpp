@@ -47,6 +47,7 @@ void Replica::Impl::check_forwards() {
     const auto& request = *requests_.find(id);
     const CommandKey& key = request.key;
     send(next, paxos::ForwardCheck{id, request.copies, key.session.value(), key.sequence.value()});
+    if (request.checks > 1) health_.watch(next, this_step());
     if (now_ - request.forwarded_at >= settings_.timing.election_timeout) {
       health_.suspect(next, 0, this_step());
     }
