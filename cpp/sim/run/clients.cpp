@@ -363,7 +363,21 @@ void Clients::send_manual(ManualRequest request, World& world) {
     operation.session = manual_session_;
     operation.sequence = Sequence(++manual_sequence_);
   }
-  send(operation, Sequence(0), request.timeout, world);
+  send(operation, manual_acknowledged(world), request.timeout, world);
+}
+
+// A session keeps only so many results. The older half of them may go, unless a request still
+// waits.
+Sequence Clients::manual_acknowledged(const World& world) const {
+  std::uint64_t through = manual_sequence_ - std::min(manual_sequence_, kv::kSessionWindow / 2);
+  if (through == 0) return {};
+  for (const auto& [key, request] : manual_) {
+    const Sequence sequence = history_[request.place].sequence;
+    if (sequence == Sequence(0) || !world.is_open(key)) continue;
+    through = std::min(through, sequence.value() - 1);
+    break;
+  }
+  return Sequence(through);
 }
 
 void Clients::manual_answered(const ManualRequest& request, const Answered& answered,

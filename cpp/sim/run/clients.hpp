@@ -102,6 +102,7 @@ class Clients {
   void refused(Client& client, std::uint64_t sequence);
   void check_floor(const Operation& operation, Height floor, const World& world);
   void send_manual(ManualRequest request, World& world);
+  [[nodiscard]] Sequence manual_acknowledged(const World& world) const;
   void manual_answered(const ManualRequest& request, const Answered& answered, const World& world);
   [[nodiscard]] Duration timeout();
 
