@@ -235,6 +235,14 @@ class RecordedSimulation {
     return simulation_->world().trace_hash();
   }
 
+  // (code, message) of the answer to the last fault of the kind "lead"; None until it has come.
+  [[nodiscard]] std::optional<std::pair<int, std::string>> lead_reply() const {
+    const auto lock = locked();
+    const std::optional<Error>& reply = simulation_->lead_reply();
+    if (!reply) return std::nullopt;
+    return std::pair(static_cast<int>(reply->code), reply->message);
+  }
+
   py::dict status(std::uint32_t number) const {
     const auto lock = locked();
     const NodeId node = checked(number);
@@ -260,6 +268,7 @@ class RecordedSimulation {
     all["hears_quorum"] = status.hears_quorum;
     all["queued"] = status.queued_commands;
     all["in_flight"] = status.slots_in_flight;
+    all["preferred"] = status.is_preferred;
     all["elections"] = status.elections_started;
     return all;
   }
@@ -465,6 +474,7 @@ void define_sim(py::module_& module) {
       .def("apply", &RecordedSimulation::apply, py::arg("at"), py::arg("fault"))
       .def("request", &RecordedSimulation::request, py::arg("node"), py::arg("kind"),
            py::arg("key"), py::arg("value"), py::arg("timeout"))
+      .def("lead_reply", &RecordedSimulation::lead_reply)
       .def("outcome_of", &RecordedSimulation::outcome_of, py::arg("place"))
       .def("turns", &RecordedSimulation::turns)
       .def("finish", &RecordedSimulation::finish)

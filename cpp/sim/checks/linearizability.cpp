@@ -150,7 +150,7 @@ std::string check_linearizable(const std::vector<Operation>& operations,
   }
   for (const auto& [key, versions] : chain.versions()) {
     if (key.starts_with(kBankPrefix) || key.starts_with(kWorkersPrefix)) continue;
-    if (key.starts_with(kSecretsPrefix)) continue;
+    if (key.starts_with(kSecretsPrefix) || key == kTimedKey) continue;
     const auto& placed = by_key[key];
     const auto changes = static_cast<std::size_t>(
         std::count_if(placed.begin(), placed.end(),

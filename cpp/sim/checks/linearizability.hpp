@@ -18,6 +18,9 @@
 
 namespace paxledger::sim {
 
+// The key of sim/run/timed_requests.hpp, whose writes are not among the operations.
+inline constexpr std::string_view kTimedKey = "timed";
+
 // What a client asked for, and the last answer that it got.
 struct Operation {
   // Conditional deletes (kv::Remove with a revision) are missing, so simulations do

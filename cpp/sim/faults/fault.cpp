@@ -46,11 +46,11 @@ std::string describe(const LinkEffect& effect) {
 
 std::string_view to_string(FaultKind kind) {
   static constexpr std::string_view kNames[] = {
-      "cut",        "mend",       "disturb",    "reset",      "crash",     "kill",
-      "start",      "pause",      "resume",     "lose_disk",  "damage",    "flip_bit",
-      "rot",        "fail_sync",  "fail_write", "fail_reads", "full_disk", "slow_disk",
-      "clock_jump", "clock_rate", "hand_over",  "set_voters", "install",   "write_large",
-      "deliver",    "delay",      "drop",       "heal"};
+      "cut",         "mend",       "disturb",    "reset",      "crash",      "kill",
+      "start",       "pause",      "resume",     "lose_disk",  "damage",     "flip_bit",
+      "rot",         "fail_sync",  "fail_write", "fail_reads", "full_disk",  "slow_disk",
+      "clock_jump",  "clock_rate", "hand_over",  "lead",       "set_voters", "install",
+      "write_large", "deliver",    "delay",      "drop",       "heal"};
   static_assert(std::size(kNames) == static_cast<std::size_t>(FaultKind::heal) + 1);
   return kNames[static_cast<std::size_t>(kind)];
 }

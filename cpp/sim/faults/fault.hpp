@@ -60,6 +60,7 @@ enum class FaultKind : std::uint8_t {
   clock_jump,   // the wall clock of `node` jumps by `amount` microseconds
   clock_rate,   // the clocks of `node` run faster by `amount` ppm
   hand_over,    // `node` lets another one lead, as before it stops
+  lead,         // an operator asks the leader to let `node` lead, and waits for `duration`
   set_voters,   // an operator asks `node` to change the voters: node N is one if bit N - 1 of
                 // `amount` is set
   install,      // `node` restarts with a program that knows the versions up to `amount`

@@ -119,6 +119,9 @@ void RandomFaults::change_members() {
   const NodeId leads = leader();
   if (leads == kNobody) return;
   if (prng_.chance(1, 4)) return act(FaultKind::hand_over, leads);
+  if (prng_.chance(1, 4)) {
+    return act(FaultKind::lead, world_.nodes()[prng_.below(world_.nodes().size())]);
+  }
   std::uint64_t voters = prng_.between(1, (std::uint64_t{1} << world_.nodes().size()) - 1);
   if (prng_.chance(1, 2)) {  // one node more or less
     voters = std::uint64_t{1} << prng_.below(world_.nodes().size());

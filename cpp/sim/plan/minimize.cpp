@@ -81,7 +81,7 @@ class Minimizer {
   void leave_out_nodes() {
     for (std::uint32_t nodes = 1; nodes < best_.profile.options.nodes; ++nodes) {
       const bool enough = attempt([nodes](Plan& plan) {
-        plan.profile.options.nodes = nodes;
+        plan.profile.set_nodes(nodes);
         std::erase_if(plan.script,
                       [nodes](const TimedFault& timed) { return names_above(timed.fault, nodes); });
       });

@@ -290,6 +290,9 @@ void check(const Profile& profile) {
   if (profile.network.latency_us_max < profile.network.latency_us_min) {
     throw Refused("network: expected latency_us_min <= latency_us_max");
   }
+  if (profile.work.lasting_faults && !profile.work.timed) {
+    throw Refused("work.lasting_faults: needs work.timed, which judges that phase");
+  }
   for (const SiteProfile& site : profile.network.sites) {
     if (site.round_trips_us.size() != profile.network.sites.size())
       throw Refused("network.sites.round_trips_us: expected one for each site");

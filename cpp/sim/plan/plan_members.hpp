@@ -61,6 +61,9 @@ void visit(In& in, WorkProfile& work) {
   in.number("audits_permille", work.audits_permille, 0, 1000);
   in.flag("full_queue", work.full_queue);
   in.flag("distance", work.distance);
+  in.flag("timed", work.timed);
+  in.flag("lasting_faults", work.lasting_faults);
+  in.flag("leader_trial", work.leader_trial);
 }
 
 template <class In>
@@ -149,6 +152,7 @@ void visit(In& in, Plan& plan) {
   in.number("seed", plan.seed, 0, kAny);
   in.flag("random_faults", plan.random_faults);
   in.number("nodes", options.nodes, 1, kPlanNodesMax);
+  in.numbers("prefer_leader", options.preferred, 1, options.nodes);
   in.time("safety_phase_ms", profile.safety_phase, std::chrono::milliseconds(1), 1, kDayMs);
   in.number("work_bits", options.work_bits, 0, 16);
   std::uint32_t program = options.program_version.value();

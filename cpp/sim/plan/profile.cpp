@@ -175,6 +175,18 @@ void draw_programs(Prng& prng, ProgramProfile& programs) {
   programs.keys = prng.chance(1, 2) || !(programs.locks || programs.jobs || programs.undo);
 }
 
+// What tests that requests are served while faults last, and who leads.
+void draw_leadership(Prng& prng, Profile& profile) {
+  profile.faults.large_messages = prng.chance(1, 5);
+  profile.work.timed = true;
+  profile.work.lasting_faults = prng.chance(1, 3);
+  profile.work.leader_trial = prng.chance(1, 4);
+  if (!prng.chance(1, 5)) return;
+  for (std::uint64_t node = 1; node <= profile.options.nodes; ++node) {
+    if (prng.chance(1, 3)) profile.options.preferred.push_back(node);
+  }
+}
+
 struct FaultName {
   std::string_view name;
   bool FaultProfile::*flag;
@@ -290,7 +302,13 @@ Profile Profile::draw(Prng& prng) {
   if (has_programs) profile.use_programs(waits.between(2, 3));
   profile.work.full_queue = waits.chance(1, 12);
   profile.work.distance = waits.chance(1, 25);
+  draw_leadership(waits, profile);
   return profile;
+}
+
+void Profile::set_nodes(std::uint32_t count) {
+  options.nodes = count;
+  std::erase_if(options.preferred, [count](std::uint64_t node) { return node > count; });
 }
 
 void Profile::use_programs(std::uint64_t count) {
@@ -343,6 +361,8 @@ std::string Profile::describe() const {
   }
   if (options.program_version > kFirstVersion)
     text += ", version " + std::to_string(options.program_version.value());
+  if (!options.preferred.empty()) text += ", preferred leaders";
+  if (work.lasting_faults) text += ", lasting faults";
   if (work.close_permille > 0) text += ", closed sessions";
   if (options.limits.checkpoint_bytes < Limits().checkpoint_bytes) text += ", snapshots";
   if (options.limits.data_bytes_max > 0) text += ", data limit";

@@ -39,7 +39,7 @@ struct FaultProfile {
   bool full_disks = false;   // for a while
   bool forgery = false;      // at the end the blocks of a node are rewritten
   bool clocks = false;       // wall clocks jump, and clocks run fast or slow
-  bool members = false;      // voters are added and removed, and leaders hand over
+  bool members = false;      // voters are added and removed, and the lead is moved
   bool slow_links = false;   // links get a bandwidth, and at the end a large value crosses them
   bool versions = false;     // nodes restart with newer and older programs; at the end, the newest
   bool restores = false;  // at the end the disk of a node is put back; then the cluster is replaced
@@ -79,6 +79,9 @@ struct WorkProfile {
   std::uint64_t audits_permille = 0;
   bool full_queue = false;  // at the end (run/simulation_full_queue.cpp)
   bool distance = false;    // at the end (run/simulation_distance.cpp)
+  bool timed = false;       // further requests are timed while faults last (run/timed_requests.hpp)
+  bool lasting_faults = false;  // with `timed`, before the recovery (run/lasting_faults.hpp)
+  bool leader_trial = false;    // at the end (run/leader_trial.hpp)
 };
 
 // The programs that use the real client (sim/programs/programs.hpp).
@@ -111,6 +114,8 @@ struct Profile {
   [[nodiscard]] static Profile draw(Prng& prng);
   // As people would run it: the product's default timing, a local network, and no faults.
   [[nodiscard]] static Profile usual();
+  // Changes the number of nodes, and forgets the preference for those that are gone.
+  void set_nodes(std::uint32_t count);
   // Puts programs in the place of the further clients of `work`, in a cluster that suits them.
   void use_programs(std::uint64_t count);
   [[nodiscard]] std::string describe() const;

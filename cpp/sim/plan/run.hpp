@@ -33,7 +33,7 @@ struct Plan {
 enum class RunVerdict : std::uint8_t {
   passed,
   assertion,    // an assertion in the code failed (base/invariant.hpp), or the process ended
-  liveness,     // everything was healed, and the cluster does not serve
+  liveness,     // the cluster does not serve in time, although it could
   correctness,  // a guarantee was violated (docs/guarantees.md)
 };
 [[nodiscard]] std::string_view to_string(RunVerdict verdict);

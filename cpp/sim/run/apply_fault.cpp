@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "sim/run/simulation.hpp"
+#include "sim/run/timed_requests.hpp"
 
 namespace paxledger::sim {
 
@@ -20,6 +21,11 @@ void Simulation::apply(const Fault& fault) {
   result_.faults += 1;
   done_.push_back({world_->now(), fault});
   beyond_limits_ = !faults_->allows(fault) || beyond_limits_;
+  inflict(fault);
+}
+
+void Simulation::inflict(const Fault& fault) {
+  if (timed_) timed_->on_fault(fault);
   const auto kind = fault.kind;
   // The world itself reports that a node goes down or up.
   if (kind != FaultKind::crash && kind != FaultKind::kill && kind != FaultKind::start) {
@@ -100,6 +106,9 @@ void Simulation::carry_out(const Fault& fault) {
     case FaultKind::hand_over:
       world_->hand_over(node);
       break;
+    case FaultKind::lead:
+      ask_to_lead(node, fault.duration);
+      break;
     case FaultKind::set_voters:
       if (world_->running(node)) {
         world_->change_voters(node, voters_of(fault), std::chrono::seconds(1));
@@ -154,6 +163,18 @@ void Simulation::stop_node(const Fault& fault, Prng& random) {
     // The log is intact, but block files are damaged, perhaps below its start.
     disk.damage_blocks(Height(random.below(disk.block_count() + 1)));
   }
+}
+
+void Simulation::ask_to_lead(NodeId node, Duration timeout) {
+  const NodeId asked = leader();
+  lead_reply_.reset();
+  lead_request_ = {};
+  if (asked == kNobody) {
+    lead_reply_ = {ErrorCode::no_quorum, "no node leads now"};
+    return;
+  }
+  lead_request_ = world_->next_request();
+  world_->lead(asked, node, timeout == Duration::zero() ? std::chrono::seconds(2) : timeout);
 }
 
 // A duration of zero has no end.
@@ -233,22 +254,25 @@ void Simulation::heal() {
     for (const NodeId to : world_->nodes()) resend_stalled({from, to});
   }
   for (auto& [node, host] : hosts_) host.disk_slow_until = {};
-  for (const NodeId node : world_->nodes()) {
-    hosts_[node].paused_until = world_->now();
-    end_pause(node);
-    world_->set_clock_rate(node, 0);
-    hosts_[node].disk_full_until = world_->now();
-    make_room(node);
-    world_->disk(node).disk().fail_no_more();
-    world_->restart(node);
-    if (!world_->running(node) && world_->program(node) < kv::kVersionMax)
-      install(node, kv::kVersionMax);
-    // A write that waits for a slow disk is fast again from now on.
-    after(disk_time(), [this, node] {
-      complete(node);
-      serve_sync(node);
-    });
-  }
+  for (const NodeId node : world_->nodes()) heal_node(node);
+}
+
+void Simulation::heal_node(NodeId node) {
+  hosts_[node].disk_slow_until = {};
+  hosts_[node].paused_until = world_->now();
+  end_pause(node);
+  world_->set_clock_rate(node, 0);
+  hosts_[node].disk_full_until = world_->now();
+  make_room(node);
+  world_->disk(node).disk().fail_no_more();
+  world_->restart(node);
+  if (!world_->running(node) && world_->program(node) < kv::kVersionMax)
+    install(node, kv::kVersionMax);
+  // A write that waits for a slow disk is fast again from now on.
+  after(disk_time(node), [this, node] {
+    complete(node);
+    serve_sync(node);
+  });
 }
 
 }  // namespace paxledger::sim

@@ -36,7 +36,8 @@ bool is_worth_seeing(std::string_view message) {
 
 // Whether it is on its way: it does not wait for a node that is paused, or in a stalled lane.
 bool is_flying(const InFlight& flight, const World& world) {
-  return flight.due > world.now() && flight.due != Instant::never() && is_worth_seeing(paxos::name_of(flight.message));
+  return flight.due > world.now() && flight.due != Instant::never() &&
+         is_worth_seeing(paxos::name_of(flight.message));
 }
 
 bool has_messages(const World& world) {
@@ -160,6 +161,10 @@ LiveView::Json LiveView::carry_out(const Json& command) {
     set_links(command);
   } else if (action == "add_voter" || action == "remove_voter") {
     set_vote(NodeId(unsigned_field<std::uint32_t>(command, "node")), action == "add_voter");
+  } else if (action == "lead") {
+    apply({{"kind", action}, {"node", command.at("node")}});
+    const std::optional<Error>& reply = simulation_.lead_reply();
+    if (reply && reply->code != ErrorCode::ok) throw std::invalid_argument(reply->message);
   } else if (action == "restart") {
     apply({{"kind", "kill"}, {"node", command.at("node")}});
     apply({{"kind", "start"}, {"node", command.at("node")}});

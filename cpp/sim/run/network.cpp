@@ -13,7 +13,7 @@ constexpr std::uint64_t kCalmLatencyUsMax = 500;
 constexpr std::int64_t kSlowFactor = 20;
 constexpr std::size_t kHeaderBytes = 40;
 constexpr Duration kQueueMax = std::chrono::seconds(10);  // further data is dropped
-constexpr std::size_t kStalledMessagesMax = 256;  // in one lane; further ones are dropped
+constexpr std::size_t kStalledMessagesMax = 256;          // in one lane; further ones are dropped
 
 }  // namespace
 

@@ -5,6 +5,7 @@
 
 #include "sim/checks/broken_invariant.hpp"
 #include "sim/programs/programs.hpp"
+#include "sim/run/timed_requests.hpp"
 #include "sim/world/describe.hpp"
 
 namespace paxledger::sim {
@@ -72,6 +73,12 @@ Simulation::Simulation(Plan plan, Watcher watcher, bool texts)
   if (plan_.profile.programs.count > 0) {
     programs_ = std::make_unique<Programs>(*world_, events_, plan_.profile, stream(plan_.seed, 8));
   }
+  if (plan_.profile.work.timed) {
+    timed_ = std::make_unique<TimedRequests>(
+        *world_, network_, plan_.profile, stream(plan_.seed, 9),
+        [this](NodeId node) { return hosts_[node].disk_slow_until > world_->now(); });
+    tick_timed_requests();
+  }
   for (const TimedFault& timed : plan_.script) at(timed.at - began_, timed.fault);
   // Without random faults too, so that a script of all faults of a run gives the same run.
   if (plan_.profile.faults.any()) {
@@ -101,18 +108,19 @@ Listeners Simulation::listeners() {
   listeners.sent = [this](InFlight& flight) { sent(flight); };
   listeners.process_ended = [this](NodeId node) { process_ended(node); };
   listeners.write_begun = [this](NodeId node) {
-    after(disk_time(), [this, node] { complete(node); });
+    after(disk_time(node), [this, node] { complete(node); });
   };
   listeners.load_asked = [this](NodeId node) {
-    after(disk_time(), [this, node] { serve_load(node); });
+    after(disk_time(node), [this, node] { serve_load(node); });
   };
   listeners.sync_asked = [this](NodeId node) {
-    after(disk_time(), [this, node] { serve_sync(node); });
+    after(disk_time(node), [this, node] { serve_sync(node); });
   };
   listeners.task_added = [this](NodeId node, std::uint64_t task) {
     const std::uint64_t most = calm_ ? kCalmDiskUsMax : plan_.profile.task_us_max;
-    after(microseconds(disks_.between(1, most)),
-          [this, node, task] { run_task(node, task, false); });
+    const Duration time = microseconds(disks_.between(1, most));
+    if (timed_) timed_->on_work(node, time);
+    after(time, [this, node, task] { run_task(node, task, false); });
   };
   // A chore takes many jobs, so most of them are quick.
   listeners.job_added = [this](NodeId node, std::uint64_t task, Duration delay) {
@@ -125,6 +133,7 @@ Listeners Simulation::listeners() {
   listeners.replica_ends = [this](NodeId node, bool is_reopening) {
     if (programs_) programs_->replica_ends(node, is_reopening);
     if (is_reopening) return;
+    if (timed_) timed_->on_end(node);
     for (const NodeId peer : world_->nodes()) {
       drop_stalled({node, peer});
       drop_stalled({peer, node});
@@ -133,8 +142,11 @@ Listeners Simulation::listeners() {
   return listeners;
 }
 
-Duration Simulation::disk_time() {
-  return microseconds(disks_.between(1, calm_ ? kCalmDiskUsMax : plan_.profile.disk_us_max));
+Duration Simulation::disk_time(NodeId node) {
+  const Duration time =
+      microseconds(disks_.between(1, calm_ ? kCalmDiskUsMax : plan_.profile.disk_us_max));
+  if (timed_) timed_->on_work(node, time);
+  return time;
 }
 
 // --- network --------------------------------------------------------------------------------
@@ -154,6 +166,7 @@ void Simulation::transmit(InFlight& flight) {
                           (network_.bandwidth_of(link) > 0 || network_.effect_on(link).stalls);
   const auto fate =
       is_refused ? Network::Fate() : network_.fate_of(link, id, flight.message, world_->now());
+  if (timed_) timed_->on_message(link, fate.arrives_after);
   if (fate.is_stalled) {
     flight.due = Instant::never();
     flight.delayed = true;
@@ -269,7 +282,7 @@ void Simulation::complete(NodeId node) {
       node, disks_.between(1, std::max(world_->disk(node).pending_count(), std::size_t{1})));
   // Writes may be left whose own event found nothing to do.
   if (waits() && !world_->disk(node).full()) {
-    after(disk_time(), [this, node] { complete(node); });
+    after(disk_time(node), [this, node] { complete(node); });
   } else if (waits() && !std::exchange(host.waits_for_room, true)) {
     after(kFullDiskRetryInterval, [this, node] {
       hosts_[node].waits_for_room = false;
@@ -310,7 +323,7 @@ void Simulation::run_task(NodeId node, std::uint64_t task, bool is_job) {
 
 void Simulation::wake_client(std::size_t client) {
   if (clients_stopped_) return;
-  clients_.wake(client, *world_);
+  if (!clients_held_) clients_.wake(client, *world_);
   const std::uint64_t most = calm_ ? kCalmThinkUsMax : plan_.profile.work.think_us_max;
   after(microseconds(timing_.between(1, most)), [this, client] { wake_client(client); });
 }
@@ -320,7 +333,17 @@ std::size_t Simulation::request(NodeId node, Operation::Kind kind, std::string k
   return clients_.request(node, kind, std::move(key), std::move(value), timeout, *world_);
 }
 
+void Simulation::tick_timed_requests() {
+  if (timed_->is_stopped()) return;
+  timed_->tick();
+  after(plan_.profile.options.timing.heartbeat_interval, [this] { tick_timed_requests(); });
+}
+
 void Simulation::answered(const Answered& answered) {
+  if (answered.request.key == lead_request_) {
+    lead_reply_ = {std::get<kv::CommandResult>(answered.reply.what).code, answered.reply.message};
+  }
+  if (timed_ && timed_->answered(answered)) return;
   if (on_answer_ && on_answer_(answered)) return;
   if (programs_ && programs_->answered(answered)) return;
   if (operator_.answered(answered)) return;
@@ -394,6 +417,20 @@ void Simulation::run_until(Duration end) {
   if (!failed()) world_->set_now(std::max(world_->now(), time_of(end)));
 }
 
+void Simulation::pass(Duration time) {
+  if (poll_) poll_();
+  run_until(now() + time);
+}
+
+NodeId Simulation::leader() const {
+  paxos::Ballot highest;
+  for (const NodeId node : world_->nodes()) {
+    if (!world_->running(node) || world_->replica(node).role() != engine::Role::leader) continue;
+    highest = std::max(highest, world_->replica(node).promised());
+  }
+  return highest.node;
+}
+
 void Simulation::fail(RunVerdict verdict, std::string text) {
   if (failed()) return;
   result_.verdict = verdict;
@@ -407,6 +444,8 @@ bool Simulation::check() {
     fail(RunVerdict::correctness, clients_.violations().front());
   } else if (programs_ && !programs_->violation().empty()) {
     fail(RunVerdict::correctness, programs_->violation());
+  } else if (timed_ && !timed_->violation().empty()) {
+    fail(RunVerdict::liveness, timed_->violation() + describe_nodes());
   }
   return !failed();
 }

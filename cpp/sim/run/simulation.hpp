@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -26,6 +27,7 @@
 namespace paxledger::sim {
 
 class Programs;
+class TimedRequests;
 
 // Not thread-safe; many simulations may run in one process, each on its own thread. Within a
 // CatchInvariants (sim/checks/broken_invariant.hpp) every function that moves time may throw
@@ -68,6 +70,12 @@ class Simulation {
   [[nodiscard]] const Clients& clients() const { return clients_; }
   // Returns null if the plan has no programs.
   [[nodiscard]] const Programs* programs() const { return programs_.get(); }
+  // Returns null unless the plan has `work.timed`.
+  [[nodiscard]] const TimedRequests* timed_requests() const { return timed_.get(); }
+  // Returns the running node that leads with the highest ballot, or kNobody.
+  [[nodiscard]] NodeId leader() const;
+  // The answer to the last fault of the kind `lead`, with the code `ok` if the node leads.
+  [[nodiscard]] const std::optional<Error>& lead_reply() const { return lead_reply_; }
   // Returns the kinds of commands that the phase of the mirror has sent.
   [[nodiscard]] const std::set<kv::CommandKind>& mirror_commands() const {
     return mirror_commands_;
@@ -120,15 +128,22 @@ class Simulation {
   void run_task(NodeId node, std::uint64_t task, bool is_job);
   void wake_client(std::size_t client);
   void answered(const Answered& answered);
-  [[nodiscard]] Duration disk_time();
+  void tick_timed_requests();
+  [[nodiscard]] Duration disk_time(NodeId node);
+  void pass(Duration time);
   void advance_to(Instant time);
   bool next_event(Instant end);
   bool check();
   void fail(RunVerdict verdict, std::string text);
+  // Returns a line for each node, for the text of a failure.
+  [[nodiscard]] std::string describe_nodes() const;
 
   void inject_random_fault();
   // --- what faults do (apply_fault.cpp)
+  // As apply(), for a phase: faults() leaves the fault out, since the phase would repeat it.
+  void inflict(const Fault& fault);
   void carry_out(const Fault& fault);
+  void ask_to_lead(NodeId node, Duration timeout);
   void start_node(NodeId node);
   void stop_node(const Fault& fault, Prng& random);
   void pause(NodeId node, Duration duration);
@@ -138,6 +153,7 @@ class Simulation {
   void fill_disk(NodeId node, std::uint64_t bytes_left, Duration duration);
   void make_room(NodeId node);
   void heal();
+  void heal_node(NodeId node);
   void move_message(const Fault& fault);
   [[nodiscard]] Instant end_of(Duration duration) const;
 
@@ -148,6 +164,7 @@ class Simulation {
   Duration wait_for(const std::string& when, Duration limit,
                     const std::function<bool(std::string*)>& goal);
   [[nodiscard]] Duration recovery_limit(std::uint64_t missing_blocks) const;
+  void end_random_faults();
   void await_recovery();
   void await_clients();
   void await_checkpoint();
@@ -193,6 +210,9 @@ class Simulation {
   class Distance;
   void await_distance();
 
+  class LastingFaults;
+  class LeaderTrial;
+
   // --- a large value on slow links (simulation_slow_links.cpp)
   void await_slow_links();
   paxos::Ballot await_steady_leader();
@@ -218,16 +238,20 @@ class Simulation {
   Instant old_incarnation_heard_at_;
   bool calm_ = false;                // no faults any more, and a fast network
   bool clients_stopped_ = false;     // they do not even open or close sessions
+  bool clients_held_ = false;        // the same, for a while
   bool writes_large_value_ = false;  // in await_slow_links()
   bool duplicated_ = false;          // the network duplicated a message
   std::uint64_t large_writes_ = 0;
   std::vector<TimedFault> done_;
   bool beyond_limits_ = false;
+  RequestKey lead_request_;
+  std::optional<Error> lead_reply_;
   RunResult result_;
   std::function<void()> poll_;
   std::function<bool(const Answered&)> on_answer_;  // returns whether it has taken the answer
   std::unique_ptr<World> world_;
   std::unique_ptr<RandomFaults> faults_;
+  std::unique_ptr<TimedRequests> timed_;
   std::unique_ptr<Programs> programs_;  // Its destructor uses the world and the events.
   Instant began_;
 };

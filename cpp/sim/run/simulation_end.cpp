@@ -3,7 +3,10 @@
 #include <utility>
 
 #include "sim/programs/programs.hpp"
+#include "sim/run/lasting_faults.hpp"
+#include "sim/run/leader_trial.hpp"
 #include "sim/run/simulation.hpp"
+#include "sim/run/timed_requests.hpp"
 #include "sim/world/describe.hpp"
 
 namespace paxledger::sim {
@@ -27,6 +30,9 @@ RunResult Simulation::finish(std::function<void()> poll) {
   // The phases with forgery and with slow links need their writes to succeed.
   const bool has_room = plan_.profile.options.limits.data_bytes_max == 0;
   const bool forges = plan_.profile.faults.forgery && has_room && world_->nodes().size() >= 3;
+  if (!failed() && timed_ && !calm_ && plan_.profile.work.lasting_faults) {
+    LastingFaults(*this).run(TimedRequests::patience_of(plan_.profile.options.timing));
+  }
   if (!failed()) await_recovery();
   if (!failed()) await_clients();
   if (!failed()) await_upgrade();
@@ -53,6 +59,11 @@ RunResult Simulation::finish(std::function<void()> poll) {
   if (!failed() && plan_.profile.faults.restores) await_mirror();
   if (!failed() && plan_.profile.work.full_queue) await_full_queue();
   if (!failed() && plan_.profile.work.distance) await_distance();
+  if (!failed() && plan_.profile.work.leader_trial) {
+    LeaderTrial trial(*this);
+    trial.run();
+    trial.report_to(*this);
+  }
   result_.profile = plan_.profile.describe();
   result_.height = world_->history().height().value();
   result_.answered = clients_.answered_count();
@@ -85,13 +96,17 @@ Duration Simulation::wait_for(const std::string& when, Duration limit,
     why.clear();
     if (goal(&why)) return world_->now() - begin;
   } while (world_->now() < std::max(begin, old_incarnation_heard_at_) + limit);
-  std::string text = "progress: " + when + ", " + why;
+  fail(RunVerdict::liveness, "progress: " + when + ", " + why + describe_nodes());
+  return limit;
+}
+
+std::string Simulation::describe_nodes() const {
+  std::string text;
   for (const NodeId node : world_->nodes()) {
     text += "\n  " + name(node) + ": " +
             (world_->running(node) ? describe(world_->status(node)) : "down");
   }
-  fail(RunVerdict::liveness, std::move(text));
-  return limit;
+  return text;
 }
 
 void Simulation::probe_all(bool with_proof) {
@@ -160,10 +175,17 @@ Duration Simulation::recovery_limit(std::uint64_t missing_blocks) const {
 
 // --- without faults -------------------------------------------------------------------------
 
-void Simulation::await_recovery() {
+// The faults that are in effect stay.
+void Simulation::end_random_faults() {
   calm_ = true;
   network_.calm_down();
   faults_->stop();
+  if (programs_) programs_->hold_back();
+}
+
+void Simulation::await_recovery() {
+  end_random_faults();
+  if (timed_) timed_->stop();
   heal();
   // A node starts again if bits of its disk flipped unseen, so that it finds and reports them now.
   for (const NodeId node : world_->nodes()) {
@@ -174,7 +196,7 @@ void Simulation::await_recovery() {
   // By then the leader knows who has lost a disk.
   restores_from_ = world_->now() + plan_.profile.options.timing.election_timeout * 3 / 2;
   clients_.finish();
-  if (programs_) programs_->hold_back();
+  clients_held_ = false;
   std::uint64_t missing = 0;
   for (const NodeId node : world_->nodes()) {
     if (!world_->running(node)) continue;

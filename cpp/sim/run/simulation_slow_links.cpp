@@ -30,9 +30,13 @@ void Simulation::await_slow_links() {
   const paxos::Ballot ballot = await_steady_leader();
   if (failed()) return;
   slow_down_links();
+  const std::vector<std::uint64_t>& preferred = plan_.profile.options.preferred;
+  const bool may_hand_over =
+      !preferred.empty() && std::ranges::count(preferred, ballot.node.value()) == 0;
   const auto stays = [&] {
     const auto status = world_->status(ballot.node);
     if (status.role == engine::Role::leader && status.promised == ballot) return true;
+    if (may_hand_over) return true;
     fail(RunVerdict::liveness,
          "slow link: node " + name(ballot.node) + " lost the lead, with no fault but slow links");
     return false;

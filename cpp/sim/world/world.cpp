@@ -17,18 +17,18 @@ constexpr std::int64_t kWallStartUs = 1'800'000'000 * kMillion;
 }  // namespace
 
 World::World(Options options, Listeners listeners)
-    : options_(options),
+    : options_(std::move(options)),
       listeners_(std::move(listeners)),
       cluster_(ledger::cluster_id(Node::kClusterName)),
-      first_(paxos::Membership::of(options.nodes)),
+      first_(paxos::Membership::of(options_.nodes)),
       safety_(first_, cluster_),
-      promptness_(options.timing, options.limits.undurable_bytes_max()) {
-  Prng prng(options.seed);
+      promptness_(options_.timing, options_.limits.undurable_bytes_max()) {
+  Prng prng(options_.seed);
   for (std::uint32_t i = 1; i <= options_.nodes; ++i) ids_.emplace_back(i);
   for (const NodeId id : nodes()) {
-    auto fresh = std::make_unique<Node>(id, cluster_, nodes(), options.disk);
+    auto fresh = std::make_unique<Node>(id, cluster_, nodes(), options_.disk);
     fresh->clock_offset = std::chrono::milliseconds(prng.below(1'000'000));
-    fresh->program = options.program_version;
+    fresh->program = options_.program_version;
     nodes_.push_back(std::move(fresh));
   }
   for (const NodeId id : nodes()) restart(id);
@@ -94,6 +94,10 @@ void World::set_clock_rate(NodeId id, std::int64_t ppm) {
     request.deadline = n.to_world(request.wait_ends);
     first_deadline_ = std::min(first_deadline_, request.deadline);
   }
+}
+
+std::int64_t World::clock_rate(NodeId id) const {
+  return node(id).clock_ppm;
 }
 
 Instant World::local_now(const Node& n) const {
@@ -310,6 +314,7 @@ void World::handle(Node& n, engine::Output out) {
   if (out.unknown_version) return end_for_version(n, out);
   for (const auto& notice : out.notices) note_notice(n, notice);
   const engine::Role role = n.replica->role();
+  if (role == engine::Role::leader) n.led_with = n.replica->promised();
   if (role != n.role) {
     n.role = role;
     const paxos::Ballot promised = n.replica->promised();

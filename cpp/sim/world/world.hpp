@@ -42,6 +42,7 @@ struct Options {
   Seed seed{1};
   // All nodes start with this version. With the first one, the log has only what is asked for.
   Version program_version = kFirstVersion;
+  std::vector<std::uint64_t> preferred;  // the nodes that `prefer_leader` names
 };
 
 // A message in flight, until it is delivered or dropped.
@@ -84,6 +85,9 @@ struct Request {
   bool is_modelled = true;  // The model knows neither system keys nor lists of leases and topics.
   // Or a change of the voters:
   bool voters = false;
+  // Or a move of the lead to this node, away from this ballot:
+  NodeId leader;
+  paxos::Ballot ballot;
 };
 
 struct Answered {
@@ -126,6 +130,7 @@ class World {
   // Precondition: |ppm| <= kClockRatePpmMax.
   static constexpr std::int64_t kClockRatePpmMax = 950'000;
   void set_clock_rate(NodeId node, std::int64_t ppm);
+  [[nodiscard]] std::int64_t clock_rate(NodeId node) const;
   // In the world's time. never() if the node is down.
   [[nodiscard]] Instant deadline(NodeId node) const;
   void fire(NodeId node);
@@ -168,6 +173,8 @@ class World {
   void run_task(NodeId node, std::uint64_t number, Prng* chaos = nullptr);
   [[nodiscard]] NodeDisk& disk(NodeId node);
   [[nodiscard]] const NodeDisk& disk(NodeId node) const;
+  // Whether the disk had lost blocks at the last start, and does not have them again.
+  [[nodiscard]] bool lacks_lost_blocks(NodeId node) const;
 
   // --- faults
   // A power failure, and the end of the process alone; see NodeDisk.
@@ -246,6 +253,8 @@ class World {
   RequestKey prove(NodeId node, const engine::Prove& what, Duration max_wait);
   // An operator asks `node` to make these the voters.
   RequestKey change_voters(NodeId node, std::vector<NodeId> voters, Duration max_wait);
+  // An operator asks `node`, which should be the leader, to let `wanted` lead.
+  RequestKey lead(NodeId node, NodeId wanted, Duration max_wait);
   // The process of `node` is about to stop.
   void hand_over(NodeId node);
   // To be called whenever time has moved, before anything else happens: every request of a running

@@ -174,6 +174,19 @@ RequestKey World::change_voters(NodeId id, std::vector<NodeId> voters, Duration 
   return name;
 }
 
+RequestKey World::lead(NodeId id, NodeId wanted, Duration max_wait) {
+  Node& n = node(id);
+  invariant(n.replica.has_value(), "requests go to a node that runs");
+  Request& request = open_request(n);
+  const RequestKey name = request.key;
+  request.leader = wanted;
+  request.ballot = n.replica->promised();
+  hand_in(n, [this, &n, name, wanted, max_wait]() -> engine::Input {
+    return engine::LeadWanted{name, wanted, begin_wait(n, name, max_wait)};
+  });
+  return name;
+}
+
 void World::hand_over(NodeId id) {
   Node& n = node(id);
   if (n.replica && !n.paused) step(n, {engine::HandOver{}});
@@ -208,6 +221,13 @@ void World::check_reply(const Answered& answered) {
   if (!request.is_modelled) return;
   if (request.voters) {
     if (result != nullptr && result->code == ErrorCode::ok) check_change_is_safe(request.node);
+    return;
+  }
+  if (request.leader != kNobody) {
+    const bool is_claimed = result != nullptr && result->code == ErrorCode::ok;
+    if (is_claimed && node(request.leader).led_with < request.ballot) {
+      safety_.violated("lead", request.node, "says that a node leads which has not won");
+    }
     return;
   }
   if (request.session) {

@@ -15,6 +15,10 @@ void World::set_instant_disk(NodeId id, bool instant) {
   if (instant && running(id)) settle(node(id));
 }
 
+bool World::lacks_lost_blocks(NodeId id) const {
+  return node(id).disk.synced() < node(id).needs;
+}
+
 void World::complete_writes(NodeId id, std::size_t count) {
   Node& n = node(id);
   if (!n.disk.writing() && !n.disk.full()) return;
@@ -171,6 +175,7 @@ void World::start(Node& n, const Repair& repair) {
   settings.limits = options_.limits;
   settings.work_bits = options_.work_bits;
   settings.program_version = n.program;
+  settings.is_preferred = std::ranges::count(options_.preferred, id.value()) > 0;
   const Seed seed{options_.seed.value * 1'000'003 + std::uint64_t{id.value()} * 1009 + n.starts};
   n.starts += 1;
   n.role = engine::Role::follower;

@@ -50,6 +50,7 @@ struct World::Node {
   Height votes_from;        // Its log no longer has its votes up to this height.
   Height needs;             // the blocks that were missing when it started, or more
   engine::Role role = engine::Role::follower;
+  paxos::Ballot led_with;  // the last time
   std::size_t overdue_fires = 0;
 
   // When the node's clock will show `local`, in the world's time.

@@ -9,6 +9,7 @@ from typing import Any
 
 from paxledger import _core
 from paxledger.cluster.sites import Sites, checked_sites
+from paxledger.errors import ConfigurationError
 
 _UNLIMITED = 1 << 62
 
@@ -139,6 +140,26 @@ def _sites_plan(sites: Sites | None, nodes: int) -> dict[str, Any]:
     return {"sites": listed}
 
 
+def _preferred(
+    prefer_leader: int | str | Iterable[int | str] | None, sites: Sites | None, nodes: int
+) -> list[int]:
+    """Return the nodes that ids and sites stand for."""
+    names = [prefer_leader] if isinstance(prefer_leader, int | str) else list(prefer_leader or ())
+    known = checked_sites(sites, nodes) if sites else {}
+    ids: set[int] = set()
+    for name in names:
+        if isinstance(name, str) and name in known:
+            ids.update(known[name]["nodes"])
+        elif not isinstance(name, bool | str) and name in range(1, nodes + 1):
+            ids.add(int(name))
+        else:
+            also = f" or a site ({', '.join(known)})" if known else ""
+            raise ConfigurationError(
+                f"found {name!r} in prefer_leader, expected the id of a node (1 to {nodes}){also}"
+            )
+    return sorted(ids)
+
+
 def sites_of(plan: dict[str, Any]) -> Sites:
     """Return the sites of a plan, as `Cluster.sites` has them."""
     listed = plan["network"].get("sites", [])
@@ -161,6 +182,7 @@ def make_plan(
     network: Network,
     disk: float,
     sites: Sites | None = None,
+    prefer_leader: int | str | Iterable[int | str] = (),
 ) -> dict[str, Any]:
     """Return a plan for `_core.Simulation`."""
     names_kinds = faults != "all"
@@ -172,6 +194,7 @@ def make_plan(
         "seed": seed,
         "random_faults": bool(chosen),
         "nodes": nodes,
+        "prefer_leader": _preferred(prefer_leader, sites, nodes),
         "safety_phase_ms": 10_000,
         "timing": timing._to_plan(),
         "network": {**network._to_plan(), **_sites_plan(sites, nodes)},

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import math
 import time
+import warnings
 from collections.abc import Iterable, Mapping
 from random import Random
 from typing import TYPE_CHECKING, Any
@@ -19,7 +20,7 @@ from paxledger.cluster.faults import Fault, Link, LinkEffect, parse_size
 from paxledger.cluster.sites import Sites
 from paxledger.cluster.status import ClusterStatus
 from paxledger.codecs import Codec, find_codec
-from paxledger.errors import BadRequest, NoQuorum
+from paxledger.errors import BadRequest, CompareFailed, NoQuorum, Timeout, error_of
 from paxledger.lab.experiments.result import Result
 from paxledger.lab.schedule import Action, Player
 from paxledger.sim import diagram, records
@@ -68,6 +69,7 @@ class World(BaseCluster):
         timing: Timing | None = None,
         network: Network | None = None,
         sites: Sites | None = None,
+        prefer_leader: int | str | Iterable[int | str] = (),
         disk: float = 0.002,
         interval: float = 0.1,
         events: bool = True,
@@ -88,6 +90,8 @@ class World(BaseCluster):
             timing: The timeouts of the nodes.
             network: The delays and losses of messages.
             sites: Regions with round trips between them, as for `Cluster`.
+            prefer_leader: Ids or sites. The lead returns to one of these nodes once that has been
+                healthy for a while.
             disk: Seconds that a write takes, at most.
             interval: Seconds between two samples of all nodes for `result`.
             events: Whether to record what `events` and `diagram` need.
@@ -97,7 +101,7 @@ class World(BaseCluster):
 
         Raises:
             BadRequest: A setting is invalid.
-            ConfigurationError: The sites are invalid.
+            ConfigurationError: The sites are invalid, or `prefer_leader` names no node.
             ImportError: `bug` is given, but the package was built without planted bugs.
         """
         super().__init__()
@@ -112,6 +116,7 @@ class World(BaseCluster):
                 network=network or Network(),
                 disk=disk,
                 sites=sites,
+                prefer_leader=prefer_leader,
             )
         text = _core.plan_of_case(plan if isinstance(plan, str) else json.dumps(dict(plan)))
         if bug is None:
@@ -414,6 +419,43 @@ class World(BaseCluster):
         self._apply("heal")
         self._links.clear()
         self.faults()
+
+    def lead(self, node: NodeName, timeout: float = 10.0) -> None:
+        """Let a node lead, and let time pass until it does.
+
+        It warns if `prefer_leader` will move the lead away again.
+
+        Args:
+            node: The node, which must be a voter.
+            timeout: Simulated seconds.
+
+        Raises:
+            BadRequest: The node is unknown or no voter.
+            NoQuorum: No node leads, or this one is down, behind or otherwise unfit.
+            Timeout: The node did not take over.
+
+        Example:
+            >>> world = World(seed=1)
+            >>> world.lead(3)
+            >>> world.leader()
+            3
+        """
+        node, end = self._id(node), self.now + timeout
+        self.wait_for_leader(timeout)
+        self._apply("lead", node=node, duration_us=max(1, round((end - self.now) * 1e6)))
+        while (reply := self._simulation.lead_reply()) is None or self.leader() != node:
+            if reply is not None and reply[0] != 0:
+                error = error_of(*reply)
+                # The leader has this code for a node that is unfit.
+                raise NoQuorum(reply[1]) if isinstance(error, CompareFailed) else error
+            if self.now > end:
+                raise Timeout(f"node {node} does not lead after {timeout:g} s")
+            self._sleep(0.001)
+        if (preferred := self.plan["prefer_leader"]) and node not in preferred:
+            warnings.warn(
+                f"prefer_leader does not name node {node}, so the lead will move away again",
+                stacklevel=2,
+            )
 
     def link_faults(self) -> dict[Link, LinkEffect]:
         """Return the disturbed links as {(from, to): effect}; random faults are missing."""

@@ -108,7 +108,7 @@ Result<void> choose_faults(const std::string& text, sim::FaultProfile& faults) {
 // What the options change in every plan.
 Result<void> apply_options(const SimArguments& arguments, sim::Plan& plan) {
   sim::Profile& profile = plan.profile;
-  if (arguments.nodes) profile.options.nodes = *arguments.nodes;
+  if (arguments.nodes) profile.set_nodes(*arguments.nodes);
   if (arguments.programs) profile.use_programs(*arguments.programs);
   if (arguments.watchers) profile.work.watchers = *arguments.watchers;
   if (arguments.workers) profile.work.workers = *arguments.workers;
