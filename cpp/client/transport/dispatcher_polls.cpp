@@ -71,6 +71,7 @@ void Dispatcher::tend_polls(std::size_t endpoint, Clock::time_point now) {
   Link& link = links_[endpoint];
   if (std::exchange(link.check_failed, false)) {
     suspect(endpoint, now);
+    avoid(endpoint, now);
     for (const std::uint64_t id : unpark_all(endpoint)) {
       if (requests_.contains(id)) try_next_node(id, now);
     }

@@ -91,7 +91,8 @@ bool Dispatcher::may_copy(const Request& request, Clock::time_point now) {
 void Dispatcher::note_result(const Request& request, std::size_t endpoint, Clock::time_point now) {
   Link& serving = links_[endpoint];
   if (request.is_write()) serving.written_at = now;
-  if (request.phase != Phase::sent || request.endpoint != endpoint) return;
+  // A poll may have changed its node long ago, and the check of that node has judged it then.
+  if (request.phase != Phase::sent || request.endpoint != endpoint || request.is_poll()) return;
   if (request.is_write()) serving.newest_written = std::max(serving.newest_written, request.serial);
 
   const std::size_t failed = request.silent_endpoint.value_or(endpoint);

@@ -125,6 +125,21 @@ TEST_F(DispatcherResends, LeaveANodeThatAloneStaysOverloaded) {
   EXPECT_TRUE(uses_node(1));
 }
 
+TEST_F(DispatcherResends, AvoidANodeFromItsFailedCheckOnAndNotFromTheEndOfThePoll) {
+  Request request;
+  request.body = wire::WatchRequest{.wait_ms = 15'000};
+  request.deadline = now_ + 20s;
+  request.done = [](const Ended& /*ended*/) {};
+  dispatcher_->submit(std::move(request), now_);
+  const std::uint64_t poll = ids(0).at(0);
+  pass(3s);
+  ASSERT_EQ(ids(1).at(0), poll);
+  EXPECT_TRUE(dispatcher_->is_avoided(0, now_));
+  now_ += 15s;
+  dispatcher_->replied(1, wire::ChangesReply{.id = poll}, now_);
+  EXPECT_FALSE(dispatcher_->is_avoided(0, now_));
+}
+
 TEST_F(DispatcherResends, ALostPollEndsAlthoughOtherPollsPostponeEachCheck) {
   const Options options{.endpoints = {"tcp://a:1", "tcp://b:1"}, .watch_failover = 30s};
   dispatcher_.emplace(options, "", Seed{1});
