@@ -189,6 +189,29 @@ class Machines:
         """Runs a command that must fail."""
         return finish(self.start(name, command), succeeds=False)
 
+    def start_cluster(self, count: int) -> None:
+        """Starts node N on machine N. Each machine gets the credentials app.yaml of a writer."""
+        names = list(self._folders)[:count]
+        text = "cluster: machines\nnodes:\n"
+        for node, name in enumerate(names, 1):
+            key = self.run(name, f"mkdir data; paxledger keygen data/node-{node}.key").strip()
+            text += (
+                f"  - {{id: {node}, peer: 10.0.0.{node}:7201, client: 10.0.0.{node}:7101, "
+                f'http: 127.0.0.1:7301, key: "{key}"}}\n'
+            )
+        for name in names:
+            (self._folders[name] / "cluster.yaml").write_text(text)
+        for started in [self.start(name, "paxledger up --new") for name in names]:
+            finish(started)
+        self.run(names[0], "umask 077; paxledger user add app --role write >app.yaml")
+        for folder in list(self._folders.values())[1:]:
+            shutil.copy(self._folders[names[0]] / "app.yaml", folder)
+
+    def page(self, name: str, port: int, path: str) -> str:
+        """The body of a page that the machine serves on loopback, or an empty text."""
+        get = f"exec 3<>/dev/tcp/127.0.0.1/{port}; printf 'GET {path} HTTP/1.0\\r\\n\\r\\n' >&3"
+        return self.run(name, f"({get}; cat <&3) || true").partition("\n\n")[2]
+
     def close(self) -> None:
         """Stops the nodes, and then whatever still runs on the machines."""
         try:

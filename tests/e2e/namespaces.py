@@ -13,7 +13,7 @@ SYSTEM_PATH = "/usr/sbin:/usr/bin:/sbin:/bin"
 
 
 @functools.cache
-def _refusal() -> str | None:
+def refusal() -> str | None:
     """Why this user cannot make namespaces. Some systems make them, but allow nothing inside."""
     uses = "ip link set lo up && mount -t tmpfs tmpfs /tmp"
     tried = subprocess.run(
@@ -30,10 +30,10 @@ def require_namespaces() -> None:
 
     Where CI is set the test fails instead, so that CI never passes without it.
     """
-    refusal = _refusal()
-    if refusal is None:
+    why = refusal()
+    if why is None:
         return
-    reason = f"this user may not make namespaces here: {refusal}"
+    reason = f"this user may not make namespaces here: {why}"
     if os.environ.get("CI"):
         pytest.fail(f"{reason} (CI is set, so the test is not skipped)", pytrace=False)
     pytest.skip(reason)
