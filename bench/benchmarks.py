@@ -157,6 +157,26 @@ LEADER = Benchmark(
     needs="programs etcd",
 )
 
+FAULTS = Benchmark(
+    "faults",
+    "the longest write with a wrong MTU at the leader, and while the lead moves",
+    (
+        Part("mtu", "faults.wrong_mtu", "three nodes on a switch, against etcd", "etcd"),
+        Part("majority", "faults.bare_majority", "the same with four of five nodes", "etcd"),
+        Part("lead", "faults.member_lead", "`member lead`, against a silent leader"),
+    ),
+    (
+        ROUNDS,
+        Option("--seconds", positive_float, 14, "length of a load with a wrong MTU", tiny=5),
+        Option("--value-bytes", positive, 256, "size of a value of that load"),
+    ),
+    objection=lambda options: (
+        "--seconds must be at least 3, so that the fault begins during the load"
+        if options.seconds < 3
+        else None
+    ),
+)
+
 SECURED = Benchmark(
     "secured",
     "a cluster with keys against etcd with TLS",
@@ -520,7 +540,7 @@ BUILD = Benchmark(
 BENCHMARKS = {
     each.name: each
     for each in (
-        *(SPEED, COMPARE, CLIENTS, LEADER, SECURED, VALUES, LARGE, LARGE_NODE),
+        *(SPEED, COMPARE, CLIENTS, LEADER, FAULTS, SECURED, VALUES, LARGE, LARGE_NODE),
         *(FEATURES, COORDINATION),
         *(ETCD_FRONT, KUBERNETES, ETCD_MOVE, MIRROR, PAST, KUBE, BUS, CELERY),
         *(CURVES, HISTORY, OPERATIONS, UPKEEP, NEW_NODE, IDLE, RETENTION, BACKUP, CHECKS, BUILD),

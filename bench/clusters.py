@@ -53,7 +53,7 @@ class Load:
     rate: int = 0  # requests per second instead of `outstanding`
     fresh_values: bool = False  # Otherwise, all puts have the same value.
 
-    def options(self) -> list[str]:
+    def options(self, timeout: int = 30) -> list[str]:
         """The options of both load generators: `paxledger bench` and `etcd_load`."""
         return [
             f"--workload={self.workload}",
@@ -63,7 +63,7 @@ class Load:
             f"--keys={self.keys}",
             f"--duration={round(1000 * self.seconds)}ms",
             f"--warm-up={round(1000 * self.warm_up)}ms",
-            "--timeout=30s",
+            f"--timeout={timeout}s",
             *(["--fresh-values"] if self.fresh_values else []),
         ]
 

@@ -47,6 +47,8 @@ UNLISTED = "memory of all servers before a full list, MiB"
 LISTED = "memory of all servers after a full list, MiB"
 UPKEEP = "600 s with upkeep"
 ELSEWHERE = "ms, with 1,000,000 changes elsewhere"
+WRONG_MTU = "wrong MTU, values of 256 bytes"
+WRITERS = ("longest write at the leader, ms", "longest write at a follower, ms")
 
 TABLES = (
     Table(
@@ -121,6 +123,19 @@ TABLES = (
         (
             Row("longest write with a silent leader, ms", "etcd"),
             Row("longest write with a silent leader, through a follower, ms", "etcd"),
+        ),
+    ),
+    Table("mtu", "faults", rows_of(f"{WRONG_MTU}, 3 of 3 nodes", "etcd", *WRITERS)),
+    Table("mtu-majority", "faults", rows_of(f"{WRONG_MTU}, 4 of 5 nodes", "etcd", *WRITERS)),
+    Table(
+        "lead",
+        "faults",
+        rows_of(
+            "during `member lead`",
+            "silent leader",
+            *WRITERS,
+            "longest write at the leader of a bare majority, ms",
+            "longest write at a follower of a bare majority, ms",
         ),
     ),
     Table(

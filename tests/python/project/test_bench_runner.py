@@ -34,6 +34,7 @@ OFFERED = {
         "--connections 64,256,16x4 --idle-clients 5000 --idle-processes 10 --idle-seconds 20 "
         "--upkeep-seconds 600 --upkeep-keys 1000000 --history 1GB",
     ),
+    "--faults": ("mtu majority lead", "--rounds 5 --seconds 14 --value-bytes 256"),
     "--kubernetes": ("", "--rounds 5 --seconds 30 --objects 20000,200000 --folder build"),
     "--etcd-move": ("restore authentication", "--rounds 5 --nodes 3 --bytes 1000000000"),
     "--mirror": ("following promotion", "--rounds 5 --seconds 4 --outage 20 --bytes 1000000000"),
