@@ -12,6 +12,7 @@ MACHINES = ("m1", "m2", "m3")
 SETTINGS = (
     "limits: {checkpoint_bytes: 256KiB, block_file: 1MiB, log_segment: 4MiB}",
     "timing: {heartbeat: 150ms, election_timeout: 700ms, resend: 300ms}",
+    "fault_injection: true",
 )
 
 

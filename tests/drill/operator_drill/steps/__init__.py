@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from ..drill import Drill
-from . import absence, damage, disasters, full_queue, hangs, machines, routine
+from . import absence, damage, disasters, full_queue, hangs, leaders, machines, routine
 
 
 @dataclass(frozen=True)
@@ -29,6 +29,9 @@ STEPS = {
     "full-queue": Step(full_queue.full_queue, 1),
     "hang-archive": Step(hangs.hang_archive, 1),
     "hang-log": Step(hangs.hang_log, 1),
+    "lead": Step(leaders.lead, 2),
+    "lose-all-large": Step(leaders.lose_all_large, 1),
+    "lose-large": Step(leaders.lose_large, 2),
     "outage": Step(machines.outage, 1),
     "prune": Step(routine.prune, 2, suits_last_release=True),
     "recover": Step(disasters.recover, 1),
