@@ -21,10 +21,12 @@ void LossWatch::on_ack(NodeId peer, const paxos::LinkProbeAck& ack) {
 void LossWatch::judge(NodeId peer, Watch& watch, const Links& links, const Step& step) {
   constexpr int kLostMin = 3;
   constexpr int kCleanAnswersMin = 4;
+  constexpr int kMendedAnswers = 12;
   const Duration stall_timeout = step.settings.stall_timeout();
   std::erase_if(watch.probes,
                 [&](const Probe& probe) { return step.now - probe.sent_at > 2 * stall_timeout; });
   int answered = 0;
+  int answered_in_a_row = 0;
   int lost = 0;
   int outages = 0;
   bool is_out = false;  // the last probe with a known fate was lost
@@ -36,15 +38,18 @@ void LossWatch::judge(NodeId peer, Watch& watch, const Links& links, const Step&
         age >= stall_timeout / 2 && !links.carries(peer, probe.sent_at, step.now);
     if (probe.is_answered) {
       answered += 1;
+      answered_in_a_row += 1;
       is_out = false;
     } else if (is_overtaken || is_overdue) {
       lost += 1;
+      answered_in_a_row = 0;
       outages += is_out ? 0 : 1;
       is_out = true;
     }
   }
   const int one_in = watch.is_lossy ? 5 : 3;
-  watch.is_lossy = lost >= kLostMin && lost * one_in >= lost + answered && (outages > 1 || is_out);
+  watch.is_lossy = lost >= kLostMin && lost * one_in >= lost + answered &&
+                   (outages > 1 || is_out) && answered_in_a_row < kMendedAnswers;
   watch.is_clean = lost == 0 && answered >= kCleanAnswersMin;
 }
 

@@ -19,7 +19,7 @@ namespace paxledger::engine {
 // Invariants:
 //  1. Without calls of watch() at two moments, nothing is sent. A single loss causes no probes.
 //  2. A link is lossy once it has lost a third of the recent probes, and until that is less than a
-//     fifth. It stays watched for that long.
+//     fifth or twelve probes in a row were answered. It stays watched for that long.
 //  3. A single outage that has ended does not make a link lossy. Nor does slowness: a probe is lost
 //     if a later one was answered, or if the link has carried it and half a stall timeout is over.
 class LossWatch {
