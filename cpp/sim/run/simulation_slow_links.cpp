@@ -4,6 +4,7 @@
 
 #include "network/wire/peer/peer_lanes.hpp"
 #include "sim/run/simulation.hpp"
+#include "sim/run/timed_requests.hpp"
 #include "sim/world/describe.hpp"
 
 namespace paxledger::sim {
@@ -27,16 +28,19 @@ void Simulation::await_slow_links() {
   // Such a node may find its damage only now.
   const auto is_damaged = [this](NodeId node) { return world_->disk(node).is_damaged(); };
   if (nodes.size() == 1 || std::any_of(nodes.begin(), nodes.end(), is_damaged)) return;
-  const paxos::Ballot ballot = await_steady_leader();
+  paxos::Ballot ballot = await_steady_leader();
+  // Only a preferred leader stays for good.
+  const std::vector<std::uint64_t>& preferred = plan_.profile.options.preferred;
+  if (!failed() && !preferred.empty() && std::ranges::count(preferred, ballot.node.value()) == 0) {
+    ask_to_lead(NodeId(static_cast<std::uint32_t>(preferred.front())), kSlowLinksLimit);
+    pass(plan_.profile.options.timing.election_timeout);  // The next step drops all messages.
+    ballot = await_steady_leader();
+  }
   if (failed()) return;
   slow_down_links();
-  const std::vector<std::uint64_t>& preferred = plan_.profile.options.preferred;
-  const bool may_hand_over =
-      !preferred.empty() && std::ranges::count(preferred, ballot.node.value()) == 0;
   const auto stays = [&] {
     const auto status = world_->status(ballot.node);
     if (status.role == engine::Role::leader && status.promised == ballot) return true;
-    if (may_hand_over) return true;
     fail(RunVerdict::liveness,
          "slow link: node " + name(ballot.node) + " lost the lead, with no fault but slow links");
     return false;
@@ -69,7 +73,8 @@ paxos::Ballot Simulation::await_steady_leader() {
   clients_stopped_ = true;
   // A late message from the time of faults would be another fault.
   while (!world_->in_flight().empty()) world_->drop(world_->in_flight().begin()->first);
-  const Duration steady = 2 * plan_.profile.options.timing.election_timeout;
+  // For so long, a node may still hold an earlier loss against the leader.
+  const Duration steady = TimedRequests::patience_of(plan_.profile.options.timing);
   Instant since = world_->now();
   paxos::Ballot ballot;
   wait_for("long after everything was healed", kSlowLinksLimit, [&](auto* why) {

@@ -31,6 +31,17 @@ constexpr Duration kTimedSessionIdleMax = std::chrono::minutes(1);
 constexpr std::size_t kTimedOpenMax = 32;
 constexpr std::uint64_t kFirstTimedOpening = std::uint64_t{1} << 41;  // above those of Clients
 
+// Returns the block since which the member is a voter; nothing if it is none.
+std::optional<Height> joining_of(const paxos::Member& member, const AgreedHistory& history) {
+  std::optional<Height> joined;
+  for (const AgreedHistory::Epoch* epoch = &history.newest_epoch();
+       epoch != nullptr && epoch->membership.contains(member);
+       epoch = history.epoch(Epoch(epoch->membership.epoch().value() - 1))) {
+    joined = epoch->began;
+  }
+  return joined;
+}
+
 std::string whole_ms(Duration duration) {
   return std::to_string(microseconds_of(duration) / 1000) + " ms";
 }
@@ -74,7 +85,8 @@ bool TimedRequests::could_serve(NodeId node) const {
   if (!world_.running(node)) return false;
   const NodeDisk& disk = world_.disk(node);
   const paxos::Member member{node, disk.identity().incarnation};
-  return world_.history().newest_epoch().membership.contains(member) && !disk.is_damaged() &&
+  const std::optional<Height> joined = joining_of(member, world_.history());
+  return joined && disk.block_count() >= joined->value() && !disk.is_damaged() &&
          !world_.lacks_lost_blocks(node) && world_.program(node) >= world_.history().version();
 }
 
