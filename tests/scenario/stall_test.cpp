@@ -1,5 +1,6 @@
 // Faults that let heartbeats pass, and stop work (core/engine/consensus/health.hpp).
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -119,6 +120,10 @@ TEST(StalledLeader, StaysAndServesReadsIfNoOtherCouldDoBetter) {
   EXPECT_EQ(status.oldest_proposal_age, seconds(30));
   EXPECT_EQ(status.promised, ballot);
   EXPECT_EQ(holdup_at(play, kOne, kTwo), engine::Holdup::lost_data);
+  for (const NodeId node : {kOne, kTwo}) {
+    const engine::Reply refusal = play.reply_to(play.put(node, 2 + node.value(), "small"));
+    EXPECT_THAT(refusal.message, testing::HasSubstr("writes are stuck"));
+  }
   EXPECT_TRUE(play.done(play.world().read(kTwo, "key", kv::Consistency::linearizable, seconds(1))));
 
   play.loses = nullptr;

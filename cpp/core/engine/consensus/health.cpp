@@ -62,7 +62,20 @@ std::vector<paxos::Envelope> HealthWatch::judge(const Own& own, const Links& lin
   standing_.challenges = standing_.leader_fails && own_.is_tested;
   standing_.yields_for = time_to_yield(step);
   std::ranges::move(tests_.take_due(links, step.now), std::back_inserter(probes));
+  report_lost_data(step);
   return probes;
+}
+
+void HealthWatch::report_lost_data(const Step& step) {
+  for (const auto& [node, peer] : step.election.peers()) {
+    if (tests_.lost_bytes(node) > 0) {
+      if (!reported_.insert(node).second) continue;
+      step.notice(Notice::Level::warning, "large packets do not reach " + node_name(node) +
+                                              ", although heartbeats do; check the MTU");
+    } else if (reported_.erase(node) > 0 && tests_.passes(node, 0, step.now)) {
+      step.notice(Notice::Level::info, "large packets reach " + node_name(node) + " again");
+    }
+  }
 }
 
 // H6.

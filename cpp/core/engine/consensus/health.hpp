@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "core/engine/consensus/link_tests.hpp"
@@ -84,8 +85,10 @@ class HealthWatch {
   [[nodiscard]] bool reaches_leader(const Step& step) const;
   [[nodiscard]] NodeId find_detour(const Step& step) const;
   [[nodiscard]] Duration time_to_yield(const Step& step) const;
+  void report_lost_data(const Step& step);
 
   LinkTests tests_;
+  std::set<NodeId> reported_;  // the peers whose loss of data is in the log
   LossWatch losses_;
   Instant lossy_until_;  // H6, for a leader
   paxos::Health own_;    // without the fields that are about the receiver

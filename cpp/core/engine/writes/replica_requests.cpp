@@ -155,6 +155,9 @@ void Replica::Impl::answer(const Origin& origin, const kv::CommandResult& result
     send(remote->node, paxos::ForwardReply{remote->id, result.code, revision, result.value});
     return;
   }
+  if (result.code == ErrorCode::overloaded && health_.own().stuck_bytes > 0 && full_disks() == 0) {
+    message = "writes are stuck on their way to or from the leader; `paxledger status` says why";
+  }
   if (message.empty()) message = result.has_refusal() ? result.value.view() : explain(result.code);
   out_->replies.push_back(
       {std::get<RequestKey>(origin), result, applied_.height(), std::move(message)});
