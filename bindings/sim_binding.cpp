@@ -243,6 +243,23 @@ class RecordedSimulation {
     return std::pair(static_cast<int>(reply->code), reply->message);
   }
 
+  // Returns the peers with which data does not flow, with their fields as in /status.
+  static py::list held_up_peers(const engine::Status& status) {
+    py::list peers;
+    for (const engine::PeerStatus& peer : status.peers) {
+      if (peer.holdup == engine::Holdup::none && !peer.says_data_is_lost) continue;
+      py::dict each;
+      each["node"] = peer.node.value();
+      each["heard"] = peer.heard;
+      each["height"] = peer.head.height.value();
+      each["conflicting"] = peer.conflicting;
+      each["holdup"] = std::string(to_string(peer.holdup));
+      each["says_data_is_lost"] = peer.says_data_is_lost;
+      peers.append(each);
+    }
+    return peers;
+  }
+
   py::dict status(std::uint32_t number) const {
     const auto lock = locked();
     const NodeId node = checked(number);
@@ -270,6 +287,10 @@ class RecordedSimulation {
     all["in_flight"] = status.slots_in_flight;
     all["preferred"] = status.is_preferred;
     all["elections"] = status.elections_started;
+    all["oldest_proposal_ms"] = status.oldest_proposal_age / std::chrono::milliseconds(1);
+    all["writes_stalled"] = status.is_stalled;
+    all["disk_slow"] = status.disk_slow;
+    all["peers"] = held_up_peers(status);
     return all;
   }
 

@@ -60,3 +60,15 @@ def test_holes_copies_and_backups_have_python_values() -> None:
     assert (status.history_copies, status.history_since, status.last_backup) == (0, None, parsed)
     assert "lost      blocks 2 to 3 (from 2026-01-02T09:00:00Z)" in repr(status).splitlines()
     assert (ClusterStatus.of([old]).holes, ClusterStatus.of([old]).history_copies) == ((), None)
+
+
+def test_a_simulated_cluster_takes_no_writes_while_large_packets_are_lost() -> None:
+    world = sim.World(nodes=3, seed=1)
+    leader = world.wait_for_leader()
+    with world.drop("all", "100%", above=1400):
+        world.put(leader, "large", "x" * 4000)
+        world.run(4)
+        assert world.status().takes_writes is False
+        assert "check the MTU" in world.status().summary
+    world.run(10)
+    assert (world.status().takes_writes, world.status().attention) == (True, ())
