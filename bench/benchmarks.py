@@ -511,6 +511,21 @@ BACKUP = Benchmark(
     ),
 )
 
+LOSS = Benchmark(
+    "loss",
+    "how long writes wait when messages are lost, in simulated time",
+    (
+        Part("brief", "loss.brief", "the slowest write after 20 ms of loss"),
+        Part("steady", "loss.steady", "the 99.9th percentile with 2 % and 10 % loss"),
+    ),
+    (
+        Option("--seeds", positive, 3, "seeds of `brief`", tiny=1),
+        Option("--seed", positive, 1, "the seed of `steady`"),
+        Option("--writes", positive, 10_000, "writes for each figure of `steady`", tiny=50),
+    ),
+    needs="python",
+)
+
 CHECKS = Benchmark(
     "checks",
     "which classic mistakes `lab.check` finds",
@@ -541,7 +556,7 @@ BENCHMARKS = {
     each.name: each
     for each in (
         *(SPEED, COMPARE, CLIENTS, LEADER, FAULTS, SECURED, VALUES, LARGE, LARGE_NODE),
-        *(FEATURES, COORDINATION),
+        *(FEATURES, COORDINATION, LOSS),
         *(ETCD_FRONT, KUBERNETES, ETCD_MOVE, MIRROR, PAST, KUBE, BUS, CELERY),
         *(CURVES, HISTORY, OPERATIONS, UPKEEP, NEW_NODE, IDLE, RETENTION, BACKUP, CHECKS, BUILD),
     )

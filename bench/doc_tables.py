@@ -45,6 +45,10 @@ SIZES = ("4 KiB", "64 KiB", "1 MB")
 LARGE = "250,000 values of 4 KiB"
 UNLISTED = "memory of all servers before a full list, MiB"
 LISTED = "memory of all servers after a full list, MiB"
+PLACES = (
+    *("at the leader", "at a follower"),
+    *("at the leader of a bare majority", "at a follower of a bare majority"),
+)
 UPKEEP = "600 s with upkeep"
 ELSEWHERE = "ms, with 1,000,000 changes elsewhere"
 WRONG_MTU = "wrong MTU, values of 256 bytes"
@@ -343,6 +347,25 @@ TABLES = (
         "mirror-promotion",
         "mirror",
         (Row("memory with 1 GB, MiB", "a tenth"), Row("promotion of 1 GB, s", "a snapshot")),
+    ),
+    Table(
+        "brief-loss",
+        "loss",
+        tuple(Row(f"slowest write after 20 ms of loss, {place}, ms") for place in PLACES),
+    ),
+    Table(
+        "steady-loss",
+        "loss",
+        rows_of(
+            "99.9th percentile of 10,000 writes, ms",
+            "",
+            *(
+                f"{share} % loss, {rate} a second, {place}"
+                for share in (2, 10)
+                for rate in (10, 100)
+                for place in PLACES
+            ),
+        ),
     ),
     Table(
         "new-node",
