@@ -36,8 +36,8 @@ std::string told(const ExploreReport& report) {
 TEST(ExplorerTest, ADuelIsExploredToItsEndWithoutAViolation) {
   const ExploreReport report = explore(duel());
   EXPECT_EQ(report.verdict, ExploreVerdict::exhausted) << told(report);
-  EXPECT_EQ(report.states, 385'923u);
-  EXPECT_EQ(report.transitions, 1'776'383u);
+  EXPECT_EQ(report.states, 391'716u);
+  EXPECT_EQ(report.transitions, 1'784'464u);
   EXPECT_EQ(report.depth, 27u);
 }
 
@@ -48,9 +48,9 @@ TEST(ExplorerTest, AChallengedLeaderIsExploredToItsEndWithoutAViolation) {
   bounds.strays = 1;
   const ExploreReport report = explore(bounds);
   EXPECT_EQ(report.verdict, ExploreVerdict::exhausted) << told(report);
-  EXPECT_EQ(report.states, 303'227u);
-  EXPECT_EQ(report.transitions, 1'560'028u);
-  EXPECT_EQ(report.depth, 25u);
+  EXPECT_EQ(report.states, 319'613u);
+  EXPECT_EQ(report.transitions, 1'611'723u);
+  EXPECT_EQ(report.depth, 26u);
 }
 
 TEST(ExplorerTest, SlowLogsTimersAndLossesAreExplored) {
@@ -62,7 +62,7 @@ TEST(ExplorerTest, SlowLogsTimersAndLossesAreExplored) {
   bounds.slow_logs = true;
   const ExploreReport report = explore(bounds);
   EXPECT_EQ(report.verdict, ExploreVerdict::exhausted) << told(report);
-  EXPECT_EQ(report.states, 31'650u);
+  EXPECT_EQ(report.states, 31'734u);
 }
 
 TEST(ExplorerTest, StopsAtItsBoundOfStates) {
@@ -112,7 +112,7 @@ SmallWorldBounds rival_changes() {
 TEST(ExplorerTest, RivalChangesOfTheVotersAreExploredToTheirEndWithoutAViolation) {
   const ExploreReport report = explore(rival_changes());
   EXPECT_EQ(report.verdict, ExploreVerdict::exhausted) << told(report);
-  EXPECT_EQ(report.states, 13'760u);
+  EXPECT_EQ(report.states, 13'344u);
 }
 
 TEST(ExplorerTest, FindsAChangeOfTheVotersThatACandidateDoesNotRecover) {

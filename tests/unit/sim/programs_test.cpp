@@ -26,7 +26,8 @@ TEST(SimulatedPrograms, SendEveryCommandAndCompleteEveryOperation) {
   std::uint64_t moves = 0;
   std::uint64_t pulses = 0;
   // Some operations are rare, such as keeping a job through an outage.
-  for (std::uint64_t seed = 1; seed <= 80 || (!missing.empty() && seed <= 500); ++seed) {
+  const auto is_short = [&] { return !missing.empty() || moves <= 40; };
+  for (std::uint64_t seed = 1; seed <= 80 || (is_short() && seed <= 500); ++seed) {
     Simulation simulation(plan_with_programs(seed));
     simulation.run_until(simulation.plan().profile.safety_phase);
     ASSERT_EQ(simulation.finish().failure, "") << "seed " << seed;
