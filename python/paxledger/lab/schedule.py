@@ -17,7 +17,14 @@ from collections.abc import Callable, Iterable
 from random import Random
 from typing import Any, NamedTuple, Protocol
 
-from pydantic import BaseModel, ConfigDict, Field, field_serializer, model_validator
+from pydantic import (
+    BaseModel,
+    ConfigDict,
+    Field,
+    ValidationError,
+    field_serializer,
+    model_validator,
+)
 
 from paxledger.cluster.faults import Fault, parse_amount, parse_size
 from paxledger.errors import BadRequest, NoQuorum
@@ -64,6 +71,20 @@ class Action(BaseModel):
         return f"{self._name(self.action)!r} at {self.time:g} s"
 
 
+def _make_action(**fields: Any) -> Action:
+    """Return an `Action`, or raise a ValueError that names each mistake in one line."""
+    try:
+        return Action(**fields)
+    except ValidationError as error:
+        mistakes = [
+            f"invalid {each['loc'][0]} {each['input']!r}: {each['msg']}"
+            if each["loc"]
+            else each["msg"].removeprefix("Value error, ")
+            for each in error.errors()
+        ]
+        raise ValueError("; ".join(mistakes)) from None
+
+
 def at(time: float, action: str | Callable[[Any], Any], *, duration: float | None = None) -> Action:
     """Do something once.
 
@@ -83,7 +104,7 @@ def at(time: float, action: str | Callable[[Any], Any], *, duration: float | Non
         >>> at(2, "kill leader", duration=1.5).action
         'kill leader'
     """
-    return Action(time=time, action=action, duration=duration)
+    return _make_action(time=time, action=action, duration=duration)
 
 
 def every(
@@ -108,7 +129,9 @@ def every(
         5.0
     """
     first = interval if start is None else start
-    return Action(time=first, action=action, duration=duration, interval=interval, until=until)
+    return _make_action(
+        time=first, action=action, duration=duration, interval=interval, until=until
+    )
 
 
 def parse(text: str) -> tuple[str, list[Any], dict[str, Any]]:
@@ -180,6 +203,7 @@ class Player:
     Attributes:
         failures: What could not be done, and why.
         performed: When each action has last succeeded, by its `id`.
+        moves: For each "lead" that succeeded: when it began, when the node led, and the node.
     """
 
     def __init__(
@@ -194,6 +218,7 @@ class Player:
         self._numbers = itertools.count()
         self.failures: list[str] = []
         self.performed: dict[int, float] = {}
+        self.moves: list[tuple[float, float, int]] = []
 
     def add(self, schedule: Action | Iterable[Action]) -> list[Action]:
         """Add actions to the agenda, and return them as a list.
@@ -327,7 +352,11 @@ class Player:
         if parse(action)[0] == "stop" and "node" in bound.arguments:
             # Unlike `stop`, this returns the fault, which an interrupt must undo.
             return self._cluster._halt("stop", bound.arguments["node"])
-        return method(*bound.args, **bound.kwargs)
+        start = self._now()
+        outcome = method(*bound.args, **bound.kwargs)
+        if parse(action)[0] == "lead":
+            self.moves.append((start, self._now(), bound.arguments["node"]))
+        return outcome
 
     def _resolve(self, node: Any, taken: set[int]) -> Any:
         """Replace roles by the nodes that have them now; no node is chosen twice."""

@@ -22,6 +22,7 @@ def test_a_schedule_moves_the_lead_and_no_request_fails(lab_cluster: Cluster) ->
     result = lab.run(lab_cluster, lab.Workload(rate=100), lab.at(0.2, "lead 3"), duration=0.6)
     assert lab_cluster.leader() == 3
     assert set(result.operations["outcome"]) == {"ok"}
+    assert result.faults[["kind", "nodes", "text"]].to_numpy().tolist() == [["lead", "3", "lead 3"]]
 
 
 def test_a_node_that_is_down_or_unknown_does_not_lead(lab_cluster: Cluster) -> None:

@@ -214,4 +214,6 @@ class Recorder:
             nodes = " ".join(map(str, fault.nodes))
             end = None if fault.end is None else fault.end - self._zero
             rows.append((max(0.0, fault.start - self._zero), end, fault.kind, nodes, fault.text))
+        for start, led, node in list(self._player.moves):
+            rows.append((start, led, "lead", str(node), f"lead {node}"))
         return rows

@@ -87,7 +87,7 @@ class Result:
         operations: A row for each request: `start`, `end`, `workload`, `node` (0 if unknown),
             `kind`, `key`, `outcome` ("ok", the code of an error, or "unknown" for a write that may
             have happened) and `latency`.
-        faults: A row for each fault: `start`, `end`, `kind`, `nodes`, `text`.
+        faults: A row for each fault and each "lead": `start`, `end`, `kind`, `nodes`, `text`.
         leaders: A row for each time that a node led: `start`, `end`, `node`, `ballot`.
         heights: The state of each node over time: `time`, `node`, `role`, `height`, `leader`,
             `ballot`.
