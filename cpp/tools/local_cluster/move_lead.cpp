@@ -5,10 +5,13 @@
 
 #include <algorithm>
 #include <chrono>
+#include <future>
+#include <stop_token>
 #include <thread>
 #include <vector>
 
 #include "base/try.hpp"
+#include "client/transport/node_status.hpp"
 
 namespace paxledger::local_cluster {
 namespace {
@@ -18,8 +21,8 @@ using std::chrono::steady_clock;
 constexpr auto kLeadPause = std::chrono::milliseconds(50);
 // A node that has just started needs a moment until the leader hears it, and it has caught up.
 constexpr auto kUnfitGrace = std::chrono::seconds(1);
-// A node that has lost the lead refuses for this long, before the next leader is asked.
 constexpr auto kLeadCallTimeout = std::chrono::seconds(3);
+constexpr auto kStatusTimeout = std::chrono::milliseconds(500);
 
 std::string return_warning(const Leader& leader, NodeId node) {
   std::vector<std::uint32_t> preferred;
@@ -36,6 +39,13 @@ std::string return_warning(const Leader& leader, NodeId node) {
       fmt::join(preferred, " or "));
 }
 
+bool follows_another(client::Client& client, std::size_t endpoint) {
+  const client::CallOptions call{.deadline = kStatusTimeout, .endpoint = endpoint};
+  const auto status =
+      client::NodeStatus::parse(client.admin("status", {}, call).get().value.view());
+  return status.has_leader() && status.leader != status.node;
+}
+
 Result<void> ask_for_lead(client::Client& client, const Leader& leader, NodeId node,
                           Duration timeout) {
   const std::uint32_t leads = leader.nodes.front().id;
@@ -46,11 +56,20 @@ Result<void> ask_for_lead(client::Client& client, const Leader& leader, NodeId n
                              "the lead to a chosen node; upgrade it first",
                              leads)};
   }
+  std::stop_source stop;
   const client::CallOptions call{.deadline = std::min<Duration>(timeout, kLeadCallTimeout),
-                                 .endpoint = leader.endpoint};
-  const auto outcome =
-      client.admin("lead", fmt::format(R"({{"node": {}}})", node.value()), call).get();
+                                 .endpoint = leader.endpoint,
+                                 .stop = stop.get_token()};
+  auto answer = client.admin("lead", fmt::format(R"({{"node": {}}})", node.value()), call);
+  // The client repeats a refused request until its deadline, also at a node that leads no more.
+  while (answer.wait_for(kLeadPause) != std::future_status::ready) {
+    if (!stop.stop_requested() && follows_another(client, leader.endpoint)) stop.request_stop();
+  }
+  const auto outcome = answer.get();
   if (outcome.ok()) return {};
+  if (stop.stop_requested() && outcome.code == ErrorCode::timeout) {
+    return Error{ErrorCode::no_quorum, fmt::format("node {} has lost the lead meanwhile", leads)};
+  }
   return outcome.error();
 }
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -26,6 +27,19 @@ def test_each_node_takes_the_lead_under_load(cluster: Cluster) -> None:
             previous = node
         assert "already leads" in cluster.command("member", "lead", previous.id).stdout
     check_kept(cluster, load.promise)
+
+
+def test_the_second_of_two_requests_goes_to_the_new_leader(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster(fault_injection=True).start()
+    cluster.json("fault", "delay", "all", "30ms")  # It makes the two requests overlap.
+
+    def lead(node: int) -> int:
+        # This timeout ends before a request that stays at the old leader is given up.
+        return int(cluster.json("member", "lead", node, "--timeout", "3s")["leader"])
+
+    others = [node.id for node in cluster.others(cluster.leader())]
+    with ThreadPoolExecutor() as pool:
+        assert list(pool.map(lead, others)) == others
 
 
 def test_a_node_that_cannot_lead_is_refused_with_the_reason(five: Cluster) -> None:
