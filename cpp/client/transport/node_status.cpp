@@ -188,6 +188,7 @@ class StatusReader {
     field("role", out.role);
     field("ballot", out.ballot);
     field("leader", out.leader);
+    field("detour", out.detour);
     field("epoch", out.epoch);
     field("voters", out.voters);
     field("peers", out.peers);

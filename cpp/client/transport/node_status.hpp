@@ -141,6 +141,7 @@ struct NodeStatus : NodeBasics {
   std::string role;
   std::string ballot;
   std::uint32_t leader = 0;
+  std::uint32_t detour = 0;  // the peer through which it reaches the leader, if it needs one
   std::uint32_t epoch = 0;
   std::vector<std::uint32_t> voters;
   std::vector<PeerView> peers;

@@ -4,8 +4,9 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <functional>
+#include <map>
 #include <set>
-#include <tuple>
 #include <vector>
 
 namespace paxledger::local_cluster {
@@ -27,6 +28,22 @@ std::string holdup_text(const client::PeerView& voter) {
   return {};
 }
 
+// For each node, the other ends of its lossy links.
+using LossyEnds = std::map<std::uint32_t, std::set<std::uint32_t>>;
+
+// Names the links whose two ends both have `count` lossy links.
+std::string tied_links_text(const LossyEnds& ends_of, std::size_t count) {
+  std::vector<std::string> links;
+  for (const auto& [node, ends] : ends_of) {
+    for (const std::uint32_t end : ends) {
+      const bool is_tied = ends.size() == count && ends_of.at(end).size() == count;
+      if (is_tied && node < end) links.push_back(fmt::format("{} and {}", node, end));
+    }
+  }
+  return fmt::format("only large packets are lost between nodes {}, check the MTU",
+                     fmt::join(links, ", "));
+}
+
 }  // namespace
 
 bool loses_data_to(const client::NodeStatus& sender, std::uint32_t receiver) {
@@ -34,31 +51,33 @@ bool loses_data_to(const client::NodeStatus& sender, std::uint32_t receiver) {
   return peer != sender.peers.end() && peer->loses_data();
 }
 
-std::map<std::uint32_t, std::string> lossy_links(const NodeReports& reports, std::uint32_t leader) {
-  std::map<std::uint32_t, std::set<std::uint32_t>> other_ends;
-  std::map<std::uint32_t, std::uint64_t> heights;
+std::vector<std::pair<std::uint32_t, std::string>> lossy_links(const NodeReports& reports) {
+  LossyEnds ends_of;
   for (const auto& [node, report] : reports) {
     for (const client::PeerView& peer : report.peers) {
       if (!peer.has_lossy_link()) continue;
-      other_ends[node].insert(peer.node);
-      other_ends[peer.node].insert(node);
-      heights[node] = report.height;
-      heights.try_emplace(peer.node, peer.height);
+      ends_of[node].insert(peer.node);
+      ends_of[peer.node].insert(node);
     }
   }
-  const auto suspicion = [&](std::uint32_t node) {
-    const std::uint64_t lag = UINT64_MAX - heights.at(node);
-    return std::tuple(other_ends.at(node).size(), node != leader, lag, node);
-  };
-  std::map<std::uint32_t, std::string> texts;
-  for (const auto& [node, all_ends] : other_ends) {
-    std::set<std::uint32_t> ends = all_ends;
-    std::erase_if(ends,
-                  [&, own = suspicion(node)](std::uint32_t end) { return suspicion(end) > own; });
-    if (ends.empty()) continue;
-    texts[node] = fmt::format("only large packets are lost to or from node{} {}, check the MTU",
-                              ends.size() == 1 ? "" : "s", fmt::join(ends, ", "));
+  const auto count_of = [&ends_of](std::uint32_t node) { return ends_of.at(node).size(); };
+  std::vector<std::pair<std::uint32_t, std::string>> texts;
+  for (const auto& [node, ends] : ends_of) {
+    std::vector<std::uint32_t> lesser_ends;
+    bool has_tie = false;
+    for (const std::uint32_t end : ends) {
+      if (count_of(end) < ends.size()) lesser_ends.push_back(end);
+      has_tie = has_tie || count_of(end) == ends.size();
+    }
+    if (!lesser_ends.empty()) {
+      texts.emplace_back(
+          node, fmt::format("only large packets are lost to or from node{} {}, check the MTU",
+                            lesser_ends.size() == 1 ? "" : "s", fmt::join(lesser_ends, ", ")));
+    }
+    if (has_tie) texts.emplace_back(node, tied_links_text(ends_of, ends.size()));
   }
+  std::ranges::stable_sort(texts, std::greater(),
+                           [&](const auto& text) { return count_of(text.first); });
   return texts;
 }
 
@@ -77,22 +96,6 @@ std::optional<std::string> why_writes_wait(const client::NodeStatus& leader) {
   if (causes.empty()) causes.emplace_back("a majority");
   return fmt::format("the oldest write has waited {} s for {}", leader.oldest_proposal_ms / 1000,
                      fmt::join(causes, " and "));
-}
-
-std::optional<std::string> restart_warning(const client::NodeStatus& node) {
-  if (node.role != "leader") return std::nullopt;
-  std::vector<std::uint32_t> starved;
-  std::size_t other_healthy = 0;
-  for (const client::PeerView& peer : node.peers) {
-    if (!node.has_voter(peer.node) || !peer.is_heard()) continue;
-    if (peer.loses_data()) starved.push_back(peer.node);
-    other_healthy += peer.loses_data() ? 0 : 1;
-  }
-  if (starved.empty() || other_healthy > node.voters.size() / 2) return std::nullopt;
-  return fmt::format(
-      "the leader's large packets do not reach node {}, so writes stop while another node "
-      "restarts; check the MTU",
-      fmt::join(starved, " or "));
 }
 
 }  // namespace paxledger::local_cluster

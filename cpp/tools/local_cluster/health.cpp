@@ -1,7 +1,6 @@
 #include "tools/local_cluster/health.hpp"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>
@@ -9,11 +8,11 @@
 #include <tuple>
 #include <utility>
 
-#include "base/invariant.hpp"
+#include "tools/local_cluster/advice.hpp"
 #include "tools/local_cluster/data_flow.hpp"
 #include "tools/local_cluster/mirror_health.hpp"
 #include "tools/local_cluster/node_report.hpp"
-#include "tools/local_cluster/problem_kinds.hpp"
+#include "tools/local_cluster/reserve.hpp"
 #include "tools/local_cluster/upkeep_health.hpp"
 #include "tools/local_cluster/version_health.hpp"
 
@@ -27,12 +26,9 @@ constexpr std::uint64_t kHearsayLagMax = 1000;
 constexpr double kDataNearLimit = 0.8;
 constexpr std::uint64_t kDiskWarningDays = 7;
 
-std::string node_list(const std::vector<std::uint32_t>& nodes) {
-  return fmt::format("node{} {}", nodes.size() == 1 ? "" : "s", fmt::join(nodes, ", "));
-}
-
 // The witness is the node whose view of the others counts: the leader, or else a node that hears
-// it. Such a node vouches for a majority too, since a leader without one steps down (rule E3).
+// it or has a detour to it. Such a node vouches for a majority too, since a leader without one
+// steps down (rule E3).
 class Assessment {
  public:
   explicit Assessment(const std::vector<NodeReport>& reports) {
@@ -68,7 +64,7 @@ class Assessment {
     health_.upkeep = summarize_upkeep(answers_, now);
     assess_mirror(answer_of(witness_), now, health_);
     judge();
-    advise();
+    advise(health_, !answers_.empty());
     return std::move(health_);
   }
 
@@ -106,6 +102,12 @@ class Assessment {
     const std::uint32_t leader = answer.leader;
     return answers_.contains(leader) || !halted(leader).empty() ? 0 : leader;
   }
+  // Whether a node vouches for a leader that it cannot name. A detour that answers knows better.
+  [[nodiscard]] bool has_hidden_leader(std::uint32_t node) const {
+    const std::uint32_t detour = answer_of(node).detour;
+    return detour != 0 && answer_of(node).leader == 0 && !answers_.contains(detour) &&
+           halted(detour).empty();
+  }
   [[nodiscard]] std::optional<bool> has_full_disk(std::uint32_t node) const {
     if (const auto own = answer_of(node).disk_full) return own;
     for (const auto& [pair, seen] : views_) {
@@ -132,14 +134,15 @@ class Assessment {
     }
     health_.verdict = "No node answers, so it is unknown whether the cluster takes writes.";
     if (all_are_stopped_ && !listed_.empty()) refuse("no node runs");
-    advise();
+    advise(health_, !answers_.empty());
     return std::move(health_);
   }
 
   void choose_witness() {
     const auto rank = [this](std::uint32_t node) {
       const NodeReport& answer = answer_of(node);
-      return std::tuple(leader_of(node) != 0, answer.epoch, leader_of(node) == node, answer.height);
+      return std::tuple(leader_of(node) != 0, has_hidden_leader(node), answer.epoch,
+                        leader_of(node) == node, answer.height);
     };
     witness_ = answers_.begin()->first;
     for (const auto& [node, answer] : answers_) {
@@ -192,14 +195,17 @@ class Assessment {
       } else if (heard && !only_small_.contains(node)) {
         add("unreachable", node, fmt::format("no answer here, but node {} hears it", witness_));
       }
-      if (!heard) add("down", node, halted(node).empty() ? "down or cut off" : halted(node));
+      if (!heard && halted(node).empty() && has_hidden_leader(witness_)) {
+        add("unheard", witness_, fmt::format("no messages from node {}", node));
+      } else if (!heard) {
+        add("down", node, halted(node).empty() ? "down or cut off" : halted(node));
+      }
       return heard;
     }
     const bool follows = node == leader_ || answer_of(node).leader == leader_;
     // A node that reads its directory again ignores its peers.
-    if (leader_ != 0 && !(follows && seen.heard.value_or(true))) {
-      const bool repairs = answer_of(node).repairing;
-      add(repairs ? "repairing" : "cut_off", node, repairs ? "repairing" : "cut off");
+    if (has_hidden_leader(node) || (leader_ != 0 && !(follows && seen.heard.value_or(true)))) {
+      check_cut_off(node);
       return false;
     }
     for (const std::uint32_t other : health_.voters) {
@@ -208,6 +214,19 @@ class Assessment {
       add("unheard", node, fmt::format("no messages from node {}", other));
     }
     return true;
+  }
+
+  // A voter with a detour keeps up, so it can still be part of the majority of another leader.
+  void check_cut_off(std::uint32_t node) {
+    const NodeReport& own = answer_of(node);
+    if (own.repairing) return add("repairing", node, "repairing");
+    if (own.detour == 0) return add("cut_off", node, "cut off");
+    add("cut_off", node,
+        fmt::format("cut off from the leader, with a detour through node {}", own.detour));
+    const bool has_disk = !own.has_full_disk() && !own.disk_stalled;
+    if (own.is_ready() && !own.non_voting && has_disk && contradicted_by(node).empty()) {
+      health_.working.push_back(node);
+    }
   }
 
   void check_voter(std::uint32_t node) {
@@ -248,12 +267,11 @@ class Assessment {
     deleted_ += own.directory_deleted ? 1 : 0;
     with_room_ += votes && full != true ? 1 : 0;
     with_known_room_ += votes && full == false ? 1 : 0;
-    working_ += works ? 1 : 0;
+    if (works) health_.working.push_back(node);
   }
 
   void check_data_flow() {
-    for (auto& [node, text] : lossy_links(answers_, leader_))
-      add("loses_data", node, std::move(text));
+    for (auto& [node, text] : lossy_links(answers_)) add("loses_data", node, std::move(text));
     if (why_writes_wait(answer_of(leader_)))
       add("writes_stalled", leader_, "leads, but cannot commit");
   }
@@ -285,7 +303,8 @@ class Assessment {
   void judge() {
     const std::size_t voters = health_.voters.size();
     const std::size_t quorum = voters / 2 + 1;
-    if (voting_ < quorum && (leader_ == 0 || leader_ == witness_)) {
+    const bool has_leader = leader_ != 0 || has_hidden_leader(witness_);
+    if (voting_ < quorum && (!has_leader || leader_ == witness_)) {
       return refuse(
           fmt::format("{} of {} voters can vote, and it needs {}", voting_, voters, quorum));
     }
@@ -299,12 +318,17 @@ class Assessment {
       return refuse("the majority needs a voter with a stalled disk");
     }
     if (is_disputed(witness_)) return refuse("no majority confirms one history");
-    if (leader_ == 0) return refuse("it has no leader");
+    if (!has_leader) return refuse("it has no leader");
+    const auto wait = why_writes_wait(answer_of(leader_));
     if (starved_ > 0 && accepting_ < quorum) {
-      return refuse(
-          fmt::format("the data of node {}, the leader, reaches too few voters", leader_));
+      const std::string reason =
+          fmt::format("the data of node {}, the leader, reaches too few voters", leader_);
+      if (wait) return refuse(reason);
+      health_.takes_writes = false;
+      health_.verdict = "A large write will stall ALL writes: " + reason + ".";
+      return;
     }
-    if (const auto wait = why_writes_wait(answer_of(leader_))) return refuse(*wait);
+    if (wait) return refuse(*wait);
     const bool is_leader_lossy =
         only_small_.contains(leader_) || view(leader_, witness_).has_lossy_link();
     if (!answers_.contains(leader_) && is_leader_lossy) {
@@ -315,7 +339,11 @@ class Assessment {
       health_.verdict = "Writes can stop at any time: the majority needs a voter with a full disk.";
       return;
     }
-    health_.survives = working_ - std::min(working_, quorum);
+    state_reserve(quorum);
+  }
+
+  void state_reserve(std::size_t quorum) {
+    health_.survives = count_reserve(health_.working, quorum, answers_);
     const std::string reserve = health_.survives == 0
                                     ? "survives no further failure"
                                     : fmt::format("survives {} more failure{}", health_.survives,
@@ -330,31 +358,6 @@ class Assessment {
       health_.takes_writes = true;
       const std::string whose = answer_of(witness_).mirror ? " only from its mirror," : "";
       health_.verdict = "The cluster takes writes" + whose + " and " + reserve + ".";
-    }
-  }
-
-  void advise() {
-    std::ranges::stable_sort(health_.attention, {}, [](const Health::Problem& problem) {
-      return std::ranges::find(kProblemKinds, problem.kind);
-    });
-    std::vector<std::pair<std::string, std::vector<std::uint32_t>>> groups;
-    for (const Health::Problem& problem : health_.attention) {
-      invariant(std::ranges::count(kProblemKinds, problem.kind) == 1, "each kind is listed");
-      auto group = std::ranges::find(groups, problem.text, [](auto& each) { return each.first; });
-      if (group == groups.end()) group = groups.insert(group, {problem.text, {}});
-      group->second.push_back(problem.node);
-    }
-    std::vector<std::string> parts;
-    parts.reserve(groups.size());
-    for (const auto& [text, nodes] : groups) parts.push_back(node_list(nodes) + ": " + text);
-    if (!parts.empty()) {
-      health_.advice = fmt::format("Needs attention: {}.", fmt::join(parts, "; "));
-    } else if (answers_.empty()) {
-      health_.advice = "Check the addresses.";
-    } else {
-      health_.advice = health_.unlisted.empty()
-                           ? "Nothing needs attention."
-                           : "Nothing needs attention on the nodes that answered.";
     }
   }
 
@@ -376,7 +379,6 @@ class Assessment {
   std::size_t deleted_ = 0;          // of the full ones
   std::size_t with_room_ = 0;        // voting, and not known to be full
   std::size_t with_known_room_ = 0;  // voting, and known not to be
-  std::size_t working_ = 0;          // could be part of the majority at once
   Health health_;
 };
 

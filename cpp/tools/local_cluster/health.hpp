@@ -45,6 +45,7 @@ struct Health {
   std::optional<bool> takes_writes;  // nothing: the reports do not tell
   std::size_t survives = 0;          // further failures of voters
   std::vector<std::uint32_t> voters;
+  std::vector<std::uint32_t> working;  // the voters that could be part of a majority at once
   std::vector<UnlistedVoter> unlisted;
   std::vector<Problem> attention;     // the worst first
   std::uint32_t cluster_version = 0;  // 0: no node answered

@@ -17,7 +17,6 @@
 #include "client/membership/client_options.hpp"
 #include "client/transport/node_status.hpp"
 #include "disk/storage/directory.hpp"
-#include "tools/local_cluster/data_flow.hpp"
 #include "tools/local_cluster/end_processes.hpp"
 #include "tools/local_cluster/voters.hpp"
 
@@ -459,26 +458,6 @@ Result<void> LocalCluster::start_all(const std::vector<NodeId>& nodes, Need need
 Result<void> LocalCluster::restart(NodeId node) {
   RETURN_IF_ERROR(stop(node));
   return start(node);
-}
-
-Result<void> LocalCluster::restart_all(Duration timeout) {
-  // Before a node is stopped.
-  RETURN_IF_ERROR(check_not_foreign(configuration_.nodes_here()));
-  ASSIGN_OR_RETURN(client, connect());
-  for (const NodeId node : configuration_.node_ids()) {
-    const auto status = await(client->admin("status", {}, call_to(node)));
-    const auto parsed = client::NodeStatus::parse(status.value.view());
-    RETURN_IF_ERROR(check_peer_protocol(node, parsed));
-    if (const auto warning = restart_warning(parsed)) tell("warning: " + *warning);
-  }
-  for (const NodeId node : configuration_.nodes_here()) {
-    RETURN_IF_ERROR(restart(node));
-    RETURN_IF_ERROR(wait_for({node}, Need::ready, timeout, timeout));
-  }
-  ASSIGN_OR_RETURN(control, lock("control.lock"));
-  RETURN_IF_ERROR(mirror().stop(false));
-  RETURN_IF_ERROR(mirror().start(timeout));
-  return fronts().start(true);
 }
 
 Result<void> LocalCluster::set_vote(NodeId node, bool votes, Duration timeout) {

@@ -29,6 +29,7 @@
 #include "tools/local_cluster/fault_record.hpp"
 #include "tools/local_cluster/mirror_process.hpp"
 #include "tools/local_cluster/move_lead.hpp"
+#include "tools/local_cluster/node_report.hpp"
 #include "tools/local_cluster/process.hpp"
 #include "tools/local_cluster/start_plan.hpp"
 
@@ -87,8 +88,8 @@ class LocalCluster {
   // Stopping a stopped node is not an error.
   [[nodiscard]] Result<void> stop(NodeId node);
   [[nodiscard]] Result<void> restart(NodeId node);
-  // Restarts all nodes, each once the one before is ready: the cluster serves all the time. Errors:
-  // io, no_quorum; the nodes after the one that is named were left alone.
+  // Restarts all nodes, each once the one before is ready, and stopped or unhealthy ones first. It
+  // warns if writes will stop. Errors: io, no_quorum; they name the nodes that were left alone.
   [[nodiscard]] Result<void> restart_all(Duration timeout);
   // SIGKILL. heal() starts the node again.
   [[nodiscard]] Result<void> kill(NodeId node);
@@ -165,6 +166,15 @@ class LocalCluster {
   // Starts what does not run of `nodes`, and waits. Precondition: lock() is held.
   Result<void> start_all(const std::vector<NodeId>& nodes, Need need, Duration timeout,
                          bool is_new = false);
+  // These two remove each node that they restart from `left`.
+  Result<void> restart_nodes(const std::vector<NodeReport>& reports, std::vector<NodeId>& left,
+                             Duration timeout);
+  Result<void> restart_unhealthy(const std::vector<NodeReport>& reports, std::vector<NodeId>& left,
+                                 Duration timeout);
+  // Warns if the cluster still cannot spare each of `nodes` after `patience`.
+  Result<void> warn_of_stopped_writes(const std::vector<NodeId>& nodes, Duration patience) const;
+  // Returns a report for each node of the configuration.
+  [[nodiscard]] Result<std::vector<NodeReport>> ask_nodes() const;
   // As end_all(), for these nodes and no fronts.
   Result<void> end(const std::set<NodeId>& nodes, bool kill);
   [[nodiscard]] EtcdFronts fronts() const;

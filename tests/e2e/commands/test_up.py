@@ -76,6 +76,31 @@ def test_restart_replaces_one_process_after_the_other(make_cluster: MakeCluster)
     assert cluster.command("put", "k", "v").returncode == 0
 
 
+def test_restart_starts_a_stopped_node_first(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster()
+    cluster.json("up")
+    cluster.json("fault", "kill", 3)
+    done = cluster.command("restart")
+    assert done.returncode == 0 and "writes stop" not in done.stderr, done.stderr
+    assert re.findall(r"started node (\d)", done.stderr) == ["3", "1", "2"]
+
+
+def test_a_node_with_a_detour_is_ready_and_restarts_first(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster(fault_injection=True)
+    cluster.json("up")
+    cluster.json("member", "lead", 1)
+    cluster.json("fault", "cut", 1, 3)
+    far = cluster.node(3)
+    wait_until("node 3 has a detour", lambda: far.status()["detour"] == 2)
+    assert far.http("/readyz")[0] == 200
+    said = cluster.command("status", "--endpoint", far.endpoint).stdout
+    assert "ready, detour through node 2" in said and "The cluster takes writes" in said, said
+
+    done = cluster.command("restart")
+    assert done.returncode == 0 and "writes stop while node 2" in done.stderr, done.stderr
+    assert re.findall(r"started node (\d)", done.stderr) == ["3", "1", "2"]
+
+
 def test_restart_finds_distant_nodes_ready(make_cluster: MakeCluster) -> None:
     cluster = make_cluster()
     assert cluster.command("up").returncode == 0

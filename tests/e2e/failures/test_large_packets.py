@@ -42,7 +42,8 @@ def test_a_follower_without_data_is_no_healthy_voter(lab: Cluster) -> None:
     assert leader.client().put(b"large", LARGE.encode()).ok
     status = wait_attention(lab, {"loses_data"})
     assert (status["takes_writes"], status["survives"]) == (True, 0)
-    assert f"node {starved.id}: only large packets are lost" in status["summary"]
+    assert starved.id in {each["node"] for each in status["attention"]}
+    assert "only large packets are lost" in status["summary"]
     assert leader.metric("peer_loses_data", peer=str(starved.id)) == 1
     starved.wait_status("is not ready", lambda own: own["not_ready_reason"].startswith("no data"))
 
@@ -52,6 +53,19 @@ def test_a_follower_without_data_is_no_healthy_voter(lab: Cluster) -> None:
 
     lab.heal()
     assert wait_attention(lab, set())["survives"] == 1
+
+
+def test_a_failed_restart_names_the_cause_and_the_nodes_left(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster(fault_injection=True)
+    cluster.json("up")
+    cluster.json("member", "lead", 2)
+    lose_large_packets(cluster, 1)
+    cluster.json("put", "large", LARGE, "--endpoint", cluster.node(2).endpoint)
+    wait_attention(cluster, {"loses_data"})
+    run = cluster.command("restart", "--wait", "2s")
+    assert run.returncode != 0 and "writes stop while node 2 or 3" in run.stderr, run.stderr
+    error = run.stderr.partition("paxledger: ")[2]
+    assert "only large packets are lost" in error and "Not restarted: nodes 2, 3." in error, error
 
 
 def test_status_says_no_writes_while_no_link_carries_them(lab: Cluster) -> None:

@@ -5,6 +5,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "tools/local_cluster/restart_plan.hpp"
+
 namespace paxledger::local_cluster {
 namespace {
 
@@ -47,6 +49,17 @@ class HealthTest : public testing::Test {
       if (peer["node"] == to) peer["holdup"] = holdup;
     }
   }
+  void cut(std::size_t a, std::size_t b) {
+    for (const auto& [from, to] : {std::pair(a, b), std::pair(b, a)}) {
+      for (json& peer : node(from)["peers"]) {
+        if (peer["node"] == to) peer["heard"] = false;
+      }
+    }
+  }
+  void give_node_3_a_detour() {
+    cut(1, 3);
+    node(3).update({{"leader", 0}, {"detour", 2}});
+  }
   void stop(std::size_t id) { node(id) = {{"node", id}, {"process", "stopped"}}; }
   void make_old(std::size_t id) {
     node(id).erase("disk_full");
@@ -59,6 +72,15 @@ class HealthTest : public testing::Test {
     std::vector<std::string> all;
     for (const auto& each : health().attention) {
       all.push_back(each.kind + " " + std::to_string(each.node));
+    }
+    return all;
+  }
+
+  [[nodiscard]] std::vector<NodeReport> parsed() const {
+    std::vector<NodeReport> all;
+    for (const json& each : reports_) {
+      all.push_back({client::NodeStatus::parse(each.dump()), each.contains("height")});
+      all.back().process = each.value("process", "");
     }
     return all;
   }
@@ -113,20 +135,85 @@ TEST_F(HealthTest, AVoterThatGetsHeartbeatsButNoDataIsNoReserve) {
     set_holdup(3, 1, leader_says_so ? "none" : "lost_data");
     node(3)["ready"] = leader_says_so;
     EXPECT_EQ(health().summary(),
-              "The cluster takes writes and survives no further failure. Needs attention: node 3: "
-              "only large packets are lost to or from node 1, check the MTU.");
+              "The cluster takes writes and survives no further failure. Needs attention: nodes 1, "
+              "3: only large packets are lost between nodes 1 and 3, check the MTU.");
   }
 }
 
 TEST_F(HealthTest, NamesTheNodeThatAllLossyLinksShare) {
   set_holdup(3, 2, "lost_data");
-  node(2)["height"] = 4999;
-  set_seen(2, "height", 4999);
-  EXPECT_THAT(problems(), ElementsAre("loses_data 2"));
+  EXPECT_THAT(problems(), ElementsAre("loses_data 2", "loses_data 3"));
   set_holdup(1, 2, "lost_data");
   EXPECT_EQ(health().advice,
             "Needs attention: node 2: only large packets are lost to or from nodes 1, 3, check the "
             "MTU.");
+}
+
+TEST_F(HealthTest, NamesAllEndsOfTiedLinksAndTheNodeWithMostLossyLinksFirst) {
+  set_holdup(1, 2, "lost_data");
+  set_holdup(1, 3, "lost_data");
+  set_holdup(2, 3, "lost_data");
+  EXPECT_EQ(health().advice,
+            "Needs attention: nodes 1, 2, 3: only large packets are lost between nodes 1 and 2, 1 "
+            "and 3, 2 and 3, check the MTU.");
+  begin(5);
+  for (const int end : {2, 3, 4}) set_holdup(5, end, "lost_data");
+  set_holdup(1, 2, "lost_data");
+  EXPECT_THAT(problems(), ElementsAre("loses_data 5", "loses_data 2"));
+}
+
+TEST_F(HealthTest, SaysThatOnlyALargeWriteStallsUntilTheLeaderIsStalled) {
+  set_holdup(1, 3, "lost_data");
+  stop(2);
+  EXPECT_EQ(health().takes_writes, false);
+  EXPECT_THAT(health().verdict, HasSubstr("A large write will stall ALL writes"));
+  node(1)["writes_stalled"] = true;
+  EXPECT_THAT(health().verdict, HasSubstr("takes NO writes: the data of node 1"));
+}
+
+TEST_F(HealthTest, TheReserveHoldsForAnyChoiceOfFailingVoters) {
+  cut(2, 3);
+  EXPECT_EQ(health().takes_writes, true);
+  EXPECT_EQ(health().survives, 0U);
+  begin(3);
+  set_holdup(2, 3, "lost_data");
+  EXPECT_EQ(health().survives, 0U);
+  begin(5);
+  cut(2, 3);
+  EXPECT_EQ(health().survives, 2U);  // Of any three voters, one reaches both others.
+  cut(2, 4);
+  EXPECT_EQ(health().survives, 1U);  // Nodes 2, 3 and 4 cannot elect.
+}
+
+TEST_F(HealthTest, ANodeWithADetourVouchesForALeader) {
+  give_node_3_a_detour();
+  EXPECT_EQ(health().summary(),
+            "The cluster takes writes and survives no further failure. Needs attention: node 3: "
+            "cut off from the leader, with a detour through node 2.");
+  reports_ = json::array({node(3)});
+  EXPECT_EQ(health().takes_writes, true);
+  EXPECT_THAT(problems(), ElementsAre("cut_off 3", "unheard 3"));
+  reports_.push_back({{"node", 2}, {"process", "stopped"}});
+  EXPECT_EQ(health().takes_writes, false);
+}
+
+TEST_F(HealthTest, ARestartTakesUnhealthyVotersFirstAndWarnsIfWritesWillStop) {
+  const std::vector all = {NodeId(1), NodeId(2), NodeId(3)};
+  const auto warning = [&] { return restart_warning(all, parsed()).value_or(""); };
+  EXPECT_THAT(unhealthy_voters(all, parsed()), ElementsAre());
+  EXPECT_EQ(warning(), "");
+  give_node_3_a_detour();
+  EXPECT_THAT(unhealthy_voters(all, parsed()), ElementsAre(NodeId(3)));
+  EXPECT_THAT(warning(), HasSubstr("writes stop while node 2 restarts"));
+  begin(3);
+  set_holdup(1, 3, "lost_data");
+  EXPECT_THAT(unhealthy_voters(all, parsed()), ElementsAre(NodeId(3)));
+  EXPECT_THAT(warning(), testing::AllOf(HasSubstr("node 1 or 2 restarts"), HasSubstr("MTU")));
+  begin(5);
+  set_holdup(1, 5, "lost_data");
+  EXPECT_EQ(warning(), "");
+  stop(4);
+  EXPECT_THAT(warning(), HasSubstr("node 1 or 2 or 3 restarts"));
 }
 
 TEST_F(HealthTest, TakesNoWritesIfTheLeadersDataReachesTooFewVoters) {
@@ -159,7 +246,7 @@ TEST_F(HealthTest, AFollowerWithoutDataDoesNotVouchForWrites) {
   set_holdup(2, 1, "lost_data");
   reports_ = json::array({node(2)});
   EXPECT_EQ(health().takes_writes, std::nullopt);
-  EXPECT_THAT(problems(), ElementsAre("loses_data 2"));
+  EXPECT_THAT(problems(), ElementsAre("loses_data 1", "loses_data 2"));
 }
 
 TEST_F(HealthTest, ALeaderWhoseStatusIsLostForItsSizeMayTakeNoWrites) {

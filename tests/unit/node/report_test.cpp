@@ -68,6 +68,17 @@ TEST(Readiness, SaysWhyANodeDoesNotServe) {
   EXPECT_EQ(not_ready_because(report), "repairing: block 7 is damaged");
 }
 
+TEST(Readiness, ANodeWithADetourServesWhileItKeepsUp) {
+  Report report = serving_report();
+  report.status.leader = kNobody;
+  report.status.detour = NodeId(1);
+  EXPECT_EQ(not_ready_because(report), std::nullopt);
+  report.status.peers[0].head.height = Height(165);
+  EXPECT_EQ(not_ready_because(report), "catching up: 65 blocks behind the leader");
+  report.status.peers[0].says_data_is_lost = true;
+  EXPECT_EQ(not_ready_because(report), "no data: the link to the leader loses large packets");
+}
+
 TEST(Readiness, AFollowerFarBehindItsLeaderDoesNotServe) {
   Report report = serving_report();
   report.status.leader = NodeId(1);

@@ -189,11 +189,16 @@ bool is_behind_a_snapshot(const engine::Status& status) {
   });
 }
 
+// Returns the node that gets this node's requests: its detour, or else the leader, or kNobody.
+NodeId way_to_leader(const engine::Status& status) {
+  return status.detour != kNobody ? status.detour : status.leader;
+}
+
 // Such a follower hears the leader, but cannot pass writes on or keep up.
 bool is_without_data(const engine::Status& status) {
   return std::ranges::any_of(status.peers, [&status](const engine::PeerStatus& peer) {
     const bool is_lossy = peer.holdup == engine::Holdup::lost_data || peer.says_data_is_lost;
-    return peer.node == status.leader && is_lossy;
+    return peer.node == way_to_leader(status) && is_lossy;
   });
 }
 
@@ -204,13 +209,14 @@ std::optional<std::string> not_ready_because(const Report& report) {
   if (status.repairing) return "repairing: " + status.repair_reason;
   if (is_without_data(status)) return "no data: the link to the leader loses large packets";
   for (const engine::PeerStatus& peer : status.peers) {
-    if (peer.node != status.leader || peer.head.height <= status.head.height) continue;
+    const bool is_upstream = peer.node == status.leader || peer.node == status.detour;
+    if (!is_upstream || peer.head.height <= status.head.height) continue;
     const std::uint64_t lag = peer.head.height.value() - status.head.height.value();
     if (lag > kReadyLagMax || is_behind_a_snapshot(status))
       return "catching up: " + std::to_string(lag) + " blocks behind the leader";
   }
   if (status.awaits_peers && status.hears_quorum) return "starting: waits to hear all other nodes";
-  if (status.leader != kNobody) return std::nullopt;
+  if (way_to_leader(status) != kNobody) return std::nullopt;
   if (status.hears_quorum) return "no leader is known";
   const auto heard = std::count_if(status.peers.begin(), status.peers.end(),
                                    [](const engine::PeerStatus& peer) { return peer.heard; });

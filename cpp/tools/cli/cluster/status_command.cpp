@@ -46,6 +46,7 @@ std::string state_text(const NodeReport& node, const std::vector<NodeReport>& no
   std::string text = node.is_ready() ? "ready" : or_unknown(node.not_ready_reason);
   if (node.non_voting) text += ", non-voting";
   if (node.is_preferred()) text += ", preferred";
+  if (node.detour != 0) text += fmt::format(", detour through node {}", node.detour);
   if (node.directory_deleted) {
     text += ", directory deleted";
   } else if (node.has_full_disk()) {

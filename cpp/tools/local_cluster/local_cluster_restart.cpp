@@ -1,0 +1,126 @@
+// The rolling restart. It has two passes. The first one restarts the nodes that the cluster cannot
+// count on, so that it can spare the healthy ones afterwards. The second one takes all nodes in the
+// order of the file, restarts each that is left, and ends at the first that does not get ready.
+//
+// A failure of the first pass is only a warning, because such a node may need the others to apply a
+// changed cluster.yaml first.
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/try.hpp"
+#include "tools/local_cluster/health.hpp"
+#include "tools/local_cluster/local_cluster.hpp"
+#include "tools/local_cluster/restart_plan.hpp"
+
+namespace paxledger::local_cluster {
+namespace {
+
+// A node that has just got ready needs a moment until it votes, and all others hear it.
+constexpr auto kReserveTimeout = std::chrono::seconds(3);
+
+// The cause comes from the reports before the restart, because a new process has not noticed it
+// yet.
+Error explain_failure(Error error, const std::vector<NodeReport>& before,
+                      const std::vector<NodeId>& left) {
+  if (error.code == ErrorCode::shutting_down) return error;
+  const Health health = assess(before);
+  if (!health.attention.empty())
+    error.message += "\nThe status before the restart: " + health.advice;
+  if (!left.empty()) error.message += "\nNot restarted: " + names(left) + ".";
+  return error;
+}
+
+}  // namespace
+
+Result<void> LocalCluster::restart_all(Duration timeout) {
+  // Before a node is stopped.
+  RETURN_IF_ERROR(check_not_foreign(configuration_.nodes_here()));
+  ASSIGN_OR_RETURN(reports, ask_nodes());
+  for (const NodeReport& report : reports) {
+    RETURN_IF_ERROR(check_peer_protocol(NodeId(report.node), report));
+  }
+  std::vector<NodeId> left = configuration_.nodes_here();
+  if (const auto restarted = restart_nodes(reports, left, timeout); !restarted) {
+    return explain_failure(restarted.error(), reports, left);
+  }
+  ASSIGN_OR_RETURN(control, lock("control.lock"));
+  RETURN_IF_ERROR(mirror().stop(false));
+  RETURN_IF_ERROR(mirror().start(timeout));
+  return fronts().start(true);
+}
+
+Result<void> LocalCluster::restart_nodes(const std::vector<NodeReport>& reports,
+                                         std::vector<NodeId>& left, Duration timeout) {
+  const std::vector<NodeId> all = left;
+  const auto early = restart_unhealthy(reports, left, timeout);
+  if (!early) {
+    if (early.error().code == ErrorCode::shutting_down) return early;
+    tell("warning: " + early.error().message);
+  }
+  // A restart does not mend a lossy link, but the nodes forget it until the next large write.
+  const bool loses_data =
+      std::ranges::count(assess(reports).attention, "loses_data", &Health::Problem::kind) > 0;
+  if (early && !loses_data && left.size() < all.size()) {
+    RETURN_IF_ERROR(warn_of_stopped_writes(left, kReserveTimeout));
+  } else if (const auto warning = restart_warning(left, reports)) {
+    tell("warning: " + *warning);
+  }
+  for (const NodeId node : all) {
+    if (std::erase(left, node) > 0 || state_of(node) != ProcessState::running) {
+      RETURN_IF_ERROR(restart(node));
+    }
+    RETURN_IF_ERROR(wait_for({node}, Need::ready, timeout, timeout));
+  }
+  return {};
+}
+
+Result<void> LocalCluster::restart_unhealthy(const std::vector<NodeReport>& reports,
+                                             std::vector<NodeId>& left, Duration timeout) {
+  // All of these start before the first wait, because a majority may need several of them.
+  std::vector<NodeId> halted = left;
+  std::erase_if(halted, [this](NodeId node) { return state_of(node) == ProcessState::running; });
+  for (const NodeId node : halted) {
+    std::erase(left, node);
+    RETURN_IF_ERROR(restart(node));
+  }
+  for (const NodeId node : halted) RETURN_IF_ERROR(wait_for({node}, Need::ready, timeout, timeout));
+
+  for (const NodeId node : unhealthy_voters(left, reports)) {
+    std::erase(left, node);
+    RETURN_IF_ERROR(restart(node));
+    RETURN_IF_ERROR(wait_for({node}, Need::ready, timeout, timeout));
+  }
+  return {};
+}
+
+Result<void> LocalCluster::warn_of_stopped_writes(const std::vector<NodeId>& nodes,
+                                                  Duration patience) const {
+  const auto until = std::chrono::steady_clock::now() + patience;
+  for (;;) {
+    ASSIGN_OR_RETURN(reports, ask_nodes());
+    RETURN_IF_ERROR(sleep());
+    const auto warning = restart_warning(nodes, reports);
+    if (!warning) return {};
+    if (std::chrono::steady_clock::now() < until) continue;
+    tell("warning: " + *warning);
+    return {};
+  }
+}
+
+Result<std::vector<NodeReport>> LocalCluster::ask_nodes() const {
+  ASSIGN_OR_RETURN(client, connect());
+  const std::vector<NodeId> here = configuration_.nodes_here();
+  std::vector<NodeReport> reports;
+  for (const NodeId node : configuration_.node_ids()) {
+    const auto status = await(client->admin("status", {}, call_to(node)));
+    NodeReport report{client::NodeStatus::parse(status.value.view()), status.ok()};
+    report.node = node.value();
+    if (std::ranges::count(here, node) > 0) report.process = to_string(state_of(node));
+    reports.push_back(std::move(report));
+  }
+  return reports;
+}
+
+}  // namespace paxledger::local_cluster
