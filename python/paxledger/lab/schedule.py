@@ -17,14 +17,7 @@ from collections.abc import Callable, Iterable
 from random import Random
 from typing import Any, NamedTuple, Protocol
 
-from pydantic import (
-    BaseModel,
-    ConfigDict,
-    Field,
-    ValidationError,
-    field_serializer,
-    model_validator,
-)
+from pydantic import BaseModel, ConfigDict, Field, field_serializer, model_validator
 
 from paxledger.cluster.faults import Fault, parse_amount, parse_size
 from paxledger.errors import BadRequest, NoQuorum
@@ -71,20 +64,6 @@ class Action(BaseModel):
         return f"{self._name(self.action)!r} at {self.time:g} s"
 
 
-def _make_action(**fields: Any) -> Action:
-    """Return an `Action`, or raise a ValueError that names each mistake in one line."""
-    try:
-        return Action(**fields)
-    except ValidationError as error:
-        mistakes = [
-            f"invalid {each['loc'][0]} {each['input']!r}: {each['msg']}"
-            if each["loc"]
-            else each["msg"].removeprefix("Value error, ")
-            for each in error.errors()
-        ]
-        raise ValueError("; ".join(mistakes)) from None
-
-
 def at(time: float, action: str | Callable[[Any], Any], *, duration: float | None = None) -> Action:
     """Do something once.
 
@@ -104,7 +83,7 @@ def at(time: float, action: str | Callable[[Any], Any], *, duration: float | Non
         >>> at(2, "kill leader", duration=1.5).action
         'kill leader'
     """
-    return _make_action(time=time, action=action, duration=duration)
+    return Action(time=time, action=action, duration=duration)
 
 
 def every(
@@ -129,9 +108,7 @@ def every(
         5.0
     """
     first = interval if start is None else start
-    return _make_action(
-        time=first, action=action, duration=duration, interval=interval, until=until
-    )
+    return Action(time=first, action=action, duration=duration, interval=interval, until=until)
 
 
 def parse(text: str) -> tuple[str, list[Any], dict[str, Any]]:
