@@ -214,6 +214,8 @@ def _cleared(
     time: float, fault: Mapping[str, Any], later: Sequence[tuple[float, dict[str, Any], str]]
 ) -> float | None:
     """Return when a fault was undone; None if it was not."""
+    if fault["kind"] == "lead":
+        return time  # Its duration is only how long the operator would wait.
     if fault.get("duration_us"):
         return float(time + fault["duration_us"] / 1e6)
     kind, node = fault["kind"], fault.get("node")
