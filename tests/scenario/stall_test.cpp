@@ -158,6 +158,17 @@ TEST(LostData, TheLeaderNamesAFollowerThatGetsOnlySmallPackets) {
   EXPECT_EQ(play.leader(), kOne);
 }
 
+TEST(LostData, ShowsInAnIdleClusterIfANodeCannotCatchUp) {
+  Serving play(nodes(3));
+  play.world().kill(kThree, nullptr);
+  ASSERT_TRUE(play.done(play.put(kOne, 1, large_value())));
+  play.run(seconds(2));
+  play.loses = [](const InFlight& flight) { return flight.to == kThree && is_large(flight); };
+  play.world().restart(kThree);
+  play.run(seconds(3));
+  EXPECT_EQ(holdup_at(play, kOne, kThree), engine::Holdup::lost_data);
+}
+
 TEST(LostData, AHealthyClusterTestsNoLinks) {
   Serving play(nodes(3));
   play.on_sent = [](const InFlight& flight) {

@@ -128,6 +128,8 @@ class Replica::Impl {
   [[nodiscard]] bool serves(NodeId peer) const {
     return leader_ || health_.relays_for(peer, this_step());
   }
+  // Sends blocks or a piece of a snapshot, and tests the link if the same was lost before.
+  void send_fetched(NodeId to, paxos::Message message);
   // The leader, or the way to it, has changed.
   void send_requests_again();
 

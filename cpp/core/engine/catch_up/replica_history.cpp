@@ -135,7 +135,8 @@ void Replica::Impl::on(BlocksLoaded& input) {
   if (input.blocks.empty() && input.first <= applied_.height()) return;  // not on disk yet
   // Forged blocks may be the cause of a wrong state.
   const bool is_in_doubt = is_disputed() || checkpoints_.wrong_at().has_value();
-  send(input.to, paxos::Blocks{input.first, std::move(input.blocks), applied_.head(), is_in_doubt});
+  send_fetched(input.to,
+               paxos::Blocks{input.first, std::move(input.blocks), applied_.head(), is_in_doubt});
 }
 
 // Without the damage, the start would have applied these blocks. They count as copied all the same,

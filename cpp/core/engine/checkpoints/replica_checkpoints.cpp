@@ -130,7 +130,7 @@ void Replica::Impl::on(NodeId from, const paxos::FetchSnapshot& message) {
 
 void Replica::Impl::on(SnapshotLoaded& input) {
   transfer_.on_sent(input.piece.height, now_);
-  send(input.to, std::move(input.piece));
+  send_fetched(input.to, std::move(input.piece));
 }
 
 void Replica::Impl::on(NodeId from, const paxos::SnapshotPiece& piece) {

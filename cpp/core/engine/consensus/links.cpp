@@ -69,6 +69,12 @@ std::optional<Links::Subject> Links::subject_of(const paxos::Message& message) {
   return std::nullopt;
 }
 
+bool Links::was_lost(NodeId to, const paxos::Message& message, Instant now) const {
+  const auto last = answers_.find({to, message.index()});
+  if (last == answers_.end() || last->second.subject != subject_of(message)) return false;
+  return now - last->second.sent_at < max_wait_ && !carries(to, last->second.sent_at, now);
+}
+
 bool Links::admit(NodeId to, const paxos::Message& message, Instant now) {
   if (std::holds_alternative<paxos::FetchBlocks>(message) ||
       std::holds_alternative<paxos::FetchSnapshot>(message)) {

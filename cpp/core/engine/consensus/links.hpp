@@ -45,6 +45,8 @@ class Links {
     return !is_stuck(to, now) && sent_at >= cleared_before(to, now);
   }
 
+  // Whether this answer with data was sent before, and cannot be on its way any more.
+  [[nodiscard]] bool was_lost(NodeId to, const paxos::Message& message, Instant now) const;
   // Call before a message is sent. False if it answers a repeated request, and the first answer may
   // still be on its way.
   [[nodiscard]] bool admit(NodeId to, const paxos::Message& message, Instant now);

@@ -77,6 +77,12 @@ NodeId Replica::Impl::way_to_leader() const {
   return !leader_ && election_.hears_healthy_leader(now_) ? election_.leader() : kNobody;
 }
 
+// In an idle cluster, nothing else shows that a node which is behind gets no data.
+void Replica::Impl::send_fetched(NodeId to, paxos::Message message) {
+  if (links_.was_lost(to, message, now_)) health_.suspect(to, 0, this_step());
+  send(to, std::move(message));
+}
+
 void Replica::Impl::send_requests_again() {
   reads_.ask_again_at(now_);
   requests_.on_new_leader();
