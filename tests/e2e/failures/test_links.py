@@ -76,8 +76,9 @@ def test_a_leader_that_does_not_know_that_it_was_deposed_serves_no_stale_read(
     for delay_ms in range(250, 1501, 250):  # in steps that it does not take for a silence
         for other in rest:
             assert cluster.fault(other, peer=old.id, delay_ms=delay_ms).ok
-        # Once this is acknowledged, what the others said since the order arrives in a stream.
-        assert writer.put(b"tick", b"").ok
+        # Once this is confirmed, what the others said since the order arrives in a stream. A write
+        # that took so long would make the others replace the leader too early.
+        assert writer.get(b"x").ok
     for other in rest:
         assert cluster.fault(old, peer=other.id, block=True).ok
     other_leader(cluster, old)
@@ -89,7 +90,7 @@ def test_a_leader_that_does_not_know_that_it_was_deposed_serves_no_stale_read(
     assert asked_in_time, "the old leader still believed in itself"
     cluster.heal()
     direct.close()
-    check_kept(cluster, Promise({b"x": b"new"}, changes=8))
+    check_kept(cluster, Promise({b"x": b"new"}, changes=2))
 
 
 @pytest.mark.quick
