@@ -13,7 +13,7 @@ from waiting import wait_until
 @pytest.mark.parametrize(("ci", "outcome"), [("", pytest.skip), ("true", pytest.fail)])
 @pytest.mark.quick
 def test_without_namespaces_a_test_is_skipped_except_in_ci(monkeypatch, tmp_path, ci, outcome):
-    monkeypatch.setattr(namespaces, "_refusal", lambda: "not permitted")
+    monkeypatch.setattr(namespaces, "refusal", lambda: "not permitted")
     monkeypatch.setenv("CI", ci)
     with pytest.raises(BaseException, match="namespaces here: not permitted") as raised:
         machines.Machines(tmp_path, ["m1"])
