@@ -54,7 +54,7 @@ Result<void> LocalCluster::restart_all(Duration timeout) {
 Result<void> LocalCluster::restart_nodes(const std::vector<NodeReport>& reports,
                                          std::vector<NodeId>& left, Duration timeout) {
   const std::vector<NodeId> all = left;
-  const auto early = restart_unhealthy(reports, left, timeout);
+  auto early = restart_unhealthy(reports, left, timeout);
   if (!early) {
     if (early.error().code == ErrorCode::shutting_down) return early;
     tell("warning: " + early.error().message);
