@@ -51,6 +51,11 @@ class HealthWatch {
                                                    const Step& step);
   // Data of this size for the peer has had no answer. With 0, the size is of no interest.
   void suspect(NodeId peer, std::size_t bytes, const Step& step);
+  // Data of this size is known to be lost on its way to the peer.
+  void on_lost(NodeId peer, std::size_t bytes, const Step& step) {
+    tests_.doubt(peer);
+    suspect(peer, bytes, step);
+  }
   void on_ack(NodeId peer, const paxos::LinkProbeAck& ack, Instant now) {
     tests_.on_ack(peer, ack, now);
     losses_.on_ack(peer, ack);

@@ -16,13 +16,20 @@ void LinkTests::begin(NodeId peer, std::size_t bytes, Instant now) {
   test.bytes = bytes;
 }
 
+void LinkTests::doubt(NodeId peer) {
+  const auto found = tests_.find(peer);
+  if (found == tests_.end()) return;
+  Test& test = found->second;
+  test.repeats_at = std::min(test.repeats_at, test.passed_at + period_);
+}
+
 void LinkTests::on_ack(NodeId peer, const paxos::LinkProbeAck& ack, Instant now) {
   const auto found = tests_.find(peer);
   if (found == tests_.end()) return;
   Test& test = found->second;
   if (test.id != ack.id || !test.sent_at) return;
   const Duration rest = std::max(period_, 8 * (now - *test.sent_at));
-  test = {.passed_bytes = test.bytes, .repeats_at = now + rest};
+  test = {.passed_bytes = test.bytes, .passed_at = now, .repeats_at = now + rest};
 }
 
 std::vector<paxos::Envelope> LinkTests::take_due(const Links& links, Instant now) {

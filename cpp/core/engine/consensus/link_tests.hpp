@@ -35,6 +35,8 @@ class LinkTests {
 
   // Tests the link with at least `bytes`, unless such a test is open or has just passed.
   void begin(NodeId peer, std::size_t bytes, Instant now);
+  // Data was lost on the link, so a slow probe is no reason to wait longer with the next test.
+  void doubt(NodeId peer);
   // Ends the tests of peers with which not even heartbeats pass.
   template <class IsGone>
   void forget_if(const IsGone& is_gone) {
@@ -60,6 +62,7 @@ class LinkTests {
     int misses = 0;
     // The last test that has passed.
     std::size_t passed_bytes = 0;
+    Instant passed_at;
     Instant repeats_at;
   };
 

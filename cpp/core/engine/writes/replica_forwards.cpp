@@ -58,7 +58,7 @@ void Replica::Impl::on(NodeId from, const paxos::ForwardMissing& message) {
   if (from != way_to_leader() || !requests_.mark_missing(message.id, message.copy)) return;
   // The checks arrive, and the larger command has been lost more than once.
   if (message.copy > 1) {
-    health_.suspect(from, requests_.find(message.id)->command.size(), this_step());
+    health_.on_lost(from, requests_.find(message.id)->command.size(), this_step());
   }
 }
 
