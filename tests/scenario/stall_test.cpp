@@ -169,6 +169,21 @@ TEST(LostData, ShowsInAnIdleClusterIfANodeCannotCatchUp) {
   EXPECT_EQ(holdup_at(play, kOne, kThree), engine::Holdup::lost_data);
 }
 
+TEST(LostData, APeerWhoseBlocksAreLostDoesNotSlowEachFetchDown) {
+  Options options = nodes(3);
+  options.limits.catch_up_bytes = 1;
+  Serving play(options);
+  play.world().kill(kThree, nullptr);
+  for (std::uint64_t sequence = 1; sequence <= 30; ++sequence) {
+    ASSERT_TRUE(play.done(play.put(kOne, sequence, "missed")));
+  }
+  play.loses = [](const InFlight& flight) {
+    return flight.from == kTwo && is<paxos::Blocks>(flight);
+  };
+  play.world().restart(kThree);
+  EXPECT_TRUE(play.agree(seconds(1)));
+}
+
 TEST(LostData, AHealthyClusterTestsNoLinks) {
   Serving play(nodes(3));
   play.on_sent = [](const InFlight& flight) {

@@ -6,6 +6,9 @@
 namespace paxledger::engine {
 namespace {
 
+// A peer that never answers would otherwise get every second fetch, each of which costs a timeout.
+constexpr int kAvoidedTimeouts = 8;
+
 std::vector<NodeId> peers_ahead(const paxos::Election& election, Height own, Instant now) {
   std::vector<NodeId> ahead;
   for (const auto& [node, peer] : election.peers()) {
@@ -34,11 +37,14 @@ std::optional<NodeId> CatchUp::pick(const paxos::Election& election, const Links
     const Duration timeout = answer_timeout_ / (was_slow_ || fetch_->is_repeated ? 1 : 2);
     const Duration wait = fetch_->useless ? retry_interval_ : timeout;
     if (now - fetch_->sent_at < wait) return std::nullopt;
+    if (!fetch_->useless) avoided_until_[fetch_->peer] = now + kAvoidedTimeouts * answer_timeout_;
     fetch_.reset();
   }
   if (!urgent && now - progressed_at_ < retry_interval_) return std::nullopt;
   if (now < rests_until_ || !may_begin(election, now)) return std::nullopt;
   std::vector<NodeId> ahead = peers_ahead(election, own, now);
+  const auto is_avoided = [&](NodeId peer) { return now < avoided_until_[peer]; };
+  if (!std::ranges::all_of(ahead, is_avoided)) std::erase_if(ahead, is_avoided);
   if (ahead.size() > 1 && last_asked_) std::erase(ahead, *last_asked_);
   if (ahead.empty()) return std::nullopt;
   const NodeId peer = ahead[prng_.below(ahead.size())];
@@ -62,9 +68,10 @@ std::optional<NodeId> CatchUp::pick_instead_of(NodeId pruned, const paxos::Elect
 
 void CatchUp::hash_into(StateHasher& hasher) const {
   // Skipped slots matter only on busy links, tried peers after pruning, and the rest after
-  // damage. No exploration has those. Slow and repeated fetches only differ in their timeout.
+  // damage. No exploration has those. Slow and repeated fetches only differ in their timeout, and
+  // an avoided peer has the same blocks as the one that is asked in its place.
   const auto& [retry_interval, answer_timeout, prng, started_at, progressed_at, fetch, was_slow,
-               last_asked, skipped, tried, rests_until] = *this;
+               last_asked, skipped, tried, rests_until, avoided_until] = *this;
   hasher.add(retry_interval.count(), answer_timeout.count(), prng, started_at, progressed_at,
              last_asked);
   hasher.add(fetch.has_value());

@@ -89,6 +89,7 @@ class CatchUp {
   Slot skipped_;
   std::map<NodeId, int> tried_;  // how often pick_instead_of() has named each, for the next block
   Instant rests_until_;
+  std::map<NodeId, Instant> avoided_until_;  // after a fetch without an answer, if others are ahead
 };
 
 }  // namespace paxledger::engine
