@@ -52,7 +52,7 @@ Result<void> EtcdAccess::check() const {
   if (user.find(':') != std::string::npos) {
     return refuse("the user of etcd must be a name alone; put the password into a password file");
   }
-  if (user.empty() != password_file.empty()) {
+  if (user.empty() != (password_file.empty() && password.empty())) {
     return refuse("the user of etcd and its password file are needed together");
   }
   return {};

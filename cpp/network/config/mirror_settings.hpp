@@ -29,6 +29,7 @@ struct EtcdAccess {
   std::string key;
   std::string user;
   std::string password_file;
+  std::string password;  // from the environment of etcdctl, in place of the file
 
   bool operator==(const EtcdAccess&) const = default;
 
