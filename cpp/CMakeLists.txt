@@ -55,7 +55,7 @@ foreach(module
         client client/membership paxledger
         cmdline/arguments cmdline/terminal
         servers/node servers/etcd sim compat
-        tools/importer tools/value_diff tools/kube tools/mirror tools/etcd_undo
+        tools/importer tools/value_diff tools/kube tools/mirror tools/undo
         tools/local_cluster tools/console tools/backup tools/cli)
   add_subdirectory(${module})
 endforeach()

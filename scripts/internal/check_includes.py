@@ -22,7 +22,7 @@ GROUPS = {
     "client": "membership",
     "cmdline": "arguments terminal",
     "servers": "node etcd",
-    "tools": "cli console local_cluster backup importer kube mirror etcd_undo value_diff",
+    "tools": "cli console local_cluster backup importer kube mirror undo value_diff",
 }
 
 # Which folder may include what, from low to high: a module, a subfolder or one header.
@@ -74,7 +74,7 @@ ROWS = {
     "net/replace_file.hpp",
     "paxledger": "base kv client ledger config membership",
     "console": "base json client local_cluster ledger kv kubernetes recipes net/addresses config "
-    "membership value_diff kube etcd_undo terminal/shell_command.hpp arguments/words.hpp",
+    "membership value_diff kube undo terminal/shell_command.hpp arguments/words.hpp",
     "sim": "base json ledger paxos kv recipes engine wire storage history upkeep client "
     "node/service",
     "compat": "base json logging ledger kv engine wire storage net/clients/translator.hpp "
@@ -83,14 +83,14 @@ ROWS = {
     "etcd/store": "base kv net/input_file.hpp etcd/api/auth_messages.hpp",
     "etcd/client": f"base {NET} kv config etcd/api etcd/store/records.hpp",
     "mirror": "base net/input_file.hpp kv client config etcd/client etcd/store",
-    "etcd_undo": "base kv kubernetes recipes client config etcd/client kube mirror",
+    "undo": "base kv kubernetes recipes client config etcd/client kube mirror",
     "backup": "base net/input_file.hpp ledger kv client config membership local_cluster etcd/store "
     "engine/state/applied_state.hpp engine/checkpoints/snapshot.hpp storage/recovery storage/disk "
     "history/reader.hpp terminal/format.hpp terminal/streams.hpp net/replace_file.hpp",
     "cli": f"base json {NET} ledger kv kubernetes recipes client config membership terminal "
     "local_cluster console sim kube compat engine/state/applied_state.hpp "
     "engine/checkpoints/snapshot.hpp storage/recovery storage/disk value_diff history/audit.hpp "
-    "history/reader.hpp etcd/store etcd/client arguments importer backup mirror etcd_undo logging",
+    "history/reader.hpp etcd/store etcd/client arguments importer backup mirror undo logging",
 }
 MAY_INCLUDE = {folder: frozenset(row.split()) for folder, row in ROWS.items()}
 

@@ -23,7 +23,7 @@ bool fuzz_objects(std::string_view input) {
   Kinds kinds;
   kinds.define("widgets.example.com", first);
   if (const auto name = kinds.name_of(second)) {
-    invariant(kinds.key_of(name->kind.folder, name->space, name->name) == second,
+    invariant(kinds.key_of(name->kind.folder, name->namespace_name, name->name) == second,
               "a name leads back to its key");
   }
   if (auto document = document_of(first)) {

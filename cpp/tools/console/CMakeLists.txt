@@ -1,5 +1,5 @@
 paxledger_module(console QUICK FOLDERS undo DEPS base client local_cluster ledger kv kubernetes recipes config value_diff kube
-                 etcd_undo terminal
+                 undo terminal
                  LIBS paxledger::json PRIVATE_LIBS paxledger::http paxledger::log Threads::Threads)
 
 # A notebook's widget can load only one module. So the modules of the script are joined into console.js, without

@@ -120,7 +120,7 @@ PlanQuery plan_query(const Json& command) {
   query.until = revision_in(command, "until");
   if (std::string user = bytes_of(command, "user"); !user.empty()) query.user = std::move(user);
   query.only_undeletes = verb == "undelete";
-  query.space = bytes_of(command, "namespace");
+  query.namespace_name = bytes_of(command, "namespace");
   query.kind = bytes_of(command, "kind");
   return query;
 }

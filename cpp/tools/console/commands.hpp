@@ -16,7 +16,7 @@ namespace paxledger::console {
 class Commands {
  public:
   Commands(const config::Configuration& configuration, client::Client& db, Watcher& watcher,
-           const etcd_undo::Options& into_etcd)
+           const undo::Options& into_etcd)
       : configuration_(configuration),
         db_(db),
         watcher_(watcher),

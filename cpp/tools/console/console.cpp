@@ -8,18 +8,18 @@
 namespace paxledger::console {
 
 Result<std::unique_ptr<Console>> Console::open(const config::Configuration& configuration,
-                                               const etcd_undo::Options& into_etcd) {
+                                               const undo::Options& into_etcd) {
   ASSIGN_OR_RETURN(options, membership::client_options(configuration));
   ASSIGN_OR_RETURN(db, client::Client::connect(std::move(options)));
   // A wrong setting must show now, and not during an incident.
   if (into_etcd.is_on) {
-    RETURN_IF_ERROR(etcd_undo::Destination::open({db.get(), configuration, into_etcd}, ""));
+    RETURN_IF_ERROR(undo::Destination::open({db.get(), configuration, into_etcd}, ""));
   }
   return std::unique_ptr<Console>(new Console(configuration, std::move(db), into_etcd));
 }
 
 Console::Console(const config::Configuration& configuration, std::unique_ptr<client::Client> db,
-                 const etcd_undo::Options& into_etcd)
+                 const undo::Options& into_etcd)
     : configuration_(configuration),
       db_(std::move(db)),
       watcher_(configuration, *db_, events_),

@@ -16,9 +16,9 @@ namespace paxledger::console {
 class Console final : public Source {
  public:
   // Nodes need not run, unless undos go into etcd. Errors: io (no sockets); those of
-  // etcd_undo::Destination::open().
+  // undo::Destination::open().
   static Result<std::unique_ptr<Console>> open(const config::Configuration& configuration,
-                                               const etcd_undo::Options& into_etcd = {});
+                                               const undo::Options& into_etcd = {});
   ~Console() override;
 
   [[nodiscard]] std::shared_ptr<EventLog::Reader> read_events(Rights rights) override;
@@ -29,7 +29,7 @@ class Console final : public Source {
 
  private:
   Console(const config::Configuration& configuration, std::unique_ptr<client::Client> db,
-          const etcd_undo::Options& into_etcd);
+          const undo::Options& into_etcd);
   // Rights::all comes without a token, so it counts only on a cluster that is made for experiments.
   [[nodiscard]] Rights granted(Rights rights) const {
     return rights == Rights::all && !configuration_.fault_injection ? Rights::watch : rights;

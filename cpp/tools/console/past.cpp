@@ -106,10 +106,9 @@ Result<Json> plan_json(client::Client& db, const client::UndoQuery& query) {
   return json;
 }
 
-Result<Json> carry_out_undo(const etcd_undo::Destination::Setup& setup,
-                            const client::UndoQuery& query) {
+Result<Json> carry_out_undo(const undo::Destination::Setup& setup, const client::UndoQuery& query) {
   ASSIGN_OR_RETURN(range, client::selected_range(query));
-  ASSIGN_OR_RETURN(destination, etcd_undo::Destination::open(setup, range.from));
+  ASSIGN_OR_RETURN(destination, undo::Destination::open(setup, range.from));
   RETURN_IF_ERROR(destination->catch_up());
   ASSIGN_OR_RETURN(undo, destination->plan_undo(query));
   const client::Outcome outcome = destination->undo(undo);

@@ -3,7 +3,7 @@
 
 #include "client/keys/undo.hpp"
 #include "tools/console/event_log.hpp"
-#include "tools/etcd_undo/destination.hpp"
+#include "tools/undo/destination.hpp"
 #include "tools/value_diff/value_diff.hpp"
 
 namespace paxledger::console {
@@ -24,7 +24,7 @@ namespace paxledger::console {
 // {since, until, steps, count, changes, left_alone_count, left_alone}, with the first few of each.
 [[nodiscard]] Result<Json> plan_json(client::Client& db, const client::UndoQuery& query);
 // {revision, count}.
-[[nodiscard]] Result<Json> carry_out_undo(const etcd_undo::Destination::Setup& setup,
+[[nodiscard]] Result<Json> carry_out_undo(const undo::Destination::Setup& setup,
                                           const client::UndoQuery& query);
 
 }  // namespace paxledger::console

@@ -48,10 +48,10 @@ class KubeBursts : public testing::Test {
     wait(1);
     since = store.newest;
   }
-  void work_steadily_in(const std::string& space) {
-    each_second = [this, space](int turn) {
-      put(fmt::format("configmaps/{}/work-{}", space, turn));
-      if (turn > 1) remove(fmt::format("configmaps/{}/work-{}", space, turn - 1));
+  void work_steadily_in(const std::string& namespace_name) {
+    each_second = [this, namespace_name](int turn) {
+      put(fmt::format("configmaps/{}/work-{}", namespace_name, turn));
+      if (turn > 1) remove(fmt::format("configmaps/{}/work-{}", namespace_name, turn - 1));
       put("leases/kube-node-lease/a", "", fmt::format(R"(,"spec":{})", turn));
       put("statefulsets/shop/busy", "", fmt::format(R"(,"status":{})", turn));
     };
@@ -82,8 +82,8 @@ class KubeBursts : public testing::Test {
   }
 
   static std::string line_of(const Burst& burst) {
-    if (burst.is_routine) return "routine " + burst.space;
-    return fmt::format("{} {} [{}] {}", burst.deletes ? "undelete" : "undo", burst.space,
+    if (burst.is_routine) return "routine " + burst.namespace_name;
+    return fmt::format("{} {} [{}] {}", burst.deletes ? "undelete" : "undo", burst.namespace_name,
                        fmt::join(burst.tools, ","), fmt::join(burst.object_names(), " "));
   }
 
@@ -132,7 +132,7 @@ TEST_F(KubeBursts, ADeletedNamespaceIsOneBurstHoweverLongItTakes) {
   EXPECT_EQ(found[1].changes.until, last);
   EXPECT_EQ(found[1].changes.deleted, 5);
   EXPECT_FALSE(found[1].is_unfinished);
-  query.space = "shop";
+  query.namespace_name = "shop";
   EXPECT_THAT(find(), ElementsAre(incident));
 }
 
@@ -241,9 +241,9 @@ TEST_F(KubeBursts, ADefinitionTakesItsObjectsOfAllNamespacesAlong) {
   remove(definition);
   ASSERT_EQ(find().size(), 1);
   EXPECT_THAT(found[0].kinds, ElementsAre("customresourcedefinition.apiextensions.k8s.io"));
-  query.space = "blog";
+  query.namespace_name = "blog";
   EXPECT_EQ(find().size(), 1);
-  query.space = "other";
+  query.namespace_name = "other";
   EXPECT_EQ(find().size(), 0);
 }
 

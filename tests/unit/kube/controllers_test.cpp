@@ -23,7 +23,7 @@ class KubeControllers : public KubePlan {
   }
   void select_last_change() {
     request = {.verb = Request::Verb::undo,
-               .selection = {.space = "shop", .objects = {"deploy/web"}}};
+               .selection = {.namespace_name = "shop", .objects = {"deploy/web"}}};
   }
 };
 
@@ -93,7 +93,7 @@ TEST_F(KubeControllers, AJobThatABackupHasUnfinishedMustBeNamed) {
   put("jobs/shop/invoices");
   const Backup saved{{"/registry/jobs/shop/invoices", version("jobs/shop/invoices").value}};
   remove("jobs/shop/invoices");
-  request = {.selection = {.space = "shop"},
+  request = {.selection = {.namespace_name = "shop"},
              .backup = std::make_shared<const Backup>(saved),
              .backup_words = {"--backup", "monday"}};
   EXPECT_THAT(row(plan(), "invoices").commands,

@@ -11,21 +11,21 @@ class KubeDisks : public KubePlan {
   // The claim has the name of its volume.
   void put_volume(const std::string& name, const std::string& policy,
                   const std::string& phase = "Bound", const std::string& metadata = "",
-                  const std::string& space = "shop") {
+                  const std::string& namespace_name = "shop") {
     put("persistentvolumes/" + name, metadata,
-        R"(,"spec":{"claimRef":{"name":")" + name + R"(","namespace":")" + space + R"(","uid":")" +
-            name + R"("},"persistentVolumeReclaimPolicy":")" + policy +
+        R"(,"spec":{"claimRef":{"name":")" + name + R"(","namespace":")" + namespace_name +
+            R"(","uid":")" + name + R"("},"persistentVolumeReclaimPolicy":")" + policy +
             R"("},"status":{"phase":")" + phase + "\"}");
   }
   void put_claim(const std::string& name, const std::string& metadata = "",
-                 const std::string& space = "shop") {
-    put("persistentvolumeclaims/" + space + "/" + name, metadata,
+                 const std::string& namespace_name = "shop") {
+    put("persistentvolumeclaims/" + namespace_name + "/" + name, metadata,
         R"(,"spec":{"volumeName":")" + name + "\"}");
   }
   void bind(const std::string& name, const std::string& metadata = "",
-            const std::string& space = "shop") {
-    put_claim(name, metadata, space);
-    put_volume(name, "Delete", "Bound", "", space);
+            const std::string& namespace_name = "shop") {
+    put_claim(name, metadata, namespace_name);
+    put_volume(name, "Delete", "Bound", "", namespace_name);
   }
   std::string policy(const std::string& name) {
     return reclaim_policy_of(Object(version("persistentvolumes/" + name).value.view()));
@@ -78,7 +78,7 @@ TEST_F(KubeDisks, FollowsOwnersAndReleasesBeforeTheClaimIsTouched) {
   put("secrets/shop/sh.helm.release.v1.web.v1", R"(,"labels":{"status":"uninstalling"})");
   request.selection.objects = {"sts/db"};
   EXPECT_EQ(in_danger(), " ?charted data");
-  request.selection = {.space = "shop", .release = "web"};
+  request.selection = {.namespace_name = "shop", .release = "web"};
   EXPECT_EQ(in_danger(), " charted ?data");
 }
 
@@ -147,7 +147,8 @@ TEST_F(KubeDisks, AStatefulSetThatDeletesClaimsGoesBackOnlyWithThem) {
   scale(0);
   put_claim("data", owned_by("db-0", "Pod"));
   remove("persistentvolumeclaims/shop/data");
-  request = {.verb = Request::Verb::undo, .selection = {.space = "shop", .objects = {"sts/db"}}};
+  request = {.verb = Request::Verb::undo,
+             .selection = {.namespace_name = "shop", .objects = {"sts/db"}}};
   EXPECT_THAT(row(plan(), "db").commands,
               ElementsAre("paxledger kube undo statefulsets,pvc -n shop --since 4"));
   request.selection.objects = {"statefulsets,pvc"};

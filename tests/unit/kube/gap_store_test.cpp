@@ -24,7 +24,7 @@ TEST(GapStore, GivesEachKeyTheVersionThatAgreesWithItsRecordedChange) {
   memory->put("replaced", "new");
   const auto store = across_gaps(std::move(memory), one_gap());
   const auto value_at = [&store](const char* key, std::uint64_t revision) {
-    const std::optional<Version> version = *store->get_at(key, Revision(revision));
+    const std::optional<StoredObject> version = *store->get_at(key, Revision(revision));
     return std::string(version ? version->value.view() : "absent");
   };
   EXPECT_EQ(value_at("same", 5), "old");

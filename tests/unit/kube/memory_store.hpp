@@ -25,16 +25,17 @@ class MemoryStore : public Store {
   Result<void> check_known(const kv::KeyRange& /*range*/, Revision /*revision*/) override {
     return {};
   }
-  Result<std::vector<std::optional<Version>>> get_many(std::vector<std::string> keys) override {
-    std::vector<std::optional<Version>> versions;
+  Result<std::vector<std::optional<StoredObject>>> get_many(
+      std::vector<std::string> keys) override {
+    std::vector<std::optional<StoredObject>> versions;
     versions.reserve(keys.size());
     for (const std::string& key : keys) versions.push_back(*get_at(key, newest));
     return versions;
   }
-  Result<std::optional<Version>> get_at(const std::string& key, Revision revision) override {
+  Result<std::optional<StoredObject>> get_at(const std::string& key, Revision revision) override {
     const auto last = last_changes(kv::KeyRange::of_key(key), revision);
-    if (last.empty() || !last.at(key).value) return std::optional<Version>();
-    return std::optional(Version{*last.at(key).value, last.at(key).revision});
+    if (last.empty() || !last.at(key).value) return std::optional<StoredObject>();
+    return std::optional(StoredObject{*last.at(key).value, last.at(key).revision});
   }
   Result<void> scan(kv::KeyRange range, std::optional<Revision> revision,
                     const ItemVisitor& visit) override {
@@ -54,7 +55,7 @@ class MemoryStore : public Store {
   Result<void> diff(const kv::KeyRange& range, Revision since, Revision until,
                     const DifferenceVisitor& visit) override {
     for (const auto& [key, last] : last_changes(range, until)) {
-      const std::optional<Version> before = *get_at(key, since);
+      const std::optional<StoredObject> before = *get_at(key, since);
       if (!before && last.value) visit({{}, last});
       if (before && before->value != last.value)
         visit({{{before->value, {}, before->revision}}, last});
@@ -66,7 +67,7 @@ class MemoryStore : public Store {
     if (commits_left-- == 0)
       return {.error = Error{ErrorCode::no_quorum, "no quorum"}, .is_refused = true};
     for (const Write& write : writes) {
-      if (get(write.key)->value_or(Version()).revision != write.expected) return {};
+      if (get(write.key)->value_or(StoredObject()).revision != write.expected) return {};
     }
     newest = newest.next();
     for (const Write& write : writes) {

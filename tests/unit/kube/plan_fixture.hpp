@@ -39,8 +39,8 @@ class KubePlan : public testing::Test {
     put(path, metadata, rest);
     remove(path);
   }
-  Version version(const std::string& path) {
-    return store.get("/registry/" + path)->value_or(Version());
+  StoredObject version(const std::string& path) {
+    return store.get("/registry/" + path)->value_or(StoredObject());
   }
   Fields fields(const std::string& path) { return Object(version(path).value.view()).fields(); }
   Plan plan() { return *make_plan(store, request, {.wait_max = std::chrono::seconds(9)}); }
@@ -62,7 +62,7 @@ class KubePlan : public testing::Test {
   }
 
   MemoryStore store;
-  Request request{.selection = {.space = "shop"}, .since = kv::Moment{Revision(0), {}}};
+  Request request{.selection = {.namespace_name = "shop"}, .since = kv::Moment{Revision(0), {}}};
 };
 
 }  // namespace paxledger::kube

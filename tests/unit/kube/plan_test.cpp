@@ -188,7 +188,7 @@ TEST_F(KubePlan, UndoKeepsTheNewestStatusAndRaisesTheGeneration) {
   put(web, R"(,"generation":2,"annotations":{"deployment.kubernetes.io/revision":"2"})",
       R"(,"spec":2,"status":2)");
   request = {.verb = Request::Verb::undo,
-             .selection = {.space = "shop", .objects = {"deploy", "web"}}};
+             .selection = {.namespace_name = "shop", .objects = {"deploy", "web"}}};
   store.before_next_commit = [&] { put(web, R"(,"generation":2)", R"(,"spec":2,"status":3)"); };
   EXPECT_TRUE(run().is_complete());
   EXPECT_EQ(fields(web).number("spec"), 1);

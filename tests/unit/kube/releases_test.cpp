@@ -117,7 +117,8 @@ TEST_F(KubeReleases, TheCommandForTheRestLeavesOutWhatCannotReturn) {
   EXPECT_THAT(plan().notes.at(0).commands,
               ElementsAre("paxledger kube undelete --release web -n shop --since 0 "
                           "--exclude 'shop/configmap/a[*]'"));
-  request.selection = {.space = "shop", .excluded = {"shop/configmap/a[*]"}, .release = "web"};
+  request.selection = {
+      .namespace_name = "shop", .excluded = {"shop/configmap/a[*]"}, .release = "web"};
   EXPECT_TRUE(run().is_complete());
 }
 
@@ -127,7 +128,8 @@ TEST_F(KubeReleases, AnUndoOfAnUpgradeLeavesTheRecordsOfTheMoment) {
     deploy(1);
     deploy(2);
     deploy(3);
-    request = {.verb = Request::Verb::undo, .selection = {.space = "shop", .release = "web"}};
+    request = {.verb = Request::Verb::undo,
+               .selection = {.namespace_name = "shop", .release = "web"}};
     const Applied applied = run();
     EXPECT_TRUE(applied.is_complete());
     EXPECT_EQ(applied.removed, 1);
@@ -135,7 +137,7 @@ TEST_F(KubeReleases, AnUndoOfAnUpgradeLeavesTheRecordsOfTheMoment) {
     EXPECT_EQ(history(), "1 superseded, 2 deployed, ");
 
     // The record that the undo has removed must not return as the newest.
-    request = {.selection = {.space = "shop"},
+    request = {.selection = {.namespace_name = "shop"},
                .since = kv::Moment{Revision(store.newest.value() - 3), {}}};
     EXPECT_EQ(row(plan(), "sh.helm.release.v1.web.v3").action, Row::Action::left);
     uninstall(2);
@@ -176,7 +178,7 @@ TEST_F(KubeReleases, APartOfAReleaseNamesTheRest) {
       ElementsAre("paxledger kube undo --release web -n shop --since 6 -f 'my cluster.yaml'"));
 
   request = {.verb = Request::Verb::undo,
-             .selection = {.space = "shop", .objects = {"deploy/web"}}};
+             .selection = {.namespace_name = "shop", .objects = {"deploy/web"}}};
   EXPECT_THAT(plan().notes.at(0).commands,
               ElementsAre("paxledger kube undo --release web -n shop"));
   put("deployments/shop/web", kOfWeb, R"(,"spec":9)");

@@ -30,7 +30,7 @@ TEST(KubeSelection, TakesTheWordsOfKubectl) {
 }
 
 TEST(KubeSelection, ReadsNoKeysOfOtherNamespaces) {
-  const auto ranges = Selector::of({.space = "shop"}, Kinds())->ranges();
+  const auto ranges = Selector::of({.namespace_name = "shop"}, Kinds())->ranges();
   const auto reads = [&ranges](const std::string& path) {
     return std::ranges::any_of(
         ranges, [&](const kv::KeyRange& each) { return each.contains("/registry/" + path); });

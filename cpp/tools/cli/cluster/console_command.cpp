@@ -31,7 +31,7 @@ struct ConsoleArguments {
   std::string publish;  // HOST:PORT, in place of `port`
   std::string token_file;
   bool allow_undo = false;
-  etcd_undo::Options into_etcd;
+  undo::Options into_etcd;
   bool end_with_input = false;
 };
 

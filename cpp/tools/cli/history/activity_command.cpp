@@ -20,7 +20,7 @@ struct ActivityArguments {
   std::optional<std::string> until;
   std::optional<std::uint32_t> depth;
   bool has_gap = false;
-  std::optional<std::string> space;
+  std::optional<std::string> namespace_name;
   std::optional<std::string> by;
   std::uint64_t changes_min = 1;
   std::optional<std::size_t> limit;
@@ -32,7 +32,8 @@ Result<client::ActivityQuery> activity_query(const ActivityArguments& arguments)
   if (arguments.query.gap < std::chrono::seconds(1)) {
     return refuse("invalid --gap: must be at least 1s");
   }
-  if (arguments.space && arguments.by == "prefix") return refuse("--namespace needs --by incident");
+  if (arguments.namespace_name && arguments.by == "prefix")
+    return refuse("--namespace needs --by incident");
   if (arguments.depth && arguments.by == "incident") return refuse("--depth needs --by prefix");
   ASSIGN_OR_RETURN(since, moment_of("--since", arguments.since.value_or("1h")));
   ASSIGN_OR_RETURN(until, moment_of("--until", arguments.until));
@@ -46,7 +47,7 @@ Result<client::ActivityQuery> activity_query(const ActivityArguments& arguments)
 // Scripts read the JSON, so it has the bursts of prefixes unless they ask for others.
 bool is_by_incident(const CommonOptions& options, const ActivityArguments& arguments) {
   if (arguments.by) return arguments.by == "incident";
-  return arguments.space || (!options.json() && !arguments.depth);
+  return arguments.namespace_name || (!options.json() && !arguments.depth);
 }
 
 void show_activity_progress(const client::ActivityProgress& progress) {
@@ -82,8 +83,8 @@ void warn_of_unread_changes(const kube::BurstProgress& read) {
 std::string text_for_no_bursts(const ActivityArguments& arguments, const BurstList& bursts,
                                const kube::BurstProgress& read) {
   if (bursts.has_small_ones()) return "no burst is as large\n";
-  if (arguments.space) {
-    return fmt::format("no changes in namespace '{}'\n", escape(*arguments.space));
+  if (arguments.namespace_name) {
+    return fmt::format("no changes in namespace '{}'\n", escape(*arguments.namespace_name));
   }
   if (!read.has_kubernetes) return "no changes\n";
   return "no changes but those of status, Leases and Events; --by prefix shows them\n";
@@ -93,7 +94,7 @@ Result<ExitCode> list_bursts(const CommonOptions& options, const ActivityArgumen
   ASSIGN_OR_RETURN(query, activity_query(arguments));
   ASSIGN_OR_RETURN(connection, connect(options));
   ASSIGN_OR_RETURN(period, explain_period(*connection.client, {}, query.since, query.until));
-  kube::BurstQuery objects{.space = arguments.space.value_or("")};
+  kube::BurstQuery objects{.namespace_name = arguments.namespace_name.value_or("")};
   if (arguments.has_gap) objects.gap = query.gap;
   Listing listing(options, Listing::Lines::allowed);
   listing.open(Json::object(), "bursts");
@@ -144,7 +145,7 @@ void add_activity_command(CommandLine& line) {
   add_moment(command, "--since", arguments->since, "Only changes after this moment [1h]");
   add_moment(command, "--until", arguments->until, "Only changes up to this moment [now]");
   command.option("--user", arguments->query.user, "Only the changes of this user");
-  command.option("-n,--namespace", arguments->space, "Only this namespace of Kubernetes");
+  command.option("-n,--namespace", arguments->namespace_name, "Only this namespace of Kubernetes");
   command
       .option("--by", arguments->by,
               "Join the changes of Kubernetes by incident or by prefix [incident; in JSON, prefix]")

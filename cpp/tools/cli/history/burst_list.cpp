@@ -35,7 +35,7 @@ Json escaped_burst_names(const Names& names) {
 Json burst_json(const kube::Burst& burst) {
   Json json = burst_json(burst.changes);
   json["kubernetes"] = burst.deletes ? "undelete" : "undo";
-  set_bytes(json, "namespace", burst.space);
+  set_bytes(json, "namespace", burst.namespace_name);
   json["objects"] = escaped_burst_names(burst.object_names());
   json["more_objects"] = burst.has_more_objects;
   json["tools"] = escaped_burst_names(burst.tools);
@@ -73,7 +73,7 @@ std::vector<std::string> burst_row(const kube::Burst& burst) {
   constexpr std::size_t kUserColumn = 2;
   std::vector<std::string> row = burst_row(burst.changes);
   row[kUserColumn] = burst_cell(fmt::to_string(fmt::join(burst.users, ",")));
-  row.push_back(burst_cell(burst.space));
+  row.push_back(burst_cell(burst.namespace_name));
   const std::string tool = burst.tools.empty() ? "" : *burst.tools.begin();
   row.push_back(burst_cell(tool) + (burst.tools.size() > 1 ? ",…" : ""));
   row.push_back(burst_objects_cell(burst));

@@ -13,8 +13,8 @@
 #include "tools/cli/history/into_etcd.hpp"
 #include "tools/cli/history/past_options.hpp"
 #include "tools/cli/recovery/backup_commands.hpp"
-#include "tools/etcd_undo/same_kubernetes.hpp"
 #include "tools/kube/objects/kinds.hpp"
+#include "tools/undo/same_kubernetes.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -26,7 +26,7 @@ struct UndoArguments {
   std::optional<std::string> until;
   std::string backup;
   std::string keys;  // a cluster.pub
-  etcd_undo::Options into_etcd;
+  undo::Options into_etcd;
   bool yes = false;
   bool dry_run = false;
   DifferenceStyle style{.is_backwards = true};
@@ -106,7 +106,7 @@ Result<client::UndoQuery> query_of(const CommonOptions& options, const UndoArgum
 }
 
 // For etcd, the same pass over the file also finds out which Kubernetes it is of.
-Result<backup::BackupKeys> read_keys_to_undo(etcd_undo::Destination& destination,
+Result<backup::BackupKeys> read_keys_to_undo(undo::Destination& destination,
                                              const UndoArguments& arguments,
                                              const client::UndoQuery& query) {
   ASSIGN_OR_RETURN(range, client::selected_range(query));
@@ -115,13 +115,12 @@ Result<backup::BackupKeys> read_keys_to_undo(etcd_undo::Destination& destination
   if (!arguments.into_etcd.is_on) return backup::read_backup_keys(wanted, backup_observer());
   wanted.range = kv::KeyRange::of_prefix("");
   wanted.selects = [&](std::string_view key) {
-    return range.contains(key) || etcd_undo::is_identity_key(key);
+    return range.contains(key) || undo::is_identity_key(key);
   };
   ASSIGN_OR_RETURN(saved, backup::read_backup_keys(wanted, backup_observer()));
   kube::Backup identities;
   for (const kv::ScanItem& item : saved.items) {
-    if (etcd_undo::is_identity_key(item.key.view()))
-      identities.emplace(item.key.view(), item.value);
+    if (undo::is_identity_key(item.key.view())) identities.emplace(item.key.view(), item.value);
   }
   RETURN_IF_ERROR(destination.check_backup(identities, std::string(kube::kDefaultPrefix)));
   std::erase_if(saved.items,
@@ -129,7 +128,7 @@ Result<backup::BackupKeys> read_keys_to_undo(etcd_undo::Destination& destination
   return saved;
 }
 
-Result<std::shared_ptr<const client::Undo>> plan_key_undo(etcd_undo::Destination& destination,
+Result<std::shared_ptr<const client::Undo>> plan_key_undo(undo::Destination& destination,
                                                           const UndoArguments& arguments,
                                                           const client::UndoQuery& query) {
   if (arguments.backup.empty()) {
@@ -145,7 +144,7 @@ Result<std::shared_ptr<const client::Undo>> plan_key_undo(etcd_undo::Destination
   return destination.plan_undo_to(query, saved.items, saved.revision);
 }
 
-std::vector<std::string> key_undo_warnings(const etcd_undo::Destination& destination,
+std::vector<std::string> key_undo_warnings(const undo::Destination& destination,
                                            const UndoArguments& arguments,
                                            const client::Undo& undo) {
   std::vector<std::string> warnings = destination.warnings();

@@ -26,7 +26,7 @@ Result<Connection> connect_for_kube(const CommonOptions& options) {
 void add_selection_options(Command& command, kube::Selection& selection) {
   command.option("objects", selection.objects,
                  "As in kubectl: deploy/web, configmaps,secrets, or cm NAME…");
-  command.option("-n,--namespace", selection.space, "The namespace [default]");
+  command.option("-n,--namespace", selection.namespace_name, "The namespace [default]");
   command
       .option("-A,--all-namespaces", selection.all_namespaces,
               "All namespaces, and the objects outside them")
@@ -57,10 +57,11 @@ Result<kube::Backup> KubeBackupArguments::read(const kube::Selection& selection,
   const kube::Kinds kinds(selection.prefix);
   // A named object outside namespaces can have dependents in any of them.
   const bool is_one_namespace =
-      !selection.space.empty() && selection.objects.empty() && selection.release.empty();
+      !selection.namespace_name.empty() && selection.objects.empty() && selection.release.empty();
   const auto selects = [&](std::string_view key) {
     const auto name = kinds.name_of(key);
-    return name && (!is_one_namespace || name->space.empty() || name->space == selection.space);
+    return name && (!is_one_namespace || name->namespace_name.empty() ||
+                    name->namespace_name == selection.namespace_name);
   };
   ASSIGN_OR_RETURN(found,
                    backup::read_backup_keys(
@@ -72,8 +73,10 @@ Result<kube::Backup> KubeBackupArguments::read(const kube::Selection& selection,
   if (objects.empty()) {
     return Error{ErrorCode::not_found, "the backup has no such objects under " + kinds.prefix()};
   }
-  if (is_one_namespace && !objects.contains(kinds.key_of(kube::kNamespaces, "", selection.space))) {
-    return Error{ErrorCode::not_found, "the backup has no namespace '" + selection.space + "'"};
+  if (is_one_namespace &&
+      !objects.contains(kinds.key_of(kube::kNamespaces, "", selection.namespace_name))) {
+    return Error{ErrorCode::not_found,
+                 "the backup has no namespace '" + selection.namespace_name + "'"};
   }
   return objects;
 }
@@ -81,15 +84,16 @@ Result<kube::Backup> KubeBackupArguments::read(const kube::Selection& selection,
 Json object_json(std::string_view key, const kube::ObjectName& name) {
   Json json = Json::object();
   set_bytes(json, "key", key);
-  json["namespace"] = name.space;
+  json["namespace"] = name.namespace_name;
   json["kind"] = name.kind.text();
   json["name"] = name.name;
   return json;
 }
 
 std::string object_text(const kube::ObjectName& name, const kube::Selection& selection) {
-  const bool is_obvious = name.space.empty() || name.space == selection.space;
-  return escape(is_obvious ? name.text() : name.text() + " -n " + name.space);
+  const bool is_obvious =
+      name.namespace_name.empty() || name.namespace_name == selection.namespace_name;
+  return escape(is_obvious ? name.text() : name.text() + " -n " + name.namespace_name);
 }
 
 arguments::Words marked(const std::vector<value_diff::Line>& lines) {

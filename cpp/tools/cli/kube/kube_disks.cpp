@@ -83,7 +83,7 @@ void DiskRescue::report(const kube::Request& request, const std::vector<kube::Di
   std::vector<kube::Disk> kept;
   for (const kube::Disk& disk : disks) {
     Json& json = json_.emplace_back(object_json(disk.key, disk.volume));
-    json["claim"] = disk.claim.space + "/" + disk.claim.name;
+    json["claim"] = disk.claim.namespace_name + "/" + disk.claim.name;
     json["policy"] = disk.policy;
     json["kept"] = disk.is_kept();
     json["commands"] =

@@ -73,7 +73,7 @@ void list_kube_change(const CommonOptions& options, const KubeHistoryArguments& 
   } else {
     const auto cell = [](const std::string& text) { return text.empty() ? "-" : escape(text); };
     listing.add_row({std::to_string(write.revision.value()), short_time(write.time),
-                     cell(change.name.space), cell(change.name.text()), type,
+                     cell(change.name.namespace_name), cell(change.name.text()), type,
                      is_encrypted ? "(encrypted)" : cell(tool)});
   }
 }

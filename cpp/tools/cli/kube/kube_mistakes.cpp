@@ -18,7 +18,7 @@ Result<bool> is_known_exclusion(kube::Store& store, const kube::Plan& plan,
   selection.objects = {parts[parts.size() - 2]};
   selection.excluded = {word};
   selection.all_namespaces =
-      selection.space.empty() || parts.size() == 3 || !selection.release.empty();
+      selection.namespace_name.empty() || parts.size() == 3 || !selection.release.empty();
   selection.release.clear();
   ASSIGN_OR_RETURN(selector, kube::Selector::of(selection, kinds));
 
@@ -79,16 +79,16 @@ Result<void> check_kube_exclusions(kube::Store& store, const kube::Plan& plan, b
 Result<void> explain_empty_kube_plan(kube::Store& store, const kube::Plan& plan) {
   const kube::Selection& selection = plan.request.selection;
   if (selection.all_namespaces || !selection.release.empty()) return {};
-  if (selection.space.empty()) {
+  if (selection.namespace_name.empty()) {
     say("no namespace but 'default' was searched; add -n NAMESPACE, or -A");
     return {};
   }
   const auto deletion = find_kube_deletion(
-      store, kube::Kinds(selection.prefix).key_of(kube::kNamespaces, "", selection.space));
+      store, kube::Kinds(selection.prefix).key_of(kube::kNamespaces, "", selection.namespace_name));
   if (!deletion || deletion->revision > plan.since) return {};
   return Error{ErrorCode::not_found,
                fmt::format("namespace '{}' was deleted before that moment, at {}; use --since {}",
-                           selection.space, moment_text({{}, deletion->time}, {}),
+                           selection.namespace_name, moment_text({{}, deletion->time}, {}),
                            deletion->last_whole.value())};
 }
 

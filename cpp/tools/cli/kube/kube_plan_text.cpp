@@ -57,7 +57,7 @@ arguments::Words KubePlanPrinter::diff_of(const kube::Row& row) const {
   // The data of a record is one compressed line, and its label says what matters.
   const bool is_record = kube::record_name_of(row.name).has_value();
   if (is_record && !kubernetes::is_encrypted(row.old->value.view())) {
-    const auto status = [&row](const kube::Version& version) {
+    const auto status = [&row](const kube::StoredObject& version) {
       return escape(kube::record_status_of(row.key, version.value.view()));
     };
     return {"- status: " + status(*row.present), "+ status: " + status(*row.old)};

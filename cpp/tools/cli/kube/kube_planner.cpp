@@ -20,7 +20,8 @@ Result<Revision> find_kube_start(client::Client& client, const KubeUndoArguments
   const auto matters = [&](const kv::Difference& each) {
     const auto name = kinds.name_of(each.last.key.view());
     if (!name || name->kind.is_noise() || !each.before) return false;
-    if (!selection.space.empty() && !name->space.empty() && name->space != selection.space)
+    if (!selection.namespace_name.empty() && !name->namespace_name.empty() &&
+        name->namespace_name != selection.namespace_name)
       return false;
     if (!each.last.value) return true;
     return arguments.is_undo() &&
@@ -50,7 +51,7 @@ Result<kube::Request> kube_request_of(const CommonOptions& options,
                                       const KubeUndoArguments& arguments, const kv::Moment& since) {
   kube::Request request = arguments.request;
   const kube::Selection& selection = request.selection;
-  if (selection.objects.empty() && selection.space.empty() && !selection.all_namespaces &&
+  if (selection.objects.empty() && selection.namespace_name.empty() && !selection.all_namespaces &&
       selection.release.empty()) {
     return Error{ErrorCode::configuration,
                  "select objects: -n NAMESPACE, -A, --release NAME, or KIND/NAME"};
@@ -90,7 +91,7 @@ kube::Pace kube_pace_of(const KubeUndoArguments& arguments) {
   return pace;
 }
 
-KubePlanner::KubePlanner(client::Client* cluster, etcd_undo::Destination& destination,
+KubePlanner::KubePlanner(client::Client* cluster, undo::Destination& destination,
                          const KubeUndoArguments& arguments)
     : cluster_(cluster),
       destination_(destination),

@@ -8,7 +8,7 @@
 
 #include "tools/cli/kube/kube_disks.hpp"
 #include "tools/cli/kube/kube_plan_text.hpp"
-#include "tools/etcd_undo/destination.hpp"
+#include "tools/undo/destination.hpp"
 
 namespace paxledger::cli {
 
@@ -19,7 +19,7 @@ struct KubeUndoArguments {
   std::optional<std::string> until;
   std::vector<std::string> only;
   KubeBackupArguments backup;
-  etcd_undo::Options into_etcd;
+  undo::Options into_etcd;
   kube::DiffStyle style;
   bool no_wait = false;
   bool yes = false;
@@ -42,7 +42,7 @@ struct KubeUndoArguments {
 class KubePlanner {
  public:
   // `cluster` is null if there is only a backup and an etcd.
-  KubePlanner(client::Client* cluster, etcd_undo::Destination& destination,
+  KubePlanner(client::Client* cluster, undo::Destination& destination,
               const KubeUndoArguments& arguments);
 
   // `since` is the value of --since. The disks come before all that takes time, and again before
@@ -62,7 +62,7 @@ class KubePlanner {
   void add_warnings(const kube::Plan& plan);
 
   client::Client* cluster_;
-  etcd_undo::Destination& destination_;
+  undo::Destination& destination_;
   const KubeUndoArguments& arguments_;
   DiskRescue rescue_;
   std::unique_ptr<kube::Store> store_;

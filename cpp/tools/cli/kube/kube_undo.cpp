@@ -94,7 +94,7 @@ Json kube_plan_json(const KubeUndoArguments& arguments, const KubePlanner& plann
 }
 
 // It does not name a time whose state the plan does not have.
-std::string kube_plan_summary(const etcd_undo::Destination& destination, const kube::Plan& plan,
+std::string kube_plan_summary(const undo::Destination& destination, const kube::Plan& plan,
                               const kv::Moment& since) {
   if (!plan.request.since) return plan.summary();
   const kv::Moment named = destination.mirror().gaps.find(since) ? kv::Moment() : since;

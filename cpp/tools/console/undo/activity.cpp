@@ -54,10 +54,10 @@ Json burst_json(const kv::Tally& burst) {
 Json object_burst_json(const kube::Burst& burst, Duration gap) {
   Json json = burst_json(burst.changes);
   json["kubernetes"] = burst.deletes ? "undelete" : "undo";
-  json["namespace"] = to_hex(burst.space);
+  json["namespace"] = to_hex(burst.namespace_name);
   const std::string kinds = fmt::to_string(fmt::join(burst.kinds, ","));
-  json["kind"] = to_hex(burst.space.empty() ? kinds : "");
-  json["reaches_outside"] = !burst.space.empty() && !kinds.empty();
+  json["kind"] = to_hex(burst.namespace_name.empty() ? kinds : "");
+  json["reaches_outside"] = !burst.namespace_name.empty() && !kinds.empty();
   json["objects"] = Json::array();
   for (const std::string& name : burst.object_names())
     json["objects"].push_back(printable(name, kNameBytesShown));
@@ -83,10 +83,11 @@ class ActivityReport {
         to_ms_((to_ms + step_ms_ - 1) / step_ms_ * step_ms_),
         from_ms_(to_ms_ - written_.size() * step_ms_) {}
 
-  Result<Json> read(const std::string& prefix, const std::string& space, bool ends_now) {
+  Result<Json> read(const std::string& prefix, const std::string& namespace_name, bool ends_now) {
     client::ActivityQuery query{.prefix = prefix, .since = just_before(from_ms_)};
     if (!ends_now) query.until = just_before(to_ms_);
-    const kube::BurstQuery objects{.space = space, .read_time_max = kObjectReadTimeMax};
+    const kube::BurstQuery objects{.namespace_name = namespace_name,
+                                   .read_time_max = kObjectReadTimeMax};
     const auto deadline = std::chrono::steady_clock::now() + kActivityTimeMax;
     bool is_late = false;
     kube::BurstVisitor visit;
@@ -172,8 +173,8 @@ class ActivityReport {
 
 }  // namespace
 
-Result<Json> activity_json(client::Client& db, const std::string& prefix, const std::string& space,
-                           const ActivityPeriod& period) {
+Result<Json> activity_json(client::Client& db, const std::string& prefix,
+                           const std::string& namespace_name, const ActivityPeriod& period) {
   const std::uint64_t to_ms = period.to_ms.value_or(wall_ms());
   if (period.span_ms < 1000 || period.span_ms > kSpanMsMax) {
     return Error{ErrorCode::bad_request, "invalid span_ms: must be between a second and a year"};
@@ -181,7 +182,7 @@ Result<Json> activity_json(client::Client& db, const std::string& prefix, const 
   if (to_ms <= period.span_ms || to_ms > kTimeMsMax) {
     return Error{ErrorCode::bad_request, "invalid to: must be a time in milliseconds since 1970"};
   }
-  return ActivityReport(db, period.span_ms, to_ms).read(prefix, space, !period.to_ms);
+  return ActivityReport(db, period.span_ms, to_ms).read(prefix, namespace_name, !period.to_ms);
 }
 
 }  // namespace paxledger::console

@@ -16,8 +16,9 @@ struct ActivityPeriod {
 };
 
 // Answers the command "activity". It reads backwards for some seconds at most, and says how far it
-// came. `space` selects a namespace of Kubernetes, unless it is empty.
+// came. `namespace_name` selects a namespace of Kubernetes, unless it is empty.
 [[nodiscard]] Result<Json> activity_json(client::Client& db, const std::string& prefix,
-                                         const std::string& space, const ActivityPeriod& period);
+                                         const std::string& namespace_name,
+                                         const ActivityPeriod& period);
 
 }  // namespace paxledger::console

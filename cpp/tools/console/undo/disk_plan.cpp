@@ -19,8 +19,9 @@ PlanRow row_of_disk(const kube::Disk& disk) {
                            {"kind", disk.volume.kind.text()},
                            {"name", printable(disk.volume.name, kDiskTextMax)}};
   row.details["revision"] = disk.version.revision.value();
-  row.details["reason"] = printable(
-      "keeps the disk of the claim " + disk.claim.space + "/" + disk.claim.name, kDiskTextMax);
+  row.details["reason"] =
+      printable("keeps the disk of the claim " + disk.claim.namespace_name + "/" + disk.claim.name,
+                kDiskTextMax);
   return row;
 }
 

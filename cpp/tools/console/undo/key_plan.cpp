@@ -56,8 +56,7 @@ std::string wide_pattern(const std::string& key, const Ticked& ticked) {
 
 class KeyPlan final : public Plan {
  public:
-  KeyPlan(etcd_undo::Destination& destination, PlanQuery query,
-          std::shared_ptr<const client::Undo> undo)
+  KeyPlan(undo::Destination& destination, PlanQuery query, std::shared_ptr<const client::Undo> undo)
       : destination_(destination.shared_from_this()),
         words_(destination.words()),
         query_(std::move(query)),
@@ -154,7 +153,7 @@ class KeyPlan final : public Plan {
     for (const std::string& pattern : patterns) command.add("--exclude", pattern);
   }
 
-  const std::shared_ptr<etcd_undo::Destination> destination_;  // Only carry_out() uses it.
+  const std::shared_ptr<undo::Destination> destination_;  // Only carry_out() uses it.
   const std::vector<std::string> words_;
   const PlanQuery query_;
   const std::shared_ptr<const client::Undo> undo_;
@@ -206,7 +205,7 @@ Result<Survey> survey(client::Client& db, const PlanQuery& query, kube::Prefixes
 
 }  // namespace
 
-Result<NewPlan> plan_keys(client::Client& db, etcd_undo::Destination& destination,
+Result<NewPlan> plan_keys(client::Client& db, undo::Destination& destination,
                           const PlanQuery& query, kube::Prefixes& prefixes) {
   ASSIGN_OR_RETURN(found, survey(db, query, prefixes));
   client::UndoQuery question{.prefix = query.prefix,

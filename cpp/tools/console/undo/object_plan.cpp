@@ -36,7 +36,7 @@ std::string text_of_note(const kube::Note& note) {
 
 // A namespace is listed with its objects.
 const std::string& listed_namespace(const kube::ObjectName& name) {
-  return name.is(kube::kNamespaces) ? name.name : name.space;
+  return name.is(kube::kNamespaces) ? name.name : name.namespace_name;
 }
 
 // By namespace; in each, what cannot go back comes first, and what is left alone last.
@@ -81,8 +81,8 @@ std::string exact_pattern(std::string_view name) {
 }
 
 std::string problem_of(const kube::Row& row) {
-  const std::string space = row.name.space.empty() ? "" : " in " + row.name.space;
-  return shown(fmt::format("{}{}: {}", row.name.text(), space, row.note));
+  const std::string place = row.name.namespace_name.empty() ? "" : " in " + row.name.namespace_name;
+  return shown(fmt::format("{}{}: {}", row.name.text(), place, row.note));
 }
 
 class ObjectPlan final : public Plan {
@@ -153,10 +153,11 @@ class ObjectPlan final : public Plan {
       if (!may_write || ticked.contains(row.key)) continue;
       // With its empty namespace in front, as in /namespace/shop, the content stays selected.
       const bool has_content = row.name.is(kube::kNamespaces) || row.name.is(kube::kDefinitions);
-      const bool needs_space =
-          has_content || (!row.name.space.empty() && row.name.space != selection.space);
+      const bool needs_namespace =
+          has_content ||
+          (!row.name.namespace_name.empty() && row.name.namespace_name != selection.namespace_name);
       selection.excluded.push_back(
-          exact_pattern((needs_space ? row.name.space + "/" : "") + row.name.text()));
+          exact_pattern((needs_namespace ? row.name.namespace_name + "/" : "") + row.name.text()));
     }
     ASSIGN_OR_RETURN(selector, kube::Selector::of(selection, kinds_));
     for (const kube::Row& row : plan_.rows) {
@@ -180,12 +181,12 @@ class ObjectPlan final : public Plan {
   const kube::Kinds kinds_;
 };
 
-kube::Request request_of(const etcd_undo::Destination& destination, const PlanQuery& query) {
+kube::Request request_of(const undo::Destination& destination, const PlanQuery& query) {
   kube::Request request;
   request.verb = query.only_undeletes ? kube::Request::Verb::undelete : kube::Request::Verb::undo;
   request.selection.prefix = query.prefix;
-  request.selection.space = query.space;
-  request.selection.all_namespaces = query.space.empty();
+  request.selection.namespace_name = query.namespace_name;
+  request.selection.all_namespaces = query.namespace_name.empty();
   if (!query.kind.empty()) request.selection.objects = {query.kind};
   request.since = kv::Moment{query.since};
   request.until = {query.until};
@@ -196,8 +197,7 @@ kube::Request request_of(const etcd_undo::Destination& destination, const PlanQu
 
 }  // namespace
 
-Result<NewPlan> plan_disks_without_mirror(etcd_undo::Destination& destination,
-                                          const PlanQuery& query) {
+Result<NewPlan> plan_disks_without_mirror(undo::Destination& destination, const PlanQuery& query) {
   kube::Request request = request_of(destination, query);
   auto store = destination.store_without_history();
   ASSIGN_OR_RETURN(disks, kube::find_disks_in_danger(*store, request));
@@ -205,7 +205,7 @@ Result<NewPlan> plan_disks_without_mirror(etcd_undo::Destination& destination,
   return plan_disks(std::move(store), std::move(request), std::move(disks));
 }
 
-Result<NewPlan> plan_objects(etcd_undo::Destination& destination, const PlanQuery& query) {
+Result<NewPlan> plan_objects(undo::Destination& destination, const PlanQuery& query) {
   kube::Request request = request_of(destination, query);
   auto store = destination.store();
   ASSIGN_OR_RETURN(disks, kube::find_disks_in_danger(*store, request));

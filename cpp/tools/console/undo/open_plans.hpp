@@ -29,9 +29,9 @@ class OpenPlans {
   using Rows = std::vector<std::size_t>;
 
   // Precondition: the setup has a cluster, and the configuration that commands name.
-  explicit OpenPlans(etcd_undo::Destination::Setup setup) : setup_(std::move(setup)) {}
+  explicit OpenPlans(undo::Destination::Setup setup) : setup_(std::move(setup)) {}
 
-  [[nodiscard]] const etcd_undo::Destination::Setup& setup() const { return setup_; }
+  [[nodiscard]] const undo::Destination::Setup& setup() const { return setup_; }
 
   // These answer "plan", "plan_row", "plan_command", "undo_plan" and "undo_state".
   [[nodiscard]] Result<Json> open(PlanQuery query);
@@ -54,7 +54,7 @@ class OpenPlans {
   [[nodiscard]] Result<std::shared_ptr<Entry>> find(const std::string& id);
   void run(Entry& entry, const Ticked& ticked);
 
-  const etcd_undo::Destination::Setup setup_;
+  const undo::Destination::Setup setup_;
   std::stop_source stop_;
   std::mutex mutex_;
   std::condition_variable changed_;

@@ -10,7 +10,7 @@
 namespace paxledger::console {
 namespace {
 
-void add_mirror_notes(const etcd_undo::Destination& destination, const client::KnownPeriod& period,
+void add_mirror_notes(const undo::Destination& destination, const client::KnownPeriod& period,
                       Plan& plan) {
   for (const std::string& warning : period.warnings) {
     std::erase(plan.notes, warning);  // A plan for plain keys has found the gaps too.
@@ -64,10 +64,10 @@ Result<void> check_plan_size(std::size_t rows, std::size_t bytes) {
                            kPlanRowsMax, kPlanBytesMax >> 20)};
 }
 
-Result<SharedPlan> make_plan(const etcd_undo::Destination::Setup& setup, PlanQuery query,
+Result<SharedPlan> make_plan(const undo::Destination::Setup& setup, PlanQuery query,
                              const std::stop_token& stop) {
   client::Client& db = *setup.cluster;
-  ASSIGN_OR_RETURN(destination, etcd_undo::Destination::open(setup, query.prefix, stop));
+  ASSIGN_OR_RETURN(destination, undo::Destination::open(setup, query.prefix, stop));
   kube::Prefixes prefixes(db);
   ASSIGN_OR_RETURN(kinds, prefixes.find(query.prefix));
   if (kinds != nullptr) query.prefix = kinds->prefix();

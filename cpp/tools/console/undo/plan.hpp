@@ -14,8 +14,8 @@
 
 #include "client/transport/client.hpp"
 #include "tools/console/event_log.hpp"
-#include "tools/etcd_undo/destination.hpp"
 #include "tools/kube/objects/prefixes.hpp"
+#include "tools/undo/destination.hpp"
 
 namespace paxledger::console {
 
@@ -27,7 +27,7 @@ struct PlanQuery {
 
   // These apply if the prefix belongs to Kubernetes. An empty name selects all.
   bool only_undeletes = false;
-  std::string space;
+  std::string namespace_name;
   std::string kind;
   std::string file;  // the configuration that the commands of the plan name
 };
@@ -87,16 +87,15 @@ using SharedPlan = std::shared_ptr<const Plan>;
 using NewPlan = std::shared_ptr<Plan>;
 
 // Blocks, and writes nothing. A request to `stop` ends the pauses of the plan and of its undo.
-[[nodiscard]] Result<SharedPlan> make_plan(const etcd_undo::Destination::Setup& setup,
-                                           PlanQuery query, const std::stop_token& stop);
+[[nodiscard]] Result<SharedPlan> make_plan(const undo::Destination::Setup& setup, PlanQuery query,
+                                           const std::stop_token& stop);
 
 // The two cases of make_plan().
-[[nodiscard]] Result<NewPlan> plan_keys(client::Client& db, etcd_undo::Destination& destination,
+[[nodiscard]] Result<NewPlan> plan_keys(client::Client& db, undo::Destination& destination,
                                         const PlanQuery& query, kube::Prefixes& prefixes);
-[[nodiscard]] Result<NewPlan> plan_objects(etcd_undo::Destination& destination,
-                                           const PlanQuery& query);
+[[nodiscard]] Result<NewPlan> plan_objects(undo::Destination& destination, const PlanQuery& query);
 // Returns the plan for the disks that etcd alone shows to be in danger, or null.
-[[nodiscard]] Result<NewPlan> plan_disks_without_mirror(etcd_undo::Destination& destination,
+[[nodiscard]] Result<NewPlan> plan_disks_without_mirror(undo::Destination& destination,
                                                         const PlanQuery& query);
 
 }  // namespace paxledger::console

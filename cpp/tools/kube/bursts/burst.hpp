@@ -28,7 +28,7 @@ struct Burst {
   // The prefix is that of the whole Kubernetes. The counts include what controllers did in reply,
   // which may be later than `until`.
   kv::Tally changes;
-  std::string space;            // the namespace; empty for a burst outside namespaces
+  std::string namespace_name;   // the namespace; empty for a burst outside namespaces
   std::set<std::string> kinds;  // of its objects outside namespaces
   std::set<std::pair<Rank, std::string>> objects;
   std::set<std::string> tools;

@@ -42,7 +42,7 @@ Result<BurstProgress> read_bursts(client::Client& db, const client::ActivityQuer
     oldest = std::min(oldest.value_or(tally.from), tally.from);
     has_kubernetes = has_kubernetes || kinds != nullptr;
     const Result<bool> counts =
-        kinds != nullptr ? search.add(*kinds, tally) : Result<bool>(objects.space.empty());
+        kinds != nullptr ? search.add(*kinds, tally) : Result<bool>(objects.namespace_name.empty());
     if (!counts) failure = counts.error();
     if (!counts || !*counts) return false;
     visit.tally(tally);

@@ -88,7 +88,7 @@ class StepJoiner {
     if (open == nullptr && (step.is_reply || run.is_steady(step.part))) open = &join_routine(step);
     if (open == nullptr) open = &join_neighbours(step);
     if (open->burst.is_routine) return;
-    if (!step.is_reply) place_of(step, open->burst.space).latest = open;
+    if (!step.is_reply) place_of(step, open->burst.namespace_name).latest = open;
     note_parent(step, *open);
   }
 
@@ -129,8 +129,8 @@ class StepJoiner {
     std::optional<Timestamp> gone;
   };
 
-  Place& place_of(const BurstStep& step, const std::string& space) {
-    return places_[{step.part.changes.prefix, space}];
+  Place& place_of(const BurstStep& step, const std::string& namespace_name) {
+    return places_[{step.part.changes.prefix, namespace_name}];
   }
 
   static bool is_near(const Open* open, const BurstStep& step, Duration limit) {
@@ -249,7 +249,7 @@ class StepJoiner {
   }
 
   Open& join_routine(const BurstStep& step) {
-    Open*& open = place_of(step, step.part.space).routine;
+    Open*& open = place_of(step, step.part.namespace_name).routine;
     if (is_near(open, step, kRoutinePauseMax)) {
       open->burst.extend(step.part);
       open->burst.deletes = open->burst.deletes && step.part.deletes;
@@ -264,14 +264,14 @@ class StepJoiner {
     const auto lane = step.part.deletes ? &Place::deletions : &Place::writes;
     const auto opposite = step.part.deletes ? &Place::writes : &Place::deletions;
     // A volume is made after its claim, and deleted after it.
-    if (step.home != step.part.space) {
+    if (step.home != step.part.namespace_name) {
       Open* const cause = place_of(step, step.home).latest;
       if (is_near(cause, step, kReplyDelayMax) && cause->burst.deletes == step.part.deletes) {
         cause->burst.extend(step.part);
         return *cause;
       }
     }
-    Place& place = place_of(step, step.part.space);
+    Place& place = place_of(step, step.part.namespace_name);
     if (Open* const other = place.*opposite; other && other->series.contains(step.series)) {
       other->series[step.series] = true;
     }

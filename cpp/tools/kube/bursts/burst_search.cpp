@@ -24,8 +24,10 @@ Revision since_of_step(const BurstStep& step) {
 Result<bool> BurstSearch::add(const Kinds& kinds, const kv::Tally& tally) {
   if (is_bookkeeping(kinds, tally.prefix)) return false;
   const std::optional<ObjectName> name = name_in(kinds, tally);
-  const std::string space = name ? name->space : "";
-  if (!query_.space.empty() && !space.empty() && space != query_.space) return false;
+  const std::string namespace_name = name ? name->namespace_name : "";
+  if (!query_.namespace_name.empty() && !namespace_name.empty() &&
+      namespace_name != query_.namespace_name)
+    return false;
 
   // The revisions of two reads must not overlap, so each has whole seconds.
   const std::uint64_t second = kv::second_of(tally.to);
@@ -44,8 +46,8 @@ Result<bool> BurstSearch::add(const Kinds& kinds, const kv::Tally& tally) {
     unread.tallies.push_back(tally);
     unread_changes_ += tally.count();
   }
-  return query_.space.empty() || !space.empty() ||
-         tally.prefix == kinds.key_of(kNamespaces, "", query_.space);
+  return query_.namespace_name.empty() || !namespace_name.empty() ||
+         tally.prefix == kinds.key_of(kNamespaces, "", query_.namespace_name);
 }
 
 Result<void> BurstSearch::finish() {
@@ -108,8 +110,9 @@ void BurstSearch::give_out(std::size_t first_step) {
   steps_.resize(first_step);
   for (const Burst& burst : std::views::reverse(bursts)) {
     // A deleted definition has its burst outside namespaces, and takes objects of this one along.
-    const bool is_asked_for = query_.space.empty() || burst.space == query_.space ||
-                              (burst.space.empty() && burst.has_namespaced);
+    const bool is_asked_for = query_.namespace_name.empty() ||
+                              burst.namespace_name == query_.namespace_name ||
+                              (burst.namespace_name.empty() && burst.has_namespaced);
     if (is_asked_for) sink_(burst);
   }
 }

@@ -37,13 +37,14 @@ BurstStep step_of_name(const Kinds& kinds, const ObjectName& name, const kv::Tal
   step.part.changes = changes;
   step.part.changes.prefix = kinds.prefix();
   step.part.users = {changes.user};
-  step.part.space = name.is(kNamespaces) ? name.name : name.space;
-  step.part.has_namespaced = !name.space.empty();
-  step.home = step.part.space;
+  step.part.namespace_name = name.is(kNamespaces) ? name.name : name.namespace_name;
+  step.part.has_namespaced = !name.namespace_name.empty();
+  step.home = step.part.namespace_name;
   if (step.home.empty()) step.part.kinds = {name.kind.text()};
   const std::string_view stem = is_container_kind(name) ? name.name : stem_of_name(name.name);
-  step.series = kinds.key_of(name.kind.folder, name.space, stem);
-  if (!name.space.empty()) step.parents.push_back(kinds.key_of(kNamespaces, "", name.space));
+  step.series = kinds.key_of(name.kind.folder, name.namespace_name, stem);
+  if (!name.namespace_name.empty())
+    step.parents.push_back(kinds.key_of(kNamespaces, "", name.namespace_name));
   if (name.kind.folder.find('.') != std::string::npos && !name.is(kDefinitions)) {
     step.parents.push_back(kinds.definition_of(name.kind));
   }
@@ -63,7 +64,7 @@ void note_release_in_step(BurstStep& step, const Change& change, std::string_vie
   const std::optional<Release> release = release_of(change.name, value);
   if (!release) return;
   step.release = release->name;
-  if (step.home.empty()) step.home = release->space;
+  if (step.home.empty()) step.home = release->namespace_name;
   if (!record_name_of(change.name)) return;
   step.record_key = change.write.key.view();
   const std::string status = record_status_of(step.record_key, value);
@@ -87,9 +88,9 @@ void note_relatives_in_step(BurstStep& step, const Kinds& kinds, const Change& c
   }
   for (const Owner& owner : object.owners()) step.parents.push_back(owner.uid);
   if (const std::string stem = object.metadata().text("generateName"); !stem.empty()) {
-    step.series = kinds.key_of(name.kind.folder, name.space, stem_of_name(stem));
+    step.series = kinds.key_of(name.kind.folder, name.namespace_name, stem_of_name(stem));
   }
-  if (!name.space.empty()) return;
+  if (!name.namespace_name.empty()) return;
   step.identities = {std::string(change.write.key.view())};
   if (!object.uid().empty()) step.identities.push_back(object.uid());
   // The end of its own deletion belongs to the beginning.

@@ -21,20 +21,21 @@ class GapStore final : public Store {
     return store_->check_known(range, before_gap(revision));
   }
 
-  Result<std::vector<std::optional<Version>>> get_many(std::vector<std::string> keys) override {
+  Result<std::vector<std::optional<StoredObject>>> get_many(
+      std::vector<std::string> keys) override {
     return store_->get_many(std::move(keys));
   }
 
   // What was deleted within a gap is absent in all of it. Otherwise a volume would seem to have
   // gone while its claim still protected its disk.
-  Result<std::optional<Version>> get_at(const std::string& key, Revision revision) override {
+  Result<std::optional<StoredObject>> get_at(const std::string& key, Revision revision) override {
     const auto gap = gap_of({revision, {}});
     if (!gap) return store_->get_at(key, revision);
     ASSIGN_OR_RETURN(last, store_->get_item(key, gap->until));
     if (last && last->revision <= revision) {
-      return std::optional(Version{last->value, last->revision});
+      return std::optional(StoredObject{last->value, last->revision});
     }
-    if (!last || last->created > gap->after) return std::optional<Version>();
+    if (!last || last->created > gap->after) return std::optional<StoredObject>();
     return store_->get_at(key, gap->after);
   }
 

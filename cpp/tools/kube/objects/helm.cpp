@@ -27,7 +27,7 @@ std::optional<RecordName> record_name_of(const ObjectName& name) {
   const std::string rest = name.name.substr(kRecordPrefix.size());
   const std::size_t last = rest.rfind(".v");
   if (last == std::string::npos) return {};
-  RecordName record{{name.space, rest.substr(0, last)}};
+  RecordName record{{name.namespace_name, rest.substr(0, last)}};
   const char* const end = rest.data() + rest.size();
   const auto [parsed, error] = std::from_chars(rest.data() + last + 2, end, record.number);
   if (error != std::errc() || parsed != end) return {};
@@ -39,7 +39,7 @@ std::optional<Release> release_of(const ObjectName& name, std::string_view value
   if (value.find(kReleaseAnnotation) == std::string_view::npos) return {};
   Fields::TextMap annotations = Object(value).metadata().text_map("annotations");
   Release release{annotations["meta.helm.sh/release-namespace"], annotations[kReleaseAnnotation]};
-  if (release.space.empty() || release.name.empty()) return {};
+  if (release.namespace_name.empty() || release.name.empty()) return {};
   return release;
 }
 
@@ -69,8 +69,8 @@ bool is_hook_for_one_run(const Object& object) {
 
 std::vector<kv::KeyRange> ranges_of_records(const Kinds& kinds, const Release& release) {
   const std::string start = fmt::format("{}{}.v", kRecordPrefix, release.name);
-  return {kv::KeyRange::of_prefix(kinds.key_of("configmaps", release.space, start)),
-          kv::KeyRange::of_prefix(kinds.key_of("secrets", release.space, start))};
+  return {kv::KeyRange::of_prefix(kinds.key_of("configmaps", release.namespace_name, start)),
+          kv::KeyRange::of_prefix(kinds.key_of("secrets", release.namespace_name, start))};
 }
 
 Result<Records> read_records(Store& store, const Kinds& kinds, const Release& release,

@@ -20,7 +20,7 @@
 namespace paxledger::kube {
 
 struct Release {
-  std::string space;
+  std::string namespace_name;
   std::string name;
 
   auto operator<=>(const Release&) const = default;
@@ -53,7 +53,7 @@ inline constexpr std::string_view kUninstalled = "uninstalled";
 
 struct Record {
   std::string key;
-  Version version;
+  StoredObject version;
   Revision created;
 };
 using Records = std::map<std::uint64_t, Record>;  // by their numbers

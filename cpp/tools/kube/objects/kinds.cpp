@@ -144,14 +144,15 @@ std::optional<ObjectName> Kinds::name_of(std::string_view key) const {
   const auto known = kinds_.find(folder);
   Kind kind = known != kinds_.end() ? known->second
                                     : Kind{folder, plural, plural, has_group ? parts[0] : ""};
-  const bool has_space = parts.size() == depth + 2;
-  if (kind.scope == (has_space ? Kind::Scope::cluster : Kind::Scope::namespaced)) return {};
-  return ObjectName{std::move(kind), has_space ? parts[depth] : "", parts.back()};
+  const bool has_namespace = parts.size() == depth + 2;
+  if (kind.scope == (has_namespace ? Kind::Scope::cluster : Kind::Scope::namespaced)) return {};
+  return ObjectName{std::move(kind), has_namespace ? parts[depth] : "", parts.back()};
 }
 
-std::string Kinds::key_of(std::string_view folder, std::string_view space,
+std::string Kinds::key_of(std::string_view folder, std::string_view namespace_name,
                           std::string_view name) const {
-  return fmt::format("{}{}/{}{}{}", prefix_, folder, space, space.empty() ? "" : "/", name);
+  return fmt::format("{}{}/{}{}{}", prefix_, folder, namespace_name,
+                     namespace_name.empty() ? "" : "/", name);
 }
 
 Result<std::vector<Kind>> Kinds::resolve(std::string_view word) const {
@@ -194,11 +195,11 @@ const Kind* Kinds::find(std::string_view api_version, std::string_view kind) con
   return nullptr;
 }
 
-std::string Kinds::key_of(const Owner& owner, std::string_view space) const {
+std::string Kinds::key_of(const Owner& owner, std::string_view namespace_name) const {
   const Kind* kind = find(owner.api_version, owner.kind);
   if (kind == nullptr) return {};
   const std::string key =
-      key_of(kind->folder, kind->scope == Kind::Scope::cluster ? "" : space, owner.name);
+      key_of(kind->folder, kind->scope == Kind::Scope::cluster ? "" : namespace_name, owner.name);
   return name_of(key) ? key : std::string();
 }
 

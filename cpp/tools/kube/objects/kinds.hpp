@@ -48,14 +48,14 @@ struct Kind {
 // Its texts come from a key, so they must be escaped for printing.
 struct ObjectName {
   Kind kind;
-  std::string space;  // the namespace; empty for an object outside namespaces
+  std::string namespace_name;  // the namespace; empty for an object outside namespaces
   std::string name;
 
   // Returns "deployment.apps/web".
   [[nodiscard]] std::string text() const { return kind.text() + "/" + name; }
   // Returns " in namespace 'shop'", or an empty text.
   [[nodiscard]] std::string place_text() const {
-    return space.empty() ? "" : " in namespace '" + space + "'";
+    return namespace_name.empty() ? "" : " in namespace '" + namespace_name + "'";
   }
   [[nodiscard]] bool is(std::string_view folder) const { return kind.folder == folder; }
 };
@@ -72,7 +72,7 @@ class Kinds {
   // Returns nothing if the key is not that of an object. An unknown kind is named by its folder.
   [[nodiscard]] std::optional<ObjectName> name_of(std::string_view key) const;
   // With an empty name, this is the prefix of all such keys.
-  [[nodiscard]] std::string key_of(std::string_view folder, std::string_view space,
+  [[nodiscard]] std::string key_of(std::string_view folder, std::string_view namespace_name,
                                    std::string_view name) const;
 
   // Resolves a word as kubectl does: "deploy", "Deployment", "deployments.v1.apps", or a category.
@@ -81,9 +81,9 @@ class Kinds {
   // Returns the kind that an owner reference names, or null.
   [[nodiscard]] const Kind* find(std::string_view api_version, std::string_view kind) const;
 
-  // Returns the key of the owner of an object in the namespace `space`. It is empty for a kind that
-  // is not stored here, such as one of an aggregated API.
-  [[nodiscard]] std::string key_of(const Owner& owner, std::string_view space) const;
+  // Returns the key of the owner of an object in the namespace `namespace_name`. It is empty for a
+  // kind that is not stored here, such as one of an aggregated API.
+  [[nodiscard]] std::string key_of(const Owner& owner, std::string_view namespace_name) const;
   // Returns the key of the definition of a custom kind.
   [[nodiscard]] std::string definition_of(const Kind& kind) const;
 

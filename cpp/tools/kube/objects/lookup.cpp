@@ -13,12 +13,12 @@ Result<void> Lookup::read_ahead(std::vector<std::string> keys) {
   return {};
 }
 
-Result<std::optional<Version>> Lookup::present(const std::string& key) {
+Result<std::optional<StoredObject>> Lookup::present(const std::string& key) {
   if (!present_.contains(key)) RETURN_IF_ERROR(read_ahead({key}));
   return present_.at(key);
 }
 
-Result<std::optional<Version>> Lookup::last(const std::string& key) {
+Result<std::optional<StoredObject>> Lookup::last(const std::string& key) {
   ASSIGN_OR_RETURN(version, present(key));
   if (version) return version;
   if (!deleted_.contains(key)) {
@@ -49,7 +49,8 @@ Result<bool> Lookup::find_doom(const std::string& key, const Object& object) {
   if (object.is_terminating()) return true;
   const ObjectName name = *kinds_.name_of(key);
   std::vector<std::string> containers;
-  if (!name.space.empty()) containers.push_back(kinds_.key_of(kNamespaces, "", name.space));
+  if (!name.namespace_name.empty())
+    containers.push_back(kinds_.key_of(kNamespaces, "", name.namespace_name));
   if (name.kind.is_custom) containers.push_back(kinds_.definition_of(name.kind));
   for (const std::string& container : containers) {
     ASSIGN_OR_RETURN(doomed, is_doomed(container));
@@ -67,12 +68,12 @@ Result<bool> Lookup::find_doom(const std::string& key, const Object& object) {
 Result<bool> Lookup::has_only_doomed_owners(const ObjectName& name, const Object& object) {
   const std::vector<Owner> owners = object.owners();
   for (const Owner& owner : owners) {
-    const std::string key = kinds_.key_of(owner, name.space);
+    const std::string key = kinds_.key_of(owner, name.namespace_name);
     if (key.empty()) return false;
     ASSIGN_OR_RETURN(doomed, is_doomed(key, owner.uid));
     if (!doomed) return false;
     // With --cascade=orphan, the dependents stay.
-    const std::optional<Version>& version = present_.at(key);
+    const std::optional<StoredObject>& version = present_.at(key);
     if (version && std::ranges::count(Object(version->value.view()).metadata().texts("finalizers"),
                                       "orphan") > 0)
       return false;

@@ -19,9 +19,9 @@ class Lookup {
 
   // Reads many present versions in one request.
   Result<void> read_ahead(std::vector<std::string> keys);
-  Result<std::optional<Version>> present(const std::string& key);
+  Result<std::optional<StoredObject>> present(const std::string& key);
   // Returns the present version, or else the one that the last deletion has removed.
-  Result<std::optional<Version>> last(const std::string& key);
+  Result<std::optional<StoredObject>> last(const std::string& key);
 
   // Tells whether the object is gone, or a deletion that has begun will reach it: that of its
   // namespace, its definition, all its owners, or its release. With a `uid`, an object that has
@@ -35,8 +35,8 @@ class Lookup {
 
   Store& store_;
   const Kinds& kinds_;
-  std::map<std::string, std::optional<Version>> present_;
-  std::map<std::string, std::optional<Version>> deleted_;
+  std::map<std::string, std::optional<StoredObject>> present_;
+  std::map<std::string, std::optional<StoredObject>> deleted_;
   std::map<std::string, bool> doomed_;
   std::map<Release, bool> uninstalling_;
   int depth_ = 0;

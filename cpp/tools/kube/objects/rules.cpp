@@ -18,7 +18,7 @@ constexpr std::pair<std::string_view, std::string_view> kFixedFields[] = {
 
 }  // namespace
 
-bool is_alive(const std::optional<Version>& version) {
+bool is_alive(const std::optional<StoredObject>& version) {
   return version && !Object(version->value.view()).is_terminating();
 }
 

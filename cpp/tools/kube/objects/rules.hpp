@@ -11,7 +11,7 @@
 namespace paxledger::kube {
 
 // Tells whether the object exists, and is not being deleted.
-[[nodiscard]] bool is_alive(const std::optional<Version>& version);
+[[nodiscard]] bool is_alive(const std::optional<StoredObject>& version);
 
 // Tells whether a controller makes such an object again, so that an old one would only disturb.
 [[nodiscard]] bool is_transient(const ObjectName& name, const Object& object);

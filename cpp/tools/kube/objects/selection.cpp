@@ -80,25 +80,27 @@ void add_kinds_of(const Backup& backup, Kinds& kinds) {
 }
 
 Result<Selector> Selector::of(const Selection& selection, Kinds kinds) {
-  if (selection.space.find('/') != std::string::npos) {
-    return Error{ErrorCode::configuration,
-                 fmt::format("invalid namespace '{}': must not contain a slash", selection.space)};
+  if (selection.namespace_name.find('/') != std::string::npos) {
+    return Error{
+        ErrorCode::configuration,
+        fmt::format("invalid namespace '{}': must not contain a slash", selection.namespace_name)};
   }
   Selector selector(std::move(kinds));
   if (!selection.all_namespaces)
-    selector.space_ = selection.space.empty() ? "default" : selection.space;
+    selector.namespace_name_ =
+        selection.namespace_name.empty() ? "default" : selection.namespace_name;
   if (!selection.release.empty()) {
     if (selection.all_namespaces || !selection.objects.empty()) {
       return Error{ErrorCode::configuration,
                    "--release takes only -n, as helm does; --exclude leaves objects out"};
     }
     // Only the records of a release are in its namespace. Its objects can be anywhere.
-    selector.release_ = Release{std::exchange(selector.space_, {}), selection.release};
+    selector.release_ = Release{std::exchange(selector.namespace_name_, {}), selection.release};
   }
   if (const auto added = selector.add_objects(selection.objects); !added) {
     Error error = added.error();
     const std::string& word = selection.objects.front();
-    if (selection.space.empty() && selection.objects.size() == 1 &&
+    if (selection.namespace_name.empty() && selection.objects.size() == 1 &&
         word.find_first_of("/,.") == std::string::npos) {
       error.message += fmt::format(" (for a namespace, use -n {})", word);
     }
@@ -126,7 +128,7 @@ Result<void> Selector::add_objects(const std::vector<std::string>& words) {
     }
   }
   for (const Term& term : terms_) {
-    if (term.name.empty() || !space_.empty() || term.kind.scope != Kind::Scope::namespaced)
+    if (term.name.empty() || !namespace_name_.empty() || term.kind.scope != Kind::Scope::namespaced)
       continue;
     return Error{ErrorCode::configuration,
                  fmt::format("{}/{} needs its namespace: use -n instead of -A", term.kind.text(),
@@ -152,9 +154,9 @@ Result<void> Selector::add_exclusion(const std::string& word) {
   return {};
 }
 
-Selector Selector::widened(const std::string& space) const {
+Selector Selector::widened(const std::string& namespace_name) const {
   Selector wider(kinds_);
-  wider.space_ = space;
+  wider.namespace_name_ = namespace_name;
   wider.excluded_ = excluded_;
   return wider;
 }
@@ -177,20 +179,20 @@ bool Selector::accepts(const ObjectName& name, std::string_view value) const {
   return !release_ || release_of(name, value) == release_;
 }
 
-std::string Selector::only_space() const {
+std::string Selector::only_namespace() const {
   const auto is_inside = [](const Term& term) {
     return term.kind.scope == Kind::Scope::namespaced;
   };
-  return std::ranges::all_of(terms_, is_inside) ? space_ : std::string();
+  return std::ranges::all_of(terms_, is_inside) ? namespace_name_ : std::string();
 }
 
 bool Selector::excludes(const ObjectName& name) const {
   return std::ranges::any_of(excluded_, [&name](const Term& term) {
-    if (term.has_content && term.kind.folder == kNamespaces && !name.space.empty())
-      return matches_pattern(term.name, name.space);
+    if (term.has_content && term.kind.folder == kNamespaces && !name.namespace_name.empty())
+      return matches_pattern(term.name, name.namespace_name);
     if (term.has_content && term.kind.folder == kDefinitions && name.kind.is_custom)
       return matches_pattern(term.name, name.kind.plural + "." + name.kind.group);
-    return name.is(term.kind.folder) && matches_pattern(term.space, name.space) &&
+    return name.is(term.kind.folder) && matches_pattern(term.namespace_name, name.namespace_name) &&
            matches_pattern(term.name, name.name);
   });
 }
@@ -199,9 +201,9 @@ std::optional<ObjectName> Selector::select(std::string_view key) const {
   std::optional<ObjectName> name = kinds_.name_of(key);
   if (!name || excludes(*name)) return {};
   if (terms_.empty()) {
-    const std::string& place = name->is(kNamespaces) ? name->name : name->space;
-    if (skips(name->kind) || (!space_.empty() && place != space_)) return {};
-    if (is_outside_ && !name->space.empty()) return {};
+    const std::string& place = name->is(kNamespaces) ? name->name : name->namespace_name;
+    if (skips(name->kind) || (!namespace_name_.empty() && place != namespace_name_)) return {};
+    if (is_outside_ && !name->namespace_name.empty()) return {};
     return name;
   }
   for (const Term& term : terms_) {
@@ -212,8 +214,8 @@ std::optional<ObjectName> Selector::select(std::string_view key) const {
 }
 
 std::string Selector::key_of(const Term& term) const {
-  return kinds_.key_of(term.kind.folder, term.kind.scope == Kind::Scope::cluster ? "" : space_,
-                       term.name);
+  return kinds_.key_of(term.kind.folder,
+                       term.kind.scope == Kind::Scope::cluster ? "" : namespace_name_, term.name);
 }
 
 std::vector<std::string> Selector::named_keys() const {
@@ -232,11 +234,11 @@ std::vector<kv::KeyRange> Selector::ranges_of_all_kinds() const {
   for (const auto& [folder, kind] : kinds_.by_folder()) {
     if (is_quiet(kind)) continue;
     folders.insert(kinds_.key_of(folder, "", ""));
-    if (skips(kind) || (!space_.empty() && kind.scope == Kind::Scope::cluster)) continue;
-    found.push_back(kv::KeyRange::of_prefix(kinds_.key_of(folder, space_, "")));
+    if (skips(kind) || (!namespace_name_.empty() && kind.scope == Kind::Scope::cluster)) continue;
+    found.push_back(kv::KeyRange::of_prefix(kinds_.key_of(folder, namespace_name_, "")));
   }
-  if (!space_.empty())
-    found.push_back(kv::KeyRange::of_key(kinds_.key_of(kNamespaces, "", space_)));
+  if (!namespace_name_.empty())
+    found.push_back(kv::KeyRange::of_key(kinds_.key_of(kNamespaces, "", namespace_name_)));
 
   // The quiet kinds and those of a newer Kubernetes lie between these folders.
   kv::KeyRange rest = kv::KeyRange::of_prefix(kinds_.prefix());
@@ -268,9 +270,9 @@ Result<void> Selector::check_release(Store& store) const {
         store.each_change(range, {}, now, [&](const kv::PastChange&) { is_known = true; })));
   }
   if (is_known) return {};
-  RETURN_IF_ERROR(widened(release_->space).check_place(store));
+  RETURN_IF_ERROR(widened(release_->namespace_name).check_place(store));
   return Error{ErrorCode::not_found, fmt::format("namespace '{}' has no release '{}' of Helm",
-                                                 release_->space, release_->name)};
+                                                 release_->namespace_name, release_->name)};
 }
 
 Result<void> Selector::check_place(Store& store) const {
@@ -283,9 +285,11 @@ Result<void> Selector::check_place(Store& store) const {
     return true;
   }));
   const auto is_outside = [](const Term& term) { return term.kind.scope == Kind::Scope::cluster; };
-  const bool needs_space =
-      !space_.empty() && (terms_.empty() || !std::ranges::all_of(terms_, is_outside));
-  const auto is_found = [&] { return needs_space ? known.contains(space_) : !known.empty(); };
+  const bool needs_namespace =
+      !namespace_name_.empty() && (terms_.empty() || !std::ranges::all_of(terms_, is_outside));
+  const auto is_found = [&] {
+    return needs_namespace ? known.contains(namespace_name_) : !known.empty();
+  };
   if (is_found()) return {};
 
   ASSIGN_OR_RETURN(now, store.revision_at({}));
@@ -300,9 +304,10 @@ Result<void> Selector::check_place(Store& store) const {
         fmt::format("there is no Kubernetes under {}; pass the --etcd-prefix of kube-apiserver",
                     kinds_.prefix())};
   }
-  const arguments::Words similar = arguments::closest(space_, {known.begin(), known.end()});
-  return Error{ErrorCode::not_found,
-               fmt::format("unknown namespace '{}'{}", space_, arguments::did_you_mean(similar))};
+  const arguments::Words similar =
+      arguments::closest(namespace_name_, {known.begin(), known.end()});
+  return Error{ErrorCode::not_found, fmt::format("unknown namespace '{}'{}", namespace_name_,
+                                                 arguments::did_you_mean(similar))};
 }
 
 }  // namespace paxledger::kube

@@ -13,12 +13,13 @@ namespace paxledger::kube {
 // A selection as the user typed it.
 struct Selection {
   std::string prefix{kDefaultPrefix};
-  std::string space;  // -n; if empty, "default"
+  std::string namespace_name;  // -n; if empty, "default"
   bool all_namespaces = false;
   // {"deploy/web", "cm/a"}, {"configmaps,secrets"} or {"cm", "a", "b"}. Empty selects all kinds.
   std::vector<std::string> objects;
   std::vector<std::string> excluded;  // each is KIND or [NAMESPACE/]KIND/NAME, with * and ?
-  std::string release;  // Instead of `objects`: a release of Helm, whose records are in `space`.
+  std::string
+      release;  // Instead of `objects`: a release of Helm, whose records are in `namespace_name`.
 };
 
 // Returns the built-in kinds, and those that are defined now or were defined after `since`.
@@ -29,8 +30,8 @@ class Selector {
  public:
   // Errors: configuration.
   static Result<Selector> of(const Selection& selection, Kinds kinds);
-  // Returns a selector of all kinds in a namespace, or everywhere if `space` is empty.
-  [[nodiscard]] Selector widened(const std::string& space) const;
+  // Returns a selector of all kinds in a namespace, or everywhere if `namespace_name` is empty.
+  [[nodiscard]] Selector widened(const std::string& namespace_name) const;
 
   // Returns a selector of the objects outside namespaces, without those that describe machines.
   [[nodiscard]] Selector outside() const;
@@ -47,7 +48,7 @@ class Selector {
   [[nodiscard]] std::vector<std::string> named_keys() const;
   [[nodiscard]] bool has_all_kinds() const { return terms_.empty(); }
   // Returns the namespace that has all selected objects and their dependents, or an empty text.
-  [[nodiscard]] std::string only_space() const;
+  [[nodiscard]] std::string only_namespace() const;
   [[nodiscard]] const std::optional<Release>& release() const { return release_; }
   [[nodiscard]] const Kinds& kinds() const { return kinds_; }
 
@@ -57,9 +58,9 @@ class Selector {
  private:
   struct Term {
     Kind kind;
-    std::string name;          // empty: all of the kind
-    std::string space;         // of an exclusion; empty: any
-    bool has_content = false;  // It also excludes the objects of a namespace or a definition.
+    std::string name;            // empty: all of the kind
+    std::string namespace_name;  // of an exclusion; empty: any
+    bool has_content = false;    // It also excludes the objects of a namespace or a definition.
   };
 
   explicit Selector(Kinds kinds) : kinds_(std::move(kinds)) {}
@@ -71,7 +72,7 @@ class Selector {
   [[nodiscard]] Result<void> check_release(Store& store) const;
 
   Kinds kinds_;
-  std::string space_;  // empty: all namespaces
+  std::string namespace_name_;  // empty: all namespaces
   bool is_outside_ = false;
   std::optional<Release> release_;
   std::vector<Term> terms_;

@@ -34,8 +34,9 @@ class ClusterStore final : public Store {
     return {};
   }
 
-  Result<std::vector<std::optional<Version>>> get_many(std::vector<std::string> keys) override {
-    std::vector<std::optional<Version>> versions(keys.size());
+  Result<std::vector<std::optional<StoredObject>>> get_many(
+      std::vector<std::string> keys) override {
+    std::vector<std::optional<StoredObject>> versions(keys.size());
     if (keys.empty()) return versions;
     ASSIGN_OR_RETURN(entries, client::await<Result<client::Entries>>([&](const auto& done) {
                        client::get_many(client_, std::move(keys), kv::Consistency::linearizable, {},
@@ -47,14 +48,14 @@ class ClusterStore final : public Store {
     return versions;
   }
 
-  Result<std::optional<Version>> get_at(const std::string& key, Revision revision) override {
-    if (revision == Revision(0)) return std::optional<Version>();
+  Result<std::optional<StoredObject>> get_at(const std::string& key, Revision revision) override {
+    if (revision == Revision(0)) return std::optional<StoredObject>();
     const client::Outcome outcome = client::await([&](const auto& done) {
       client::read_key(client_, {.key = key, .moment = {revision, {}}}, call_, done);
     });
-    if (outcome.code == ErrorCode::not_found) return std::optional<Version>();
+    if (outcome.code == ErrorCode::not_found) return std::optional<StoredObject>();
     if (!outcome.ok()) return outcome.error();
-    return std::optional(Version{outcome.value, outcome.revision});
+    return std::optional(StoredObject{outcome.value, outcome.revision});
   }
 
   // Unlike client::scan(), this fetches no page ahead. Most callers stop after a few keys.
@@ -130,7 +131,7 @@ class ClusterStore final : public Store {
 
 }  // namespace
 
-Result<std::optional<Version>> Store::get(const std::string& key) {
+Result<std::optional<StoredObject>> Store::get(const std::string& key) {
   ASSIGN_OR_RETURN(versions, get_many({key}));
   return versions.front();
 }

@@ -20,7 +20,7 @@ class Client;
 
 namespace paxledger::kube {
 
-struct Version {
+struct StoredObject {
   SharedBytes value;
   Revision revision;  // of its write; 0 in a backup
 };
@@ -37,7 +37,7 @@ struct Write {
 
 struct Deletion {
   Revision revision;
-  Version last;  // the version that it has removed, which may be terminating
+  StoredObject last;  // the version that it has removed, which may be terminating
 };
 
 // It has neither a revision nor an error if a key did not have its expected revision.
@@ -61,8 +61,9 @@ class Store {
   // Errors: pruned, if a restore was still copying these keys, so that some only seem to be absent.
   virtual Result<void> check_known(const kv::KeyRange& range, Revision revision) = 0;
   // Reads the present versions from one state.
-  virtual Result<std::vector<std::optional<Version>>> get_many(std::vector<std::string> keys) = 0;
-  virtual Result<std::optional<Version>> get_at(const std::string& key, Revision revision) = 0;
+  virtual Result<std::vector<std::optional<StoredObject>>> get_many(
+      std::vector<std::string> keys) = 0;
+  virtual Result<std::optional<StoredObject>> get_at(const std::string& key, Revision revision) = 0;
   // Visits the keys of a state, by default the present, for as long as `visit` returns true.
   virtual Result<void> scan(kv::KeyRange range, std::optional<Revision> revision,
                             const ItemVisitor& visit) = 0;
@@ -77,7 +78,7 @@ class Store {
   // Errors: shutting_down.
   virtual Result<void> pause(Duration duration) = 0;
 
-  Result<std::optional<Version>> get(const std::string& key);
+  Result<std::optional<StoredObject>> get(const std::string& key);
   // Reads a key of a state with all its fields.
   Result<std::optional<kv::ScanItem>> get_item(const std::string& key,
                                                std::optional<Revision> revision);

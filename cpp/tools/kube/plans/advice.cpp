@@ -29,7 +29,7 @@ terminal::ShellCommand shell_command_of(const Request& request) {
   for (const std::string& object : selection.objects) command.add(object);
   if (!selection.release.empty()) command.add("--release", selection.release);
   if (selection.all_namespaces) command.add("-A");
-  if (!selection.space.empty()) command.add("-n", selection.space);
+  if (!selection.namespace_name.empty()) command.add("-n", selection.namespace_name);
   if (request.backup) {
     for (const std::string& word : request.backup_words) command.add(word);
   } else if (request.since) {
@@ -53,8 +53,9 @@ Commands command_of(const Request& request) {
 Request request_for(const Request& model, Request::Verb verb, const ObjectName& name) {
   Request request = model;
   request.verb = verb;
-  request.selection = {
-      .prefix = model.selection.prefix, .space = name.space, .objects = {name.text()}};
+  request.selection = {.prefix = model.selection.prefix,
+                       .namespace_name = name.namespace_name,
+                       .objects = {name.text()}};
   request.until = {};
   request.takes_deleted = true;
   request.takes_changed = true;
@@ -77,8 +78,9 @@ Commands command_to_retain(const std::string& volume) {
 }
 
 Commands command_to_retain_volume_of(const ObjectName& claim) {
-  const Commands lookup = shell_line("kubectl get", {"pvc/" + claim.name, "-n", claim.space, "-o",
-                                                     "jsonpath=pv/{.spec.volumeName}"});
+  const Commands lookup = shell_line(
+      "kubectl get",
+      {"pvc/" + claim.name, "-n", claim.namespace_name, "-o", "jsonpath=pv/{.spec.volumeName}"});
   if (lookup.empty()) return {};
   return {fmt::format("kubectl patch \"$({})\" -p '{}'", lookup.front(), kRetainPatch)};
 }

@@ -96,7 +96,7 @@ class Applier {
 
  private:
   struct State {
-    std::map<std::string, std::optional<Version>> versions;
+    std::map<std::string, std::optional<StoredObject>> versions;
     std::set<std::string> alive;
   };
 
@@ -248,7 +248,7 @@ class Applier {
     for (Row* row : rows) {
       check_needs(*row, state);
       if (!row->writes()) continue;
-      const std::optional<Version>& present = state.versions.at(row->key);
+      const std::optional<StoredObject>& present = state.versions.at(row->key);
       if (row->action == Row::Action::revert) {
         ASSIGN_OR_RETURN(value, reverted(*row, present));
         if (value) writes.push_back({row->key, present->revision, std::move(value)});
@@ -269,7 +269,8 @@ class Applier {
   }
 
   // Returns nothing if the object has its old content already, or must not get it.
-  Result<std::optional<SharedBytes>> reverted(Row& row, const std::optional<Version>& present) {
+  Result<std::optional<SharedBytes>> reverted(Row& row,
+                                              const std::optional<StoredObject>& present) {
     const std::optional<SharedBytes> nothing;
     const std::string_view now = present ? present->value.view() : "";
     const std::string_view planned = row.present->value.view();
@@ -291,14 +292,14 @@ class Applier {
                                                    : row.old->value);
   }
 
-  static bool is_still_to_remove(Row& row, const std::optional<Version>& present) {
+  static bool is_still_to_remove(Row& row, const std::optional<StoredObject>& present) {
     if (!present) return false;
     if (present->revision == row.present->revision) return true;
     row.decide(Row::Action::blocked, "it has changed after the plan was made");
     return false;
   }
 
-  static void check_identity(Row& row, const Version& present) {
+  static void check_identity(Row& row, const StoredObject& present) {
     const std::string_view old = row.old->value.view();
     if (is_same_object(old, present.value.view())) return;
     if (is_full_replacement(row.name, old, present.value.view()))
@@ -307,7 +308,7 @@ class Applier {
   }
 
   // An encrypted value hides its UID. It is still our object if its key was not deleted since.
-  Result<bool> is_own_update(const Row& row, const Version& present) {
+  Result<bool> is_own_update(const Row& row, const StoredObject& present) {
     const auto written = written_.find(row.key);
     if (!is_encrypted(present.value.view()) || written == written_.end()) return false;
     if (!plan_.request.has_history) {
@@ -329,7 +330,7 @@ class Applier {
     for (Row* row : order_) {
       check_needs(*row, state);
       if (!row->writes()) continue;
-      const std::optional<Version>& present = state.versions.at(row->key);
+      const std::optional<StoredObject>& present = state.versions.at(row->key);
       const std::string_view old = row->old->value.view();
       const bool is_restored = row->action == Row::Action::restore;
       if (row->action == Row::Action::remove) {
@@ -352,19 +353,19 @@ class Applier {
   // has not confirmed those, so they are only reported.
   Result<void> add_late_deletions() {
     std::set<std::string> uids;
-    std::set<std::string> spaces;
+    std::set<std::string> namespaces;
     for (const Row* row : order_) {
       if (row->action != Row::Action::restore) continue;
       uids.insert(Object(row->old->value.view()).uid());
-      if (!row->name.is(kNamespaces)) spaces.insert(row->name.space);
+      if (!row->name.is(kNamespaces)) namespaces.insert(row->name.namespace_name);
     }
-    if (spaces.empty()) return {};
+    if (namespaces.empty()) return {};
     Request request{.selection = plan_.request.selection, .since = kv::Moment{plan_.revision, {}}};
     if (!plan_.request.has_history) request.backup = plan_.request.backup;
     request.selection.objects.clear();
     request.selection.release.clear();
-    request.selection.space = *spaces.begin();
-    request.selection.all_namespaces = spaces.size() > 1 || spaces.contains("");
+    request.selection.namespace_name = *namespaces.begin();
+    request.selection.all_namespaces = namespaces.size() > 1 || namespaces.contains("");
     // An excluded kind may be unknown by now, so the exclusions are resolved as in the plan.
     ASSIGN_OR_RETURN(kinds, read_kinds(store_, kinds_.prefix(),
                                        plan_.request.backup ? plan_.revision : plan_.since));
@@ -382,7 +383,7 @@ class Applier {
       const bool is_owned = std::ranges::any_of(
           object.owners(), [&uids](const Owner& owner) { return uids.contains(owner.uid); });
       const bool may_be_owned = plan_.request.has_history && is_encrypted(row.old->value.view()) &&
-                                spaces.contains(row.name.space);
+                                namespaces.contains(row.name.namespace_name);
       if (!is_owned && !may_be_owned) continue;
       row.decide(Row::Action::blocked,
                  "it was deleted after the plan was made; run the command again");

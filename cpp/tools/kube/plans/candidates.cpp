@@ -74,8 +74,9 @@ class Finder {
 
   // A namespace that hangs in its deletion may have no change after `since`.
   Result<void> add_terminating_namespace(RowsByKey& rows) {
-    if (request_.selection.space.empty() || selector_.release()) return {};
-    const std::string key = selector_.kinds().key_of(kNamespaces, "", request_.selection.space);
+    if (request_.selection.namespace_name.empty() || selector_.release()) return {};
+    const std::string key =
+        selector_.kinds().key_of(kNamespaces, "", request_.selection.namespace_name);
     const auto name = selector_.select(key);
     if (!name || rows.contains(key)) return {};
     ASSIGN_OR_RETURN(present, store_.get(key));
@@ -86,13 +87,13 @@ class Finder {
 
   // Returns the other deleted objects in the namespaces where the rows can have dependents.
   Result<RowsByKey> find_neighbours(const RowsByKey& rows) {
-    std::set<std::string> spaces;
+    std::set<std::string> namespaces;
     for (const auto& [key, row] : rows) {
       if (leads_to_dependents(row) && !row.name.is(kVolumes))
-        spaces.insert(space_of_dependents(row));
+        namespaces.insert(namespace_of_dependents(row));
     }
-    if (spaces.empty()) return RowsByKey();
-    const Selector wider = selector_.widened(spaces.size() == 1 ? *spaces.begin() : "");
+    if (namespaces.empty()) return RowsByKey();
+    const Selector wider = selector_.widened(namespaces.size() == 1 ? *namespaces.begin() : "");
     ASSIGN_OR_RETURN(others, find(wider, wider.ranges()));
     std::erase_if(others, [&](const auto& each) {
       return rows.contains(each.first) || !leads_to_dependents(each.second);
@@ -158,7 +159,7 @@ class Finder {
   // hardly ever own one, and would make the plan list the deleted Secrets of all teams.
   [[nodiscard]] bool may_own_encrypted(const Row& row) const {
     return !selector_.has_all_kinds() || row.name.kind.is_custom ||
-           !space_of_dependents(row).empty();
+           !namespace_of_dependents(row).empty();
   }
 
   Result<void> add_dependents(RowsByKey& rows) {
@@ -178,13 +179,13 @@ class Finder {
     for (const auto& [key, row] : rows) {
       if (leads_to_dependents(row)) waiting.push_back(row);
     }
-    std::set<std::string> spaces;
+    std::set<std::string> namespaces;
     while (!waiting.empty()) {
       const Row row = std::move(waiting.back());
       waiting.pop_back();
       if (was_lost(row)) rows.emplace(row.key, row);
       if (row.name.is(kVolumes)) continue;  // Its claim was not deleted with it.
-      if (was_lost(row) && may_own_encrypted(row)) spaces.insert(space_of_dependents(row));
+      if (was_lost(row) && may_own_encrypted(row)) namespaces.insert(namespace_of_dependents(row));
       for (const std::string& parent : {row.key, Object(row.old->value.view()).uid()}) {
         for (const std::string& key : children[parent]) {
           if (!others.contains(key)) continue;
@@ -195,7 +196,7 @@ class Finder {
     }
     for (auto& [key, row] : others) {
       if (row.present || !is_encrypted(row.old->value.view()) || record_name_of(row.name)) continue;
-      if (!spaces.contains(row.name.space) && !spaces.contains("")) continue;
+      if (!namespaces.contains(row.name.namespace_name) && !namespaces.contains("")) continue;
       row.decide(Row::Action::left,
                  fmt::format("deleted {}, but its owners are encrypted; select it to bring it back",
                              row.deleted > until_ ? "after --until" : "too"));
@@ -238,7 +239,8 @@ Result<RowsByKey> find_candidates(Store& store, const Request& request, const Se
 std::vector<std::string> prerequisites_of(const Row& row, const Kinds& kinds) {
   const Kind& kind = row.name.kind;
   std::vector<std::string> keys;
-  if (!row.name.space.empty()) keys.push_back(kinds.key_of(kNamespaces, "", row.name.space));
+  if (!row.name.namespace_name.empty())
+    keys.push_back(kinds.key_of(kNamespaces, "", row.name.namespace_name));
   if (kind.is_custom) keys.push_back(kinds.definition_of(kind));
   if (row.name.is(kClaims)) {
     const std::string volume =
@@ -254,8 +256,8 @@ std::vector<std::string> parents_of(const Row& row, const Kinds& kinds) {
   return parents;
 }
 
-const std::string& space_of_dependents(const Row& row) {
-  return row.name.is(kNamespaces) ? row.name.name : row.name.space;
+const std::string& namespace_of_dependents(const Row& row) {
+  return row.name.is(kNamespaces) ? row.name.name : row.name.namespace_name;
 }
 
 bool was_lost(const Row& row) {

@@ -26,7 +26,7 @@ namespace paxledger::kube {
 [[nodiscard]] std::vector<std::string> parents_of(const Row& row, const Kinds& kinds);
 
 // Returns the namespace in which it can have dependents, or an empty text for all namespaces.
-[[nodiscard]] const std::string& space_of_dependents(const Row& row);
+[[nodiscard]] const std::string& namespace_of_dependents(const Row& row);
 
 // Tells whether the object was deleted. It also holds for one that has returned, so that a second
 // run finds its dependents.

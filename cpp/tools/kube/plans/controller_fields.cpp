@@ -76,10 +76,10 @@ bool has_same_own_content(const Row& row, std::string_view earlier, std::string_
                                              with_fields_of(second, second, fields));
 }
 
-Result<void> Autoscalers::read(const std::string& space) {
-  if (by_space_.contains(space)) return {};
-  std::vector<Autoscaler>& found = by_space_[space];
-  const std::string folder = kinds_.key_of("horizontalpodautoscalers", space, "");
+Result<void> Autoscalers::read(const std::string& namespace_name) {
+  if (by_namespace_.contains(namespace_name)) return {};
+  std::vector<Autoscaler>& found = by_namespace_[namespace_name];
+  const std::string folder = kinds_.key_of("horizontalpodautoscalers", namespace_name, "");
   return store_.scan(kv::KeyRange::of_prefix(folder), state_, [&](const kv::ScanItem& item) {
     const Object object(item.value.view());
     const Fields spec = object.spec();
@@ -96,12 +96,12 @@ Result<void> Autoscalers::read(const std::string& space) {
 
 Result<void> Autoscalers::mark(Row& row, std::string_view value) {
   const Kind& kind = row.name.kind;
-  if (row.name.space.empty()) return {};
+  if (row.name.namespace_name.empty()) return {};
   if (!kind.is_custom && std::ranges::count(kScalableFolders, kind.folder) == 0) return {};
   const Fields spec = Object(value).spec();
   if (!spec.has("replicas")) return {};
-  RETURN_IF_ERROR(read(row.name.space));
-  for (const Autoscaler& each : by_space_.at(row.name.space)) {
+  RETURN_IF_ERROR(read(row.name.namespace_name));
+  for (const Autoscaler& each : by_namespace_.at(row.name.namespace_name)) {
     // The target of an encrypted one is unknown, but tools give both the same name.
     const bool is_target = each.is_encrypted
                                ? each.name == row.name.name

@@ -38,12 +38,12 @@ class Autoscalers {
     bool is_encrypted = false;
   };
 
-  Result<void> read(const std::string& space);
+  Result<void> read(const std::string& namespace_name);
 
   Store& store_;
   const Kinds& kinds_;
   std::optional<Revision> state_;
-  std::map<std::string, std::vector<Autoscaler>> by_space_;
+  std::map<std::string, std::vector<Autoscaler>> by_namespace_;
 };
 
 }  // namespace paxledger::kube

@@ -17,7 +17,7 @@ constexpr std::string_view kMakerFolders[] = {"controllers", "daemonsets",   kJo
 
 std::string controller_key_of(const Kinds& kinds, const ObjectName& name, const Object& object) {
   for (const Owner& owner : object.owners()) {
-    if (owner.is_controller) return kinds.key_of(owner, name.space);
+    if (owner.is_controller) return kinds.key_of(owner, name.namespace_name);
   }
   return {};
 }
@@ -51,7 +51,8 @@ class ControllerCheck {
 
  private:
   [[nodiscard]] std::string maker_of(const ObjectName& name, const Object& object) const {
-    if (name.is("services/endpoints")) return kinds_.key_of(kServices, name.space, name.name);
+    if (name.is("services/endpoints"))
+      return kinds_.key_of(kServices, name.namespace_name, name.name);
     if (!name.is("ipaddresses")) return controller_key_of(kinds_, name, object);
     const Fields service = object.spec().part("parentRef");
     return kinds_.key_of(kServices, service.text("namespace"), service.text("name"));
@@ -63,8 +64,8 @@ class ControllerCheck {
       const ObjectName name = *kinds_.name_of(key);
       const auto row = returning_.find(key);
       const bool returns = row != returning_.end();
-      ASSIGN_OR_RETURN(
-          last, returns ? Result<std::optional<Version>>(row->second->old) : lookup_.last(key));
+      ASSIGN_OR_RETURN(last, returns ? Result<std::optional<StoredObject>>(row->second->old)
+                                     : lookup_.last(key));
       const Object maker(last ? last->value.view() : "");
       if (has_finished(name, maker)) return fmt::format("{} has finished", name.text());
       if (returns) return std::string();

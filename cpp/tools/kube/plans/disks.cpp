@@ -19,7 +19,7 @@ constexpr int kKeepAttemptsMax = 10;
 // A volume that may erase its data, and its claim.
 struct Binding {
   std::string volume_key;
-  Version volume;
+  StoredObject volume;
   std::string claim_key;
   std::string claim_uid;
   bool is_terminating = false;
@@ -71,7 +71,7 @@ class DiskSearch {
   Result<std::vector<Disk>> run(Volumes volumes) {
     std::vector<Binding> bindings = std::move(volumes.erasing);
     if (!volumes.encrypted.empty()) RETURN_IF_ERROR(add_encrypted(volumes.encrypted, bindings));
-    const std::string place = kinds_.key_of(kClaims, selector_.only_space(), "");
+    const std::string place = kinds_.key_of(kClaims, selector_.only_namespace(), "");
     std::erase_if(bindings,
                   [&](const Binding& each) { return !each.claim_key.starts_with(place); });
     std::vector<std::string> claims;
@@ -82,7 +82,8 @@ class DiskSearch {
     std::vector<Disk> disks;
     for (const Binding& binding : bindings) {
       ASSIGN_OR_RETURN(disk, examine(binding));
-      if (disk && (disk->is_selected || disk->claim.space == request_.selection.space))
+      if (disk &&
+          (disk->is_selected || disk->claim.namespace_name == request_.selection.namespace_name))
         disks.push_back(std::move(*disk));
     }
     return disks;
@@ -91,7 +92,8 @@ class DiskSearch {
  private:
   // An encrypted volume hides its claim, so these bindings come from the claims.
   Result<void> add_encrypted(const std::set<std::string>& volumes, std::vector<Binding>& bindings) {
-    const auto range = kv::KeyRange::of_prefix(kinds_.key_of(kClaims, selector_.only_space(), ""));
+    const auto range =
+        kv::KeyRange::of_prefix(kinds_.key_of(kClaims, selector_.only_namespace(), ""));
     std::map<std::string, SharedBytes> claims;
     RETURN_IF_ERROR(store_.scan(range, {}, [&](const kv::ScanItem& item) {
       claims.emplace(item.key.view(), item.value);
@@ -112,8 +114,8 @@ class DiskSearch {
     return {};
   }
 
-  Result<std::optional<Version>> find_lost_claim(const Binding& binding) {
-    const std::optional<Version> none;
+  Result<std::optional<StoredObject>> find_lost_claim(const Binding& binding) {
+    const std::optional<StoredObject> none;
     if (request_.has_history) {
       ASSIGN_OR_RETURN(deletion, store_.find_deletion(binding.claim_key, since_));
       return deletion ? std::optional(deletion->last) : none;
@@ -121,7 +123,7 @@ class DiskSearch {
     const auto saved = request_.backup->find(binding.claim_key);
     if (saved == request_.backup->end()) return none;
     if (Object(saved->second.view()).uid() != binding.claim_uid) return none;
-    return std::optional(Version{saved->second});
+    return std::optional(StoredObject{saved->second});
   }
 
   Result<std::optional<Disk>> examine(const Binding& binding) {
@@ -151,15 +153,16 @@ class DiskSearch {
   }
 
   // Tells whether the selection has the object, or one that would bring it back as a dependent.
-  Result<bool> is_selected(const std::string& key, const Version& version, int depth) {
+  Result<bool> is_selected(const std::string& key, const StoredObject& version, int depth) {
     const ObjectName name = *kinds_.name_of(key);
     if (selector_.select(key) && selector_.accepts(name, version.value.view())) return true;
     if (depth == kOwnerDepthMax || !visited_.insert(key).second) return selected_.contains(key);
     std::vector<std::string> parents;
-    if (!name.space.empty()) parents.push_back(kinds_.key_of(kNamespaces, "", name.space));
+    if (!name.namespace_name.empty())
+      parents.push_back(kinds_.key_of(kNamespaces, "", name.namespace_name));
     if (name.kind.is_custom) parents.push_back(kinds_.definition_of(name.kind));
     for (const Owner& owner : Object(version.value.view()).owners())
-      parents.push_back(kinds_.key_of(owner, name.space));
+      parents.push_back(kinds_.key_of(owner, name.namespace_name));
     for (const std::string& parent : parents) {
       if (parent.empty()) continue;
       ASSIGN_OR_RETURN(last, lookup_.last(parent));
@@ -199,7 +202,7 @@ Result<bool> try_to_keep(Store& store, std::span<Disk* const> disks) {
   std::vector<Write> writes;
   std::vector<Disk*> written;
   for (std::size_t i = 0; i < disks.size(); ++i) {
-    const std::optional<Version>& present = versions[i];
+    const std::optional<StoredObject>& present = versions[i];
     if (!present || !is_same_object(present->value.view(), disks[i]->version.value.view()))
       continue;
     const Object volume(present->value.view());
@@ -246,7 +249,7 @@ Commands commands_to_set_as_in_backup(const Request& request, const std::vector<
 }  // namespace
 
 std::string Disk::text() const {
-  return fmt::format("{} ({}/{})", key.empty() ? "a volume" : volume.text(), claim.space,
+  return fmt::format("{} ({}/{})", key.empty() ? "a volume" : volume.text(), claim.namespace_name,
                      claim.name);
 }
 

@@ -18,7 +18,7 @@ struct Disk {
   ObjectName volume;
   ObjectName claim;
   std::string policy;  // empty if the volume is encrypted
-  Version version;
+  StoredObject version;
   bool is_selected = false;     // Its claim belongs to the selection, or it is selected itself.
   bool has_lost_claim = false;  // The erasing may have begun.
   Revision kept;                // of the write that has set Retain

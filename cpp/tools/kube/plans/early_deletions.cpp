@@ -82,11 +82,12 @@ Result<void> block_early_deletions(Store& store, const Request& request, const S
     if (is_too_late) {
       deletion.block();
     } else if (last_whole != Revision(0)) {
-      owners[space_of_dependents(row)].push_back(deletion);
+      owners[namespace_of_dependents(row)].push_back(deletion);
     }
   }
-  for (const auto& [space, group] : owners)
-    RETURN_IF_ERROR(block_incomplete_owners(store, selector.widened(space), since, rows, group));
+  for (const auto& [namespace_name, group] : owners)
+    RETURN_IF_ERROR(
+        block_incomplete_owners(store, selector.widened(namespace_name), since, rows, group));
   return {};
 }
 

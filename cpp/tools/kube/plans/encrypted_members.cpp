@@ -16,7 +16,7 @@ bool is_within(const Period& period, Revision revision) {
 }
 
 bool is_hidden_member(const Row& row) {
-  const std::optional<Version>& known = row.old ? row.old : row.present;
+  const std::optional<StoredObject>& known = row.old ? row.old : row.present;
   return known && is_encrypted(known->value.view()) && !record_name_of(row.name);
 }
 

@@ -11,8 +11,8 @@
 #include "tools/kube/plans/controller_fields.hpp"
 #include "tools/kube/plans/controllers.hpp"
 #include "tools/kube/plans/early_deletions.hpp"
-#include "tools/kube/plans/elsewhere.hpp"
 #include "tools/kube/plans/order.hpp"
+#include "tools/kube/plans/related_objects.hpp"
 #include "tools/kube/plans/releases.hpp"
 #include "tools/kube/plans/services.hpp"
 #include "tools/kube/plans/verdicts.hpp"
@@ -153,7 +153,7 @@ Result<Plan> finished(Store& store, Draft draft) {
   RETURN_IF_ERROR(check_controllers(store, draft.selector.kinds(), draft.plan.rows));
   // Helm's commands come after ours, since Helm makes a new object for each one that is missing.
   const std::vector<Note> of_helm = std::exchange(draft.plan.notes, {});
-  RETURN_IF_ERROR(note_elsewhere(store, draft.selector, plan_other, draft.plan));
+  RETURN_IF_ERROR(note_related_objects(store, draft.selector, plan_other, draft.plan));
   draft.plan.notes.insert(draft.plan.notes.end(), of_helm.begin(), of_helm.end());
   note_several_owners(draft.plan);
   RETURN_IF_ERROR(note_young_objects(store, draft.plan));

@@ -8,7 +8,7 @@
 //  3. decides for each whether it returns, cannot, or is left to a controller (verdicts.hpp),
 //  4. makes Helm's records agree with the objects (releases.hpp),
 //  5. orders them: definitions, owners, dependents, encrypted values (order.hpp),
-//  6. and names what went with them outside the selection (elsewhere.hpp).
+//  6. and names what went with them outside the selection (related_objects.hpp).
 // apply_plan() writes them, watches whether they stay, and reports each that did not.
 //
 // Invariants:
@@ -78,8 +78,8 @@ struct Row {
   Action action = Action::restore;
   std::string note;  // the reason for `blocked` and `left`, or else a warning; not escaped
   std::vector<std::string> commands;  // The note recommends these lines for a shell, in this order.
-  std::optional<Version> old;
-  std::optional<Version> present;
+  std::optional<StoredObject> old;
+  std::optional<StoredObject> present;
 
   Revision deleted;  // 0 if it was not deleted, or if that is unknown
   Timestamp deleted_at;

@@ -155,8 +155,9 @@ class ReleaseJudge {
     std::erase_if(rows, [](const Row* row) { return row->action != Row::Action::restore; });
     if (rows.empty() || request_.backup) return false;
     const Revision first = std::ranges::min(rows, {}, &Row::deleted)->deleted;
-    ASSIGN_OR_RETURN(space, store_.get_at(kinds_.key_of(kNamespaces, "", release_.space), first));
-    return is_alive(space);
+    ASSIGN_OR_RETURN(namespace_object,
+                     store_.get_at(kinds_.key_of(kNamespaces, "", release_.namespace_name), first));
+    return is_alive(namespace_object);
   }
 
   Result<void> note_encrypted_status(std::vector<Note>& notes) {
@@ -175,8 +176,8 @@ class ReleaseJudge {
                              "be taken back. If `helm status` afterwards says uninstalling or "
                              "uninstalled, this makes it deployed again.",
                              release_.name),
-         .commands = shell_line("helm rollback",
-                                {release_.name, std::to_string(number), "-n", release_.space})});
+         .commands = shell_line("helm rollback", {release_.name, std::to_string(number), "-n",
+                                                  release_.namespace_name})});
     return {};
   }
 

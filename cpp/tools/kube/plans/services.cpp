@@ -92,12 +92,12 @@ Result<ServiceClaims> ServiceClaims::read(Store& store, const Kinds& kinds) {
 }
 
 void ServiceClaims::add(const ObjectName& name, std::string_view value) {
-  const std::string holder = name.space + "/" + name.name;
+  const std::string holder = name.namespace_name + "/" + name.name;
   for (const std::string& claim : claims_of(value)) holders_.emplace(claim, holder);
 }
 
 std::string ServiceClaims::conflict_of(const ObjectName& name, std::string_view value) const {
-  const std::string own = name.space + "/" + name.name;
+  const std::string own = name.namespace_name + "/" + name.name;
   for (const std::string& claim : claims_of(value)) {
     for (auto [each, end] = holders_.equal_range(claim); each != end; ++each) {
       if (each->second != own) return fmt::format("{} now belongs to {}", claim, each->second);

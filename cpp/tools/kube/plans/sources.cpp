@@ -12,7 +12,7 @@ namespace paxledger::kube {
 namespace {
 
 // A copy does not keep the rest of its page in memory.
-Version own_version(const SharedBytes& value, Revision revision) {
+StoredObject own_version(const SharedBytes& value, Revision revision) {
   return {SharedBytes::copy_of(value.view()), revision};
 }
 
@@ -75,7 +75,7 @@ class RowReader {
     for (auto each = request_.backup->lower_bound(range.from); each != end; ++each) {
       const auto& [key, value] = *each;
       if (const auto name = selector_.select(key))
-        rows[key] = {.key = key, .name = *name, .old = Version{value}};
+        rows[key] = {.key = key, .name = *name, .old = StoredObject{value}};
     }
   }
 
@@ -167,21 +167,21 @@ class RowReader {
     // A record that was `uninstalled` at the moment already returns as that.
     if (row.old->revision > since_ && shows_uninstall(row.key, value)) return true;
     if (!is_encrypted(value)) return is_going(row.key, value);
-    if (row.name.space.empty() || row.old->revision <= since_) return false;
-    const std::string key = selector_.kinds().key_of(kNamespaces, "", row.name.space);
-    ASSIGN_OR_RETURN(space, store_.get_at(key, row.old->revision));
-    return space && !is_alive(space);
+    if (row.name.namespace_name.empty() || row.old->revision <= since_) return false;
+    const std::string key = selector_.kinds().key_of(kNamespaces, "", row.name.namespace_name);
+    ASSIGN_OR_RETURN(namespace_object, store_.get_at(key, row.old->revision));
+    return namespace_object && !is_alive(namespace_object);
   }
 
   // What cannot be read may belong to the release if it is in its namespace.
   [[nodiscard]] bool is_of_other_release(const Row& row) const {
     if (!selector_.release()) return false;
-    const std::optional<Version>& known = row.old ? row.old : row.present;
+    const std::optional<StoredObject>& known = row.old ? row.old : row.present;
     const std::string_view value = known ? known->value.view() : "";
     if (selector_.accepts(row.name, value)) return false;
     const bool is_unreadable = !known || is_encrypted(value);
     return !is_unreadable || record_name_of(row.name) ||
-           row.name.space != selector_.release()->space;
+           row.name.namespace_name != selector_.release()->namespace_name;
   }
 
   // A deleted object gets its old content and owners, but the status that it had last. Otherwise a
@@ -190,7 +190,7 @@ class RowReader {
     if (row.present || !row.old || row.name.is("configmaps") || row.name.is("secrets")) return {};
     const Object old(row.old->value.view());
     if (!old.is_readable() || old.is_terminating() || is_transient(row.name, old)) return {};
-    std::optional<Version> last;
+    std::optional<StoredObject> last;
     RETURN_IF_ERROR(store_.each_change(
         kv::KeyRange::of_key(row.key), since_, row.deleted, [&](const kv::PastChange& change) {
           if (!last && is_whole(change) && Object(change.value->view()).uid() == old.uid())
@@ -203,7 +203,7 @@ class RowReader {
       row.old = last;
     } else if (object.has_format_of(old)) {
       const Object wanted(content_for(row, last->value.view()).view());
-      row.old = Version{SharedBytes(object.with_content_of(wanted)), last->revision};
+      row.old = StoredObject{SharedBytes(object.with_content_of(wanted)), last->revision};
     }
     row.old->value = with_owners_of(row.old->value, old);
     row.autoscaler.clear();
@@ -219,9 +219,9 @@ class RowReader {
     auto next = versions.begin();
     for (auto& entry : rows) {
       Row& row = entry.second;
-      const std::optional<Version> present = *next++;
+      const std::optional<StoredObject> present = *next++;
       if (row.old && present) RETURN_IF_ERROR(autoscalers_.mark(row, present->value.view()));
-      const auto is_like = [&](const std::optional<Version>& other) {
+      const auto is_like = [&](const std::optional<StoredObject>& other) {
         if (!present || !other) return !present && !other;
         return has_same_own_content(row, other->value.view(), present->value.view());
       };
@@ -244,11 +244,12 @@ class RowReader {
 
 struct ContentChange {
   Revision revision;
-  std::optional<Version> before;  // nothing: this has created the object
+  std::optional<StoredObject> before;  // nothing: this has created the object
 };
 
 // Finds the change that gave the object the content of `version`.
-Result<ContentChange> find_content_change(Store& store, const Row& row, const Version& version) {
+Result<ContentChange> find_content_change(Store& store, const Row& row,
+                                          const StoredObject& version) {
   ContentChange change{version.revision, version};
   while (change.before &&
          has_same_own_content(row, change.before->value.view(), version.value.view())) {

@@ -9,8 +9,8 @@
 #include "tools/kube/objects/rules.hpp"
 #include "tools/kube/plans/advice.hpp"
 #include "tools/kube/plans/controller_fields.hpp"
+#include "tools/kube/plans/prerequisites.hpp"
 #include "tools/kube/plans/services.hpp"
-#include "tools/kube/plans/surroundings.hpp"
 #include "tools/kube/plans/volumes.hpp"
 
 namespace paxledger::kube {
@@ -21,7 +21,7 @@ namespace {
 constexpr std::string_view kReplaceableFolders[] = {
     "configmaps", "daemonsets", "deployments", kJobs, kClaims, kPods, "secrets", kServices};
 
-bool is_undecodable(const Version& version) {
+bool is_undecodable(const StoredObject& version) {
   return !is_encrypted(version.value.view()) && !document_of(version.value.view());
 }
 
@@ -32,7 +32,8 @@ void skip(Row& row, Row::Action action, const char* reason) {
 
 // Returns a line that deletes the present object, and keeps the disk of a claim.
 Commands command_to_make_room(const Row& row) {
-  Commands deletion = shell_line("kubectl delete", {row.name.text(), "-n", row.name.space});
+  Commands deletion =
+      shell_line("kubectl delete", {row.name.text(), "-n", row.name.namespace_name});
   if (!row.name.is(kClaims) || deletion.empty()) return deletion;
   const Object claim(row.present->value.view());
   const std::string volume = claim.spec().text("volumeName");
@@ -49,17 +50,17 @@ class Judge {
         request_(request),
         kinds_(selector.kinds()),
         lookup_(store, kinds_),
-        surroundings_(store, lookup_, request, selector, rows) {}
+        prerequisites_(store, lookup_, request, selector, rows) {}
 
   Result<void> judge(Row& row) {
     if (row.writes()) RETURN_IF_ERROR(judge_alone(row));
-    if (row.writes()) RETURN_IF_ERROR(surroundings_.check(row));
+    if (row.writes()) RETURN_IF_ERROR(prerequisites_.check(row));
     return {};
   }
 
  private:
   Result<void> judge_alone(Row& row) {
-    const std::optional<Version>& known = row.old ? row.old : row.present;
+    const std::optional<StoredObject>& known = row.old ? row.old : row.present;
     const Object object(known ? known->value.view() : "");
     if (!known) {
       row.decide(Row::Action::back);
@@ -279,7 +280,7 @@ class Judge {
 
   // Runs the checks that another plan would run on this row.
   Result<void> check_result(Row& row) {
-    RETURN_IF_ERROR(surroundings_.check(row));
+    RETURN_IF_ERROR(prerequisites_.check(row));
     if (!row.writes() || !row.name.is(kServices)) return {};
     if (!service_claims_) {
       ASSIGN_OR_RETURN(claims, ServiceClaims::read(store_, kinds_));
@@ -294,7 +295,7 @@ class Judge {
   const Request& request_;
   const Kinds& kinds_;
   Lookup lookup_;
-  Surroundings surroundings_;
+  Prerequisites prerequisites_;
   std::optional<ServiceClaims> service_claims_;
 };
 

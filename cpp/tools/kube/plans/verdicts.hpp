@@ -1,8 +1,8 @@
 // Decides what happens to each candidate, and why.
 //
 // Each object is first judged by itself. One that would return is then checked against its
-// surroundings (surroundings.hpp). A way around an obstacle is recommended only if the same checks
-// accept its result.
+// prerequisites (prerequisites.hpp). A way around an obstacle is recommended only if the same
+// checks accept its result.
 #pragma once
 
 #include "tools/kube/plans/candidates.hpp"

@@ -1,18 +1,18 @@
-#include "tools/etcd_undo/destination.hpp"
+#include "tools/undo/destination.hpp"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/try.hpp"
 #include "client/keys/known_period.hpp"
-#include "tools/etcd_undo/etcd_store.hpp"
-#include "tools/etcd_undo/key_steps.hpp"
-#include "tools/etcd_undo/same_kubernetes.hpp"
 #include "tools/kube/objects/gap_store.hpp"
 #include "tools/mirror/comparison.hpp"
 #include "tools/mirror/source.hpp"
+#include "tools/undo/etcd_store.hpp"
+#include "tools/undo/key_steps.hpp"
+#include "tools/undo/same_kubernetes.hpp"
 
-namespace paxledger::etcd_undo {
+namespace paxledger::undo {
 namespace {
 
 Error still_behind(const client::MirrorView& view, Revision wanted) {
@@ -188,4 +188,4 @@ std::unique_ptr<kube::Store> Destination::store_without_history() {
   return etcd_store_with(nullptr);
 }
 
-}  // namespace paxledger::etcd_undo
+}  // namespace paxledger::undo

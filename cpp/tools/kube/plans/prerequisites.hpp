@@ -13,12 +13,12 @@
 namespace paxledger::kube {
 
 // Blocks a row until `subject`, whose version is `terminating`, is gone.
-void await_deletion(Row& row, const std::string& subject, const Version& terminating);
+void await_deletion(Row& row, const std::string& subject, const StoredObject& terminating);
 
-class Surroundings {
+class Prerequisites {
  public:
-  Surroundings(Store& store, Lookup& lookup, const Request& request, const Selector& selector,
-               const RowsByKey& rows)
+  Prerequisites(Store& store, Lookup& lookup, const Request& request, const Selector& selector,
+                const RowsByKey& rows)
       : store_(store),
         lookup_(lookup),
         request_(request),
@@ -42,7 +42,7 @@ class Surroundings {
     std::vector<std::string> versions;
   };
 
-  Result<std::optional<Version>> present(const std::string& key);
+  Result<std::optional<StoredObject>> present(const std::string& key);
   Result<void> check_clean_up(Row& row, const Object& object);
   Result<void> check_prerequisite(Row& row, const Object& object, const std::string& key);
   void report_absent(Row& row, const ObjectName& needed) const;

@@ -1,18 +1,18 @@
-#include "tools/etcd_undo/etcd_store.hpp"
+#include "tools/undo/etcd_store.hpp"
 
 #include <utility>
 
 #include "base/try.hpp"
 #include "tools/mirror/clock.hpp"
 
-namespace paxledger::etcd_undo {
+namespace paxledger::undo {
 namespace {
 
-using MaybeVersion = std::optional<kube::Version>;
+using MaybeObject = std::optional<kube::StoredObject>;
 
-MaybeVersion version_of(const std::optional<kv::ScanItem>& item) {
+MaybeObject version_of(const std::optional<kv::ScanItem>& item) {
   if (!item) return std::nullopt;
-  return kube::Version{item->value, item->revision};
+  return kube::StoredObject{item->value, item->revision};
 }
 
 class EtcdStore final : public kube::Store {
@@ -30,15 +30,15 @@ class EtcdStore final : public kube::Store {
     return parts_.past->check_known(range, revision);
   }
 
-  Result<std::vector<MaybeVersion>> get_many(std::vector<std::string> keys) override {
+  Result<std::vector<MaybeObject>> get_many(std::vector<std::string> keys) override {
     ASSIGN_OR_RETURN(state, parts_.etcd->read(keys));
-    std::vector<MaybeVersion> versions;
+    std::vector<MaybeObject> versions;
     versions.reserve(keys.size());
     for (const auto& item : state.items) versions.push_back(version_of(item));
     return versions;
   }
 
-  Result<MaybeVersion> get_at(const std::string& key, Revision revision) override {
+  Result<MaybeObject> get_at(const std::string& key, Revision revision) override {
     if (!parts_.past) {
       ASSIGN_OR_RETURN(item, get_item(key, revision));
       return version_of(item);
@@ -94,4 +94,4 @@ std::unique_ptr<kube::Store> etcd_store(EtcdStoreParts parts) {
   return std::make_unique<EtcdStore>(std::move(parts));
 }
 
-}  // namespace paxledger::etcd_undo
+}  // namespace paxledger::undo

@@ -1,4 +1,4 @@
-#include "tools/kube/plans/elsewhere.hpp"
+#include "tools/kube/plans/related_objects.hpp"
 
 #include <fmt/format.h>
 
@@ -35,7 +35,7 @@ bool can_be_deleted_by_hand(const Row& row) {
 
 // Returns the word for --exclude that matches this object alone.
 std::string exclusion_of(const ObjectName& name) {
-  std::string word = name.space + "/";
+  std::string word = name.namespace_name + "/";
   for (const char each : name.text()) {
     const bool is_pattern = each == '*' || each == '?' || each == '[';
     word += is_pattern ? fmt::format("[{}]", each) : std::string(1, each);
@@ -56,9 +56,9 @@ void exclude_blocked(const std::vector<Row>& rows, Selection& selection) {
     selection.excluded.insert(selection.excluded.end(), words.begin(), words.end());
 }
 
-class Elsewhere {
+class RelatedObjects {
  public:
-  Elsewhere(Store& store, const Selector& selector, const Planner& planner, Plan& plan)
+  RelatedObjects(Store& store, const Selector& selector, const Planner& planner, Plan& plan)
       : store_(store),
         selector_(selector),
         planner_(planner),
@@ -71,7 +71,7 @@ class Elsewhere {
       const bool is_part = is_part_of_incident(row);
       if (is_part) {
         times_.insert(row.deleted_at.microseconds());
-        spaces_.insert(space_of_dependents(row));
+        namespaces_.insert(namespace_of_dependents(row));
       }
       if (!is_part && !row.writes()) continue;
       const auto release = release_of(row.name, row.old->value.view());
@@ -80,7 +80,7 @@ class Elsewhere {
                        request_.since || request_.backup ? true : was_upgrade(row, *release));
       if (is_touched) releases.insert(*release);
     }
-    spaces_.erase("");
+    namespaces_.erase("");
     if (releases.empty() && times_.empty()) return {};
     for (const Row& row : plan_.rows) {
       if (row.action != Row::Action::left || !record_name_of(row.name)) named_.insert(row.key);
@@ -99,10 +99,10 @@ class Elsewhere {
     return newest.created < row.changed && row.changed < newest.version.revision;
   }
 
-  [[nodiscard]] Request other_request(const std::string& space) const {
+  [[nodiscard]] Request other_request(const std::string& namespace_name) const {
     Request other = request_;
     other.selection = {.prefix = request_.selection.prefix,
-                       .space = space,
+                       .namespace_name = namespace_name,
                        .excluded = request_.selection.excluded};
     return other;
   }
@@ -132,7 +132,7 @@ class Elsewhere {
   }
 
   Result<void> note_release(const Release& release) {
-    Request other = other_request(release.space);
+    Request other = other_request(release.namespace_name);
     other.selection.release = release.name;
     ASSIGN_OR_RETURN(rows, further_rows(other));
     // What somebody has edited by hand in other objects is another story.
@@ -163,8 +163,8 @@ class Elsewhere {
   // A backup knows no times. There, an object counts if it mentions one of the namespaces.
   [[nodiscard]] bool is_near(const Row& row) const {
     if (request_.backup) {
-      return std::ranges::any_of(spaces_, [&row](const std::string& space) {
-        return row.old->value.view().find(space) != std::string_view::npos;
+      return std::ranges::any_of(namespaces_, [&row](const std::string& namespace_name) {
+        return row.old->value.view().find(namespace_name) != std::string_view::npos;
       });
     }
     const std::uint64_t time = row.deleted_at.microseconds();
@@ -175,7 +175,8 @@ class Elsewhere {
   Result<RowsByKey> find_neighbours() {
     std::vector<Selector> places{selector_.outside()};
     if (!request_.backup && (!selector_.has_all_kinds() || selector_.release())) {
-      for (const std::string& space : spaces_) places.push_back(selector_.widened(space));
+      for (const std::string& namespace_name : namespaces_)
+        places.push_back(selector_.widened(namespace_name));
     }
     const Period period{plan_.since, request_.until.revision.value_or(plan_.revision)};
     RowsByKey found;
@@ -192,23 +193,24 @@ class Elsewhere {
 
   Result<void> note_neighbours() {
     ASSIGN_OR_RETURN(found, find_neighbours());
-    std::map<std::string, std::vector<const Row*>> by_space;
-    for (const auto& [key, row] : found) by_space[row.name.space].push_back(&row);
-    for (const auto& [space, group] : by_space) RETURN_IF_ERROR(note_group(space, group));
+    std::map<std::string, std::vector<const Row*>> by_namespace;
+    for (const auto& [key, row] : found) by_namespace[row.name.namespace_name].push_back(&row);
+    for (const auto& [namespace_name, group] : by_namespace)
+      RETURN_IF_ERROR(note_group(namespace_name, group));
     return {};
   }
 
-  Result<void> note_group(const std::string& space, std::vector<const Row*> group) {
+  Result<void> note_group(const std::string& namespace_name, std::vector<const Row*> group) {
     std::erase_if(group, [this](const Row* row) { return named_.contains(row->key); });
     if (group.empty()) return {};
-    Request other = other_request(space);
+    Request other = other_request(namespace_name);
     // No word names a kind that this program does not know.
     const auto has_word = [this](const Row* row) {
       return selector_.kinds().by_folder().contains(row->name.kind.folder);
     };
     if (!std::ranges::all_of(group, has_word)) {
-      other.selection.all_namespaces = space.empty();
-    } else if (space.empty() || group.size() <= kNamedObjectsMax) {
+      other.selection.all_namespaces = namespace_name.empty();
+    } else if (namespace_name.empty() || group.size() <= kNamedObjectsMax) {
       for (const Row* row : group) other.selection.objects.push_back(row->name.text());
     }
     ASSIGN_OR_RETURN(rows, further_rows(other));
@@ -218,7 +220,8 @@ class Elsewhere {
       if (!row.writes() && row.is_named) std::erase(words, row.name.text());
     }
     if (!words.empty()) other.selection.objects = std::move(words);
-    const std::string place = space.empty() ? "outside namespaces" : "in namespace '" + space + "'";
+    const std::string place =
+        namespace_name.empty() ? "outside namespaces" : "in namespace '" + namespace_name + "'";
     const std::string text =
         request_.backup
             ? fmt::format("The backup has more {} that is gone, and mentions this namespace.",
@@ -234,17 +237,17 @@ class Elsewhere {
   const Planner& planner_;
   Plan& plan_;
   const Request& request_;
-  std::set<std::string> named_;    // the keys that the plan or a note has
-  std::set<std::uint64_t> times_;  // of the plan's deletions, in microseconds
-  std::set<std::string> spaces_;   // of those
+  std::set<std::string> named_;       // the keys that the plan or a note has
+  std::set<std::uint64_t> times_;     // of the plan's deletions, in microseconds
+  std::set<std::string> namespaces_;  // of those
 };
 
 }  // namespace
 
-Result<void> note_elsewhere(Store& store, const Selector& selector, const Planner& planner,
-                            Plan& plan) {
+Result<void> note_related_objects(Store& store, const Selector& selector, const Planner& planner,
+                                  Plan& plan) {
   if (plan.request.selection.all_namespaces && selector.has_all_kinds()) return {};
-  return Elsewhere(store, selector, planner, plan).run();
+  return RelatedObjects(store, selector, planner, plan).run();
 }
 
 }  // namespace paxledger::kube

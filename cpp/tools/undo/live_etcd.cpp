@@ -1,10 +1,10 @@
-#include "tools/etcd_undo/live_etcd.hpp"
+#include "tools/undo/live_etcd.hpp"
 
 #include <algorithm>
 
 #include "base/try.hpp"
 
-namespace paxledger::etcd_undo {
+namespace paxledger::undo {
 namespace {
 
 constexpr int kLooksAfterTimeoutMax = 4;
@@ -182,4 +182,4 @@ kube::Commit LiveEtcd::commit(const std::vector<kube::Write>& writes) {
   return refusal_of(with_advice(sent.error()));
 }
 
-}  // namespace paxledger::etcd_undo
+}  // namespace paxledger::undo

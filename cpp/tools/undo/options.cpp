@@ -1,6 +1,6 @@
-#include "tools/etcd_undo/options.hpp"
+#include "tools/undo/options.hpp"
 
-namespace paxledger::etcd_undo {
+namespace paxledger::undo {
 
 std::vector<std::string> Options::words() const {
   std::vector<std::string> all{"--into-etcd"};
@@ -19,4 +19,4 @@ std::vector<std::string> Options::words() const {
   return all;
 }
 
-}  // namespace paxledger::etcd_undo
+}  // namespace paxledger::undo

@@ -9,7 +9,7 @@
 
 #include "tools/kube/objects/store.hpp"
 
-namespace paxledger::etcd_undo {
+namespace paxledger::undo {
 
 // Tells whether this is the key of kube-system, under any prefix.
 [[nodiscard]] bool is_identity_key(std::string_view key);
@@ -19,4 +19,4 @@ namespace paxledger::etcd_undo {
 [[nodiscard]] Result<void> check_same_kubernetes(kube::Store& store, const kube::Backup& backup,
                                                  const std::string& prefix);
 
-}  // namespace paxledger::etcd_undo
+}  // namespace paxledger::undo

@@ -14,7 +14,7 @@
 #include "servers/etcd/client/client.hpp"
 #include "tools/kube/objects/store.hpp"
 
-namespace paxledger::etcd_undo {
+namespace paxledger::undo {
 
 // Errors of all calls: those of etcd::Client. Threads: one at a time.
 class LiveEtcd {
@@ -59,4 +59,4 @@ class LiveEtcd {
 // Tells whether the condition of a write holds for this entry of its key.
 [[nodiscard]] bool is_expected(const kube::Write& write, const std::optional<kv::ScanItem>& item);
 
-}  // namespace paxledger::etcd_undo
+}  // namespace paxledger::undo

@@ -8,7 +8,7 @@
 
 #include "network/config/mirror_settings.hpp"
 
-namespace paxledger::etcd_undo {
+namespace paxledger::undo {
 
 struct Options {
   bool is_on = false;
@@ -22,4 +22,4 @@ struct Options {
   [[nodiscard]] std::vector<std::string> words() const;
 };
 
-}  // namespace paxledger::etcd_undo
+}  // namespace paxledger::undo

@@ -6,9 +6,9 @@
 #include <stop_token>
 #include <vector>
 
-#include "tools/etcd_undo/live_etcd.hpp"
+#include "tools/undo/live_etcd.hpp"
 
-namespace paxledger::etcd_undo {
+namespace paxledger::undo {
 
 struct EtcdStoreParts {
   std::shared_ptr<LiveEtcd> etcd;
@@ -22,4 +22,4 @@ struct EtcdStoreParts {
 
 [[nodiscard]] std::unique_ptr<kube::Store> etcd_store(EtcdStoreParts parts);
 
-}  // namespace paxledger::etcd_undo
+}  // namespace paxledger::undo

@@ -1,9 +1,9 @@
-#include "tools/etcd_undo/key_steps.hpp"
+#include "tools/undo/key_steps.hpp"
 
 #include "client/keys/writes.hpp"
-#include "tools/etcd_undo/live_etcd.hpp"
+#include "tools/undo/live_etcd.hpp"
 
-namespace paxledger::etcd_undo {
+namespace paxledger::undo {
 namespace {
 
 std::vector<kube::Write> writes_of_step(const recipes::UndoPlan& plan, std::size_t step) {
@@ -23,7 +23,7 @@ std::vector<kube::Write> writes_of_step(const recipes::UndoPlan& plan, std::size
 std::string changed_key_text(kube::Store& store, const std::vector<kube::Write>& writes) {
   const auto present = store.get_many(keys_of(writes));
   for (std::size_t i = 0; present && i < writes.size(); ++i) {
-    const Revision revision = (*present)[i].value_or(kube::Version()).revision;
+    const Revision revision = (*present)[i].value_or(kube::StoredObject()).revision;
     if (revision != writes[i].expected) return "key " + client::in_quotes(writes[i].key);
   }
   return "a key";
@@ -66,4 +66,4 @@ client::Outcome write_steps(kube::Store& store, const recipes::UndoPlan& plan) {
   return {.revision = revision, .count = plan.changes.size()};
 }
 
-}  // namespace paxledger::etcd_undo
+}  // namespace paxledger::undo

@@ -23,10 +23,10 @@
 #include "client/keys/read_mirror.hpp"
 #include "client/keys/undo.hpp"
 #include "network/config/configuration.hpp"
-#include "tools/etcd_undo/options.hpp"
 #include "tools/kube/objects/store.hpp"
+#include "tools/undo/options.hpp"
 
-namespace paxledger::etcd_undo {
+namespace paxledger::undo {
 
 class LiveEtcd;
 
@@ -92,4 +92,4 @@ class Destination : public std::enable_shared_from_this<Destination> {
   std::shared_ptr<LiveEtcd> etcd_;  // It is null without --into-etcd.
 };
 
-}  // namespace paxledger::etcd_undo
+}  // namespace paxledger::undo

@@ -1,4 +1,4 @@
-#include "tools/kube/plans/surroundings.hpp"
+#include "tools/kube/plans/prerequisites.hpp"
 
 #include <fmt/format.h>
 
@@ -12,7 +12,7 @@
 
 namespace paxledger::kube {
 
-void await_deletion(Row& row, const std::string& subject, const Version& terminating) {
+void await_deletion(Row& row, const std::string& subject, const StoredObject& terminating) {
   const arguments::Words finalizers =
       Object(terminating.value.view()).metadata().texts("finalizers");
   const std::string holders =
@@ -21,7 +21,7 @@ void await_deletion(Row& row, const std::string& subject, const Version& termina
   row.awaits_deletion = true;
 }
 
-Result<void> Surroundings::check(Row& row) {
+Result<void> Prerequisites::check(Row& row) {
   const auto returns = [&row] { return row.action == Row::Action::restore; };
   const Object object(row.old->value.view());
   if (returns()) RETURN_IF_ERROR(check_clean_up(row, object));
@@ -33,16 +33,17 @@ Result<void> Surroundings::check(Row& row) {
   return {};
 }
 
-Result<std::optional<Version>> Surroundings::present(const std::string& key) {
+Result<std::optional<StoredObject>> Prerequisites::present(const std::string& key) {
   if (const auto row = rows_.find(key); row != rows_.end()) return row->second.present;
   return lookup_.present(key);
 }
 
 // An old ReplicaSet or Job that was deleted under a living controller would be deleted again.
-Result<void> Surroundings::check_clean_up(Row& row, const Object& object) {
+Result<void> Prerequisites::check_clean_up(Row& row, const Object& object) {
   if (row.is_named || !is_kept_as_history(row.name, object)) return {};
   std::vector<std::string> keys = prerequisites_of(row, kinds_);
-  for (const Owner& owner : object.owners()) keys.push_back(kinds_.key_of(owner, row.name.space));
+  for (const Owner& owner : object.owners())
+    keys.push_back(kinds_.key_of(owner, row.name.namespace_name));
   for (const std::string& key : keys) {
     if (key.empty()) return {};
     ASSIGN_OR_RETURN(then,
@@ -55,8 +56,8 @@ Result<void> Surroundings::check_clean_up(Row& row, const Object& object) {
   return {};
 }
 
-Result<void> Surroundings::check_prerequisite(Row& row, const Object& object,
-                                              const std::string& key) {
+Result<void> Prerequisites::check_prerequisite(Row& row, const Object& object,
+                                               const std::string& key) {
   const ObjectName name = *kinds_.name_of(key);
   ASSIGN_OR_RETURN(version, present(key));
   if (version && !needed_.contains(key)) {
@@ -81,7 +82,7 @@ Result<void> Surroundings::check_prerequisite(Row& row, const Object& object,
   return {};
 }
 
-void Surroundings::report_absent(Row& row, const ObjectName& needed) const {
+void Prerequisites::report_absent(Row& row, const ObjectName& needed) const {
   if (selector_.excludes(needed) && !row.is_named) {
     return row.decide(Row::Action::left,
                       fmt::format("it needs {}, which is excluded", needed.text()));
@@ -91,16 +92,16 @@ void Surroundings::report_absent(Row& row, const ObjectName& needed) const {
 }
 
 // The garbage collector deletes an object once none of its owners exists with the right UID.
-Result<void> Surroundings::check_owners(Row& row, const Object& object) {
+Result<void> Prerequisites::check_owners(Row& row, const Object& object) {
   bool has_living_owner = false;
   std::string lost;
   for (const Owner& owner : object.owners()) {
-    const std::string key = kinds_.key_of(owner, row.name.space);
+    const std::string key = kinds_.key_of(owner, row.name.namespace_name);
     if (key.empty()) {
       has_living_owner = true;  // If that is wrong, apply_plan() will notice.
       continue;
     }
-    const auto is_owner = [&owner](const std::optional<Version>& each) {
+    const auto is_owner = [&owner](const std::optional<StoredObject>& each) {
       return each &&
              (is_encrypted(each->value.view()) || Object(each->value.view()).uid() == owner.uid);
     };
@@ -127,8 +128,8 @@ Result<void> Surroundings::check_owners(Row& row, const Object& object) {
   return {};
 }
 
-Result<Surroundings::KeyUse> Surroundings::use_of(const std::string& folder,
-                                                  const std::string& key) {
+Result<Prerequisites::KeyUse> Prerequisites::use_of(const std::string& folder,
+                                                    const std::string& key) {
   if (const auto known = key_uses_.find({folder, key}); known != key_uses_.end())
     return known->second;
   KeyUse use;
@@ -144,7 +145,7 @@ Result<Surroundings::KeyUse> Surroundings::use_of(const std::string& folder,
 
 // One value that kube-apiserver cannot decrypt breaks every list of its kind. Its configuration
 // is not in the store, but a key is only retired after all objects were written with another.
-Result<void> Surroundings::check_encryption(Row& row) {
+Result<void> Prerequisites::check_encryption(Row& row) {
   const std::string key = encryption_key_of(row.old->value.view());
   const std::string name = split(key, ':').back();
   const bool is_plain = !is_encrypted(row.old->value.view());

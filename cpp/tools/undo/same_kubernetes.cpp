@@ -1,11 +1,11 @@
-#include "tools/etcd_undo/same_kubernetes.hpp"
+#include "tools/undo/same_kubernetes.hpp"
 
 #include "base/try.hpp"
 #include "client/keys/writes.hpp"
 #include "core/kubernetes/object.hpp"
 #include "tools/kube/objects/kinds.hpp"
 
-namespace paxledger::etcd_undo {
+namespace paxledger::undo {
 namespace {
 
 Error other_kubernetes(const std::string& evidence) {
@@ -50,4 +50,4 @@ Result<void> check_same_kubernetes(kube::Store& store, const kube::Backup& backu
   return other_kubernetes("etcd has the namespace kube-system, and the backup has none");
 }
 
-}  // namespace paxledger::etcd_undo
+}  // namespace paxledger::undo

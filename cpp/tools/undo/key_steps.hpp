@@ -4,7 +4,7 @@
 #include "client/keys/undo.hpp"
 #include "tools/kube/objects/store.hpp"
 
-namespace paxledger::etcd_undo {
+namespace paxledger::undo {
 
 // Returns the size of a step that fits into a request of etcd.
 [[nodiscard]] recipes::UndoPlan::Limits step_limits(std::size_t operations_max);
@@ -12,4 +12,4 @@ namespace paxledger::etcd_undo {
 // The outcome is as that of client::undo(). A plan has no key with a lease, so none can have ended.
 [[nodiscard]] client::Outcome write_steps(kube::Store& store, const recipes::UndoPlan& plan);
 
-}  // namespace paxledger::etcd_undo
+}  // namespace paxledger::undo

@@ -16,10 +16,10 @@
 
 namespace paxledger::kube {
 
-// Makes a plan without waiting, and without notes on what is elsewhere.
+// Makes a plan without waiting, and without notes on related objects.
 using Planner = std::function<Result<Plan>(const Request&)>;
 
-[[nodiscard]] Result<void> note_elsewhere(Store& store, const Selector& selector,
-                                          const Planner& planner, Plan& plan);
+[[nodiscard]] Result<void> note_related_objects(Store& store, const Selector& selector,
+                                                const Planner& planner, Plan& plan);
 
 }  // namespace paxledger::kube

@@ -3,9 +3,9 @@
 namespace paxledger::kube {
 namespace {
 
-using KubeElsewhere = KubePlan;
+using KubeRelatedObjects = KubePlan;
 
-TEST_F(KubeElsewhere, ANamespaceReturnsWithWhatItOwnsOutside) {
+TEST_F(KubeRelatedObjects, ANamespaceReturnsWithWhatItOwnsOutside) {
   put("clusterroles/hook", owned_by("shop", "Namespace"));
   put("roles/team/part", owned_by("hook", "ClusterRole", "rbac.authorization.k8s.io/v1"));
   put("namespaces/team");
@@ -13,7 +13,7 @@ TEST_F(KubeElsewhere, ANamespaceReturnsWithWhatItOwnsOutside) {
   EXPECT_EQ(text(plan().rows), "restore shop\nrestore hook\nrestore part\n");
 }
 
-TEST_F(KubeElsewhere, NamesWhatWentAtTheSameTimeWithItsContent) {
+TEST_F(KubeRelatedObjects, NamesWhatWentAtTheSameTimeWithItsContent) {
   put("namespaces/team");
   lose("clusterroles/long-before");
   ASSERT_TRUE(store.pause(std::chrono::minutes(2)));
@@ -34,7 +34,7 @@ TEST_F(KubeElsewhere, NamesWhatWentAtTheSameTimeWithItsContent) {
                           R"('clusterrole.rbac.authorization.k8s.io/it'\''s' --since 0)"));
 }
 
-TEST_F(KubeElsewhere, OneObjectNamesTheRestOfItsNamespace) {
+TEST_F(KubeRelatedObjects, OneObjectNamesTheRestOfItsNamespace) {
   lose("deployments/shop/web");
   lose("configmaps/shop/settings");
   request.selection.objects = {"deploy/web"};
@@ -47,7 +47,7 @@ TEST_F(KubeElsewhere, OneObjectNamesTheRestOfItsNamespace) {
   EXPECT_THAT(plan().notes, IsEmpty());
 }
 
-TEST_F(KubeElsewhere, AdvisesOnlyWhatWouldWork) {
+TEST_F(KubeRelatedObjects, AdvisesOnlyWhatWouldWork) {
   const auto put_service = [this](const std::string& path, const std::string& address) {
     put("services/specs/" + path, R"(,"uid":")" + address + '"',
         R"(,"spec":{"clusterIP":")" + address + "\"}");

@@ -1,1 +1,0 @@
-paxledger_module(etcd_undo QUICK DEPS base kv kubernetes recipes client config etcd_client kube mirror)

@@ -1,0 +1,1 @@
+paxledger_module(undo QUICK DEPS base kv kubernetes recipes client config etcd_client kube mirror)
