@@ -81,7 +81,7 @@ ROWS = {
     "arguments/command.hpp",
     "etcd": f"base json logging {NET} kv ledger client config terminal arguments",
     "etcd/store": "base kv net/input_file.hpp etcd/api/auth_messages.hpp",
-    "etcd/client": f"base {NET} kv config etcd/api etcd/store/records.hpp",
+    "etcd/client": f"base {NET} kv config etcd/api etcd/store/records.hpp etcd/tls",
     "mirror": "base net/input_file.hpp kv client config etcd/client etcd/store",
     "undo": "base kv kubernetes recipes client config etcd/client kube mirror",
     "backup": "base net/input_file.hpp ledger kv client config membership local_cluster etcd/store "

@@ -2,6 +2,7 @@
 
 #include "base/text.hpp"
 #include "base/try.hpp"
+#include "tools/mirror/etcdctl_environment.hpp"
 
 namespace paxledger::mirror {
 
@@ -25,8 +26,9 @@ Result<config::EtcdAccess> complete_access(
     return Error{ErrorCode::configuration,
                  "name the etcd with --from, such as --from https://127.0.0.1:2379"};
   }
-  RETURN_IF_ERROR(given.check());
-  return given;
+  ASSIGN_OR_RETURN(access, with_etcdctl_environment(std::move(given)));
+  RETURN_IF_ERROR(access.check());
+  return access;
 }
 
 Result<void> check_source(const config::EtcdAccess& access) {

@@ -16,7 +16,8 @@ inline constexpr const char* kHowToBeginAnew =
     "`paxledger mirror start` in an empty folder";
 
 // Completes what options have `given` from the section `mirror` of the configuration. Without
-// either, the endpoints are those of the mark. Errors: configuration.
+// either, the endpoints are those of the mark, and the credentials those of ETCDCTL_*.
+// Errors: configuration.
 [[nodiscard]] Result<config::EtcdAccess> complete_access(
     config::EtcdAccess given, const std::optional<config::Configuration>& configuration,
     const std::optional<kv::MirrorMark>& mark);

@@ -31,10 +31,16 @@ Revision as_revision(std::int64_t number) {
 }
 
 // The password is the first line, with any spaces that it has.
-Result<std::string> read_password(const std::string& file) {
-  const auto bytes = net::read_whole_file(file);
+Result<std::string> read_password(const config::EtcdAccess& access) {
+  if (access.password_file.empty()) return access.password;
+  const auto bytes = net::read_whole_file(access.password_file);
   if (!bytes) return Error{ErrorCode::configuration, bytes.error().message};
   return split(TextDecoder().add(*bytes, true), '\n').front();
+}
+
+// Tells whether another member may succeed.
+bool is_of_member(const Error& error) {
+  return error.code == ErrorCode::configuration || error.reason == Reason::cannot_connect;
 }
 
 bool has_writes(const TxnRequest& request) {
@@ -96,7 +102,7 @@ Result<Answer> Client::read_answer(GrpcCall& call, Duration silence_max) {
 
 Result<void> Client::authenticate() {
   if (access_.user.empty()) return {};
-  ASSIGN_OR_RETURN(password, read_password(access_.password_file));
+  ASSIGN_OR_RETURN(password, read_password(access_));
   connection_->token.clear();
   GrpcCall call(connection_, "/etcdserverpb.Auth/Authenticate",
                 encode_message(AuthenticateRequest{access_.user, password}));
@@ -107,14 +113,30 @@ Result<void> Client::authenticate() {
   return answer.error();
 }
 
+// Some releases, such as 3.6.9, list their members only for root. An empty transaction needs no
+// right. It is the second choice, since it makes a full etcd 3.5.0 raise its alarm.
+Result<std::uint64_t> Client::ask_for_cluster_id() {
+  const auto ask_with = [this](std::string_view path) -> Result<std::uint64_t> {
+    GrpcCall call(connection_, path, {});
+    ASSIGN_OR_RETURN(answer, read_answer<HeaderResponse>(call, kShortWait));
+    return answer.header.cluster_id;
+  };
+  auto id = ask_with("/etcdserverpb.Cluster/MemberList");
+  if (id || id.error().code != ErrorCode::unauthorized) return id;
+  return ask_with("/etcdserverpb.KV/Txn");
+}
+
 Result<void> Client::connect() {
   ASSIGN_OR_RETURN(endpoint, config::EtcdEndpoint::parse(access_.endpoints.at(member_)));
+  if (addresses_.empty()) {
+    const auto resolved = net::resolve(endpoint.address);
+    if (!resolved) return unreachable(resolved.error().message);
+    addresses_ = *resolved;
+  }
   connection_ = std::make_shared<GrpcConnection>(stop_);
-  RETURN_IF_ERROR(connection_->connect(endpoint, access_, deadline_after(kShortWait)));
+  RETURN_IF_ERROR(connection_->connect(endpoint, access_, addresses_, deadline_after(kShortWait)));
   RETURN_IF_ERROR(authenticate());
-  GrpcCall call(connection_, "/etcdserverpb.Cluster/MemberList", {});
-  ASSIGN_OR_RETURN(answer, read_answer<HeaderResponse>(call, kShortWait));
-  const std::uint64_t found = answer.header.cluster_id;
+  ASSIGN_OR_RETURN(found, ask_for_cluster_id());
   if (!cluster_id_) cluster_id_ = found;
   if (found == cluster_id_) return {};
   return Error{ErrorCode::configuration,
@@ -126,6 +148,7 @@ Result<void> Client::connect() {
 void Client::disconnect() {
   connection_.reset();
   keeps_connection_ = false;
+  addresses_.clear();
   member_ = (member_ + 1) % access_.endpoints.size();
 }
 
@@ -141,6 +164,16 @@ Result<void> Client::at_this_member(const Attempt& attempt) {
   return attempt();
 }
 
+// Several members can be behind one name, and one of them can be frozen or cut off.
+Result<void> Client::at_this_name(const Attempt& attempt) {
+  for (std::size_t tried = 1;; ++tried) {
+    auto done = at_this_member(attempt);
+    if (done || !is_of_member(done.error()) || keeps_connection_) return done;
+    if (tried >= addresses_.size()) return done;
+    connection_.reset();
+  }
+}
+
 // It goes on for as long as an election takes, unless a setting is wrong.
 Result<void> Client::at_any_member(const Attempt& attempt) {
   const Deadline deadline = deadline_after(std::chrono::seconds(3));
@@ -148,15 +181,13 @@ Result<void> Client::at_any_member(const Attempt& attempt) {
     Error all = unreachable("");
     for (std::size_t tried = 0; tried < access_.endpoints.size(); ++tried) {
       const std::string& url = access_.endpoints[member_];
-      const auto done = at_this_member(attempt);
+      const auto done = at_this_name(attempt);
       if (done) return {};
       Error error = done.error();
       error.message = "etcd at " + url + ": " + error.message;
-      const bool is_misconfigured = error.code == ErrorCode::configuration;
-      const bool is_of_member = is_misconfigured || error.reason == Reason::cannot_connect;
-      if (!is_of_member || keeps_connection_) return error;
+      if (!is_of_member(error) || keeps_connection_) return error;
       all.message += (tried == 0 ? "" : "; ") + error.message;
-      if (is_misconfigured) all = {error.code, all.message, error.reason};
+      if (error.code == ErrorCode::configuration) all = {error.code, all.message, error.reason};
       disconnect();
     }
     const bool is_late = std::chrono::steady_clock::now() >= deadline;

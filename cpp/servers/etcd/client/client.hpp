@@ -102,8 +102,10 @@ class Client {
 
   Result<void> connect();
   Result<void> authenticate();
+  Result<std::uint64_t> ask_for_cluster_id();
   // Runs `attempt` with a connection, and again with others while the member is unreachable.
   Result<void> at_any_member(const Attempt& attempt);
+  Result<void> at_this_name(const Attempt& attempt);
   Result<void> at_this_member(const Attempt& attempt);
   // Visits the pieces of the answer. `silence_max` limits the wait for each.
   Result<void> read_pieces(GrpcCall& call, Duration silence_max, const PieceVisitor& visit);
@@ -115,7 +117,8 @@ class Client {
   config::EtcdAccess access_;
   std::optional<std::uint64_t> cluster_id_;
   std::stop_token stop_;
-  std::size_t member_ = 0;  // This is an index into the endpoints.
+  std::size_t member_ = 0;               // This is an index into the endpoints.
+  std::vector<net::Address> addresses_;  // of that endpoint, in the order of the next attempts
   std::shared_ptr<GrpcConnection> connection_;
   bool keeps_connection_ = false;
   bool is_token_stale_ = false;

@@ -132,9 +132,10 @@ GrpcConnection::~GrpcConnection() {
 }
 
 Result<void> GrpcConnection::connect(const config::EtcdEndpoint& endpoint,
-                                     const config::EtcdAccess& access, Deadline deadline) {
+                                     const config::EtcdAccess& access,
+                                     std::vector<net::Address>& addresses, Deadline deadline) {
   endpoint_ = endpoint;
-  RETURN_IF_ERROR(socket_.connect(endpoint, access, deadline));
+  RETURN_IF_ERROR(socket_.connect(endpoint, access, addresses, deadline));
   const auto has_answered = exchange(deadline);
   if (has_answered) return *has_answered ? Result<void>() : unreachable("it does not answer");
   Error error = has_answered.error();

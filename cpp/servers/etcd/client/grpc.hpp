@@ -26,7 +26,7 @@ class GrpcConnection {
   ~GrpcConnection();
 
   Result<void> connect(const config::EtcdEndpoint& endpoint, const config::EtcdAccess& access,
-                       Deadline deadline);
+                       std::vector<net::Address>& addresses, Deadline deadline);
 
   std::string token;  // If set, later calls carry it.
 

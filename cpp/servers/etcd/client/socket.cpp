@@ -1,7 +1,5 @@
 #include "servers/etcd/client/socket.hpp"
 
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <poll.h>
@@ -13,6 +11,8 @@
 #include <cstring>
 
 #include "base/try.hpp"
+#include "servers/etcd/client/dial.hpp"
+#include "servers/etcd/tls/chain.hpp"
 
 namespace paxledger::etcd {
 namespace {
@@ -39,6 +39,9 @@ Result<ClientContext> make_client_context(const config::EtcdAccess& access) {
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
   // As for etcd's own clients, the named authority need not be a root.
   X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
+  find_issuers_by_signature(SSL_CTX_get_cert_store(context));
+  SSL_CTX_set_cert_verify_callback(
+      context, [](X509_STORE_CTX* check, void*) { return verify_chain(check) ? 1 : 0; }, nullptr);
   // An encrypted key fails, instead of asking on a terminal that a service does not have.
   SSL_CTX_set_default_passwd_cb(context, [](char*, int, int, void*) { return 0; });
   if (access.cacert.empty()) {
@@ -96,36 +99,12 @@ Result<bool> Socket::wait_for(short events, Deadline deadline) {
   return Error{ErrorCode::shutting_down, "it was interrupted"};
 }
 
-Result<void> Socket::connect_to(const net::Address& address, Deadline deadline) {
-  const auto target = net::SocketAddress::of(address);
-  invariant(target.has_value(), "a name was resolved");
-  if (descriptor_ >= 0) ::close(descriptor_);
-  descriptor_ = ::socket(target->storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  if (descriptor_ < 0) return unreachable(std::strerror(errno));
-  const int on = 1;
-  ::setsockopt(descriptor_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  if (::connect(descriptor_, target->raw(), target->length) != 0 && errno != EINPROGRESS) {
-    return unreachable(std::strerror(errno));
-  }
-  ASSIGN_OR_RETURN(has_ended, wait_for(POLLOUT, deadline));
-  int error = ETIMEDOUT;
-  socklen_t size = sizeof error;
-  if (has_ended) ::getsockopt(descriptor_, SOL_SOCKET, SO_ERROR, &error, &size);
-  if (error != 0) return unreachable(std::strerror(error));
-  return {};
-}
-
 Result<void> Socket::connect(const config::EtcdEndpoint& endpoint, const config::EtcdAccess& access,
-                             Deadline deadline) {
-  const auto addresses = net::resolve(endpoint.address);
-  if (!addresses) return unreachable(addresses.error().message);
-  Result<void> connected;
-  for (const net::Address& address : *addresses) {
-    connected = connect_to(address, deadline);
-    if (connected) break;
-  }
-  if (!connected || !endpoint.has_tls) return connected;
-  return shake_hands(endpoint.address, access, deadline);
+                             std::vector<net::Address>& addresses, Deadline deadline) {
+  invariant(descriptor_ < 0, "a socket connects once");
+  ASSIGN_OR_RETURN(descriptor, dial(addresses, deadline, stop_));
+  descriptor_ = descriptor;
+  return endpoint.has_tls ? shake_hands(endpoint.address, access, deadline) : Result<void>();
 }
 
 Result<std::string_view> Socket::read_plain(Deadline deadline) {

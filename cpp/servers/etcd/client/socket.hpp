@@ -6,6 +6,7 @@
 #include <stop_token>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/result.hpp"
 #include "network/config/mirror_settings.hpp"
@@ -32,8 +33,9 @@ class Socket {
   Socket& operator=(const Socket&) = delete;
   ~Socket();
 
+  // `addresses` are those of the endpoint, and change as dial() describes.
   Result<void> connect(const config::EtcdEndpoint& endpoint, const config::EtcdAccess& access,
-                       Deadline deadline);
+                       std::vector<net::Address>& addresses, Deadline deadline);
   // Returns the next bytes, which are valid until the next call, or none at the deadline.
   Result<std::string_view> read(Deadline deadline);
   Result<void> write(std::string_view bytes, Deadline deadline);
@@ -41,7 +43,6 @@ class Socket {
  private:
   // Returns false at the deadline.
   Result<bool> wait_for(short events, Deadline deadline);
-  Result<void> connect_to(const net::Address& address, Deadline deadline);
   Result<std::string_view> read_plain(Deadline deadline);
   Result<void> write_plain(std::string_view bytes, Deadline deadline);
 

@@ -10,6 +10,7 @@
 #include <system_error>
 
 #include "base/try.hpp"
+#include "servers/etcd/tls/chain.hpp"
 
 namespace paxledger::etcd {
 namespace {
@@ -108,7 +109,7 @@ bool has_allowed_name(X509* certificate, const TlsOptions& options) {
 // X509_V_FLAG_CRL_CHECK_ALL would demand a current list of every authority, also of an offline
 // root.
 int verify_client(X509_STORE_CTX* check, void* options) {
-  if (X509_verify_cert(check) != 1) return 0;
+  if (!verify_chain(check)) return 0;
   if (!has_allowed_name(X509_STORE_CTX_get0_cert(check),
                         *static_cast<const TlsOptions*>(options))) {
     X509_STORE_CTX_set_error(check, X509_V_ERR_HOSTNAME_MISMATCH);
@@ -133,6 +134,7 @@ Result<void> trust_clients(SSL_CTX* context, TlsOptions& files) {
   X509_STORE* store = SSL_CTX_get_cert_store(context);
   // As in etcd, any certificate of the file is trusted, not only a root.
   X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
+  find_issuers_by_signature(store);
   if (files.client_crl_file.empty()) return {};
 
   X509_LOOKUP* lookup = X509_STORE_add_lookup(store, X509_LOOKUP_file());

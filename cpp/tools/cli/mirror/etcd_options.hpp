@@ -6,7 +6,7 @@
 
 namespace paxledger::cli {
 
-// mirror::complete_access() adds what cluster.yaml says.
+// mirror::complete_access() adds what cluster.yaml says, or else the environment of etcdctl.
 void add_etcd_options(arguments::Command& command, config::EtcdAccess& access);
 
 }  // namespace paxledger::cli

@@ -38,9 +38,23 @@ config::EtcdAccess with_absolute_paths(config::EtcdAccess access) {
   return access;
 }
 
-Result<void> write_mirror_configuration(const CommonOptions& options,
-                                        const config::EtcdAccess& access) {
+// A service lacks the environment of this shell, so a password from there gets a private file.
+Result<void> save_password(const CommonOptions& options, config::EtcdAccess& access) {
+  if (access.password.empty()) return {};
+  ASSIGN_OR_RETURN(wanted, new_configuration(options));
+  access.password_file = std::filesystem::absolute(wanted.file).parent_path() / "etcd-password";
+  if (std::filesystem::exists(access.password_file)) {
+    return Error{ErrorCode::configuration,
+                 fmt::format("{} exists; remove it, or name it with --etcd-password-file",
+                             access.password_file)};
+  }
+  return net::replace_file(access.password_file, access.password + "\n", {.is_private = true});
+}
+
+Result<void> write_mirror_configuration(const CommonOptions& options, config::EtcdAccess access) {
   RETURN_IF_ERROR(mirror::check_source(access));
+  access = with_absolute_paths(access);
+  RETURN_IF_ERROR(save_password(options, access));
   const std::string settings = kMirrorHistory + config::mirror_section_text(access);
   RETURN_IF_ERROR(write_local_configuration(options, 1, true, settings));
   ASSIGN_OR_RETURN(cluster, local_cluster(options));
@@ -55,8 +69,9 @@ Result<void> check_mirror_section(const CommonOptions& options,
                                   const config::Configuration& present,
                                   const config::EtcdAccess& access) {
   const std::string file = present.file.string();
-  if (present.mirror && present.mirror->etcd == access) return {};
   if (present.mirror) {
+    ASSIGN_OR_RETURN(configured, mirror::complete_access({}, present, {}));
+    if (configured == access) return {};
     return Error{
         ErrorCode::configuration,
         fmt::format("{} mirrors {} with other settings. To change them, edit that file and "
