@@ -32,7 +32,7 @@ bool fuzz_objects(std::string_view input) {
     const std::string text = to_yaml(*document) + to_json(*document);
     invariant(terminal::escape_message(text) == text, "a manifest is safe to print");
   }
-  (void)encryption_key_of(first);
+  (void)read_encryption(first).has_key_of(read_encryption(second));
   (void)with_reservations(first, second);
   (void)has_same_content(first, second);
   const Object present(first);

@@ -28,16 +28,22 @@ struct Envelope {
 // Returns the value with another object in its envelope. Precondition: is_protobuf(value).
 [[nodiscard]] std::string replace_object(std::string_view value, std::string_view object);
 
+// The name of a key can have colons, as those of k3s do, and random bytes follow it. So a value
+// alone does not tell for certain where the name ends.
 struct Encryption {
   std::string_view provider;
   std::string_view version;
-  std::string_view key;  // The provider `kms` names its plugin here.
+  std::string_view key;  // the most likely name; the provider `kms` names its plugin here
+  // The longest name that is possible. About one in 200 ends with a few bytes of the ciphertext.
+  std::string_view longest_key;
+
+  // Tells whether kube-apiserver would try a key of this name.
+  [[nodiscard]] bool fits(std::string_view name) const;
+  // Tells whether the names are equal, apart from a short end that may be ciphertext.
+  [[nodiscard]] bool has_key_of(const Encryption& other) const;
 };
 
-// Precondition: is_encrypted(value).
+// A value that is not encrypted has only the key "identity".
 [[nodiscard]] Encryption read_encryption(std::string_view value);
-
-// Returns a text such as "aescbc:v1:NAME", or "identity" for a value that is not encrypted.
-[[nodiscard]] std::string encryption_key_of(std::string_view value);
 
 }  // namespace paxledger::kubernetes

@@ -26,7 +26,7 @@ struct Reading {
 };
 
 std::string describe_encrypted(std::string_view value) {
-  const auto [provider, version, key] = kubernetes::read_encryption(value);
+  const auto [provider, version, key, longest_key] = kubernetes::read_encryption(value);
   return fmt::format("(encrypted by Kubernetes with {} {}, {} {}, {})", terminal::shorten(provider),
                      terminal::shorten(version), provider == "kms" ? "plugin" : "key",
                      terminal::shorten(key), terminal::format_size(value.size()));

@@ -67,6 +67,17 @@ TEST_F(KubeDisks, KeepsOnlyTheDisksThatTheSelectionWillLose) {
                           std::to_string(store.newest.value() - 1)));
 }
 
+TEST_F(KubeDisks, EachVolumeGetsRetainInARevisionOfItsOwn) {
+  bind("first");
+  bind("second");
+  put("namespaces/shop", kMarked);
+  EXPECT_EQ(in_danger(), " first second");
+  ASSERT_TRUE(keep_disks(store, disks));
+  EXPECT_EQ(policy("first") + policy("second"), "RetainRetain");
+  EXPECT_NE(version("persistentvolumes/first").revision,
+            version("persistentvolumes/second").revision);
+}
+
 TEST_F(KubeDisks, FollowsOwnersAndReleasesBeforeTheClaimIsTouched) {
   put("statefulsets/shop/db");
   put("statefulsets/shop/orphaning", std::string(kMarked) + R"(,"finalizers":["orphan"])");

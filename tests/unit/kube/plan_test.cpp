@@ -181,6 +181,23 @@ TEST_F(KubePlan, RefusesARetiredKeyUnlessTheUserConfirmsIt) {
   EXPECT_EQ(text(plan().rows), "restore a\n");
 }
 
+TEST_F(KubePlan, TellsKeysApartWhoseNamesHaveColons) {
+  store.put("/registry/secrets/shop/a", "k8s:enc:aescbc:v1:at-14:05:00Z:x:\xff");
+  remove("secrets/shop/a");
+  store.put("/registry/secrets/team/b", "k8s:enc:aescbc:v1:at-14:40:00Z:\xff");
+  EXPECT_THAT(text(plan().rows), HasSubstr("add --encryption-key at-14:05:00Z\n"));
+  request.encryption_keys = {"at-14:05:00Z"};
+  EXPECT_EQ(text(plan().rows), "restore a\n");
+}
+
+TEST_F(KubePlan, WarnsOfWhatAnOperatorHasCleanedUp) {
+  lose("configmaps/shop/a", R"(,"finalizers":["orphan","example.com/bucket"])");
+  lose("persistentvolumeclaims/shop/b", R"(,"finalizers":["kubernetes.io/pvc-protection"])");
+  EXPECT_EQ(row(plan(), "a").note,
+            "what its finalizer example.com/bucket has removed outside Kubernetes does not return");
+  EXPECT_EQ(row(plan(), "b").note, "");
+}
+
 TEST_F(KubePlan, UndoKeepsTheNewestStatusAndRaisesTheGeneration) {
   const std::string web = "deployments/shop/web";
   put(web, R"(,"generation":1)", R"(,"spec":1,"status":1)");

@@ -146,6 +146,23 @@ TEST_F(KubeReleases, AnUndoOfAnUpgradeLeavesTheRecordsOfTheMoment) {
   }
 }
 
+TEST_F(KubeReleases, ASecondRunCompletesAnUndoThatEndedAfterAnyRevision) {
+  deploy(1);
+  mark_moment();
+  deploy(2);
+  deploy(3);
+  request.verb = Request::Verb::undo;
+  request.selection.release = "web";
+  const MemoryStore upgraded = store;
+  for (int commits = 1; commits < 6; ++commits) {
+    store = upgraded;
+    store.commits_left = commits;
+    ASSERT_TRUE(run().error);
+    EXPECT_TRUE(run().is_complete());
+    EXPECT_EQ(history(), "1 deployed, ") << commits;
+  }
+}
+
 TEST_F(KubeReleases, ARecordThatHelmHasTouchedAgainIsNotRemoved) {
   deploy(1);
   mark_moment();

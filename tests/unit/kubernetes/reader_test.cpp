@@ -43,10 +43,25 @@ TEST(StoredValue, AnotherObjectKeepsTheRestOfTheEnvelope) {
 }
 
 TEST(StoredValue, AnEncryptedOneShowsOnlyItsKey) {
-  EXPECT_EQ(encryption_key_of("k8s:enc:aescbc:v1:first:a:b"), "aescbc:v1:first");
-  EXPECT_EQ(encryption_key_of("k8s:enc:"), "::");
-  EXPECT_EQ(encryption_key_of("{}"), "identity");
+  EXPECT_EQ(read_encryption("k8s:enc:aescbc:v1:first:a:b").key, "first");
+  EXPECT_EQ(read_encryption("k8s:enc:aescbc:v1:at-14:05:00+01:00:\xff:").key, "at-14:05:00+01:00");
+  EXPECT_EQ(read_encryption("k8s:enc:").key, "");
+  EXPECT_EQ(read_encryption("{}").key, "identity");
   EXPECT_FALSE(Object("k8s:enc:aescbc:v1:first:a:b").is_readable());
+}
+
+TEST(StoredValue, ColonsInANameOrInTheCiphertextDoNotConfuseTwoKeys) {
+  const auto share = [](const std::string& first, const std::string& second) {
+    const std::string start = "k8s:enc:aesgcm:v1:";
+    return read_encryption(start + first).has_key_of(read_encryption(start + second));
+  };
+  EXPECT_TRUE(share("at-14:05:00Z:\xff", "at-14:05:00Z:xy:\xff"));
+  EXPECT_TRUE(share("first::\xff", "first:x:\xff"));
+  EXPECT_FALSE(share("at-14:05:00Z:\xff", "at-14:40:00Z:\xff"));
+  EXPECT_FALSE(share("key:1:\xff", "key:2:\xff"));
+  EXPECT_FALSE(share("key:\xff", "key:of-march:\xff"));
+  EXPECT_FALSE(share("key:\xff", "keys:\xff"));
+  EXPECT_FALSE(read_encryption("k8s:enc:aesgcm:v1:identity:").has_key_of(read_encryption("{}")));
 }
 
 TEST(KubernetesObject, JsonAndProtobufReadAlike) {

@@ -80,7 +80,7 @@ std::vector<value_diff::Line> diff_objects(std::string_view key,
   const auto read = [&](std::string_view value) {
     auto document = document_of(value);
     if (!document) {
-      const std::string name = terminal::shorten(split(encryption_key_of(value), ':').back());
+      const std::string name = terminal::shorten(read_encryption(value).key);
       remark =
           is_encrypted(value)
               ? fmt::format("encrypted with key {}: its content and its tool cannot be seen", name)

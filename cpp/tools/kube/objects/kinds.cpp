@@ -131,6 +131,11 @@ void Kinds::define(std::string_view key, std::string_view value) {
 }
 
 std::optional<ObjectName> Kinds::name_of(std::string_view key) const {
+  if (prefix_ == kOpenShiftPrefix && key.starts_with(kOpenShiftNamespaces)) {
+    const std::string name(key.substr(kOpenShiftNamespaces.size()));
+    if (name.empty() || name.find('/') != std::string::npos) return {};
+    return ObjectName{kinds_.find(kNamespaces)->second, "", name};
+  }
   if (!key.starts_with(prefix_)) return {};
   const arguments::Words parts = split(key.substr(prefix_.size()), '/');
   if (std::ranges::count(parts, std::string()) > 0) return {};
@@ -151,6 +156,8 @@ std::optional<ObjectName> Kinds::name_of(std::string_view key) const {
 
 std::string Kinds::key_of(std::string_view folder, std::string_view namespace_name,
                           std::string_view name) const {
+  if (prefix_ == kOpenShiftPrefix && folder == kNamespaces)
+    return fmt::format("{}{}", kOpenShiftNamespaces, name);
   return fmt::format("{}{}/{}{}{}", prefix_, folder, namespace_name,
                      namespace_name.empty() ? "" : "/", name);
 }
@@ -197,7 +204,7 @@ const Kind* Kinds::find(std::string_view api_version, std::string_view kind) con
 
 std::string Kinds::key_of(const Owner& owner, std::string_view namespace_name) const {
   const Kind* kind = find(owner.api_version, owner.kind);
-  if (kind == nullptr) return {};
+  if (kind == nullptr || prefix_ == kOpenShiftPrefix) return {};
   const std::string key =
       key_of(kind->folder, kind->scope == Kind::Scope::cluster ? "" : namespace_name, owner.name);
   return name_of(key) ? key : std::string();

@@ -17,6 +17,9 @@
 namespace paxledger::kube {
 
 inline constexpr std::string_view kDefaultPrefix = "/registry/";
+// OpenShift has a second API server in the same etcd, which uses the namespaces of kube-apiserver.
+inline constexpr std::string_view kOpenShiftPrefix = "/openshift.io/";
+inline constexpr std::string_view kOpenShiftNamespaces = "/kubernetes.io/namespaces/";
 
 // The folders of the kinds that have rules of their own.
 inline constexpr std::string_view kNamespaces = "namespaces";

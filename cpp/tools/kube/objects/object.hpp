@@ -5,12 +5,13 @@
 
 namespace paxledger::kube {
 
-using kubernetes::encryption_key_of;
+using kubernetes::Encryption;
 using kubernetes::Fields;
 using kubernetes::has_same_content;
 using kubernetes::is_controller_annotation;
 using kubernetes::is_encrypted;
 using kubernetes::Object;
 using kubernetes::Owner;
+using kubernetes::read_encryption;
 
 }  // namespace paxledger::kube

@@ -79,6 +79,24 @@ void add_kinds_of(const Backup& backup, Kinds& kinds) {
   }
 }
 
+std::vector<kv::KeyRange> ranges_between_kinds(const Kinds& kinds) {
+  std::set<std::string> folders;
+  for (const std::string_view folder : kInternalFolders)
+    folders.insert(kinds.key_of(folder, "", ""));
+  for (const auto& [folder, kind] : kinds.by_folder()) {
+    if (!is_quiet(kind)) folders.insert(kinds.key_of(folder, "", ""));
+  }
+  std::vector<kv::KeyRange> found;
+  kv::KeyRange rest = kv::KeyRange::of_prefix(kinds.prefix());
+  for (const std::string& folder : folders) {
+    if (!folder.starts_with(kinds.prefix())) continue;
+    found.push_back({rest.from, folder});
+    rest.from = kv::KeyRange::of_prefix(folder).to;
+  }
+  found.push_back(rest);
+  return joined(std::move(found));
+}
+
 Result<Selector> Selector::of(const Selection& selection, Kinds kinds) {
   if (selection.namespace_name.find('/') != std::string::npos) {
     return Error{
@@ -227,26 +245,14 @@ std::vector<std::string> Selector::named_keys() const {
 }
 
 std::vector<kv::KeyRange> Selector::ranges_of_all_kinds() const {
-  std::vector<kv::KeyRange> found;
-  std::set<std::string> folders;
-  for (const std::string_view folder : kInternalFolders)
-    folders.insert(kinds_.key_of(folder, "", ""));
+  std::vector<kv::KeyRange> found = ranges_between_kinds(kinds_);
   for (const auto& [folder, kind] : kinds_.by_folder()) {
-    if (is_quiet(kind)) continue;
-    folders.insert(kinds_.key_of(folder, "", ""));
-    if (skips(kind) || (!namespace_name_.empty() && kind.scope == Kind::Scope::cluster)) continue;
+    if (is_quiet(kind) || skips(kind)) continue;
+    if (!namespace_name_.empty() && kind.scope == Kind::Scope::cluster) continue;
     found.push_back(kv::KeyRange::of_prefix(kinds_.key_of(folder, namespace_name_, "")));
   }
   if (!namespace_name_.empty())
     found.push_back(kv::KeyRange::of_key(kinds_.key_of(kNamespaces, "", namespace_name_)));
-
-  // The quiet kinds and those of a newer Kubernetes lie between these folders.
-  kv::KeyRange rest = kv::KeyRange::of_prefix(kinds_.prefix());
-  for (const std::string& folder : folders) {
-    found.push_back({rest.from, folder});
-    rest.from = kv::KeyRange::of_prefix(folder).to;
-  }
-  found.push_back(rest);
   return found;
 }
 

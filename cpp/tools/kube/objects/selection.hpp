@@ -26,6 +26,10 @@ struct Selection {
 [[nodiscard]] Result<Kinds> read_kinds(Store& store, std::string_view prefix, Revision since);
 void add_kinds_of(const Backup& backup, Kinds& kinds);
 
+// Returns the rising ranges under the prefix that lie between the folders of the busy kinds. They
+// have the kinds that hardly ever change, those of a newer Kubernetes, and what is not understood.
+[[nodiscard]] std::vector<kv::KeyRange> ranges_between_kinds(const Kinds& kinds);
+
 class Selector {
  public:
   // Errors: configuration.

@@ -1,15 +1,15 @@
 // Carries out a plan (plan.hpp).
 //
-// Controllers and people keep writing while the user reads the plan. So each transaction is made
-// from a fresh read of its keys, and holds only if they are unchanged. An object that somebody else
-// has touched is given up, and the others continue.
+// Controllers and people keep writing while the user reads the plan. So the keys of a few steps
+// (steps.hpp) are read again, and the transaction of each step holds only if its keys are unchanged
+// since. An object that somebody else has touched is given up, and the others continue.
 //
 // After the last write and a pause, every object is read again. What the garbage collector may have
 // taken is written again, for a few rounds.
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <ranges>
+#include <array>
 #include <span>
 
 #include "base/try.hpp"
@@ -17,54 +17,30 @@
 #include "tools/kube/plans/advice.hpp"
 #include "tools/kube/plans/candidates.hpp"
 #include "tools/kube/plans/controller_fields.hpp"
+#include "tools/kube/plans/invariants.hpp"
 #include "tools/kube/plans/services.hpp"
+#include "tools/kube/plans/steps.hpp"
 #include "tools/kube/plans/volumes.hpp"
 
 namespace paxledger::kube {
 namespace {
 
-constexpr std::size_t kStepBytesMax = std::size_t{3} << 19;  // It leaves room for the bitmaps.
-constexpr std::size_t kStepRowsMax = 1000;
+// One read serves this many steps, so that dependents follow their owner without delay.
+constexpr std::size_t kStepsPerRead = 100;
 constexpr int kAttemptsMax = 5;
 constexpr int kRoundsMax = 3;
 // The garbage collector looks for new kinds every 30 s, which is ten times the default of `settle`.
 constexpr int kDiscoveryPauses = 12;
 
-using Step = std::span<Row* const>;
+using Rows = std::span<Row* const>;
 
-// Returns the first rows that are of one layer, and fit into one transaction.
-Step first_step(Step rows) {
-  std::size_t count = 0;
-  std::size_t bytes = 0;
-  for (const Row* row : rows) {
-    bytes += 2 * row->key.size() + row->old->value.size() +
-             (row->present ? row->present->value.size() : 0);
-    if (count > 0 &&
-        (bytes > kStepBytesMax || count == kStepRowsMax || row->layer != rows[0]->layer))
-      break;
-    ++count;
-  }
-  return rows.first(count);
+std::vector<Row*> rows_of(std::span<const Step> steps) {
+  std::vector<Row*> rows;
+  for (const Step& step : steps) rows.insert(rows.end(), step.begin(), step.end());
+  return rows;
 }
 
-// The garbage collector deletes a dependent that returns before its owner (order.hpp).
-void check_order(Step rows) {
-  std::set<std::string_view> later;
-  std::size_t layer = SIZE_MAX;
-  for (const Row* row : rows | std::views::reverse) {
-    invariant(row->layer <= layer, "the layers are written in rising order");
-    layer = row->layer;
-    later.insert(row->key);
-    for (const std::string& key : row->owners) {
-      invariant(!later.contains(key), "owners precede their dependents");
-    }
-    for (const std::string& key : row->needs) {
-      invariant(!later.contains(key), "a row comes after those that it needs");
-    }
-  }
-}
-
-std::vector<SharedBytes> services_in(Step rows) {
+std::vector<SharedBytes> services_in(Rows rows) {
   std::vector<SharedBytes> values;
   for (const Row* row : rows) {
     if (row->writes() && row->name.is(kServices)) values.push_back(row->old->value);
@@ -95,9 +71,12 @@ class Applier {
   }
 
  private:
+  enum class Ending : std::uint8_t { done, changed, too_large };  // of the transaction of a step
+
   struct State {
-    std::map<std::string, std::optional<StoredObject>> versions;
+    PresentObjects versions;
     std::set<std::string> alive;
+    std::vector<SharedBytes> unreserved;  // the Services whose ports are still to be reserved
   };
 
   // Returns nothing if a key has changed since it was read.
@@ -143,7 +122,7 @@ class Applier {
   }
 
   // Tells whether a row has an owner that is itself owned, and whose kind has only just returned.
-  [[nodiscard]] bool needs_discovery(Step rows) const {
+  [[nodiscard]] bool needs_discovery(Rows rows) const {
     for (const Row* row : rows) {
       for (const std::string& key : row->owners) {
         const auto owner = rows_.find(key);
@@ -154,14 +133,16 @@ class Applier {
     return false;
   }
 
-  Result<void> write_layers(Step rows) {
+  Result<void> write_layers(Rows rows) {
+    check_rows(plan_);
     check_order(rows);
     bool awaits_discovery = needs_discovery(rows);
     while (!rows.empty()) {
-      const Step step = first_step(rows);
-      RETURN_IF_ERROR(write_step(step));
-      rows = rows.subspan(step.size());
-      if (rows.empty() || rows[0]->layer == step[0]->layer) continue;
+      const auto is_later = [&rows](const Row* row) { return row->layer != rows[0]->layer; };
+      const Rows layer(rows.begin(), std::ranges::find_if(rows, is_later));
+      RETURN_IF_ERROR(write_layer(layer));
+      rows = rows.subspan(layer.size());
+      if (rows.empty()) break;
       if (std::exchange(awaits_discovery, false)) {
         RETURN_IF_ERROR(
             wait(kDiscoveryPauses, "waiting for the garbage collector to see the definitions"));
@@ -172,45 +153,81 @@ class Applier {
     return {};
   }
 
-  Result<void> write_step(Step rows) {
-    for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
-      ASSIGN_OR_RETURN(writes, writes_for(rows));
-      if (writes.empty()) return {};
-      const Commit ended = store_.commit(writes);
-      if (ended.is_too_large && rows.size() > 1) break;
-      ASSIGN_OR_RETURN(revision, revision_of(ended));
-      if (!revision) continue;
-      applied_.revisions.push_back(*revision);
-      for (const Write& write : writes) written_[write.key] = *revision;
-      return {};
+  Result<void> write_layer(Rows layer) {
+    const std::vector<Step> all = steps_of(layer);
+    check_order(rows_of(all));
+    for (std::span<const Step> steps = all; !steps.empty();) {
+      const std::size_t count = std::min(steps.size(), kStepsPerRead);
+      RETURN_IF_ERROR(write_steps(steps.first(count)));
+      steps = steps.subspan(count);
+      if (!steps.empty()) RETURN_IF_ERROR(store_.pause({}));  // It ends at an interruption.
     }
-    if (rows.size() == 1) {
-      rows[0]->decide(Row::Action::blocked, "others keep changing it");
-      return {};
-    }
-    // Fewer keys fit into a transaction of etcd, and are less likely to change after the read.
-    RETURN_IF_ERROR(write_step(rows.first(rows.size() / 2)));
-    return write_step(rows.subspan(rows.size() / 2));
+    return {};
   }
 
-  // Reads the rows, and what they need.
-  Result<State> read_state(Step rows) {
+  Result<void> write_steps(std::span<const Step> steps) {
+    for (int failures = 0; !steps.empty();) {
+      ASSIGN_OR_RETURN(state, read_state(rows_of(steps)));
+      Ending ending = Ending::done;
+      for (; !steps.empty(); steps = steps.subspan(1), failures = 0) {
+        ASSIGN_OR_RETURN(ended, write_step(steps.front(), state));
+        ending = ended;
+        if (ending != Ending::done) break;
+      }
+      if (ending == Ending::done) break;
+      if (ending == Ending::changed && ++failures < kAttemptsMax) continue;
+      RETURN_IF_ERROR(write_in_parts(steps.front()));
+      steps = steps.subspan(1);
+      failures = 0;
+    }
+    return {};
+  }
+
+  // Fewer keys fit into a transaction of etcd, and are less likely to change after the read.
+  Result<void> write_in_parts(const Step& step) {
+    if (step.size() == 1) {
+      step.front()->decide(Row::Action::blocked, "others keep changing it");
+      return {};
+    }
+    const auto middle = step.begin() + std::ssize(step) / 2;
+    return write_steps(std::array{Step(step.begin(), middle), Step(middle, step.end())});
+  }
+
+  Result<Ending> write_step(const Step& step, State& state) {
+    ASSIGN_OR_RETURN(writes, writes_for(step, state));
+    if (writes.empty()) return Ending::done;
+    check_transaction(writes, plan_.request, rows_, state.versions);
+    const Commit ended = store_.commit(writes);
+    if (ended.is_too_large && step.size() > 1) return Ending::too_large;
+    ASSIGN_OR_RETURN(revision, revision_of(ended));
+    if (!revision) return Ending::changed;
+    applied_.revisions.push_back(*revision);
+    for (const Write& write : writes) written_[write.key] = *revision;
+    return Ending::done;
+  }
+
+  // Reads the rows and what they need, and gives up the Services whose ports others have.
+  Result<State> read_state(Rows rows) {
     std::set<std::string> keys;
     for (const Row* row : rows) {
       keys.insert(row->key);
       for (const std::string& key : prerequisites_of(*row, kinds_)) keys.insert(key);
     }
+    // The records of ports are read before the Services, so a new Service shows in one of the two.
+    for (const std::string& key : reservation_keys(kinds_, services_in(rows))) keys.insert(key);
     ASSIGN_OR_RETURN(versions, store_.get_many({keys.begin(), keys.end()}));
+    RETURN_IF_ERROR(check_claims(rows));
     State state;
     auto next = versions.begin();
     for (const std::string& key : keys) {
       if (is_alive(*next)) state.alive.insert(key);
       state.versions[key] = *next++;
     }
+    state.unreserved = services_in(rows);
     return state;
   }
 
-  Result<void> check_claims(Step rows) {
+  Result<void> check_claims(Rows rows) {
     if (services_in(rows).empty()) return {};
     ASSIGN_OR_RETURN(claims, ServiceClaims::read(store_, kinds_));
     for (Row* row : rows) {
@@ -237,14 +254,9 @@ class Applier {
                fmt::format("it needs {}, which is gone or going", kinds_.name_of(lost)->text()));
   }
 
-  Result<std::vector<Write>> writes_for(Step rows) {
-    // The records of ports are read before the Services, so a new Service shows in one of the two.
-    const std::vector<SharedBytes> services = services_in(rows);
-    ASSIGN_OR_RETURN(writes, services.empty() ? std::vector<Write>()
-                                              : reservations_for(store_, kinds_, services));
-    const std::size_t reservations = writes.size();
-    RETURN_IF_ERROR(check_claims(rows));
-    ASSIGN_OR_RETURN(state, read_state(rows));
+  // Afterwards, `state` is only right if the writes take effect.
+  Result<std::vector<Write>> writes_for(Rows rows, State& state) {
+    std::vector<Write> writes;
     for (Row* row : rows) {
       check_needs(*row, state);
       if (!row->writes()) continue;
@@ -259,13 +271,20 @@ class Applier {
         check_identity(*row, *present);
       } else {
         writes.push_back({row->key, Revision(0), row->old->value});
-        state.alive.insert(row->key);  // Later rows of this step may need it.
+        state.alive.insert(row->key);  // Later rows may need it.
       }
     }
-    // Nothing must be reserved for a Service that has just been given up.
-    if (services_in(rows).size() < services.size()) return writes_for(rows);
-    if (writes.size() == reservations) writes.clear();
+    if (!writes.empty()) add_reservations(rows, state, writes);
     return writes;
+  }
+
+  // A bitmap can have 128 KiB. So the first Service of a read reserves the ports of all.
+  void add_reservations(Rows rows, State& state, std::vector<Write>& writes) const {
+    for (const SharedBytes& service : services_in(rows)) {
+      const std::vector<SharedBytes> all = std::exchange(state.unreserved, {});
+      for (Write& write : reservations_for(kinds_, state.versions, service, all))
+        writes.push_back(std::move(write));
+    }
   }
 
   // Returns nothing if the object has its old content already, or must not get it.
@@ -324,7 +343,6 @@ class Applier {
 
   // Gives up the rows that have not stayed, except those that it returns for another round.
   Result<std::vector<Row*>> look_again() {
-    RETURN_IF_ERROR(check_claims(order_));
     ASSIGN_OR_RETURN(state, read_state(order_));
     std::vector<Row*> collected;
     for (Row* row : order_) {

@@ -9,6 +9,7 @@
 #include "tools/kube/objects/rules.hpp"
 #include "tools/kube/plans/advice.hpp"
 #include "tools/kube/plans/encrypted_members.hpp"
+#include "tools/kube/plans/snapshots.hpp"
 
 namespace paxledger::kube {
 namespace {
@@ -26,7 +27,10 @@ class Finder {
       RETURN_IF_ERROR(judge_encrypted_members(store_, request_, selector_, {since_, until_}, rows));
     RETURN_IF_ERROR(mark_named(rows));
     RETURN_IF_ERROR(add_terminating_namespace(rows));
-    if (request_.takes_deleted) RETURN_IF_ERROR(add_dependents(rows));
+    if (request_.takes_deleted) {
+      RETURN_IF_ERROR(add_returned(selector_, rows));
+      RETURN_IF_ERROR(add_dependents(rows));
+    }
     std::erase_if(rows, [this](const auto& entry) {
       const Row& row = entry.second;
       return is_alive(row.present) ? !request_.takes_changed : !request_.takes_deleted;
@@ -85,6 +89,25 @@ class Finder {
     return {};
   }
 
+  // An interrupted run may have brought back an owner without all its dependents. A diff does not
+  // show that the owner was ever deleted, so this adds it as an object that is in place.
+  Result<void> add_returned(const Selector& selector, RowsByKey& rows) {
+    if (request_.backup || request_.verb != Request::Verb::undo || !request_.until.is_present())
+      return {};
+    Request undelete = request_;
+    undelete.verb = Request::Verb::undelete;
+    ASSIGN_OR_RETURN(lost,
+                     read_rows(store_, undelete, selector, selector.ranges(), {since_, until_}));
+    for (const auto& [key, row] : lost) {
+      if (!row.old || !is_alive(row.present) || record_name_of(row.name)) continue;
+      if (!is_same_object(row.old->value.view(), row.present->value.view())) continue;
+      returned_.insert(key);
+      rows.emplace(key,
+                   Row{.key = key, .name = row.name, .old = row.present, .present = row.present});
+    }
+    return {};
+  }
+
   // Returns the other deleted objects in the namespaces where the rows can have dependents.
   Result<RowsByKey> find_neighbours(const RowsByKey& rows) {
     std::set<std::string> namespaces;
@@ -95,17 +118,18 @@ class Finder {
     if (namespaces.empty()) return RowsByKey();
     const Selector wider = selector_.widened(namespaces.size() == 1 ? *namespaces.begin() : "");
     ASSIGN_OR_RETURN(others, find(wider, wider.ranges()));
+    RETURN_IF_ERROR(add_returned(wider, others));
     std::erase_if(others, [&](const auto& each) {
       return rows.contains(each.first) || !leads_to_dependents(each.second);
     });
     return others;
   }
 
-  // An interrupted run may have brought back only the owner. A backup or a diff does not show that
-  // it was ever deleted.
+  // A backup does not show either whether an owner was deleted and has returned.
   [[nodiscard]] bool leads_to_dependents(const Row& row) const {
-    return was_lost(row) ||
-           (row.old && (request_.backup || (row.is_named && request_.verb == Request::Verb::undo)));
+    if (was_lost(row)) return true;
+    return row.old && (request_.backup || returned_.contains(row.key) ||
+                       (row.is_named && request_.verb == Request::Verb::undo));
   }
 
   // The garbage collector deletes dependents after their owner, and so perhaps after `until`.
@@ -227,6 +251,7 @@ class Finder {
   const Selector& selector_;
   Revision since_;
   Revision until_;
+  std::set<std::string> returned_;  // the keys that add_returned() has found
 };
 
 }  // namespace
@@ -247,6 +272,8 @@ std::vector<std::string> prerequisites_of(const Row& row, const Kinds& kinds) {
         kinds.key_of(kVolumes, "", Object(row.old->value.view()).spec().text("volumeName"));
     if (kinds.name_of(volume)) keys.push_back(volume);
   }
+  if (std::string content = content_key_of(kinds, row); !content.empty())
+    keys.push_back(std::move(content));
   return keys;
 }
 

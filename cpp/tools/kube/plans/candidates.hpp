@@ -19,7 +19,8 @@ namespace paxledger::kube {
                                                 const Selector& selector, Revision since,
                                                 Revision until);
 
-// Returns the keys of its namespace, its definition and its volume. Precondition: it has `old`.
+// Returns the keys of its namespace, its definition, and its volume or the content of its
+// snapshot. Precondition: it has `old`.
 [[nodiscard]] std::vector<std::string> prerequisites_of(const Row& row, const Kinds& kinds);
 
 // Returns the keys of its prerequisites, and the UIDs of its owners. Precondition: it has `old`.

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <set>
-#include <span>
 
 #include "base/try.hpp"
 #include "tools/kube/objects/rules.hpp"
@@ -13,7 +12,6 @@
 namespace paxledger::kube {
 namespace {
 
-constexpr std::size_t kDisksAtOnce = 200;
 constexpr int kKeepAttemptsMax = 10;
 
 // A volume that may erase its data, and its claim.
@@ -193,46 +191,27 @@ Result<Revision> start_of_danger(Store& store, const Request& request) {
   return since;
 }
 
-// Returns false if a volume has changed between the read and the write, or if they are too many.
-Result<bool> try_to_keep(Store& store, std::span<Disk* const> disks) {
-  std::vector<std::string> keys;
-  keys.reserve(disks.size());
-  for (const Disk* disk : disks) keys.push_back(disk->key);
-  ASSIGN_OR_RETURN(versions, store.get_many(std::move(keys)));
-  std::vector<Write> writes;
-  std::vector<Disk*> written;
-  for (std::size_t i = 0; i < disks.size(); ++i) {
-    const std::optional<StoredObject>& present = versions[i];
-    if (!present || !is_same_object(present->value.view(), disks[i]->version.value.view()))
-      continue;
+// Each volume gets a revision of its own, or its provisioner might miss Retain (steps.hpp).
+Result<void> keep_disk(Store& store, Disk& disk) {
+  std::optional<StoredObject> present = disk.version;
+  for (int attempt = 0; attempt < kKeepAttemptsMax; ++attempt) {
+    if (!present || !is_same_object(present->value.view(), disk.version.value.view())) break;
     const Object volume(present->value.view());
     if (!erases_its_data(volume)) {
-      disks[i]->kept = present->revision;
-      continue;
+      disk.kept = present->revision;
+      break;
     }
-    if (volume.status().text("phase") == "Released") disks[i]->has_lost_claim = true;
-    writes.push_back({disks[i]->key, present->revision, retained(volume)});
-    written.push_back(disks[i]);
+    if (volume.status().text("phase") == "Released") disk.has_lost_claim = true;
+    const Commit commit = store.commit({{disk.key, present->revision, retained(volume)}});
+    if (commit.error) return *commit.error;
+    if (commit.revision) {
+      disk.kept = *commit.revision;
+      break;
+    }
+    ASSIGN_OR_RETURN(changed, store.get(disk.key));
+    present = std::move(changed);
   }
-  if (writes.empty()) return true;
-  const Commit commit = store.commit(writes);
-  if (commit.is_too_large && disks.size() > 1) return false;
-  if (commit.error) return *commit.error;
-  if (!commit.revision) return false;
-  for (Disk* disk : written) disk->kept = *commit.revision;
-  return true;
-}
-
-// Fewer volumes are less likely to change between the read and the write.
-Result<void> keep_all(Store& store, std::span<Disk* const> disks) {
-  const int attempts = disks.size() == 1 ? kKeepAttemptsMax : 1;
-  for (int attempt = 0; attempt < attempts && disks.size() <= kDisksAtOnce; ++attempt) {
-    ASSIGN_OR_RETURN(is_done, try_to_keep(store, disks));
-    if (is_done) return {};
-  }
-  if (disks.size() == 1) return {};
-  RETURN_IF_ERROR(keep_all(store, disks.first(disks.size() / 2)));
-  return keep_all(store, disks.subspan(disks.size() / 2));
+  return {};
 }
 
 // Without a history, the old policies are those of the backup.
@@ -281,11 +260,10 @@ Note note_on_keeping(const Disk& disk) {
 }
 
 Result<void> keep_disks(Store& store, std::vector<Disk>& disks) {
-  std::vector<Disk*> chosen;
   for (Disk& disk : disks) {
-    if (disk.can_be_kept()) chosen.push_back(&disk);
+    if (disk.can_be_kept()) RETURN_IF_ERROR(keep_disk(store, disk));
   }
-  return keep_all(store, chosen);
+  return {};
 }
 
 Commands command_to_set_back(const Request& request, const std::vector<Disk>& disks) {

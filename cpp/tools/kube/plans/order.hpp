@@ -2,7 +2,7 @@
 //
 // Two dangers pull in opposite directions:
 //  - A controller that sees an owner without its dependents makes new ones, such as an empty claim.
-//    So dependents follow their owner at once, in the same transaction where they fit.
+//    So dependents follow their owner at once, the current ones in its revision (steps.hpp).
 //  - The garbage collector remembers the UIDs of deleted owners. If it sees a dependent before the
 //    owner, it examines that owner, and deletes it if the owner's own owner is in that memory. So
 //    the dependents of an object that has an owner itself come in the next *layer*, after a pause.

@@ -11,6 +11,7 @@
 #include "tools/kube/plans/controller_fields.hpp"
 #include "tools/kube/plans/controllers.hpp"
 #include "tools/kube/plans/early_deletions.hpp"
+#include "tools/kube/plans/foreign_objects.hpp"
 #include "tools/kube/plans/order.hpp"
 #include "tools/kube/plans/related_objects.hpp"
 #include "tools/kube/plans/releases.hpp"
@@ -128,6 +129,7 @@ Result<Draft> plan_at_once(Store& store, Request request) {
     }
   }
   ASSIGN_OR_RETURN(rows, find_candidates(store, request, selector, since, until));
+  const std::size_t found = rows.size();
   // Without a history, only the backup knows a release that was uninstalled.
   if (rows.empty() || (selector.release() && request.has_history)) {
     RETURN_IF_ERROR(selector.check_place(store));
@@ -136,6 +138,7 @@ Result<Draft> plan_at_once(Store& store, Request request) {
   RETURN_IF_ERROR(block_early_deletions(store, request, selector, since, rows));
   ASSIGN_OR_RETURN(notes, judge_releases(store, request, selector, {since, until}, rows));
   Plan plan{std::move(request), since, now, in_order(std::move(rows)), std::move(notes)};
+  invariant(plan.rows.size() >= found, "each object of the selection has a row");
   // A Service that cannot return must not take a port from another one.
   stop_dependents(plan.rows);
   RETURN_IF_ERROR(check_services(store, kinds, plan.rows));
@@ -154,6 +157,7 @@ Result<Plan> finished(Store& store, Draft draft) {
   // Helm's commands come after ours, since Helm makes a new object for each one that is missing.
   const std::vector<Note> of_helm = std::exchange(draft.plan.notes, {});
   RETURN_IF_ERROR(note_related_objects(store, draft.selector, plan_other, draft.plan));
+  RETURN_IF_ERROR(note_foreign_objects(store, draft.selector, draft.plan));
   draft.plan.notes.insert(draft.plan.notes.end(), of_helm.begin(), of_helm.end());
   note_several_owners(draft.plan);
   RETURN_IF_ERROR(note_young_objects(store, draft.plan));

@@ -8,10 +8,11 @@
 //  3. decides for each whether it returns, cannot, or is left to a controller (verdicts.hpp),
 //  4. makes Helm's records agree with the objects (releases.hpp),
 //  5. orders them: definitions, owners, dependents, encrypted values (order.hpp),
-//  6. and names what went with them outside the selection (related_objects.hpp).
+//  6. and names what went with them outside the selection (related_objects.hpp), or in
+//     another API server (foreign_objects.hpp).
 // apply_plan() writes them, watches whether they stay, and reports each that did not.
 //
-// Invariants:
+// Invariants, which apply_plan() asserts before it writes (invariants.hpp):
 //  1. Nothing is deleted, except Helm's records of the upgrades that an undo takes back.
 //  2. A deleted object returns only while its key is absent. `undelete` writes it byte for byte,
 //     except that a volume returns with the reclaim policy Retain.
@@ -19,6 +20,7 @@
 //  4. The only other keys that are written record which node ports and addresses are in use.
 //  5. Each deleted object of the selection has a row. It returns, has a reason, or has a controller
 //     that makes it again.
+//  6. Two objects of one kind never share a revision (steps.hpp).
 #pragma once
 
 #include <map>
@@ -106,6 +108,8 @@ struct Row {
 };
 
 using RowsByKey = std::map<std::string, Row>;
+// What one read has found under each of its keys.
+using PresentObjects = std::map<std::string, std::optional<StoredObject>>;
 
 // Returns the name of the enumerator.
 [[nodiscard]] std::string_view to_string(Row::Action action);
@@ -121,7 +125,7 @@ struct Plan {
   Request request;        // Its moments are revisions.
   Revision since;         // 0 with a backup
   Revision revision;      // of the state for which it was made
-  std::vector<Row> rows;  // The rows that write are in the order of their writes.
+  std::vector<Row> rows;  // Each row that writes is behind its owners and its needs.
   std::vector<Note> notes;
 
   // Leaves these keys alone, and blocks the rows that cannot return without them.

@@ -8,6 +8,7 @@
 #include "cmdline/arguments/words.hpp"
 #include "tools/kube/objects/rules.hpp"
 #include "tools/kube/plans/candidates.hpp"
+#include "tools/kube/plans/snapshots.hpp"
 #include "tools/kube/plans/volumes.hpp"
 
 namespace paxledger::kube {
@@ -38,6 +39,19 @@ Result<std::optional<StoredObject>> Prerequisites::present(const std::string& ke
   return lookup_.present(key);
 }
 
+// A controller removes old dependents only after a new version or run. Without one, it is rather an
+// interrupted undelete that has brought back the owner alone.
+bool Prerequisites::is_idle_since_backup(const std::string& key, const Row& row,
+                                         const StoredObject& present) const {
+  if (!request_.backup || !request_.backup->contains(key)) return false;
+  const Object saved(request_.backup->at(key).view());
+  const Object owner(present.value.view());
+  const std::vector<Owner> owners = Object(row.old->value.view()).owners();
+  return std::ranges::count(owners, owner.uid(), &Owner::uid) > 0 &&
+         saved.metadata().number("generation") == owner.metadata().number("generation") &&
+         saved.status().raw("lastScheduleTime") == owner.status().raw("lastScheduleTime");
+}
+
 // An old ReplicaSet or Job that was deleted under a living controller would be deleted again.
 Result<void> Prerequisites::check_clean_up(Row& row, const Object& object) {
   if (row.is_named || !is_kept_as_history(row.name, object)) return {};
@@ -48,7 +62,7 @@ Result<void> Prerequisites::check_clean_up(Row& row, const Object& object) {
     if (key.empty()) return {};
     ASSIGN_OR_RETURN(then,
                      row.deleted == Revision(0) ? present(key) : store_.get_at(key, row.deleted));
-    if (!is_alive(then)) return {};
+    if (!is_alive(then) || is_idle_since_backup(key, row, *then)) return {};
   }
   row.decide(
       Row::Action::left,
@@ -72,6 +86,9 @@ Result<void> Prerequisites::check_prerequisite(Row& row, const Object& object,
   } else if (name.is(kVolumes)) {
     RETURN_IF_ERROR(check_volume_of_claim(store_, request_, row,
                                           {.key = key, .name = name, .present = version}));
+  } else if (is_snapshot_content(name)) {
+    if (erases_its_snapshot(Object(version->value.view())))
+      row.warn(fmt::format("the deletion policy of {} may be erasing its data", name.text()));
   } else if (name.is(kDefinitions) && object.is_readable()) {
     const std::vector<std::string>& defined = needed_[key].versions;
     const std::string stored = split(object.api_version(), '/').back();
@@ -129,13 +146,15 @@ Result<void> Prerequisites::check_owners(Row& row, const Object& object) {
 }
 
 Result<Prerequisites::KeyUse> Prerequisites::use_of(const std::string& folder,
-                                                    const std::string& key) {
+                                                    const Encryption& encryption) {
+  const std::string key =
+      fmt::format("{}:{}:{}", encryption.provider, encryption.version, encryption.longest_key);
   if (const auto known = key_uses_.find({folder, key}); known != key_uses_.end())
     return known->second;
   KeyUse use;
   const auto range = kv::KeyRange::of_prefix(kinds_.key_of(folder, "", ""));
   RETURN_IF_ERROR(store_.scan(range, {}, [&](const kv::ScanItem& item) {
-    use.is_used = encryption_key_of(item.value.view()) == key;
+    use.is_used = read_encryption(item.value.view()).has_key_of(encryption);
     use.newest_other = std::max(use.newest_other, item.revision);
     return !use.is_used;
   }));
@@ -146,12 +165,13 @@ Result<Prerequisites::KeyUse> Prerequisites::use_of(const std::string& folder,
 // One value that kube-apiserver cannot decrypt breaks every list of its kind. Its configuration
 // is not in the store, but a key is only retired after all objects were written with another.
 Result<void> Prerequisites::check_encryption(Row& row) {
-  const std::string key = encryption_key_of(row.old->value.view());
-  const std::string name = split(key, ':').back();
+  const Encryption encryption = read_encryption(row.old->value.view());
+  const std::string name(encryption.key);
   const bool is_plain = !is_encrypted(row.old->value.view());
   const std::string how = is_plain ? "stored without encryption" : "encrypted with key " + name;
-  ASSIGN_OR_RETURN(use, use_of(row.name.kind.folder, key));
-  const bool is_confirmed = use.is_used || std::ranges::count(request_.encryption_keys, name) > 0;
+  ASSIGN_OR_RETURN(use, use_of(row.name.kind.folder, encryption));
+  const auto fits = [&encryption](const std::string& each) { return encryption.fits(each); };
+  const bool is_confirmed = use.is_used || std::ranges::any_of(request_.encryption_keys, fits);
   if (!is_confirmed && use.newest_other > row.old->revision) {
     row.decide(Row::Action::blocked, fmt::format("{}, which seems retired; if kube-apiserver "
                                                  "still reads that, add --encryption-key {}",

@@ -43,11 +43,13 @@ class Prerequisites {
   };
 
   Result<std::optional<StoredObject>> present(const std::string& key);
+  [[nodiscard]] bool is_idle_since_backup(const std::string& key, const Row& row,
+                                          const StoredObject& present) const;
   Result<void> check_clean_up(Row& row, const Object& object);
   Result<void> check_prerequisite(Row& row, const Object& object, const std::string& key);
   void report_absent(Row& row, const ObjectName& needed) const;
   Result<void> check_owners(Row& row, const Object& object);
-  Result<KeyUse> use_of(const std::string& folder, const std::string& key);
+  Result<KeyUse> use_of(const std::string& folder, const Encryption& encryption);
   Result<void> check_encryption(Row& row);
 
   Store& store_;

@@ -98,27 +98,51 @@ class ReleaseJudge {
     return last && *last ? (*last)->revision : Revision(0);
   }
 
+  // Tells whether this write has made a record the deployed one again. Encryption gives each write
+  // other bytes, so only an undo repeats an earlier value.
+  Result<bool> was_reinstated(const std::string& key, Revision write) {
+    ASSIGN_OR_RETURN(written, store_.get_at(key, write));
+    if (!written) return false;
+    if (!is_encrypted(written->value.view()))
+      return record_status_of(key, written->value.view()) == "deployed";
+    for (Revision later = write;;) {
+      const auto earlier = store_.get_at(key, Revision(later.value() - 1));
+      if (!earlier && earlier.error().code != ErrorCode::pruned) return earlier.error();
+      if (!earlier || !*earlier) return false;
+      if ((*earlier)->value == written->value) return true;
+      later = (*earlier)->revision;
+    }
+  }
+
   // Helm counts upwards. So if a record was written after one with a higher number had gone, the
-  // release was installed again, or an undo has taken that upgrade back.
+  // release was installed again. An undo of an upgrade reinstates the earlier record, and then
+  // removes the later ones.
   Result<void> leave_outdated_records() {
     std::set<std::uint64_t> numbers;
     for (const auto& entry : own_.records) numbers.insert(entry.first);
     for (const auto& entry : present_) numbers.insert(entry.first);
-    Revision written;
+    Revision written;  // the last write of any record with a lower number
+    std::string written_key;
     bool is_installed_again = false;
     for (const std::uint64_t number : numbers) {
       const auto found = own_.records.find(number);
       Row* const row = found == own_.records.end() ? nullptr : found->second;
-      if (row != nullptr && row->action == Row::Action::restore &&
-          (request_.backup ? is_installed_again : written >= row->deleted)) {
+      const bool returns = row != nullptr && row->action == Row::Action::restore;
+      ASSIGN_OR_RETURN(last, last_write_of(number));
+      ASSIGN_OR_RETURN(is_undone, returns && !request_.backup && written > last
+                                      ? was_reinstated(written_key, written)
+                                      : false);
+      if (returns &&
+          (request_.backup ? is_installed_again : is_undone || written >= row->deleted)) {
         if (!row->is_named) row->action = Row::Action::left;
         row->note = "Helm's history has gone on without it";
         if (row->is_named) row->warn("the next upgrade may start from its values");
       }
       if (row != nullptr && row->present && row->action == Row::Action::blocked)
         is_installed_again = true;
-      ASSIGN_OR_RETURN(last, last_write_of(number));
-      written = std::max(written, last);
+      if (last <= written) continue;
+      written = last;
+      written_key = row != nullptr ? row->key : present_.at(number).key;
     }
     return {};
   }

@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <cstdlib>
 
@@ -14,6 +15,7 @@ namespace paxledger::kube {
 namespace {
 
 constexpr std::uint64_t kBitmapBitsMax = std::uint64_t{1} << 20;
+constexpr std::string_view kBitmaps[] = {"servicenodeports", "serviceips", "secondaryserviceips"};
 
 std::set<std::uint64_t> node_ports_of(const Fields& spec) {
   std::set<std::uint64_t> ports{spec.number("healthCheckNodePort")};
@@ -121,25 +123,36 @@ std::string with_reservations(std::string_view allocation, std::string_view serv
   return object.with_fields(fields);
 }
 
-Result<std::vector<Write>> reservations_for(Store& store, const Kinds& kinds,
-                                            const std::vector<SharedBytes>& services) {
-  std::vector<std::string> keys{kinds.key_of("ranges", "", "servicenodeports"),
-                                kinds.key_of("ranges", "", "serviceips"),
-                                kinds.key_of("ranges", "", "secondaryserviceips")};
-  const std::size_t bitmaps = keys.size();
+std::vector<std::string> reservation_keys(const Kinds& kinds,
+                                          const std::vector<SharedBytes>& services) {
+  std::vector<std::string> keys;
+  if (services.empty()) return keys;
+  for (const std::string_view name : kBitmaps) keys.push_back(kinds.key_of("ranges", "", name));
   for (const SharedBytes& service : services) {
-    for (const std::string& address : addresses_of(Object(service.view()).spec())) {
+    for (const std::string& address : addresses_of(Object(service.view()).spec()))
       keys.push_back(kinds.key_of("ipaddresses", "", address));
-    }
   }
-  ASSIGN_OR_RETURN(versions, store.get_many(keys));
+  return keys;
+}
+
+bool is_bitmap_key(std::string_view prefix, std::string_view key) {
+  const Kinds kinds(prefix);
+  return std::ranges::any_of(
+      kBitmaps, [&](std::string_view name) { return key == kinds.key_of("ranges", "", name); });
+}
+
+std::vector<Write> reservations_for(const Kinds& kinds, const PresentObjects& present,
+                                    const SharedBytes& service,
+                                    const std::vector<SharedBytes>& unreserved) {
+  const std::vector<std::string> keys = reservation_keys(kinds, {service});
   std::vector<Write> writes;
-  for (std::size_t i = 0; i < keys.size(); ++i) {
-    writes.push_back({keys[i], versions[i] ? versions[i]->revision : Revision(0)});
-    if (i >= bitmaps || !versions[i]) continue;
-    std::string value(versions[i]->value.view());
-    for (const SharedBytes& service : services) value = with_reservations(value, service.view());
-    if (value != versions[i]->value.view()) writes.back().value = SharedBytes(std::move(value));
+  for (std::size_t i = unreserved.empty() ? std::size(kBitmaps) : 0; i < keys.size(); ++i) {
+    const std::optional<StoredObject>& record = present.at(keys[i]);
+    writes.push_back({keys[i], record ? record->revision : Revision(0)});
+    if (i >= std::size(kBitmaps) || !record) continue;
+    std::string value(record->value.view());
+    for (const SharedBytes& each : unreserved) value = with_reservations(value, each.view());
+    if (value != record->value.view()) writes.back().value = SharedBytes(std::move(value));
   }
   return writes;
 }

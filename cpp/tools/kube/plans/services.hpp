@@ -29,10 +29,17 @@ class ServiceClaims {
   std::multimap<std::string, std::string> holders_;
 };
 
-// Returns the writes that reserve the ports and addresses of these Services. They fail if
-// kube-apiserver has handed out any since this call.
-[[nodiscard]] Result<std::vector<Write>> reservations_for(Store& store, const Kinds& kinds,
-                                                          const std::vector<SharedBytes>& services);
+// Returns the keys that record whether the ports and addresses of these Services are in use.
+[[nodiscard]] std::vector<std::string> reservation_keys(const Kinds& kinds,
+                                                        const std::vector<SharedBytes>& services);
+[[nodiscard]] bool is_bitmap_key(std::string_view prefix, std::string_view key);
+
+// Returns the writes that go with `service`. They set the bits of the `unreserved` Services, and
+// fail if kube-apiserver has handed out a port or its address since `present` was read.
+// Precondition: `present` has the reservation_keys().
+[[nodiscard]] std::vector<Write> reservations_for(const Kinds& kinds, const PresentObjects& present,
+                                                  const SharedBytes& service,
+                                                  const std::vector<SharedBytes>& unreserved);
 
 // Returns a stored RangeAllocation in which the ports or addresses of the Service are taken.
 [[nodiscard]] std::string with_reservations(std::string_view allocation, std::string_view service);

@@ -5,12 +5,14 @@
 #include <algorithm>
 
 #include "base/try.hpp"
+#include "cmdline/arguments/words.hpp"
 #include "tools/kube/objects/manifest.hpp"
 #include "tools/kube/objects/rules.hpp"
 #include "tools/kube/plans/advice.hpp"
 #include "tools/kube/plans/controller_fields.hpp"
 #include "tools/kube/plans/prerequisites.hpp"
 #include "tools/kube/plans/services.hpp"
+#include "tools/kube/plans/snapshots.hpp"
 #include "tools/kube/plans/volumes.hpp"
 
 namespace paxledger::kube {
@@ -21,6 +23,16 @@ namespace {
 constexpr std::string_view kReplaceableFolders[] = {
     "configmaps", "daemonsets", "deployments", kJobs, kClaims, kPods, "secrets", kServices};
 
+// Finalizers that begin with these texts remove nothing, or have rules of their own here.
+constexpr std::string_view kUnderstoodFinalizers[] = {"batch.kubernetes.io/",
+                                                      "customresourcecleanup.apiextensions.k8s.io",
+                                                      "foregroundDeletion",
+                                                      "groupsnapshot.storage.kubernetes.io/",
+                                                      "kubernetes.io/",
+                                                      "networking.k8s.io/",
+                                                      "orphan",
+                                                      "snapshot.storage.kubernetes.io/"};
+
 bool is_undecodable(const StoredObject& version) {
   return !is_encrypted(version.value.view()) && !document_of(version.value.view());
 }
@@ -28,6 +40,18 @@ bool is_undecodable(const StoredObject& version) {
 // Skipping an object is a failure if the user has asked for it by name.
 void skip(Row& row, Row::Action action, const char* reason) {
   row.decide(row.is_named ? Row::Action::blocked : action, reason);
+}
+
+// An operator removes its finalizer after it has cleaned up, for example a database in a cloud.
+void warn_of_finalizers(Row& row, const Object& object) {
+  arguments::Words finalizers = object.metadata().texts("finalizers");
+  std::erase_if(finalizers, [](const std::string& name) {
+    return std::ranges::any_of(kUnderstoodFinalizers,
+                               [&name](std::string_view each) { return name.starts_with(each); });
+  });
+  if (finalizers.empty()) return;
+  row.warn(fmt::format("what its finalizer {} has removed outside Kubernetes does not return",
+                       arguments::join(finalizers, " or ")));
 }
 
 // Returns a line that deletes the present object, and keeps the disk of a claim.
@@ -92,8 +116,12 @@ class Judge {
       row.decide(Row::Action::left, "it is a hook, which Helm deletes after its run");
     } else if (row.name.is(kVolumes)) {
       return judge_deleted_volume(store_, request_, kinds_, row);
+    } else if (is_snapshot_content(row.name)) {
+      return judge_deleted_content(store_, row);
     } else if (row.name.is(kJobs) || row.name.is("cronjobs")) {
       return judge_deleted_work(row, object);
+    } else {
+      warn_of_finalizers(row, object);
     }
     return {};
   }

@@ -5,6 +5,7 @@
 #include "base/try.hpp"
 #include "tools/kube/objects/rules.hpp"
 #include "tools/kube/plans/advice.hpp"
+#include "tools/kube/plans/snapshots.hpp"
 
 namespace paxledger::kube {
 namespace {
@@ -91,6 +92,8 @@ std::string claim_key_of(const Kinds& kinds, const Object& volume) {
 
 Result<bool> would_erase(Lookup& lookup, const Kinds& kinds, const Row& row, const Object& old,
                          const Object& present) {
+  if (is_snapshot_content(row.name))
+    return !row.is_named && erases_its_snapshot(old) && !erases_its_snapshot(present);
   if (!row.name.is(kVolumes) || erases_its_data(present)) return false;
   if (!old.is_readable()) return true;  // An encrypted value can have any policy.
   if (!erases_its_data(old)) return false;

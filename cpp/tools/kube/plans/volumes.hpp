@@ -20,7 +20,7 @@ namespace paxledger::kube {
 // Returns the key of its claim, or an empty text.
 [[nodiscard]] std::string claim_key_of(const Kinds& kinds, const Object& volume);
 
-// Tells whether the volume `present` must not get the content of `old`.
+// Tells whether the volume or snapshot `present` must not get the content of `old`.
 [[nodiscard]] Result<bool> would_erase(Lookup& lookup, const Kinds& kinds, const Row& row,
                                        const Object& old, const Object& present);
 
