@@ -51,7 +51,12 @@ def far_from(endpoint):
 
     def connect(client):
         time.sleep(2 * ONE_WAY)  # for the handshake of TCP
-        with client, socket.create_connection((host, int(port))) as node:
+        # If the node has stopped meanwhile, the client sees its connection close.
+        with (
+            client,
+            contextlib.suppress(ConnectionError),
+            socket.create_connection((host, int(port))) as node,
+        ):
             back = threading.Thread(target=carry, args=(node, client), daemon=True)
             back.start()
             carry(client, node)
