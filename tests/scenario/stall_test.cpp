@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -145,6 +146,48 @@ TEST(StalledLeader, StaysIfAllDisksAreSlow) {
     ASSERT_TRUE(play.done(key, seconds(10)));
   }
   EXPECT_EQ(play.world().status(kOne).promised, ballot);
+}
+
+// Writes at the leader until these nodes have reported their full disks.
+void fill_disks(Play& play, const std::set<NodeId>& full, std::uint64_t& sequence) {
+  for (const NodeId node : full) {
+    SimulatedDisk& disk = play.world().disk(node).disk();
+    disk.limit_bytes(disk.bytes_used());
+  }
+  const auto is_full = [&](NodeId node) { return play.world().status(node).disk_full; };
+  const auto are_full = [&] { return std::ranges::all_of(full, is_full); };
+  ASSERT_TRUE(write_until(play, kOne, sequence, are_full, seconds(60)));
+  play.run(milliseconds(200));
+}
+
+TEST(FullDisks, ALeaderThatMissedTheNewsOfRoomIsReplaced) {
+  constexpr NodeId kFour{4};
+  constexpr NodeId kFive{5};
+  Serving play(nodes(5));
+  std::uint64_t sequence = 0;
+  fill_disks(play, {kThree, kFour, kFive}, sequence);
+  play.loses = [&](const InFlight& flight) { return flight.to == kOne && flight.from >= kFour; };
+  for (const NodeId node : {kFour, kFive}) play.world().disk(node).disk().limit_bytes(UINT64_MAX);
+
+  ASSERT_TRUE(play.reach([&] { return play.leader() > kOne; }, seconds(3)));
+  play.run(milliseconds(200));
+  EXPECT_TRUE(play.done(play.put(kTwo, ++sequence, "value")));
+  play.expect_no_violations();
+}
+
+TEST(FullDisks, TheLeaderStaysAndRefusesAtOnceWhileAFullNodeIsStopped) {
+  Serving play(nodes(3));
+  std::uint64_t sequence = 0;
+  fill_disks(play, {kTwo, kThree}, sequence);
+  const paxos::Ballot ballot = play.world().status(kOne).promised;
+  play.world().kill(kThree, nullptr);
+  play.run(seconds(10));
+
+  EXPECT_EQ(play.world().status(kOne).promised, ballot);
+  EXPECT_FALSE(play.world().status(kOne).is_stalled);
+  const engine::Reply refusal = play.reply_to(play.put(kOne, ++sequence, "value"));
+  EXPECT_THAT(refusal.message, testing::HasSubstr("the disks of 2 of 3 nodes are full"));
+  play.expect_no_violations();
 }
 
 TEST(LostData, TheLeaderNamesAFollowerThatGetsOnlySmallPackets) {

@@ -204,6 +204,12 @@ std::size_t Replica::Impl::full_disks() const {
   return membership().voters().size() - full < membership().quorum_size() ? full : 0;
 }
 
+bool Replica::Impl::counts_silent_full_disk() const {
+  return full_disks() > 0 && std::ranges::any_of(voters_, [this](NodeId voter) {
+           return election_.peers().at(voter).last.disk_full && !election_.hears(voter, now_);
+         });
+}
+
 std::string Replica::Impl::describe_full_disks() const {
   return "the disks of " + std::to_string(full_disks()) + " of " +
          std::to_string(membership().voters().size()) +

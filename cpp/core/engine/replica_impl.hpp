@@ -120,7 +120,10 @@ class Replica::Impl {
   void suspect_silent_voters();
   // The size of the oldest proposal if it is stalled, or else 0.
   [[nodiscard]] std::size_t stalled_bytes();
-  [[nodiscard]] bool is_stalled() const { return leader_ && health_.own().stuck_bytes > 0; }
+  // A leader that refuses writes for full disks has no stall to report: it names those disks.
+  [[nodiscard]] bool is_stalled() const {
+    return leader_ && health_.own().stuck_bytes > 0 && !counts_silent_full_disk();
+  }
   // Where a follower sends commands and reads: to the leader, to a peer that passes them on, or to
   // kNobody.
   [[nodiscard]] NodeId way_to_leader() const;
@@ -294,6 +297,8 @@ class Replica::Impl {
   void notice(Notice::Level level, std::string text) { this_step().notice(level, std::move(text)); }
   // How many nodes have a full disk, if the others are not a majority; else 0.
   [[nodiscard]] std::size_t full_disks() const;
+  // Whether that number includes a voter that is no longer heard, and so may have room by now.
+  [[nodiscard]] bool counts_silent_full_disk() const;
   [[nodiscard]] std::string describe_full_disks() const;
   // Whether this node may run for leader: its disk is fast enough, and not full. If no majority has
   // room, a node with a full disk may lead, since reads need a leader too.

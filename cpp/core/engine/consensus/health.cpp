@@ -90,10 +90,13 @@ void HealthWatch::watch_own_links(const Step& step) {
   }
 }
 
-// H1, H6.
+// H1, H6, H7.
 std::size_t HealthWatch::stuck_bytes(const Own& own, const Step& step) const {
   const paxos::Heartbeat* leader = heartbeat_of_leader(step);
-  if (leader == nullptr) return std::max(own.stalled_bytes, step.now < lossy_until_ ? kAnySize : 0);
+  if (leader == nullptr) {
+    const bool fails_any_size = step.now < lossy_until_ || own.refuses_on_old_news;
+    return std::max(own.stalled_bytes, fails_any_size ? kAnySize : 0);
+  }
   const std::size_t stalled = leader->leading && leader->health ? leader->health->stuck_bytes : 0;
   const bool has_no_way = cut_off_since_ && detour_ == kNobody &&
                           step.now - *cut_off_since_ >= step.settings.timing.election_timeout;

@@ -34,6 +34,8 @@ namespace paxledger::engine {
 //      if a proposal is late and each majority has a lossy link. No size is to blame then, so the
 //      heartbeats name one byte. Only a node with clean links to a majority challenges such a
 //      leader.
+//  H7. A leader that refuses writes for full disks fails in the same way if it no longer hears one
+//      of those nodes. It proposes nothing, so no stall would show that the others have room again.
 // Nothing here is durable, and safety does not depend on it.
 class HealthWatch {
  public:
@@ -45,6 +47,7 @@ class HealthWatch {
     bool disk_lags = false;         // a write of its log is taking an election timeout
     std::size_t stalled_bytes = 0;  // it leads, and its oldest proposal of this size is stalled
     bool is_late = false;  // it leads, and its oldest proposal is older than an election timeout
+    bool refuses_on_old_news = false;  // it leads, and H7 applies
   };
   // Call it before each round of heartbeats. Returns the probes to send.
   [[nodiscard]] std::vector<paxos::Envelope> judge(const Own& own, const Links& links,

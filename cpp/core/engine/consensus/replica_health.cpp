@@ -19,6 +19,7 @@ void Replica::Impl::watch_health() {
     const auto& window = leader_->window();
     own.is_late = !window.empty() &&
                   now_ - window.begin()->second.proposed_at >= settings_.timing.election_timeout;
+    own.refuses_on_old_news = counts_silent_full_disk();
   }
   for (auto& probe : health_.judge(own, links_, this_step())) {
     send(probe.to, std::move(probe.message));
