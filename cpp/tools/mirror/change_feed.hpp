@@ -16,8 +16,9 @@ class ChangeFeed {
   ChangeFeed(etcd::Client& etcd, RevisionWriter& writer, Reporter& reporter)
       : etcd_(etcd), writer_(writer), reporter_(reporter) {}
 
-  // Returns once the mirror has the revision `last`. Errors: Reason::gap, if only a listing can go
-  // on; compare_failed, if another follower has taken over; contradiction(); those of the clients.
+  // Returns once the mirror has the revision `last`. Errors: Reason::gap, if only a listing can
+  // continue; compare_failed, if another replicator has taken over; contradiction(); those of the
+  // clients.
   Result<void> run(Revision last);
 
  private:

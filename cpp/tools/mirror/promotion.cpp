@@ -9,7 +9,7 @@
 #include "client/keys/write_pipeline.hpp"
 #include "tools/mirror/accounts.hpp"
 #include "tools/mirror/comparison.hpp"
-#include "tools/mirror/follower.hpp"
+#include "tools/mirror/replicator.hpp"
 #include "tools/mirror/source.hpp"
 
 namespace paxledger::mirror {
@@ -120,8 +120,8 @@ Result<Promoted> promote(etcd::Client& etcd, client::Client& ledger,
   std::this_thread::sleep_for(options.quiet);
   RETURN_IF_ERROR(check_still(etcd, revision));
   // This also works if no process follows, and checks once more that etcd was not restored.
-  Follower follower(etcd, ledger, std::random_device()(), [](const std::string& /*line*/) {});
-  RETURN_IF_ERROR(follower.follow(Follower::Until::caught_up));
+  Replicator replicator(etcd, ledger, std::random_device()(), [](const std::string& /*line*/) {});
+  RETURN_IF_ERROR(replicator.follow(Replicator::Until::caught_up));
   RETURN_IF_ERROR(read_compared_mirror(ledger));
   ASSIGN_OR_RETURN(leases, copy_leases(etcd, ledger));
   RETURN_IF_ERROR(check_accounts(etcd, ledger));

@@ -7,16 +7,16 @@ Reporter::Reporter(client::Client& ledger)
         while (pause(kv::MirrorProgress::kInterval, stop)) send();
       }) {}
 
-void Reporter::begin(std::uint64_t follower, const kv::MirrorProgress& last) {
+void Reporter::begin(std::uint64_t replicator, const kv::MirrorProgress& last) {
   const std::scoped_lock lock(send_mutex_, mutex_);
-  follower_ = follower;
+  replicator_ = replicator;
   progress_ = last;
   current_at_.reset();
 }
 
 bool Reporter::is_replaced() const {
   const std::scoped_lock lock(mutex_);
-  return !follower_;
+  return !replicator_;
 }
 
 void Reporter::note_etcd_revision(Revision revision) {
@@ -54,7 +54,7 @@ void Reporter::report_problem(const Error& error) {
 void Reporter::send() {
   const std::scoped_lock only_sender(send_mutex_);
   std::unique_lock lock(mutex_);
-  if (!follower_) return;
+  if (!replicator_) return;
   kv::MirrorProgress report = progress_;
   report.time = wall_time();
   report.current_at = {};
@@ -62,11 +62,11 @@ void Reporter::send() {
     const auto behind = (SteadyClock::now() - *current_at_) / std::chrono::microseconds(1);
     report.current_at = Timestamp(report.time.microseconds() - static_cast<std::uint64_t>(behind));
   }
-  auto outcome = ledger_.execute(kv::ReportProgress{*follower_, report.encode()});
+  auto outcome = ledger_.execute(kv::ReportProgress{*replicator_, report.encode()});
   lock.unlock();
   if (outcome.get().code != ErrorCode::compare_failed) return;
   lock.lock();
-  follower_.reset();
+  replicator_.reset();
 }
 
 }  // namespace paxledger::mirror

@@ -1,4 +1,4 @@
-// Tells the cluster regularly how the follower fares. It has a thread of its own, so a follower
+// Tells the cluster regularly how the replicator fares. It has a thread of its own, so a replicator
 // that waits for etcd does not look like a process that has ended.
 #pragma once
 
@@ -18,9 +18,9 @@ class Reporter {
  public:
   explicit Reporter(client::Client& ledger);
 
-  // Reports for this follower from now on, and keeps what the `last` report has said.
-  void begin(std::uint64_t follower, const kv::MirrorProgress& last);
-  // Tells whether another follower has taken over, or the mirror was promoted.
+  // Reports for this replicator from now on, and keeps what the `last` report has said.
+  void begin(std::uint64_t replicator, const kv::MirrorProgress& last);
+  // Tells whether another replicator has taken over, or the mirror was promoted.
   [[nodiscard]] bool is_replaced() const;
 
   void note_etcd_revision(Revision revision);
@@ -37,7 +37,7 @@ class Reporter {
   client::Client& ledger_;
   std::mutex send_mutex_;  // It keeps an older report from overtaking a newer one.
   mutable std::mutex mutex_;
-  std::optional<std::uint64_t> follower_;
+  std::optional<std::uint64_t> replicator_;
   kv::MirrorProgress progress_;
   std::optional<SteadyClock::time_point> current_at_;
   std::jthread thread_;

@@ -27,8 +27,8 @@ Result<void> check_fits(const kv::Entry& entry) {
                            entry.revision.value(), problem)};
 }
 
-RevisionWriter::RevisionWriter(client::Client& ledger, std::uint64_t follower, Revision after)
-    : pipeline_(ledger, kBytesUnderWay), head_{follower, after}, newest_(after) {}
+RevisionWriter::RevisionWriter(client::Client& ledger, std::uint64_t replicator, Revision after)
+    : pipeline_(ledger, kBytesUnderWay), head_{replicator, after}, newest_(after) {}
 
 Result<void> RevisionWriter::send(Stage stage) {
   head_.stage = stage;

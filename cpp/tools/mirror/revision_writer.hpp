@@ -11,12 +11,12 @@ namespace paxledger::mirror {
 // not the key, because every user can read the mirror's problems.
 [[nodiscard]] Result<void> check_fits(const kv::Entry& entry);
 
-// Errors of all functions: those of an earlier command. It is compare_failed if another follower
+// Errors of all functions: those of an earlier command. It is compare_failed if another replicator
 // has taken over, or if a change of the leader has reordered the commands.
 class RevisionWriter {
  public:
-  // The mirror is at the revision `after`, and has this follower.
-  RevisionWriter(client::Client& ledger, std::uint64_t follower, Revision after);
+  // The mirror is at the revision `after`, and has this replicator.
+  RevisionWriter(client::Client& ledger, std::uint64_t replicator, Revision after);
 
   // Returns the last revision that was sent as a whole.
   [[nodiscard]] Revision sent() const { return head_.after; }

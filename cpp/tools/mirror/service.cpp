@@ -26,18 +26,18 @@ class Service {
     std::optional<std::uint64_t> cluster_id;
     if (mirror->mark) cluster_id = mirror->mark->cluster_id;
     etcd::Client etcd(settings_.etcd, cluster_id, stop_);
-    Follower follower(etcd, ledger_, name, log_);
+    Replicator replicator(etcd, ledger_, name, log_);
     const std::jthread comparer(
-        [&](const std::stop_token& stop) { compare_regularly(follower, stop); });
+        [&](const std::stop_token& stop) { compare_regularly(replicator, stop); });
 
     for (; mirror && !mirror->is_promoted(); mirror = await_cluster()) {
-      if (follower.is_redundant(*mirror)) {
+      if (replicator.is_redundant(*mirror)) {
         log_once("another process follows etcd; standing by");
         pause(kLookInterval, stop_);
         continue;
       }
       const auto began = SteadyClock::now();
-      const Error error = follower.follow(Follower::Until::failure).error();
+      const Error error = replicator.follow(Replicator::Until::failure).error();
       if (error.code == ErrorCode::unverified) return error;
       mirror = await_cluster();
       if (!mirror || mirror->is_promoted()) break;
@@ -90,12 +90,12 @@ class Service {
            mirror.comparison->time.microseconds() + static_cast<std::uint64_t>(interval);
   }
 
-  void compare_regularly(const Follower& follower, const std::stop_token& stop) {
+  void compare_regularly(const Replicator& replicator, const std::stop_token& stop) {
     for (Duration wait = kPauseMin; pause(wait, stop);) {
       const Duration last_wait = std::exchange(wait, kLookInterval);
       const auto mirror = client::read_mirror(ledger_);
       if (!mirror || !mirror->mark || !mirror->progress.problem.empty()) continue;
-      if (follower.is_redundant(*mirror) || !is_comparison_due(*mirror)) continue;
+      if (replicator.is_redundant(*mirror) || !is_comparison_due(*mirror)) continue;
       etcd::Client etcd(settings_.etcd, mirror->mark->cluster_id, stop);
       const auto result = compare_all(etcd, ledger_);
       if (result) {

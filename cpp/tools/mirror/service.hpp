@@ -5,13 +5,13 @@
 #include <stop_token>
 
 #include "network/config/mirror_settings.hpp"
-#include "tools/mirror/follower.hpp"
+#include "tools/mirror/replicator.hpp"
 
 namespace paxledger::mirror {
 
 // Returns after a stop is requested, or once the mirror is promoted. `name` is that of the
-// Follower, and `log` is called from two threads. Errors: contradiction(); and any that keeps a new
-// cluster from becoming a mirror.
+// Replicator, and `log` is called from two threads. Errors: contradiction(); and any that keeps a
+// new cluster from becoming a mirror.
 [[nodiscard]] Result<void> serve(const config::MirrorSettings& settings, client::Client& ledger,
                                  std::uint32_t name, const Log& log, const std::stop_token& stop);
 

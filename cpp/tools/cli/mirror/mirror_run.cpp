@@ -25,7 +25,7 @@ struct MirrorRunArguments {
 
 // A folder has one process at a time. With the name of the last one, a new process need not wait
 // until that counts as silent.
-std::uint32_t follower_name_of(const config::Configuration& configuration) {
+std::uint32_t replicator_name_of(const config::Configuration& configuration) {
   const std::string node = std::to_string(configuration.nodes_here().front().value());
   return read_le<std::uint32_t>(ledger::sha256({node, configuration.data_dir.string()}).view(), 0);
 }
@@ -58,7 +58,7 @@ Result<ExitCode> run_mirror(const CommonOptions& options, const MirrorRunArgumen
   if (::access(connection.data_dir.c_str(), W_OK) == 0) {
     ASSIGN_OR_RETURN(acquired, local_cluster::lock_mirror(*configuration));
     lock.emplace(std::move(acquired));
-    name = follower_name_of(*configuration);
+    name = replicator_name_of(*configuration);
   }
   logging::start("paxledger", "%Y-%m-%dT%H:%M:%S.%e%z mirror: %v", "info");
   std::stop_source stop;

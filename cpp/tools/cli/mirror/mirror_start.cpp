@@ -14,7 +14,7 @@
 #include "tools/cli/mirror/etcd_options.hpp"
 #include "tools/cli/mirror/mirror_commands.hpp"
 #include "tools/local_cluster/start_plan.hpp"
-#include "tools/mirror/follower.hpp"
+#include "tools/mirror/replicator.hpp"
 #include "tools/mirror/source.hpp"
 
 namespace paxledger::cli {
@@ -95,8 +95,8 @@ Result<bool> make_first_copy(client::Client& ledger, const config::EtcdAccess& a
   RETURN_IF_ERROR(mirror::check_can_mirror(view));
   if (view.mark) return false;
   etcd::Client etcd(access);
-  mirror::Follower follower(etcd, ledger, std::random_device()(), show_progress);
-  const auto copied = follower.follow(mirror::Follower::Until::caught_up);
+  mirror::Replicator replicator(etcd, ledger, std::random_device()(), show_progress);
+  const auto copied = replicator.follow(mirror::Replicator::Until::caught_up);
   if (copied) return true;
   Error error = copied.error();
   error.message +=

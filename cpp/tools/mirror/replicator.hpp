@@ -1,6 +1,6 @@
 // Keeps a cluster equal to an etcd. Start here to understand this module.
 //
-// The follower keeps nothing but what the cluster has, so each attempt begins anew:
+// The replicator keeps nothing but what the cluster has, so each attempt begins anew:
 //
 //  1. It takes the mirror over, after which no earlier command can change it.
 //  2. It connects to one member of etcd, and stays there.
@@ -22,17 +22,17 @@ namespace paxledger::mirror {
 
 using Log = std::function<void(const std::string&)>;
 
-class Follower {
+class Replicator {
  public:
   enum class Until : std::uint8_t { caught_up, failure };
 
   // The client of etcd must expect the cluster id of the mark, if there is one. A process that
   // gives the same `name` again continues its own work.
-  Follower(etcd::Client& etcd, client::Client& ledger, std::uint32_t name, Log log);
-  Follower(const Follower&) = delete;
-  Follower& operator=(const Follower&) = delete;
+  Replicator(etcd::Client& etcd, client::Client& ledger, std::uint32_t name, Log log);
+  Replicator(const Replicator&) = delete;
+  Replicator& operator=(const Replicator&) = delete;
   // Reports that nobody follows.
-  ~Follower();
+  ~Replicator();
 
   // Tells whether another process follows etcd without a problem.
   [[nodiscard]] bool is_redundant(const kv::MirrorState& mirror) const;

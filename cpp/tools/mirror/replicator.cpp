@@ -1,4 +1,4 @@
-#include "tools/mirror/follower.hpp"
+#include "tools/mirror/replicator.hpp"
 
 #include <fmt/format.h>
 
@@ -12,20 +12,20 @@
 
 namespace paxledger::mirror {
 
-Follower::Follower(etcd::Client& etcd, client::Client& ledger, std::uint32_t name, Log log)
+Replicator::Replicator(etcd::Client& etcd, client::Client& ledger, std::uint32_t name, Log log)
     : etcd_(etcd), ledger_(ledger), name_(name), log_(std::move(log)), reporter_(ledger) {}
 
-Follower::~Follower() {
+Replicator::~Replicator() {
   reporter_.report_problem({ErrorCode::shutting_down,
                             "its process has ended; start it with `paxledger up`, or its service"});
 }
 
-bool Follower::is_redundant(const kv::MirrorState& mirror) const {
+bool Replicator::is_redundant(const kv::MirrorState& mirror) const {
   return mirror.mark && mirror.mark->follower >> 32 != name_ && mirror.progress.problem.empty() &&
          !mirror.progress.is_silent(wall_time());
 }
 
-Result<client::MirrorView> Follower::take_over(std::uint64_t cluster_id) {
+Result<client::MirrorView> Replicator::take_over(std::uint64_t cluster_id) {
   number_ = std::uint64_t{name_} << 32 | std::random_device()();
   const kv::MirrorMark mark{cluster_id, number_, etcd_.access().endpoints_text()};
   const client::Outcome taken = ledger_.execute(kv::FollowEtcd{mark.encode()}).get();
@@ -36,7 +36,7 @@ Result<client::MirrorView> Follower::take_over(std::uint64_t cluster_id) {
   return mirror;
 }
 
-Result<bool> Follower::check_past(const client::MirrorView& mirror, Revision etcd_revision) {
+Result<bool> Replicator::check_past(const client::MirrorView& mirror, Revision etcd_revision) {
   const bool is_whole = !mirror.gaps.has_open();
   if (etcd_revision < (is_whole ? mirror.revision : mirror.revision.next())) {
     return contradiction(fmt::format("it is at revision {}, and the mirror at {}",
@@ -54,7 +54,7 @@ Result<bool> Follower::check_past(const client::MirrorView& mirror, Revision etc
   return compared && stuck_after_ != mirror.revision;
 }
 
-Result<void> Follower::list(const client::MirrorView& mirror, Revision etcd_revision) {
+Result<void> Replicator::list(const client::MirrorView& mirror, Revision etcd_revision) {
   if (mirror.mark) {
     log_(fmt::format("the changes after revision {} cannot be had; this leaves a gap",
                      mirror.revision.value()));
@@ -68,7 +68,7 @@ Result<void> Follower::list(const client::MirrorView& mirror, Revision etcd_revi
   return listing.write(writer);
 }
 
-Result<Revision> Follower::attempt(Until until) {
+Result<Revision> Replicator::attempt(Until until) {
   ASSIGN_OR_RETURN(found, client::read_mirror(ledger_));
   RETURN_IF_ERROR(check_can_mirror(found));
   ASSIGN_OR_RETURN(mirror, found.mark ? take_over(found.mark->cluster_id) : found);
@@ -91,7 +91,7 @@ Result<Revision> Follower::attempt(Until until) {
   return followed.error();
 }
 
-Result<Revision> Follower::follow(Until until) {
+Result<Revision> Replicator::follow(Until until) {
   auto reached = attempt(until);
   if (reached) return reached;
   etcd_.disconnect();
