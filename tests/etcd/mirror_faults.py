@@ -116,6 +116,8 @@ class Faults(contextlib.ExitStack):
     COMMON += "pause_follower kill_node second_follower compact_in_outage defragment add_user"
     RARE = "renew_certificates delete_many_keys write_large_revision kill_within_gap"
     KINDS = (*COMMON.split(), *RARE.split())
+    # Only these may make a client of etcd fail.
+    OF_ETCD = ("kill_member", "pause_member", "lose_majority", "defragment", "renew_certificates")
 
     def __init__(self, etcd, mirror, seed):
         super().__init__()

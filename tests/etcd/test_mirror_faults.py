@@ -1,5 +1,9 @@
-"""Through random faults, each revision of a mirror outside of its gaps equals that of etcd."""
+"""Through random faults, each revision of a mirror outside of its gaps equals that of etcd.
 
+A steady client runs beside them, and no fault of the mirror may harm it.
+"""
+
+import contextlib
 import os
 import random
 from collections import defaultdict
@@ -10,10 +14,14 @@ import paxledger
 from mirror_faults import Faults, SecureEtcd
 from mirrors import Mirror
 from outside import installed
+from steady_client import MIB, SteadyClient, Use
 from waiting import wait_until
 
 FLAGS = ("--max-request-bytes=10000000", "--max-txn-ops=2000")
 FLAGS += ("--heartbeat-interval=50", "--election-timeout=500")
+# The faults themselves write 130,000 keys, and read all events as JSON. A watch is that of this
+# reader, of each of two mirrors, or one whose silent link etcd has not given up yet.
+GROWTH_MAX = Use(memory_bytes=768 * MIB, database_bytes=256 * MIB, watches=4)
 
 
 def fields_in_etcd(event):
@@ -74,10 +82,13 @@ def test_every_revision_outside_of_a_gap_equals_that_of_etcd(tmp_path, programs,
         mirror.prepare(",".join(link.url for link in faults.links), *etcd.options)
         mirror.start()
         snapshot = etcd.save()
-        for kind in kinds:
-            faults.expect_following()
-            print(kind, flush=True)
-            getattr(faults, kind)()
+        with SteadyClient(etcd.servers, GROWTH_MAX) as steady:
+            for kind in kinds:
+                faults.expect_following()
+                print(kind, flush=True)
+                with steady.excused() if kind in Faults.OF_ETCD else contextlib.nullcontext():
+                    getattr(faults, kind)()
+                steady.check()
         faults.stop_writing()
         mirror.wait_for(faults.record())
         assert mirror.json("mirror", "verify")["equal"]
