@@ -12,6 +12,7 @@
 #include "network/net/input_file.hpp"
 #include "servers/etcd/client/errors.hpp"
 #include "servers/etcd/client/message_codec.hpp"
+#include "servers/etcd/client/scan_pages.hpp"
 
 namespace paxledger::etcd {
 namespace {
@@ -49,14 +50,6 @@ bool has_writes(const TxnRequest& request) {
   };
   return std::ranges::any_of(request.success, writes) ||
          std::ranges::any_of(request.failure, writes);
-}
-
-// etcd holds a page in memory, and walks over all later keys for each. So pages grow to a few MiB.
-std::int64_t next_page_limit(std::int64_t limit, std::size_t page_bytes) {
-  constexpr std::int64_t kBytesGoal = 4 << 20;
-  constexpr std::int64_t kKeysMax = 10'000;
-  const std::int64_t fitting = limit * kBytesGoal / static_cast<std::int64_t>(page_bytes + 1);
-  return std::clamp<std::int64_t>(fitting, 1, std::min(4 * limit, kKeysMax));
 }
 
 }  // namespace
@@ -220,32 +213,63 @@ Result<RangeResponse> Client::range(const RangeRequest& request) {
   return ask<RangeResponse>(kRangePath, encode_message(request), kLongWait);
 }
 
+Result<void> Client::check_kept(Revision revision) {
+  RETURN_IF_ERROR(range({.key = bound_of({}),
+                         .revision = static_cast<std::int64_t>(revision.value()),
+                         .serializable = keeps_connection_,
+                         .count_only = true}));
+  return {};
+}
+
 Result<Revision> Client::scan(const kv::KeyRange& keys, std::optional<Revision> at,
                               const std::function<bool(const kv::Entry&)>& visit) {
-  RangeRequest request{.key = bound_of(keys.from), .range_end = bound_of(keys.to), .limit = 16};
-  if (at) request.revision = static_cast<std::int64_t>(at->value());
+  ScanPages pages(keys);
+  auto revision = static_cast<std::int64_t>(at.value_or(Revision()).value());
   RangeResponse page;
-  std::size_t page_bytes = 0;
   bool wants_more = true;
   // The request moves on with each key, so another member can continue the page.
   const auto take = [&](std::string_view piece) -> Result<void> {
     if (!decode_message(piece, page)) return malformed_answer();
-    if (request.revision == 0) request.revision = page.header.revision;
-    page_bytes += piece.size();
-    for (const KeyValue& each : page.kvs) wants_more = wants_more && visit(as_entry(each));
-    if (!page.kvs.empty()) request.key = page.kvs.back().key + '\0';
+    if (revision == 0) revision = page.header.revision;
+    for (const KeyValue& each : page.kvs) {
+      pages.add(each.key, each.value.size());
+      wants_more = wants_more && visit(as_entry(each));
+    }
     page.kvs.clear();
     return {};
   };
   do {
     RETURN_IF_ERROR(at_any_member([&] {
       page = {};
+      const RangeRequest request{.key = bound_of(pages.range().from),
+                                 .range_end = bound_of(pages.range().to),
+                                 .limit = static_cast<std::int64_t>(pages.limit()),
+                                 .revision = revision};
       GrpcCall call(connection_, kRangePath, encode_message(request));
       return read_pieces(call, kLongWait, take);
     }));
-    request.limit = next_page_limit(request.limit, std::exchange(page_bytes, 0));
-  } while (page.more && wants_more);
-  return as_revision(request.revision);
+  } while (wants_more && pages.turn(page.more, static_cast<std::uint64_t>(page.count)));
+  return as_revision(revision);
+}
+
+Result<void> Client::get_each(std::span<const std::string_view> keys, Revision at,
+                              const std::function<Result<void>(const kv::Entry&)>& visit) {
+  constexpr std::size_t kCallsAtOnce = 16;
+  return at_any_member([&]() -> Result<void> {
+    std::deque<GrpcCall> calls;
+    for (; !keys.empty(); keys = keys.subspan(1)) {
+      while (calls.size() < std::min(keys.size(), kCallsAtOnce)) {
+        const RangeRequest request{.key = std::string(keys[calls.size()]),
+                                   .revision = static_cast<std::int64_t>(at.value()),
+                                   .serializable = keeps_connection_};
+        calls.emplace_back(connection_, kRangePath, encode_message(request));
+      }
+      ASSIGN_OR_RETURN(found, read_answer<RangeResponse>(calls.front(), kLongWait));
+      calls.pop_front();
+      for (const KeyValue& each : found.kvs) RETURN_IF_ERROR(visit(as_entry(each)));
+    }
+    return {};
+  });
 }
 
 Result<TxnResponse> Client::txn(const TxnRequest& request) {
@@ -315,6 +339,10 @@ Result<bool> Client::has_lease(LeaseId id) {
   ASSIGN_OR_RETURN(
       lease, ask<LeaseTimeToLiveResponse>(kTimeToLivePath, encode_message(request), kLongWait));
   return lease.granted_ttl > 0 && lease.ttl >= 0;
+}
+
+Result<StatusResponse> Client::status() {
+  return ask<StatusResponse>("/etcdserverpb.Maintenance/Status", {}, kLongWait);
 }
 
 Result<AuthStatusResponse> Client::auth_status() {

@@ -19,6 +19,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <stop_token>
 #include <string>
 #include <vector>
@@ -43,7 +44,8 @@ class EventStream {
     bool is_complete = false;  // No further event has the revision of the last one so far.
   };
 
-  // Returns nothing at the deadline.
+  // Returns nothing at the deadline. Errors: also too_large, if only fragments can carry the
+  // events.
   Result<std::optional<Batch>> next(Deadline deadline);
 
  private:
@@ -77,10 +79,15 @@ class Client {
   // Returns the newest revision, as a majority confirms it. The user must be able to read `key`.
   Result<Revision> revision(std::string_view key = std::string_view("\0", 1));
   Result<RangeResponse> range(const RangeRequest& request);
+  // Errors: pruned, if etcd has compacted the state at this revision, which must have been reached.
+  Result<void> check_kept(Revision revision);
   // Visits the keys of one state, by default the present, while `visit` returns true. It holds
   // little memory, and `visit` may use the client. Returns the revision of the state.
   Result<Revision> scan(const kv::KeyRange& keys, std::optional<Revision> at,
                         const std::function<bool(const kv::Entry&)>& visit);
+  // Visits those of the keys that existed at a revision which etcd has reached.
+  Result<void> get_each(std::span<const std::string_view> keys, Revision at,
+                        const std::function<Result<void>(const kv::Entry&)>& visit);
   // A transaction with writes is never sent twice.
   Result<TxnResponse> txn(const TxnRequest& request);
 
@@ -90,6 +97,9 @@ class Client {
   // Returns the granted seconds of all leases.
   Result<std::map<LeaseId, std::uint64_t>> leases();
   Result<bool> has_lease(LeaseId id);
+
+  // Returns the version and the sizes of the member. Some versions of 3.6 demand the role `root`.
+  Result<StatusResponse> status();
 
   // If authentication is on, these two may need the role `root`.
   Result<AuthStatusResponse> auth_status();

@@ -34,6 +34,9 @@ Result<std::optional<EventStream::Batch>> EventStream::next(Deadline deadline) {
   if (!received) return failure(received.error());
   if (!*received) return std::optional<Batch>();
   const GrpcCall::Piece& piece = **received;
+  if (piece.status && piece.status->code == Code::resource_exhausted) {
+    return failure({ErrorCode::too_large, piece.status->message});
+  }
   if (piece.status) return failure(unreachable("the watch has ended: " + piece.status->message));
 
   Batch batch;
