@@ -330,13 +330,19 @@ MIRROR = Benchmark(
     "mirror",
     "the mirror of an etcd",
     (
-        Part("following", "mirror.following", "the lag, catching up, and the cost for etcd"),
+        Part("following", "mirror.following", "the lag, the memory, and the cost for etcd"),
+        Part(
+            "catching-up", "mirror_cost.catching_up", "etcd's memory and the speed, against a watch"
+        ),
+        Part("comparison", "mirror_cost.comparison", "etcd's processor time for `mirror verify`"),
         Part("promotion", "mirror.promotion", "the memory with much data, and `mirror promote`"),
     ),
     (
         ROUNDS,
         SECONDS,
         Option("--outage", positive_float, 20, "seconds of writes to catch up with", tiny=1),
+        Option("--revisions", positive, 30_000, "revisions of 1 KiB to catch up with", tiny=1000),
+        Option("--keys", positive, 10**6, "keys of the larger comparison", tiny=10_000),
         Option("--bytes", positive, 10**9, "bytes of all values", tiny=10**6),
     ),
     needs="programs etcd etcd-tools",

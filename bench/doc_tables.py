@@ -338,10 +338,24 @@ TABLES = (
         "mirror",
         (
             Row("99th percentile of the lag, s"),
-            Row("catching up, revisions per second", "etcd's writes"),
             Row("etcd's processor time for a write, µs", "etcdctl watch"),
             Row("memory after an outage of 20 s, MiB", "a tenth"),
         ),
+    ),
+    Table(
+        "mirror-catching-up",
+        "mirror",
+        (
+            Row("growth of etcd's memory on loopback, MiB", "etcdctl watch"),
+            Row("growth of etcd's memory at 20 Mbit/s, MiB", "etcdctl watch"),
+            Row("revisions per second on loopback", "etcdctl watch"),
+            Row("revisions per second at 20 Mbit/s", "etcdctl watch"),
+        ),
+    ),
+    Table(
+        "mirror-comparison",
+        "mirror",
+        (Row("etcd's processor time for a comparison of 1,000,000 keys, s", "a tenth"),),
     ),
     Table(
         "mirror-promotion",

@@ -31,7 +31,7 @@ def revision_of(etcd: Etcd) -> int:
 def mirror_of(etcd: Etcd) -> Iterator[Mirror]:
     """Run a new mirror of the leader, from the end of its first comparison."""
     with new_folder(etcd.folder) as folder, Mirror(folder / "mirror") as mirror:
-        mirror.prepare(f"http://{etcd.address(etcd.leader())}")
+        mirror.prepare(f"http://{etcd.address(etcd.leader())}", "--since=now")
         mirror.start()
         mirror.wait_for(revision_of(etcd))
         wait_for(lambda: mirror.status()["comparison"], "the first comparison")
@@ -98,16 +98,14 @@ def microseconds_per_write(etcd: Etcd, load: Load) -> float:
     return 1e6 * (sum(etcd.processor_seconds().values()) - before) / (revision_of(etcd) - first)
 
 
-def catch_up(etcd: Etcd, mirror: Mirror, seconds: float) -> tuple[float, float, float]:
-    """Return etcd's highest rate during an outage, the mirror's rate after it, and its memory."""
+def catch_up(etcd: Etcd, mirror: Mirror, seconds: float) -> tuple[float, float]:
+    """Return etcd's highest rate during an outage, and the mirror's memory after it."""
     mirror.follower.kill()
-    first = revision_of(etcd)
     load = Load(outstanding=256, seconds=seconds, warm_up=0)
     highest = etcd.run(load, etcd.leader())["per_second"]
-    last, begin = revision_of(etcd), time.perf_counter()
     mirror.start()
-    mirror.wait_for(last)
-    return highest, (last - first) / (time.perf_counter() - begin), peak_mib(mirror)
+    mirror.wait_for(revision_of(etcd))
+    return highest, peak_mib(mirror)
 
 
 def following(folder: Path, options: Options) -> Figures:
@@ -116,8 +114,8 @@ def following(folder: Path, options: Options) -> Figures:
         os.sync()
         with new_folder(folder) as place, Etcd(place / "etcd") as etcd:
             with mirror_of(etcd) as mirror:
-                _, _, short_mib = catch_up(etcd, mirror, options.outage / 10)
-                highest, rate, long_mib = catch_up(etcd, mirror, options.outage)
+                _, short_mib = catch_up(etcd, mirror, options.outage / 10)
+                highest, long_mib = catch_up(etcd, mirror, options.outage)
                 half = Load(rate=round(highest / 2), seconds=options.seconds, warm_up=0)
                 lags = lags_under(half, etcd, mirror)
             costs = {}
@@ -126,7 +124,6 @@ def following(folder: Path, options: Options) -> Figures:
                     costs[reader] = microseconds_per_write(etcd, half)
         percentile = statistics.quantiles(lags, n=100, method="inclusive")[98]
         yield Figure("99th percentile of the lag, s", percentile)
-        yield from compared("catching up, revisions per second", rate, "etcd's writes", highest)
         row = "etcd's processor time for a write, µs"
         yield from compared(row, costs["mirror"], "etcdctl watch", costs["watch"])
         row = f"memory after an outage of {options.outage:g} s, MiB"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 import subprocess
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -70,12 +71,16 @@ class Mirror:
         text = re.sub(address, lambda m: f"{m[1]}:{self.ports.take()}", self.config.read_text())
         self.config.write_text(text)
 
-    def start(self) -> None:
+    def start(self, node_wrapper: Sequence[str] = ()) -> None:
         """Starts what does not run, and waits for nothing."""
         if not self.node.running:
-            self.node.launch([str(DAEMON), "--config", str(self.config)])
+            self.node.launch([*node_wrapper, str(DAEMON), "--config", str(self.config)])
         if not self.follower.running:
             self.follower.launch([str(COMMAND), "mirror", "run", "--file", str(self.config)])
+
+    def attention(self) -> dict[str, str]:
+        """The problems that `paxledger status` names, by their kinds."""
+        return {each["kind"]: each["text"] for each in self.json("status")["attention"]}
 
     def http(self, path: str) -> str:
         (port,) = re.findall(r'http: "127\.0\.0\.1:(\d+)', self.config.read_text())

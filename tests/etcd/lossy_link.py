@@ -12,9 +12,12 @@ from collections.abc import Callable, Iterator
 
 @contextlib.contextmanager
 def lossy_link(
-    port: int, mark: bytes, delivers: bool, before_break: Callable[[], object]
+    port: int, mark: bytes, delivers: bool, before_break: Callable[[], object], breaks: bool = True
 ) -> Iterator[str]:
-    """Gives its URL. The server gets that request if `delivers`, but no answer returns."""
+    """Gives its URL. The server gets that request if `delivers`, but no answer returns.
+
+    Without `breaks`, the link only calls `before_break` then, and keeps working.
+    """
     has_broken = threading.Event()
 
     class Relay(socketserver.BaseRequestHandler):
@@ -30,13 +33,13 @@ def lossy_link(
             if source is server:
                 self.request.sendall(data)
                 return bool(data)
-            breaks = mark in data and not has_broken.is_set()
-            if delivers or not breaks:
+            is_marked = mark in data and not has_broken.is_set()
+            if delivers or not is_marked:
                 server.sendall(data)
-            if breaks:
+            if is_marked:
                 before_break()
                 has_broken.set()
-            return bool(data) and not breaks
+            return bool(data) and not (is_marked and breaks)
 
     with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Relay) as link:
         threading.Thread(target=link.serve_forever).start()

@@ -27,10 +27,6 @@ def follow(etcd, mirror, settings=""):
     mirror.run("up")
 
 
-def attention(mirror):
-    return {each["kind"]: each["text"] for each in mirror.json("status")["attention"]}
-
-
 def test_one_command_starts_a_mirror_whose_undo_writes_to_etcd(etcd, mirror):
     good = etcd.put(b"config/timeout", b"30")
     said = mirror.run("mirror", "start", "--from", etcd.tls_urls, *etcd.options)
@@ -80,7 +76,7 @@ def test_another_etcd_is_never_followed(etcd, mirror, tmp_path):
         assert "empty folder" in mirror.run("mirror", "start", "--from", other.urls, code=USAGE)
         mirror.config.write_text(mirror.config.read_text().replace(etcd.urls, other.urls))
         mirror.run("restart")
-        assert "another etcd" in attention(mirror)["mirror_behind"]
+        assert "another etcd" in mirror.attention()["mirror_behind"]
         assert mirror.status()["revision"] == 1
 
 
@@ -153,7 +149,7 @@ def test_a_restored_etcd_stops_the_mirror_although_its_revision_is_higher(etcd, 
         etcd.call("kv/compaction", revision=newest)
     for _ in range(2):
         assert "To begin anew" in mirror.run("up", code=OTHER)
-    assert "mirror_differs" in attention(mirror)
+    assert "mirror_differs" in mirror.attention()
     assert "paxledger_mirror_differs 1" in mirror.http("/metrics")
     assert mirror.run("get", "k") == "lost\n" and mirror.status()["revision"] == 3
     mirror.run("mirror", "verify", code=DIFFERS)
@@ -171,11 +167,15 @@ def test_a_killed_follower_does_not_pass_for_one_that_follows(etcd, mirror):
     mirror.start()
     mirror.wait_for(1)
     mirror.follower.kill()
-    wait_until("status names it", lambda: "mirror_behind" in attention(mirror), interval=0.5)
+    verdict = mirror.json("mirror", "verify", code=OTHER)
+    assert not verdict["equal"] and "paxledger up" in verdict["problem"]
+    etcd.put(b"missed", b"")
+    assert "does NOT follow" in mirror.run("mirror", "verify", code=OTHER)
+    wait_until("status names it", lambda: "mirror_behind" in mirror.attention(), interval=0.5)
     metrics = dict(re.findall(r"^paxledger_(mirror_\w+) (.*)", mirror.http("/metrics"), re.M))
     assert metrics["mirror_following"] == "0" and float(metrics["mirror_lag_seconds"]) > 6
     page = (ROOT / "docs/reference/mirror.md").read_text()
-    assert set(re.findall(r"`(mirror_\w+)`", page)) == set(metrics)
+    assert set(re.findall(r"`(mirror_\w+)`", page)) == {*metrics, "mirror_disk"}
     assert all(f"`{field}`" in page for field in mirror.status())
 
 

@@ -58,7 +58,8 @@ def test_the_history_the_leases_and_the_accounts_move(etcd, mirror):
     for value in (b"old", b"new"):
         root.call("kv/put", key=b"app/k", value=value, lease=leases[0])
 
-    assert not mirror.json("mirror", "verify")["accounts_copied"]
+    verdict = mirror.json("mirror", "verify")
+    assert not verdict["accounts_copied"] and "role root" in verdict["promotion_obstacles"][0]
     assert "role root" in mirror.run("mirror", "promote", "--yes", code=UNVERIFIED)
     assert mirror.json("mirror", "verify", *login, "root")["accounts_copied"]
     root.call("auth/user/changepw", name="app", password="changed")
@@ -80,6 +81,21 @@ def test_the_history_the_leases_and_the_accounts_move(etcd, mirror):
         assert file.is_dir() or file.suffix == ".credentials" or b"secret" not in file.read_bytes()
     mirror.run("user", "remove", "etcd")
     mirror.run("verify")
+
+
+def test_verify_names_a_lease_that_promote_refuses(etcd, mirror):
+    lease = etcd.call("lease/grant", TTL=10 * 365 * 86400)["ID"]
+    etcd.put(b"k", b"v", lease=lease)
+    mirror.run("mirror", "start", "--from", etcd.urls)
+    (obstacle,) = mirror.json("mirror", "verify")["promotion_obstacles"]
+    assert f"lease {lease:x} has a time to live of more than 365 days" in obstacle
+    assert obstacle in mirror.run("mirror", "verify", code=None)
+    assert obstacle in mirror.run("mirror", "promote", answer="y\n", code=REFUSED)
+
+    etcd.put(b"k", b"v")
+    etcd.call("lease/revoke", ID=lease)
+    assert mirror.json("mirror", "verify")["promotion_obstacles"] == []
+    mirror.run("mirror", "promote", "--yes")
 
 
 def test_it_refuses_while_etcd_moves_and_applies_the_rest_without_a_follower(etcd, mirror):

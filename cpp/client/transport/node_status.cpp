@@ -140,6 +140,11 @@ class StatusReader {
     field("comparison", out.comparison);
   }
 
+  void read_fields(NodeStatus::MirrorDisk& out) const {
+    field("reserve_bytes", out.reserve_bytes);
+    field("stop_bytes", out.stop_bytes);
+  }
+
   void read_fields(NodeStatus::Counters& out) const {
     field("log_syncs", out.log_syncs);
     field("files_repaired", out.files_repaired);
@@ -221,6 +226,7 @@ class StatusReader {
     field("history_bytes", out.history_bytes);
     field("growth_bytes_per_day", out.growth_bytes_per_day);
     field("disk_free_bytes", out.disk_free_bytes);
+    field("mirror_disk", out.mirror_disk);
     field("directory_deleted", out.directory_deleted);
     field("disk_stalled", out.disk_stalled);
     field("disk_slow", out.disk_slow);

@@ -9,6 +9,7 @@
 // texts of one width in UTC, so they compare as texts.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -111,6 +112,15 @@ struct NodeStatus : NodeBasics {
     std::vector<Gap> gaps;
     std::optional<Comparison> comparison;
   };
+  struct MirrorDisk {
+    std::uint64_t reserve_bytes = 0;
+    std::uint64_t stop_bytes = 0;  // the free space at which the mirror stops following
+
+    // Returns how far above `stop_bytes` the free space counts as low.
+    [[nodiscard]] std::uint64_t margin_bytes() const {
+      return std::max(reserve_bytes / 2, std::uint64_t{32} << 20);
+    }
+  };
   struct Counters {
     std::uint64_t log_syncs = 0;
     std::uint64_t files_repaired = 0;
@@ -172,6 +182,7 @@ struct NodeStatus : NodeBasics {
   std::uint64_t history_bytes = 0;
   std::uint64_t growth_bytes_per_day = 0;
   std::optional<std::uint64_t> disk_free_bytes;
+  std::optional<MirrorDisk> mirror_disk;
   bool directory_deleted = false;
   bool disk_stalled = false;
   bool disk_slow = false;

@@ -1,8 +1,11 @@
 #include "network/config/mirror_settings.hpp"
 
+#include <algorithm>
+
 #include "base/bytes.hpp"
 #include "base/text.hpp"
 #include "base/try.hpp"
+#include "network/config/quantities.hpp"
 
 namespace paxledger::config {
 
@@ -56,6 +59,28 @@ Result<void> EtcdAccess::check() const {
     return refuse("the user of etcd and its password file are needed together");
   }
   return {};
+}
+
+Result<MirrorStart> MirrorStart::parse(std::string_view text) {
+  if (text == "now") return MirrorStart{.kind = Kind::now};
+  if (text == "recent") return MirrorStart{.kind = Kind::recent};
+  if (const auto number = parse_decimal<std::int64_t>(text); number > 0) {
+    return MirrorStart{Kind::revision, Revision(static_cast<std::uint64_t>(*number))};
+  }
+  return Error{
+      ErrorCode::configuration,
+      "found \"" + printable(text) +
+          "\", expected recent, now, or a revision of etcd from 1 on; etcd keeps no times"};
+}
+
+std::string MirrorStart::text() const {
+  if (kind == Kind::revision) return std::to_string(revision.value());
+  return kind == Kind::now ? "now" : "recent";
+}
+
+// With its default quota of 2 GiB, etcd can need twice that while it defragments.
+std::uint64_t DiskReserve::on_disk_of(std::uint64_t capacity_bytes) const {
+  return bytes.value_or(std::min(capacity_bytes / 5, std::uint64_t{4} << 30));
 }
 
 }  // namespace paxledger::config

@@ -2,10 +2,13 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/ids.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "network/net/addresses/address.hpp"
@@ -39,9 +42,37 @@ struct EtcdAccess {
   [[nodiscard]] Result<void> check() const;
 };
 
+// The state of etcd with which a new mirror begins.
+struct MirrorStart {
+  enum class Kind : std::uint8_t {
+    now,
+    recent,  // as far back as a budget of etcd's memory allows
+    revision,
+  };
+
+  Kind kind = Kind::now;
+  Revision revision;  // only of Kind::revision
+
+  bool operator==(const MirrorStart&) const = default;
+
+  // Parses `now`, `recent` or a revision. Errors: configuration.
+  [[nodiscard]] static Result<MirrorStart> parse(std::string_view text);
+  [[nodiscard]] std::string text() const;
+};
+
+// The space that a mirror leaves free on a disk, which etcd may use too.
+struct DiskReserve {
+  std::optional<std::uint64_t> bytes;  // by default a fifth of the disk, and at most 4 GiB
+
+  [[nodiscard]] std::uint64_t on_disk_of(std::uint64_t capacity_bytes) const;
+};
+
 struct MirrorSettings {
   EtcdAccess etcd;  // Its paths are absolute.
   Duration verify_interval = std::chrono::hours(6);
+  MirrorStart since;
+  DiskReserve reserve;
+  bool prunes_early = false;  // Near the reserve, the oldest history is pruned before its time.
 };
 
 }  // namespace paxledger::config

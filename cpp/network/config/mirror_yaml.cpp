@@ -32,13 +32,30 @@ std::vector<std::string> read_etcd_urls(YamlDocument& document, const YamlSectio
   return urls;
 }
 
+void read_mirror_start(YamlDocument& document, const YamlSection& section, MirrorStart& target) {
+  std::string text = target.text();
+  section.read("since", text);
+  const auto parsed = MirrorStart::parse(text);
+  if (!parsed)
+    return document.fail(section.mark_of("since"), "mirror.since: " + parsed.error().message);
+  target = *parsed;
+}
+
+void read_reserve(const YamlSection& section, DiskReserve& target) {
+  if (!section.at("reserve")) return;
+  std::size_t bytes = 0;
+  section.read_size("reserve", bytes, std::uint64_t{1} << 20, std::uint64_t{1} << 50);
+  target.bytes = bytes;
+}
+
 }  // namespace
 
 void read_mirror_section(YamlDocument& document, const YamlSection& top, Configuration& target) {
   const auto yaml = top.at("mirror");
   if (!yaml || document.failed()) return;
   const YamlSection section(document, *yaml, "mirror",
-                            {"from", "cacert", "cert", "key", "user", "password_file", "verify"});
+                            {"from", "cacert", "cert", "key", "user", "password_file", "verify",
+                             "since", "reserve", "prune_early"});
   MirrorSettings& mirror = target.mirror.emplace();
   mirror.etcd.endpoints = read_etcd_urls(document, section);
   for (const auto& [key, file] : kEtcdFileKeys) {
@@ -47,6 +64,9 @@ void read_mirror_section(YamlDocument& document, const YamlSection& top, Configu
   section.read("user", mirror.etcd.user);
   section.read_duration("verify", mirror.verify_interval, std::chrono::seconds(1),
                         std::chrono::days(365));
+  read_mirror_start(document, section, mirror.since);
+  read_reserve(section, mirror.reserve);
+  section.read("prune_early", mirror.prunes_early);
   if (const auto checked = mirror.etcd.check(); !checked) {
     document.fail(section.mark(), checked.error().message);
   }
@@ -63,7 +83,7 @@ void read_mirror_section(YamlDocument& document, const YamlSection& top, Configu
   }
 }
 
-std::string mirror_section_text(const EtcdAccess& etcd) {
+std::string mirror_section_text(const EtcdAccess& etcd, const MirrorStart& since) {
   YAML::Emitter out;
   out << YAML::BeginMap << "mirror" << YAML::BeginMap;
   out << "from" << YAML::Flow << YAML::BeginSeq;
@@ -73,6 +93,8 @@ std::string mirror_section_text(const EtcdAccess& etcd) {
   for (const auto& [key, file] : kEtcdFileKeys) {
     if (!(etcd.*file).empty()) out << key << YAML::DoubleQuoted << etcd.*file;
   }
+  out << "since" << since.text() << YAML::Comment("the first copy begins there");
+  out << "prune_early" << true << YAML::Comment("if the disk runs low, the oldest history goes");
   out << YAML::EndMap << YAML::EndMap;
   return std::string(out.c_str()) + "\n";
 }

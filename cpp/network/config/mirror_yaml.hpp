@@ -13,7 +13,7 @@ class YamlSection;
 // Precondition: `target` has its file and its nodes.
 void read_mirror_section(YamlDocument& document, const YamlSection& top, Configuration& target);
 
-// Returns the lines of a section that names this etcd.
-[[nodiscard]] std::string mirror_section_text(const EtcdAccess& etcd);
+// Returns the lines of the section of a new mirror.
+[[nodiscard]] std::string mirror_section_text(const EtcdAccess& etcd, const MirrorStart& since);
 
 }  // namespace paxledger::config

@@ -159,6 +159,7 @@ void Node::start_replica(NodeStorage::Opened opened) {
   repairs_.first_missing = opened.recovered.applied.height().next();
   const storage::Identity& identity = storage_->identity();
   peers_->set_incarnation(identity.incarnation);
+  room_.capacity_bytes = read_resources(configuration_.node_directory(self_)).disk_bytes;
   engine::Settings settings{.self = self_,
                             .incarnation = identity.incarnation,
                             .cluster = configuration_.cluster_id,

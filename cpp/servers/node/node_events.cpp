@@ -228,6 +228,11 @@ Report Node::report() const {
     report.upkeep.since.reset();
   }
   fill_in_from_upkeep(report);
+  const bool awaits_first_copy = configuration_.mirror && report.status.revision == Revision(0);
+  if (storage_ && (report.mirror || awaits_first_copy)) {
+    report.mirror_disk = MirrorDisk::of(configuration_, room_.capacity_bytes,
+                                        report.status.data_bytes, report.disk.block_bytes);
+  }
   report.growth_per_day = room_.growth.bytes_per_day();
   report.archive = configuration_.archive_directory(self_).string();
   report.pending_sends = log_writes_.under_way();

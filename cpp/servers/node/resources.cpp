@@ -21,7 +21,9 @@ Resources read_resources(const std::filesystem::path& data_directory) {
   std::ifstream("/proc/self/statm") >> pages >> pages;  // all, then resident
   resources.memory_bytes = pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
   const fs::space_info disk = fs::space(data_directory, error);
-  if (!error) resources.disk_free_bytes = disk.available;
+  if (error) return resources;
+  resources.disk_free_bytes = disk.available;
+  resources.disk_bytes = disk.capacity;
   return resources;
 }
 

@@ -174,7 +174,9 @@ class Assessment {
     const std::uint64_t growth = answer.growth_bytes_per_day;
     const std::uint64_t days =
         growth > 0 ? answer.disk_free_bytes.value_or(0) / growth : UINT64_MAX;
-    if (days < kDiskWarningDays && !answer.has_full_disk()) {
+    if (const auto warning = mirror_disk_warning(answer, kDiskWarningDays)) {
+      add("disk_fills", node, *warning);
+    } else if (days < kDiskWarningDays && !answer.has_full_disk()) {
       add("disk_fills", node,
           fmt::format("disk full within {}, see `paxledger prune`",
                       days == 0 ? "a day" : fmt::format("{} days", days + 1)));

@@ -39,7 +39,9 @@ Result<std::string> await_mirror(const MirrorProcess& mirror, const Process& pro
     RETURN_IF_ERROR(mirror.sleep());
     ASSIGN_OR_RETURN(view, client::read_mirror(client));
     const std::string& problem = view.progress.problem;
-    const bool is_whole = view.mark && !view.gaps.has_open();
+    // A first copy may begin at an old revision, and ends at the one that it has reported.
+    const bool is_whole = view.mark && !view.gaps.has_open() &&
+                          (has_copy || view.revision >= view.progress.etcd_revision);
     if (is_whole && problem.empty() && view.progress.current_at != before.progress.current_at) {
       return std::string();
     }

@@ -14,11 +14,12 @@ bool describes(const etcd::AuthStatusResponse& status, const etcd::Settings& acc
          std::max<std::uint64_t>(status.auth_revision, 1) == accounts.revision;
 }
 
-Result<etcd::Settings> fetch_accounts(etcd::Client& etcd, const etcd::Settings& known) {
+Result<etcd::Settings> fetch_accounts(etcd::Client& etcd, const etcd::Settings& known,
+                                      config::DiskReserve reserve) {
   ASSIGN_OR_RETURN(status, etcd.auth_status());
   if (describes(status, known)) return known;
   if (describes(status, etcd::Settings())) return etcd::Settings();
-  ScratchFile file;
+  ScratchFile file(reserve);
   RETURN_IF_ERROR(etcd.snapshot([&file](std::string_view bytes) { return file.append(bytes); }));
   return etcd::SnapshotReader::settings_in(
       {file.size(), [&file](std::uint64_t at, std::size_t size) { return file.read(at, size); }});
@@ -39,9 +40,10 @@ Result<bool> are_current(const etcd::Settings& accounts, etcd::Client& etcd) {
   return describes(status, accounts);
 }
 
-Result<std::optional<Error>> copy_accounts(etcd::Client& etcd, client::Client& ledger) {
+Result<std::optional<Error>> copy_accounts(etcd::Client& etcd, client::Client& ledger,
+                                           config::DiskReserve reserve) {
   ASSIGN_OR_RETURN(known, read_accounts(ledger));
-  const auto fetched = fetch_accounts(etcd, known);
+  const auto fetched = fetch_accounts(etcd, known, reserve);
   // An outage tells nothing about the accounts. It ends the comparison that they belong to.
   if (!fetched && fetched.error().code != ErrorCode::unauthorized) return fetched.error();
   const etcd::Settings closed = known.is_enabled() ? known : etcd::Settings{.enabled_at = 1};

@@ -20,7 +20,7 @@ namespace paxledger::mirror {
 
 // Takes a snapshot only if they have changed. Returns why they could not be copied, if so.
 // Errors: those of the cluster.
-[[nodiscard]] Result<std::optional<Error>> copy_accounts(etcd::Client& etcd,
-                                                         client::Client& ledger);
+[[nodiscard]] Result<std::optional<Error>> copy_accounts(etcd::Client& etcd, client::Client& ledger,
+                                                         config::DiskReserve reserve);
 
 }  // namespace paxledger::mirror

@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <deque>
-
 #include "base/try.hpp"
+#include "network/config/quantities.hpp"
+#include "tools/mirror/entries.hpp"
 #include "tools/mirror/source.hpp"
 
 namespace paxledger::mirror {
@@ -14,15 +14,30 @@ constexpr auto kProbeInterval = std::chrono::milliseconds(250);
 constexpr auto kSilenceMax = std::chrono::minutes(2);
 // Events that come within this time share a block, which spares the disk that etcd may use too.
 constexpr auto kGatherTime = std::chrono::milliseconds(20);
-// etcd gives a watch that is behind so many revisions, ten times a second.
-constexpr std::uint64_t kRevisionsPerRound = 1000;
-constexpr std::uint64_t kWatchesMax = 64;
 
 Error needs_listing(const std::string& why) {
   return {ErrorCode::pruned, why, Reason::gap};
 }
 
+std::size_t bytes_of(const etcd::EventStream::Batch& batch) {
+  std::size_t bytes = sizeof(batch);
+  for (const etcd::Event& event : batch.events) {
+    bytes += sizeof(event) + event.kv.key.size() + event.kv.value.size();
+  }
+  return bytes;
+}
+
 }  // namespace
+
+// Up to 3.5.15 each compaction does so, and up to 3.5.17 one that a member resumes after it has
+// read its database again.
+bool can_lose_deletes(std::string_view version) {
+  constexpr std::string_view kSeries = "3.5.";
+  if (!version.starts_with(kSeries)) return false;
+  version.remove_prefix(kSeries.size());
+  const std::string_view patch = version.substr(0, version.find_first_not_of("0123456789"));
+  return config::parse_decimal<unsigned>(patch).value_or(0) < 18;
+}
 
 Result<void> ChangeFeed::probe() {
   if (reporter_.is_replaced()) return Error{ErrorCode::compare_failed, "it was replaced"};
@@ -50,10 +65,7 @@ Result<void> ChangeFeed::confirm_probe() {
 
 Result<void> ChangeFeed::write(const etcd::EventStream::Batch& batch, Revision last) {
   for (const etcd::Event& event : batch.events) {
-    kv::Entry entry = etcd::as_entry(event.kv);
-    if (event.type == etcd::Event::EventType::delete_) {
-      entry = {.key = entry.key, .revision = entry.revision};
-    }
+    const kv::Entry entry = entry_of(event);
     if (entry.revision != writer_.newest()) RETURN_IF_ERROR(writer_.complete(writer_.newest()));
     if (writer_.sent() == last) return {};
     if (entry.revision != writer_.sent().next()) {
@@ -66,60 +78,66 @@ Result<void> ChangeFeed::write(const etcd::EventStream::Batch& batch, Revision l
   return batch.is_complete ? writer_.complete(writer_.newest()) : Result<void>();
 }
 
-Result<bool> ChangeFeed::step(etcd::EventStream& events, Revision last, etcd::Deadline deadline) {
-  ASSIGN_OR_RETURN(batch, events.next(deadline));
-  if (batch) {
-    RETURN_IF_ERROR(write(*batch, last));
+Result<void> ChangeFeed::open_watch() {
+  invariant(writer_.sent() == writer_.newest(), "a watch begins between two revisions");
+  ASSIGN_OR_RETURN(events, etcd_.watch(writer_.sent().next(), wants_fragments_));
+  events_ = std::move(events);
+  return {};
+}
+
+Result<std::vector<etcd::EventStream::Batch>> ChangeFeed::receive(etcd::Deadline deadline) {
+  // One check of an old etcd covers all that has arrived before it.
+  const std::size_t bytes_max = can_lose_deletes_ ? 4 << 20 : 1;
+  std::vector<etcd::EventStream::Batch> batches;
+  for (std::size_t bytes = 0; bytes < bytes_max; deadline = {}) {
+    auto batch = events_.next(deadline);
+    // Fragments cost etcd much time, so they are only for a message of more than 2 GiB.
+    if (!batch && batch.error().code == ErrorCode::too_large && !wants_fragments_ &&
+        writer_.sent() == writer_.newest()) {
+      wants_fragments_ = true;
+      batches.clear();
+      RETURN_IF_ERROR(open_watch());
+      break;
+    }
+    if (!batch) return batch.error();
+    if (!*batch) break;
+    bytes += bytes_of(batches.emplace_back(std::move(**batch)));
+  }
+  const auto has_events = [](const auto& batch) { return !batch.events.empty(); };
+  if (can_lose_deletes_ && std::ranges::any_of(batches, has_events)) {
+    RETURN_IF_ERROR(etcd_.check_kept(writer_.sent()));
+  }
+  return batches;
+}
+
+Result<bool> ChangeFeed::step(Revision last, etcd::Deadline deadline) {
+  ASSIGN_OR_RETURN(batches, receive(deadline));
+  for (const etcd::EventStream::Batch& batch : batches) {
+    RETURN_IF_ERROR(write(batch, last));
     RETURN_IF_ERROR(confirm_probe());
     heard_at_ = SteadyClock::now();
   }
   if (SteadyClock::now() >= newest_.time + kProbeInterval) RETURN_IF_ERROR(probe());
-  return batch.has_value();
-}
-
-std::uint64_t ChangeFeed::backlog(Revision last) const {
-  return std::clamp(newest_.revision, writer_.sent(), last).value() - writer_.sent().value();
-}
-
-// For each round, etcd reads the whole backlog. With one watch for each stretch of it, that one
-// read serves many rounds. That is faster, and costs etcd less.
-Result<void> ChangeFeed::read_backlog(Revision last) {
-  const std::uint64_t count = std::min(backlog(last) / kRevisionsPerRound, kWatchesMax);
-  std::deque<etcd::EventStream> stretches;
-  for (std::uint64_t index = 0; index < count; ++index) {
-    ASSIGN_OR_RETURN(events,
-                     etcd_.watch(writer_.sent().plus(index * kRevisionsPerRound + 1), true));
-    stretches.push_back(std::move(events));
-  }
-  for (; !stretches.empty(); stretches.pop_front()) {
-    const Revision end = writer_.sent().plus(kRevisionsPerRound);
-    while (writer_.sent() < end) {
-      RETURN_IF_ERROR(step(stretches.front(), end, newest_.time + kProbeInterval));
-    }
-  }
-  return {};
-}
-
-// Returns early if the mirror has fallen far behind, between two revisions.
-Result<void> ChangeFeed::read_present(Revision last) {
-  constexpr std::uint64_t kBacklogMax = 10 * kRevisionsPerRound;
-  ASSIGN_OR_RETURN(events, etcd_.watch(writer_.sent().next(), false));
-  while (writer_.sent() < last) {
-    if (writer_.sent() == writer_.newest() && backlog(last) > kBacklogMax) break;
-    ASSIGN_OR_RETURN(has_read, step(events, last, etcd::Deadline()));
-    if (has_read) continue;
-    if (writer_.sent() == writer_.newest()) std::this_thread::sleep_for(kGatherTime);
-    RETURN_IF_ERROR(step(events, last, newest_.time + kProbeInterval));
-  }
-  return {};
+  return !batches.empty();
 }
 
 Result<void> ChangeFeed::run(Revision last) {
+  invariant(writer_.sent() > Revision(0), "a watch continues a copy");
   RETURN_IF_ERROR(probe());
+  if (writer_.sent() >= last) return writer_.flush();
+  // Only versions from 3.6 on keep their status from a user.
+  const auto status = etcd_.status();
+  if (!status && status.error().code != ErrorCode::unauthorized) return status.error();
+  can_lose_deletes_ = status && can_lose_deletes(status->version);
+
+  RETURN_IF_ERROR(open_watch());
   while (writer_.sent() < last) {
-    const bool is_behind = backlog(last) >= 2 * kRevisionsPerRound;
-    RETURN_IF_ERROR(is_behind ? read_backlog(last) : read_present(last));
+    ASSIGN_OR_RETURN(has_read, step(last, etcd::Deadline()));
+    if (has_read) continue;
+    if (writer_.sent() == writer_.newest()) std::this_thread::sleep_for(kGatherTime);
+    RETURN_IF_ERROR(step(last, newest_.time + kProbeInterval));
   }
+  invariant(writer_.newest() == last, "nothing above the last revision is written");
   return writer_.flush();
 }
 

@@ -15,6 +15,7 @@ namespace paxledger::mirror {
 namespace {
 
 std::string describe_difference(const KeyPair& pair) {
+  invariant(pair.in_etcd || pair.in_mirror, "one side has the key");
   if (!pair.in_etcd) return "only in the mirror";
   if (!pair.in_mirror) return "only in etcd";
   if (pair.in_etcd->value != pair.in_mirror->value) return "another value";
@@ -63,7 +64,8 @@ Result<void> compare_count(etcd::Client& etcd, client::Client& ledger, Revision 
 
 }  // namespace
 
-Result<Comparison> compare_all(etcd::Client& etcd, client::Client& ledger) {
+Result<Comparison> compare_all(etcd::Client& etcd, client::Client& ledger,
+                               config::DiskReserve reserve) {
   ASSIGN_OR_RETURN(mirror, client::read_mirror(ledger));
   RETURN_IF_ERROR(check_is_mirror(mirror));
   RETURN_IF_ERROR(mirror.gaps.check({}));
@@ -73,7 +75,7 @@ Result<Comparison> compare_all(etcd::Client& etcd, client::Client& ledger) {
   }
   ASSIGN_OR_RETURN(result, std::move(compared));
   if (result.differences == 0) {
-    ASSIGN_OR_RETURN(refusal, copy_accounts(etcd, ledger));
+    ASSIGN_OR_RETURN(refusal, copy_accounts(etcd, ledger, reserve));
     result.accounts_error = refusal;
   }
   const client::Outcome recorded = ledger.execute(kv::ReportComparison{result.encode()}).get();
@@ -82,6 +84,7 @@ Result<Comparison> compare_all(etcd::Client& etcd, client::Client& ledger) {
 }
 
 bool lacks_comparison(const kv::MirrorState& mirror) {
+  invariant(!mirror.gaps.all.empty(), "the first copy of a mirror counts as a gap");
   return !mirror.comparison || mirror.comparison->revision < mirror.gaps.all.back().until;
 }
 

@@ -23,7 +23,8 @@ struct Comparison : kv::MirrorComparison {
 
 // Compares all fields of all keys, copies the accounts if they are equal, and records the result.
 // Errors: pruned, if etcd has compacted the revision or a gap is open; those of the clients.
-[[nodiscard]] Result<Comparison> compare_all(etcd::Client& etcd, client::Client& ledger);
+[[nodiscard]] Result<Comparison> compare_all(etcd::Client& etcd, client::Client& ledger,
+                                             config::DiskReserve reserve);
 
 // Tells whether the last comparison, if there is one, was made before the last gap had ended.
 [[nodiscard]] bool lacks_comparison(const kv::MirrorState& mirror);

@@ -66,8 +66,11 @@ Result<void> visit_key_pairs(etcd::Client& etcd, Revision etcd_revision, client:
     }
   };
   Result<void> visited;
+  std::string last_key;
   RETURN_IF_ERROR(etcd.scan({}, etcd_revision, [&](const kv::Entry& entry) {
-    visited = visit_through(entry);
+    const bool rises = entry.key > last_key;
+    last_key = entry.key;
+    visited = rises ? visit_through(entry) : etcd::unreachable("etcd lists keys out of order");
     return visited.ok();
   }));
   if (!visited) return visited.error();

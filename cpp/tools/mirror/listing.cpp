@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/try.hpp"
-#include "client/transport/node_status.hpp"
+#include "tools/mirror/entries.hpp"
 #include "tools/mirror/key_pairs.hpp"
 #include "tools/mirror/source.hpp"
 
@@ -21,25 +21,12 @@ bool continues_mirror(const KeyPair& pair, const client::MirrorView& mirror) {
          pair.in_mirror->version < theirs.version;
 }
 
-Result<void> check_memory(client::Client& ledger, std::uint64_t needed) {
-  const client::Outcome answer = ledger.admin("status").get();
-  if (!answer.ok()) return answer.error();
-  const std::uint64_t limit = client::NodeStatus::parse(answer.value.view()).data_bytes_max;
-  if (limit == 0 || needed <= limit) return {};
-  return Error{ErrorCode::too_large,
-               fmt::format("the keys of etcd need {} MiB of memory, and a node allows {} MiB; give "
-                           "it more memory or a higher limits.data_bytes",
-                           (needed >> 20) + 1, limit >> 20),
-               Reason::data_limit};
-}
-
 }  // namespace
 
 Result<void> Listing::read(etcd::Client& etcd, Revision revision, client::Client& ledger,
                            const client::MirrorView& mirror) {
   invariant(revision > mirror.revision, "a listing moves the mirror forward");
   revision_ = revision;
-  std::uint64_t memory_bytes = 0;
   const auto take = [&](const KeyPair& pair) -> Result<void> {
     if (!pair.in_etcd) return changes_.add({.key = pair.key(), .revision = mirror.revision.next()});
     const kv::Entry& entry = *pair.in_etcd;
@@ -49,19 +36,25 @@ Result<void> Listing::read(etcd::Client& etcd, Revision revision, client::Client
     }
     if (entry.revision > revision) return etcd::unreachable("etcd lists a key of a later revision");
     RETURN_IF_ERROR(check_fits(entry));
-    memory_bytes += kv::Tree::memory_of(entry);
-    if (entry.lease != kNoLease) memory_bytes += kv::Leases::kBytesEach + entry.key.size();
+    memory_bytes_ += memory_in_node(entry);
     return entry.revision > mirror.revision ? changes_.add(entry) : Result<void>();
   };
   const bool has_values = mirror.mark && !mirror.gaps.has_open();
   const auto mirror_revision = has_values ? std::optional(mirror.revision) : std::nullopt;
-  RETURN_IF_ERROR(visit_key_pairs(etcd, revision, ledger, mirror_revision, take));
-  return check_memory(ledger, memory_bytes);
+  return visit_key_pairs(etcd, revision, ledger, mirror_revision, take);
 }
 
-Result<void> Listing::write(RevisionWriter& writer) {
-  RETURN_IF_ERROR(changes_.visit([&writer](const kv::Entry& entry) { return writer.add(entry); }));
-  RETURN_IF_ERROR(writer.complete(revision_));
+Result<void> Listing::write(RevisionWriter& writer, RecentRevisions& recent) {
+  const Revision state = recent.is_empty() ? revision_ : recent.first();
+  invariant(state == revision_ || writer.sent() == Revision(0), "only a first copy goes back");
+  RETURN_IF_ERROR(
+      recent.visit_replaced([this](const kv::Entry& entry) { return changes_.add(entry); }));
+  RETURN_IF_ERROR(changes_.visit([&](const kv::Entry& entry) {
+    return entry.revision <= state ? writer.add(entry) : Result<void>();
+  }));
+  RETURN_IF_ERROR(writer.complete(state));
+  if (!recent.is_empty()) RETURN_IF_ERROR(recent.write(writer));
+  invariant(writer.sent() == revision_, "a listing ends at its revision");
   return writer.flush();
 }
 

@@ -40,22 +40,51 @@ Result<void> check_accounts(etcd::Client& etcd, client::Client& ledger) {
                "role root: --etcd-user root --etcd-password-file FILE"};
 }
 
+// Returns the granted seconds of all leases. Errors: too_large, if a cluster cannot hold them.
+Result<std::map<LeaseId, std::uint64_t>> read_leases(etcd::Client& etcd) {
+  constexpr std::size_t kNamedMax = 10;
+  auto leases = etcd.leases();
+  if (!leases && leases.error().code == ErrorCode::unauthorized) {
+    return Error{ErrorCode::unauthorized,
+                 "the user may not read the leases of etcd; name one with the role root: "
+                 "--etcd-user root --etcd-password-file FILE"};
+  }
+  if (!leases) return leases;
+  if (leases->size() > kv::kLeasesMax) {
+    return Error{
+        ErrorCode::too_large,
+        fmt::format("etcd has {} leases, and a cluster holds {}; revoke some, or let them end",
+                    leases->size(), kv::kLeasesMax)};
+  }
+  std::size_t count = 0;
+  std::string ids;
+  for (const auto& [id, seconds] : *leases) {
+    if (seconds <= kv::kLeaseMillisecondsMax / 1000 || ++count > kNamedMax) continue;
+    ids += fmt::format("{}{:x}", count == 1 ? "" : ", ", id.value());
+  }
+  if (count == 0) return leases;
+  if (count > kNamedMax) ids += fmt::format(" and {} more", count - kNamedMax);
+  return Error{
+      ErrorCode::too_large,
+      fmt::format("{} {} {} a time to live of more than 365 days. Put the keys that `etcdctl "
+                  "lease timetolive --keys ID` lists again, with a shorter lease or none, "
+                  "and then run `etcdctl lease revoke ID`",
+                  count == 1 ? "lease" : "the leases", ids, count == 1 ? "has" : "have")};
+}
+
 Result<std::size_t> copy_leases(etcd::Client& etcd, client::Client& ledger) {
-  ASSIGN_OR_RETURN(leases, etcd.leases());
+  ASSIGN_OR_RETURN(leases, read_leases(etcd));
   client::WritePipeline writes(ledger);
   std::string body;
   std::size_t left = leases.size();
   for (const auto& [id, seconds] : leases) {
-    if (seconds > kv::kLeaseMillisecondsMax / 1000) {
-      return Error{ErrorCode::too_large,
-                   fmt::format("lease {:x} has a time to live of more than 365 days", id.value())};
-    }
     append_le(body, id.value());
     append_le(body, seconds * 1000);
     --left;
     if (left % kv::kLeasesPerCommandMax != 0) continue;
     RETURN_IF_ERROR(writes.add(kv::AdoptLeases{std::exchange(body, {})}));
   }
+  invariant(body.empty(), "the last lease ends a command");
   RETURN_IF_ERROR(writes.wait_until_left(0));
   return leases.size();
 }
@@ -95,10 +124,9 @@ Result<Promoted> promote_without_etcd(client::Client& ledger) {
   return promoted;
 }
 
-}  // namespace
-
-Result<bool> check_promotion(etcd::Client& etcd, client::Client& ledger,
-                             const PromotionOptions& options) {
+// Returns whether etcd answers.
+Result<bool> check_keys_and_accounts(etcd::Client& etcd, client::Client& ledger,
+                                     const PromotionOptions& options) {
   RETURN_IF_ERROR(read_compared_mirror(ledger));
   if (const auto revision = etcd.revision(); !revision) {
     Error error = revision.error();
@@ -111,16 +139,43 @@ Result<bool> check_promotion(etcd::Client& etcd, client::Client& ledger,
   return true;
 }
 
+}  // namespace
+
+Result<std::vector<std::string>> find_obstacles(etcd::Client& etcd, client::Client& ledger) {
+  std::vector<std::string> obstacles;
+  const auto note = [&obstacles](const auto& checked) -> Result<void> {
+    if (checked) return {};
+    const ErrorCode code = checked.error().code;
+    const bool is_refusal = code == ErrorCode::unverified || code == ErrorCode::too_large ||
+                            code == ErrorCode::unauthorized;
+    if (!is_refusal) return checked.error();
+    obstacles.push_back(checked.error().message);
+    return {};
+  };
+  RETURN_IF_ERROR(note(read_compared_mirror(ledger)));
+  RETURN_IF_ERROR(note(check_accounts(etcd, ledger)));
+  RETURN_IF_ERROR(note(read_leases(etcd)));
+  return obstacles;
+}
+
+Result<bool> check_promotion(etcd::Client& etcd, client::Client& ledger,
+                             const PromotionOptions& options) {
+  ASSIGN_OR_RETURN(etcd_answers, check_keys_and_accounts(etcd, ledger, options));
+  if (etcd_answers) RETURN_IF_ERROR(read_leases(etcd));
+  return etcd_answers;
+}
+
 Result<Promoted> promote(etcd::Client& etcd, client::Client& ledger,
                          const PromotionOptions& options) {
-  ASSIGN_OR_RETURN(etcd_answers, check_promotion(etcd, ledger, options));
+  ASSIGN_OR_RETURN(etcd_answers, check_keys_and_accounts(etcd, ledger, options));
   if (!etcd_answers) return promote_without_etcd(ledger);
 
   ASSIGN_OR_RETURN(revision, etcd.revision());
   std::this_thread::sleep_for(options.quiet);
   RETURN_IF_ERROR(check_still(etcd, revision));
   // This also works if no process follows, and checks once more that etcd was not restored.
-  Replicator replicator(etcd, ledger, std::random_device()(), [](const std::string& /*line*/) {});
+  Replicator replicator(etcd, ledger, {.reserve = options.reserve}, std::random_device()(),
+                        [](const std::string& /*line*/) {});
   RETURN_IF_ERROR(replicator.follow(Replicator::Until::caught_up));
   RETURN_IF_ERROR(read_compared_mirror(ledger));
   ASSIGN_OR_RETURN(leases, copy_leases(etcd, ledger));

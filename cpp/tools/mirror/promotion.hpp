@@ -17,6 +17,7 @@ namespace paxledger::mirror {
 struct PromotionOptions {
   Duration quiet = std::chrono::seconds(1);  // etcd must stay at one revision for so long.
   bool is_forced = false;                    // etcd need not answer.
+  config::DiskReserve reserve;               // for temporary files
 };
 
 struct Promoted {
@@ -26,9 +27,14 @@ struct Promoted {
   std::vector<std::string> warnings;
 };
 
+// Returns what would make a promotion fail, after a comparison that found all keys equal, even if
+// etcd's writers were stopped. Errors: those of the clients.
+[[nodiscard]] Result<std::vector<std::string>> find_obstacles(etcd::Client& etcd,
+                                                              client::Client& ledger);
+
 // Makes the checks that need no stop of the writers. Returns whether etcd answers. Errors:
-// unverified, unless the last comparison was equal and has the present accounts; those of the
-// clients.
+// unverified, unless the last comparison was equal and has the present accounts; too_large,
+// for leases; those of the clients.
 [[nodiscard]] Result<bool> check_promotion(etcd::Client& etcd, client::Client& ledger,
                                            const PromotionOptions& options);
 

@@ -4,7 +4,7 @@ namespace paxledger::mirror {
 
 Reporter::Reporter(client::Client& ledger)
     : ledger_(ledger), thread_([this](const std::stop_token& stop) {
-        while (pause(kv::MirrorProgress::kInterval, stop)) send();
+        while (pause(kv::MirrorProgress::kInterval, stop)) (void)send();
       }) {}
 
 void Reporter::begin(std::uint64_t replicator, const kv::MirrorProgress& last) {
@@ -26,18 +26,19 @@ void Reporter::note_etcd_revision(Revision revision) {
 
 void Reporter::note_current(SteadyClock::time_point time) {
   std::unique_lock lock(mutex_);
+  invariant(current_at_ <= time, "the mirror never falls back in time");
   const bool has_caught_up = !current_at_;
   current_at_ = time;
   lock.unlock();
-  if (has_caught_up) send();
+  if (has_caught_up) (void)send();
 }
 
-void Reporter::report_following() {
+Result<void> Reporter::report_following() {
   std::unique_lock lock(mutex_);
   progress_.has_diverged = false;
   progress_.problem.clear();
   lock.unlock();
-  send();
+  return send();
 }
 
 void Reporter::report_problem(const Error& error) {
@@ -48,13 +49,13 @@ void Reporter::report_problem(const Error& error) {
     progress_.problem = error.message.substr(0, kProblemBytesMax);
   }
   lock.unlock();
-  send();
+  (void)send();
 }
 
-void Reporter::send() {
+Result<void> Reporter::send() {
   const std::scoped_lock only_sender(send_mutex_);
   std::unique_lock lock(mutex_);
-  if (!replicator_) return;
+  if (!replicator_) return {};
   kv::MirrorProgress report = progress_;
   report.time = wall_time();
   report.current_at = {};
@@ -64,9 +65,11 @@ void Reporter::send() {
   }
   auto outcome = ledger_.execute(kv::ReportProgress{*replicator_, report.encode()});
   lock.unlock();
-  if (outcome.get().code != ErrorCode::compare_failed) return;
+  const client::Outcome logged = outcome.get();
+  if (logged.ok()) return {};
   lock.lock();
-  replicator_.reset();
+  if (logged.code == ErrorCode::compare_failed) replicator_.reset();
+  return logged.error();
 }
 
 }  // namespace paxledger::mirror

@@ -1,5 +1,8 @@
 // Tells the cluster regularly how the replicator fares. It has a thread of its own, so a replicator
 // that waits for etcd does not look like a process that has ended.
+//
+// The logged reports also show which revisions arrived late. After begin(), they have no
+// `current_at` until the mirror has caught up, and the first one names the revision that etcd had.
 #pragma once
 
 #include <mutex>
@@ -28,11 +31,12 @@ class Reporter {
   void note_current(SteadyClock::time_point time);
 
   // These two send a report at once. A contradiction() stays until report_following().
-  void report_following();
+  // Errors: those of the cluster.
+  Result<void> report_following();
   void report_problem(const Error& error);
 
  private:
-  void send();
+  Result<void> send();
 
   client::Client& ledger_;
   std::mutex send_mutex_;  // It keeps an older report from overtaking a newer one.

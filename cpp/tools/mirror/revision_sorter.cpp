@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <map>
+#include <utility>
 
 #include "base/try.hpp"
 
 namespace paxledger::mirror {
 
 Result<void> RevisionSorter::add(const kv::Entry& entry) {
+  invariant(!is_sealed_, "all runs but the last have the same length");
   std::string bytes;
   kv::append_entry(bytes, entry);
   run_.push_back({entry.revision.value(), entries_.size(), bytes.size()});
@@ -31,8 +33,8 @@ Result<RevisionSorter::Place> RevisionSorter::place_at(std::uint64_t index) cons
   return Place{in.number<std::uint64_t>(), in.number<std::uint64_t>(), in.number<std::uint64_t>()};
 }
 
-Result<void> RevisionSorter::visit(const std::function<Result<void>(const kv::Entry&)>& each) {
-  RETURN_IF_ERROR(write_run());
+Result<void> RevisionSorter::visit(const Visitor& each) {
+  if (!std::exchange(is_sealed_, true) && !run_.empty()) RETURN_IF_ERROR(write_run());
   const std::uint64_t count = places_.size() / sizeof(Place);
   std::map<Place, std::uint64_t> heads;  // It has the next place of each run, with its index.
   for (std::uint64_t index = 0; index < count; index += run_length_) {
@@ -47,6 +49,7 @@ Result<void> RevisionSorter::visit(const std::function<Result<void>(const kv::En
     const std::uint64_t next = lowest.mapped() + 1;
     if (next == count || next % run_length_ == 0) continue;
     ASSIGN_OR_RETURN(place, place_at(next));
+    invariant(lowest.key() < place, "each run is sorted");
     heads.emplace(place, next);
   }
   return {};

@@ -15,11 +15,16 @@ namespace paxledger::mirror {
 // Errors of all functions: io.
 class RevisionSorter {
  public:
-  explicit RevisionSorter(std::size_t run_length = 16'384) : run_length_(run_length) {}
+  using Visitor = std::function<Result<void>(const kv::Entry&)>;
 
+  explicit RevisionSorter(config::DiskReserve reserve, std::size_t run_length = 16'384)
+      : run_length_(run_length), entries_(reserve), places_(reserve) {}
+
+  // Precondition: visit() was not called.
   Result<void> add(const kv::Entry& entry);
-  // Entries of one revision keep their order. Call it once, at the end.
-  Result<void> visit(const std::function<Result<void>(const kv::Entry&)>& each);
+  [[nodiscard]] std::uint64_t bytes() const { return entries_.size(); }
+  // Entries of one revision keep their order.
+  Result<void> visit(const Visitor& each);
 
  private:
   struct Place {
@@ -35,6 +40,7 @@ class RevisionSorter {
 
   std::size_t run_length_;
   std::vector<Place> run_;
+  bool is_sealed_ = false;  // The last run is written, which may be short.
   ScratchFile entries_;
   ScratchFile places_;
 };

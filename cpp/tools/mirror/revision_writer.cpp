@@ -12,6 +12,8 @@ using Stage = kv::MirrorRevision::Stage;
 
 constexpr std::size_t kPartBytesMax = kv::kValueBytesMax - kv::MirrorRevision::kHeadBytes;
 constexpr std::size_t kBytesUnderWay = std::size_t{2} << 20;
+// What a command takes on disk besides its entries, with its outcome and its index.
+constexpr std::size_t kCommandOverheadBytes = 256;
 
 }  // namespace
 
@@ -27,10 +29,16 @@ Result<void> check_fits(const kv::Entry& entry) {
                            entry.revision.value(), problem)};
 }
 
-RevisionWriter::RevisionWriter(client::Client& ledger, std::uint64_t replicator, Revision after)
-    : pipeline_(ledger, kBytesUnderWay), head_{replicator, after}, newest_(after) {}
+RevisionWriter::RevisionWriter(client::Client& ledger, DiskGuard& disks, std::uint64_t replicator,
+                               Revision after)
+    : pipeline_(ledger, kBytesUnderWay), disks_(disks), head_{replicator, after}, newest_(after) {}
 
 Result<void> RevisionWriter::send(Stage stage) {
+  invariant(newest_ > sent(), "a command adds a later revision");
+  invariant(entries_.size() <= kPartBytesMax && entry_count_ <= kv::MirrorRevision::kEntriesMax,
+            "a part is within its limits");
+  invariant(stage != Stage::continued || entry_count_ > 0, "only the last part may be empty");
+  RETURN_IF_ERROR(disks_.admit(entries_.size() + kCommandOverheadBytes));
   head_.stage = stage;
   const std::string body = head_.encode() + entries_;
   entries_.clear();
@@ -51,6 +59,7 @@ Result<void> RevisionWriter::move_to(Revision revision) {
 }
 
 Result<void> RevisionWriter::add(const kv::Entry& entry) {
+  invariant(check_fits(entry).ok(), "a mirror gets only entries that it can hold");
   RETURN_IF_ERROR(move_to(entry.revision));
   const bool is_full = entry_count_ == kv::MirrorRevision::kEntriesMax ||
                        entries_.size() + entry.encoded_size() > kPartBytesMax;

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "client/keys/write_pipeline.hpp"
+#include "tools/mirror/disk_guard.hpp"
 
 namespace paxledger::mirror {
 
@@ -11,12 +12,18 @@ namespace paxledger::mirror {
 // not the key, because every user can read the mirror's problems.
 [[nodiscard]] Result<void> check_fits(const kv::Entry& entry);
 
-// Errors of all functions: those of an earlier command. It is compare_failed if another replicator
-// has taken over, or if a change of the leader has reordered the commands.
+// Invariants:
+//  1. sent() <= newest(), and the waiting entries are all of newest().
+//  2. Each command is within the limits of a part, and the guard of the disks has admitted it.
+//
+// Errors of all functions: disk_full, at the reserve; those of an earlier command. It is
+// compare_failed if another replicator has taken over, or if a change of the leader has reordered
+// the commands.
 class RevisionWriter {
  public:
   // The mirror is at the revision `after`, and has this replicator.
-  RevisionWriter(client::Client& ledger, std::uint64_t replicator, Revision after);
+  RevisionWriter(client::Client& ledger, DiskGuard& disks, std::uint64_t replicator,
+                 Revision after);
 
   // Returns the last revision that was sent as a whole.
   [[nodiscard]] Revision sent() const { return head_.after; }
@@ -37,6 +44,7 @@ class RevisionWriter {
   Result<void> send(kv::MirrorRevision::Stage stage);
 
   client::WritePipeline pipeline_;
+  DiskGuard& disks_;
   kv::MirrorRevision::Head head_;
   Revision newest_;
   std::string entries_;

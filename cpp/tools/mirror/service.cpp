@@ -26,7 +26,7 @@ class Service {
     std::optional<std::uint64_t> cluster_id;
     if (mirror->mark) cluster_id = mirror->mark->cluster_id;
     etcd::Client etcd(settings_.etcd, cluster_id, stop_);
-    Replicator replicator(etcd, ledger_, name, log_);
+    Replicator replicator(etcd, ledger_, settings_, name, log_);
     const std::jthread comparer(
         [&](const std::stop_token& stop) { compare_regularly(replicator, stop); });
 
@@ -70,7 +70,10 @@ class Service {
                            error.code == ErrorCode::configuration ||
                            error.code == ErrorCode::compare_failed;
     Duration longest = was_cheap ? kLookInterval : std::chrono::minutes(1);
-    if (error.code == ErrorCode::unauthorized) longest = 5 * kLookInterval;
+    // At the reserve, an attempt ends before it asks etcd.
+    if (error.code == ErrorCode::unauthorized || error.code == ErrorCode::disk_full) {
+      longest = 5 * kLookInterval;
+    }
     if (attempt_took > std::chrono::minutes(10)) {
       pause_ = kPauseMin;
       last_line_.clear();
@@ -97,7 +100,7 @@ class Service {
       if (!mirror || !mirror->mark || !mirror->progress.problem.empty()) continue;
       if (replicator.is_redundant(*mirror) || !is_comparison_due(*mirror)) continue;
       etcd::Client etcd(settings_.etcd, mirror->mark->cluster_id, stop);
-      const auto result = compare_all(etcd, ledger_);
+      const auto result = compare_all(etcd, ledger_, settings_.reserve);
       if (result) {
         log_(fmt::format("compared {} keys at revision {}: {} differ", result->keys,
                          result->revision.value(), result->differences));

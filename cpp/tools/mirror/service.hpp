@@ -10,8 +10,8 @@
 namespace paxledger::mirror {
 
 // Returns after a stop is requested, or once the mirror is promoted. `name` is that of the
-// Replicator, and `log` is called from two threads. Errors: contradiction(); and any that keeps a
-// new cluster from becoming a mirror.
+// Replicator, and `log` is called from several threads. Errors: contradiction(); and any that keeps
+// a new cluster from becoming a mirror.
 [[nodiscard]] Result<void> serve(const config::MirrorSettings& settings, client::Client& ledger,
                                  std::uint32_t name, const Log& log, const std::stop_token& stop);
 

@@ -1,8 +1,11 @@
 #include "tools/mirror/source.hpp"
 
+#include <fmt/format.h>
+
 #include "base/text.hpp"
 #include "base/try.hpp"
 #include "tools/mirror/etcdctl_environment.hpp"
+#include "tools/mirror/recent_revisions.hpp"
 
 namespace paxledger::mirror {
 
@@ -56,6 +59,20 @@ Result<void> check_source(const config::EtcdAccess& access) {
     if (!answer && answer.error().reason != Reason::cannot_connect) return answer.error();
   }
   return {};
+}
+
+Result<void> check_start(const config::EtcdAccess& access, const config::MirrorStart& since) {
+  if (since.kind != config::MirrorStart::Kind::revision) return {};
+  etcd::Client etcd(access);
+  ASSIGN_OR_RETURN(newest, etcd.revision());
+  ASSIGN_OR_RETURN(oldest, find_oldest_revision(etcd, newest));
+  if (since.revision >= oldest && since.revision <= newest) return {};
+  const bool is_compacted = since.revision < oldest;
+  return Error{
+      is_compacted ? ErrorCode::pruned : ErrorCode::configuration,
+      fmt::format("etcd has {} revision {}. --since takes one from {} to {}, recent or now",
+                  is_compacted ? "compacted" : "not reached", since.revision.value(),
+                  oldest.value(), newest.value())};
 }
 
 Result<void> check_is_mirror(const client::MirrorView& view) {

@@ -11,9 +11,9 @@
 namespace paxledger::mirror {
 
 inline constexpr const char* kHowToBeginAnew =
-    "The history up to here stays readable. For what etcd has lost, run `paxledger backup FILE`, "
-    "and then `paxledger undo` with --backup FILE --into-etcd --from URL. To begin anew, run "
-    "`paxledger mirror start` in an empty folder";
+    "The history up to here stays readable. For what etcd has lost, run `paxledger undo` with "
+    "--since MOMENT --into-etcd --force. To begin anew, run `paxledger mirror start` in an empty "
+    "folder";
 
 // Completes what options have `given` from the section `mirror` of the configuration. Without
 // either, the endpoints are those of the mark, and the credentials those of ETCDCTL_*.
@@ -25,6 +25,10 @@ inline constexpr const char* kHowToBeginAnew =
 // Checks that the user may read all keys, and that all members which answer are of one etcd.
 // Errors: those of etcd::Client.
 [[nodiscard]] Result<void> check_source(const config::EtcdAccess& access);
+
+// Errors: pruned or configuration, unless etcd has the named revision; those of etcd::Client.
+[[nodiscard]] Result<void> check_start(const config::EtcdAccess& access,
+                                       const config::MirrorStart& since);
 
 // Errors: configuration, unless the cluster is a mirror.
 [[nodiscard]] Result<void> check_is_mirror(const client::MirrorView& view);

@@ -129,10 +129,10 @@ class SmallDisk:
             [*command, "-f", cluster.config], capture_output=True, text=True, timeout=scaled(60)
         )
 
-    def grow(self) -> None:
+    def grow(self, size: str = "512m") -> None:
         # Its other options name a user whom the namespace does not know; they stay as they are.
         keep = ["--options-mode", "ignore"]
-        self.run("mount", *keep, "-o", "remount,size=512m", str(self.folder))
+        self.run("mount", *keep, "-o", f"remount,size={size}", str(self.folder))
 
     def close(self) -> None:
         self._holder.kill()

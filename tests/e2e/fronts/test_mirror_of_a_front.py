@@ -2,7 +2,11 @@
 
 import pytest
 
+from failures.test_disk_failures import small_disk
 from mirrors import Mirror
+from waiting import wait_until
+
+__all__ = ["small_disk"]
 
 
 @pytest.mark.quick
@@ -11,6 +15,7 @@ def test_a_mirror_follows_through_a_gap_and_is_promoted(front, tmp_path):
         return front.call("kv/put", key=b"k", value=value)["header"]["revision"]
 
     with Mirror(tmp_path / "mirror") as mirror:
+        put(b"replaced")
         put(b"copied")
         mirror.prepare(front.url)
         mirror.run("up")
@@ -28,4 +33,32 @@ def test_a_mirror_follows_through_a_gap_and_is_promoted(front, tmp_path):
         mirror.run("put", "k", "own")
         changes = mirror.json("history", "k")["changes"]
         values = {each["revision"]: each["value"] for each in changes}
-        assert values == {2: "copied", 3: "followed", 5: "listed", 6: "own"}
+        assert values == {2: "replaced", 3: "copied", 4: "followed", 6: "listed", 7: "own"}
+
+
+def test_a_mirror_stops_at_the_reserve_of_its_disk_and_verify_says_so(front, small_disk, tmp_path):
+    with Mirror(tmp_path / "mirror") as mirror:
+        mirror.prepare(front.url)
+        small_disk.grow("200m")
+        small_disk.run("mkdir", str(small_disk.folder / "node"))
+        (mirror.folder / "data/node-1").symlink_to(small_disk.folder / "node")
+        mirror.start(small_disk.inside)
+        mirror.wait_for(1)
+        assert not mirror.attention()
+
+        small_disk.run("fallocate", "--length", "120MiB", str(small_disk.folder / "other"))
+        wait_until(
+            "status warns", lambda: "reserve of 40 MiB" in mirror.attention().get("disk_fills", "")
+        )
+
+        def write_until_it_stops():
+            front.call("kv/put", key=b"k", value=b"v")
+            return "mirror.reserve" in mirror.status()["problem"]
+
+        wait_until("the mirror stops", write_until_it_stops, interval=0.1)
+        verdict = mirror.json("mirror", "verify", code=8)
+        assert not verdict["equal"] and "reserve" in verdict["problem"]
+
+        small_disk.run("rm", str(small_disk.folder / "other"))
+        mirror.wait_for(front.call("kv/put", key=b"k", value=b"last")["header"]["revision"])
+        assert not mirror.status()["gaps"]

@@ -104,6 +104,17 @@ TEST_F(HealthTest, CountsTheFailuresThatAreLeft) {
   EXPECT_THAT(health().verdict, HasSubstr("2 of 5 voters can vote, and it needs 3"));
 }
 
+TEST_F(HealthTest, WarnsBeforeAMirrorReachesItsReserve) {
+  constexpr std::uint64_t kGiB = 1 << 30;
+  node(2)["mirror_disk"] = {{"reserve_bytes", 4 * kGiB}, {"stop_bytes", 5 * kGiB}};
+  node(2)["disk_free_bytes"] = 8 * kGiB;
+  EXPECT_THAT(problems(), ElementsAre());
+  node(2)["growth_bytes_per_day"] = kGiB / 2;
+  EXPECT_THAT(problems(), ElementsAre("disk_fills 2"));
+  node(2).update({{"growth_bytes_per_day", 0}, {"disk_free_bytes", 6 * kGiB}});
+  EXPECT_THAT(health().summary(), HasSubstr("1024 MiB until the mirror stops at its reserve"));
+}
+
 TEST_F(HealthTest, AVoterThatRunsIsNoReserveUnlessItWorks) {
   for (const auto& [field, value, kind] :
        {std::tuple<const char*, json, std::string>{"repairing", true, "repairing"},

@@ -374,6 +374,10 @@ std::string metrics_text(const Report& report) {
   write_copies(text, report.upkeep);
   write_chores(text, report.upkeep);
   if (report.mirror) write_mirror(text, *report.mirror);
+  if (report.mirror_disk) {
+    text.gauge("mirror_disk_stop_bytes", "Free space of the disk at which the mirror stops.",
+               report.mirror_disk->stop_bytes);
+  }
   write_threads(text, report);
   write_resources(text, report.resources);
   return text.take();

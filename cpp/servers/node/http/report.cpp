@@ -302,6 +302,10 @@ std::string status_json(const Report& report) {
     json["peers"].push_back(peer_json(peer, report));
   }
   if (report.mirror) json["mirror"] = report.mirror->json();
+  if (const auto& disk = report.mirror_disk) {
+    json["mirror_disk"] = {{"reserve_bytes", disk->reserve_bytes},
+                           {"stop_bytes", disk->stop_bytes}};
+  }
   json["counters"] = counters_json(report);
   return dump(json);
 }

@@ -59,6 +59,7 @@ struct Report {
   bool directory_deleted = false;  // `status.disk_full` is then set too
   upkeep::Status upkeep;
   std::optional<MirrorReport> mirror;
+  std::optional<MirrorDisk> mirror_disk;  // also before the first copy
   Counters counters;
   LogReport log;
   Height first_block;   // on disk; 0 while the directory is read again

@@ -56,6 +56,7 @@ struct DiskRoom {
   engine::DiskChanged reported;  // The replica was last told this.
   Height urgent_first;  // An operator wants a full disk freed of the blocks below this one.
   DiskGrowth growth;
+  std::uint64_t capacity_bytes = 0;  // of the file system, when the storage was opened
 };
 
 }  // namespace paxledger::node

@@ -21,45 +21,46 @@ Result<etcd::Client> mirrored_etcd(Connection& connection, const config::EtcdAcc
   return etcd::Client(access, view.mark->cluster_id);
 }
 
-// Gives a mirror that follows a moment to reach the present, and otherwise says that it is behind.
-Result<void> await_present(etcd::Client& etcd, client::Client& ledger) {
-  ASSIGN_OR_RETURN(wanted, etcd.revision());
+config::DiskReserve reserve_of(const Connection& connection) {
+  const auto& configuration = connection.configuration;
+  return configuration && configuration->mirror ? configuration->mirror->reserve
+                                                : config::DiskReserve();
+}
+
+// Gives a mirror that follows a moment to reach this revision, and returns its state then.
+Result<client::MirrorView> await_revision(client::Client& ledger, Revision wanted) {
   const auto deadline = etcd::deadline_after(std::chrono::seconds(5));
   for (;; mirror::pause(std::chrono::milliseconds(20), {})) {
     ASSIGN_OR_RETURN(view, client::read_mirror(ledger));
-    if (view.revision >= wanted) return {};
-    if (view.progress.problem.empty() && mirror::SteadyClock::now() < deadline) continue;
-    say(fmt::format(
-        "warning: etcd is at revision {}, but the mirror only at {}; `paxledger status` "
-        "says why",
-        wanted.value(), view.revision.value()));
-    return {};
+    const bool is_late = mirror::SteadyClock::now() >= deadline;
+    if (view.revision >= wanted || !view.progress.problem.empty() || is_late) return view;
   }
 }
 
-Result<ExitCode> verify_mirror(const CommonOptions& options, Connection& connection,
-                               const config::EtcdAccess& given) {
-  ASSIGN_OR_RETURN(etcd, mirrored_etcd(connection, given));
-  RETURN_IF_ERROR(await_present(etcd, *connection.client));
-  show_progress("comparing all keys");
-  ASSIGN_OR_RETURN(result, mirror::compare_all(etcd, *connection.client));
-  if (result.accounts_error) {
-    say("note: the accounts of etcd are not copied, since that needs its role root. Only `mirror "
-        "promote` needs them");
+// Returns why the mirror does not follow etcd, or an empty text. Only a report after `before` shows
+// that its process still runs.
+Result<std::string> why_not_following(client::Client& ledger, const client::MirrorView& before,
+                                      Revision wanted) {
+  const auto deadline = etcd::deadline_after(3 * kv::MirrorProgress::kInterval);
+  for (;; mirror::pause(std::chrono::milliseconds(20), {})) {
+    ASSIGN_OR_RETURN(view, client::read_mirror(ledger));
+    RETURN_IF_ERROR(mirror::check_is_mirror(view));
+    if (!view.progress.problem.empty()) return view.progress.problem;
+    if (view.progress.time != before.progress.time) break;
+    if (mirror::SteadyClock::now() >= deadline) {
+      return "its process has not reported since " + to_utc_text(view.progress.time) +
+             "; start it with `paxledger up`, or its service";
+    }
   }
-  const bool is_equal = result.differences == 0;
-  Json json{{"equal", is_equal},
-            {"revision", result.revision.value()},
-            {"etcd_revision", result.etcd_revision.value()},
-            {"keys", result.keys},
-            {"differences", result.differences},
-            {"accounts_copied", is_equal && !result.accounts_error},
-            {"examples", Json::array()}};
-  if (is_equal) {
-    return print(
-        options, json,
-        fmt::format("all {} keys are equal at revision {}", result.keys, result.revision.value()));
-  }
+  if (before.revision >= wanted) return std::string();
+  return fmt::format(
+      "it has not caught up with revision {} yet; repeat this once `paxledger status` "
+      "shows no lag",
+      wanted.value());
+}
+
+ExitCode print_differences(const CommonOptions& options, Json json,
+                           const mirror::Comparison& result) {
   Rows rows{{"KEY", "DIFFERENCE"}};
   for (const auto& [key, problem] : result.examples) {
     rows.push_back({escape(key), problem});
@@ -72,6 +73,48 @@ Result<ExitCode> verify_mirror(const CommonOptions& options, Connection& connect
                     format_table(rows), result.differences, result.keys, result.revision.value(),
                     result.etcd_revision.value(), mirror::kHowToBeginAnew));
   return ExitCode::corrupt;
+}
+
+Result<ExitCode> verify_mirror(const CommonOptions& options, Connection& connection,
+                               const config::EtcdAccess& given) {
+  client::Client& ledger = *connection.client;
+  ASSIGN_OR_RETURN(etcd, mirrored_etcd(connection, given));
+  ASSIGN_OR_RETURN(wanted, etcd.revision());
+  ASSIGN_OR_RETURN(before, await_revision(ledger, wanted));
+  show_progress("comparing all keys");
+  ASSIGN_OR_RETURN(result, mirror::compare_all(etcd, ledger, reserve_of(connection)));
+  Json json{{"equal", false},
+            {"revision", result.revision.value()},
+            {"etcd_revision", result.etcd_revision.value()},
+            {"keys", result.keys},
+            {"differences", result.differences},
+            {"accounts_copied", result.differences == 0 && !result.accounts_error},
+            {"examples", Json::array()}};
+  if (result.differences > 0) return print_differences(options, std::move(json), result);
+
+  ASSIGN_OR_RETURN(obstacles, mirror::find_obstacles(etcd, ledger));
+  if (result.accounts_error) {
+    say("note: the accounts of etcd are not copied, since that needs its role root. Only `mirror "
+        "promote` needs them");
+  }
+  for (const std::string& obstacle : obstacles) {
+    say("note: `mirror promote` would refuse: " + obstacle);
+  }
+  ASSIGN_OR_RETURN(problem, why_not_following(ledger, before, wanted));
+  json.update(
+      {{"equal", problem.empty()}, {"problem", problem}, {"promotion_obstacles", obstacles}});
+  if (problem.empty()) {
+    return print(
+        options, json,
+        fmt::format("all {} keys are equal at revision {}", result.keys, result.revision.value()));
+  }
+  print(
+      options, json,
+      fmt::format("the mirror does NOT follow etcd: {}.\nIts {} keys are those of revision {}, and "
+                  "etcd is at revision {}.",
+                  escape_message(problem), result.keys, result.revision.value(),
+                  result.etcd_revision.value()));
+  return ExitCode::other;
 }
 
 struct PromoteArguments {
@@ -108,7 +151,9 @@ Result<ExitCode> promote_mirror(const CommonOptions& options, Connection& connec
                             "writers of etcd stopped?",
                             escape(etcd.access().endpoints_text()))));
   }
-  ASSIGN_OR_RETURN(promoted, mirror::promote(etcd, ledger, arguments.promotion));
+  mirror::PromotionOptions promotion = arguments.promotion;
+  promotion.reserve = reserve_of(connection);
+  ASSIGN_OR_RETURN(promoted, mirror::promote(etcd, ledger, promotion));
   for (const std::string& warning : promoted.warnings) say("warning: " + warning);
   const etcd::Settings& accounts = promoted.accounts;
   const Json json{{"revision", promoted.revision.value()},   {"leases", promoted.leases},
@@ -134,7 +179,8 @@ void add_mirror_commands(CommandLine& line) {
   Command& verify =
       line.add("mirror verify", "Compare all keys with those of etcd", verify_mirror, access);
   add_etcd_options(verify, *access);
-  verify.example("Exit with 0 if all are equal, and otherwise with 7", "paxledger mirror verify");
+  verify.example("Exit with 7 if keys differ, and with 8 if the mirror does not follow",
+                 "paxledger mirror verify");
 
   const auto arguments = std::make_shared<PromoteArguments>();
   Command& promote = line.add("mirror promote", "Turn the mirror into the store, in place of etcd",

@@ -14,6 +14,7 @@
 #include "tools/cli/mirror/etcd_options.hpp"
 #include "tools/cli/mirror/mirror_commands.hpp"
 #include "tools/local_cluster/start_plan.hpp"
+#include "tools/mirror/recent_revisions.hpp"
 #include "tools/mirror/replicator.hpp"
 #include "tools/mirror/source.hpp"
 
@@ -25,6 +26,7 @@ constexpr const char* kMirrorHistory =
 
 struct MirrorStartArguments {
   config::EtcdAccess etcd;
+  std::optional<std::string> since;
   bool starts = true;
   Duration wait = std::chrono::seconds(60);
 };
@@ -51,11 +53,13 @@ Result<void> save_password(const CommonOptions& options, config::EtcdAccess& acc
   return net::replace_file(access.password_file, access.password + "\n", {.is_private = true});
 }
 
-Result<void> write_mirror_configuration(const CommonOptions& options, config::EtcdAccess access) {
+Result<void> write_mirror_configuration(const CommonOptions& options, config::EtcdAccess access,
+                                        const config::MirrorStart& since) {
   RETURN_IF_ERROR(mirror::check_source(access));
+  RETURN_IF_ERROR(mirror::check_start(access, since));
   access = with_absolute_paths(access);
   RETURN_IF_ERROR(save_password(options, access));
-  const std::string settings = kMirrorHistory + config::mirror_section_text(access);
+  const std::string settings = kMirrorHistory + config::mirror_section_text(access, since);
   RETURN_IF_ERROR(write_local_configuration(options, 1, true, settings));
   ASSIGN_OR_RETURN(cluster, local_cluster(options));
   // The folder will have all secrets of etcd.
@@ -67,7 +71,8 @@ Result<void> write_mirror_configuration(const CommonOptions& options, config::Et
 // A file that exists is never edited, since its cluster may be somebody's database.
 Result<void> check_mirror_section(const CommonOptions& options,
                                   const config::Configuration& present,
-                                  const config::EtcdAccess& access) {
+                                  const config::EtcdAccess& access,
+                                  const config::MirrorStart& since) {
   const std::string file = present.file.string();
   if (present.mirror) {
     ASSIGN_OR_RETURN(configured, mirror::complete_access({}, present, {}));
@@ -86,48 +91,91 @@ Result<void> check_mirror_section(const CommonOptions& options,
       ErrorCode::configuration,
       fmt::format("{} exists; use an empty folder. If its cluster has no data and is to be "
                   "the mirror, add these lines and run `paxledger up`:\n{}{}",
-                  file, kMirrorHistory, trimmed(config::mirror_section_text(access)))};
+                  file, kMirrorHistory, trimmed(config::mirror_section_text(access, since)))};
 }
 
-// Returns whether it was still to be made.
-Result<bool> make_first_copy(client::Client& ledger, const config::EtcdAccess& access) {
+// The option comes first, then the file.
+Result<config::MirrorStart> choose_start(const MirrorStartArguments& arguments,
+                                         const std::optional<config::Configuration>& present) {
+  if (!present || !present->mirror)
+    return config::MirrorStart::parse(arguments.since.value_or("recent"));
+  if (!arguments.since) return present->mirror->since;
+  ASSIGN_OR_RETURN(since, config::MirrorStart::parse(*arguments.since));
+  if (!arguments.starts && since != present->mirror->since) {
+    say(
+        fmt::format("warning: --since has no effect with --no-start, because {} exists; set "
+                    "mirror.since there",
+                    present->file.string()));
+  }
+  return since;
+}
+
+// Returns the newest revision that it has copied, or nothing if the mirror had begun before.
+Result<std::optional<Revision>> make_first_copy(client::Client& ledger,
+                                                config::MirrorSettings settings) {
   ASSIGN_OR_RETURN(view, client::read_mirror(ledger));
   RETURN_IF_ERROR(mirror::check_can_mirror(view));
-  if (view.mark) return false;
-  etcd::Client etcd(access);
-  mirror::Replicator replicator(etcd, ledger, std::random_device()(), show_progress);
+  if (view.mark) return std::optional<Revision>();
+  RETURN_IF_ERROR(mirror::check_start(settings.etcd, settings.since));
+  etcd::Client etcd(settings.etcd);
+  mirror::Replicator replicator(etcd, ledger, std::move(settings), std::random_device()(),
+                                show_progress);
   const auto copied = replicator.follow(mirror::Replicator::Until::caught_up);
-  if (copied) return true;
+  if (copied) return std::optional(*copied);
   Error error = copied.error();
   error.message +=
       ". etcd is unchanged. `paxledger down` stops the node, and this command tries again";
   return error;
 }
 
-Result<ExitCode> start_mirror(const CommonOptions& options, const MirrorStartArguments& arguments) {
-  ASSIGN_OR_RETURN(wanted, new_configuration(options));
-  std::optional<config::Configuration> present;
-  if (std::filesystem::exists(wanted.file) || !options.endpoints.empty()) {
-    ASSIGN_OR_RETURN(existing, local_cluster(options));
-    present = existing->configuration();
+// Tells the user if the mirror begins later than it was asked to, or than it could.
+void say_what_is_left_out(const config::MirrorSettings& settings, Revision first) {
+  using Kind = config::MirrorStart::Kind;
+  const config::MirrorStart& since = settings.since;
+  if (since.kind == Kind::revision && first > since.revision) {
+    say(
+        fmt::format("warning: the mirror begins with revision {}, not {}: etcd has compacted the "
+                    "earlier ones meanwhile, or they have a key that a mirror cannot hold",
+                    first.value(), since.revision.value()));
   }
-  ASSIGN_OR_RETURN(access,
-                   mirror::complete_access(with_absolute_paths(arguments.etcd), present, {}));
-  show_progress("asking " + access.endpoints_text());
-  RETURN_IF_ERROR(present ? check_mirror_section(options, *present, access)
-                          : write_mirror_configuration(options, access));
-  const std::string wrote =
-      present ? "" : "wrote " + escape(wanted.file.filename().string()) + "; ";
-  Json json{{"from", access.endpoints}, {"started", arguments.starts}};
-  if (!arguments.starts) {
-    return print(options, json, wrote + "start the node, and then `paxledger mirror run`");
-  }
+  if (since.kind != Kind::recent) return;
+  etcd::Client etcd(settings.etcd);
+  const auto oldest = mirror::find_oldest_revision(etcd, first);
+  if (!oldest || *oldest == first) return;
+  say(fmt::format(
+      "note: etcd also has the revisions from {0} to {1}, which exceed the budget of its "
+      "memory or the room of the mirror. To copy them, start a mirror with --since {0} "
+      "in an empty folder; etcd then loads all their changes at once",
+      oldest->value(), first.value()));
+}
 
+std::string recent_revisions_text(Revision first, Revision newest) {
+  const std::uint64_t count = newest.value() - first.value();
+  if (count == 0) return {};
+  return fmt::format(
+      "\nIt also has the {} revision{} after {} that etcd still had, with any deleted "
+      "Secrets. The times are unknown, so name a revision for an undo; `paxledger "
+      "activity` shows them.",
+      count, count == 1 ? "" : "s", first.value());
+}
+
+// Starts the node, makes the first copy, and starts the mirror's process. `text` begins the result.
+Result<ExitCode> bring_up(const CommonOptions& options, const MirrorStartArguments& arguments,
+                          const config::EtcdAccess& access, const config::MirrorStart& since,
+                          Json json, std::string text) {
   ASSIGN_OR_RETURN(nodes, local_cluster(options));
   nodes->leave_out_fronts();
   RETURN_IF_ERROR(nodes->up(arguments.wait));
   ASSIGN_OR_RETURN(connection, connect(options));
-  ASSIGN_OR_RETURN(has_copied, make_first_copy(*connection.client, access));
+  config::MirrorSettings settings =
+      nodes->configuration().mirror.value_or(config::MirrorSettings());
+  settings.etcd = access;
+  settings.since = since;
+  ASSIGN_OR_RETURN(copied, make_first_copy(*connection.client, settings));
+  if (!copied && arguments.since) {
+    say("warning: --since has no effect, because this mirror has begun; for another start, use an "
+        "empty folder");
+  }
   // The nodes run, so this starts only the mirror, and need not report them again.
   RETURN_IF_ERROR(local_cluster::LocalCluster(nodes->configuration(), {}).up(arguments.wait));
   ASSIGN_OR_RETURN(view, client::read_mirror(*connection.client));
@@ -140,11 +188,44 @@ Result<ExitCode> start_mirror(const CommonOptions& options, const MirrorStartArg
   });
   if (!keys.ok()) return keys.error();
   json.update({{"keys", keys.count}, {"revision", view.revision.value()}});
-  return print(options, json,
-               fmt::format("{}{} {} key{} at revision {}. The mirror runs in the background, and "
-                           "only reads.",
-                           wrote, has_copied ? "copied" : "it has", keys.count,
-                           keys.count == 1 ? "" : "s", view.revision.value()));
+  text += fmt::format(
+      "{} {} key{} at revision {}. The mirror runs in the background, and only reads.",
+      copied ? "copied" : "it has", keys.count, keys.count == 1 ? "" : "s", view.revision.value());
+  if (copied) {
+    const Revision first = view.gaps.all.front().until;
+    say_what_is_left_out(settings, first);
+    json.update(
+        {{"first_revision", first.value()}, {"recent_revisions", copied->value() - first.value()}});
+    text += recent_revisions_text(first, *copied);
+  }
+  return print(options, json, text);
+}
+
+Result<ExitCode> start_mirror(const CommonOptions& options, const MirrorStartArguments& arguments) {
+  ASSIGN_OR_RETURN(wanted, new_configuration(options));
+  std::optional<config::Configuration> present;
+  if (std::filesystem::exists(wanted.file) || !options.endpoints.empty()) {
+    ASSIGN_OR_RETURN(existing, local_cluster(options));
+    present = existing->configuration();
+  }
+  ASSIGN_OR_RETURN(access,
+                   mirror::complete_access(with_absolute_paths(arguments.etcd), present, {}));
+  ASSIGN_OR_RETURN(since, choose_start(arguments, present));
+  show_progress("asking " + access.endpoints_text());
+  RETURN_IF_ERROR(present ? check_mirror_section(options, *present, access, since)
+                          : write_mirror_configuration(options, access, since));
+  const std::string wrote =
+      present ? "" : "wrote " + escape(wanted.file.filename().string()) + "; ";
+  Json json{{"from", access.endpoints}, {"started", arguments.starts}};
+  if (!arguments.starts) {
+    const bool goes_back = !present && since.kind != config::MirrorStart::Kind::now;
+    return print(
+        options, json,
+        wrote + "start the node, and then `paxledger mirror run`" +
+            (goes_back ? ".\nThat also copies earlier revisions, with any deleted Secrets." : ""));
+  }
+
+  return bring_up(options, arguments, access, since, std::move(json), wrote);
 }
 
 }  // namespace
@@ -155,6 +236,14 @@ void add_mirror_start(CommandLine& line) {
       line.add("mirror start", "Start a secured node that copies an etcd, and follows it",
                start_mirror, arguments);
   add_etcd_options(command, arguments->etcd);
+  command
+      .option("--since", arguments->since,
+              "Begin at this revision, or `now`; earlier ones have deleted Secrets too [recent]")
+      .shown_as("REVISION")
+      .check([](const std::string& text) {
+        const auto parsed = config::MirrorStart::parse(text);
+        return parsed ? std::string() : parsed.error().message;
+      });
   command.option("--no-start", arguments->starts, "Only prepare the folder, for services")
       .negated();
   command.option("--wait", arguments->wait, "How long to wait for the node");
