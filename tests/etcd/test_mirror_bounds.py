@@ -46,6 +46,17 @@ def test_catching_up_over_a_slow_link_takes_one_watch(etcd, mirror):
         assert not mirror.status()["gaps"]
 
 
+def test_a_very_slow_link_does_not_make_it_watch_again_and_again(etcd, mirror):
+    with slow_link(etcd.servers[0].port, 100_000) as url:
+        mirror.prepare(url)
+        mirror.run("up")
+        mirror.run("down")
+        put_many(etcd, 400, 4096)
+        mirror.start()
+        mirror.wait_for(etcd.revision())
+        assert mirror.follower.log_file.read_text().count("following etcd after") == 1
+
+
 def test_a_start_reads_only_its_budget_of_a_large_history(etcd, mirror):
     put_many(etcd, 400, MIB)
     large = etcd.revision()

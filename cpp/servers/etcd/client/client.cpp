@@ -73,7 +73,13 @@ std::string cluster_id_text(std::uint64_t id) {
 Result<void> Client::read_pieces(GrpcCall& call, Duration silence_max, const PieceVisitor& visit) {
   for (bool has_answer = false;; has_answer = true) {
     ASSIGN_OR_RETURN(piece, call.next(deadline_after(silence_max)));
-    if (!piece) return unreachable("it does not answer");
+    // On a slow link, the answer waits behind the events of a watch. Flow control limits those.
+    while (!piece) {
+      const Deadline deadline = connection_->heard_at() + silence_max;
+      if (deadline <= std::chrono::steady_clock::now()) return unreachable("it does not answer");
+      ASSIGN_OR_RETURN(later, call.next(deadline));
+      piece = std::move(later);
+    }
     if (piece->status && piece->status->ok())
       return has_answer ? Result<void>() : malformed_answer();
     if (piece->status) {

@@ -164,6 +164,7 @@ Result<bool> GrpcConnection::exchange(Deadline deadline) {
         nghttp2_session_want_read(session_) == 0) {
       return unreachable("it has ended the connection, or does not speak gRPC");
     }
+    if (!bytes.empty()) heard_at_ = std::chrono::steady_clock::now();
     return !bytes.empty();
   };
   RETURN_IF_ERROR(health_);

@@ -28,6 +28,9 @@ class GrpcConnection {
   Result<void> connect(const config::EtcdEndpoint& endpoint, const config::EtcdAccess& access,
                        std::vector<net::Address>& addresses, Deadline deadline);
 
+  // Returns when the last bytes of any call have arrived.
+  [[nodiscard]] Deadline heard_at() const { return heard_at_; }
+
   std::string token;  // If set, later calls carry it.
 
  private:
@@ -52,6 +55,7 @@ class GrpcConnection {
   nghttp2_session* session_ = nullptr;
   std::map<std::int32_t, Stream> streams_;
   Result<void> health_;
+  Deadline heard_at_;
 };
 
 // One call with one request. It is sent with the next read of any call, and cancelled at its end.
