@@ -1,14 +1,17 @@
 """`restore` of the snapshots of etcd and of a front. tests/etcd/test_move.py has etcd itself."""
 
 import gzip
+import io
 import json
 import re
 import struct
+import zipfile
 
 import pytest
 
 import paxledger
 from cluster import ROOT
+from cluster_fixtures import MakeCluster
 from etcd_front import decode
 from fronts.test_etcd_database import credentials_of
 from typed_input import shell
@@ -146,6 +149,36 @@ def with_reserved_key():
     return SNAPSHOT[:-32].replace(key, b"\xffpaxledger/".ljust(len(key)))
 
 
+class Pipe(io.BytesIO):
+    """A writer that cannot seek puts the sizes behind the data, as k3s does."""
+
+    def seek(self, *_: int) -> int:
+        raise OSError
+
+
+def zipped(*contents: bytes, method: int = zipfile.ZIP_DEFLATED) -> bytes:
+    pipe = Pipe()
+    with zipfile.ZipFile(pipe, "w", method) as archive:
+        for number, content in enumerate(contents):
+            archive.writestr(f"etcd-snapshot-{number}", content)
+    return pipe.getvalue()
+
+
+def test_keys_return_from_a_zipped_snapshot_that_no_cluster_could_hold(
+    make_cluster: MakeCluster,
+) -> None:
+    cluster = make_cluster(1).start()
+    key = min(
+        each["key"]
+        for each in KEYS
+        if "lease" not in each and each["key"].replace(b"/", b"").isalnum()
+    )
+    for method in (zipfile.ZIP_DEFLATED, zipfile.ZIP_STORED):
+        archive = file_of(cluster, zipped(with_reserved_key(), method=method))
+        plan = cluster.json("undo", "--key", key.decode(), "--backup", archive, "--dry-run")
+        assert plan["returning"] == 1
+
+
 def test_a_bad_snapshot_writes_nothing(make_cluster):
     cluster = make_cluster(1)
     configuration = cluster.config.read_text()
@@ -157,6 +190,12 @@ def test_a_bad_snapshot_writes_nothing(make_cluster):
         (with_loop(), "form a loop"),
         (with_reserved_key(), "reserved prefix"),
         (gzip.compress(SNAPSHOT), "zcat"),
+        (zipped(with_reserved_key()), "reserved prefix"),
+        (zipped(SNAPSHOT)[:-100], "cut off or damaged"),
+        (zipped(SNAPSHOT)[:2000] + zipped(SNAPSHOT)[2100:], "cut off or damaged"),
+        (zipped(SNAPSHOT, SNAPSHOT), "several files"),
+        (zipped(SNAPSHOT, method=zipfile.ZIP_BZIP2), "rare compression"),
+        (zipped(b"a letter"), "not a snapshot of etcd"),
     ]:
         run = cluster.command("restore", file_of(cluster, content))
         assert run.returncode != 0 and said in run.stderr

@@ -30,9 +30,13 @@ struct SnapshotHead {
 
 class SnapshotReader {
  public:
-  // Checks all of it. Errors: those of BoltReader; too_large, if a cluster cannot hold a key, a
+  // A restore needs a snapshot that a cluster can hold. For reading keys, the users are not read.
+  enum class Purpose : std::uint8_t { restore, read_keys };
+
+  // Checks all of it. Errors: those of BoltReader; too_large, if a restore cannot hold a key, a
   // revision, a lease or the users.
-  [[nodiscard]] static Result<SnapshotReader> open(BoltReader::File file);
+  [[nodiscard]] static Result<SnapshotReader> open(BoltReader::File file,
+                                                   Purpose purpose = Purpose::restore);
   // Reads only the users and roles, which takes no memory for the keys. It has the same errors.
   [[nodiscard]] static Result<Settings> settings_in(BoltReader::File file);
 
@@ -66,6 +70,7 @@ class SnapshotReader {
   Result<void> check_limits(const Living& living);
 
   BoltReader bolt_;
+  Purpose purpose_ = Purpose::restore;
   SnapshotHead head_;
   std::vector<Place> keys_;
   std::uint64_t memory_bytes_ = 0;

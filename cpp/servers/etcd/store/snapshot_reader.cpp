@@ -44,12 +44,13 @@ std::optional<kv::Entry> parse_key_value(std::string_view record) {
 
 }  // namespace
 
-Result<SnapshotReader> SnapshotReader::open(BoltReader::File file) {
+Result<SnapshotReader> SnapshotReader::open(BoltReader::File file, Purpose purpose) {
   ASSIGN_OR_RETURN(bolt, BoltReader::open(std::move(file)));
   if (!bolt.has_bucket("key") || !bolt.has_bucket("meta")) {
     return invalid_snapshot("it is a bbolt database of another program");
   }
   SnapshotReader reader(std::move(bolt));
+  reader.purpose_ = purpose;
   auto digest = std::async(reader.has_digest() ? std::launch::async : std::launch::deferred,
                            [&reader] { return reader.bolt_.check_digest(); });
   const Result<void> read = reader.read_buckets();
@@ -72,7 +73,7 @@ Result<Settings> SnapshotReader::settings_in(BoltReader::File file) {
 Result<void> SnapshotReader::read_buckets() {
   RETURN_IF_ERROR(read_meta());
   RETURN_IF_ERROR(read_leases());
-  RETURN_IF_ERROR(read_settings());
+  if (purpose_ == Purpose::restore) RETURN_IF_ERROR(read_settings());
   return read_keys();
 }
 
@@ -102,6 +103,7 @@ Result<void> SnapshotReader::read_leases() {
       if (field == kOfOneKeyField) lease.is_of_one_key = true;
     };
     if (!read_record(row.value, take) || id == kNoLease) return unless_damaged(false, "a lease");
+    if (purpose_ == Purpose::read_keys) return {};
     if (seconds > kv::kLeaseMillisecondsMax / 1000) {
       return does_not_fit("lease " + to_hex(row.key.substr(0, sizeof id)) +
                           " has a time to live of more than 365 days");
@@ -157,7 +159,7 @@ Result<void> SnapshotReader::read_keys() {
     return {};
   };
   RETURN_IF_ERROR(bolt_.visit("key", replay));
-  RETURN_IF_ERROR(check_limits(living));
+  if (purpose_ == Purpose::restore) RETURN_IF_ERROR(check_limits(living));
   keys_.reserve(living.size());
   for (const auto& [key, place] : living) keys_.push_back(place);
   std::ranges::stable_sort(keys_, {}, &Place::revision);

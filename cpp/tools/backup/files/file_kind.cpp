@@ -10,6 +10,7 @@
 #include "tools/backup/concat.hpp"
 #include "tools/backup/files/backup_file.hpp"
 #include "tools/backup/files/history_header.hpp"
+#include "tools/backup/files/zipped_snapshot.hpp"
 
 namespace paxledger::backup {
 
@@ -25,6 +26,7 @@ FileKind kind_of_file(std::string_view start) {
   if (start.starts_with(client::kAnswerMagic)) return FileKind::answer;
   if (start.starts_with("paxledger/backup/")) return FileKind::decompressed_backup;
   if (start.starts_with("\x1f\x8b")) return FileKind::gzip;
+  if (is_zip(start)) return FileKind::zip;
   if (HistoryHeader::by_checksum(start)) return FileKind::history_backup;
   const std::string text = decode_text(start);
   if (text.find("\"paxledger_chain\"") != std::string::npos) return FileKind::history;
@@ -66,6 +68,8 @@ std::string_view describe(FileKind kind) {
       return "a decompressed backup (pipe it through zstd)";
     case FileKind::gzip:
       return "compressed with gzip (pipe it through zcat)";
+    case FileKind::zip:
+      return "a zip archive";
     case FileKind::empty:
       return "empty";
     case FileKind::unknown:

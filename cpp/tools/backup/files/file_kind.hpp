@@ -19,6 +19,7 @@ enum class FileKind : std::uint8_t {
   keys,
   decompressed_backup,
   gzip,
+  zip,
   empty,
   unknown,
 };
@@ -26,6 +27,11 @@ enum class FileKind : std::uint8_t {
 inline constexpr std::size_t kFileStartBytes = 1024;
 
 [[nodiscard]] FileKind kind_of_file(std::string_view start);
+
+// A zip archive shows what it has only when it is unpacked.
+[[nodiscard]] inline bool may_be_etcd_snapshot(FileKind kind) {
+  return kind == FileKind::etcd_snapshot || kind == FileKind::zip;
+}
 
 // `magic` is "paxledger/KIND/VERSION" and LF. Errors: configuration, if the file is of that kind
 // and has a higher version.

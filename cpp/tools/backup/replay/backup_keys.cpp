@@ -51,7 +51,7 @@ Result<Revision> visit_etcd_snapshot(net::InputFile& file, const KeysQuery& quer
   if (!query.keys_file.empty()) {
     return Error{ErrorCode::configuration, "a snapshot of etcd has no signatures to check"};
   }
-  ASSIGN_OR_RETURN(snapshot, open_snapshot(file));
+  ASSIGN_OR_RETURN(snapshot, open_snapshot(file, etcd::SnapshotReader::Purpose::read_keys));
   RETURN_IF_ERROR(snapshot.visit({}, visit));
   return snapshot.head().revision;
 }
@@ -63,7 +63,7 @@ Result<Revision> visit_any_backup(const KeysQuery& query, const Observer& observ
   ASSIGN_OR_RETURN(start, file.peek(kFileStartBytes));
   const FileKind kind = kind_of_file(start);
   if (kind == FileKind::history_backup) return visit_history_backup(file, query, observer, visit);
-  if (kind != FileKind::backup && kind != FileKind::etcd_snapshot) {
+  if (kind != FileKind::backup && !may_be_etcd_snapshot(kind)) {
     return invalid_backup(
         concat(file.name(), " is ", describe(kind), ", not a file of `paxledger backup`"));
   }

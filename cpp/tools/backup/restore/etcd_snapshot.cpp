@@ -5,6 +5,8 @@
 #include "network/config/memory.hpp"
 #include "servers/etcd/store/snapshot.hpp"
 #include "tools/backup/concat.hpp"
+#include "tools/backup/files/file_kind.hpp"
+#include "tools/backup/files/zipped_snapshot.hpp"
 #include "tools/backup/restore/new_cluster.hpp"
 
 namespace paxledger::backup {
@@ -163,15 +165,20 @@ Result<RestoredSnapshot> restore_front_snapshot(const config::Configuration& con
 }  // namespace
 
 // Its pages are read in any order, so a pipe is copied first.
-Result<etcd::SnapshotReader> open_snapshot(net::InputFile& file) {
+Result<etcd::SnapshotReader> open_snapshot(net::InputFile& file,
+                                           etcd::SnapshotReader::Purpose purpose) {
   std::string buffer(std::size_t{1} << 20, '\0');
   while (!file.size()) {
     ASSIGN_OR_RETURN(count, file.read(std::span(buffer)));
     if (count == 0) RETURN_IF_ERROR(file.rewind());
   }
-  return etcd::SnapshotReader::open({*file.size(), [&file](std::uint64_t at, std::size_t size) {
-                                       return file.read_at(at, size);
-                                     }});
+  ASSIGN_OR_RETURN(start, file.peek(kFileStartBytes));
+  if (is_zip(start)) {
+    ASSIGN_OR_RETURN(unzipped, unzip_snapshot(file));
+    return etcd::SnapshotReader::open(std::move(unzipped), purpose);
+  }
+  const auto read = [&file](std::uint64_t at, std::size_t size) { return file.read_at(at, size); };
+  return etcd::SnapshotReader::open({*file.size(), read}, purpose);
 }
 
 Result<RestoredSnapshot> restore_etcd_snapshot(const config::Configuration& configuration,
@@ -179,7 +186,7 @@ Result<RestoredSnapshot> restore_etcd_snapshot(const config::Configuration& conf
                                                const RevisionChoice& revisions,
                                                const Observer& observer) {
   observer.progress("checking the snapshot");
-  ASSIGN_OR_RETURN(snapshot, open_snapshot(file));
+  ASSIGN_OR_RETURN(snapshot, open_snapshot(file, etcd::SnapshotReader::Purpose::restore));
   if (snapshot.head().origin) {
     return restore_front_snapshot(configuration, snapshot, revisions.may_be_lower, observer);
   }

@@ -11,8 +11,10 @@
 
 namespace paxledger::backup {
 
+// The snapshot may be zipped.
 // Preconditions: `file` is kept, nothing was read from it, and it outlives the result.
-[[nodiscard]] Result<etcd::SnapshotReader> open_snapshot(net::InputFile& file);
+[[nodiscard]] Result<etcd::SnapshotReader> open_snapshot(net::InputFile& file,
+                                                         etcd::SnapshotReader::Purpose purpose);
 
 struct RevisionChoice {
   bool bump = false;          // The revision rises as far as after any other restore.

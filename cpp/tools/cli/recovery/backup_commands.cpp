@@ -187,7 +187,7 @@ Result<ExitCode> run_restore(const CommonOptions& options, const BackupArguments
   RETURN_IF_ERROR(file.keep());
   ASSIGN_OR_RETURN(start, file.peek(backup::kFileStartBytes));
   const backup::FileKind kind = backup::kind_of_file(start);
-  if (kind == backup::FileKind::etcd_snapshot) {
+  if (backup::may_be_etcd_snapshot(kind)) {
     return restore_from_snapshot(options, arguments, configuration, file);
   }
   ASSIGN_OR_RETURN(source, open_backup(file, kind, arguments));
