@@ -16,6 +16,7 @@ from typing import Any
 import pytest
 
 from cluster import COMMAND, Cluster
+from mirrors import Mirror
 from waiting import scaled
 
 Event = dict[str, Any]
@@ -26,7 +27,7 @@ _DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))  # ignore
 class Console:
     """`paxledger console`, or the page of a simulated cluster."""
 
-    def __init__(self, cluster: Cluster | None, *arguments: str, port: int = 0) -> None:
+    def __init__(self, cluster: Cluster | Mirror | None, *arguments: str, port: int = 0) -> None:
         page = ["sim", "--play"] if cluster is None else ["console", "-f", str(cluster.config)]
         # It does not outlive the tests.
         command = ["setpriv", "--pdeathsig", "KILL", str(COMMAND), *page]
@@ -38,6 +39,7 @@ class Console:
         self.url: str = urls["url"]
         self.audience_url: str = urls.get("audience_url", "")
         self.undo_url: str = urls.get("undo_url", "")
+        self.token_url: str = urls.get("token_url", "")
         self.token = ""  # order() sends it
 
     @property

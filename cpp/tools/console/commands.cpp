@@ -308,9 +308,13 @@ Result<Json> revoke(const Context& context) {
 
 // --- All commands -------------------------------------------------------------------------------
 
+// The most that an answer tells of the keys.
+enum class Gives : std::uint8_t { names, values };
+
 struct Action {
   Result<Json> (*run)(const Context&);
   Rights needs = Rights::all;
+  Gives gives = Gives::values;
 };
 
 const std::map<std::string, Action>& actions() {
@@ -334,13 +338,13 @@ const std::map<std::string, Action>& actions() {
       {"undo", {undo, Rights::undo}},
       {"undo_plan", {undo_plan, Rights::undo}},
       {"undo_state", {undo_state, Rights::undo}},
-      {"activity", {activity, Rights::watch}},
-      {"plan", {open_plan, Rights::watch}},
+      {"activity", {activity, Rights::watch, Gives::names}},
+      {"plan", {open_plan, Rights::watch, Gives::names}},
       {"plan_row", {plan_row, Rights::watch}},
-      {"plan_command", {plan_command, Rights::watch}},
+      {"plan_command", {plan_command, Rights::watch, Gives::names}},
       {"diff", {diff, Rights::watch}},
-      {"kept_time", {kept_time, Rights::watch}},
-      {"moment", {moment, Rights::watch}},
+      {"kept_time", {kept_time, Rights::watch, Gives::names}},
+      {"moment", {moment, Rights::watch, Gives::names}},
       {"changes", {changes, Rights::watch}},
       {"coordination", {coordination, Rights::watch}},
       {"get", {get, Rights::watch}},
@@ -353,6 +357,14 @@ const std::map<std::string, Action>& actions() {
 }
 
 }  // namespace
+
+bool Commands::gives_values(const Json& command) {
+  const auto name = command.find("action");
+  if (name == command.end() || !name->is_string()) return false;
+  const auto action = actions().find(name->get<std::string>());
+  return action != actions().end() && action->second.needs == Rights::watch &&
+         action->second.gives == Gives::values;
+}
 
 Json Commands::run(const Json& command, Rights rights) {
   try {

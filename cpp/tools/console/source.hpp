@@ -3,6 +3,8 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
+#include <string>
 
 #include "tools/console/event_log.hpp"
 
@@ -21,6 +23,10 @@ class Source {
 
   [[nodiscard]] virtual std::shared_ptr<EventLog::Reader> read_events(Rights rights) = 0;
   [[nodiscard]] virtual Json run(const Json& command, Rights rights) = 0;
+  // Returns why a command is refused to a request without the server's token, or nothing.
+  [[nodiscard]] virtual std::optional<std::string> refusal_without_token(const Json& /*command*/) {
+    return std::nullopt;
+  }
   // Ends all readers and commands.
   virtual void close() = 0;
 };

@@ -153,8 +153,9 @@ class WebServer::Impl {
   }
 
   [[nodiscard]] std::string url() const {
-    return address_.http() + (token_.empty() ? "" : "/?token=" + token_);
+    return rights_ == Rights::all && !is_published_ ? url_without_token() : url_with_token();
   }
+  [[nodiscard]] std::string url_with_token() const { return address_.http() + "/?token=" + token_; }
   [[nodiscard]] std::string url_without_token() const { return address_.http(); }
 
  private:
@@ -196,8 +197,7 @@ class WebServer::Impl {
       if (!header(connection, MHD_HTTP_HEADER_CONTENT_TYPE).starts_with(kJson)) {
         return send(connection, 415, kText, "a command is application/json\n");
       }
-      const Json result = source_.run(json::parse<Json>(body), rights_of(connection));
-      return send(connection, 200, kJson, json::to_text(result));
+      return send(connection, 200, kJson, json::to_text(run(connection, json::parse<Json>(body))));
     }
     if (method != "GET") return send(connection, 405, kText, "only GET, and POST /command\n");
     if (path == "/events") return stream(connection);
@@ -205,6 +205,13 @@ class WebServer::Impl {
                                     [&](const File& each) { return each.path == path; });
     if (file == kFiles.end()) return send(connection, 404, kText, "not found\n");
     return send(connection, 200, file->content_type, file->content);
+  }
+
+  Json run(MHD_Connection* connection, const Json& command) const {
+    if (!has_token(connection)) {
+      if (const auto refused = source_.refusal_without_token(command)) return {{"error", *refused}};
+    }
+    return source_.run(command, rights_of(connection));
   }
 
   // Why the request is not served, or null.
@@ -250,7 +257,7 @@ class WebServer::Impl {
   mutable std::mutex address_mutex_;  // a request can come before open() has noted the port
   config::Address address_;
   const Rights rights_;
-  const std::string token_;  // empty with Rights::all
+  const std::string token_;
   const bool is_published_;
   // Last, so that its threads end before what they use.
   std::unique_ptr<MHD_Daemon, decltype(&MHD_stop_daemon)> daemon_{nullptr, &MHD_stop_daemon};
@@ -261,8 +268,7 @@ WebServer::~WebServer() = default;
 
 Result<std::unique_ptr<WebServer>> WebServer::open(Source& source, const config::Address& address,
                                                    Rights rights) {
-  auto impl = std::make_unique<Impl>(source, address, rights,
-                                     rights == Rights::all ? "" : make_token(), false);
+  auto impl = std::make_unique<Impl>(source, address, rights, make_token(), false);
   RETURN_IF_ERROR(impl->open());
   return std::unique_ptr<WebServer>(new WebServer(std::move(impl)));
 }
@@ -278,6 +284,10 @@ Result<std::unique_ptr<WebServer>> WebServer::publish(Source& source,
 
 std::string WebServer::url() const {
   return impl_->url();
+}
+
+std::string WebServer::url_with_token() const {
+  return impl_->url_with_token();
 }
 
 std::string WebServer::url_without_token() const {

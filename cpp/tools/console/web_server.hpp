@@ -26,6 +26,7 @@ class WebServer {
   // At port 0 the system chooses one. `rights` is the most that a request can get:
   //  - all:   every request gets it.
   //  - undo:  a request gets it with the token of url(), and can only watch without a token.
+  // In both cases, the source may refuse a command that lacks the token.
   // Errors: io, if it cannot listen there.
   static Result<std::unique_ptr<WebServer>> open(Source& source, const config::Address& address,
                                                  Rights rights);
@@ -37,8 +38,9 @@ class WebServer {
   WebServer(const WebServer&) = delete;
   WebServer& operator=(const WebServer&) = delete;
 
-  // The address for a browser, with the token.
+  // The address for a browser, with the token if the rights depend on it.
   [[nodiscard]] std::string url() const;
+  [[nodiscard]] std::string url_with_token() const;
   [[nodiscard]] std::string url_without_token() const;
 
  private:

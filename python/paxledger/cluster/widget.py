@@ -109,7 +109,10 @@ class ConsoleWidget(_PageWidget):
         )
         self.end = weakref.finalize(self, _end, self._process)
         assert self._process.stdout is not None
-        self._url: str = json.loads(self._process.stdout.readline())["url"]
+        urls = json.loads(self._process.stdout.readline())
+        self._url: str = urls["url"]
+        # The console of a secured mirror gives values only with its token.
+        self._query: str = "".join(urls.get("token_url", "").partition("?")[1:])
         # The console is on this machine, whatever `http_proxy` says.
         self._http = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         self._events = 0  # It counts the event streams; only the newest one is relayed.
@@ -131,7 +134,7 @@ class ConsoleWidget(_PageWidget):
 
     def _order(self, command: dict[str, Any]) -> Any:
         request = urllib.request.Request(
-            f"{self._url}/command",
+            f"{self._url}/command{self._query}",
             json.dumps(command).encode(),
             {"Content-Type": "application/json"},
         )

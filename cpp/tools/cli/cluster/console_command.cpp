@@ -79,6 +79,12 @@ Result<Served> serve_locally(console::Console& console, std::uint16_t port, bool
   ASSIGN_OR_RETURN(server, console::WebServer::open(console, {"127.0.0.1", port}, rights));
   Json urls{{"url", server->url_without_token()}};
   std::string text = "console: " + server->url_without_token();
+  // A cluster that does not answer now is asked again before each value.
+  const Result<bool> guards_values = console.is_secured_mirror(std::chrono::milliseconds(500));
+  if (guards_values && *guards_values) {
+    urls["token_url"] = server->url_with_token();
+    if (!may_undo) text += "\nto see values, keep this link secret: " + server->url_with_token();
+  }
   if (may_undo) {
     const std::string link = server->url() + "#changes";
     urls["undo_url"] = link;
