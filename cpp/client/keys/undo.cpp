@@ -11,6 +11,7 @@
 #include "client/keys/diff.hpp"
 #include "client/keys/known_period.hpp"
 #include "client/keys/kubernetes_keys.hpp"
+#include "client/keys/outages.hpp"
 #include "client/keys/read_mirror.hpp"
 #include "client/keys/reads.hpp"
 #include "client/keys/scan.hpp"
@@ -210,7 +211,13 @@ Async<Result<std::vector<std::string>>> fit_to_gaps(Client& client, kv::DiffQuer
                                                     const CallOptions& call) {
   const auto read = [&](const auto& done) { read_mirror(client, call, done); };
   CO_ASSIGN_OR_RETURN(mirror, co_await result_of<Result<MirrorView>>(read));
+  const auto search = [&](const auto& done) {
+    find_outages(client, mirror, question.since, question.until, call, done);
+  };
+  CO_ASSIGN_OR_RETURN(outages, co_await result_of<Result<Outages>>(search));
+  CO_RETURN_IF_ERROR(outages.check_times());
   KnownPeriod period = known_period(mirror.gaps, question.since, question.until);
+  std::ranges::move(outages.warnings(), std::back_inserter(period.warnings));
   // Otherwise a period that ends with the first copy would seem to have no changes.
   const auto start = mirror.gaps.find(question.since);
   if (start && period.since == period.until) co_return start->error();
