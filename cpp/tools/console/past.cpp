@@ -5,6 +5,8 @@
 #include "base/try.hpp"
 #include "client/keys/block_reader.hpp"
 #include "client/keys/diff.hpp"
+#include "client/keys/outages.hpp"
+#include "tools/console/undo/plan.hpp"
 
 namespace paxledger::console {
 namespace {
@@ -60,11 +62,17 @@ Json lines_json(std::string_view key, std::optional<std::string_view> before,
 
 Result<Json> revision_json(client::Client& db, std::uint64_t time_ms, bool is_for_plan) {
   const kv::Moment moment{.time = Timestamp(time_ms * 1000 + 999)};
+  ASSIGN_OR_RETURN(mirror, client::read_mirror(db));
+  ASSIGN_OR_RETURN(outages, client::find_outages(db, mirror, moment, moment));
+  RETURN_IF_ERROR(outages.check_times());
   const auto revision = client::await<Result<Revision>>(
       [&](const auto& done) { client::find_revision(db, moment, {}, done); });
-  if (revision) return Json{{"revision", revision->value()}};
+  if (revision) {
+    Json json{{"revision", revision->value()}};
+    if (!outages.all.empty()) json["warning"] = outages.warnings().front();
+    return json;
+  }
   if (!is_for_plan || revision.error().reason != Reason::gap) return revision.error();
-  ASSIGN_OR_RETURN(mirror, client::read_mirror(db));
   const auto gap = mirror.gaps.find(moment);
   if (!gap) return revision.error();
   return Json{{"revision", gap->after.next().value()}};
@@ -108,12 +116,12 @@ Result<Json> plan_json(client::Client& db, const client::UndoQuery& query) {
 
 Result<Json> carry_out_undo(const undo::Destination::Setup& setup, const client::UndoQuery& query) {
   ASSIGN_OR_RETURN(range, client::selected_range(query));
-  ASSIGN_OR_RETURN(destination, undo::Destination::open(setup, range.from));
-  RETURN_IF_ERROR(destination->catch_up());
-  ASSIGN_OR_RETURN(undo, destination->plan_undo(query));
-  const client::Outcome outcome = destination->undo(undo);
+  ASSIGN_OR_RETURN(planner, undo::Planner::open(setup, range.from));
+  ASSIGN_OR_RETURN(made, planner->plan_keys({query}));
+  const client::Outcome outcome = planner->write_keys(made.undo);
   if (!outcome.ok()) return outcome.error();
-  return Json{{"revision", outcome.revision.value()}, {"count", outcome.count}};
+  return with_alarm_warning(planner->destination(),
+                            {{"revision", outcome.revision.value()}, {"count", outcome.count}});
 }
 
 }  // namespace paxledger::console

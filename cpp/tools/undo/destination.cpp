@@ -10,6 +10,7 @@
 #include "tools/mirror/source.hpp"
 #include "tools/undo/etcd_store.hpp"
 #include "tools/undo/key_steps.hpp"
+#include "tools/undo/quota.hpp"
 #include "tools/undo/same_kubernetes.hpp"
 
 namespace paxledger::undo {
@@ -26,7 +27,10 @@ Error still_behind(const client::MirrorView& view, Revision wanted) {
 }  // namespace
 
 Destination::Destination(const Setup& setup, std::stop_token stop)
-    : cluster_(setup.cluster), options_(setup.options), stop_(std::move(stop)) {}
+    : cluster_(setup.cluster),
+      options_(setup.options),
+      is_after_restore_(setup.is_after_restore),
+      stop_(std::move(stop)) {}
 
 Result<std::shared_ptr<Destination>> Destination::open(const Setup& setup, std::string own_key,
                                                        std::stop_token stop) {
@@ -40,12 +44,14 @@ Result<std::shared_ptr<Destination>> Destination::open(const Setup& setup, std::
   ASSIGN_OR_RETURN(access,
                    mirror::complete_access(setup.options.access, setup.configuration, view.mark));
   std::optional<std::uint64_t> cluster_id;
-  if (view.mark) cluster_id = view.mark->cluster_id;
-  opened->etcd_ =
-      std::make_shared<LiveEtcd>(etcd::Client(std::move(access), cluster_id, opened->stop_),
-                                 std::move(own_key), setup.options.operations_max);
+  // A restore can give etcd another id.
+  if (view.mark && !setup.is_after_restore) cluster_id = view.mark->cluster_id;
+  opened->etcd_ = std::make_shared<LiveEtcd>(etcd::Client(access, cluster_id, opened->stop_),
+                                             std::move(own_key), setup.options.operations_max);
   ASSIGN_OR_RETURN(revision, opened->etcd_->revision());
-  if (revision < view.revision) {
+  opened->quota_ = std::make_shared<Quota>(access, opened->etcd_->client().cluster_id(),
+                                           setup.options.quota_bytes, opened->stop_);
+  if (revision < view.revision && !setup.is_after_restore) {
     return mirror::contradiction("it is at revision " + std::to_string(revision.value()) +
                                  ", and the mirror at " + std::to_string(view.revision.value()));
   }
@@ -73,6 +79,17 @@ Result<void> Destination::check_writable() const {
                Reason::mirrored};
 }
 
+Result<std::optional<std::string>> Destination::check_room(std::uint64_t stored_bytes) {
+  if (!quota_ || stored_bytes == 0) return std::optional<std::string>();
+  RETURN_IF_ERROR(quota_->check_undo(stored_bytes));
+  return quota_->warning();
+}
+
+std::optional<std::string> Destination::alarm_warning() const {
+  if (!etcd_ || !etcd_->has_raised_alarm()) return std::nullopt;
+  return kNoSpaceAdvice;
+}
+
 // --- the mirror ---------------------------------------------------------------------------------
 
 Result<void> Destination::look_at_mirror() {
@@ -87,8 +104,8 @@ Result<void> Destination::look_at_mirror() {
                      : "this cluster is not a mirror; --into-etcd needs one, or else --backup FILE "
                        "with --from URL"};
   }
-  if (mirror_.differs()) return mirror::contradiction("`paxledger status` shows the difference");
-  return {};
+  if (!mirror_.differs() || is_after_restore_) return {};
+  return mirror::contradiction("`paxledger status` shows the difference");
 }
 
 Result<void> Destination::await_mirror(Duration wait_max) {
@@ -108,7 +125,7 @@ Result<void> Destination::await_mirror(Duration wait_max) {
 }
 
 Result<void> Destination::catch_up(std::optional<Duration> wait_max) {
-  if (!etcd_ || cluster_ == nullptr) return {};
+  if (!etcd_ || cluster_ == nullptr || is_after_restore_) return {};
   RETURN_IF_ERROR(await_mirror(wait_max.value_or(options_.mirror_wait_max)));
   // A restored etcd can have the mirror's revision again while no process follows it.
   const auto compared = mirror::compare_last_changes(etcd_->client(), *cluster_, mirror_.revision);
@@ -123,6 +140,14 @@ Result<void> Destination::catch_up(std::optional<Duration> wait_max) {
 kube::Commit Destination::commit(const std::vector<kube::Write>& writes) {
   if (const auto looked = look_at_mirror(); !looked) {
     return {.error = looked.error(), .is_refused = true};
+  }
+  std::uint64_t bytes = 0;
+  for (const kube::Write& write : writes) {
+    if (!write.value && !write.removes) continue;
+    bytes += stored_bytes(write.key.size(), write.value ? write.value->size() : 0);
+  }
+  if (const auto admitted = quota_->admit_transaction(bytes); !admitted) {
+    return {.error = admitted.error(), .is_refused = true};
   }
   return etcd_->commit(writes);
 }
@@ -161,11 +186,19 @@ client::Outcome Destination::undo(const SharedUndo& planned) {
 
 Result<void> Destination::check_backup(const kube::Backup& backup,
                                        const std::string& kubernetes_prefix) {
-  if (!etcd_ || options_.is_forced) return {};
-  return check_same_kubernetes(*store_without_history(), backup, kubernetes_prefix);
+  if (!etcd_ || (options_.is_forced && !is_after_restore_)) return {};
+  const auto checked = check_same_kubernetes(*store_without_history(), backup, kubernetes_prefix);
+  if (checked || checked.error().code != ErrorCode::bad_request) return checked;
+  const std::string& evidence = checked.error().message;
+  return Error{ErrorCode::bad_request,
+               is_after_restore_ ? "the mirror may be of another Kubernetes: " + evidence +
+                                       ". Check --from and --etcd-user. Nothing was written"
+                                 : "the backup may be of another Kubernetes: " + evidence +
+                                       ". Check --from, or add --force. Nothing was written"};
 }
 
-std::unique_ptr<kube::Store> Destination::etcd_store_with(std::unique_ptr<kube::Store> past) {
+std::unique_ptr<kube::Store> Destination::etcd_store_with(std::unique_ptr<kube::Store> past,
+                                                          const std::stop_token& end_pauses) {
   invariant(etcd_ != nullptr, "only --into-etcd reads etcd");
   const auto self = shared_from_this();
   return etcd_store({
@@ -173,19 +206,19 @@ std::unique_ptr<kube::Store> Destination::etcd_store_with(std::unique_ptr<kube::
       .past = std::move(past),
       .await_past = [self] { return self->await_mirror(self->options_.mirror_wait_max); },
       .commit = [self](const std::vector<kube::Write>& writes) { return self->commit(writes); },
-      .stop = stop_,
+      .stop = end_pauses,
   });
 }
 
-std::unique_ptr<kube::Store> Destination::store() {
-  if (cluster_ == nullptr) return store_without_history();
-  auto past = kube::across_gaps(kube::store_of(*cluster_, stop_), mirror_.gaps);
+std::unique_ptr<kube::Store> Destination::store(const std::stop_token& end_pauses) {
+  if (cluster_ == nullptr || is_after_restore_) return etcd_store_with(nullptr, end_pauses);
+  auto past = kube::across_gaps(kube::store_of(*cluster_, end_pauses), mirror_.gaps);
   if (!etcd_) return past;
-  return etcd_store_with(std::move(past));
+  return etcd_store_with(std::move(past), end_pauses);
 }
 
 std::unique_ptr<kube::Store> Destination::store_without_history() {
-  return etcd_store_with(nullptr);
+  return etcd_store_with(nullptr, stop_);
 }
 
 }  // namespace paxledger::undo

@@ -1,10 +1,11 @@
-// Where an undo reads and writes (docs/reference/undo-into-etcd.md). Start here for this module.
+// Where an undo reads and writes (docs/reference/undo-into-etcd.md).
 //
 //                             the past      the present, and the writes
 //   an ordinary cluster       the cluster   the cluster
 //   a mirror                  the mirror    the mirror, which refuses writes
 //   a mirror, --into-etcd     the mirror    etcd
 //   no cluster, --into-etcd   a backup      etcd
+//   a mirror, after a restore one state     etcd
 //
 // A mirror has etcd's revisions, so the conditions of a plan from its history hold in etcd.
 //
@@ -12,6 +13,7 @@
 //  1. Each written key has a condition on its revision in the live etcd.
 //  2. The past is read only when the mirror has all that etcd has shown to this undo.
 //  3. Nothing is written if the mirror is of another etcd, differs from it, or was promoted.
+//     After a restore, only one state of the mirror is used, as if it were a backup.
 #pragma once
 
 #include <memory>
@@ -29,6 +31,7 @@
 namespace paxledger::undo {
 
 class LiveEtcd;
+class Quota;
 
 // All calls block. Threads: one at a time.
 class Destination : public std::enable_shared_from_this<Destination> {
@@ -39,6 +42,7 @@ class Destination : public std::enable_shared_from_this<Destination> {
     client::Client* cluster = nullptr;  // It may be null only with --into-etcd.
     std::optional<config::Configuration> configuration;
     Options options;
+    bool is_after_restore = false;  // of etcd, so the mirror need not agree with it
   };
 
   // Does not wait for the mirror. `own_key` is a key or a prefix of the undo.
@@ -49,6 +53,8 @@ class Destination : public std::enable_shared_from_this<Destination> {
                                                                  std::stop_token stop = {});
 
   [[nodiscard]] const client::MirrorView& mirror() const { return mirror_; }
+  [[nodiscard]] bool is_into_etcd() const { return options_.is_on; }
+  [[nodiscard]] bool is_after_restore() const { return is_after_restore_; }
   // Returns "etcd at URL (cluster ID)", or an empty text without --into-etcd.
   [[nodiscard]] std::string etcd_text() const;
   // Returns the options that a printed command needs in order to write.
@@ -58,12 +64,18 @@ class Destination : public std::enable_shared_from_this<Destination> {
   // Errors: unauthorized, with Reason::mirrored, for a mirror without --into-etcd.
   [[nodiscard]] Result<void> check_writable() const;
 
+  // Checks that etcd's quota has room for so many stored bytes (quota.hpp), and then watches over
+  // the writes. Returns a warning if that is unknown. Errors: disk_full.
+  Result<std::optional<std::string>> check_room(std::uint64_t stored_bytes);
+  // Returns a warning if etcd has raised its alarm, even with a write that it has applied.
+  [[nodiscard]] std::optional<std::string> alarm_warning() const;
+
   // Waits until the mirror has what etcd had at open(), by default as long as the options say. Call
   // it before a plan. Errors: no_quorum (it is still behind); those of open().
   Result<void> catch_up(std::optional<Duration> wait_max = {});
 
   // `backup` must have the keys for which is_identity_key() holds (same_kubernetes.hpp).
-  // Errors: bad_request, if etcd holds another Kubernetes and the undo is not forced.
+  // Errors: bad_request, if etcd holds another Kubernetes, unless --force accepts that backup.
   Result<void> check_backup(const kube::Backup& backup, const std::string& kubernetes_prefix);
 
   // These three do the same as those of client/keys/undo.hpp.
@@ -72,8 +84,9 @@ class Destination : public std::enable_shared_from_this<Destination> {
                                   Revision since);
   client::Outcome undo(const SharedUndo& planned);
 
-  // The store keeps this object alive. It reads across the gaps that are known by now.
-  [[nodiscard]] std::unique_ptr<kube::Store> store();
+  // The store keeps this object alive. It reads across the gaps that are known by now. A request to
+  // `end_pauses` ends its pauses, and its reads of the history.
+  [[nodiscard]] std::unique_ptr<kube::Store> store(const std::stop_token& end_pauses);
   // Returns a store that never waits for the mirror. Precondition: --into-etcd.
   [[nodiscard]] std::unique_ptr<kube::Store> store_without_history();
 
@@ -82,14 +95,17 @@ class Destination : public std::enable_shared_from_this<Destination> {
 
   Result<void> look_at_mirror();
   Result<void> await_mirror(Duration wait_max);
-  [[nodiscard]] std::unique_ptr<kube::Store> etcd_store_with(std::unique_ptr<kube::Store> past);
+  [[nodiscard]] std::unique_ptr<kube::Store> etcd_store_with(std::unique_ptr<kube::Store> past,
+                                                             const std::stop_token& end_pauses);
   kube::Commit commit(const std::vector<kube::Write>& writes);
 
   client::Client* cluster_;
   Options options_;
+  bool is_after_restore_;
   std::stop_token stop_;
   client::MirrorView mirror_;
   std::shared_ptr<LiveEtcd> etcd_;  // It is null without --into-etcd.
+  std::shared_ptr<Quota> quota_;    // the same
 };
 
 }  // namespace paxledger::undo

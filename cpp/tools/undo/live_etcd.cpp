@@ -3,11 +3,14 @@
 #include <algorithm>
 
 #include "base/try.hpp"
+#include "tools/undo/quota.hpp"
 
 namespace paxledger::undo {
 namespace {
 
 constexpr int kLooksAfterTimeoutMax = 4;
+// etcd holds the whole answer in its memory, and the sizes of the values are unknown before it.
+constexpr std::size_t kKeysOfReadMax = 32;
 
 kv::ScanItem item_of(const kv::Entry& entry) {
   return {.key = SharedBytes::copy_of(entry.key),
@@ -91,10 +94,11 @@ Result<Revision> LiveEtcd::revision() {
 Result<LiveEtcd::State> LiveEtcd::read(const std::vector<std::string>& keys,
                                        std::optional<Revision> at) {
   State state{at.value_or(Revision(0)), {}};
+  const std::size_t keys_max = std::min(operations_max_, kKeysOfReadMax);
   for (auto next = keys.begin(); next != keys.end();) {
     const auto wanted = static_cast<std::int64_t>(state.revision.value());
     etcd::TxnRequest request;
-    for (; next != keys.end() && request.success.size() < operations_max_; ++next) {
+    for (; next != keys.end() && request.success.size() < keys_max; ++next) {
       request.success.push_back({etcd::RangeRequest{.key = *next, .revision = wanted}});
     }
     const auto answer = client_.txn(request);
@@ -170,6 +174,19 @@ kube::Commit LiveEtcd::settle(const std::vector<kube::Write>& writes, Error time
   return {.error = std::move(timeout)};
 }
 
+kube::Commit LiveEtcd::settle_full(const std::vector<kube::Write>& writes) {
+  Error full{ErrorCode::disk_full, kNoSpaceAdvice};
+  if (const auto present = read(keys_of(writes))) {
+    const bool is_unchanged = std::ranges::equal(writes, present->items, is_expected);
+    if (is_unchanged || has_unwritten_key(writes, *present)) return refusal_of(full);
+    const auto effect = find_effect(writes, *present);
+    has_raised_alarm_ = effect && *effect;
+    if (has_raised_alarm_) return {.revision = *effect};
+  }
+  return {.error = Error{ErrorCode::timeout,
+                         full.message + "; it is unknown whether etcd has applied the write"}};
+}
+
 kube::Commit LiveEtcd::commit(const std::vector<kube::Write>& writes) {
   if (writes.size() > operations_max_) {
     return refusal_of({ErrorCode::too_large, "a write needs more than --etcd-max-txn-ops"});
@@ -179,6 +196,7 @@ kube::Commit LiveEtcd::commit(const std::vector<kube::Write>& writes) {
   const auto sent = send(writes);
   if (sent) return {.revision = *sent};
   if (sent.error().code == ErrorCode::timeout) return settle(writes, sent.error());
+  if (sent.error().code == ErrorCode::disk_full) return settle_full(writes);
   return refusal_of(with_advice(sent.error()));
 }
 

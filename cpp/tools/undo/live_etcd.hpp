@@ -4,6 +4,9 @@
 // keys. If they have what it wrote, it has succeeded. If they are unchanged, it sends the write
 // again; the conditions let only one of the two copies take effect. If others have written since
 // and the keys do not tell, the outcome is reported as unknown.
+//
+// etcd also applies some writes that it answers with "database space exceeded", since it checks its
+// quota a second time. So commit() reads the keys after that answer too.
 #pragma once
 
 #include <optional>
@@ -34,6 +37,9 @@ class LiveEtcd {
   // Returns the highest revision that an answer has had.
   [[nodiscard]] Revision seen() const { return seen_; }
 
+  // Tells whether etcd has applied a write, and yet raised the alarm NOSPACE.
+  [[nodiscard]] bool has_raised_alarm() const { return has_raised_alarm_; }
+
   // Errors: unverified, if it is lower than before.
   Result<Revision> revision();
   // These two read one state, by default the present.
@@ -48,11 +54,13 @@ class LiveEtcd {
   Result<std::optional<Revision>> find_effect(const std::vector<kube::Write>& writes,
                                               const State& present);
   kube::Commit settle(const std::vector<kube::Write>& writes, Error timeout);
+  kube::Commit settle_full(const std::vector<kube::Write>& writes);
 
   etcd::Client client_;
   std::string own_key_;
   std::size_t operations_max_;
   Revision seen_;
+  bool has_raised_alarm_ = false;
 };
 
 [[nodiscard]] std::vector<std::string> keys_of(const std::vector<kube::Write>& writes);

@@ -16,6 +16,7 @@ std::vector<std::string> Options::words() const {
   if (operations_max != Options().operations_max) {
     add("--etcd-max-txn-ops", std::to_string(operations_max));
   }
+  if (quota_bytes != 0) add("--etcd-quota", std::to_string(quota_bytes));
   return all;
 }
 

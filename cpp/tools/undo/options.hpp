@@ -15,7 +15,9 @@ struct Options {
   config::EtcdAccess access;           // The configuration of the mirror completes it.
   std::uint32_t operations_max = 128;  // This is etcd's --max-txn-ops.
   Duration mirror_wait_max = std::chrono::seconds(30);
-  bool is_forced = false;  // A backup may be of another Kubernetes.
+  std::uint64_t quota_bytes = 0;  // etcd's --quota-backend-bytes; 0: as etcd reports it
+  // With a backup, that may be of another Kubernetes. Without one, etcd may differ from its mirror.
+  bool is_forced = false;
 
   // Returns --into-etcd and the options with which a printed command reaches the same etcd. A
   // password is never among them, only its file.

@@ -9,8 +9,7 @@ namespace paxledger::undo {
 namespace {
 
 Error other_kubernetes(const std::string& evidence) {
-  return {ErrorCode::bad_request, "the backup may be of another Kubernetes: " + evidence +
-                                      ". Check --from, or add --force. Nothing was written"};
+  return {ErrorCode::bad_request, evidence};
 }
 
 Result<void> check_identity(kube::Store& store, const std::string& key, const SharedBytes& saved) {

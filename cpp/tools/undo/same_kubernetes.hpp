@@ -15,7 +15,7 @@ namespace paxledger::undo {
 [[nodiscard]] bool is_identity_key(std::string_view key);
 
 // Compares each kube-system of the backup, and the one under `prefix`. It passes if neither side
-// has any. Errors: bad_request; those of the store.
+// has any. Errors: bad_request, whose message is the evidence; those of the store.
 [[nodiscard]] Result<void> check_same_kubernetes(kube::Store& store, const kube::Backup& backup,
                                                  const std::string& prefix);
 

@@ -9,7 +9,7 @@
 #include "tools/cli/history/empty_hints.hpp"
 #include "tools/cli/history/mirror_notes.hpp"
 #include "tools/cli/history/past_options.hpp"
-#include "tools/kube/bursts/burst_activity.hpp"
+#include "tools/undo/bursts.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -56,17 +56,6 @@ void show_activity_progress(const client::ActivityProgress& progress) {
                             until - progress.since.value()));
 }
 
-Result<kube::BurstProgress> read_bursts_by_prefix(client::Client& client,
-                                                  const client::ActivityQuery& query,
-                                                  const kube::BurstVisitor& visit) {
-  const auto follow = [&](const client::ActivityProgress& progress) {
-    return visit.progress({progress});
-  };
-  ASSIGN_OR_RETURN(end,
-                   client::read_activity(client, query, {.burst = visit.keys, .progress = follow}));
-  return kube::BurstProgress{end};
-}
-
 void warn_of_unread_changes(const kube::BurstProgress& read) {
   if (read.is_cut) {
     say(fmt::format("warning: the history begins after revision {}; earlier changes are not shown",
@@ -93,12 +82,13 @@ std::string text_for_no_bursts(const ActivityArguments& arguments, const BurstLi
 Result<ExitCode> list_bursts(const CommonOptions& options, const ActivityArguments& arguments) {
   ASSIGN_OR_RETURN(query, activity_query(arguments));
   ASSIGN_OR_RETURN(connection, connect(options));
-  ASSIGN_OR_RETURN(period, explain_period(*connection.client, {}, query.since, query.until));
+  ASSIGN_OR_RETURN(period, explain_period(*connection.client, {}, query.since, query.until,
+                                          FindOutages::always));
   kube::BurstQuery objects{.namespace_name = arguments.namespace_name.value_or("")};
   if (arguments.has_gap) objects.gap = query.gap;
   Listing listing(options, Listing::Lines::allowed);
   listing.open(Json::object(), "bursts");
-  BurstList bursts(options, listing, arguments.changes_min, arguments.limit);
+  BurstList bursts(options, listing, arguments.changes_min, arguments.limit, period.outages);
   Result<void> written;
   kube::BurstVisitor visit;
   visit.keys = [&bursts](const kv::Tally& burst) { bursts.add(burst); };
@@ -110,9 +100,9 @@ Result<ExitCode> list_bursts(const CommonOptions& options, const ActivityArgumen
     return written.ok() && !bursts.is_full();
   };
   show_progress("reading the history");
-  const auto read = is_by_incident(options, arguments)
-                        ? kube::read_bursts(*connection.client, query, objects, visit)
-                        : read_bursts_by_prefix(*connection.client, query, visit);
+  const auto read =
+      undo::read_bursts(*connection.client, {query, objects, is_by_incident(options, arguments)},
+                        period.outages, visit);
   end_progress();
   if (!written) return listing.fail(written.error());
   bursts.print();

@@ -113,10 +113,14 @@ void BurstList::print() {
     if (is_full()) break;
     if (is_empty() || (holds_objects_ && !has_object_columns_)) print_heading(holds_objects_);
     ++count_;
+    const bool has_times = !outages_.has(changes.until);
     if (options_.json()) {
-      listing_.add_item(objects ? burst_json(*objects) : burst_json(changes));
+      Json json = objects ? burst_json(*objects) : burst_json(changes);
+      if (!has_times) json["times_unknown"] = true;
+      listing_.add_item(json);
     } else {
       std::vector<std::string> row = objects ? burst_row(*objects) : burst_row(changes);
+      if (!has_times) row[0] = row[1] = "unknown";
       if (has_object_columns_ && !objects) row.insert(row.end(), {"-", "-", "-"});
       listing_.add_row(std::move(row));
     }

@@ -8,6 +8,7 @@
 #include <optional>
 #include <vector>
 
+#include "client/keys/outages.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/kube/bursts/burst.hpp"
 
@@ -16,8 +17,12 @@ namespace paxledger::cli {
 class BurstList {
  public:
   BurstList(const CommonOptions& options, Listing& listing, std::uint64_t changes_min,
-            std::optional<std::size_t> limit)
-      : options_(options), listing_(listing), changes_min_(changes_min), limit_(limit) {}
+            std::optional<std::size_t> limit, const client::Outages& outages)
+      : options_(options),
+        listing_(listing),
+        changes_min_(changes_min),
+        limit_(limit),
+        outages_(outages) {}
 
   void add(const kv::Tally& keys);
   void add(const kube::Burst& objects);
@@ -44,6 +49,7 @@ class BurstList {
   Listing& listing_;
   const std::uint64_t changes_min_;
   const std::optional<std::size_t> limit_;
+  const client::Outages& outages_;  // Their bursts are shown without times.
   std::vector<Held> held_;
   std::size_t count_ = 0;
   bool holds_objects_ = false;

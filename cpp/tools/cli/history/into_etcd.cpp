@@ -5,7 +5,9 @@
 #include <utility>
 
 #include "cmdline/terminal/cluster_options.hpp"
+#include "tools/backup/replay/backup_keys.hpp"
 #include "tools/cli/mirror/etcd_options.hpp"
+#include "tools/cli/recovery/backup_commands.hpp"
 
 namespace paxledger::cli {
 
@@ -14,17 +16,24 @@ void add_into_etcd_options(Command& command, undo::Options& options) {
   add_etcd_options(command, options.access);
   command.option("--etcd-max-txn-ops", options.operations_max, "The option --max-txn-ops of etcd")
       .between(1, 8192);
+  command
+      .option("--etcd-quota", options.quota_bytes,
+              "The option --quota-backend-bytes of etcd [as etcd reports it]")
+      .in_bytes()
+      .default_text.clear();
   command.option("--mirror-wait", options.mirror_wait_max,
                  "How long to wait for a mirror that is behind");
-  for (const char* name : {"--from", "--etcd-cacert", "--etcd-cert", "--etcd-key", "--etcd-user",
-                           "--etcd-password-file", "--etcd-max-txn-ops", "--mirror-wait"}) {
+  for (const char* name :
+       {"--from", "--etcd-cacert", "--etcd-cert", "--etcd-key", "--etcd-user",
+        "--etcd-password-file", "--etcd-max-txn-ops", "--etcd-quota", "--mirror-wait"}) {
     command.option_named(name).needs("--into-etcd");
   }
 }
 
-void add_other_kubernetes_option(Command& command, undo::Options& options) {
-  command.option("--force", options.is_forced, "Accept the backup of another Kubernetes")
-      .needs("--backup")
+arguments::Option& add_force_option(Command& command, undo::Options& options) {
+  return command
+      .option("--force", options.is_forced,
+              "Write into an etcd that was restored; with --backup, into another Kubernetes")
       .needs("--into-etcd");
 }
 
@@ -35,28 +44,44 @@ bool needs_cluster(const CommonOptions& common, const undo::Options& options,
   return options.access.endpoints.empty() && (names_cluster || find_cluster(common).ok());
 }
 
-Result<std::shared_ptr<undo::Destination>> open_destination(const Connection& connection,
-                                                            const undo::Options& options,
-                                                            std::string own_key,
-                                                            std::stop_token stop) {
-  ASSIGN_OR_RETURN(destination, undo::Destination::open(
-                                    {connection.client.get(), connection.configuration, options},
-                                    std::move(own_key), std::move(stop)));
-  if (!connection.client) say("the target is " + destination->etcd_text());
-  return destination;
+Result<std::shared_ptr<undo::Planner>> open_planner(const Connection& connection,
+                                                    const undo::Options& options,
+                                                    const std::string& backup, std::string own_key,
+                                                    const std::stop_token& stop) {
+  const undo::Destination::Setup setup{connection.client.get(), connection.configuration, options,
+                                       options.is_forced && backup.empty()};
+  ASSIGN_OR_RETURN(planner, undo::Planner::open(setup, std::move(own_key), stop));
+  if (!connection.client) say("the target is " + planner->destination().etcd_text());
+  return planner;
+}
+
+undo::ReadBackup backup_reader(const std::string& file, const std::string& keys_file,
+                               const kv::Moment& moment) {
+  return [=](const kv::KeyRange& range, const undo::KeyTest& selects) -> Result<undo::SavedKeys> {
+    ASSIGN_OR_RETURN(found, backup::read_backup_keys({file, keys_file, moment, range, selects},
+                                                     backup_observer()));
+    end_progress();
+    return undo::SavedKeys{found.revision, std::move(found.items)};
+  };
+}
+
+std::vector<std::string> warnings_to_show(const undo::Remarks& plan, bool is_dry_run) {
+  std::vector<std::string> warnings = plan.warnings;
+  if (is_dry_run && plan.lack_of_room) warnings.push_back(plan.lack_of_room->message);
+  return warnings;
+}
+
+void warn_of_alarm(const undo::Destination& destination, Json& json) {
+  const std::optional<std::string> warning = destination.alarm_warning();
+  if (!warning) return;
+  say("warning: " + *warning);
+  json["warnings"].push_back(*warning);
 }
 
 std::string destination_sentence(const undo::Destination& destination) {
   if (!destination.check_writable()) return " This is a mirror, so writing needs --into-etcd.";
   const std::string target = destination.etcd_text();
   return target.empty() ? "" : fmt::format(" The target is {}.", escape(target));
-}
-
-std::string old_key_warning(std::size_t count) {
-  return fmt::format(
-      "{} encrypted, so kube-apiserver needs the key that it had at the time of the backup. "
-      "Without that key, it cannot list any object of the same kind",
-      count == 1 ? "1 object is" : fmt::format("{} objects are", count));
 }
 
 }  // namespace paxledger::cli

@@ -6,15 +6,10 @@
 
 #include "base/try.hpp"
 #include "client/keys/undo.hpp"
-#include "core/kubernetes/object.hpp"
-#include "tools/backup/replay/backup_keys.hpp"
 #include "tools/cli/history/difference_list.hpp"
 #include "tools/cli/history/empty_hints.hpp"
 #include "tools/cli/history/into_etcd.hpp"
 #include "tools/cli/history/past_options.hpp"
-#include "tools/cli/recovery/backup_commands.hpp"
-#include "tools/kube/objects/kinds.hpp"
-#include "tools/undo/same_kubernetes.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -30,6 +25,9 @@ struct UndoArguments {
   bool yes = false;
   bool dry_run = false;
   DifferenceStyle style{.is_backwards = true};
+
+  // With --force alone, a state of the mirror is the backup.
+  [[nodiscard]] bool is_from_backup() const { return !backup.empty() || into_etcd.is_forced; }
 };
 
 std::string count_of_keys(std::size_t count) {
@@ -39,7 +37,7 @@ std::string count_of_keys(std::size_t count) {
 Result<void> list_plan(const CommonOptions& options, const UndoArguments& arguments,
                        const recipes::UndoPlan& plan, Listing& listing, Json& members) {
   DifferenceStyle style = arguments.style;
-  style.is_from_backup = !arguments.backup.empty();
+  style.is_from_backup = arguments.is_from_backup();
   const DifferenceList list(options, listing, style);
   for (const kv::Difference& change : plan.changes) {
     RETURN_IF_ERROR(list.add(change));
@@ -73,6 +71,7 @@ std::string summary_of(const UndoArguments& arguments, const client::UndoQuery& 
     return since.time ? "nothing to undo since " + when : "nothing to undo";
 
   std::string scope = (arguments.backup.empty() ? "Since " : "As in the backup at ") + when;
+  if (arguments.is_from_backup() && arguments.backup.empty()) scope = "As in the mirror at " + when;
   if (query.revision) scope = fmt::format("Undo of revision {}", query.revision->value());
   std::string text = fmt::format("{}: {}.", scope, undo.plan.counts().text());
   if (undo.plan.steps.size() == 1) return text;
@@ -105,62 +104,19 @@ Result<client::UndoQuery> query_of(const CommonOptions& options, const UndoArgum
   return query;
 }
 
-// For etcd, the same pass over the file also finds out which Kubernetes it is of.
-Result<backup::BackupKeys> read_keys_to_undo(undo::Destination& destination,
-                                             const UndoArguments& arguments,
-                                             const client::UndoQuery& query) {
-  ASSIGN_OR_RETURN(range, client::selected_range(query));
-  backup::KeysQuery wanted{arguments.backup, arguments.keys, query.since.value_or(kv::Moment()),
-                           range};
-  if (!arguments.into_etcd.is_on) return backup::read_backup_keys(wanted, backup_observer());
-  wanted.range = kv::KeyRange::of_prefix("");
-  wanted.selects = [&](std::string_view key) {
-    return range.contains(key) || undo::is_identity_key(key);
-  };
-  ASSIGN_OR_RETURN(saved, backup::read_backup_keys(wanted, backup_observer()));
-  kube::Backup identities;
-  for (const kv::ScanItem& item : saved.items) {
-    if (undo::is_identity_key(item.key.view())) identities.emplace(item.key.view(), item.value);
+Result<undo::KeyPlan> plan_key_undo(undo::Planner& planner, const UndoArguments& arguments,
+                                    const client::UndoQuery& query) {
+  undo::KeyRequest wanted{query};
+  if (!arguments.backup.empty()) {
+    wanted.backup =
+        backup_reader(arguments.backup, arguments.keys, query.since.value_or(kv::Moment()));
   }
-  RETURN_IF_ERROR(destination.check_backup(identities, std::string(kube::kDefaultPrefix)));
-  std::erase_if(saved.items,
-                [&](const kv::ScanItem& item) { return !range.contains(item.key.view()); });
-  return saved;
-}
-
-Result<std::shared_ptr<const client::Undo>> plan_key_undo(undo::Destination& destination,
-                                                          const UndoArguments& arguments,
-                                                          const client::UndoQuery& query) {
-  if (arguments.backup.empty()) {
-    RETURN_IF_ERROR(destination.catch_up());
-    auto planned = destination.plan_undo(query);
-    if (!planned && planned.error().code == ErrorCode::pruned) {
-      say("--since also takes a later revision. For an earlier moment, a backup may still have the "
-          "keys: `paxledger undo --prefix P --backup FILE`");
-    }
-    return planned;
+  auto made = planner.plan_keys(std::move(wanted), {.tell = say});
+  if (!made && made.error().code == ErrorCode::pruned && arguments.backup.empty()) {
+    say("--since also takes a later revision. For an earlier moment, a backup may still have the "
+        "keys: `paxledger undo --prefix P --backup FILE`");
   }
-  ASSIGN_OR_RETURN(saved, read_keys_to_undo(destination, arguments, query));
-  return destination.plan_undo_to(query, saved.items, saved.revision);
-}
-
-std::vector<std::string> key_undo_warnings(const undo::Destination& destination,
-                                           const UndoArguments& arguments,
-                                           const client::Undo& undo) {
-  std::vector<std::string> warnings = destination.warnings();
-  warnings.insert(warnings.end(), undo.warnings.begin(), undo.warnings.end());
-  if (arguments.backup.empty() && arguments.into_etcd.is_on && !undo.plan.left_alone.empty()) {
-    warnings.push_back(fmt::format(
-        "NOT undone: {} with a lease, now or then. `paxledger get KEY --at {}` has the old value, "
-        "for `etcdctl put`",
-        count_of_keys(undo.plan.left_alone.size()), undo.since.value()));
-  }
-  if (arguments.backup.empty() || !arguments.into_etcd.is_on) return warnings;
-  const auto encrypted = std::ranges::count_if(undo.plan.changes, [](const kv::Difference& each) {
-    return each.before && kubernetes::is_encrypted(each.before->value.view());
-  });
-  if (encrypted > 0) warnings.push_back(old_key_warning(static_cast<std::size_t>(encrypted)));
-  return warnings;
+  return made;
 }
 
 void explain_empty_key_plan(const Connection& connection, const UndoArguments& arguments,
@@ -168,7 +124,7 @@ void explain_empty_key_plan(const Connection& connection, const UndoArguments& a
   client::Client& client = *connection.client;
   if (query.prefix) hint_at_unused_prefix(client, {}, *query.prefix);
   if (query.user) hint_at_unknown_user(connection, *query.user);
-  if (query.since && arguments.backup.empty()) {
+  if (query.since && !arguments.is_from_backup()) {
     hint_at_earlier_undo(client, query, undo);
     hint_at_short_lived_keys(client, query, undo);
   }
@@ -180,17 +136,18 @@ Result<ExitCode> undo(const CommonOptions& options, const UndoArguments& argumen
   ASSIGN_OR_RETURN(connection, needs_cluster(options, arguments.into_etcd, arguments.backup)
                                    ? connect(options)
                                    : Result<Connection>(Connection()));
-  ASSIGN_OR_RETURN(destination, open_destination(connection, arguments.into_etcd, range.from));
-  ASSIGN_OR_RETURN(planned, plan_key_undo(*destination, arguments, query));
+  ASSIGN_OR_RETURN(planner,
+                   open_planner(connection, arguments.into_etcd, arguments.backup, range.from));
+  const undo::Destination& destination = planner->destination();
+  ASSIGN_OR_RETURN(made, plan_key_undo(*planner, arguments, query));
+  const auto& planned = made.undo;
   // The summary must not name a time whose state the plan does not have.
-  if (query.since && arguments.backup.empty() && destination->mirror().gaps.find(*query.since)) {
-    query.since = kv::Moment{planned->since, {}};
-  }
-  const std::vector<std::string> warnings = key_undo_warnings(*destination, arguments, *planned);
+  if (made.has_moved_start) query.since = kv::Moment{planned->since, {}};
+  const std::vector<std::string> warnings = warnings_to_show(made, arguments.dry_run);
   const recipes::UndoPlan& plan = planned->plan;
 
   Json members = undo_members(*planned, warnings);
-  if (arguments.into_etcd.is_on) members["target"] = destination->etcd_text();
+  if (arguments.into_etcd.is_on) members["target"] = destination.etcd_text();
   Listing listing(options);
   listing.open(Json::object(), "changes");
   if (auto listed = list_plan(options, arguments, plan, listing, members); !listed)
@@ -202,9 +159,10 @@ Result<ExitCode> undo(const CommonOptions& options, const UndoArguments& argumen
     explain_empty_key_plan(connection, arguments, query, *planned);
   }
   std::string summary = summary_of(arguments, query, *planned);
-  if (!plan.changes.empty()) summary += destination_sentence(*destination);
+  if (!plan.changes.empty()) summary += destination_sentence(destination);
   const bool writes = !plan.changes.empty() && !arguments.dry_run;
-  const bool asks = writes && !arguments.yes && destination->check_writable().ok();
+  const std::optional<Error> refusal = planner->refusal_of(made);
+  const bool asks = writes && !arguments.yes && !refusal;
   if (!asks) listing.add_text(summary + "\n");
   if (!writes) {
     listing.close(members);
@@ -215,7 +173,9 @@ Result<ExitCode> undo(const CommonOptions& options, const UndoArguments& argumen
     if (asks) RETURN_IF_ERROR(confirm(summary));
   }
 
-  const client::Outcome outcome = destination->undo(planned);
+  const client::Outcome outcome =
+      refusal ? client::Outcome::of(*refusal) : planner->write_keys(planned);
+  if (outcome.ok()) warn_of_alarm(destination, members);
   if (!options.json() && !outcome.ok())
     return report(options, outcome.error(), outcome.outcome_unknown);
   members["written"] = outcome.count;
@@ -262,7 +222,7 @@ void add_undo_command(CommandLine& line) {
   add_keys_option(command, arguments->keys, "cluster.pub: a majority must have signed the backup")
       .needs("--backup");
   add_into_etcd_options(command, arguments->into_etcd);
-  add_other_kubernetes_option(command, arguments->into_etcd);
+  add_force_option(command, arguments->into_etcd).excludes({"revision", "--until", "--user"});
   command.option("-y,--yes", arguments->yes, "Do not ask");
   command.option("--dry-run", arguments->dry_run, "Only show the plan").excludes({"--yes"});
   add_style_options(command, arguments->style);

@@ -2,7 +2,7 @@
 
 #include <filesystem>
 
-#include "tools/backup/replay/backup_keys.hpp"
+#include "tools/cli/history/into_etcd.hpp"
 #include "tools/cli/recovery/backup_commands.hpp"
 
 namespace paxledger::cli {
@@ -54,31 +54,7 @@ void KubeBackupArguments::add_to(Command& command) {
 
 Result<kube::Backup> KubeBackupArguments::read(const kube::Selection& selection,
                                                const kv::Moment& moment) const {
-  const kube::Kinds kinds(selection.prefix);
-  // A named object outside namespaces can have dependents in any of them.
-  const bool is_one_namespace =
-      !selection.namespace_name.empty() && selection.objects.empty() && selection.release.empty();
-  const auto selects = [&](std::string_view key) {
-    const auto name = kinds.name_of(key);
-    return name && (!is_one_namespace || name->namespace_name.empty() ||
-                    name->namespace_name == selection.namespace_name);
-  };
-  ASSIGN_OR_RETURN(found,
-                   backup::read_backup_keys(
-                       {file, keys, moment, kv::KeyRange::of_prefix(kinds.prefix()), selects},
-                       backup_observer()));
-  end_progress();
-  kube::Backup objects;
-  for (const kv::ScanItem& item : found.items) objects.emplace(item.key.view(), item.value);
-  if (objects.empty()) {
-    return Error{ErrorCode::not_found, "the backup has no such objects under " + kinds.prefix()};
-  }
-  if (is_one_namespace &&
-      !objects.contains(kinds.key_of(kube::kNamespaces, "", selection.namespace_name))) {
-    return Error{ErrorCode::not_found,
-                 "the backup has no namespace '" + selection.namespace_name + "'"};
-  }
-  return objects;
+  return undo::read_objects(backup_reader(file, keys, moment), selection);
 }
 
 Json object_json(std::string_view key, const kube::ObjectName& name) {

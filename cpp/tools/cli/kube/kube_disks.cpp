@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <iostream>
 
 #include "tools/cli/kube/kube_plan_text.hpp"
@@ -26,31 +27,22 @@ void say_how_to_keep(const kube::Disk& disk) {
 
 }  // namespace
 
-Result<void> DiskRescue::run(kube::Store& store, const kube::Request& request) {
-  ASSIGN_OR_RETURN(found, kube::find_disks_in_danger(store, request));
-  std::vector<kube::Disk> own;
-  std::vector<kube::Disk> others;
-  for (kube::Disk& disk : found) {
-    if (seen_.insert(disk.text()).second) (disk.can_be_kept() ? own : others).push_back(disk);
-  }
+undo::Dialog DiskRescue::dialog() {
+  return {.tell = say,
+          .ask_about_disks = std::bind_front(&DiskRescue::ask, this),
+          .report_disks = std::bind_front(&DiskRescue::report, this)};
+}
+
+undo::Dialog::Answer DiskRescue::ask(const std::vector<kube::Disk>& own,
+                                     const std::vector<kube::Disk>& others) const {
   // These come first, since the question may wait for a long time.
   for (const kube::Disk& disk : others) say_how_to_keep(disk);
-  if (!own.empty()) {
-    const bool is_late = std::ranges::all_of(own, &kube::Disk::has_lost_claim);
-    std::cerr << fmt::format("The deletion {} will erase {}.\n",
-                             is_late ? "has removed the claims, and" : "is still running, and",
-                             list_of_disks(own));
-    if (agrees(own.size())) {
-      const Result<void> kept = kube::keep_disks(store, own);
-      if (!kept) say("cannot set the reclaim policy: " + kept.error().message);
-    }
-    for (const kube::Disk& disk : own) {
-      if (!disk.is_kept()) say_how_to_keep(disk);
-    }
-  }
-  own.insert(own.end(), others.begin(), others.end());
-  report(request, own);
-  return {};
+  if (own.empty()) return undo::Dialog::Answer::leave;
+  const bool is_late = std::ranges::all_of(own, &kube::Disk::has_lost_claim);
+  std::cerr << fmt::format("The deletion {} will erase {}.\n",
+                           is_late ? "has removed the claims, and" : "is still running, and",
+                           list_of_disks(own));
+  return agrees(own.size()) ? undo::Dialog::Answer::keep : undo::Dialog::Answer::leave;
 }
 
 std::string DiskRescue::reminder(const kube::Plan& plan) const {
@@ -82,6 +74,7 @@ bool DiskRescue::agrees(std::size_t count) const {
 void DiskRescue::report(const kube::Request& request, const std::vector<kube::Disk>& disks) {
   std::vector<kube::Disk> kept;
   for (const kube::Disk& disk : disks) {
+    if (disk.can_be_kept() && !disk.is_kept()) say_how_to_keep(disk);
     Json& json = json_.emplace_back(object_json(disk.key, disk.volume));
     json["claim"] = disk.claim.namespace_name + "/" + disk.claim.name;
     json["policy"] = disk.policy;

@@ -1,12 +1,11 @@
 // Tells the user of the disks that a running deletion will erase, and offers to keep them.
 #pragma once
 
-#include <set>
 #include <string>
 #include <vector>
 
 #include "tools/cli/kube/kube_commands.hpp"
-#include "tools/kube/plans/disks.hpp"
+#include "tools/undo/requests.hpp"
 
 namespace paxledger::cli {
 
@@ -17,20 +16,21 @@ class DiskRescue {
 
   explicit DiskRescue(Consent consent) : consent_(consent) {}
 
-  // Deals with the disks that have come into danger since the last call. If they cannot be kept, it
-  // says what to do by hand. Errors: those of the search.
-  Result<void> run(kube::Store& store, const kube::Request& request);
+  // Returns the dialog of the command line, with the questions about disks. If disks cannot be
+  // kept, it says what to do by hand. It must not outlive this object.
+  [[nodiscard]] undo::Dialog dialog();
 
   [[nodiscard]] const Json& json() const { return json_; }
   // Returns a sentence for the last line, such as " 1 disk is NOT safe.", or an empty text.
   [[nodiscard]] std::string reminder(const kube::Plan& plan) const;
 
  private:
+  [[nodiscard]] undo::Dialog::Answer ask(const std::vector<kube::Disk>& own,
+                                         const std::vector<kube::Disk>& others) const;
   [[nodiscard]] bool agrees(std::size_t count) const;
   void report(const kube::Request& request, const std::vector<kube::Disk>& disks);
 
   Consent consent_;
-  std::set<std::string> seen_;
   std::size_t kept_ = 0;
   std::size_t unsafe_ = 0;
   Json json_ = Json::array();

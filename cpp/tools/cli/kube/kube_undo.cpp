@@ -11,7 +11,7 @@
 #include "tools/cli/kube/kube_disks.hpp"
 #include "tools/cli/kube/kube_mistakes.hpp"
 #include "tools/cli/kube/kube_plan_text.hpp"
-#include "tools/cli/kube/kube_planner.hpp"
+#include "tools/cli/kube/kube_undo_arguments.hpp"
 #include "tools/kube/plans/plan.hpp"
 
 namespace paxledger::cli {
@@ -27,6 +27,18 @@ std::string reminder_of_notes(const kube::Plan& plan) {
   return plan.notes.empty() ? "" : "; see the notes above";
 }
 
+std::string written_revisions_text(const std::vector<Revision>& revisions) {
+  constexpr std::size_t kListedMax = 20;
+  if (revisions.size() > kListedMax) {
+    return fmt::format("{} revisions from {} to {}", revisions.size(), revisions.front().value(),
+                       revisions.back().value());
+  }
+  arguments::Words numbers;
+  numbers.reserve(revisions.size());
+  for (const Revision revision : revisions) numbers.push_back(std::to_string(revision.value()));
+  return (revisions.size() == 1 ? "revision " : "revisions ") + arguments::join(numbers, ", ");
+}
+
 ExitCode report_applied(const CommonOptions& options, const KubeUndoArguments& arguments,
                         const kube::Applied& applied, const std::string& reminder, Json json) {
   json["complete"] = applied.is_complete();
@@ -35,12 +47,7 @@ ExitCode report_applied(const CommonOptions& options, const KubeUndoArguments& a
   json["removed"] = applied.removed;
   json["missing"] = arguments.printer().rows_json(applied.missing);
   json["revisions"] = Json::array();
-  arguments::Words revisions;
-  revisions.reserve(applied.revisions.size());
-  for (const Revision revision : applied.revisions) {
-    json["revisions"].push_back(revision.value());
-    revisions.push_back(std::to_string(revision.value()));
-  }
+  for (const Revision revision : applied.revisions) json["revisions"].push_back(revision.value());
   if (applied.error) {
     Error error = *applied.error;
     const bool is_unknown = error.code == ErrorCode::timeout;
@@ -62,43 +69,53 @@ ExitCode report_applied(const CommonOptions& options, const KubeUndoArguments& a
   if (applied.remade > 0) text += fmt::format(", {} created again by controllers", applied.remade);
   if (applied.removed > 0) text += fmt::format(", {} of Helm's records removed", applied.removed);
   if (!applied.is_complete()) text += fmt::format(", {} NOT", applied.missing.size());
-  if (!revisions.empty())
-    text += fmt::format(" (revision{} {})", revisions.size() == 1 ? "" : "s",
-                        arguments::join(revisions, ", "));
+  if (!applied.revisions.empty()) text += " (" + written_revisions_text(applied.revisions) + ")";
   const ExitCode printed = print(options, json, text + reminder);
   return applied.is_complete() ? printed : ExitCode::compare_failed;
 }
 
-std::string kube_interruption_text(const kube::Plan& plan, const kube::Applied& applied) {
+std::string kube_interruption_text(const undo::ObjectPlan& made, const kube::Applied& applied) {
+  const kube::Plan& plan = made.plan;
   std::string text = "interrupted before any write was confirmed";
   if (!applied.revisions.empty()) {
     text =
         fmt::format("interrupted: objects were written up to revision {}, but some may be missing",
                     applied.revisions.back().value());
   }
-  if (plan.request.backup) return text + ". To continue, run the command again";
+  if (plan.request.backup && !made.saved_revision)
+    return text + ". To continue, run the command again";
   // Without a moment, a second run would undo the first.
-  if (!plan.request.since) return text + ". See `kube history` before you run it again";
-  return fmt::format("{}. To continue, run it again with --since {}", text, plan.since.value());
+  if (!plan.request.since && !made.saved_revision)
+    return text + ". See `kube history` before you run it again";
+  return fmt::format("{}. To continue, run it again with --since {}", text,
+                     made.saved_revision.value_or(plan.since).value());
 }
 
-Json kube_plan_json(const KubeUndoArguments& arguments, const KubePlanner& planner,
-                    const kube::Plan& plan) {
+Json kube_plan_json(const KubeUndoArguments& arguments, const undo::ObjectPlan& made,
+                    const DiskRescue& rescue) {
   Json json = Json::object();
-  if (plan.request.since) json["since"] = plan.since.value();
-  json["disks"] = planner.rescue().json();
-  json["objects"] = arguments.printer().rows_json(plan.rows);
-  json["notes"] = arguments.printer().notes_json(plan.notes);
-  if (!planner.warnings().empty()) json["warnings"] = planner.warnings();
+  if (made.plan.request.since) json["since"] = made.plan.since.value();
+  json["disks"] = rescue.json();
+  json["objects"] = arguments.printer().rows_json(made.plan.rows);
+  json["notes"] = arguments.printer().notes_json(made.plan.notes);
+  const std::vector<std::string> warnings = warnings_to_show(made, arguments.dry_run);
+  if (!warnings.empty()) json["warnings"] = warnings;
   return json;
 }
 
 // It does not name a time whose state the plan does not have.
-std::string kube_plan_summary(const undo::Destination& destination, const kube::Plan& plan,
-                              const kv::Moment& since) {
+std::string kube_plan_summary(const undo::ObjectPlan& made, const kv::Moment& since) {
+  const kube::Plan& plan = made.plan;
   if (!plan.request.since) return plan.summary();
-  const kv::Moment named = destination.mirror().gaps.find(since) ? kv::Moment() : since;
+  const kv::Moment named = made.has_moved_start ? kv::Moment() : since;
   return fmt::format("Since {}: {}", moment_text(named, plan.since), plan.summary());
+}
+
+DiskRescue::Consent consent_of(const KubeUndoArguments& arguments, const undo::Planner& planner) {
+  if (arguments.dry_run || !planner.destination().check_writable()) {
+    return DiskRescue::Consent::only_tell;
+  }
+  return arguments.yes ? DiskRescue::Consent::given : DiskRescue::Consent::ask;
 }
 
 Result<ExitCode> take_objects_back(const CommonOptions& options,
@@ -110,32 +127,34 @@ Result<ExitCode> take_objects_back(const CommonOptions& options,
   ASSIGN_OR_RETURN(connection, needs_cluster(options, arguments.into_etcd, arguments.backup.file)
                                    ? connect_for_kube(options)
                                    : Result<Connection>(Connection()));
-  ASSIGN_OR_RETURN(request, kube_request_of(options, arguments, since));
+  ASSIGN_OR_RETURN(wanted, object_request_of(options, arguments, since));
   std::stop_source stop;
-  const std::string prefix = kube::Kinds(request.selection.prefix).prefix();
-  ASSIGN_OR_RETURN(destination,
-                   open_destination(connection, arguments.into_etcd, prefix, stop.get_token()));
-  KubePlanner planner(connection.client.get(), *destination, arguments);
-  ASSIGN_OR_RETURN(plan, planner.plan(std::move(request), since));
-  if (plan.rows.empty()) RETURN_IF_ERROR(explain_empty_kube_plan(planner.store(), plan));
-  RETURN_IF_ERROR(check_kube_exclusions(planner.store(), plan, arguments.yes));
+  const std::string prefix = kube::Kinds(wanted.request.selection.prefix).prefix();
+  ASSIGN_OR_RETURN(planner, open_planner(connection, arguments.into_etcd, arguments.backup.file,
+                                         prefix, stop.get_token()));
+  const undo::Destination& destination = planner->destination();
+  DiskRescue rescue(consent_of(arguments, *planner));
+  ASSIGN_OR_RETURN(made, planner->plan_objects(std::move(wanted), rescue.dialog()));
+  const kube::Plan& plan = made.plan;
+  if (plan.rows.empty()) RETURN_IF_ERROR(explain_empty_kube_plan(planner->store(), plan));
+  RETURN_IF_ERROR(check_kube_exclusions(planner->store(), plan, arguments.yes));
 
-  Json json = options.json() ? kube_plan_json(arguments, planner, plan) : Json::object();
-  if (arguments.into_etcd.is_on) json["target"] = destination->etcd_text();
+  Json json = options.json() ? kube_plan_json(arguments, made, rescue) : Json::object();
+  if (arguments.into_etcd.is_on) json["target"] = destination.etcd_text();
   if (!options.json()) std::cout << arguments.printer().plan_text(plan) << std::flush;
   // The warnings come after the rows, so that a long plan does not push them off the screen.
-  for (const std::string& warning : planner.warnings()) say("warning: " + warning);
+  for (const std::string& each : warnings_to_show(made, arguments.dry_run)) say("warning: " + each);
   const bool writes = std::ranges::any_of(plan.rows, &kube::Row::writes);
-  const std::string disks = planner.rescue().reminder(plan);
-  std::string summary = kube_plan_summary(*destination, plan, since) + disks;
-  if (writes) summary += destination_sentence(*destination);
+  const std::string disks = rescue.reminder(plan);
+  std::string summary = kube_plan_summary(made, since) + disks;
+  if (writes) summary += destination_sentence(destination);
   if (arguments.dry_run || (!options.json() && !writes)) {
     const ExitCode printed = print(options, json, summary);
     return plan.count(KubeAction::blocked) == 0 ? printed : ExitCode::compare_failed;
   }
-  if (const auto allowed = destination->check_writable(); !allowed && writes) {
+  if (const auto refusal = planner->refusal_of(made); refusal && writes) {
     if (!options.json()) std::cout << summary << "\n" << std::flush;
-    return report_applied(options, arguments, {.error = allowed.error()}, "", std::move(json));
+    return report_applied(options, arguments, {.error = refusal}, "", std::move(json));
   }
   if (!options.json()) {
     std::cout << (arguments.yes ? summary + "\n" : "") << std::flush;
@@ -143,11 +162,12 @@ Result<ExitCode> take_objects_back(const CommonOptions& options,
     if (!arguments.yes) RETURN_IF_ERROR(confirm(summary));
   }
   const StopOnInterrupt interrupt(stop);
-  const kube::Applied applied = kube::apply_plan(planner.store(), plan, kube_pace_of(arguments));
+  const kube::Applied applied = planner->write_objects(plan, kube_pace_of(arguments));
   if (applied.error && stop.stop_requested()) {
-    say(kube_interruption_text(plan, applied));
+    say(kube_interruption_text(made, applied));
     std::raise(SIGINT);  // A shell ends its script only if the step died of the signal.
   }
+  if (!applied.error) warn_of_alarm(destination, json);
   const std::string reminder = reminder_of_notes(plan) + (disks.empty() ? "" : "." + disks);
   return report_applied(options, arguments, applied, reminder, std::move(json));
 }
@@ -165,7 +185,7 @@ void add_kube_plan_options(Command& command, KubeUndoArguments& arguments, const
   command.option("--wait", arguments.pace.wait_max, "How long to wait for the deleting to stop");
   command.option("--no-wait", arguments.no_wait, "Plan at once").excludes({"--wait"});
   add_into_etcd_options(command, arguments.into_etcd);
-  add_other_kubernetes_option(command, arguments.into_etcd);
+  add_force_option(command, arguments.into_etcd).excludes({"--until"});
   command.option("-y,--yes", arguments.yes, "Do not ask, and keep the disks that are in danger");
   command.option("--dry-run", arguments.dry_run, "Only show the plan").excludes({"--yes"});
   command.notes += std::string(command.notes.empty() ? "" : " ") +

@@ -15,7 +15,7 @@
 #include "base/try.hpp"
 #include "client/keys/known_period.hpp"
 #include "client/keys/read_mirror.hpp"
-#include "tools/kube/bursts/burst_activity.hpp"
+#include "tools/undo/bursts.hpp"
 
 namespace paxledger::console {
 namespace {
@@ -86,6 +86,10 @@ class ActivityReport {
   Result<Json> read(const std::string& prefix, const std::string& namespace_name, bool ends_now) {
     client::ActivityQuery query{.prefix = prefix, .since = just_before(from_ms_)};
     if (!ends_now) query.until = just_before(to_ms_);
+    ASSIGN_OR_RETURN(mirror, client::read_mirror(db_));
+    auto outages = client::find_outages(db_, mirror, query.since, query.until);
+    if (!outages && outages.error().code != ErrorCode::unauthorized) return outages.error();
+    if (outages) outages_ = std::move(*outages);
     const kube::BurstQuery objects{.namespace_name = namespace_name,
                                    .read_time_max = kObjectReadTimeMax};
     const auto deadline = std::chrono::steady_clock::now() + kActivityTimeMax;
@@ -100,7 +104,7 @@ class ActivityReport {
       is_late = progress.reached > progress.since && std::chrono::steady_clock::now() > deadline;
       return !is_late;
     };
-    ASSIGN_OR_RETURN(end, kube::read_bursts(db_, query, objects, visit));
+    ASSIGN_OR_RETURN(end, undo::read_bursts(db_, {query, objects}, outages_, visit));
 
     Json json{{"from", from_ms_},
               {"to", to_ms_},
@@ -117,7 +121,6 @@ class ActivityReport {
       json["read_from"] = end.oldest ? milliseconds_of(*end.oldest) : to_ms_;
     }
     if (end.only_counted_to) json["only_counted_to"] = milliseconds_of(*end.only_counted_to);
-    ASSIGN_OR_RETURN(mirror, client::read_mirror(db_));
     if (!mirror.gaps.all.empty()) add_mirror(mirror, json);
     return json;
   }
@@ -156,6 +159,7 @@ class ActivityReport {
   // Routine bursts are the first to go, however large they are.
   void keep(const kv::Tally& burst, bool is_routine, Json json) {
     ++burst_count_;
+    if (outages_.has(burst.until)) json["times_unknown"] = true;
     const std::uint64_t weight = burst.created + burst.changed + kDeletionWeight * burst.deleted;
     bursts_.emplace(std::pair(is_routine ? 0 : weight, burst.since), std::move(json));
     if (bursts_.size() > kBurstsShown) bursts_.erase(bursts_.begin());
@@ -169,6 +173,7 @@ class ActivityReport {
   const std::uint64_t from_ms_;
   std::multimap<std::pair<std::uint64_t, Revision>, Json> bursts_;  // by weight, then by age
   std::uint64_t burst_count_ = 0;
+  client::Outages outages_;
 };
 
 }  // namespace

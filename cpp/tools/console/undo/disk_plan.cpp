@@ -27,8 +27,8 @@ PlanRow row_of_disk(const kube::Disk& disk) {
 
 class DiskPlan final : public Plan {
  public:
-  DiskPlan(std::unique_ptr<kube::Store> store, kube::Request request, std::vector<kube::Disk> disks)
-      : store_(std::move(store)), request_(std::move(request)), disks_(std::move(disks)) {
+  DiskPlan(SharedPlanner planner, kube::Request request, std::vector<kube::Disk> disks)
+      : planner_(std::move(planner)), request_(std::move(request)), disks_(std::move(disks)) {
     plan_again = true;
     notes.push_back(with_commands(
         "The deletion is still running, and will erase these disks. Keep them now, by setting "
@@ -57,7 +57,7 @@ class DiskPlan final : public Plan {
   [[nodiscard]] Result<Json> carry_out(const Ticked& ticked,
                                        const OnProgress& /*on_progress*/) const override {
     std::vector<kube::Disk> disks = chosen(ticked);
-    RETURN_IF_ERROR(kube::keep_disks(*store_, disks));
+    RETURN_IF_ERROR(planner_->keep_disks(disks));
     Revision last;
     for (const kube::Disk& disk : disks) {
       if (!disk.is_kept()) {
@@ -86,16 +86,15 @@ class DiskPlan final : public Plan {
     return kube::command_to_set_back(request_, disks);
   }
 
-  const std::unique_ptr<kube::Store> store_;
+  const SharedPlanner planner_;
   const kube::Request request_;
   const std::vector<kube::Disk> disks_;
 };
 
 }  // namespace
 
-NewPlan plan_disks(std::unique_ptr<kube::Store> store, kube::Request request,
-                   std::vector<kube::Disk> disks) {
-  return std::make_shared<DiskPlan>(std::move(store), std::move(request), std::move(disks));
+NewPlan plan_disks(SharedPlanner planner, kube::Request request, std::vector<kube::Disk> disks) {
+  return std::make_shared<DiskPlan>(std::move(planner), std::move(request), std::move(disks));
 }
 
 // Commands are printable ASCII, and are never cut, since a part of one could do harm.

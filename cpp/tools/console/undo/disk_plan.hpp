@@ -9,7 +9,7 @@
 
 namespace paxledger::console {
 
-[[nodiscard]] NewPlan plan_disks(std::unique_ptr<kube::Store> store, kube::Request request,
+[[nodiscard]] NewPlan plan_disks(SharedPlanner planner, kube::Request request,
                                  std::vector<kube::Disk> disks);
 
 // Returns the text of a note, and each of its commands on a further line.

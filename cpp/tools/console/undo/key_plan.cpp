@@ -9,9 +9,7 @@
 #include <utility>
 
 #include "base/try.hpp"
-#include "client/keys/diff.hpp"
 #include "client/keys/diff_filter.hpp"
-#include "client/keys/kubernetes_keys.hpp"
 #include "client/keys/undo.hpp"
 #include "cmdline/terminal/shell_command.hpp"
 #include "tools/console/undo/plan.hpp"
@@ -56,9 +54,9 @@ std::string wide_pattern(const std::string& key, const Ticked& ticked) {
 
 class KeyPlan final : public Plan {
  public:
-  KeyPlan(undo::Destination& destination, PlanQuery query, std::shared_ptr<const client::Undo> undo)
-      : destination_(destination.shared_from_this()),
-        words_(destination.words()),
+  KeyPlan(SharedPlanner planner, PlanQuery query, std::shared_ptr<const client::Undo> undo)
+      : planner_(std::move(planner)),
+        words_(planner_->destination().words()),
         query_(std::move(query)),
         undo_(std::move(undo)) {
     for (const kv::Difference& change : undo_->plan.changes) rows.push_back(row_of_key(change));
@@ -90,9 +88,10 @@ class KeyPlan final : public Plan {
 
   [[nodiscard]] Result<Json> carry_out(const Ticked& ticked,
                                        const OnProgress& /*on_progress*/) const override {
-    const client::Outcome outcome = destination_->undo(subset(ticked));
+    const client::Outcome outcome = planner_->write_keys(subset(ticked));
     if (!outcome.ok()) return outcome.error();
-    return Json{{"count", outcome.count}, {"revision", outcome.revision.value()}};
+    return with_alarm_warning(planner_->destination(),
+                              {{"count", outcome.count}, {"revision", outcome.revision.value()}});
   }
 
  private:
@@ -153,74 +152,25 @@ class KeyPlan final : public Plan {
     for (const std::string& pattern : patterns) command.add("--exclude", pattern);
   }
 
-  const std::shared_ptr<undo::Destination> destination_;  // Only carry_out() uses it.
+  const SharedPlanner planner_;  // Only carry_out() uses it.
   const std::vector<std::string> words_;
   const PlanQuery query_;
   const std::shared_ptr<const client::Undo> undo_;
 };
 
-// Other programs also have keys such as /services/web, so the value decides.
-Result<void> check_plain_value(std::string_view key, std::string_view value) {
-  if (!client::read_kubernetes_meta(key, value)) return {};
-  return Error{ErrorCode::unauthorized,
-               fmt::format("'{}' is an object of Kubernetes; to plan its undo, the console needs "
-                           "credentials for the whole --etcd-prefix",
-                           printable(key))};
-}
-
-struct Survey {
-  Revision until;
-  std::set<std::string> kubernetes_prefixes;  // that have differences
-};
-
-// Reads the differences without keeping them. Fails if the plan would be too large.
-Result<Survey> survey(client::Client& db, const PlanQuery& query, kube::Prefixes& prefixes) {
-  const auto diff = std::make_shared<client::Diff>(kv::DiffQuery{
-      kv::KeyRange::of_prefix(query.prefix), {query.since}, {query.until}, query.user});
-  std::set<std::string> found;
-  std::size_t rows = 0;
-  std::size_t bytes = 0;
-  while (diff->has_more()) {
-    ASSIGN_OR_RETURN(page, client::await<Result<client::Diff::Page>>(
-                               [&](const auto& done) { diff->next(db, {}, done); }));
-    for (const auto& [before, last] : page) {
-      ASSIGN_OR_RETURN(kinds, prefixes.find(last.key.view()));
-      if (kinds != nullptr) {
-        found.insert(kinds->prefix());
-        continue;
-      }
-      if (prefixes.was_denied()) {
-        if (before) RETURN_IF_ERROR(check_plain_value(last.key.view(), before->value.view()));
-        if (last.value) RETURN_IF_ERROR(check_plain_value(last.key.view(), last.value->view()));
-      }
-      ++rows;
-      bytes += last.key.size();
-      if (before) bytes += before->value.size();
-      if (last.value) bytes += last.value->size();
-    }
-    RETURN_IF_ERROR(check_plan_size(rows, bytes));
-  }
-  return Survey{diff->until(), std::move(found)};
-}
-
 }  // namespace
 
-Result<NewPlan> plan_keys(client::Client& db, undo::Destination& destination,
-                          const PlanQuery& query, kube::Prefixes& prefixes) {
-  ASSIGN_OR_RETURN(found, survey(db, query, prefixes));
-  client::UndoQuery question{.prefix = query.prefix,
-                             .since = kv::Moment{query.since},
-                             .until = {found.until},
-                             .user = query.user,
-                             .takes_all_keys = true,
-                             .skips_conflicts = true};
-  for (const std::string& prefix : found.kubernetes_prefixes) {
-    question.exclude.push_back(client::KeyPattern::quote(prefix) + "*");
-  }
-  ASSIGN_OR_RETURN(undo, destination.plan_undo(question));
-  const auto plan = std::make_shared<KeyPlan>(destination, query, undo);
-  plan->notes = undo->warnings;
-  plan->kubernetes_prefixes = std::move(found.kubernetes_prefixes);
+Result<NewPlan> plan_keys(const SharedPlanner& planner, const PlanQuery& query) {
+  const client::UndoQuery question{.prefix = query.prefix,
+                                   .since = kv::Moment{query.since},
+                                   .until = {query.until},
+                                   .user = query.user,
+                                   .takes_all_keys = true,
+                                   .skips_conflicts = true};
+  ASSIGN_OR_RETURN(made, planner->plan_keys({.query = question, .check_size = check_plan_size}));
+  const auto plan = std::make_shared<KeyPlan>(planner, query, made.undo);
+  plan->kubernetes_prefixes = std::move(made.kubernetes_prefixes);
+  add_remarks(planner->destination(), made, *plan);
   return NewPlan(plan);
 }
 

@@ -87,8 +87,8 @@ std::string problem_of(const kube::Row& row) {
 
 class ObjectPlan final : public Plan {
  public:
-  ObjectPlan(std::unique_ptr<kube::Store> store, kube::Plan plan, kube::Kinds kinds)
-      : store_(std::move(store)), plan_(std::move(plan)), kinds_(std::move(kinds)) {
+  ObjectPlan(SharedPlanner planner, kube::Plan plan, kube::Kinds kinds)
+      : planner_(std::move(planner)), plan_(std::move(plan)), kinds_(std::move(kinds)) {
     std::vector<const kube::Row*> sorted;
     sorted.reserve(plan_.rows.size());
     for (const kube::Row& row : plan_.rows) sorted.push_back(&row);
@@ -117,13 +117,13 @@ class ObjectPlan final : public Plan {
       if (row.writes() || !ticked.contains(row.key)) continue;
       return Error{ErrorCode::bad_request, problem_of(row) + "; nothing was written"};
     }
-    kube::Applied applied = kube::apply_plan(*store_, chosen, {.on_wait = on_progress});
+    kube::Applied applied = planner_->write_objects(chosen, {.on_wait = on_progress});
     std::erase_if(applied.missing, [&](const kube::Row& row) { return !ticked.contains(row.key); });
     if (applied.is_complete()) {
       const Revision last = applied.revisions.empty() ? Revision(0) : applied.revisions.back();
-      return Json{{"count", applied.back + applied.removed},
-                  {"remade", applied.remade},
-                  {"revision", last.value()}};
+      return with_alarm_warning(planner_->destination(), {{"count", applied.back + applied.removed},
+                                                          {"remade", applied.remade},
+                                                          {"revision", last.value()}});
     }
     std::string text =
         fmt::format("{} of {} objects are known to be back", applied.back, ticked.size());
@@ -176,12 +176,12 @@ class ObjectPlan final : public Plan {
     return kube::shell_command_of(request).text();
   }
 
-  const std::unique_ptr<kube::Store> store_;
+  const SharedPlanner planner_;
   const kube::Plan plan_;
   const kube::Kinds kinds_;
 };
 
-kube::Request request_of(const undo::Destination& destination, const PlanQuery& query) {
+kube::Request request_of(const PlanQuery& query) {
   kube::Request request;
   request.verb = query.only_undeletes ? kube::Request::Verb::undelete : kube::Request::Verb::undo;
   request.selection.prefix = query.prefix;
@@ -191,36 +191,33 @@ kube::Request request_of(const undo::Destination& destination, const PlanQuery& 
   request.since = kv::Moment{query.since};
   request.until = {query.until};
   request.connection_words = {"-f", query.file};
-  for (const std::string& word : destination.words()) request.connection_words.push_back(word);
   return request;
 }
 
 }  // namespace
 
-Result<NewPlan> plan_disks_without_mirror(undo::Destination& destination, const PlanQuery& query) {
-  kube::Request request = request_of(destination, query);
-  auto store = destination.store_without_history();
-  ASSIGN_OR_RETURN(disks, kube::find_disks_in_danger(*store, request));
-  if (std::ranges::none_of(disks, &kube::Disk::can_be_kept)) return NewPlan();
-  return plan_disks(std::move(store), std::move(request), std::move(disks));
-}
-
-Result<NewPlan> plan_objects(undo::Destination& destination, const PlanQuery& query) {
-  kube::Request request = request_of(destination, query);
-  auto store = destination.store();
-  ASSIGN_OR_RETURN(disks, kube::find_disks_in_danger(*store, request));
-  if (std::ranges::any_of(disks, &kube::Disk::can_be_kept))
-    return plan_disks(std::move(store), std::move(request), std::move(disks));
-  RETURN_IF_ERROR(store->check_known(kv::KeyRange::of_prefix(query.prefix), query.since));
-  // The user must learn at once of a disk that only kubectl can keep.
-  const Duration wait_max = disks.empty() ? Duration(kDeletionWaitMax) : Duration(0);
-  ASSIGN_OR_RETURN(objects, kube::make_plan(*store, request, {.wait_max = wait_max}));
-  for (const kube::Disk& disk : disks)
-    objects.notes.insert(objects.notes.begin(), note_on_keeping(disk));
-  ASSIGN_OR_RETURN(kinds, kube::read_kinds(*store, query.prefix, query.since));
-  NewPlan plan =
-      std::make_shared<ObjectPlan>(std::move(store), std::move(objects), std::move(kinds));
-  RETURN_IF_ERROR(check_plan_size(plan->rows.size(), plan->bytes()));
+Result<NewPlan> plan_objects(const SharedPlanner& planner, const PlanQuery& query) {
+  // A request cannot wait for an answer, so disks that can be kept get a plan of their own. The
+  // user must also learn at once of a disk that only kubectl can keep.
+  undo::Dialog dialog;
+  dialog.ask_about_disks = [](const undo::Dialog::Disks& own, const auto& /*others*/) {
+    return own.empty() ? undo::Dialog::Answer::leave : undo::Dialog::Answer::stop;
+  };
+  ASSIGN_OR_RETURN(made, planner->plan_objects({.request = request_of(query),
+                                                .pace = {.wait_max = kDeletionWaitMax},
+                                                .waits_despite_disks = false},
+                                               dialog));
+  NewPlan plan;
+  if (made.is_stopped) {
+    plan = plan_disks(planner, std::move(made.plan.request), std::move(made.disks));
+  } else {
+    std::vector<kube::Note>& notes = made.plan.notes;
+    for (const kube::Disk& disk : made.disks) notes.insert(notes.begin(), note_on_keeping(disk));
+    ASSIGN_OR_RETURN(kinds, kube::read_kinds(planner->store(), query.prefix, made.plan.since));
+    plan = std::make_shared<ObjectPlan>(planner, std::move(made.plan), std::move(kinds));
+    RETURN_IF_ERROR(check_plan_size(plan->rows.size(), plan->bytes()));
+  }
+  add_remarks(planner->destination(), made, *plan);
   return plan;
 }
 

@@ -5,26 +5,9 @@
 #include <array>
 
 #include "base/try.hpp"
-#include "client/keys/known_period.hpp"
+#include "tools/kube/objects/prefixes.hpp"
 
 namespace paxledger::console {
-namespace {
-
-void add_mirror_notes(const undo::Destination& destination, const client::KnownPeriod& period,
-                      Plan& plan) {
-  for (const std::string& warning : period.warnings) {
-    std::erase(plan.notes, warning);  // A plan for plain keys has found the gaps too.
-    plan.notes.push_back("Warning: " + warning + ".");
-  }
-  for (const std::string& warning : destination.warnings())
-    plan.notes.push_back("Warning: " + warning + ".");
-  if (const std::string target = destination.etcd_text(); !target.empty()) {
-    plan.notes.push_back("The undo writes into " + target + ".");
-  }
-  plan.needs_into_etcd = !destination.check_writable();
-}
-
-}  // namespace
 
 std::size_t Plan::bytes() const {
   std::size_t sum = 0;
@@ -66,28 +49,29 @@ Result<void> check_plan_size(std::size_t rows, std::size_t bytes) {
 
 Result<SharedPlan> make_plan(const undo::Destination::Setup& setup, PlanQuery query,
                              const std::stop_token& stop) {
-  client::Client& db = *setup.cluster;
-  ASSIGN_OR_RETURN(destination, undo::Destination::open(setup, query.prefix, stop));
-  kube::Prefixes prefixes(db);
+  ASSIGN_OR_RETURN(planner, undo::Planner::open(setup, query.prefix, stop));
+  kube::Prefixes prefixes(*setup.cluster);
   ASSIGN_OR_RETURN(kinds, prefixes.find(query.prefix));
   if (kinds != nullptr) query.prefix = kinds->prefix();
-  // The disks cannot wait for a slow mirror.
-  if (const auto reached = destination->catch_up(std::chrono::seconds(1)); !reached) {
-    if (reached.error().code != ErrorCode::no_quorum) return reached.error();
-    ASSIGN_OR_RETURN(disks,
-                     kinds == nullptr ? NewPlan() : plan_disks_without_mirror(*destination, query));
-    if (disks) return SharedPlan(disks);
-    RETURN_IF_ERROR(destination->catch_up());
-  }
-
-  const client::KnownPeriod period =
-      client::known_period(destination->mirror().gaps, {query.since}, {query.until});
-  query.since = *period.since.revision;
-  query.until = period.until.revision;
-  ASSIGN_OR_RETURN(plan, kinds == nullptr ? plan_keys(db, *destination, query, prefixes)
-                                          : plan_objects(*destination, query));
-  add_mirror_notes(*destination, period, *plan);
+  ASSIGN_OR_RETURN(plan,
+                   kinds == nullptr ? plan_keys(planner, query) : plan_objects(planner, query));
   return SharedPlan(plan);
+}
+
+void add_remarks(const undo::Destination& destination, const undo::Remarks& remarks, Plan& plan) {
+  for (const std::string& warning : remarks.warnings) {
+    plan.notes.push_back("Warning: " + warning + ".");
+  }
+  if (remarks.lack_of_room) plan.notes.push_back("Warning: " + remarks.lack_of_room->message + ".");
+  if (const std::string target = destination.etcd_text(); !target.empty()) {
+    plan.notes.push_back("The undo writes into " + target + ".");
+  }
+  plan.needs_into_etcd = !destination.check_writable();
+}
+
+Json with_alarm_warning(const undo::Destination& destination, Json answer) {
+  if (const auto warning = destination.alarm_warning()) answer["warning"] = *warning;
+  return answer;
 }
 
 }  // namespace paxledger::console

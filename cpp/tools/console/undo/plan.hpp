@@ -14,8 +14,7 @@
 
 #include "client/transport/client.hpp"
 #include "tools/console/event_log.hpp"
-#include "tools/kube/objects/prefixes.hpp"
-#include "tools/undo/destination.hpp"
+#include "tools/undo/planner.hpp"
 
 namespace paxledger::console {
 
@@ -90,12 +89,14 @@ using NewPlan = std::shared_ptr<Plan>;
 [[nodiscard]] Result<SharedPlan> make_plan(const undo::Destination::Setup& setup, PlanQuery query,
                                            const std::stop_token& stop);
 
-// The two cases of make_plan().
-[[nodiscard]] Result<NewPlan> plan_keys(client::Client& db, undo::Destination& destination,
-                                        const PlanQuery& query, kube::Prefixes& prefixes);
-[[nodiscard]] Result<NewPlan> plan_objects(undo::Destination& destination, const PlanQuery& query);
-// Returns the plan for the disks that etcd alone shows to be in danger, or null.
-[[nodiscard]] Result<NewPlan> plan_disks_without_mirror(undo::Destination& destination,
-                                                        const PlanQuery& query);
+// The two cases of make_plan(). The plan keeps the planner, and writes with it.
+using SharedPlanner = std::shared_ptr<undo::Planner>;
+[[nodiscard]] Result<NewPlan> plan_keys(const SharedPlanner& planner, const PlanQuery& query);
+[[nodiscard]] Result<NewPlan> plan_objects(const SharedPlanner& planner, const PlanQuery& query);
+
+// Adds the remarks of the planner to the notes, and what the page must know of the destination.
+void add_remarks(const undo::Destination& destination, const undo::Remarks& remarks, Plan& plan);
+// Returns the answer to a finished undo, with a "warning" if etcd has raised its alarm.
+[[nodiscard]] Json with_alarm_warning(const undo::Destination& destination, Json answer);
 
 }  // namespace paxledger::console

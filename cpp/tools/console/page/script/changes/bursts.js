@@ -23,6 +23,9 @@ function detailsOf({objects, more_objects, tools, release, routine}) {
   return [kind, [...objects, ...more_objects ? ["…"] : []].join(", ")].filter(Boolean);
 }
 
+// Names a burst whose times the mirror has not seen.
+export const revisionsText = ({since}) => `after revision ${format(since)}`;
+
 // It stays the same while a burst grows.
 const identityOf = burst => JSON.stringify({...questionOf(burst), until: 0});
 
@@ -75,7 +78,7 @@ export class BurstList {
       ? [h("small", {class: "wide"}, ...counts), ...detailsOf(burst).map(text => h("small", {class: "wide", title: text}, text))]
       : [h("small", {}, ...counts), h("small", {}, keyText(burst.user))];
     const button = h("button", {value, "aria-pressed": `${value === this.#marked}`, onclick: () => this.choose(burst)},
-      h("b", {title: placeOf(burst)}, placeOf(burst)), h("time", {}, moment(burst.from)), ...lines);
+      h("b", {title: placeOf(burst)}, placeOf(burst)), h("time", {}, burst.times_unknown ? revisionsText(burst) : moment(burst.from)), ...lines);
     return h("li", {class: burst.routine ? "routine" : false}, button);
   }
 }

@@ -157,12 +157,13 @@ export class PlanView {
     this.onUndone();
   }
 
-  #showResult({error, count: undone, remade, revision}) {
+  #showResult({error, count: undone, remade, revision, warning}) {
     if (!error) {
       const text = `Undone: ${count(undone, this.#noun)}${revision ? `, revision ${format(revision)}` : ""}.`;
       const others = remade ? ` Controllers had already made ${format(remade)} more again.` : "";
       const next = this.#plan.plan_again ? h("button", {onclick: () => this.open(this.#asked)}, "Plan again") : "";
-      return this.#footer.replaceChildren(h("p", {class: "done", role: "status"}, text, others), next);
+      const alarm = warning ? h("p", {class: "error", role: "alert"}, warning) : "";
+      return this.#footer.replaceChildren(h("p", {class: "done", role: "status"}, text, others), alarm, next);
     }
     const keys = new Set(this.#rows.ticked.map(({key}) => key));
     this.#footer.replaceChildren(h("p", {class: "error", role: "alert"}, `The undo did not finish: ${error}`),

@@ -1,7 +1,7 @@
 // The view in which an incident is found and taken back: a chart of the changes, their bursts, and the plan of an undo.
 // Its parts are in the folder changes/.
 import {ActivityChart} from "../changes/activity_chart.js";
-import {BurstList, questionOf} from "../changes/bursts.js";
+import {BurstList, questionOf, revisionsText} from "../changes/bursts.js";
 import {PlanView} from "../changes/plan.js";
 import {atMost, h, setText} from "../elements.js";
 import {fromText} from "../formats/bytes.js";
@@ -14,11 +14,14 @@ const RELOAD_PAUSE_FACTOR = 20;      // An open page reads the history for at mo
 const timesText = ({from, to}) => [...new Set([moment(from), moment(to)])].join(" to ");
 
 // Returns what the reader of a mirror's history must know. For other clusters it is empty.
-function describeMirror({mirror, gaps = [], warnings = []}) {
+function describeMirror({mirror, gaps = [], warnings = [], bursts}) {
   const sentences = warnings.map(warning => `${capitalize(warning)}.`);
   if (gaps.length) {
     const times = timesText({from: gaps[0].from, to: gaps.at(-1).to});
     sentences.push(`The history has ${count(gaps.length, "gap")} (${times}); the changes of a gap show at its end.`);
+  }
+  if (bursts.some(burst => burst.times_unknown)) {
+    sentences.push("The mirror got some changes late, so their times are unknown; choose them from the bursts.");
   }
   if (mirror) sentences.push("This is a mirror: the times are those of arrival, and etcd names no author.");
   return sentences.join(" ");
@@ -68,7 +71,8 @@ export class ChangesPanel {
 
   #choose(burst) {
     this.#mark(burst);
-    this.#plan.open({question: questionOf(burst), when: timesText(burst), reachesOutside: burst.reaches_outside});
+    const when = burst.times_unknown ? revisionsText(burst) : timesText(burst);
+    this.#plan.open({question: questionOf(burst), when, reachesOutside: burst.reaches_outside});
   }
 
   async #chooseTime(times) {
@@ -76,6 +80,7 @@ export class ChangesPanel {
     const revisionAt = time => this.send({action: "moment", time, for_plan: true});
     const [first, last] = await Promise.all([times.from - 1, times.to].map(revisionAt));
     if (first.error || last.error) return this.#say(first.error ?? last.error, true);
+    if (first.warning || last.warning) this.#say(`${capitalize(first.warning ?? last.warning)}.`, true);
     const question = {...this.#filter, since: first.revision, until: last.revision};
     if (question.namespace) {
       question.kubernetes = "undo";

@@ -1,0 +1,40 @@
+// Joins the changes of an outage into bursts, by the rules of bursts.hpp.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tools/kube/bursts/burst.hpp"
+#include "tools/kube/objects/kinds.hpp"
+
+namespace paxledger::undo {
+
+class UntimedBursts {
+ public:
+  static constexpr std::uint64_t kRevisionsApartMax = 100;
+
+  // For plain keys, it has only `changes` and `deletes`.
+  struct Found : kube::Burst {
+    bool has_objects = false;
+  };
+
+  explicit UntimedBursts(kv::Grouping grouping) : grouping_(grouping) {}
+
+  // These two take the newest change first.
+  void add_key(const kv::PastChange& change);
+  void add_object(const kv::PastChange& change, const kube::Kinds& kinds,
+                  const kube::ObjectName& name);
+  // Returns the bursts, the latest first.
+  [[nodiscard]] std::vector<Found> finish();
+
+ private:
+  void add(const std::string& group, Found part);
+
+  kv::Grouping grouping_;
+  std::map<std::string, Found> open_;  // by group
+  std::vector<Found> ended_;
+};
+
+}  // namespace paxledger::undo
