@@ -24,6 +24,14 @@ Error still_behind(const client::MirrorView& view, Revision wanted) {
               (problem.empty() ? "see `paxledger status`, or raise --mirror-wait" : problem)};
 }
 
+Error with_advice_for_restore(Error error) {
+  if (error.reason == Reason::history_changed) {
+    error.message +=
+        ". Check --from. For a restored etcd, use `undo` or `kube undelete` with --force";
+  }
+  return error;
+}
+
 }  // namespace
 
 Destination::Destination(const Setup& setup, std::stop_token stop)
@@ -48,7 +56,9 @@ Result<std::shared_ptr<Destination>> Destination::open(const Setup& setup, std::
   if (view.mark && !setup.is_after_restore) cluster_id = view.mark->cluster_id;
   opened->etcd_ = std::make_shared<LiveEtcd>(etcd::Client(access, cluster_id, opened->stop_),
                                              std::move(own_key), setup.options.operations_max);
-  ASSIGN_OR_RETURN(revision, opened->etcd_->revision());
+  const Result<Revision> reached = opened->etcd_->revision();
+  if (!reached) return with_advice_for_restore(reached.error());
+  const Revision revision = *reached;
   opened->quota_ = std::make_shared<Quota>(access, opened->etcd_->client().cluster_id(),
                                            setup.options.quota_bytes, opened->stop_);
   if (revision < view.revision && !setup.is_after_restore) {
