@@ -22,7 +22,7 @@ GROUPS = {
     "client": "membership",
     "cmdline": "arguments terminal",
     "servers": "node etcd",
-    "tools": "cli console local_cluster backup importer kube mirror undo value_diff",
+    "tools": "cli console local_cluster backup importer kube mirror undo admin verify value_diff",
 }
 
 # Which folder may include what, from low to high: a module, a subfolder or one header.
@@ -87,10 +87,16 @@ ROWS = {
     "backup": "base net/input_file.hpp ledger kv client config membership local_cluster etcd/store "
     "engine/state/applied_state.hpp engine/checkpoints/snapshot.hpp storage/recovery storage/disk "
     "history/reader.hpp terminal/format.hpp terminal/streams.hpp net/replace_file.hpp",
+    "admin": f"base {NET} ledger kv client config membership local_cluster backup "
+    "terminal/format.hpp",
+    "verify": "base ledger kv client compat admin backup engine/state/applied_state.hpp "
+    "engine/checkpoints/snapshot.hpp storage/recovery storage/disk history/audit.hpp "
+    "terminal/format.hpp terminal/json.hpp",
     "cli": f"base json {NET} ledger kv kubernetes recipes client config membership terminal "
     "local_cluster console sim kube compat engine/state/applied_state.hpp "
     "engine/checkpoints/snapshot.hpp storage/recovery storage/disk value_diff history/audit.hpp "
-    "history/reader.hpp etcd/store etcd/client arguments importer backup mirror undo logging",
+    "history/reader.hpp etcd/store etcd/client arguments importer backup mirror undo logging "
+    "admin verify",
 }
 MAY_INCLUDE = {folder: frozenset(row.split()) for folder, row in ROWS.items()}
 
@@ -107,7 +113,7 @@ COMPAT_HOOKS = {
     "cli/history/log_command.cpp": "compat/old_directory.hpp",
     "cli/simulator/sim_command.cpp": "compat/sim_case.hpp",
     "cli/cluster/upgrade_command.cpp": "compat/upgrade.hpp",
-    "cli/history/verify_command.cpp": "compat/old_directory.hpp",
+    "verify/directories.cpp": "compat/old_directory.hpp",
     "node/main.cpp": "compat/old_node.hpp",
     "sim/run/queue.cpp": "recipes/compat/group.hpp",
     "sim/run/workers.hpp": "recipes/compat/group.hpp",

@@ -58,7 +58,7 @@ fuzz_unit(text base/json/* cmdline/terminal/* tools/importer/* tools/value_diff/
 fuzz_unit(kube core/kubernetes/* cmdline/arguments/words tools/kube/objects/kinds tools/kube/objects/manifest
           tools/kube/objects/rules tools/kube/objects/served_version tools/kube/plans/services)
 fuzz_unit(commands tools/cli/history/export_file tools/cli/history/block_view tools/cli/keys/transaction_json
-          tools/cli/membership/nodes servers/node/*/admin servers/node/*/prove_argument cmdline/arguments/option
+          tools/admin/token servers/node/*/admin servers/node/*/prove_argument cmdline/arguments/option
           client/keys/diff_filter client/transport/node_status tools/console/command_fields
           tools/local_cluster/fault_record tools/local_cluster/process compat/old_block compat/old_directory
           compat/old_export compat/old_log compat/old_packets compat/sim_case)

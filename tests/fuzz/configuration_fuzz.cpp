@@ -13,7 +13,7 @@
 #include "network/config/quantities.hpp"
 #include "servers/etcd/program/option_file.hpp"
 #include "servers/etcd/program/option_values.hpp"
-#include "tools/cli/membership/nodes.hpp"
+#include "tools/admin/token.hpp"
 
 namespace paxledger::fuzz {
 namespace {
@@ -105,7 +105,7 @@ Seeds address_seeds() {
 }
 
 bool fuzz_join_token(std::string_view input) {
-  return cli::Token::parse(input).ok();
+  return admin::Token::parse(input).ok();
 }
 
 Seeds join_token_seeds() {

@@ -9,9 +9,7 @@
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
-#include <future>
 #include <iostream>
-#include <numeric>
 #include <set>
 #include <utility>
 
@@ -94,65 +92,10 @@ Result<std::shared_ptr<client::Verifier>> Connection::verifier(const std::string
   return make_verifier(*client, std::move(keys), file);
 }
 
-std::string Connection::name(std::size_t endpoint) const {
-  return configuration ? fmt::format("node {}", configuration->nodes[endpoint].id.value())
-                       : client->options().endpoints[endpoint];
-}
-
 Json Connection::identity(std::size_t endpoint) const {
   Json json{{"endpoint", client->options().endpoints[endpoint]}};
   if (configuration) json["node"] = configuration->nodes[endpoint].id.value();
   return json;
-}
-
-Result<std::vector<std::size_t>> Connection::select(const std::optional<std::uint32_t>& node) {
-  std::vector<std::size_t> all(client->options().endpoints.size());
-  std::iota(all.begin(), all.end(), std::size_t{0});
-  if (!node) return all;
-  if (configuration) {
-    // A node of another machine can be asked too, so only an unknown one is refused.
-    if (configuration->find(NodeId(*node)) == nullptr) {
-      return local_cluster::check_node(*configuration, NodeId(*node)).error();
-    }
-    return std::vector{*std::find_if(all.begin(), all.end(), [&](std::size_t endpoint) {
-      return configuration->nodes[endpoint].id == NodeId(*node);
-    })};
-  }
-  const auto answers = ask("status", all);
-  std::string reasons;
-  for (const std::size_t endpoint : all) {
-    const client::Outcome& answer = answers[endpoint];
-    if (status_in(answer).node == *node) {
-      return std::vector{endpoint};
-    }
-    if (!answer.ok()) {
-      reasons += fmt::format("; {}: {}", name(endpoint), no_answer_reason(answer.error()));
-    }
-  }
-  return Error{ErrorCode::io, fmt::format("no endpoint answers as node {}{}", *node, reasons)};
-}
-
-Result<client::CallOptions> Connection::call_to(const std::optional<std::uint32_t>& node) {
-  client::CallOptions call;
-  if (!node) return call;
-  ASSIGN_OR_RETURN(selected, select(node));
-  call.endpoint = selected.front();
-  return call;
-}
-
-std::vector<client::Outcome> Connection::ask(std::string_view action,
-                                             const std::vector<std::size_t>& endpoints,
-                                             std::optional<Duration> timeout) {
-  std::vector<std::future<client::Outcome>> answers;
-  answers.reserve(endpoints.size());
-  for (const std::size_t endpoint : endpoints) {
-    answers.push_back(client->admin(
-        action, {}, {.deadline = timeout.value_or(status_timeout), .endpoint = endpoint}));
-  }
-  std::vector<client::Outcome> outcomes;
-  outcomes.reserve(answers.size());
-  for (auto& answer : answers) outcomes.push_back(answer.get());
-  return outcomes;
 }
 
 Result<Connection> connect(const CommonOptions& options) {
@@ -164,14 +107,8 @@ Result<Connection> connect(const CommonOptions& options) {
   if (!client) return client.error();
   const Duration status_timeout =
       options.timeout > Duration::zero() ? options.timeout : std::chrono::seconds(1);
-  return Connection{std::move(cluster.configuration), std::move(*client), status_timeout,
-                    cluster.data_dir};
-}
-
-std::string no_answer_reason(const Error& error) {
-  if (error.reason == Reason::cannot_connect) return "cannot connect";
-  const bool silent = error.code == ErrorCode::timeout || error.code == ErrorCode::io;
-  return silent ? "does not answer" : error.message;
+  return Connection{
+      {std::move(cluster.configuration), std::move(*client), status_timeout, cluster.data_dir}};
 }
 
 Result<void> check_is_file(const CommonOptions& options) {

@@ -1,11 +1,11 @@
-#include "tools/cli/history/divergence.hpp"
+#include "tools/verify/divergence.hpp"
 
 #include <gtest/gtest.h>
 
 #include <string>
 #include <vector>
 
-namespace paxledger::cli {
+namespace paxledger::verify {
 namespace {
 
 // A chain that tells another history than "a" from block `parts_at` on. Like a real hash, that of a
@@ -57,4 +57,4 @@ TEST(Divergence, IsFoundAtEveryHeight) {
 }
 
 }  // namespace
-}  // namespace paxledger::cli
+}  // namespace paxledger::verify

@@ -1,8 +1,8 @@
-#include "tools/cli/history/outcome_check.hpp"
+#include "tools/verify/outcome_check.hpp"
 
 #include <gtest/gtest.h>
 
-namespace paxledger::cli {
+namespace paxledger::verify {
 namespace {
 
 TEST(OutcomeCheck, LetsANodeLeaveOutThePutsAndNothingElse) {
@@ -24,4 +24,4 @@ TEST(OutcomeCheck, LetsANodeLeaveOutThePutsAndNothingElse) {
 }
 
 }  // namespace
-}  // namespace paxledger::cli
+}  // namespace paxledger::verify

@@ -3,9 +3,9 @@
 #include <string>
 
 #include "network/net/sockets/curve.hpp"
-#include "tools/cli/membership/nodes.hpp"
+#include "tools/admin/token.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::admin {
 namespace {
 
 TEST(Token, HasOnlyCharactersThatNoShellChangesAndOldOnesStillWork) {
@@ -28,4 +28,4 @@ TEST(Token, HasOnlyCharactersThatNoShellChangesAndOldOnesStillWork) {
 }
 
 }  // namespace
-}  // namespace paxledger::cli
+}  // namespace paxledger::admin

@@ -9,14 +9,15 @@
 #include "base/try.hpp"
 #include "network/net/key_file.hpp"
 #include "network/net/replace_file.hpp"
+#include "tools/admin/join.hpp"
+#include "tools/admin/own_address.hpp"
 #include "tools/cli/connection.hpp"
-#include "tools/cli/membership/own_address.hpp"
 
 namespace paxledger::cli {
 namespace {
 
 bool is_free_port(std::size_t port) {
-  return PeerProbe::open({"127.0.0.1", static_cast<std::uint16_t>(port)}).ok();
+  return admin::PeerProbe::open({"127.0.0.1", static_cast<std::uint16_t>(port)}).ok();
 }
 
 // Node N gets 7100 + N for clients, 7200 + N for peers and 7300 + N for HTTP. If one of the ports
@@ -62,21 +63,6 @@ Result<config::Configuration> new_configuration(const CommonOptions& options) {
   return configuration;
 }
 
-Result<void> check_no_node(const config::Configuration& configuration, bool keys) {
-  namespace fs = std::filesystem;
-  std::error_code missing;
-  for (const auto& entry : fs::directory_iterator(configuration.data_dir, missing)) {
-    const fs::path& path = entry.path();
-    if (!path.filename().string().starts_with("node-")) continue;
-    const bool has_data = fs::exists(path / "identity") || fs::exists(path / "log");
-    if (!has_data && !(keys && path.extension() == ".key")) continue;
-    return Error{ErrorCode::configuration,
-                 fmt::format("{} exists, so this folder holds a node already; use an empty folder",
-                             path.string())};
-  }
-  return {};
-}
-
 Result<bool> write_local_configuration(const CommonOptions& options, std::size_t nodes,
                                        bool is_secure, std::string_view settings) {
   ASSIGN_OR_RETURN(wanted, new_configuration(options));
@@ -94,7 +80,7 @@ Result<bool> write_local_configuration(const CommonOptions& options, std::size_t
                              "cluster, use an empty folder",
                              wanted.file.string(), present.nodes.size(), nodes)};
   }
-  RETURN_IF_ERROR(check_no_node(wanted, true));
+  RETURN_IF_ERROR(admin::check_no_node(wanted, true));
   ASSIGN_OR_RETURN(list, local_nodes_text(wanted, nodes, is_secure));
   // By the random name, commands notice another cluster that runs on the same ports.
   const std::string text = fmt::format(

@@ -13,9 +13,6 @@ namespace paxledger::cli {
 // (-f is a pipe).
 [[nodiscard]] Result<config::Configuration> new_configuration(const CommonOptions& options);
 
-// Errors: configuration, if the data folder has the data of a node, or with `keys`, its key.
-[[nodiscard]] Result<void> check_no_node(const config::Configuration& configuration, bool keys);
-
 inline constexpr std::string_view kLaboratorySettings =
     "fault_injection: true  # allows `paxledger fault`; remove it where data matters\n";
 

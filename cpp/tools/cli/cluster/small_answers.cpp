@@ -23,7 +23,8 @@ void find_small_answers(const Connection& connection,
   // The lost status still blocks the first connection.
   auto client = client::Client::connect(connection.client->options());
   if (!client) return;
-  Connection fresh{.client = std::move(*client), .status_timeout = connection.status_timeout};
+  admin::Connection fresh{.client = std::move(*client),
+                          .status_timeout = connection.status_timeout};
 
   const auto small =
       fresh.ask("leader", silent, std::min(connection.status_timeout, kSmallAnswerTimeout));

@@ -221,37 +221,6 @@ Result<ExitCode> show_status(const CommonOptions& options, Connection& connectio
 
 }  // namespace
 
-std::vector<NodeReport> node_status(Connection& connection) {
-  const auto endpoints = *connection.select(std::nullopt);
-  const auto answers = connection.ask("status", endpoints);
-  std::optional<local_cluster::LocalCluster> local;
-  if (connection.configuration) {
-    local.emplace(*connection.configuration, std::filesystem::path());
-  }
-  const auto is_here = [&](NodeId id) {
-    const auto here = connection.configuration->nodes_here();
-    return std::find(here.begin(), here.end(), id) != here.end();
-  };
-  std::map<NodeId, local_cluster::ProcessState> fronts;
-  if (local) fronts = local_cluster::front_states(*connection.configuration);
-  std::vector<NodeReport> nodes;
-  for (const std::size_t endpoint : endpoints) {
-    const client::Outcome& answer = answers[endpoint];
-    NodeReport& node = nodes.emplace_back();
-    if (answer.ok()) {
-      node = {status_in(answer), /*is_reachable=*/true, std::string(answer.value.view())};
-    } else {
-      node.error = no_answer_reason(answer.error());
-    }
-    if (!local) continue;
-    const NodeId id = connection.configuration->nodes[endpoint].id;
-    if (node.node == 0) node.node = id.value();
-    if (is_here(id)) node.process = local_cluster::to_string(local->state_of(id));
-    if (fronts.contains(id)) node.etcd_front = local_cluster::to_string(fronts.at(id));
-  }
-  return nodes;
-}
-
 void add_status_command(CommandLine& line) {
   const auto wait = std::make_shared<Duration>();
   Command& command = line.add("status", "Show every node, and whether the cluster takes writes",

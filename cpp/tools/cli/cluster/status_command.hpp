@@ -14,7 +14,4 @@ void add_status_command(CommandLine& line);
 
 using local_cluster::NodeReport;
 
-// Asks all nodes at the same time. The result has one report for each endpoint, in their order.
-[[nodiscard]] std::vector<NodeReport> node_status(Connection& connection);
-
 }  // namespace paxledger::cli

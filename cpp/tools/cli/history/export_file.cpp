@@ -12,7 +12,7 @@
 #include "compat/old_export.hpp"
 #include "core/ledger/chain.hpp"
 #include "tools/cli/history/block_view.hpp"
-#include "tools/cli/history/outcome_check.hpp"
+#include "tools/verify/outcome_check.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -39,8 +39,8 @@ std::size_t take_outcomes(Json& line) {
 
 // Checks the block in a line, appends it to the chain, and returns its size. `check` is null if
 // the outcomes cannot be derived.
-Result<std::uint64_t> append_line(ledger::Chain& chain, OutcomeCheck* check, ExportSummary& summary,
-                                  const std::string& line) {
+Result<std::uint64_t> append_line(ledger::Chain& chain, verify::OutcomeCheck* check,
+                                  ExportSummary& summary, const std::string& line) {
   Json json = parse(line);
   if (!json.is_object()) return Error{ErrorCode::damaged, "it is not one JSON object"};
   const auto bytes = from_hex(get_or(json, "bytes", std::string()));
@@ -119,7 +119,7 @@ Result<ExportSummary> verify_export(std::istream& in) {
   }
   const ClusterId cluster = ledger::cluster_id(get_or(header, "cluster", std::string()));
   ledger::Chain chain(cluster);
-  OutcomeCheck check(cluster);
+  verify::OutcomeCheck check(cluster);
   const bool can_check = !is_old && summary.first == Height(1);
   compat::OldHead old{.hash = chain.hash()};
   while (next_line(in, line, number)) {

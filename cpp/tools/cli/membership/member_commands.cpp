@@ -19,11 +19,11 @@
 #include "client/membership/node_list.hpp"
 #include "client/proofs/signer_keys.hpp"
 #include "network/net/key_file.hpp"
+#include "tools/admin/token.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/connection.hpp"
 #include "tools/cli/history/past_options.hpp"
 #include "tools/cli/membership/move_command.hpp"
-#include "tools/cli/membership/nodes.hpp"
 #include "tools/cli/terminal.hpp"
 #include "tools/local_cluster/move_lead.hpp"
 #include "tools/local_cluster/upkeep_health.hpp"
@@ -150,7 +150,7 @@ Result<Connection> connect_to_secured(const CommonOptions& options) {
 
 Result<ExitCode> print_invitation(const CommonOptions& options, const Connection& connection,
                                   std::uint32_t node) {
-  ASSIGN_OR_RETURN(command, invite(*connection.client, *connection.configuration, node));
+  ASSIGN_OR_RETURN(command, admin::invite(*connection.client, *connection.configuration, node));
   return print(options, {{"command", command}},
                "run this on the new machine within an hour:\n\n" + command);
 }

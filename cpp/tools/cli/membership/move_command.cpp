@@ -12,8 +12,8 @@
 
 #include "base/try.hpp"
 #include "client/membership/node_list.hpp"
+#include "tools/admin/own_address.hpp"
 #include "tools/cli/connection.hpp"
-#include "tools/cli/membership/own_address.hpp"
 #include "tools/cli/membership/ports.hpp"
 #include "tools/local_cluster/voters.hpp"
 
@@ -22,7 +22,7 @@ namespace {
 
 struct MoveArguments {
   std::vector<std::string> nodes;  // each NODE=HOST
-  Ports ports;
+  admin::Ports ports;
 };
 
 // Returns the named nodes, with their new addresses. Errors: configuration.
@@ -39,7 +39,7 @@ Result<std::vector<config::NodeEntry>> destinations(const config::Configuration&
     const config::NodeEntry* const old = known.find(NodeId(id));
     if (old == nullptr) return invalid("there is no such node; `paxledger status` shows them");
     if (config::find_node(nodes, old->id) != nullptr) return invalid("the node is named twice");
-    ASSIGN_OR_RETURN(host, typed_host(end + 1));
+    ASSIGN_OR_RETURN(host, admin::typed_host(end + 1));
     config::NodeEntry node = arguments.ports.applied_to(*old);
     node.peer.host = node.client.host = host;
     if (node.peer.is_wildcard() || (node.peer.is_loopback() && !old->peer.is_loopback())) {
@@ -232,7 +232,7 @@ void add_move_command(CommandLine& line) {
       line.add("member move", "Change the addresses of nodes, also while the cluster is down",
                move_nodes, arguments);
   command.option("moves", arguments->nodes, "Each NODE=HOST, such as 3=10.0.1.3").required();
-  arguments->ports.add_options(command);
+  add_port_options(command, arguments->ports);
   command.example("Record the new address of machine 3", "paxledger member move 3=10.0.1.3");
 }
 

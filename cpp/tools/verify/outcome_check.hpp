@@ -10,7 +10,7 @@
 #include "core/engine/state/applied_state.hpp"
 #include "tools/backup/files/cluster_versions.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::verify {
 
 // Tells whether a node has told the outcomes that were derived. It leaves kv::Outcome::puts out of
 // a large reply, so those count only where it has sent them.
@@ -41,4 +41,4 @@ class OutcomeCheck {
   engine::AppliedState state_;
 };
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::verify

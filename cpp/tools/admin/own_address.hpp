@@ -9,7 +9,7 @@
 #include "base/time.hpp"
 #include "network/net/addresses/address.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::admin {
 
 struct OwnAddress {
   std::string host;    // The other machines use this one.
@@ -44,4 +44,4 @@ class PeerProbe {
   int descriptor_;
 };
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::admin

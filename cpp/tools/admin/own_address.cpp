@@ -1,4 +1,4 @@
-#include "tools/cli/membership/own_address.hpp"
+#include "tools/admin/own_address.hpp"
 
 #include <fmt/format.h>
 #include <netinet/in.h>
@@ -14,7 +14,7 @@
 #include "base/text.hpp"
 #include "base/try.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::admin {
 namespace {
 
 Result<std::string> local_host(const std::string& text) {
@@ -117,4 +117,4 @@ bool PeerProbe::is_reached(Duration timeout) const {
   return false;
 }
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::admin

@@ -10,7 +10,7 @@
 
 #include "base/result.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::verify {
 
 // A chain that is intact in itself.
 struct ComparedChain {
@@ -33,4 +33,4 @@ struct Divergence {
 [[nodiscard]] Result<std::vector<std::optional<Divergence>>> find_divergences(
     const std::vector<ComparedChain>& chains, std::size_t nodes);
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::verify

@@ -4,7 +4,7 @@
 // Nodes have pruned different amounts, so the heights are split into ranges that the same nodes
 // have. If their digests differ, or only one node has a range, the blocks are applied here to get
 // the true digest. If no node has all blocks, the majority decides.
-#include "tools/cli/history/history_check.hpp"
+#include "tools/verify/history_check.hpp"
 
 #include <fmt/format.h>
 
@@ -15,20 +15,27 @@
 
 #include "base/try.hpp"
 #include "client/keys/block_reader.hpp"
+#include "cmdline/terminal/json.hpp"
 #include "core/engine/state/applied_state.hpp"
 #include "disk/history/audit.hpp"
 #include "tools/backup/files/cluster_versions.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::verify {
 namespace {
+
+using terminal::dump;
+using terminal::get_or;
+using terminal::Json;
 
 class HistoryCheck {
  public:
-  HistoryCheck(Connection& connection, const std::vector<std::size_t>& endpoints, Duration timeout)
+  HistoryCheck(admin::Connection& connection, const std::vector<std::size_t>& endpoints,
+               Duration timeout, const admin::Progress& progress)
       : findings(endpoints.size()),
         connection_(connection),
         endpoints_(endpoints),
-        timeout_(timeout) {}
+        timeout_(timeout),
+        progress_(progress) {}
 
   void run(bool always_derives) {
     std::map<std::uint64_t, Revision> starts;  // the first blocks, and the revisions before them
@@ -69,7 +76,7 @@ class HistoryCheck {
     std::map<std::size_t, Json> answers;
     for (auto& [node, future] : asked) {
       const client::Outcome outcome = future.get();
-      Json json = parse(outcome.value.view());
+      Json json = terminal::parse(outcome.value.view());
       if (!outcome.ok()) {
         add_unchecked(node, outcome.error());
         continue;
@@ -103,7 +110,7 @@ class HistoryCheck {
   }
 
   void check_range(std::uint64_t first, std::uint64_t last, bool always_derives) {
-    show_progress(
+    progress_(
         fmt::format("waiting while the nodes check the history of blocks {} to {}", first, last));
     Digests digests;
     std::set<std::string> distinct;
@@ -157,12 +164,11 @@ class HistoryCheck {
     const std::size_t endpoint = endpoints_[whole->first];
     const auto status = connection_.ask("status", {endpoint}).front();
     if (!status.ok()) return status.error();
-    engine::AppliedState state(ledger::cluster_id(status_in(status).cluster));
+    engine::AppliedState state(ledger::cluster_id(admin::status_in(status).cluster));
     state.keep_recent_changes(0);
     Digest digest;
     const auto apply = [&](const ledger::Block& block, const auto& /*outcomes*/) -> Result<void> {
-      show_progress(
-          fmt::format("applying block {} of {}", block.header.height.value(), last.value()));
+      progress_(fmt::format("applying block {} of {}", block.header.height.value(), last.value()));
       history::Table table({block.header.height, state.height(), state.store().revision(),
                             state.store().revision()});
       ASSIGN_OR_RETURN(applied, state.apply_block(block));
@@ -177,20 +183,22 @@ class HistoryCheck {
     return digest;
   }
 
-  Connection& connection_;
+  admin::Connection& connection_;
   const std::vector<std::size_t>& endpoints_;
   Duration timeout_;
+  const admin::Progress& progress_;
   std::map<std::size_t, std::uint64_t> firsts_;  // the first block of each node's history
 };
 
 }  // namespace
 
-std::vector<HistoryFindings> check_histories(Connection& connection,
+std::vector<HistoryFindings> check_histories(admin::Connection& connection,
                                              const std::vector<std::size_t>& endpoints,
-                                             bool always_derives, Duration timeout) {
-  HistoryCheck check(connection, endpoints, timeout);
+                                             bool always_derives, Duration timeout,
+                                             const admin::Progress& progress) {
+  HistoryCheck check(connection, endpoints, timeout, progress);
   check.run(always_derives);
   return std::move(check.findings);
 }
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::verify

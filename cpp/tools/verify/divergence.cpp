@@ -1,10 +1,10 @@
-#include "tools/cli/history/divergence.hpp"
+#include "tools/verify/divergence.hpp"
 
 #include <algorithm>
 
 #include "base/try.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::verify {
 namespace {
 
 // Returns the first block that differs, or nothing if one chain is the beginning of the other. A
@@ -58,4 +58,4 @@ Result<std::vector<std::optional<Divergence>>> find_divergences(
   return found;
 }
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::verify

@@ -1,4 +1,4 @@
-#include "tools/cli/membership/nodes.hpp"
+#include "tools/admin/token.hpp"
 
 #include <fmt/format.h>
 
@@ -8,13 +8,13 @@
 #include "base/text.hpp"
 #include "base/try.hpp"
 #include "client/membership/node_list.hpp"
+#include "cmdline/terminal/format.hpp"
 #include "core/kv/user.hpp"
 #include "network/config/quantities.hpp"
 #include "network/net/sockets/curve.hpp"
-#include "tools/cli/connection.hpp"
-#include "tools/cli/terminal.hpp"
+#include "tools/admin/connection.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::admin {
 namespace {
 
 constexpr std::size_t kKeyCharacters = 40;
@@ -29,7 +29,7 @@ std::optional<Token> parse_token(std::string_view text) {
   const std::size_t first = text.find('.');
   const std::size_t last = text.rfind('.');
   const auto node = config::parse_decimal<std::uint32_t>(text.substr(0, first));
-  const auto keys = from_hex(text.substr(last + 1));
+  const auto keys = terminal::from_hex(text.substr(last + 1));
   if (first == last || !node || !keys || keys->size() != 2 * net::kKeyBytes) return std::nullopt;
   return Token{std::string(text.substr(first + 1, last - first - 1)), *node,
                net::key_text(keys->substr(0, net::kKeyBytes)),
@@ -93,4 +93,4 @@ Result<std::string> invite(client::Client& client, const config::Configuration& 
                      token.text());
 }
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::admin

@@ -6,9 +6,9 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/cli/connection.hpp"
+#include "tools/admin/connection.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::verify {
 
 // A node repairs failed checksums by itself, but not wrong contents with good ones. The folder may
 // hold the last copy of something else, so it is moved and not deleted.
@@ -25,7 +25,7 @@ struct HistoryFindings {
 // Returns the findings for each endpoint. Their chains must be intact and equal. With
 // `always_derives`, it applies the blocks here even where the nodes agree.
 [[nodiscard]] std::vector<HistoryFindings> check_histories(
-    Connection& connection, const std::vector<std::size_t>& endpoints, bool always_derives,
-    Duration timeout);
+    admin::Connection& connection, const std::vector<std::size_t>& endpoints, bool always_derives,
+    Duration timeout, const admin::Progress& progress);
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::verify

@@ -9,7 +9,7 @@
 #include "client/transport/client.hpp"
 #include "network/config/configuration.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::admin {
 
 inline constexpr std::uint16_t kClientPort = 7101;  // unless another one is named
 
@@ -28,4 +28,4 @@ struct Token {
 [[nodiscard]] Result<std::string> invite(client::Client& client, const config::Configuration& known,
                                          std::uint32_t node);
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::admin
