@@ -20,6 +20,7 @@ from kube_objects import stored
 from mirrored_etcd import allow_undo, save_snapshot
 from mirrors import Mirror
 from outside import installed, run
+from steady_client import SteadyClient, Use
 
 MIB = 1 << 20
 USAGE, REFUSED, OTHER = 2, 6, 8
@@ -117,6 +118,19 @@ def test_undos_are_refused_before_they_fill_etcd(
     assert site.mirror.json(*UNDO, "--since", since, "--yes")["written"] == len(values)
 
 
+def test_a_steady_client_notices_nothing_of_large_undos(
+    tmp_path: Path, stack: contextlib.ExitStack
+) -> None:
+    site = Site(tmp_path, stack, f"--quota-backend-bytes={48 * MIB}")
+    since = site.put({f"config/{number}": "x" * 400_000 for number in range(40)})
+    site.follow()
+    with SteadyClient([site.etcd], Use(database_bytes=32 * MIB, watches=1)):
+        site.delete("config/")
+        assert site.mirror.json(*UNDO, "--since", since, "--yes")["written"] == 40
+        site.delete("config/")
+        assert site.mirror.json(*UNDO, "--since", since, "--yes", code=OTHER)["written"] == 0
+
+
 def test_objects_and_the_console_respect_the_quota(
     tmp_path: Path, stack: contextlib.ExitStack
 ) -> None:
@@ -143,8 +157,9 @@ def test_an_etcd_that_hides_its_quota_gets_a_warning(tmp_path: Path) -> None:
         line = (COMMAND, *UNDO, "--backup", save_snapshot(etcd, tmp_path), "--from", etcd.url, "-y")
         for options, warns in (((), True), (("--etcd-quota", "2GiB"), False)):
             etcd.call("kv/deleterange", key=b"config/a")
-            said = run(*line, *options, cwd=tmp_path)
-            assert ("does not report its quota" in said) == warns and "undone: 1 key" in said
+            result = json.loads(run(*line, *options, "-o", "json", cwd=tmp_path))
+            assert ("does not report its quota" in str(result["warnings"])) == warns
+            assert result["written"] == 1
 
 
 def test_a_full_etcd_is_told_apart_from_an_applied_write(

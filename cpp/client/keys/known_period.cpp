@@ -7,9 +7,9 @@
 namespace paxledger::client {
 namespace {
 
-std::string mirror_state_text(Revision revision, Timestamp time) {
+std::string mirror_state_text(Revision revision, Timestamp time, const char* link = " of ") {
   const std::string text = to_utc_text(time);
-  return "revision " + std::to_string(revision.value()) + " of " + text.substr(0, text.find('.')) +
+  return "revision " + std::to_string(revision.value()) + link + text.substr(0, text.find('.')) +
          "Z";
 }
 
@@ -41,7 +41,7 @@ KnownPeriod known_period(const kv::Gaps& gaps, const kv::Moment& since, const kv
   } else if (first && !first->is_open()) {
     period.since = {first->until, {}};
     period.warnings.push_back("the mirror began later, so this uses its first state: " +
-                              mirror_state_text(first->until, first->ended));
+                              mirror_state_text(first->until, first->ended, ", copied at "));
   }
 
   const auto last = gaps.find(until);

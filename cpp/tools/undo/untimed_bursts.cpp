@@ -49,9 +49,10 @@ void UntimedBursts::add_object(const kv::PastChange& change, const kube::Kinds& 
   if (kube::is_made_by_controllers(name.kind)) rank = Rank::made;
   part.objects = {{is_namespace ? Rank::container : rank, name.text()}};
   part.users = {change.user};
-  const std::string place = part.namespace_name.empty() ? name.kind.folder + "/" : "";
+  const std::string place =
+      part.namespace_name.empty() ? name.kind.folder + "/" : part.namespace_name;
   const std::string group = (part.deletes ? "deletion " : "write ") + kinds.prefix() + place;
-  add(group + part.namespace_name, std::move(part));
+  add(group, std::move(part));
 }
 
 void UntimedBursts::add(const std::string& group, Found part) {

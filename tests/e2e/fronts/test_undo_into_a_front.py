@@ -32,6 +32,20 @@ def test_an_undo_beyond_the_quota_writes_nothing(front: Front, mirror: Mirror) -
     assert mirror.json(*line, "--etcd-quota", "1GiB", "--yes")["revision"] == last + 1
 
 
+def test_an_undo_from_before_the_start_asks_for_a_revision(front: Front, tmp_path: Path) -> None:
+    good = front.call("kv/put", key=b"config/a")["header"]["revision"]
+    last = front.call("kv/deleterange", key=b"config/a")["header"]["revision"]
+    with Mirror(tmp_path / "mirror") as mirror:
+        mirror.prepare(front.url, "--since", good)
+        mirror.run("up")
+        mirror.wait_for(last)
+        said = mirror.run(*UNDO, "--since", "10m", "--yes", code=6)
+        assert f"--since {good}: 1 deleted in config/" in said
+        (burst,) = mirror.json("activity")["bursts"]
+        assert (burst["since"], burst["times_unknown"]) == (good, True)
+        assert mirror.json(*UNDO, "--since", good, "--yes")["revision"] == last + 1
+
+
 def test_values_need_the_token_of_a_secured_mirror(mirror: Mirror) -> None:
     key = b"config/password".hex()
     reads = {"get": {"key": key}, "history": {"key": key}, "scan": {}, "block": {"height": 1}}
