@@ -1,7 +1,10 @@
 #include "tools/undo/saved_keys.hpp"
 
+#include <algorithm>
+
 #include "base/try.hpp"
 #include "core/kv/user.hpp"
+#include "tools/kube/plans/foreign_objects.hpp"
 
 namespace paxledger::undo {
 
@@ -30,13 +33,18 @@ Result<kube::Backup> read_objects(const ReadBackup& read, const kube::Selection&
       !wanted.empty() && selection.objects.empty() && selection.release.empty();
   const auto selects = [&](std::string_view key) {
     const auto name = kinds.name_of(key);
-    return name &&
-           (!is_one_namespace || name->namespace_name.empty() || name->namespace_name == wanted);
+    if (!name) return kube::may_be_foreign_object(kinds, selection, key);
+    return !is_one_namespace || name->namespace_name.empty() || name->namespace_name == wanted;
   };
-  ASSIGN_OR_RETURN(found, read(kv::KeyRange::of_prefix(kinds.prefix()), selects));
+  // Other API servers have their keys beside the prefix, but a user may lack the right to them.
+  Result<SavedKeys> found = read(kv::KeyRange::of_prefix("/"), selects);
+  if (!found && found.error().code == ErrorCode::unauthorized)
+    found = read(kv::KeyRange::of_prefix(kinds.prefix()), selects);
+  if (!found) return found.error();
   kube::Backup objects;
-  for (const kv::ScanItem& item : found.items) objects.emplace(item.key.view(), item.value);
-  if (objects.empty()) {
+  for (const kv::ScanItem& item : found->items) objects.emplace(item.key.view(), item.value);
+  const auto is_own = [&kinds](const auto& each) { return kinds.name_of(each.first).has_value(); };
+  if (std::ranges::none_of(objects, is_own)) {
     return Error{ErrorCode::not_found, "the backup has no such objects under " + kinds.prefix()};
   }
   if (is_one_namespace && !objects.contains(kinds.key_of(kube::kNamespaces, "", wanted))) {

@@ -1,11 +1,13 @@
 """The commands below `kube`, without Kubernetes. tests/etcd/test_incidents.py has the real one."""
 
+import shlex
 import signal
 import subprocess
 
 import pytest
 
 from cluster import COMMAND
+from cluster_fixtures import MakeCluster
 from kube_objects import stored, terminating
 
 QUICKLY = ("--settle", "1ms")
@@ -54,6 +56,27 @@ def test_undelete_asks_writes_one_namespace_and_can_be_repeated(shop):
     assert [each["key"] for each in shop.json("diff", "--since", 8)["changes"]] == [
         "/registry/secrets/shop/db"
     ]
+
+
+@pytest.mark.parametrize("source", ["--since 3", "--backup before.backup"])
+def test_the_routes_of_openshift_are_named_with_a_command_that_works(
+    make_cluster: MakeCluster, source: str
+) -> None:
+    cluster = make_cluster(1).start()
+    route = stored("Route", "web", "shop", prefix="/openshift.io")
+    namespace = stored("Namespace", "shop", prefix="/kubernetes.io")
+    for each in (stored("Namespace", "kube-system", prefix="/kubernetes.io"), namespace, route):
+        cluster.json("put", *each)
+    cluster.json("backup", "before.backup")
+    for key, _ in (route, namespace):
+        cluster.json("delete", key)
+    line = f"undelete -n shop {source} --etcd-prefix /kubernetes.io --yes"
+    (note,) = cluster.json("kube", *line.split(), *QUICKLY)["notes"]
+    assert [each["key"] for each in note["objects"]] == [route[0]]
+    (command,) = note["commands"]
+    words = shlex.split(command)
+    assert cluster.json(*words[1 : words.index("-f")], *QUICKLY, "--yes")["back"] == 1
+    assert cluster.json("get", route[0])["value"] == route[1]
 
 
 def test_undo_takes_what_is_chosen(shop):

@@ -166,7 +166,9 @@ bool may_be_foreign_object(const Kinds& kinds, const Selection& selection, std::
   if (!selection.objects.empty() || kinds.name_of(key)) return false;
   if (selection.all_namespaces)
     return key.starts_with(kOpenShiftPrefix) || key.starts_with(kinds.prefix());
-  return last_part_of(parent_of(key)) == selection.namespace_name;
+  const std::string wanted =
+      selection.namespace_name.empty() ? "default" : selection.namespace_name;
+  return last_part_of(parent_of(key)) == wanted;
 }
 
 Result<void> note_foreign_objects(Store& store, const Selector& selector, Plan& plan) {
