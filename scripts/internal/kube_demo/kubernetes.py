@@ -91,12 +91,16 @@ class ApiServer:
             "127.0.0.1", self.port, timeout=self.patience, context=context
         )
 
+    def login(self) -> dict[str, str]:
+        """Return the header that makes a request one of the administrator."""
+        return {"Authorization": f"Bearer {self._token}"}
+
     def send(
         self, connection: http.client.HTTPSConnection, method: str, path: str, body: Any = None
     ) -> http.client.HTTPResponse:
         """Send a request as the administrator. The body of a PATCH is a merge patch."""
         media = "application/merge-patch+json" if method == "PATCH" else "application/json"
-        headers = {"Authorization": f"Bearer {self._token}", "Content-Type": media}
+        headers = {**self.login(), "Content-Type": media}
         connection.request(method, path, None if body is None else json.dumps(body), headers)
         return connection.getresponse()
 

@@ -42,6 +42,7 @@ class Site:
             *("--kube-api-qps=200", "--kube-api-burst=400"),
         )
         self.plane = ControlPlane(folder, stack, *flags, encrypted=encrypted, on_etcd=on_etcd)
+        self.plane.add_steady_client(stack)
         self.disks = FakeDisks(self.plane, stack)
         self.node = FakeNode(self.plane, self.disks.claims, stack)
         self._built_in = dict(self._discover())
