@@ -367,6 +367,7 @@ KUBE = Benchmark(
     "the undo for Kubernetes",
     (
         Part("apply", "kube_undo.against_apply", "`kube undelete` against kubectl", "kubernetes"),
+        Part("etcd", "kube_undo.into_etcd", "the same from a mirror into etcd", "kubernetes etcd"),
         Part("growth", "kube_undo.growth", "its plan and `kube changes` after many changes"),
         Part("disks", "kube_undo.disk_warning", "the time until it warns of a disk in danger"),
     ),

@@ -287,6 +287,11 @@ TABLES = (
         (
             Row("undelete of 1,000 objects among 100,000, ms", "kubectl apply"),
             Row(
+                "undelete of 1,000 objects among 100,000 into etcd, ms",
+                "kubectl apply",
+                "the same from a mirror into etcd",
+            ),
+            Row(
                 f"kube undelete --dry-run --no-wait, {ELSEWHERE}",
                 "a tenth",
                 "its plan after 1,000,000 changes, ms",

@@ -6,19 +6,24 @@ pauses for them are set to a millisecond.
 
 from __future__ import annotations
 
+import itertools
 import json
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import closing
 from pathlib import Path
 from typing import Any, NamedTuple
 
 import paxledger
-from clusters import Paxledger, WithFront, wait_for
+from cluster import COMMAND
+from clusters import Etcd, Paxledger, WithFront, wait_for
 from front import send
 from kube_apiserver import PROGRAMS, ApiServer
 from kube_objects import bound_claim, stored, terminating
+from mirror import mirror_of, revision_of
+from mirrors import Mirror
+from move import call
 from option_types import Options
 from results import Figure, Figures, compared
 
@@ -34,17 +39,9 @@ class Run(NamedTuple):
     peak_mib: float
 
 
-def kube(system: Paxledger, line: str) -> Run:
+def kube(system: Paxledger | Mirror, line: str) -> Run:
     """Run a command for the namespace shop. GNU time keeps this process out of the memory."""
-    command = [
-        str(system.programs / "paxledger"),
-        "kube",
-        *line.split(),
-        "-n",
-        "shop",
-        "-o",
-        "json",
-    ]
+    command = [str(COMMAND), "kube", *line.split(), "-n", "shop", "-o", "json"]
     began = time.perf_counter()
     done = subprocess.run(
         ["time", "-f", "%M", *command], cwd=system.folder, capture_output=True, check=True
@@ -61,61 +58,104 @@ def elsewhere(objects: int, changes: int) -> Iterator[tuple[str, str]]:
         yield stored("ConfigMap", f"map-{number}", namespace, data={**DATA, "change": str(change)})
 
 
-def against_apply(folder: Path, options: Options) -> Figures:
-    """The undelete counts until kube-apiserver lists all objects."""
-    count, others = options.deleted, options.objects - options.deleted
+def rounds_against_apply(
+    folder: Path,
+    store_url: str,
+    undelete: Callable[[int], Run],
+    delete_shop: Callable[[], int],
+    options: Options,
+) -> Iterator[tuple[float, float]]:
+    """Yield the milliseconds of both. The undelete counts until kube-apiserver lists all objects.
+
+    `delete_shop` returns the revision before its deletion, which `undelete` gets.
+    """
+    count = options.deleted
     items = [
         {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": f"map-{n}"}, "data": DATA}
         for n in range(count)
     ]
     file = folder / "shop.json"
     file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+    with ApiServer(folder / "api", store_url) as api:
+        kubectl = [
+            str(PROGRAMS / "kubectl"),
+            f"--kubeconfig={api.kubeconfig}",
+            f"--cache-dir={folder}/cache",
+        ]
+        subprocess.run([*kubectl, "create", "namespace", "shop"], check=True, capture_output=True)
+
+        def listed() -> int:
+            with closing(api.connect()) as connection:
+                path = "/api/v1/namespaces/shop/configmaps"
+                return len(send(api, connection, "GET", path, None)["items"])
+
+        def delete_all() -> int:
+            since = delete_shop()
+            wait_for(lambda: listed() == 0, "an empty namespace")
+            return since
+
+        for _ in range(options.rounds):
+            began = time.perf_counter()
+            subprocess.run(
+                [*kubectl, "apply", "-n", "shop", "-f", file], check=True, capture_output=True
+            )
+            applying = time.perf_counter() - began
+            since = delete_all()
+            began = time.perf_counter()
+            assert undelete(since).result["back"] == count
+            wait_for(lambda: listed() == count, "the objects")
+            undeleting = time.perf_counter() - began
+            delete_all()
+            yield 1000 * undeleting, 1000 * applying
+
+
+def against_apply(folder: Path, options: Options) -> Figures:
+    """Undelete on three nodes of Paxledger."""
+    others = options.objects - options.deleted
+    row = f"undelete of {options.deleted:,} objects among {options.objects:,}, ms"
     with (
         WithFront(folder / "own") as system,
         paxledger.Client(system.address(), timeout=60) as db,
     ):
         system.wait_for_transactions()
         db.put_many(elsewhere(others, others))
-        with ApiServer(folder / "api", f"http://127.0.0.1:{system.front_port}") as api:
-            kubectl = [
-                str(PROGRAMS / "kubectl"),
-                f"--kubeconfig={api.kubeconfig}",
-                f"--cache-dir={folder}/cache",
-            ]
-            subprocess.run(
-                [*kubectl, "create", "namespace", "shop"], check=True, capture_output=True
-            )
 
-            def listed() -> int:
-                with closing(api.connect()) as connection:
-                    return len(
-                        send(api, connection, "GET", "/api/v1/namespaces/shop/configmaps", None)[
-                            "items"
-                        ]
-                    )
+        def delete_shop() -> int:
+            since = db.put("mark", "")
+            db.delete_prefix(SHOP)
+            return since
 
-            def delete_all() -> None:
-                db.delete_prefix(SHOP)
-                wait_for(lambda: listed() == 0, "an empty namespace")
+        def undelete(since: int) -> Run:
+            return kube(system, f"undelete --since {since} --settle 1ms --yes")
 
-            for _ in range(options.rounds):
-                began = time.perf_counter()
-                subprocess.run(
-                    [*kubectl, "apply", "-n", "shop", "-f", file], check=True, capture_output=True
-                )
-                applying = time.perf_counter() - began
-                since = db.put("mark", "")
-                delete_all()
-                began = time.perf_counter()
-                assert (
-                    kube(system, f"undelete --since {since} --settle 1ms --yes").result["back"]
-                    == count
-                )
-                wait_for(lambda: listed() == count, "the objects")
-                undeleting = time.perf_counter() - began
-                delete_all()
-                row = f"undelete of {count:,} objects among {options.objects:,}, ms"
-                yield from compared(row, 1000 * undeleting, "kubectl apply", 1000 * applying)
+        url = f"http://127.0.0.1:{system.front_port}"
+        for own, other in rounds_against_apply(folder, url, undelete, delete_shop, options):
+            yield from compared(row, own, "kubectl apply", other)
+
+
+def into_etcd(folder: Path, options: Options) -> Figures:
+    """Undelete from a mirror into three members of etcd."""
+    others = options.objects - options.deleted
+    row = f"undelete of {options.deleted:,} objects among {options.objects:,} into etcd, ms"
+    with Etcd(folder / "etcd") as etcd:
+        port, objects = etcd.client_port(), elsewhere(others, others)
+        while some := list(itertools.islice(objects, 128)):
+            puts = [{"request_put": {"key": k.encode(), "value": v.encode()}} for k, v in some]
+            call(port, "kv/txn", success=puts)
+
+        def delete_shop() -> int:
+            since = revision_of(etcd)
+            call(port, "kv/deleterange", key=SHOP.encode(), range_end=f"{SHOP[:-1]}0".encode())
+            return since
+
+        with mirror_of(etcd) as mirror:
+
+            def undelete(since: int) -> Run:
+                return kube(mirror, f"undelete --since {since} --settle 1ms --yes --into-etcd")
+
+            url = f"http://127.0.0.1:{port}"
+            for own, other in rounds_against_apply(folder, url, undelete, delete_shop, options):
+                yield from compared(row, own, "kubectl apply", other)
 
 
 def reading_costs(folder: Path, changes: int, options: Options) -> Iterator[tuple[str, float]]:
