@@ -62,7 +62,7 @@ void assert_are_safe(const Context& context, const std::vector<Need>& needs) {
     if (need.part == Hole::Part::blocks) {
       invariant(need.heights.first >= context.situation.mark.first,
                 "no repair brings back blocks below the prune mark");
-      if (is_copy && need.heights.contains(base.next())) copies_blocks_after_base = true;
+      if (is_copy && need.heights.last > base) copies_blocks_after_base = true;
     }
     if (need.part == Hole::Part::base && is_copy && need.heights.last > base) replaces_base = true;
   }

@@ -144,6 +144,26 @@ TEST(Copy, KeepsTheLastBaseWhileItWaitsForTheBlocksAfterIt) {
   }
 }
 
+TEST(Copy, KeepsTheLastBaseAlsoIfItIsOlderThanThePruneMark) {
+  SmallCluster cluster(20);
+  SmallNode& node = cluster.nodes[0];
+  node.stop();
+  cluster.prune(22);
+  for (const std::size_t peer : {1U, 2U}) {
+    cluster.nodes[peer].stop();
+    cluster.nodes[peer].disk->lose(cluster.nodes[peer].files(".base").at(0));
+  }
+  node.receive_snapshot_without({".blocks", ".first", ".snapshot"});
+  cluster.pass(5);
+  EXPECT_EQ(node.upkeep->history().base_height(), Height(19));
+
+  cluster.nodes[1].start();
+  cluster.nodes[2].start();
+  cluster.pass(10);
+  EXPECT_EQ(node.upkeep->history().base_height(), Height(21));
+  EXPECT_EQ(node.status.pruned, Height(22)) << node.said;
+}
+
 TEST(Copy, WaitsForRoom) {
   SmallCluster cluster(20);
   SmallNode& node = cluster.nodes[0];

@@ -130,11 +130,12 @@ class NeedFinder {
   }
 
   // A node that has lost its blocks may still have the last copy of the base before them. A newer
-  // base would replace it.
+  // base would replace it. A base from before the last prune counts too, since most of its values
+  // are those of the base that the node will need.
   [[nodiscard]] bool awaits_blocks_of_base() const {
     const Height base = history_.base_height();
     if (base == Height(0) || history_.is_base_damaged()) return false;
-    return uncopied_.first <= base.next() && base < uncopied_.last;
+    return !uncopied_.empty() && base < uncopied_.last;
   }
 
   void find_base() {
