@@ -17,11 +17,13 @@ struct KeyPair {
   [[nodiscard]] std::string_view key() const { return in_etcd ? in_etcd->key : in_mirror->key; }
 };
 
+using KeyPairVisitor = std::function<Result<void>(const KeyPair&)>;
+
 // Without `mirror_revision`, it takes the mirror's present keys without their values, which is all
 // that an open gap lets it read. Errors: those of both clients, and of `visit`.
-[[nodiscard]] Result<void> visit_key_pairs(
-    etcd::Client& etcd, Revision etcd_revision, client::Client& ledger,
-    std::optional<Revision> mirror_revision,
-    const std::function<Result<void>(const KeyPair&)>& visit);
+[[nodiscard]] Result<void> visit_key_pairs(etcd::Client& etcd, Revision etcd_revision,
+                                           client::Client& ledger,
+                                           std::optional<Revision> mirror_revision,
+                                           const KeyPairVisitor& visit);
 
 }  // namespace paxledger::mirror

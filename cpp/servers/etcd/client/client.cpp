@@ -228,8 +228,9 @@ Result<void> Client::check_kept(Revision revision) {
 }
 
 Result<Revision> Client::scan(const kv::KeyRange& keys, std::optional<Revision> at,
-                              const std::function<bool(const kv::Entry&)>& visit) {
-  ScanPages pages(keys);
+                              const std::function<bool(const kv::Entry&)>& visit,
+                              std::uint64_t first_limit) {
+  ScanPages pages(keys, first_limit);
   auto revision = static_cast<std::int64_t>(at.value_or(Revision()).value());
   RangeResponse page;
   bool wants_more = true;

@@ -83,8 +83,10 @@ class Client {
   Result<void> check_kept(Revision revision);
   // Visits the keys of one state, by default the present, while `visit` returns true. It holds
   // little memory, and `visit` may use the client. Returns the revision of the state.
+  // `first_limit` is that of ScanPages.
   Result<Revision> scan(const kv::KeyRange& keys, std::optional<Revision> at,
-                        const std::function<bool(const kv::Entry&)>& visit);
+                        const std::function<bool(const kv::Entry&)>& visit,
+                        std::uint64_t first_limit = 0);
   // Visits those of the keys that existed at a revision which etcd has reached.
   Result<void> get_each(std::span<const std::string_view> keys, Revision at,
                         const std::function<Result<void>(const kv::Entry&)>& visit);

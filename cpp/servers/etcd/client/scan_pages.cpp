@@ -10,9 +10,9 @@ namespace {
 
 // etcd holds a page in memory. The limit on keys bounds a page whose values are suddenly larger.
 constexpr std::uint64_t kPageBytesGoal = 4 << 20;
-constexpr std::uint64_t kPageKeysMax = 1000;
+constexpr std::uint64_t kFirstPageKeys = 16;
 // Walking over this many keys costs etcd about as much as reading a page.
-constexpr std::uint64_t kWindowKeysGoal = 4000;
+constexpr std::uint64_t kWindowKeysGoal = 2000;
 constexpr unsigned kByteValues = 256;
 
 unsigned byte_at(std::string_view key, std::size_t index) {
@@ -25,6 +25,11 @@ const std::string& earlier_end(const std::string& left, const std::string& right
 }
 
 }  // namespace
+
+ScanPages::ScanPages(const kv::KeyRange& keys, std::uint64_t first_limit)
+    : window_(keys),
+      end_(keys.to),
+      limit_(first_limit == 0 ? kFirstPageKeys : std::min(first_limit, kKeysMax)) {}
 
 void ScanPages::add(std::string_view key, std::size_t value_bytes) {
   if (page_.keys == 0) page_.first_key = key;
@@ -39,7 +44,7 @@ bool ScanPages::turn(bool has_more, std::uint64_t count) {
   const Page page = std::exchange(page_, {});
   if (page.keys > 0) {
     const std::uint64_t fitting = page.keys * kPageBytesGoal / (page.bytes + 1);
-    const std::uint64_t highest = std::min(std::max(limit_, 4 * page.keys), kPageKeysMax);
+    const std::uint64_t highest = std::min(std::max(limit_, 4 * page.keys), kKeysMax);
     limit_ = std::clamp<std::uint64_t>(fitting, 1, highest);
   }
   if (has_more) {

@@ -20,7 +20,10 @@ namespace paxledger::etcd {
 
 class ScanPages {
  public:
-  explicit ScanPages(const kv::KeyRange& keys) : window_(keys), end_(keys.to) {}
+  static constexpr std::uint64_t kKeysMax = 1000;  // of a page
+
+  // The first page is small, unless the caller knows that `first_limit` keys make a usual one.
+  explicit ScanPages(const kv::KeyRange& keys, std::uint64_t first_limit = 0);
 
   // These two make the next request.
   [[nodiscard]] const kv::KeyRange& range() const { return window_; }
@@ -48,7 +51,7 @@ class ScanPages {
   std::size_t depth_ = 0;
   unsigned stride_ = 1;
   std::uint64_t window_keys_ = 0;  // the keys that the window has given so far
-  std::uint64_t limit_ = 16;
+  std::uint64_t limit_;
   Page page_;
 };
 
