@@ -122,10 +122,9 @@ Result<bool> ChangeFeed::step(Revision last, etcd::Deadline deadline) {
 }
 
 Result<void> ChangeFeed::run(Revision last) {
-  invariant(writer_.sent() > Revision(0), "a watch continues a copy");
   RETURN_IF_ERROR(probe());
   if (writer_.sent() >= last) return writer_.flush();
-  // Only versions from 3.6 on keep their status from a user.
+  // No version that can lose deletes refuses this call.
   const auto status = etcd_.status();
   if (!status && status.error().code != ErrorCode::unauthorized) return status.error();
   can_lose_deletes_ = status && can_lose_deletes(status->version);
