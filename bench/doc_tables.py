@@ -360,7 +360,11 @@ TABLES = (
     Table(
         "mirror-comparison",
         "mirror",
-        (Row("etcd's processor time for a comparison of 1,000,000 keys, s", "a tenth"),),
+        (
+            Row("etcd's processor time for a comparison of 1,000,000 keys, s", "a tenth"),
+            Row("the same for all these keys, s", "one get"),
+            Row("the same for the tenth, s", "one get"),
+        ),
     ),
     Table(
         "mirror-promotion",

@@ -119,11 +119,18 @@ def fill_with_objects(etcd: Etcd, count: int) -> None:
         list(pool.map(write, range(0, count, 100)))
 
 
-def seconds_for_comparison(etcd: Etcd, mirror: Mirror) -> float:
-    """Return the processor time of etcd during `mirror verify`."""
+def processor_seconds_for(read: Callable[[], object], etcd: Etcd) -> float:
+    """Return the processor time that etcd spends meanwhile."""
     before = etcd.processor_seconds()[1]
-    mirror.run("mirror", "verify")
+    read()
     return etcd.processor_seconds()[1] - before
+
+
+def get_all_keys(etcd: Etcd) -> None:
+    """Read all keys with one request, which no way of paging can beat by much."""
+    options = [f"--endpoints={etcd.address(1)}", "--command-timeout=5m", "--write-out=protobuf"]
+    command = [str(TOOLS / "etcdctl"), *options, "get", "--prefix", ""]
+    subprocess.run(command, stdout=subprocess.DEVNULL, check=True)
 
 
 def comparison(folder: Path, options: Options) -> Figures:
@@ -132,10 +139,16 @@ def comparison(folder: Path, options: Options) -> Figures:
         fill_with_objects(small, options.keys // 10)
         fill_with_objects(large, options.keys)
         with mirror_of(small) as small_mirror, mirror_of(large) as large_mirror:
-            pairs = {"small": (small, small_mirror), "large": (large, large_mirror)}
+            mirrors = {small: small_mirror, large: large_mirror}
             for number in range(options.rounds):
-                spent = {
-                    size: seconds_for_comparison(*pairs[size]) for size in in_turn(pairs, number)
-                }
+                paged, whole = {}, {}
+                for etcd in in_turn(mirrors, number):
+                    verify = partial(mirrors[etcd].run, "mirror", "verify")
+                    paged[etcd] = processor_seconds_for(verify, etcd)
+                    whole[etcd] = processor_seconds_for(partial(get_all_keys, etcd), etcd)
                 row = f"etcd's processor time for a comparison of {options.keys:,} keys, s"
-                yield from compared(row, spent["large"], "a tenth", spent["small"])
+                yield from compared(row, paged[large], "a tenth", paged[small])
+                for etcd, size in ((large, "all these keys"), (small, "the tenth")):
+                    yield from compared(
+                        f"the same for {size}, s", paged[etcd], "one get", whole[etcd]
+                    )
