@@ -168,7 +168,8 @@ def test_a_full_etcd_is_told_apart_from_an_applied_write(
     """With a wrong --etcd-quota, only etcd stops the undo, perhaps after it has applied a step."""
     (tmp_path / "full").mkdir()
     full = Site(tmp_path / "full", stack)
-    full.put({f"config/{number}": "x" * 300_000 for number in range(60)})
+    # etcd notices its size only every 100 ms, so this is several times each quota.
+    full.put({f"config/{number}": "x" * 300_000 for number in range(200)})
     snapshot = save_snapshot(full.etcd, tmp_path)
     for mebibytes in range(5, 13):
         (tmp_path / str(mebibytes)).mkdir()
