@@ -197,7 +197,7 @@ client::Outcome Destination::undo(const SharedUndo& planned) {
 Result<void> Destination::check_backup(const kube::Backup& backup,
                                        const std::string& kubernetes_prefix) {
   if (!etcd_ || (options_.is_forced && !is_after_restore_)) return {};
-  const auto checked = check_same_kubernetes(*store_without_history(), backup, kubernetes_prefix);
+  auto checked = check_same_kubernetes(*store_without_history(), backup, kubernetes_prefix);
   if (checked || checked.error().code != ErrorCode::bad_request) return checked;
   const std::string& evidence = checked.error().message;
   return Error{ErrorCode::bad_request,

@@ -52,6 +52,7 @@ Outages outages_of(const kv::Moment& since, const kv::Moment& until = {},
 // A star marks an outage with a named time.
 std::vector<std::string> outage_texts(const Outages& outages) {
   std::vector<std::string> texts;
+  texts.reserve(outages.all.size());
   for (const Outage& each : outages.all) {
     texts.push_back(std::to_string(each.after.value()) + ".." + std::to_string(each.until.value()) +
                     (each.has_named_time ? "*" : ""));
