@@ -58,7 +58,7 @@ def test_undelete_asks_writes_one_namespace_and_can_be_repeated(shop):
     ]
 
 
-@pytest.mark.parametrize("source", ["--since 3", "--backup before.backup"])
+@pytest.mark.parametrize("source", ["--since 3", "--backup {file}"])
 def test_the_routes_of_openshift_are_named_with_a_command_that_works(
     make_cluster: MakeCluster, source: str
 ) -> None:
@@ -67,10 +67,11 @@ def test_the_routes_of_openshift_are_named_with_a_command_that_works(
     namespace = stored("Namespace", "shop", prefix="/kubernetes.io")
     for each in (stored("Namespace", "kube-system", prefix="/kubernetes.io"), namespace, route):
         cluster.json("put", *each)
-    cluster.json("backup", "before.backup")
+    file = cluster.root / "before.backup"
+    cluster.json("backup", file)
     for key, _ in (route, namespace):
         cluster.json("delete", key)
-    line = f"undelete -n shop {source} --etcd-prefix /kubernetes.io --yes"
+    line = f"undelete -n shop {source.format(file=file)} --etcd-prefix /kubernetes.io --yes"
     (note,) = cluster.json("kube", *line.split(), *QUICKLY)["notes"]
     assert [each["key"] for each in note["objects"]] == [route[0]]
     (command,) = note["commands"]
