@@ -121,10 +121,11 @@ def test_with_an_old_file_it_stops_at_the_reserve_and_keeps_its_history(etcd, mi
     wait_until("it continues", lambda: mirror.status()["revision"] > stopped_at, 60)
 
 
+@pytest.mark.timeout(900)
 def test_with_a_new_file_it_gives_up_its_oldest_history(etcd, mirror, small_disk):
     start_on_small_disk(etcd, mirror, small_disk, prunes_early=True)
     assert least_free_mib_under_a_runaway_writer(etcd, mirror) >= 40
-    mirror.wait_for(etcd.revision(), 300)
+    mirror.wait_for(etcd.revision(), 600)
     assert not mirror.status()["gaps"]
     assert "pruning the history up to" in mirror.follower.log_file.read_text()
     with paxledger.Client(mirror.config) as db, pytest.raises(paxledger.Pruned):

@@ -20,11 +20,18 @@ constexpr Duration kRestAfterPruning = std::chrono::seconds(2);
 std::optional<Height> early_horizon(const NodeDisk& disk, std::uint64_t awaited_bytes) {
   const client::NodeStatus& node = disk.status;
   const std::uint64_t margin = node.mirror_disk->margin_bytes();
-  const auto lacking = static_cast<std::int64_t>(margin / 2 + awaited_bytes) - disk.room_bytes();
+  const auto lacking_to_follow = static_cast<std::int64_t>(awaited_bytes) - disk.room_bytes();
+  const auto lacking = lacking_to_follow + static_cast<std::int64_t>(margin / 2);
   const auto history = static_cast<std::int64_t>(node.history_bytes);
   const std::uint64_t first = node.first_block.value_or(0);
-  if (lacking <= 0 || history < std::max(lacking, kPrunedBytesMin)) return std::nullopt;
+  if (lacking <= 0 || history < kPrunedBytesMin) return std::nullopt;
   if (first == 0 || first >= node.height) return std::nullopt;
+
+  // With fewer blocks, the node also needs less room of its own for the copy of a block file.
+  const auto own_bytes =
+      static_cast<std::int64_t>(node.mirror_disk->stop_bytes - node.mirror_disk->reserve_bytes);
+  const std::int64_t gain_max = history + std::min(history, own_bytes);
+  if (gain_max < (lacking_to_follow >= 0 ? lacking_to_follow : lacking)) return std::nullopt;
 
   // Blocks differ in size, so the share is a guess, and another pruning may follow.
   const double wanted = static_cast<double>(lacking) + static_cast<double>(margin);

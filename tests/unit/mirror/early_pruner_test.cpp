@@ -29,7 +29,12 @@ TEST(EarlyHorizon, MakesRoomForAListingThatWasRefused) {
 }
 
 TEST(EarlyHorizon, KeepsAHistoryWhoseLossWouldNotHelp) {
-  EXPECT_EQ(early_horizon(disk_with(-3000, 2000), 0), std::nullopt);
+  EXPECT_EQ(early_horizon(disk_with(-3001, 2000), 0), std::nullopt);
+  EXPECT_EQ(early_horizon(disk_with(500, 200), 0), std::nullopt);
+}
+
+TEST(EarlyHorizon, PrunesIfThatJustLetsAStoppedMirrorFollow) {
+  EXPECT_EQ(early_horizon(disk_with(-300, 200), 0), Height(6001));
 }
 
 }  // namespace
