@@ -26,9 +26,9 @@ DiskGuard::DiskGuard(client::Client& ledger, Observer observer)
       }) {}
 
 std::optional<NodeDisk> DiskGuard::find_fullest_disk() const {
-  std::vector<std::future<client::Outcome>> answers;
-  for (std::size_t endpoint = 0; endpoint < ledger_.options().endpoints.size(); ++endpoint) {
-    answers.push_back(ledger_.admin("status", {}, {kMeasureInterval, endpoint}));
+  std::vector<std::future<client::Outcome>> answers(ledger_.options().endpoints.size());
+  for (std::size_t endpoint = 0; endpoint < answers.size(); ++endpoint) {
+    answers[endpoint] = ledger_.admin("status", {}, {kMeasureInterval, endpoint});
   }
   std::optional<NodeDisk> fullest;
   for (std::size_t endpoint = 0; endpoint < answers.size(); ++endpoint) {

@@ -54,7 +54,7 @@ Result<void> visit_page(etcd::Client& etcd, Revision etcd_revision, const Mirror
   Result<void> visited;
   const auto take = [&](const kv::Entry& entry) { return (visited = visit_through(entry)).ok(); };
   RETURN_IF_ERROR(etcd.scan(page.range, etcd_revision, take, first_limit));
-  RETURN_IF_ERROR(visited);
+  if (!visited) return visited;
   for (const kv::Entry& entry : ours) RETURN_IF_ERROR(visit({{}, entry}));
   return {};
 }

@@ -61,7 +61,7 @@ std::string random_text(std::mt19937& random, std::string_view letters, std::siz
 // With a request for the whole rest, each key would be walked 50 times, and 1,000 times if large.
 TEST(ScanPages, WalksOverEachKeyOnlyAFewTimes) {
   constexpr std::size_t kCount = 100'000;
-  std::mt19937 random(1);
+  std::mt19937 random(1);  // NOLINT(bugprone-random-generator-seed): a test must repeat
   const auto object = [&random](std::size_t index) {
     return std::string(index % 3 == 0 ? "/registry/events/team-" : "/registry/pods/team-") +
            std::to_string(random() % 40) + "/web-" + random_text(random, "2456bcdfxz", 8);
@@ -85,7 +85,7 @@ TEST(ScanPages, WalksOverEachKeyOnlyAFewTimes) {
 
 TEST(ScanPages, GivesEachKeyOfARangeOnceWhateverItsBytes) {
   const std::string letters("\x00\x01\xfe\xff", 4);
-  std::mt19937 random(2);
+  std::mt19937 random(2);  // NOLINT(bugprone-random-generator-seed): a test must repeat
   const auto text = [&](std::size_t size) { return random_text(random, letters, size); };
   const Keys keys = keys_of(40'000, [&](std::size_t /*index*/) { return text(1 + random() % 14); });
   for (int round = 0; round < 20; ++round) {

@@ -20,7 +20,7 @@ unsigned byte_at(std::string_view key, std::size_t index) {
 }
 
 // An empty end stands for no bound.
-const std::string& earlier_end(const std::string& left, const std::string& right) {
+std::string earlier_end(const std::string& left, const std::string& right) {
   return left.empty() || (!right.empty() && right < left) ? right : left;
 }
 
