@@ -23,7 +23,7 @@ from etcd_front import Front
 from kube_apiserver import PROGRAMS, ApiServer
 from mirrored_etcd import MirroredEtcd
 from outside import run
-from steady_client import SteadyClient
+from steady_client import SteadyClient, Use
 
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
 TEAM = "/api/v1/namespaces/team"
@@ -122,10 +122,10 @@ class ControlPlane:
         self._stop_controllers()
         self._controllers = self.api.start_controllers(*self._flags, *more_flags)
 
-    def add_steady_client(self, stack: contextlib.ExitStack) -> None:
+    def add_steady_client(self, stack: contextlib.ExitStack, growth_max: Use | None = None) -> None:
         """On etcd, any error of a further client, any alarm, or much growth fails the test."""
         if self.mirror:
-            stack.enter_context(SteadyClient(self.mirror.store.servers))
+            stack.enter_context(SteadyClient(self.mirror.store.servers, growth_max))
 
     def _stop_controllers(self) -> None:
         self._controllers.check()
@@ -154,7 +154,6 @@ class BusyControlPlane(ControlPlane):
         # The controllers still renew their Lease every 2 s, but outlast a slow machine.
         flags = ("--leader-elect-lease-duration=10m", "--leader-elect-renew-deadline=9m")
         super().__init__(folder, stack, *flags)
-        self.add_steady_client(stack)
         self.call("POST", "/api/v1/namespaces", {"metadata": {"name": "team"}})
         self._team_versions: dict[str, str] = {}
         self._leases = [

@@ -22,6 +22,7 @@ from control_plane import BusyControlPlane, ControlPlane
 from etcd_stores import REAL_ETCD
 from mirrored_etcd import allow_undo
 from outside import background
+from steady_client import MIB, Use
 from waiting import wait_until
 
 TIMES = int(os.environ.get("PAXLEDGER_INCIDENTS", "5"))
@@ -152,7 +153,11 @@ class Scene:
 @pytest.fixture(scope="module")
 def plane(tmp_path_factory):
     with contextlib.ExitStack() as stack:
-        yield BusyControlPlane(tmp_path_factory.mktemp("kubernetes"), stack)
+        busy = BusyControlPlane(tmp_path_factory.mktemp("kubernetes"), stack)
+        # Each play writes 40 large objects twice, which is 24 MB.
+        growth_max = Use(memory_bytes=(128 + 128 * TIMES) * MIB, database_bytes=64 * TIMES * MIB)
+        busy.add_steady_client(stack, growth_max)
+        yield busy
 
 
 def scenes(plane, name):
