@@ -43,6 +43,39 @@ TEST(CatchUp, TakesNoBlocksThatTheirSenderCallsDisputed) {
   play.expect_no_violations();
 }
 
+// Only node 2 contradicts the rewritten blocks of node 1. It then reports a lower head, as it would
+// after a power failure, which is no sign that it has given in.
+TEST(CatchUp, ADisputeOutlastsTheNewestBlocksOfTheOtherSide) {
+  Serving play(nodes(3));
+  paxos::Heartbeat lower;
+  play.on_sent = [&](const InFlight& flight) {
+    const auto* const heartbeat = std::get_if<paxos::Heartbeat>(&flight.message);
+    if (heartbeat != nullptr && flight.from == kTwo && flight.to == kOne) lower = *heartbeat;
+  };
+  play.run(milliseconds(200));
+  play.on_sent = nullptr;
+  ASSERT_TRUE(play.done(play.put(kOne, 1, "true")));
+  ASSERT_TRUE(play.agree());
+  const Height written = play.world().history().height();
+  play.world().kill(kThree, nullptr);
+  play.world().sync_blocks(kOne);
+  play.world().kill(kOne, nullptr);
+  play.world().forge(kOne, written);
+  play.loses = [](const InFlight& flight) { return !is<paxos::Heartbeat>(flight); };
+  play.world().restart(kOne);
+  ASSERT_TRUE(play.reach([&] { return play.world().status(kOne).repairing; }, seconds(1)));
+
+  play.world().kill(kTwo, nullptr);
+  play.run(milliseconds(10));
+  ASSERT_LT(lower.head.height, written);
+  play.inject(kTwo, kOne, lower);
+  play.run(milliseconds(10));
+  const RequestKey read = play.world().read(kOne, "key", kv::Consistency::local, seconds(1));
+  play.run(milliseconds(10));
+  EXPECT_EQ(play.code_of(read), ErrorCode::repairing);
+  play.expect_no_violations();
+}
+
 // Node 3 holds a value of the former leader. The new leader's Accept for that slot is on a slow
 // link, and the heartbeats overtake it.
 TEST(CatchUp, WaitsForAnAcceptAlthoughItHoldsAValueOfAnEarlierBallot) {

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <string>
 
+#include "disk/storage/blocks/block_file.hpp"
 #include "disk/storage/disk/height_files.hpp"
 #include "scenario/long_ledger.hpp"
 #include "sim/checks/promptness.hpp"
@@ -74,6 +75,26 @@ TEST(FalseAlarm, IsNotRaisedBecauseAnUnfinishedReplacementCountsAsACopy) {
   disk.disk().overwrite(file(".repaired"), disk.disk().content(file(".blocks")));
   disk.disk().overwrite(file(".blocks"), "");
   EXPECT_FALSE(disk.inventory().blocks.contains(Height(1)));
+}
+
+// A node that copies older blocks gets only those that its peers have, so a gap may remain.
+TEST(FalseAlarm, IsNotRaisedForAGapAmongCopiedBlocks) {
+  LongLedger play;
+  play.write(LongLedger::kManyWrites);
+  play.leave();
+  NodeDisk& disk = play.world().disk(kThree);
+  const auto firsts = storage::list_block_files(disk.disk(), disk.paths().blocks());
+  ASSERT_TRUE(firsts.ok());
+  ASSERT_GT(firsts->size(), 3U);
+  disk.disk().lose(disk.paths().blocks() + "/" + storage::height_name(firsts->at(1), ".blocks"));
+  disk.note_copy_below(firsts->at(2));
+
+  play.loses = is<paxos::UpkeepMessage>;
+  play.world().restart(kThree);
+  play.world().verify(kThree);
+  const auto has_gap = [&] { return !play.world().upkeep_status(kThree).holes.empty(); };
+  ASSERT_TRUE(play.reach(has_gap, std::chrono::seconds(10)));
+  EXPECT_EQ(disk.unexplained_hole(), "");
 }
 
 // Node 3 has no snapshot, so one damaged block detaches all later files. It applies them in many

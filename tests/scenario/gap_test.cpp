@@ -5,6 +5,7 @@
 #include <string>
 
 #include "disk/history/reader.hpp"
+#include "disk/storage/blocks/block_file.hpp"
 #include "disk/storage/disk/height_files.hpp"
 #include "disk/storage/snapshots/snapshot_file.hpp"
 #include "disk/upkeep/upkeep.hpp"
@@ -62,6 +63,34 @@ TEST(Gap, DoesNotGrowInAPowerFailureAfterTheInstallation) {
   EXPECT_TRUE(disk.inventory().blocks.contains(had));
 }
 
+// A second start can end a repair below the blocks that the first has detached. Here node 3 has no
+// repair at all, and no peer sends it blocks.
+TEST(Gap, IsNotNeededToApplyDetachedBlocks) {
+  Options options = nodes(3);
+  options.program_version = kv::kVersionMax;
+  options.disk = {.block_file_bytes = 3000};
+  LongLedger play(options);
+  play.leave();
+  play.write(LongLedger::kManyWrites);
+  play.world().sync_blocks(kOne);
+  NodeDisk& peer = play.world().disk(kOne);
+  NodeDisk& disk = play.world().disk(kThree);
+  ASSERT_TRUE(disk.disk().make_directories(disk.paths().detached()).ok());
+  const auto firsts = storage::list_block_files(peer.disk(), peer.paths().blocks());
+  ASSERT_TRUE(firsts.ok());
+  for (const Height first : *firsts) {
+    const std::string name = storage::height_name(first, ".blocks");
+    disk.disk().overwrite(disk.paths().detached() + "/000001." + name,
+                          peer.disk().content(peer.paths().blocks() + "/" + name));
+  }
+
+  play.loses = [](const InFlight& flight) { return flight.to == kThree; };
+  play.world().restart(kThree);
+  const Height newest = play.world().history().height();
+  const auto has_all = [&] { return play.world().status(kThree).head.height == newest; };
+  EXPECT_TRUE(play.reach(has_all, seconds(10)));
+}
+
 // --- a gap that nothing will fill -------------------------------------------------------------
 
 // Node 3 returns after a longer time than the nodes keep history. The cluster is quiet then, so
@@ -115,6 +144,29 @@ TEST(Gap, EndsAWatchIfNothingWillFetchItsBlocks) {
   const Height indexed = files.index.upper_bound(play.had)->plus(10);
   ASSERT_TRUE(files.index.contains(indexed) && !files.blocks.contains(indexed)) << files.text();
   EXPECT_EQ(play.watch_from(indexed), ErrorCode::pruned);
+}
+
+// In a quiet cluster, blocks that are due for pruning stay, because a snapshot needs them. No peer
+// supplies their index here, so the later history needs a base above it.
+TEST(Gap, InAnIndexThatIsDueForPruningGetsABaseAboveIt) {
+  Options options = LongLedger::options();
+  options.limits.checkpoint_bytes = 8000;
+  options.disk.history_age = seconds(2);
+  LongLedger play(options);
+  play.write(LongLedger::kManyWrites);
+  play.run(seconds(20));
+  NodeDisk& disk = play.world().disk(kThree);
+  const history::Store& index = disk.upkeep().history();
+  const history::Span rotten = index.segments().at(1).span;
+  ASSERT_LT(index.base_height(), rotten.first);
+
+  play.loses = is<paxos::UpkeepMessage>;
+  const std::string name = storage::height_name(rotten.first, history::kSegmentSuffix);
+  const std::string path = disk.paths().history() + "/" + name;
+  disk.disk().flip(path, disk.disk().content(path).size() / 2, 1);
+  play.world().verify(kThree);
+  EXPECT_TRUE(play.reach([&] { return index.base_height() >= rotten.last; }, seconds(30)))
+      << disk.inventory().text();
 }
 
 }  // namespace
