@@ -79,7 +79,7 @@ void PromptnessCheck::arrived(NodeId node, NodeId from, const paxos::Message& me
   } else if (const auto* asked = std::get_if<paxos::TakeOver>(&message)) {
     const bool is_behind = asked->ballot.epoch > of.membership.epoch();
     if (is_behind || before.promised > asked->ballot) return;
-    of.asked_by.emplace(asked->ballot, of.membership.epoch());
+    of.asked_by.insert(asked->ballot);
     if (asked->ballot == of.leader_ballot) of.leader = kNobody;
   } else if (const auto* accept = std::get_if<paxos::Accept>(&message)) {
     hear_leader(of, from, accept->ballot, before, now);
@@ -161,7 +161,7 @@ std::string PromptnessCheck::leaves(NodeId node, const paxos::Message& message, 
   if (prepare->ballot.epoch == of.led_in.next()) return {};
   if (prepare->ballot == of.asked_with) return {};
   // It may leave late, after another leader has asked, or in a new epoch, where it is void.
-  if (!of.asked_by.empty() && of.asked_by.begin()->first < prepare->ballot) {
+  if (!of.asked_by.empty() && *of.asked_by.begin() < prepare->ballot) {
     of.asked_by.erase(of.asked_by.begin());
     of.asked_with = prepare->ballot;
     return {};

@@ -6,7 +6,6 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <utility>
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
@@ -92,8 +91,8 @@ class PromptnessCheck {
     Instant leader_heard_at;
     bool said_leader_fails = false;  // in its newest heartbeat
     Epoch led_in;                    // the last epoch in which it led
-    // The leaders that asked it to take over, each with the epoch in which it heard that.
-    std::set<std::pair<paxos::Ballot, Epoch>> asked_by;
+    // The ballots of the leaders that asked it to take over.
+    std::set<paxos::Ballot> asked_by;
     paxos::Ballot asked_with;  // the ballot with which it did
     paxos::Ballot leads_with;  // when its timer last rang, and since when
     Instant leads_since;
