@@ -58,7 +58,9 @@ def facts(path: Path) -> Facts:
     """Runs a mirror and its source in `path`."""
     with source_in(path / "source") as source, Mirror(path / "mirror") as mirror:
         for key, value in (kubernetes_files.SHOP | {"k": "copied"}).items():
-            put(source, key, value)
+            newest = put(source, key, value)
+        # The recorded commands expect a history that begins with a copy of all these keys.
+        source.call("kv/compaction", revision=newest)
         answers = answer_facts(mirror, "mirror start --no-start", "--from", source.url)
         mirror.use_own_ports()
         answers += answer_facts(mirror, "mirror start", "--from", source.url)
