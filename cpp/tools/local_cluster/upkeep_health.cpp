@@ -17,6 +17,7 @@ namespace {
 using Hole = NodeReport::Hole;
 
 constexpr std::size_t kDateCharacters = 10;          // of 2026-01-31
+constexpr std::size_t kTimeCharacters = 19;          // of 2026-01-31T12:00:00
 constexpr std::size_t kWholeSecondsCharacters = 19;  // of 2026-01-31T12:00:00
 
 std::string counted(std::uint64_t count, std::string_view one, std::string_view many) {
@@ -97,7 +98,12 @@ std::optional<std::uint32_t> lowest_copies(const NodeReports& reports) {
 std::string history_line(const NodeReports& reports, const Health::Upkeep& upkeep) {
   std::string line;
   if (upkeep.history_since) {
-    line = fmt::format("since {}, ", upkeep.history_since->substr(0, kDateCharacters));
+    // A mirror that prunes early may have only minutes of history, which a date would hide.
+    const bool is_mirror = std::ranges::any_of(
+        reports, [](const auto& each) { return each.second.mirror.has_value(); });
+    const std::string& since = *upkeep.history_since;
+    line = is_mirror ? fmt::format("since {}Z, ", since.substr(0, kTimeCharacters))
+                     : fmt::format("since {}, ", since.substr(0, kDateCharacters));
   }
   if (!upkeep.history_copies) {
     line += "number of copies unknown";

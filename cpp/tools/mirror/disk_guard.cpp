@@ -57,9 +57,11 @@ Error DiskGuard::refuse(std::uint64_t bytes) {
   awaited_bytes_ = std::max({awaited_bytes_, bytes, disk.margin_bytes() / 4});
   return {ErrorCode::disk_full,
           fmt::format("the disk of node {} has no room for another {} MiB beside the reserve of {} "
-                      "MiB that the mirror leaves to etcd. Free some space, run `paxledger prune`, "
-                      "or lower mirror.reserve in cluster.yaml and restart",
-                      fullest_->status.node, awaited_bytes_ >> 20, disk.reserve_bytes >> 20)};
+                      "MiB that the mirror leaves to etcd. Free some space, or lower "
+                      "mirror.reserve in cluster.yaml and restart. "
+                      "All the history that `paxledger prune` could remove takes {} MiB",
+                      fullest_->status.node, awaited_bytes_ >> 20, disk.reserve_bytes >> 20,
+                      fullest_->status.history_bytes >> 20)};
 }
 
 Result<void> DiskGuard::check_room(std::uint64_t bytes) {

@@ -11,9 +11,10 @@
 namespace paxledger::mirror {
 
 inline constexpr const char* kHowToBeginAnew =
-    "The history up to here stays readable. For what etcd has lost, run `paxledger undo` with "
-    "--since MOMENT --into-etcd --force. To begin anew, run `paxledger mirror start` in an empty "
-    "folder";
+    "The history up to here stays readable. For the writes that etcd has lost, run `paxledger "
+    "undo` with "
+    "--into-etcd --force --only deleted, and with the mirror's last revision as --since. To begin "
+    "anew, run `paxledger mirror start` in an empty folder";
 
 // Completes what options have `given` from the section `mirror` of the configuration. Without
 // either, the endpoints are those of the mark, and the credentials those of ETCDCTL_*.

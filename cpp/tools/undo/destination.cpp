@@ -21,7 +21,9 @@ Error still_behind(const client::MirrorView& view, Revision wanted) {
   return {ErrorCode::no_quorum,
           "the mirror is behind: it has revision " + std::to_string(view.revision.value()) +
               ", and etcd " + std::to_string(wanted.value()) + "; " +
-              (problem.empty() ? "see `paxledger status`, or raise --mirror-wait" : problem)};
+              (problem.empty() ? "see `paxledger status`, or raise --mirror-wait" : problem) +
+              ". With --force, the command line uses the mirror's state at --since as a backup, "
+              "and does not wait"};
 }
 
 Error with_advice_for_restore(Error error) {

@@ -59,7 +59,7 @@ Result<ReadBackup> mirror_as_backup(client::Client& cluster, const kv::MirrorSta
   std::ranges::move(start.warnings, std::back_inserter(remarks.warnings));
   remarks.warnings.push_back("the mirror's revision " + std::to_string(start.revision.value()) +
                              " serves as a backup, so the plan also takes back what was written "
-                             "into etcd after its restore");
+                             "into etcd since then");
   return state_as_backup(cluster, start.revision);
 }
 

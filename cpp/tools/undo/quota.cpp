@@ -24,7 +24,8 @@ Error lack_of_room(const etcd::Client& member, const Space& space, const char* s
                    std::uint64_t bytes) {
   return {ErrorCode::disk_full,
           fmt::format("{} needs {} in etcd, which would bring {} too near its quota of {}: its "
-                      "file has {}, of which {} are in use. Free room with `etcdctl compact` and "
+                      "file has {}, of which {} are in use. Free room with `etcdctl compact` at "
+                      "its newest revision and "
                       "`etcdctl defrag --cluster`, raise --quota-backend-bytes, or select less",
                       subject, room_text(bytes), member.access().endpoints_text(),
                       room_text(space.quota), room_text(space.file), room_text(space.in_use))};

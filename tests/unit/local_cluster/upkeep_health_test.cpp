@@ -38,6 +38,11 @@ class UpkeepHealth : public testing::Test {
   NodeReports reports_;
 };
 
+TEST_F(UpkeepHealth, ShowsTheTimeAtWhichTheHistoryOfAMirrorBegins) {
+  change(1, R"({"history_since": "2026-01-01T11:58:30.000000Z", "mirror": {"from": "etcd"}})");
+  EXPECT_EQ(lines().front(), "history since 2026-01-01T11:58:30Z, 3 copies");
+}
+
 TEST_F(UpkeepHealth, ShowsTheOldestScrubAndTheNewestBackup) {
   change(1, R"({"last_backup": "2026-01-20T05:00:00.000000Z"})");
   change(2, R"({"last_backup": "2026-02-01T05:00:00.000000Z", "counters": {"files_repaired": 1},

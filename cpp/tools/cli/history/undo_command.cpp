@@ -115,6 +115,10 @@ Result<undo::KeyPlan> plan_key_undo(undo::Planner& planner, const UndoArguments&
   if (!made && made.error().code == ErrorCode::pruned && arguments.backup.empty()) {
     say("--since also takes a later revision. For an earlier moment, a backup may still have the "
         "keys: `paxledger undo --prefix P --backup FILE`");
+    if (arguments.into_etcd.is_on) {
+      say("If etcd has not compacted that moment yet, `paxledger mirror start` in an empty folder "
+          "copies it again");
+    }
   }
   return made;
 }
