@@ -47,6 +47,19 @@ TEST(Succession, TakesAFewRoundTripsAndNoBlocksWhileWritesAreOpen) {
   play.expect_no_violations();
 }
 
+TEST(Succession, NobodyRunsAgainstASuccessorWhosePrepareWaitsForItsDisk) {
+  Serving play(nodes(3));
+  play.world().set_instant_disk(kThree, false);
+  play.on_sent = [](const InFlight& flight) { EXPECT_FALSE(is<paxos::PreVote>(flight)); };
+  const RequestKey lead = play.world().lead(kOne, kThree, seconds(5));
+  play.run(Timing().election_timeout * 3 / 4);
+  ASSERT_EQ(play.world().status(kThree).role, engine::Role::candidate);
+  play.world().set_instant_disk(kThree, true);
+  EXPECT_TRUE(play.done(lead));
+  EXPECT_EQ(play.leader(), kThree);
+  play.expect_no_violations();
+}
+
 TEST(Succession, IsRefusedForANodeThatIsUnknownOrDown) {
   Serving play(nodes(3));
   expect_no_hand_over(play, NodeId(9), ErrorCode::bad_request, "node 9 is unknown");

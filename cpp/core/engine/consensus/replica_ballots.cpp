@@ -165,6 +165,10 @@ paxos::Promise Replica::Impl::promise_report(Ballot ballot, Slot first) const {
 
 bool Replica::Impl::refuses(NodeId from, Ballot ballot) {
   if (ballot >= acceptor_.promised()) return false;
+  // While this node's Prepare waits for the disk, the leader must not step down: the others would
+  // know of no candidate, and run against this one.
+  const bool is_prepare_waiting = candidate_ && candidate_->own_promise;
+  if (is_prepare_waiting && ballot == election_.leader_ballot()) return true;
   send(from, paxos::Nack{acceptor_.promised()});
   return true;
 }
