@@ -36,8 +36,8 @@ std::string told(const ExploreReport& report) {
 TEST(ExplorerTest, ADuelIsExploredToItsEndWithoutAViolation) {
   const ExploreReport report = explore(duel());
   EXPECT_EQ(report.verdict, ExploreVerdict::exhausted) << told(report);
-  EXPECT_EQ(report.states, 391'716u);
-  EXPECT_EQ(report.transitions, 1'784'464u);
+  EXPECT_EQ(report.states, 395'029u);
+  EXPECT_EQ(report.transitions, 1'807'230u);
   EXPECT_EQ(report.depth, 27u);
 }
 
@@ -48,8 +48,8 @@ TEST(ExplorerTest, AChallengedLeaderIsExploredToItsEndWithoutAViolation) {
   bounds.strays = 1;
   const ExploreReport report = explore(bounds);
   EXPECT_EQ(report.verdict, ExploreVerdict::exhausted) << told(report);
-  EXPECT_EQ(report.states, 319'613u);
-  EXPECT_EQ(report.transitions, 1'611'723u);
+  EXPECT_EQ(report.states, 321'745u);
+  EXPECT_EQ(report.transitions, 1'626'020u);
   EXPECT_EQ(report.depth, 26u);
 }
 
@@ -112,7 +112,7 @@ SmallWorldBounds rival_changes() {
 TEST(ExplorerTest, RivalChangesOfTheVotersAreExploredToTheirEndWithoutAViolation) {
   const ExploreReport report = explore(rival_changes());
   EXPECT_EQ(report.verdict, ExploreVerdict::exhausted) << told(report);
-  EXPECT_EQ(report.states, 13'344u);
+  EXPECT_EQ(report.states, 13'642u);
 }
 
 TEST(ExplorerTest, FindsAChangeOfTheVotersThatACandidateDoesNotRecover) {
