@@ -92,7 +92,8 @@ def sent_bytes():
 
 # The window fits the queue of the link. Else TCP, used to loopback, loses most packets and stalls.
 shell("ip route change local 127.0.0.1 dev lo table local proto kernel scope host window 32768")
-shell("ip route del local ::1 table local && ip route add local ::1 dev lo table local window 32768")
+shell("ip route del local ::1 table local")
+shell("ip route add local ::1 dev lo table local window 32768")
 db = paxledger.Client(NODES, timeout=20)
 db.put("k", bytes(1_000_000))
 for node in 1, 2, 3:
