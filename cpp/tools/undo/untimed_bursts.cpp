@@ -24,6 +24,13 @@ kv::Tally tally_of(const kv::PastChange& change, std::string_view prefix) {
   return tally;
 }
 
+void join_earlier(UntimedBursts::Found& burst, const UntimedBursts::Found& earlier) {
+  burst.extend(earlier);
+  burst.changes.since = earlier.changes.since;
+  burst.changes.from = earlier.changes.from;
+  burst.deletes = burst.deletes || earlier.deletes;
+}
+
 }  // namespace
 
 void UntimedBursts::add_key(const kv::PastChange& change) {
@@ -50,9 +57,10 @@ void UntimedBursts::add_object(const kv::PastChange& change, const kube::Kinds& 
   part.objects = {{is_namespace ? Rank::container : rank, name.text()}};
   part.users = {change.user};
   const std::string place =
-      part.namespace_name.empty() ? name.kind.folder + "/" : part.namespace_name;
-  const std::string group = (part.deletes ? "deletion " : "write ") + kinds.prefix() + place;
-  add(group, std::move(part));
+      kinds.prefix() + (part.namespace_name.empty() ? name.kind.folder + "/" : part.namespace_name);
+  const bool deletes = part.deletes;
+  add((deletes ? "deletion " : "write ") + place, std::move(part));
+  if (is_namespace && change.value) follow_namespace(place, change, deletes);
 }
 
 void UntimedBursts::add(const std::string& group, Found part) {
@@ -66,10 +74,25 @@ void UntimedBursts::add(const std::string& group, Found part) {
     ended_.push_back(std::exchange(open, std::move(part)));
     return;
   }
-  open.extend(part);
-  open.changes.since = part.changes.since;
-  open.changes.from = part.changes.from;
-  open.deletes = open.deletes || part.deletes;
+  join_earlier(open, part);
+}
+
+// Only a version that is terminating shows that the deletions since then belong to the namespace's.
+void UntimedBursts::follow_namespace(const std::string& place, const kv::PastChange& change,
+                                     bool is_terminating) {
+  const std::string whole = "termination " + place;
+  if (is_terminating) {
+    Found later = std::move(open_.extract("deletion " + place).mapped());
+    const auto [burst, is_new] = open_.try_emplace(whole, later);
+    if (!is_new) join_earlier(burst->second, later);
+    return;
+  }
+  end(whole);
+  if (change.version == 1) end("deletion " + place);
+}
+
+void UntimedBursts::end(const std::string& group) {
+  if (auto open = open_.extract(group)) ended_.push_back(std::move(open.mapped()));
 }
 
 std::vector<UntimedBursts::Found> UntimedBursts::finish() {

@@ -31,6 +31,9 @@ class UntimedBursts {
 
  private:
   void add(const std::string& group, Found part);
+  void follow_namespace(const std::string& place, const kv::PastChange& change,
+                        bool is_terminating);
+  void end(const std::string& group);
 
   kv::Grouping grouping_;
   std::map<std::string, Found> open_;  // by group
