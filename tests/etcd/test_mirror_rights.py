@@ -28,6 +28,9 @@ def test_a_reader_mirrors_and_a_writer_undoes(
     mirror.wait_for(root.call("kv/deleterange", key=b"app/k")["header"]["revision"])
     assert mirror.json("mirror", "verify")["equal"]
 
+    said = mirror.run("undo", "--prefix", "app/", "--since", good, "--into-etcd", "--yes", code=6)
+    assert "the user 'reader' lacks a right" in said
+
     writer = ("--etcd-user", "app", "--etcd-password-file", "etcd-password")
     mirror.run("undo", "--prefix", "app/", "--since", good, "--into-etcd", "--yes", *writer)
     assert root.call("kv/range", key=b"app/k")["kvs"][0]["value"] == b"good"

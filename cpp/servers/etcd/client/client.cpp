@@ -84,7 +84,7 @@ Result<void> Client::read_pieces(GrpcCall& call, Duration silence_max, const Pie
       return has_answer ? Result<void>() : malformed_answer();
     if (piece->status) {
       is_token_stale_ = wants_new_token(*piece->status);
-      return error_of_status(*piece->status);
+      return error_of_status(*piece->status, access_.user);
     }
     RETURN_IF_ERROR(visit(piece->fields));
   }

@@ -6,7 +6,7 @@
 
 namespace paxledger::etcd {
 
-Error error_of_status(const Status& status) {
+Error error_of_status(const Status& status, const std::string& user) {
   const std::string& text = status.message;
   if (text.ends_with("required revision has been compacted")) return {ErrorCode::pruned, text};
   if (text.ends_with("database space exceeded")) return {ErrorCode::disk_full, text};
@@ -26,7 +26,9 @@ Error error_of_status(const Status& status) {
   }
   switch (status.code) {
     case Code::permission_denied:
-      return {ErrorCode::unauthorized, "the user lacks a right (" + text + ")"};
+      return {ErrorCode::unauthorized,
+              (user.empty() ? "the user of the certificate" : "the user '" + user + "'") +
+                  " lacks a right (" + text + "); --etcd-user names another"};
     case Code::not_found:
       return {ErrorCode::not_found, text};
     case Code::invalid_argument:
