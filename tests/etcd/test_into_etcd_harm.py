@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import contextlib
 import datetime
+import io
 import json
 import shutil
 import time
+import zipfile
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -262,6 +264,59 @@ def test_a_mistake_from_before_the_start_needs_a_revision(
     assert site.mirror.json(*UNDELETE, "--since", good + 1, "--yes")["back"] == 2
 
 
+def test_no_list_gives_the_time_of_the_copy_for_that_of_a_change(
+    tmp_path: Path, stack: contextlib.ExitStack
+) -> None:
+    site = Site(tmp_path, stack)
+    copied = site.put({"config/a": "first"})
+    site.etcd.call("kv/compaction", revision=copied)
+    whole = site.put(SYSTEM | SHOP | {"config/a": "recent", "config/b": "b"})
+    last = site.delete("config/b", *SHOP)
+    site.follow(since="recent")
+    site.mirror.wait_for(site.put({"config/a": "seen"}))
+
+    lists = [
+        ("history", "--prefix", "config/"),
+        ("diff", "config/", "--since", whole),
+        (*UNDO, "--since", whole, "--dry-run"),
+        ("kube", "changes", "-A"),
+    ]
+    for command in lists:
+        changes = site.mirror.json(*command)["changes"]
+        unknown = [each.get("time_unknown", False) for each in changes]
+        assert any(unknown) and unknown == [each["revision"] <= last for each in changes], command
+        rows = [line.split() for line in site.mirror.run(*command).splitlines()]
+        assert sum("unknown" in row for row in rows if row[0] != "paxledger:") == sum(unknown)
+    said = site.mirror.run("diff", "config/", "--since", "10m", code=None)
+    assert f"--since {whole}: 1 deleted in config/" in said
+    said = site.refusal(*UNDELETE, "--since", last, "--yes", code=None)
+    assert f"deleted before that moment, at revision {last - 1};" in said
+
+    with contextlib.closing(Console(site.mirror, "--into-etcd")) as console:
+        allow_undo(console)
+        versions = console.order("history", key=b"config/a".hex())["changes"]
+        assert [each.get("time_unknown") for each in versions] == [None, True, True]
+        for prefix, unknown in ((b"config/", [None, True]), (b"/registry/", [True, True])):
+            rows = console.order("plan", prefix=prefix.hex(), since=whole)["rows"]
+            assert [each.get("time_unknown") for each in rows] == unknown
+        assert console.order("activity")["error"] == "invalid command: span_ms is missing"
+
+
+def test_a_stalled_mirror_names_a_way_out_that_works(
+    tmp_path: Path, stack: contextlib.ExitStack
+) -> None:
+    site = Site(tmp_path, stack)
+    good = site.put({"config/a": "a"})
+    site.mirror.prepare(site.etcd.url, "--since", "now")
+    site.mirror.start()
+    site.mirror.wait_for(good)
+    site.mirror.follower.kill()
+    site.delete("config/")
+    line = (*UNDO, "--since", good, "--yes")
+    assert "With --force" in site.refusal(*line, "--mirror-wait", "100ms", code=None)
+    assert site.mirror.json(*line, "--force")["written"] == 1 and site.keys() == ["config/a"]
+
+
 # --- a restore of etcd
 
 
@@ -304,3 +359,45 @@ def test_other_keys_of_a_snapshot_need_not_fit_into_a_cluster(
     site.delete("config/")
     site.mirror.run(*UNDO, "--backup", archive, "--from", site.etcd.url, "--yes")
     assert site.keys() == ["config/a"]
+
+
+class Pipe(io.BytesIO):
+    """A writer that cannot seek puts the sizes behind the data, as k3s does."""
+
+    def seek(self, *_: object) -> int:
+        raise io.UnsupportedOperation
+
+
+def zipped(snapshot: Path, method: int, is_large: bool) -> bytes:
+    with zipfile.ZipFile(pipe := Pipe(), "w", method) as archive:
+        with archive.open(snapshot.name, "w", force_zip64=is_large) as entry:
+            entry.write(snapshot.read_bytes())
+    return pipe.getvalue()
+
+
+@pytest.mark.parametrize(
+    ("method", "is_large"), [(zipfile.ZIP_DEFLATED, False), (zipfile.ZIP_STORED, True)]
+)
+def test_a_damaged_zip_gives_the_right_keys_or_a_refusal(
+    tmp_path: Path, stack: contextlib.ExitStack, method: int, is_large: bool
+) -> None:
+    site = Site(tmp_path, stack)
+    site.put({"config/a": "a"})
+    whole = zipped(save_snapshot(site.etcd, tmp_path), method, is_large)
+    site.delete("config/")
+    places = [*range(64), len(whole) // 2, *range(len(whole) - 110, len(whole))]
+    flipped = [whole[:at] + bytes([whole[at] ^ 0xFF]) + whole[at + 1 :] for at in places]
+    archive = tmp_path / "k3s.zip"
+    line = (*UNDO, "--backup", archive, "--from", site.etcd.url, "--dry-run", "-o", "json")
+    refusals = 0
+    for content in [whole, *flipped, *(whole[:at] for at in places[4::8])]:
+        archive.write_bytes(content)
+        result = json.loads(site.mirror.run(*line, code=None).splitlines()[0])
+        if "error" in result:
+            assert content != whole
+            refusals += 1
+        else:
+            assert [(each["key"], each["after"]) for each in result["changes"]] == [
+                ("config/a", "a")
+            ]
+    assert refusals > 30

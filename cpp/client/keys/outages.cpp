@@ -204,11 +204,18 @@ class OutageSearch {
 
 Async<Result<Outages>> search_outages(Client& client, kv::MirrorState mirror, kv::Moment since,
                                       kv::Moment until, CallOptions call) {
-  if (mirror.gaps.all.empty() || since.is_present()) co_return Outages();
+  const Outages none{.gaps = mirror.gaps};
+  if (mirror.gaps.all.empty() || since.is_present()) co_return none;
+  // The blocks of the first copy can be many, and have no outage.
+  const kv::Gap& first_copy = mirror.gaps.all.front();
+  if (since.revision && !first_copy.is_open()) {
+    since.revision = std::max(*since.revision, first_copy.until);
+  }
   OutageSearch search(client, mirror, call);
   Result<Outages> found = co_await search.run(since, until);
+  if (found) found->gaps = mirror.gaps;
   if (found || found.error().code != ErrorCode::unauthorized) co_return found;
-  if (!since.time || *since.time >= mirror.gaps.all.front().ended) co_return Outages();
+  if (!since.time || *since.time >= first_copy.ended) co_return none;
   co_return Error{ErrorCode::unauthorized,
                   "that time is before the mirror began, and this user may not read the blocks "
                   "that tell how old its first state is; name a revision instead"};
@@ -220,6 +227,12 @@ bool Outages::has(Revision revision) const {
   return std::ranges::any_of(all, [revision](const Outage& outage) {
     return outage.after < revision && revision <= outage.until;
   });
+}
+
+bool Outages::lacks_time(Revision revision) const {
+  return has(revision) || std::ranges::any_of(gaps.all, [revision](const kv::Gap& gap) {
+           return gap.after < revision && revision <= gap.until;
+         });
 }
 
 const Outage* Outages::with_unusable_time() const {
@@ -261,6 +274,12 @@ Result<Outages> find_outages(Client& client, const kv::MirrorState& mirror, cons
                              const kv::Moment& until, const CallOptions& call) {
   return await<Result<Outages>>(
       [&](const auto& done) { find_outages(client, mirror, since, until, call, done); });
+}
+
+Outages try_to_find_outages(Client& client, const kv::MirrorState& mirror, const kv::Moment& since,
+                            const kv::Moment& until, const CallOptions& call) {
+  Result<Outages> found = find_outages(client, mirror, since, until, call);
+  return found ? std::move(*found) : Outages{.gaps = mirror.gaps};
 }
 
 }  // namespace paxledger::client

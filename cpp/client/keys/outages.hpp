@@ -30,8 +30,11 @@ struct Outage {
 
 struct Outages {
   std::vector<Outage> all;  // by rising revisions
+  kv::Gaps gaps;            // of the mirror, with its first copy
 
   [[nodiscard]] bool has(Revision revision) const;
+  // Tells whether the time of a revision says only when it was copied: in an outage or in a gap.
+  [[nodiscard]] bool lacks_time(Revision revision) const;
   // Returns the outage before the mirror's start if the period names a time in it, or else null.
   [[nodiscard]] const Outage* with_unusable_time() const;
   // Errors: pruned, with Reason::gap, if with_unusable_time() finds one. An undo never guesses.
@@ -52,5 +55,10 @@ void find_outages(Client& client, const kv::MirrorState& mirror, const kv::Momen
 [[nodiscard]] Result<Outages> find_outages(Client& client, const kv::MirrorState& mirror,
                                            const kv::Moment& since, const kv::Moment& until,
                                            const CallOptions& call = {});
+// Does the same for a list of changes, which is of use without the outages too. So after a failure,
+// it returns only the gaps.
+[[nodiscard]] Outages try_to_find_outages(Client& client, const kv::MirrorState& mirror,
+                                          const kv::Moment& since, const kv::Moment& until,
+                                          const CallOptions& call = {});
 
 }  // namespace paxledger::client

@@ -11,7 +11,6 @@
 #include "client/keys/diff.hpp"
 #include "client/keys/known_period.hpp"
 #include "client/keys/kubernetes_keys.hpp"
-#include "client/keys/outages.hpp"
 #include "client/keys/read_mirror.hpp"
 #include "client/keys/reads.hpp"
 #include "client/keys/scan.hpp"
@@ -206,9 +205,15 @@ Async<Result<void>> skip_termination(Client& client, kv::Difference& deleted, Re
   co_return {};
 }
 
-// Fits the question to the states that a mirror knows, and returns the warnings.
-Async<Result<std::vector<std::string>>> fit_to_gaps(Client& client, kv::DiffQuery& question,
-                                                    const CallOptions& call) {
+// What a mirror does not know about a period.
+struct Unknowns {
+  std::vector<std::string> warnings;
+  Outages outages;
+};
+
+// Fits the question to the states that a mirror knows.
+Async<Result<Unknowns>> fit_to_gaps(Client& client, kv::DiffQuery& question,
+                                    const CallOptions& call) {
   const auto read = [&](const auto& done) { read_mirror(client, call, done); };
   CO_ASSIGN_OR_RETURN(mirror, co_await result_of<Result<MirrorView>>(read));
   const auto search = [&](const auto& done) {
@@ -223,7 +228,8 @@ Async<Result<std::vector<std::string>>> fit_to_gaps(Client& client, kv::DiffQuer
   if (start && period.since == period.until) co_return start->error();
   question.since = period.since;
   question.until = period.until;
-  co_return std::move(period.warnings);
+  Unknowns unknowns{std::move(period.warnings), std::move(outages)};
+  co_return unknowns;
 }
 
 Async<Result<std::shared_ptr<const Undo>>> make_undo_plan(Client& client, UndoQuery query,
@@ -241,10 +247,10 @@ Async<Result<std::shared_ptr<const Undo>>> make_undo_plan(Client& client, UndoQu
   const auto read_all = [&](const auto& done) { diff->rest(client, call, done); };
   Result<Diff::Page> compared = co_await result_of<Result<Diff::Page>>(read_all);
   // Only a mirror is asked for its gaps. The undo of one revision never grows to a whole gap.
-  std::vector<std::string> gap_warnings;
+  Unknowns unknowns;
   if (!compared && compared.error().reason == Reason::gap && !query.revision) {
-    CO_ASSIGN_OR_RETURN(warnings, co_await fit_to_gaps(client, question, call));
-    gap_warnings = std::move(warnings);
+    CO_ASSIGN_OR_RETURN(found, co_await fit_to_gaps(client, question, call));
+    unknowns = std::move(found);
     diff = std::make_shared<Diff>(question, call.tie);
     compared = co_await result_of<Result<Diff::Page>>(read_all);
   }
@@ -258,12 +264,13 @@ Async<Result<std::shared_ptr<const Undo>>> make_undo_plan(Client& client, UndoQu
     find_undo_start(client, {question.range, question.since, query.user, would_undo}, call, done);
   };
   CO_ASSIGN_OR_RETURN(start, co_await result_of<Result<UndoStart>>(check_start));
-  if (start.has_keys_of_etcd && gap_warnings.empty()) {
-    CO_ASSIGN_OR_RETURN(warnings, co_await fit_to_gaps(client, question, call));
-    gap_warnings = std::move(warnings);
+  if (start.has_keys_of_etcd && unknowns.warnings.empty()) {
+    CO_ASSIGN_OR_RETURN(found, co_await fit_to_gaps(client, question, call));
+    unknowns = std::move(found);
   }
-  std::ranges::move(gap_warnings, std::back_inserter(start.warnings));
+  std::ranges::move(unknowns.warnings, std::back_inserter(start.warnings));
   Undo undo{{}, diff->since(), diff->until(), call.tie, std::move(start.warnings)};
+  undo.outages = std::move(unknowns.outages);
   if (is_last_change && !differences.empty() && !differences.front().last.value) {
     kv::Difference& deleted = differences.front();
     CO_RETURN_IF_ERROR(co_await skip_termination(client, deleted, undo.since, call));

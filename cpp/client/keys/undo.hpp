@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "client/keys/outages.hpp"
 #include "client/transport/client.hpp"
 #include "core/recipes/undo.hpp"
 
@@ -41,6 +42,7 @@ struct Undo {
   Revision until;
   std::shared_ptr<ClusterTie> tie;    // a plan holds in one cluster only
   std::vector<std::string> warnings;  // The user should read them before the undo runs.
+  Outages outages;                    // of a mirror, within the period
 
   // Returns the plan for those of its changes that `keeps` accepts, in the same order.
   [[nodiscard]] std::shared_ptr<const Undo> subset(

@@ -22,6 +22,14 @@ NodeId to_node(const Json& value) {
 
 }  // namespace
 
+const Json& field_of(const Json& command, const char* name) {
+  const auto found = command.find(name);
+  if (found == command.end()) {
+    throw std::invalid_argument(fmt::format("invalid command: {} is missing", name));
+  }
+  return *found;
+}
+
 std::string bytes_of(const Json& command, const char* name) {
   const std::string hex = command.value(name, "");
   std::string bytes;
@@ -38,8 +46,8 @@ std::string bytes_of(const Json& command, const char* name) {
 
 // A negative integer wraps around, so a limit of -1 is the largest.
 std::uint64_t number_of(const Json& command, const char* name) {
-  const Json& value = command.at(name);
-  if (value.is_number_float() && !json::to_unsigned<std::uint64_t>(value)) {
+  const Json& value = field_of(command, name);
+  if (!value.is_number_integer() && !json::to_unsigned<std::uint64_t>(value)) {
     throw std::invalid_argument(fmt::format("invalid {}: must be from 0 to 2^64 - 1", name));
   }
   return value.get<std::uint64_t>();
@@ -56,13 +64,13 @@ std::optional<Revision> revision_in(const Json& command, const char* name) {
 }
 
 NodeId node_of(const Json& command) {
-  return to_node(command.at("node"));
+  return to_node(field_of(command, "node"));
 }
 
 std::vector<local_cluster::LinkFaultSetting> link_faults_of(const Json& command) {
-  const Json& fault = command.at("fault");
+  const Json& fault = field_of(command, "fault");
   std::vector<local_cluster::LinkFaultSetting> settings;
-  for (const Json& link : command.at("links").get_ref<const Json::array_t&>()) {
+  for (const Json& link : field_of(command, "links").get_ref<const Json::array_t&>()) {
     settings.push_back({to_node(link.at(0)), to_node(link.at(1)), fault.value("block", false),
                         fault.value("drop", 0.0), fault.value("delay_ms", 0.0),
                         fault.value("jitter_ms", 0.0), fault.value("duplicate", 0.0),
@@ -75,7 +83,7 @@ std::vector<local_cluster::LinkFaultSetting> link_faults_of(const Json& command)
 CommandWrites writes_of(const Json& command) {
   kv::TransactionWriter writer;
   bool has_unconfirmed_empty_key = false;
-  for (const Json& write : command.at("writes")) {
+  for (const Json& write : field_of(command, "writes")) {
     const std::string key = bytes_of(write, write.contains("prefix") ? "prefix" : "key");
     const auto range = kv::KeyRange::of_prefix(key);
     if (key.empty() && !write.value("all", false)) has_unconfirmed_empty_key = true;
@@ -126,7 +134,7 @@ PlanQuery plan_query(const Json& command) {
 }
 
 std::vector<std::size_t> rows_in(const Json& command) {
-  const Json& rows = command.at("rows");
+  const Json& rows = field_of(command, "rows");
   if (!std::all_of(rows.begin(), rows.end(), std::mem_fn(&Json::is_number_unsigned))) {
     throw std::invalid_argument("rows must be a list of row numbers");
   }

@@ -15,6 +15,7 @@
 
 namespace paxledger::console {
 
+[[nodiscard]] const Json& field_of(const Json& command, const char* name);
 // Decodes a hexadecimal field. A missing field is empty.
 [[nodiscard]] std::string bytes_of(const Json& command, const char* name);
 [[nodiscard]] std::uint64_t number_of(const Json& command, const char* name);

@@ -95,7 +95,7 @@ Result<Json> heal(const Context& context) {
 }
 
 Result<Json> switch_workload(const Context& context) {
-  context.watcher.switch_workload(context.command.at("on").get<bool>());
+  context.watcher.switch_workload(field_of(context.command, "on").get<bool>());
   return Json::object();
 }
 
@@ -181,7 +181,7 @@ Result<Json> undo(const Context& context) {
   return carry_out_undo(context.plans.setup(), undo_query(context.command));
 }
 
-Result<Json> history(const Context& context) {
+Result<Json> read_history(const Context& context) {
   kv::PastQuery query{.range = kv::KeyRange::of_key(bytes_of(context.command, "key")),
                       .count_max = kChangesAtOnce + 1};
   const auto below = number_in(context.command, "below").value_or(0);
@@ -215,6 +215,12 @@ Result<Json> history(const Context& context) {
     query.from = std::move(reply->page.next);
   } while (query.from);
   return Json{{"changes", changes}, {"below", 1}};
+}
+
+Result<Json> history(const Context& context) {
+  ASSIGN_OR_RETURN(answer, read_history(context));
+  mark_unknown_times(context.db, answer["changes"]);
+  return answer;
 }
 
 Json describe(std::string_view bytes, const kv::Outcome& outcome, const Context& context) {
@@ -270,7 +276,7 @@ Result<Json> open_plan(const Context& context) {
 }
 
 std::string plan_id_in(const Json& command) {
-  return command.at("plan").get<std::string>();
+  return field_of(command, "plan").get<std::string>();
 }
 
 Result<Json> plan_row(const Context& context) {
@@ -368,7 +374,7 @@ bool Commands::gives_values(const Json& command) {
 
 Json Commands::run(const Json& command, Rights rights) {
   try {
-    const auto name = command.at("action").get<std::string>();
+    const auto name = field_of(command, "action").get<std::string>();
     const auto action = actions().find(name);
     if (action == actions().end()) return {{"error", "unknown action: " + name}};
     if (rights < action->second.needs) {
@@ -380,7 +386,9 @@ Json Commands::run(const Json& command, Rights rights) {
     if (!answer) return {{"error", answer.error().message}};
     return std::move(*answer);
   } catch (const Json::exception& error) {
-    return {{"error", std::string("invalid command: ") + error.what()}};
+    // The library's text begins with a code in brackets, such as [json.exception.type_error.302].
+    const std::string text = error.what();
+    return {{"error", "invalid command:" + text.substr(text.find(']') + 1)}};
   } catch (const std::invalid_argument& error) {
     return {{"error", error.what()}};
   }

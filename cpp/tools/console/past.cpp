@@ -78,6 +78,21 @@ Result<Json> revision_json(client::Client& db, std::uint64_t time_ms, bool is_fo
   return Json{{"revision", gap->after.next().value()}};
 }
 
+void mark_unknown_times(client::Client& db, Json& changes) {
+  if (changes.empty()) return;
+  const auto mirror = client::read_mirror(db);
+  if (!mirror) return;
+  const auto revision_of = [](const Json& change) {
+    return Revision(change.at("revision").get<std::uint64_t>());
+  };
+  const Revision before(revision_of(changes.back()).value() - 1);
+  const client::Outages outages =
+      client::try_to_find_outages(db, *mirror, {before, {}}, {revision_of(changes.front()), {}});
+  for (Json& change : changes) {
+    if (outages.lacks_time(revision_of(change))) change["time_unknown"] = true;
+  }
+}
+
 Result<Json> kept_time_json(client::Client& db) {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   Json json{{"now", now / std::chrono::milliseconds(1)}};
@@ -104,8 +119,10 @@ Result<Json> plan_json(client::Client& db, const client::UndoQuery& query) {
             {"left_alone", Json::array()}};
   if (!undo->warnings.empty()) json["warnings"] = undo->warnings;
   std::size_t compared_bytes = 0;
-  for (std::size_t i = 0; i < std::min(plan.changes.size(), kDifferencesShown); ++i)
-    json["changes"].push_back(difference_json(plan.changes[i], compared_bytes));
+  for (std::size_t i = 0; i < std::min(plan.changes.size(), kDifferencesShown); ++i) {
+    Json& row = json["changes"].emplace_back(difference_json(plan.changes[i], compared_bytes));
+    if (undo->outages.lacks_time(plan.changes[i].last.revision)) row["time_unknown"] = true;
+  }
   for (std::size_t i = 0; i < std::min(plan.left_alone.size(), kDifferencesShown); ++i) {
     const auto& [difference, why] = plan.left_alone[i];
     json["left_alone"].push_back(

@@ -13,6 +13,9 @@ namespace paxledger::console {
 // "warning", and one among the revisions from before the mirror's start is refused.
 [[nodiscard]] Result<Json> revision_json(client::Client& db, std::uint64_t time_ms,
                                          bool is_for_plan);
+// Adds "time_unknown" to the changes that a mirror has only copied. Precondition: each has a
+// "revision", and the newest comes first.
+void mark_unknown_times(client::Client& db, Json& changes);
 // {oldest, now}: the times of the first block that a node keeps, and of this machine.
 [[nodiscard]] Result<Json> kept_time_json(client::Client& db);
 

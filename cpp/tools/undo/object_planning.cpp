@@ -130,6 +130,7 @@ Result<void> ObjectPlanning::fix_start(const kv::Moment& since, const kv::Moment
                                         subject_of(request_.selection), dialog_));
   made_.has_moved_start = destination_.mirror().gaps.find(since).has_value();
   made_.warnings = std::move(period.warnings);
+  made_.outages = std::move(period.outages);
   const kube::Kinds kinds(request_.selection.prefix);
   const auto matters = [&](const kv::Difference& each) {
     return is_relevant(request_, kinds, each);
@@ -163,6 +164,7 @@ Result<void> ObjectPlanning::check_last_changes() {
   ASSIGN_OR_RETURN(period, check_period(*cluster_, destination_.mirror(), start, {},
                                         subject_of(request_.selection), dialog_));
   made_.warnings = std::move(period.warnings);
+  made_.outages = std::move(period.outages);
   return {};
 }
 

@@ -8,35 +8,31 @@
 #include "tools/undo/bursts.hpp"
 
 namespace paxledger::undo {
-namespace {
 
-// The refusal also names a command that shows the bursts, so a failure here is not reported.
 void tell_bursts(client::Client& cluster, const client::Outage& outage, const Subject& subject,
-                 const Dialog& dialog) {
+                 const Dialog::Teller& tell) {
   const BurstRequest request{.query = {.prefix = subject.prefix},
                              .objects = {.namespace_name = subject.namespace_name}};
   const auto lines = describe_bursts(cluster, request, outage);
   if (!lines || lines->empty()) return;
-  dialog.tell("the largest bursts without a time, the latest first:");
-  for (const std::string& line : *lines) dialog.tell("  " + line);
+  tell("the largest bursts without a time, the latest first:");
+  for (const std::string& line : *lines) tell("  " + line);
 }
 
-}  // namespace
-
-Result<client::KnownPeriod> check_period(client::Client& cluster, const kv::MirrorState& mirror,
-                                         const kv::Moment& since, const kv::Moment& until,
-                                         const Subject& subject, const Dialog& dialog) {
+Result<CheckedPeriod> check_period(client::Client& cluster, const kv::MirrorState& mirror,
+                                   const kv::Moment& since, const kv::Moment& until,
+                                   const Subject& subject, const Dialog& dialog) {
   ASSIGN_OR_RETURN(outages, client::find_outages(cluster, mirror, since, until));
   if (const client::Outage* untimed = outages.with_unusable_time()) {
-    tell_bursts(cluster, *untimed, subject, dialog);
+    tell_bursts(cluster, *untimed, subject, dialog.tell);
     if (until.is_present()) {
       dialog.tell("--since " + std::to_string(untimed->until.value()) +
                   " takes back only what came after the mirror's start");
     }
   }
   RETURN_IF_ERROR(outages.check_times());
-  client::KnownPeriod period = client::known_period(mirror.gaps, since, until);
-  std::ranges::move(outages.warnings(), std::back_inserter(period.warnings));
+  CheckedPeriod period{client::known_period(mirror.gaps, since, until), std::move(outages)};
+  std::ranges::move(period.outages.warnings(), std::back_inserter(period.warnings));
   return period;
 }
 

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "client/keys/known_period.hpp"
+#include "client/keys/outages.hpp"
 #include "tools/undo/requests.hpp"
 
 namespace paxledger::undo {
@@ -14,12 +15,22 @@ struct Subject {
   std::string namespace_name;  // of Kubernetes; empty: all keys of the prefix
 };
 
+struct CheckedPeriod : client::KnownPeriod {
+  client::Outages outages;
+};
+
+// Tells the largest bursts of an outage, each with its revision for --since. It ignores a failure,
+// since the warning about the outage names a command that shows them too.
+void tell_bursts(client::Client& cluster, const client::Outage& outage, const Subject& subject,
+                 const Dialog::Teller& tell);
+
 // Returns client::known_period(), with the warnings about outages too. If the period names a time
 // before the mirror's start, it tells the bursts from which to choose a revision.
 // Errors: those of client::Outages::check_times() and of client::find_outages().
-[[nodiscard]] Result<client::KnownPeriod> check_period(
-    client::Client& cluster, const kv::MirrorState& mirror, const kv::Moment& since,
-    const kv::Moment& until, const Subject& subject, const Dialog& dialog);
+[[nodiscard]] Result<CheckedPeriod> check_period(client::Client& cluster,
+                                                 const kv::MirrorState& mirror,
+                                                 const kv::Moment& since, const kv::Moment& until,
+                                                 const Subject& subject, const Dialog& dialog);
 
 // Returns the reader of the mirror's state at `since`, for an etcd that was restored. It adds the
 // remarks about that moment. Errors: configuration (no moment); bad_request (a future one); those

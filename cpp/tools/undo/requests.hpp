@@ -70,6 +70,7 @@ struct ObjectPlan : Remarks {
   kube::Plan plan;                // It has only its request if `is_stopped`.
   std::vector<kube::Disk> disks;  // all that were found in danger
   bool is_stopped = false;        // by Dialog::Answer::stop
+  client::Outages outages;        // of a mirror, within the period
 };
 
 }  // namespace paxledger::undo

@@ -82,8 +82,8 @@ std::string text_for_no_bursts(const ActivityArguments& arguments, const BurstLi
 Result<ExitCode> list_bursts(const CommonOptions& options, const ActivityArguments& arguments) {
   ASSIGN_OR_RETURN(query, activity_query(arguments));
   ASSIGN_OR_RETURN(connection, connect(options));
-  ASSIGN_OR_RETURN(period, explain_period(*connection.client, {}, query.since, query.until,
-                                          FindOutages::always));
+  ASSIGN_OR_RETURN(
+      period, explain_period(*connection.client, {}, query.since, query.until, Listed::bursts));
   kube::BurstQuery objects{.namespace_name = arguments.namespace_name.value_or("")};
   if (arguments.has_gap) objects.gap = query.gap;
   Listing listing(options, Listing::Lines::allowed);

@@ -120,7 +120,7 @@ void BurstList::print() {
       listing_.add_item(json);
     } else {
       std::vector<std::string> row = objects ? burst_row(*objects) : burst_row(changes);
-      if (!has_times) row[0] = row[1] = "unknown";
+      if (!has_times) row[0] = row[1] = kUnknownTime;
       if (has_object_columns_ && !objects) row.insert(row.end(), {"-", "-", "-"});
       listing_.add_row(std::move(row));
     }

@@ -8,6 +8,7 @@
 #include "tools/cli/history/mirror_notes.hpp"
 #include "tools/cli/history/past_options.hpp"
 #include "tools/cli/recovery/backup_commands.hpp"
+#include "tools/undo/period.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -71,6 +72,11 @@ Result<ExitCode> show_diff(const CommonOptions& options, const DiffArguments& ar
                    explain_period(*connection.client, call, question.since, question.until));
   question.since = period.since;
   question.until = period.until;
+  // Keys that came and went before the mirror's start are no difference to its first state.
+  if (const client::Outage* untimed = period.outages.with_unusable_time()) {
+    undo::tell_bursts(*connection.client, *untimed, {arguments.key.value_or(arguments.prefix)},
+                      say);
+  }
   const auto diff = std::make_shared<client::Diff>(std::move(question), std::move(filter));
 
   Json members = Json::object();
@@ -89,7 +95,7 @@ Result<ExitCode> show_diff(const CommonOptions& options, const DiffArguments& ar
   };
   Listing listing(options, Listing::Lines::allowed);
   listing.open(Json::object(), "changes");
-  const DifferenceList list(options, listing, arguments.style);
+  const DifferenceList list(options, listing, arguments.style, period.outages);
   std::size_t count = 0;
   do {
     const auto page = next_page();

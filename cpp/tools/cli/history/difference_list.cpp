@@ -50,6 +50,11 @@ std::string short_time(Timestamp time) {
   return today.starts_with(text.substr(0, date_end)) ? text.substr(date_end + 1) : text;
 }
 
+void set_time(Json& json, const kv::PastChange& change, const client::Outages& outages) {
+  json["time"] = format_time(change.time.microseconds());
+  if (outages.lacks_time(change.revision)) json["time_unknown"] = true;
+}
+
 std::string DifferenceList::cell(std::string_view key, std::string_view value) const {
   constexpr std::size_t kColumns = 24;
   if (value.empty()) return "\"\"";
@@ -77,7 +82,8 @@ Result<void> DifferenceList::add(const kv::Difference& difference) const {
     set_side(json, "after", values.key, values.after, style_.readable);
     json["revision"] = last.revision.value();
     if (!style_.is_from_backup) {
-      json.update({{"time", format_time(last.time.microseconds())}, {"user", last.user}});
+      set_time(json, last, outages_);
+      json["user"] = last.user;
     }
     if (style_.by_lines) json.update(diff_json(values, style_.readable));
     listing_.add_item(json);
@@ -87,8 +93,8 @@ Result<void> DifferenceList::add(const kv::Difference& difference) const {
   const std::string name = fmt::format("{} {}", label.mark, escape(values.key));
   const std::string revision = std::to_string(last.revision.value());
   const std::string user = last.user.empty() ? "-" : escape(last.user);
-  const std::string time =
-      style_.full ? format_time(last.time.microseconds()) : short_time(last.time);
+  std::string time = style_.full ? format_time(last.time.microseconds()) : short_time(last.time);
+  if (outages_.lacks_time(last.revision)) time = kUnknownTime;
   if (style_.by_lines) {
     const std::string origin =
         style_.is_from_backup ? "" : fmt::format("revision {}  {}  {}  ", revision, time, user);

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <string>
+#include <utility>
 
+#include "client/keys/outages.hpp"
 #include "core/kv/changes/diff.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/value_diff/value_diff.hpp"
@@ -23,10 +25,16 @@ void add_style_options(Command& command, DifferenceStyle& style);
 // Returns a time such as "14:07:11Z", with the date unless it is today.
 [[nodiscard]] std::string short_time(Timestamp time);
 
+// What a list shows instead of a time that says only when a mirror copied the change.
+inline constexpr const char* kUnknownTime = "unknown";
+// Sets "time", and "time_unknown" if it is only that of the copy.
+void set_time(Json& json, const kv::PastChange& change, const client::Outages& outages);
+
 class DifferenceList {
  public:
-  DifferenceList(const CommonOptions& options, Listing& listing, const DifferenceStyle& style)
-      : options_(options), listing_(listing), style_(style) {}
+  DifferenceList(const CommonOptions& options, Listing& listing, const DifferenceStyle& style,
+                 client::Outages outages = {})
+      : options_(options), listing_(listing), style_(style), outages_(std::move(outages)) {}
 
   // Errors: those of Listing::flush_if_large().
   [[nodiscard]] Result<void> add(const kv::Difference& difference) const;
@@ -37,6 +45,7 @@ class DifferenceList {
   const CommonOptions& options_;
   Listing& listing_;
   DifferenceStyle style_;
+  client::Outages outages_;
 };
 
 }  // namespace paxledger::cli

@@ -12,6 +12,7 @@
 #include "tools/cli/commands.hpp"
 #include "tools/cli/connection.hpp"
 #include "tools/cli/history/diff_view.hpp"
+#include "tools/cli/history/difference_list.hpp"
 #include "tools/cli/history/mirror_notes.hpp"
 #include "tools/cli/history/past_options.hpp"
 #include "tools/cli/recovery/backup_commands.hpp"
@@ -35,10 +36,10 @@ struct HistoryArguments {
   VerifyAnswerArguments verification;
 };
 
-Json change_json(const kv::PastChange& change) {
-  Json json{{"revision", change.revision.value()},
-            {"time", format_time(change.time.microseconds())},
-            {"user", change.user}};
+Json change_json(const kv::PastChange& change, const client::Outages& outages) {
+  Json json{{"revision", change.revision.value()}};
+  set_time(json, change, outages);
+  json["user"] = change.user;
   set_bytes(json, "key", change.key.view());
   json["deleted"] = !change.value;
   if (change.expired) json["expired"] = true;
@@ -51,8 +52,8 @@ Json change_json(const kv::PastChange& change) {
   return json;
 }
 
-std::vector<std::string> change_row(const kv::PastChange& change,
-                                    const HistoryArguments& arguments) {
+std::vector<std::string> change_row(const kv::PastChange& change, const HistoryArguments& arguments,
+                                    const client::Outages& outages) {
   constexpr std::string_view kDeleted = "(deleted)";
   constexpr std::string_view kExpired = "(expired)";
   // A long name of a client must not hide the user, which alone is proven.
@@ -63,6 +64,7 @@ std::vector<std::string> change_row(const kv::PastChange& change,
   std::string time = format_time(change.time.microseconds());
   time[time.find('T')] = ' ';
   if (!arguments.full) time = time.substr(0, time.find('.')) + "Z";
+  if (outages.lacks_time(change.revision)) time = kUnknownTime;
   std::vector row{
       std::to_string(change.revision.value()), time,
       change.user.empty() ? "-" : kv::Author{cell(author.client), cell(author.user)}.text()};
@@ -102,19 +104,20 @@ const char* verb_of(const ListedChange& listed) {
 }
 
 void add_history_diff(Listing& listing, const CommonOptions& options,
-                      const HistoryArguments& arguments, const ListedChange& listed) {
+                      const HistoryArguments& arguments, const ListedChange& listed,
+                      const client::Outages& outages) {
   const kv::PastChange& change = listed.change;
   ValueChange values{.key = change.key.view(), .is_before_pruned = listed.is_before_pruned};
   if (listed.before) values.before = listed.before->view();
   if (change.value) values.after = change.value->view();
   if (options.json()) {
-    Json json = change_json(change);
+    Json json = change_json(change, outages);
     json.erase("value");  // it may be a Secret
     json.erase("value_base64");
     json.update(diff_json(values, arguments.readable));
     return listing.add_item(json);
   }
-  const std::vector<std::string> row = change_row(change, arguments);
+  const std::vector<std::string> row = change_row(change, arguments, outages);
   const char* const verb = verb_of(listed);
   listing.add_text(fmt::format("revision {}  {}  {}{} {}\n{}", row[0], row[1],
                                change.user.empty() ? "" : row[2] + "  ", verb, escape(values.key),
@@ -142,23 +145,27 @@ Result<client::History::Page> next_changes(const CommonOptions& options,
 
 class HistoryList {
  public:
-  HistoryList(const CommonOptions& options, const HistoryArguments& arguments)
-      : options_(options), arguments_(arguments), listing_(options, Listing::Lines::allowed) {
+  HistoryList(const CommonOptions& options, const HistoryArguments& arguments,
+              client::Outages outages = {})
+      : options_(options),
+        arguments_(arguments),
+        outages_(std::move(outages)),
+        listing_(options, Listing::Lines::allowed) {
     listing_.open(Json::object(), "changes");
   }
 
   Result<void> add(const ListedChange& listed) {
     if (arguments_.diff) {
       if (count_++ > 0) listing_.add_text("\n");
-      add_history_diff(listing_, options_, arguments_, listed);
+      add_history_diff(listing_, options_, arguments_, listed, outages_);
     } else {
       std::vector<std::string> titles{"REVISION", "TIME", "USER", "KEY", "VALUE"};
       if (!arguments_.prefix) std::erase(titles, "KEY");
       if (count_++ == 0) listing_.add_row(titles);
       if (options_.json()) {
-        listing_.add_item(change_json(listed.change));
+        listing_.add_item(change_json(listed.change, outages_));
       } else {
-        listing_.add_row(change_row(listed.change, arguments_));
+        listing_.add_row(change_row(listed.change, arguments_, outages_));
       }
     }
     return listing_.flush_if_large();
@@ -186,6 +193,7 @@ class HistoryList {
  private:
   const CommonOptions& options_;
   const HistoryArguments& arguments_;
+  client::Outages outages_;
   Listing listing_;
   std::size_t count_ = 0;
 };
@@ -256,7 +264,7 @@ Result<ExitCode> show_history(const CommonOptions& options, const HistoryArgumen
         period.gaps.all.front().until.value()));
   }
   ASSIGN_OR_RETURN(history, open_history(*connection.client, call, question));
-  HistoryList list(options, arguments);
+  HistoryList list(options, arguments, period.outages);
   Json members = Json::object();
   for (bool has_more = true; has_more;
        has_more = !arguments.verification.verify && history->has_more()) {

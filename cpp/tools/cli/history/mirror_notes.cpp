@@ -14,19 +14,20 @@ Json ExplainedPeriod::added_to(Json members) const {
 
 Result<ExplainedPeriod> explain_period(client::Client& client, const client::CallOptions& call,
                                        const kv::Moment& since, const kv::Moment& until,
-                                       FindOutages find) {
+                                       Listed listed) {
   ASSIGN_OR_RETURN(view, client::await<Result<client::MirrorView>>(
                              [&](const auto& done) { client::read_mirror(client, call, done); }));
   ExplainedPeriod period{client::known_period(view.gaps, since, until), view.gaps,
                          view.mark.has_value()};
-  if (since.time || until.time || find == FindOutages::always) {
+  if (since.time || until.time || listed == Listed::bursts) {
     // A user who may not read blocks still gets the warning that the mirror began later.
     auto found = client::find_outages(client, view, since, until, call);
     if (!found && found.error().code != ErrorCode::unauthorized) return found.error();
-    if (found) period.outages = std::move(*found);
+    period.outages = found ? std::move(*found) : client::Outages{.gaps = view.gaps};
+  } else {
+    period.outages = client::try_to_find_outages(client, view, since, until, call);
   }
-  // A list of the outages' own bursts says by itself which of them have no times.
-  if (find != FindOutages::always) {
+  if (listed == Listed::changes) {
     for (const std::string& each : period.outages.named_time_warnings())
       period.warnings.push_back(each);
   }

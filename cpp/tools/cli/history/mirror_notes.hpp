@@ -13,19 +13,22 @@ namespace paxledger::cli {
 struct ExplainedPeriod : client::KnownPeriod {
   kv::Gaps gaps;
   bool is_of_mirror = false;
-  client::Outages outages;  // They are searched only as explain_period() was asked to.
+  client::Outages outages;
 
   // Returns the members of a JSON answer, with "mirror" and "warnings" where they apply.
   [[nodiscard]] Json added_to(Json members) const;
 };
 
-enum class FindOutages : std::uint8_t { if_a_time_is_named, always };
+// What a command lists. Bursts say by themselves which of them have no times.
+enum class Listed : std::uint8_t { changes, bursts };
 
 // Fits the period to the known states, and says on standard error what the reader must know. On
 // other clusters it changes and says nothing. Errors: those of a read.
-[[nodiscard]] Result<ExplainedPeriod> explain_period(
-    client::Client& client, const client::CallOptions& call, const kv::Moment& since,
-    const kv::Moment& until, FindOutages find = FindOutages::if_a_time_is_named);
+[[nodiscard]] Result<ExplainedPeriod> explain_period(client::Client& client,
+                                                     const client::CallOptions& call,
+                                                     const kv::Moment& since,
+                                                     const kv::Moment& until,
+                                                     Listed listed = Listed::changes);
 
 // Waits a few seconds for a report that the mirror has all that etcd had at the time of this call.
 // Returns false without one, and true at once if the cluster is not a mirror.

@@ -35,10 +35,11 @@ std::string count_of_keys(std::size_t count) {
 }
 
 Result<void> list_plan(const CommonOptions& options, const UndoArguments& arguments,
-                       const recipes::UndoPlan& plan, Listing& listing, Json& members) {
+                       const client::Undo& undo, Listing& listing, Json& members) {
+  const recipes::UndoPlan& plan = undo.plan;
   DifferenceStyle style = arguments.style;
   style.is_from_backup = arguments.is_from_backup();
-  const DifferenceList list(options, listing, style);
+  const DifferenceList list(options, listing, style, undo.outages);
   for (const kv::Difference& change : plan.changes) {
     RETURN_IF_ERROR(list.add(change));
   }
@@ -154,7 +155,7 @@ Result<ExitCode> undo(const CommonOptions& options, const UndoArguments& argumen
   if (arguments.into_etcd.is_on) members["target"] = destination.etcd_text();
   Listing listing(options);
   listing.open(Json::object(), "changes");
-  if (auto listed = list_plan(options, arguments, plan, listing, members); !listed)
+  if (auto listed = list_plan(options, arguments, *planned, listing, members); !listed)
     return listing.fail(listed.error());
   // The warnings come after the rows, so that a long plan does not push them off the screen.
   if (!options.json()) listing.finish();

@@ -70,7 +70,7 @@ class ManifestPrinter {
     const std::string& key = *unseen_.begin();
     if (const auto deletion = find_kube_deletion(store, key)) {
       say(fmt::format("{} was deleted at {}; --at {} shows it", selector_.select(key)->text(),
-                      moment_text({{}, deletion->time}, {}), deletion->last_whole.value()));
+                      deletion->when, deletion->last_whole.value()));
     }
   }
 

@@ -48,8 +48,11 @@ arguments::Words kube_change_diff(const kube::Change& change, const kube::DiffSt
 }
 
 void list_kube_change(const CommonOptions& options, const KubeHistoryArguments& arguments,
-                      const kube::Change& change, Listing& listing) {
+                      const kube::Change& change, const client::Outages& outages,
+                      Listing& listing) {
   const kv::PastChange& write = change.write;
+  const std::string time =
+      outages.lacks_time(write.revision) ? kUnknownTime : short_time(write.time);
   const std::string tool = change.tool();
   const std::string type(to_string(change.type));
   const bool is_encrypted = write.value && kubernetes::is_encrypted(write.value->view());
@@ -58,23 +61,21 @@ void list_kube_change(const CommonOptions& options, const KubeHistoryArguments& 
   if (options.json()) {
     Json json = object_json(write.key.view(), change.name);
     json["revision"] = write.revision.value();
-    json["time"] = format_time(write.time.microseconds());
+    set_time(json, write, outages);
     json["change"] = type;
     if (!tool.empty()) json["tool"] = tool;
     if (is_encrypted) json["encrypted"] = true;
     if (arguments.has_diffs) json["diff"] = diff;
     listing.add_item(json);
   } else if (arguments.has_diffs) {
-    listing.add_text(fmt::format("revision {}  {}  {} {}{}\n{}{}\n", write.revision.value(),
-                                 short_time(write.time),
+    listing.add_text(fmt::format("revision {}  {}  {} {}{}\n{}{}\n", write.revision.value(), time,
                                  object_text(change.name, arguments.selection), type,
                                  tool.empty() ? "" : " by " + escape(tool),
                                  arguments::join(diff, "\n"), diff.empty() ? "" : "\n"));
   } else {
     const auto cell = [](const std::string& text) { return text.empty() ? "-" : escape(text); };
-    listing.add_row({std::to_string(write.revision.value()), short_time(write.time),
-                     cell(change.name.namespace_name), cell(change.name.text()), type,
-                     is_encrypted ? "(encrypted)" : cell(tool)});
+    listing.add_row({std::to_string(write.revision.value()), time, cell(change.name.namespace_name),
+                     cell(change.name.text()), type, is_encrypted ? "(encrypted)" : cell(tool)});
   }
 }
 
@@ -123,7 +124,7 @@ Result<ExitCode> show_kube_changes(const CommonOptions& options,
     if (count == 0 && !arguments.has_diffs)
       listing.add_row({"REVISION", "TIME", "NAMESPACE", "OBJECT", "CHANGE", "TOOL"});
     ++count;
-    list_kube_change(options, arguments, **next, listing);
+    list_kube_change(options, arguments, **next, period.outages, listing);
     if (const auto flushed = listing.flush_if_large(); !flushed)
       return listing.fail(flushed.error());
   }

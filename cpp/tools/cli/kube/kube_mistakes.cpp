@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "core/kubernetes/object.hpp"
+#include "core/kv/mirror/mirror_state.hpp"
 #include "tools/cli/history/past_options.hpp"
 
 namespace paxledger::cli {
@@ -50,7 +51,10 @@ Result<bool> is_known_exclusion(kube::Store& store, const kube::Plan& plan,
 std::optional<KubeDeletion> find_kube_deletion(kube::Store& store, const std::string& key) {
   const auto page = store.history({.range = kv::KeyRange::of_key(key), .count_max = 100});
   if (!page || page->changes.empty() || page->changes.front().value) return {};
-  KubeDeletion deletion{page->changes.front().revision, page->changes.front().time};
+  const kv::PastChange& last = page->changes.front();
+  // A mirror may have copied the deletion long afterwards.
+  const kv::Moment moment = last.user == kv::kEtcdAuthor ? kv::Moment() : kv::Moment{{}, last.time};
+  KubeDeletion deletion{last.revision, moment_text(moment, last.revision)};
   for (const kv::PastChange& change : page->changes) {
     if (change.value && !kubernetes::Object(change.value->view()).is_terminating()) break;
     deletion.last_whole = Revision(change.revision.value() - 1);
@@ -88,8 +92,7 @@ Result<void> explain_empty_kube_plan(kube::Store& store, const kube::Plan& plan)
   if (!deletion || deletion->revision > plan.since) return {};
   return Error{ErrorCode::not_found,
                fmt::format("namespace '{}' was deleted before that moment, at {}; use --since {}",
-                           selection.namespace_name, moment_text({{}, deletion->time}, {}),
-                           deletion->last_whole.value())};
+                           selection.namespace_name, deletion->when, deletion->last_whole.value())};
 }
 
 }  // namespace paxledger::cli

@@ -8,7 +8,7 @@ namespace paxledger::cli {
 
 struct KubeDeletion {
   Revision revision;
-  Timestamp time;
+  std::string when;     // its time; for a change from a mirror, its revision
   Revision last_whole;  // This is the last state before the object began to terminate.
 };
 // Reads one page of the history. Returns nothing unless the key's last change is a deletion.

@@ -19,7 +19,7 @@ namespace {
 
 constexpr std::size_t kKeysExcludedByName = 5;
 
-PlanRow row_of_key(const kv::Difference& difference) {
+PlanRow row_of_key(const kv::Difference& difference, const client::Outages& outages) {
   const kv::PastChange& last = difference.last;
   PlanRow row{std::string(last.key.view()), PlanRow::Effect::remove, {}, last.value};
   if (difference.before) {
@@ -29,6 +29,7 @@ PlanRow row_of_key(const kv::Difference& difference) {
   row.details = {{"revision", last.revision.value()},
                  {"time", last.time.microseconds() / 1000},
                  {"user", printable(last.user)}};
+  if (outages.lacks_time(last.revision)) row.details["time_unknown"] = true;
   return row;
 }
 
@@ -59,10 +60,12 @@ class KeyPlan final : public Plan {
         words_(planner_->destination().words()),
         query_(std::move(query)),
         undo_(std::move(undo)) {
-    for (const kv::Difference& change : undo_->plan.changes) rows.push_back(row_of_key(change));
+    for (const kv::Difference& change : undo_->plan.changes) {
+      rows.push_back(row_of_key(change, undo_->outages));
+    }
     std::ranges::sort(rows, {}, &PlanRow::key);
     for (const auto& [difference, why] : undo_->plan.left_alone) {
-      PlanRow& row = rows.emplace_back(row_of_key(difference));
+      PlanRow& row = rows.emplace_back(row_of_key(difference, undo_->outages));
       row.effect = why == recipes::LeftAlone::changed_later ? PlanRow::Effect::blocked
                                                             : PlanRow::Effect::none;
       row.details["reason"] = to_string(why);

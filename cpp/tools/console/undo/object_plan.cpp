@@ -46,7 +46,7 @@ auto place_in_list(const kube::Row* row) {
                     !name.is(kube::kNamespaces), name.text());
 }
 
-PlanRow row_of_object(const kube::Row& object) {
+PlanRow row_of_object(const kube::Row& object, const client::Outages& outages) {
   PlanRow row{object.key};
   if (object.action == ObjectAction::restore) row.effect = PlanRow::Effect::restore;
   if (object.action == ObjectAction::revert) row.effect = PlanRow::Effect::revert;
@@ -63,6 +63,7 @@ PlanRow row_of_object(const kube::Row& object) {
                            {"name", shown(object.name.name)}};
   row.details["revision"] = (object.present ? object.present->revision : object.deleted).value();
   if (!object.present) row.details["time"] = object.deleted_at.microseconds() / 1000;
+  if (!object.present && outages.lacks_time(object.deleted)) row.details["time_unknown"] = true;
   if (object.action == ObjectAction::remade) row.details["reason"] = "left to its controller";
   if (object.action == ObjectAction::back) row.details["reason"] = "it is back already";
   if (!object.note.empty())
@@ -87,13 +88,14 @@ std::string problem_of(const kube::Row& row) {
 
 class ObjectPlan final : public Plan {
  public:
-  ObjectPlan(SharedPlanner planner, kube::Plan plan, kube::Kinds kinds)
+  ObjectPlan(SharedPlanner planner, kube::Plan plan, kube::Kinds kinds,
+             const client::Outages& outages)
       : planner_(std::move(planner)), plan_(std::move(plan)), kinds_(std::move(kinds)) {
     std::vector<const kube::Row*> sorted;
     sorted.reserve(plan_.rows.size());
     for (const kube::Row& row : plan_.rows) sorted.push_back(&row);
     std::ranges::sort(sorted, {}, place_in_list);
-    for (const kube::Row* row : sorted) rows.push_back(row_of_object(*row));
+    for (const kube::Row* row : sorted) rows.push_back(row_of_object(*row, outages));
     for (const kube::Note& note : plan_.notes) notes.push_back(text_of_note(note));
   }
 
@@ -214,7 +216,8 @@ Result<NewPlan> plan_objects(const SharedPlanner& planner, const PlanQuery& quer
     std::vector<kube::Note>& notes = made.plan.notes;
     for (const kube::Disk& disk : made.disks) notes.insert(notes.begin(), note_on_keeping(disk));
     ASSIGN_OR_RETURN(kinds, kube::read_kinds(planner->store(), query.prefix, made.plan.since));
-    plan = std::make_shared<ObjectPlan>(planner, std::move(made.plan), std::move(kinds));
+    plan =
+        std::make_shared<ObjectPlan>(planner, std::move(made.plan), std::move(kinds), made.outages);
     RETURN_IF_ERROR(check_plan_size(plan->rows.size(), plan->bytes()));
   }
   add_remarks(planner->destination(), made, *plan);

@@ -95,7 +95,8 @@ export class PlanView {
 
   async #showDifference(row) {
     this.#opened = row;
-    const story = [CHANGE_WORDS[row.change], row.user && `by ${row.user}`, row.time && `at ${moment(row.time)}`];
+    const when = row.time_unknown ? "at an unknown time" : row.time && `at ${moment(row.time)}`;
+    const story = [CHANGE_WORDS[row.change], row.user && `by ${row.user}`, when];
     const revision = row.revision ? `, revision ${format(row.revision)}` : "";
     const article = h("article", {tabindex: 0});
     const legend = canBeTicked(row) ? "− now, + after the undo" : "The undo does not write this.";

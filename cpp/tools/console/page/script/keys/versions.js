@@ -21,11 +21,12 @@ export class VersionList {
     const {height, time, kind, value, summary, revision, version, user} = change;
     const box = h("input", {type: "checkbox", "aria-label": `Compare revision ${revision}`,
                             onchange: () => this.#tick(change, box)});
+    const date = new Date(time).toLocaleString("en-GB");
     const row = h("tr", {class: "version"},
       h("td", {}, box, h("button", {onclick: openBlock}, `block ${format(height)}`)),
       h("td", {}, kind === "put" ? summary ?? preview(value) : h("i", {}, kind === "expire" ? "expired" : "deleted")),
-      h("td", {title: `${version ? `version ${format(version)}, ` : ""}${new Date(time).toLocaleString("en-GB")}`},
-        [`revision ${format(revision)}`, user, clock(time)].filter(Boolean).join(" · ")));
+      h("td", {title: `${version ? `version ${format(version)}, ` : ""}${change.time_unknown ? `copied ${date}` : date}`},
+        [`revision ${format(revision)}`, user, change.time_unknown ? "time unknown" : clock(time)].filter(Boolean).join(" · ")));
     if (this.#ticked.length < 2) {
       box.checked = true;
       this.#tick(change, box);
