@@ -369,9 +369,12 @@ class Pipe(io.BytesIO):
 
 
 def zipped(snapshot: Path, method: int, is_large: bool) -> bytes:
-    with zipfile.ZipFile(pipe := Pipe(), "w", method) as archive:
-        with archive.open(snapshot.name, "w", force_zip64=is_large) as entry:
-            entry.write(snapshot.read_bytes())
+    pipe = Pipe()
+    with (
+        zipfile.ZipFile(pipe, "w", method) as archive,
+        archive.open(snapshot.name, "w", force_zip64=is_large) as entry,
+    ):
+        entry.write(snapshot.read_bytes())
     return pipe.getvalue()
 
 
