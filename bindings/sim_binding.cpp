@@ -88,6 +88,14 @@ std::string text_of(const paxos::Ballot& ballot) {
   return ballot.is_none() ? std::string() : to_string(ballot);
 }
 
+py::tuple tuple_of(const std::vector<paxledger::trace::Reported>& reported) {
+  py::list values;
+  for (const auto& each : reported) {
+    values.append(py::make_tuple(each.slot.value(), text_of(each.ballot), each.commands));
+  }
+  return {values};
+}
+
 // The simulation behind `paxledger.sim.World`, and what was recorded of it. Python threads take
 // turns by `mutex_`, which is taken without the GIL. A failed assertion in C++ ends the simulation,
 // and is its verdict.
@@ -318,14 +326,14 @@ class RecordedSimulation {
     return all;
   }
 
-  // (at, event, node, peer, id, name, ballot, slot, text) of what happened since the last call.
+  // The fields of `paxledger.sim.Event`, for what happened since the last call.
   py::list take_events() {
     const auto lock = locked();
     return column(std::exchange(events_, {}), [](const Event& event) {
       return py::make_tuple(time_of(event.at), std::string(to_string(event.kind)),
                             event.node.value(), event.peer.value(), event.id,
                             std::string(event.name), text_of(event.ballot), event.slot.value(),
-                            event.text);
+                            event.text, event.commands, tuple_of(event.reported));
     });
   }
 

@@ -49,7 +49,7 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PAXLEDGER_BIN_DIR})
 # From low to high.
 foreach(module
         base base/json base/watchdog base/logging
-        core/ledger core/paxos core/kv core/recipes core/engine core/kubernetes
+        core/ledger core/paxos core/kv core/recipes core/engine core/trace core/kubernetes
         network/wire network/net network/config
         disk/storage disk/history disk/upkeep
         client client/membership paxledger

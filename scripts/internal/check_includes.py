@@ -16,7 +16,7 @@ from pathlib import Path
 # The folders of cpp/ that hold modules. The tables below name a module without its group.
 GROUPS = {
     "base": "json logging watchdog",
-    "core": "ledger paxos kv recipes engine kubernetes",
+    "core": "ledger paxos kv recipes engine trace kubernetes",
     "network": "wire net config",
     "disk": "storage history upkeep",
     "client": "membership",
@@ -44,6 +44,7 @@ ROWS = {
     "kv": "base ledger",
     "recipes": "base kv",
     "engine": "base ledger paxos kv recipes/recipe.hpp",
+    "trace": "base ledger paxos kv engine/writes/batch.hpp",
     "kubernetes": "base json",
     "wire": "base paxos kv ledger",
     "wire/client": f"{PACK} kv ledger",
@@ -75,7 +76,7 @@ ROWS = {
     "paxledger": "base kv client ledger config membership",
     "console": "base json client local_cluster ledger kv kubernetes recipes net/addresses config "
     "membership value_diff kube undo terminal/shell_command.hpp arguments/words.hpp",
-    "sim": "base json ledger paxos kv recipes engine wire storage history upkeep client "
+    "sim": "base json ledger paxos kv recipes engine trace wire storage history upkeep client "
     "node/service",
     "compat": "base json logging ledger kv engine wire storage net/clients/translator.hpp "
     "arguments/command.hpp",
@@ -120,7 +121,7 @@ COMPAT_HOOKS = {
 }
 
 # The modules that are a function of their inputs alone.
-PURE = frozenset({"base", "ledger", "paxos", "kv", "recipes", "engine", "kubernetes"})
+PURE = frozenset({"base", "ledger", "paxos", "kv", "recipes", "engine", "trace", "kubernetes"})
 
 # Headers that a pure module has no use for: clocks, threads, files, sockets, randomness. The
 # header <chrono> is allowed for its durations; check_purity.py sees the call of a clock.

@@ -22,6 +22,7 @@ FOLDERS = (
     "core/kv",
     "core/recipes",
     "core/engine",
+    "core/trace",
     "core/kubernetes",
 )
 

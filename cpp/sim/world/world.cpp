@@ -152,12 +152,14 @@ void World::note_message(Event::Kind kind, const InFlight& flight, const char* w
   event.id = flight.id;
   event.name = paxos::name_of(flight.message);
   if (kind == Event::Kind::message) add_to(hash_, flight.message);
-  if (listeners_.event) {
-    const Subject subject = subject_of(flight.message);
+  if (wants_texts()) {
+    event.take(trace::summarize(flight.message));
+  } else if (listeners_.event) {
+    const trace::Subject subject = trace::subject_of(flight.message);
     event.ballot = subject.ballot;
     event.slot = subject.slot;
   }
-  note(event, [&] {
+  note(std::move(event), [&] {
     return name(flight.from) + "→" + name(flight.to) + " " + describe(flight.message) + why;
   });
 }
@@ -331,7 +333,9 @@ void World::handle(Node& n, engine::Output out) {
     const ledger::Block& block = out.new_blocks[i];
     const Height height = block.header.height;
     hash_.add(block.hash.view());
-    note({.kind = Event::Kind::block, .node = n.id, .slot = slot_of(height)}, [&] {
+    Event applied{.kind = Event::Kind::block, .node = n.id, .slot = slot_of(height)};
+    if (wants_texts()) applied.take(trace::summarize(block));
+    note(std::move(applied), [&] {
       return name(n.id) + " block " + std::to_string(block.header.height.value()) + " " +
              describe_block(block);
     });
@@ -375,7 +379,12 @@ void World::hand_over(Node& n, engine::Persist write) {
   if (n.is_restored) safety_.violated("restore", n.id, "votes with a directory that was put back");
   for (const auto& record : write.records) {
     safety_.record_handed_over(n.id, record);
-    note({.kind = Event::Kind::log, .node = n.id, .id = write.ticket.value()}, [&] {
+    Event logged{.kind = Event::Kind::log,
+                 .node = n.id,
+                 .id = write.ticket.value(),
+                 .name = trace::name_of(record)};
+    if (wants_texts()) logged.take(trace::summarize(record));
+    note(std::move(logged), [&] {
       return name(n.id) + " log: " + describe(record) +
              (n.instant_disk ? "" : " (not durable yet)");
     });

@@ -339,6 +339,7 @@ class World {
     if (listeners_.texts) event.text = text();
     listeners_.event(event);
   }
+  [[nodiscard]] bool wants_texts() const { return listeners_.event && listeners_.texts; }
   void note_message(Event::Kind kind, const InFlight& flight, const char* why);
   void note_notice(Node& node, const engine::Notice& notice);
   void check_promptness(const Node& node, bool led);

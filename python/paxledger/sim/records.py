@@ -22,10 +22,13 @@ class Event(NamedTuple):
         node: Where.
         peer: The other node of a message.
         id: Of the message, the log write or the request.
-        name: Of the message, the role or the fault.
+        name: Of the message, the role or the fault; for "log" it is "promise" or "accept".
         ballot: As epoch.round.node.
         slot: The slot; for a block its height.
         text: A description.
+        commands: What a message, a record of the log or a block carries, such as
+            "put alice 555-0100". Long lists, keys and values are cut.
+        reported: The slot, the ballot and the commands of each value that a Promise reports.
     """
 
     time: float
@@ -37,6 +40,8 @@ class Event(NamedTuple):
     ballot: str
     slot: int
     text: str
+    commands: str = ""
+    reported: tuple[tuple[int, str, str], ...] = ()
 
 
 class Request:

@@ -1,0 +1,1 @@
+paxledger_module(trace DEPS base ledger paxos kv engine)
