@@ -19,6 +19,7 @@ from paxledger.compat.lab_schedule import Moment, Schedule, Seconds, Step, numbe
 from paxledger.compat.lab_summary import Summary
 from paxledger.compat.lab_tables import COLUMNS, leaders_of, old_columns, table_of
 from paxledger.compat.renamed import OldNames, warn
+from paxledger.figures.svg import SvgFigure
 from paxledger.lab.experiments import plots
 from paxledger.lab.experiments.result import Result, gaps_after
 from paxledger.transport.connection import whole
@@ -188,7 +189,7 @@ def schedule(result: Result) -> Schedule:
 def _panel(result: Result, ax: Axes | None, draw: Callable[..., None], *args: Any) -> Axes:
     current = _as_current(result)
     if ax is None:
-        figure = pyplot.figure(figsize=(10, 3.5), layout="constrained", FigureClass=plots.SvgFigure)
+        figure = pyplot.figure(figsize=(10, 3.5), layout="constrained", FigureClass=SvgFigure)
         ax = figure.add_subplot(xlabel="time (s)")
         plots._draw_faults(figure, ax, current)
     plots._shade_stalls(ax, current, named=False)

@@ -14,8 +14,8 @@ from matplotlib.lines import Line2D
 from matplotlib.patheffects import withStroke
 from matplotlib.textpath import text_to_path
 
-from paxledger.lab.experiments import literal
-from paxledger.lab.experiments.plots import SvgFigure
+from paxledger.figures import literal
+from paxledger.figures.svg import SvgFigure
 from paxledger.sim.records import DOWN, Event
 from paxledger.sim.time_axis import TimeAxis
 

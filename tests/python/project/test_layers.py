@@ -23,6 +23,7 @@ LAYERS = [
     "client",
     "aio",
     "celery",
+    "figures",
     "cluster",
     "check_runner",
     "lab",

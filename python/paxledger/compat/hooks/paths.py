@@ -77,7 +77,7 @@ MOVED = {
     "lab.findings": "lab.checks.findings",
     "lab.fronts": "lab.checks.fronts",
     "lab.linearizability": "lab.experiments.linearizability",
-    "lab.literal": "lab.experiments.literal",
+    "lab.literal": "figures.literal",
     "lab.load": "lab.experiments.load",
     "lab.load_faults": "lab.experiments.load_faults",
     "lab.oracle": "lab.checks.oracle",
@@ -97,6 +97,8 @@ MOVED = {
     "workers.strikes": "check_runner.strikes",
     "workers.tracing": "check_runner.tracing",
     "workers.worker": "check_runner.worker",
+    # These are paths of releases up to 0.6.
+    "lab.experiments.literal": "figures.literal",
 }
 
 # This is `MOVED` by the full name of the old module, and then by name; "" is for all other names.

@@ -7,7 +7,6 @@ colour of their group.
 
 from __future__ import annotations
 
-import io
 from typing import TYPE_CHECKING, Any, Protocol
 
 import numpy as np
@@ -17,7 +16,8 @@ from matplotlib.figure import Figure
 from matplotlib.ticker import LogFormatter
 from matplotlib.transforms import offset_copy
 
-from paxledger.lab.experiments import literal
+from paxledger.figures import literal
+from paxledger.figures.svg import SvgFigure
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
@@ -51,15 +51,6 @@ class Recording(Protocol):
         """Return the times in which no write succeeded."""
 
     def _states(self) -> pd.DataFrame: ...
-
-
-class SvgFigure(Figure):
-    """A figure that notebooks show as SVG, whatever format the user has set for others."""
-
-    def _repr_svg_(self) -> str:
-        file = io.StringIO()
-        self.savefig(file, format="svg", bbox_inches="tight")
-        return file.getvalue()
 
 
 def plot(

@@ -10,9 +10,9 @@ import pandas as pd
 from matplotlib import get_backend, pyplot
 from matplotlib.figure import Figure
 
-from paxledger.lab.experiments import literal
+from paxledger.figures import literal
+from paxledger.figures.svg import SvgFigure
 from paxledger.lab.experiments.linearizability import Seen
-from paxledger.lab.experiments.plots import SvgFigure
 
 _WRONG, _RIGHT, _OTHER = "#B00040", "#0072B2", "#999999"
 _FONT = 12

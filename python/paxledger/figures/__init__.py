@@ -1,0 +1,1 @@
+"""What the plots of experiments and the diagrams of messages share. It needs matplotlib."""
