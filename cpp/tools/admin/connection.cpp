@@ -8,7 +8,7 @@
 #include <numeric>
 
 #include "base/try.hpp"
-#include "tools/local_cluster/etcd_fronts.hpp"
+#include "tools/local_cluster/companions/etcd_front.hpp"
 #include "tools/local_cluster/local_cluster.hpp"
 #include "tools/local_cluster/start_plan.hpp"
 

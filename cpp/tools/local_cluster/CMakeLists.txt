@@ -1,2 +1,3 @@
-paxledger_module(local_cluster QUICK DEPS base client config membership storage wire_peer
+paxledger_module(local_cluster QUICK FOLDERS companions
+                 DEPS base client config membership storage wire_peer
                  PRIVATE_LIBS paxledger::json paxledger::log)

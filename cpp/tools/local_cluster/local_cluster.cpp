@@ -17,7 +17,7 @@
 #include "client/membership/client_options.hpp"
 #include "client/transport/node_status.hpp"
 #include "disk/storage/directory.hpp"
-#include "tools/local_cluster/end_processes.hpp"
+#include "tools/local_cluster/companions/supervisor.hpp"
 #include "tools/local_cluster/voters.hpp"
 
 namespace paxledger::local_cluster {
@@ -113,22 +113,9 @@ bool LocalCluster::is_running() const {
   });
 }
 
-EtcdFronts LocalCluster::fronts() const {
-  return {configuration_, daemon_.empty() ? daemon_ : daemon_.parent_path() / kEtcdProgram,
-          die_with_parent_, [this](const std::string& line) { tell(line); },
-          [this] { return sleep(); }};
-}
-
-MirrorProcess LocalCluster::mirror() const {
-  return {configuration_, daemon_.empty() ? daemon_ : daemon_.parent_path() / "paxledger",
-          die_with_parent_, [this](const std::string& line) { tell(line); },
-          [this] { return sleep(); }};
-}
-
-Result<void> LocalCluster::stop_clients(bool kill) const {
-  auto mirror_ended = mirror().stop(kill);
-  RETURN_IF_ERROR(fronts().stop(kill));
-  return mirror_ended;
+Supervisor LocalCluster::companions() const {
+  return Supervisor({configuration_, daemon_.parent_path(), die_with_parent_,
+                     [this](const std::string& line) { tell(line); }, [this] { return sleep(); }});
 }
 
 Result<void> LocalCluster::check_identity(NodeId node) const {
@@ -213,7 +200,7 @@ Result<void> LocalCluster::end(const std::set<NodeId>& nodes, bool kill) {
 }
 
 Result<void> LocalCluster::end_all(bool kill) {
-  auto fronts_ended = stop_clients(kill);
+  auto fronts_ended = companions().stop(kill);
   const auto nodes = configuration_.node_ids();
   RETURN_IF_ERROR(end({nodes.begin(), nodes.end()}, kill));
   return fronts_ended;
@@ -249,7 +236,7 @@ Result<std::size_t> LocalCluster::down() {
     running.insert(each.node);
   }
   // Fronts first, so that they can close their sessions. One that stays must not keep the nodes up.
-  const auto fronts_ended = stop_clients(false);
+  const auto fronts_ended = companions().stop(false);
   RETURN_IF_ERROR(end(running, false));
   if (!fronts_ended) return fronts_ended.error();
   RETURN_IF_ERROR(write_fault_record(fault_file(), {}));
@@ -387,9 +374,7 @@ Result<void> LocalCluster::up(Duration timeout, bool is_new) {
   // Fronts are of use if only some of the nodes have a problem.
   const bool may_serve = served || (served.error().code == ErrorCode::io && is_running());
   if (!has_fronts_ || !may_serve) return served;
-  // The mirror comes first, because a front would take the first revision of a new cluster.
-  auto started = mirror().start(timeout);
-  if (started) started = fronts().start(false);
+  const auto started = companions().start(timeout);
   if (started) return served;
   return error_of(
       {started.error().message, served ? "the nodes are ready" : served.error().message},

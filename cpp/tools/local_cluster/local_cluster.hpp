@@ -4,7 +4,7 @@
 // node-N.log, and node-N.never-started until the node is initialized
 // (tools/local_cluster/start_plan.hpp); and faults.json. The nodes outlive the LocalCluster:
 // another one, in this process or in another, finds them again. What starts or stops all nodes does
-// so with their etcd fronts too (tools/local_cluster/etcd_fronts.hpp).
+// so with their companions too (tools/local_cluster/companions/companion.hpp).
 //
 // Threads: one at a time.
 #pragma once
@@ -25,15 +25,16 @@
 #include "base/time.hpp"
 #include "client/transport/client.hpp"
 #include "network/config/configuration.hpp"
-#include "tools/local_cluster/etcd_fronts.hpp"
+#include "tools/local_cluster/companions/etcd_front.hpp"
 #include "tools/local_cluster/fault_record.hpp"
-#include "tools/local_cluster/mirror_process.hpp"
 #include "tools/local_cluster/move_lead.hpp"
 #include "tools/local_cluster/node_report.hpp"
 #include "tools/local_cluster/process.hpp"
 #include "tools/local_cluster/start_plan.hpp"
 
 namespace paxledger::local_cluster {
+
+class Supervisor;
 
 struct ProcessStatus {
   NodeId node;
@@ -177,10 +178,7 @@ class LocalCluster {
   [[nodiscard]] Result<std::vector<NodeReport>> ask_nodes() const;
   // As end_all(), for these nodes and no fronts.
   Result<void> end(const std::set<NodeId>& nodes, bool kill);
-  [[nodiscard]] EtcdFronts fronts() const;
-  [[nodiscard]] MirrorProcess mirror() const;
-  // Stops the fronts and the mirror.
-  [[nodiscard]] Result<void> stop_clients(bool kill) const;
+  [[nodiscard]] Supervisor companions() const;
   // Waits for a node that was told to end, e.g. by a stop() that was interrupted.
   Result<void> finish_stop(NodeId node);
   // Which processes of this object have ended since the last call, how, and what they wrote last.

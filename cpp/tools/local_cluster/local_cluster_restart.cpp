@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/try.hpp"
+#include "tools/local_cluster/companions/supervisor.hpp"
 #include "tools/local_cluster/health.hpp"
 #include "tools/local_cluster/local_cluster.hpp"
 #include "tools/local_cluster/restart_plan.hpp"
@@ -46,9 +47,7 @@ Result<void> LocalCluster::restart_all(Duration timeout) {
     return explain_failure(restarted.error(), reports, left);
   }
   ASSIGN_OR_RETURN(control, lock("control.lock"));
-  RETURN_IF_ERROR(mirror().stop(false));
-  RETURN_IF_ERROR(mirror().start(timeout));
-  return fronts().start(true);
+  return companions().restart(timeout);
 }
 
 Result<void> LocalCluster::restart_nodes(const std::vector<NodeReport>& reports,

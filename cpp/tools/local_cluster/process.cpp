@@ -236,6 +236,20 @@ std::optional<Process> read_pid_file(const std::filesystem::path& file) {
   return process;
 }
 
+std::vector<std::filesystem::path> find_pid_files(const std::filesystem::path& folder,
+                                                  std::string_view prefix) {
+  std::vector<std::filesystem::path> files;
+  std::error_code missing;
+  for (const auto& entry : std::filesystem::directory_iterator(folder, missing)) {
+    const auto& file = entry.path();
+    if (file.filename().string().starts_with(prefix) && file.extension() == ".pid") {
+      files.push_back(file);
+    }
+  }
+  std::ranges::sort(files);
+  return files;
+}
+
 std::optional<Process> find_lock_holder(const std::filesystem::path& lock_file,
                                         const std::filesystem::path& pid_file) {
   pid_t pid = 0;

@@ -1,4 +1,4 @@
-// Processes of nodes and etcd fronts: start them, and find them again from another program.
+// Processes of nodes and their companions: start them, and find them again from another program.
 //
 // node-N.pid := pid start_time boot_id [ "stopping" ] LF
 //
@@ -50,6 +50,9 @@ struct Process {
 
 // Nothing if there is no valid file of this boot.
 [[nodiscard]] std::optional<Process> read_pid_file(const std::filesystem::path& file);
+// Returns the files PREFIX*.pid of a folder.
+[[nodiscard]] std::vector<std::filesystem::path> find_pid_files(const std::filesystem::path& folder,
+                                                                std::string_view prefix);
 // The process that `lock_file` names, if spawn() has started it for `pid_file`.
 [[nodiscard]] std::optional<Process> find_lock_holder(const std::filesystem::path& lock_file,
                                                       const std::filesystem::path& pid_file);

@@ -4,7 +4,7 @@
 
 #include "network/config/quantities.hpp"
 #include "tools/cli/commands.hpp"
-#include "tools/local_cluster/etcd_fronts.hpp"
+#include "tools/local_cluster/companions/etcd_front.hpp"
 
 namespace paxledger::cli {
 

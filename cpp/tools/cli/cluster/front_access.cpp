@@ -8,7 +8,7 @@
 #include "base/try.hpp"
 #include "network/net/sockets/curve.hpp"
 #include "tools/cli/membership/owners.hpp"
-#include "tools/local_cluster/etcd_fronts.hpp"
+#include "tools/local_cluster/companions/etcd_front.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -11,7 +11,7 @@
 #include "network/net/service_manager.hpp"
 #include "tools/cli/mirror/etcd_options.hpp"
 #include "tools/cli/mirror/mirror_commands.hpp"
-#include "tools/local_cluster/mirror_process.hpp"
+#include "tools/local_cluster/companions/mirror.hpp"
 #include "tools/mirror/service.hpp"
 #include "tools/mirror/source.hpp"
 

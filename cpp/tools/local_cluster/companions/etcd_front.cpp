@@ -1,4 +1,4 @@
-#include "tools/local_cluster/etcd_fronts.hpp"
+#include "tools/local_cluster/companions/etcd_front.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <csignal>
 #include <system_error>
 
 #include "base/text.hpp"
@@ -15,8 +14,6 @@
 #include "client/membership/client_options.hpp"
 #include "core/kv/user.hpp"
 #include "network/config/credentials.hpp"
-#include "tools/local_cluster/end_processes.hpp"
-#include "tools/local_cluster/process.hpp"
 
 namespace paxledger::local_cluster {
 namespace {
@@ -25,21 +22,8 @@ using std::chrono::steady_clock;
 
 constexpr auto kFrontListenTimeout = std::chrono::seconds(30);
 
-std::filesystem::path front_file(const config::Configuration& configuration, NodeId node,
-                                 const char* extension) {
-  return configuration.data_dir / fmt::format("etcd-{}.{}", node.value(), extension);
-}
-
-std::vector<std::filesystem::path> front_pid_files(const config::Configuration& configuration) {
-  std::vector<std::filesystem::path> files;
-  std::error_code missing;
-  for (const auto& entry : std::filesystem::directory_iterator(configuration.data_dir, missing)) {
-    const auto& file = entry.path();
-    if (file.filename().string().starts_with("etcd-") && file.extension() == ".pid") {
-      files.push_back(file);
-    }
-  }
-  return files;
+std::string front_name(NodeId node) {
+  return fmt::format("etcd-{}", node.value());
 }
 
 // As Configuration::listening(), but a loopback address always stays one.
@@ -130,8 +114,8 @@ bool is_in_folder(const std::filesystem::path& file, const std::filesystem::path
 }
 
 // A front would listen with any credentials. Those from before a restore are renewed.
-Result<void> prepare_credentials(const EtcdFronts& fronts) {
-  const config::Configuration& configuration = fronts.configuration;
+Result<void> prepare_credentials(const CompanionHost& host) {
+  const config::Configuration& configuration = host.configuration;
   const std::filesystem::path& file = configuration.etcd.credentials;
   std::error_code missing;
   if (!std::filesystem::exists(file, missing)) return front_lacks_user(configuration);
@@ -152,73 +136,44 @@ Result<void> prepare_credentials(const EtcdFronts& fronts) {
                              file.string(), credentials->cluster, configuration.cluster,
                              configuration.nodes_file().string())};
   }
-  fronts.tell(fmt::format("renewing {} for the cluster {}", file.string(), configuration.cluster));
+  host.tell(fmt::format("renewing {} for the cluster {}", file.string(), configuration.cluster));
   return config::move_credentials(*credentials, configuration);
 }
 
-// The program, if it is there and has a user to act as.
-Result<std::filesystem::path> prepare_fronts(const EtcdFronts& fronts) {
-  const config::Configuration& configuration = fronts.configuration;
-  auto program = fronts.program.empty() ? find_program(kEtcdProgram) : fronts.program;
-  if (!program || ::access(program->c_str(), X_OK) != 0) {
+// An answer at the address would not do: it may come from another program, such as etcd itself.
+Result<std::string> await_front(const CompanionHost& host, NodeId node, const Process& process) {
+  const std::uint16_t port = host.configuration.etcd.addresses.at(node).port;
+  const auto until = steady_clock::now() + kFrontListenTimeout;
+  while (process.state() != ProcessState::stopped && steady_clock::now() < until) {
+    if (process.listens_on(port)) return std::string();
+    RETURN_IF_ERROR(host.sleep());
+  }
+  return Error{ErrorCode::timeout, "does not listen"};
+}
+
+Result<std::vector<Companion>> describe_fronts(const CompanionHost& host, Duration /*timeout*/) {
+  const config::Configuration& configuration = host.configuration;
+  std::vector<NodeId> nodes = configuration.nodes_here();
+  std::erase_if(nodes, [&](NodeId node) { return !configuration.etcd.addresses.contains(node); });
+  std::vector<Companion> fronts;
+  if (nodes.empty()) return fronts;
+  const auto program = host.program(kEtcdProgram);
+  if (!program) {
     return Error{ErrorCode::io,
                  fmt::format("{} names an etcd front, but {} is not built; run: {}",
                              configuration.file.string(), kEtcdProgram, kEtcdBuildCommand)};
   }
-  if (!configuration.has_keys()) return program;
-  RETURN_IF_ERROR(prepare_credentials(fronts));
-  return program;
-}
-
-Result<void> end_fronts(const EtcdFronts& fronts, const std::vector<std::filesystem::path>& files,
-                        bool kill) {
-  return end_processes(files, "the etcd front", kill, fronts.sleep);
-}
-
-// An answer at the address would not do: it may come from another program, such as etcd itself.
-Result<void> await_front(const EtcdFronts& fronts, NodeId node, const Process& process,
-                         std::uintmax_t log_begin) {
-  const std::uint16_t port = fronts.configuration.etcd.addresses.at(node).port;
-  const auto until = steady_clock::now() + kFrontListenTimeout;
-  while (process.state() != ProcessState::stopped && steady_clock::now() < until) {
-    if (process.listens_on(port)) return {};
-    RETURN_IF_ERROR(fronts.sleep());
+  if (configuration.has_keys()) RETURN_IF_ERROR(prepare_credentials(host));
+  for (const NodeId node : nodes) {
+    Companion& front = fronts.emplace_back();
+    front.name = front_name(node);
+    front.label = fmt::format("the etcd front of node {}", node.value());
+    front.address = etcd_url(configuration, node);
+    front.program = *program;
+    front.flags = front_flags(configuration, node);
+    front.await = std::bind_front(await_front, std::cref(host), node);
   }
-  const std::string what = process.state() == ProcessState::stopped
-                               ? "ended with " + process.reap().value_or("an error")
-                               : "does not listen";
-  (void)end_fronts(fronts, {front_file(fronts.configuration, node, "pid")}, true);
-  const auto log = front_file(fronts.configuration, node, "log");
-  return Error{ErrorCode::io,
-               fmt::format("the etcd front of node {} at {} {}. {}", node.value(),
-                           etcd_url(fronts.configuration, node), what, quote_log(log, log_begin))};
-}
-
-Result<void> start_front(const EtcdFronts& fronts, const std::filesystem::path& program,
-                         NodeId node, bool anew) {
-  const config::Configuration& configuration = fronts.configuration;
-  const auto pid_file = front_file(configuration, node, "pid");
-  const auto earlier = read_pid_file(pid_file);
-  if (!anew && earlier && earlier->state() != ProcessState::stopped && !earlier->is_stopping()) {
-    fronts.tell(fmt::format("the etcd front of node {} is already {} (process {})", node.value(),
-                            to_string(earlier->state()), earlier->pid));
-    return {};
-  }
-  RETURN_IF_ERROR(end_fronts(fronts, {pid_file}, false));
-  const auto log = front_file(configuration, node, "log");
-  const auto log_begin = rotate_log(log);
-  ASSIGN_OR_RETURN(
-      pid,
-      spawn({program, front_flags(configuration, node), fronts.die_with_parent, pid_file}, log));
-  const Process process = Process::find(pid);
-  if (auto written = write_pid_file(pid_file, process); !written) {
-    ::kill(pid, SIGKILL);  // no command could find it again
-    return Error{ErrorCode::io, fmt::format("cannot start the etcd front of node {}: {}",
-                                            node.value(), written.error().message)};
-  }
-  RETURN_IF_ERROR(await_front(fronts, node, process, log_begin));
-  fronts.tell(fmt::format("started the etcd front of node {} (process {})", node.value(), pid));
-  return {};
+  return fronts;
 }
 
 }  // namespace
@@ -244,7 +199,7 @@ std::map<NodeId, ProcessState> front_states(const config::Configuration& configu
   for (const NodeId node : configuration.nodes_here()) {
     const auto address = configuration.etcd.addresses.find(node);
     if (address == configuration.etcd.addresses.end()) continue;
-    if (const auto process = read_pid_file(front_file(configuration, node, "pid"))) {
+    if (const auto process = read_pid_file(configuration.data_dir / (front_name(node) + ".pid"))) {
       states[node] = process->state();
     } else {
       const bool is_open = !listening_sockets(::getpid(), address->second.port).empty();
@@ -254,31 +209,8 @@ std::map<NodeId, ProcessState> front_states(const config::Configuration& configu
   return states;
 }
 
-Result<void> EtcdFronts::start(bool anew) const {
-  std::vector<NodeId> nodes = configuration.nodes_here();
-  std::erase_if(nodes,
-                [this](NodeId node) { return !configuration.etcd.addresses.contains(node); });
-  if (anew) {
-    auto unnamed = front_pid_files(configuration);
-    for (const NodeId node : nodes) std::erase(unnamed, front_file(configuration, node, "pid"));
-    RETURN_IF_ERROR(end_fronts(*this, unnamed, false));
-  }
-  if (nodes.empty()) return {};
-  ASSIGN_OR_RETURN(found, prepare_fronts(*this));
-  std::vector<std::string> problems;
-  for (const NodeId node : nodes) {
-    auto started = start_front(*this, found, node, anew);
-    if (started) continue;
-    // What keeps one front from starting again must not take the others down.
-    if (anew || started.error().code == ErrorCode::shutting_down) return started;
-    problems.push_back(started.error().message);
-  }
-  if (problems.empty()) return {};
-  return Error{ErrorCode::io, fmt::format("{}", fmt::join(problems, "\n"))};
-}
-
-Result<void> EtcdFronts::stop(bool kill) const {
-  return end_fronts(*this, front_pid_files(configuration), kill);
+CompanionKind etcd_front_kind() {
+  return {"etcd-", "the etcd front", describe_fronts};
 }
 
 }  // namespace paxledger::local_cluster
