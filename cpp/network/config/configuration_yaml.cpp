@@ -231,9 +231,10 @@ void read_cluster_name(YamlDocument& document, const YamlSection& top, Configura
   top.read("cluster", target.cluster);
   if (!node || document.failed()) return;
   if (!is_plain_name(target.cluster)) {
-    document.fail(node->Mark(), "found " + found(*node) +
-                                    " for cluster, expected a name of 1 to 64 letters, digits, "
-                                    "'-', '_' and '.'");
+    document.fail(node->Mark(),
+                  "found " + found(*node) +
+                      " for cluster, expected a name of 1 to 64 letters from A to Z, digits, "
+                      "'-', '_' and '.'");
   }
   target.cluster_id = ledger::cluster_id(target.cluster);
 }

@@ -1,9 +1,9 @@
 #include "network/config/sites.hpp"
 
 #include <algorithm>
-#include <cctype>
 
 #include "network/config/configuration.hpp"
+#include "network/config/letters.hpp"
 #include "network/config/quantities.hpp"
 #include "network/config/yaml_section.hpp"
 
@@ -11,6 +11,7 @@ namespace paxledger::config {
 namespace {
 
 constexpr Duration kRoundTripMax = std::chrono::seconds(10);
+constexpr std::size_t kNameCharactersMax = 64;
 
 const Site* site_of_node(const Sites& sites, NodeId node) {
   const auto site = std::ranges::find_if(
@@ -23,7 +24,13 @@ bool is_site_name(const std::string& name) {
   for (const char* const reserved : {"all", "leader", "follower", "random"}) {
     if (name == reserved) return false;
   }
-  return is_plain_name(name) && std::isalpha(static_cast<unsigned char>(name.front())) != 0;
+  std::size_t characters = 0;
+  for (std::string_view rest = name; !rest.empty(); ++characters) {
+    const std::size_t bytes = letter_bytes(rest);
+    if (bytes == 0 && (characters == 0 || !is_plain_name(rest.substr(0, 1)))) return false;
+    rest.remove_prefix(std::max<std::size_t>(bytes, 1));
+  }
+  return characters > 0 && characters <= kNameCharactersMax;
 }
 
 // Reads all names and nodes first, because a round trip may name a later site.
@@ -58,8 +65,8 @@ class SitesReader {
     const std::string& name = key.Scalar();
     if (!is_site_name(name)) {
       return refuse(key,
-                    "as a site, expected a letter and then letters, digits, '-', '_' and '.', "
-                    "but not all, leader, follower or random");
+                    "as a site, expected a letter and then up to 63 letters, digits, '-', '_' and "
+                    "'.', but not all, leader, follower or random");
     }
     if (find_site(sites_, name) != nullptr)
       return refuse(key, "a second time, expected each site once");

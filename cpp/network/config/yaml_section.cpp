@@ -9,6 +9,7 @@
 
 #include "base/bytes.hpp"
 #include "base/text.hpp"
+#include "network/config/letters.hpp"
 #include "network/config/quantities.hpp"
 #include "network/config/typed_path.hpp"
 
@@ -42,7 +43,7 @@ std::string list_of(const std::vector<std::string_view>& known) {
 std::string unknown_key(const std::string& key, const YAML::Node& value, const std::string& section,
                         const std::vector<std::string_view>& keys) {
   const std::string meant = nearest(lower_ascii(key), keys);
-  std::string text = "found the unknown key \"" + printable(key) + "\" in " + section +
+  std::string text = "found the unknown key \"" + as_typed(key) + "\" in " + section +
                      ", expected " +
                      (meant.empty() ? "one of " + list_of(keys)
                                     : "perhaps \"" + meant + "\" (known: " + list_of(keys) + ")");
@@ -108,7 +109,7 @@ void YamlDocument::warn(const YAML::Mark& mark, const std::string& text) {
 std::string found(const YAML::Node& node) {
   switch (node.Type()) {
     case YAML::NodeType::Scalar:
-      return "\"" + printable(node.Scalar()) + "\"";
+      return "\"" + as_typed(node.Scalar()) + "\"";
     case YAML::NodeType::Sequence:
       return "a list";
     case YAML::NodeType::Map:
@@ -293,7 +294,7 @@ std::filesystem::path YamlSection::read_path(std::string_view key,
   const auto file =
       text.empty() ? Error{ErrorCode::configuration, "it is empty"} : configured_folder(text, base);
   if (file) return file->path;
-  document_->fail(mark_of(key), "found \"" + printable(text) + "\"" +
+  document_->fail(mark_of(key), "found \"" + as_typed(text) + "\"" +
                                     expectation(key, "a file's path: " + file.error().message));
   return {};
 }

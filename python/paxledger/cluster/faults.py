@@ -20,7 +20,7 @@ _SIZE_MAX = 1 << 30
 
 def parse_amount(word: str) -> Any:
     """Return the number that "3", "10%" or "50ms" stands for, and any other word as it is."""
-    found = re.fullmatch(r"(-?\d+(\.\d+)?)(.*)", word)
+    found = re.fullmatch(r"(-?\d+(\.\d+)?)(.*)", word, re.ASCII)
     if found is None:
         return word
     number, fraction, unit = found.groups()

@@ -35,12 +35,23 @@ TEST(Sites, AMistakeIsRefusedWithItsLine) {
       {"west: {nodes: [3], round_trip: {east: 1ms, east: 2ms}}", "5:.*1ms as above"},
       {"west: {nodes: [3], round_trip: {west: 1ms}}", "5:.*another site"},
       {"leader: {nodes: [3]}", "5:.*but not all, leader"},
+      {"zürich west: {nodes: [3]}", "5:.*\"zürich west\" as a site"},
+      {"3a: {nodes: [3]}", "5:.*expected a letter"},
+      {"\"a\\u202eb\": {nodes: [3]}", "5:.*\"a.xe2.x80.xaeb\" as a site"},
       {"east: {nodes: [3]}", "5:.*a second time"},
       {"", "4:.*node 3 in no site"}};
   for (const auto& [site, message] : refusals) {
     const auto read = with_second_site(site);
     ASSERT_FALSE(read.ok()) << site;
     EXPECT_THAT(read.error().message, testing::ContainsRegex("^c.yaml:" + message));
+  }
+}
+
+TEST(Sites, ANameMayHaveLettersOfAnyScript) {
+  for (const std::string name : {"zürich", "são-paulo.1", "Αθήνα", "東京", "서울", "मुंबई"}) {
+    const auto read = with_second_site(name + ": {nodes: [3], round_trip: {east: 9ms}}");
+    ASSERT_TRUE(read.ok()) << read.error().message;
+    EXPECT_NE(find_site(read->sites, name), nullptr);
   }
 }
 
