@@ -103,6 +103,11 @@ def ring(status: Any, cut: Iterable[tuple[int, int]]) -> str:
         label = (node.role if runs else node.state) or "no answer"
         if node.role and node.votes is False:
             label = "spare"
+        if node.site:
+            parts.append(
+                f'<text x="{x + side * (radius + 8):.0f}" y="{y - 12:.0f}" text-anchor="{anchor}" '
+                f'font-size="14" font-style="italic" fill="#808080">{html.escape(node.site)}</text>'
+            )
         parts.append(
             f'<circle cx="{x:.0f}" cy="{y:.0f}" r="{radius}" fill="{fill}" '
             f'stroke="{outline}" stroke-width="2"/>'

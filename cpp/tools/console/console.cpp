@@ -58,9 +58,16 @@ std::optional<std::string> Console::refusal_without_token(const Json& command) {
 std::shared_ptr<EventLog::Reader> Console::read_events(Rights rights) {
   Json nodes = Json::array();
   for (const NodeId node : configuration_.node_ids()) nodes.push_back(node.value());
+  Json sites = Json::array();
+  for (const config::Site& site : configuration_.sites) {
+    Json members = Json::array();
+    for (const NodeId node : site.nodes) members.push_back(node.value());
+    sites.push_back({{"name", site.name}, {"nodes", std::move(members)}});
+  }
   return events_.read({{"type", "cluster"},
                        {"name", configuration_.cluster},
                        {"nodes", std::move(nodes)},
+                       {"sites", std::move(sites)},
                        {"read_only", granted(rights) != Rights::all},
                        {"can_undo", granted(rights) >= Rights::undo}});
 }

@@ -38,7 +38,7 @@ class BaseCluster(ABC):
     A node is named by its id, or as "leader". Methods that inject a fault return a `Fault`: a
     `with` block undoes it at the end. Faults on the same link add up.
 
-    For a fault of links, the name of a site or "all" can take the place of a node.
+    In a fault, the name of a site or "all" can take the place of a node.
 
     Attributes:
         ids: The ids of the nodes.
@@ -127,7 +127,7 @@ class BaseCluster(ABC):
     # ---- faults of nodes
 
     def kill(self, node: NodeName) -> Fault:
-        """Kill a node, as `kill -9` does. Undoing it starts the node again.
+        """Kill a node or a site, as `kill -9` does. Undoing it starts these nodes again.
 
         Example:
             >>> with cluster.kill("leader") as fault:
@@ -137,7 +137,7 @@ class BaseCluster(ABC):
         return self._halt("kill", node)
 
     def pause(self, node: NodeName) -> Fault:
-        """Pause a node: it keeps its connections, but does not answer.
+        """Pause a node or a site: it keeps its connections, but does not answer.
 
         Example:
             >>> with cluster.pause(3):
@@ -147,27 +147,28 @@ class BaseCluster(ABC):
         return self._halt("pause", node)
 
     def resume(self, node: NodeName) -> None:
-        """Resume a paused node."""
-        self._order("resume", self._id(node))
+        """Resume a paused node or site."""
+        for each in self._with_process(self._named(node)[1]):
+            self._order("resume", each)
         self.faults()
 
     def stop(self, node: NodeName) -> None:
-        """Stop a node, or do nothing if it is stopped."""
+        """Stop a node or a site, or do nothing if it is stopped."""
         self._halt("stop", node)
 
     @abstractmethod
     def start(self, node: NodeName) -> Any:
-        """Start a node, or do nothing if it runs."""
+        """Start a node or a site, or do nothing if it runs."""
 
     def restart(self, node: NodeName) -> None:
-        """Stop a node and start it again.
+        """Stop a node or a site, and start it again.
 
         Example:
             >>> cluster.restart("leader")
         """
-        node = self._id(node)
-        self.stop(node)
-        self.start(node)
+        for each in self._named(node)[1]:
+            self.stop(each)
+            self.start(each)
 
     def wipe(self, node: NodeName) -> None:
         """Delete the data of a node, as if its disk was lost."""
@@ -208,17 +209,24 @@ class BaseCluster(ABC):
         self._set_vote(self._id(node), False, timeout)
 
     def _halt(self, kind: str, node: NodeName) -> Fault:
-        node = self._id(node)
+        name, named = self._named(node)
         with self._changing:
-            was_running = self._states()[node] == "running"
+            nodes = self._with_process(named)
+            running = [each for each in nodes if self._states()[each] == "running"]
             try:
-                self._order(kind, node)
-                return self._begin(Fault(self, f"{kind} {node}", (node,), {}, self._now()))
+                for each in nodes:
+                    self._order(kind, each)
+                return self._begin(Fault(self, f"{kind} {name}", tuple(nodes), {}, self._now()))
             except KeyboardInterrupt:
                 # The caller gets no fault, so no `with` block could undo it.
-                if was_running and kind != "stop":
-                    self.start(node)
+                for each in running if kind != "stop" else ():
+                    self.start(each)
                 raise
+
+    def _with_process(self, nodes: list[int]) -> list[int]:
+        """Leave out stopped nodes. If all are stopped they stay, so that the order reports it."""
+        states = self._states()
+        return [node for node in nodes if states[node] != "stopped"] or nodes
 
     # ---- faults of links
 
@@ -493,20 +501,33 @@ class BaseCluster(ABC):
         with self._changing:
             if fault not in self.faults():
                 return
-            self._faults.remove(fault)
-            try:
-                if fault._links:
-                    self._apply_link_faults(fault._links, f"undo {fault.text}")
-                elif fault.kind != "pause":
-                    self.start(fault.nodes[0])
-                elif not any(
-                    (each.kind, each.nodes) == ("pause", fault.nodes) for each in self._faults
-                ):
-                    self._order("resume", fault.nodes[0])
-            except BaseException:
-                self._faults.append(fault)  # The caller can try again.
-                raise
+            if fault._links:
+                self._mend_links(fault)
+            else:
+                self._revive_nodes(fault)
+            if fault in self._faults:  # `start` drops it once all of its nodes run.
+                self._faults.remove(fault)
             fault._note_end(self._now())
+
+    def _mend_links(self, fault: Fault) -> None:
+        self._faults.remove(fault)
+        try:
+            self._apply_link_faults(fault._links, f"undo {fault.text}")
+        except BaseException:
+            self._faults.append(fault)  # The caller can try again.
+            raise
+
+    def _revive_nodes(self, fault: Fault) -> None:
+        """Start or resume the nodes of a fault, but not those that another one keeps paused."""
+        states = self._states()
+        pauses = [each for each in self._faults if each.kind == "pause" and each is not fault]
+        for node in fault.nodes:
+            if states[node] != _STATE_AFTER[fault.kind]:
+                continue
+            if fault.kind != "pause":
+                self.start(node)
+            elif not any(node in each.nodes for each in pauses):
+                self._order("resume", node)
 
     def _repr_mimebundle_(self, **_: Any) -> Any:
         """Show the live console in a notebook; `_repr_html_` is what stays without a kernel."""

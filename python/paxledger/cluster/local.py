@@ -29,7 +29,7 @@ from paxledger.cluster import cells
 from paxledger.cluster.base import BaseCluster, NodeName
 from paxledger.cluster.faults import Fault, Link, LinkEffect
 from paxledger.cluster.ports import PortBlock
-from paxledger.cluster.sites import Sites, as_setting, checked_sites
+from paxledger.cluster.sites import Sites, as_setting, checked_sites, site_of
 from paxledger.cluster.status import ClusterStatus
 from paxledger.codecs import Codec
 from paxledger.errors import (
@@ -196,7 +196,7 @@ class Cluster(BaseCluster):
         """Start all nodes, or one, and wait until they serve requests.
 
         Args:
-            node: The node; by default all that do not run.
+            node: A node or a site; by default all that do not run.
             timeout: Seconds to wait for all nodes.
 
         Returns:
@@ -213,10 +213,9 @@ class Cluster(BaseCluster):
         """
         if node is None:
             self._usable.up(timeout)
-        elif self._states()[self._id(node)] == "paused":
-            self._usable.resume(self._id(node))
         else:
-            self._usable.start(self._id(node))
+            for each in self._named(node)[1]:
+                self._order("resume" if self._states()[each] == "paused" else "start", each)
         self.faults()
         return self
 
@@ -421,6 +420,7 @@ class Cluster(BaseCluster):
             addresses = {"endpoint": settings["client"], "http": settings["http"]}
             reports[node] = {"id": node, "state": state, "pid": pids.get(node), **addresses}
             reports[node]["directory"] = settings["directory"]
+            reports[node]["site"] = site_of(self.sites, node)
         for node, state in self._usable.fronts():
             reports[node]["etcd_front"] = state
         # An older connection may not know yet that a node restarted.
@@ -508,7 +508,7 @@ class Cluster(BaseCluster):
 
     def _note_others(self, states: Mapping[int, str], links: dict[Link, LinkEffect]) -> None:
         killed = self._usable.faults()["killed"]  # A node stays in this list while it starts again.
-        stopped = {(fault.kind, fault.nodes[0]) for fault in self._faults if not fault._links}
+        stopped = {(fault.kind, node) for fault in self._faults for node in fault.nodes}
         for node, state in states.items():
             kind = "pause" if state == "paused" else "kill"
             is_fault = state == "paused" or (state == "stopped" and node in killed)

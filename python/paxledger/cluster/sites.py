@@ -34,3 +34,8 @@ def checked_sites(sites: Sites, nodes: int) -> Sites:
     except ConfigurationError as error:
         # The message begins with a place in a text that the user has never seen.
         raise ConfigurationError(f"invalid sites: {str(error).partition(': ')[2]}") from None
+
+
+def site_of(sites: Sites, node: int) -> str:
+    """Return the name of the site of a node, or an empty text."""
+    return next((name for name, site in sites.items() if node in site["nodes"]), "")

@@ -13,6 +13,7 @@ from paxledger import _core, display
 
 _COLUMNS: dict[str, Callable[[NodeStatus], str]] = {
     "node": lambda node: str(node.id),
+    "site": lambda node: node.site,
     "state": lambda node: node.state,
     "votes": lambda node: {True: "yes", False: "no", None: ""}[node.votes],
     "role": lambda node: node.role or "",
@@ -50,6 +51,7 @@ class NodeStatus:
         directory: The path of its data.
         version: The release of its program, such as "0.2.0".
         preferred: Whether `prefer_leader` names it, as the node itself says.
+        site: The name of its site; empty if the cluster has no sites.
 
     Example:
         >>> node = cluster.node(1)
@@ -74,6 +76,7 @@ class NodeStatus:
     directory: str = ""
     version: str = ""
     preferred: bool = False
+    site: str = ""
 
 
 class ClusterStatus(tuple[NodeStatus, ...]):
@@ -213,7 +216,8 @@ class ClusterStatus(tuple[NodeStatus, ...]):
         return serving and len({node.head for node in nodes}) == 1
 
     def _table(self) -> tuple[list[str], list[list[str]]]:
-        return list(_COLUMNS), [[cell(node) for cell in _COLUMNS.values()] for node in self]
+        names = [name for name in _COLUMNS if name != "site" or any(node.site for node in self)]
+        return names, [[_COLUMNS[name](node) for name in names] for node in self]
 
     def _topics(self) -> list[tuple[str, str]]:
         """Return the lines between the table and the verdict."""

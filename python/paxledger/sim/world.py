@@ -17,7 +17,7 @@ from paxledger import _core
 from paxledger.chain import Block, Chain
 from paxledger.cluster.base import BaseCluster, NodeName
 from paxledger.cluster.faults import Fault, Link, LinkEffect, parse_size
-from paxledger.cluster.sites import Sites
+from paxledger.cluster.sites import Sites, site_of
 from paxledger.cluster.status import ClusterStatus
 from paxledger.codecs import Codec, find_codec
 from paxledger.errors import BadRequest, CompareFailed, NoQuorum, Timeout, error_of
@@ -405,9 +405,9 @@ class World(BaseCluster):
     # ---- for BaseCluster
 
     def start(self, node: NodeName | None = None) -> World:
-        """Start a node, by default all that are stopped or paused."""
+        """Start a node or a site, by default all that are stopped or paused."""
         states = self._states()
-        for each in self.ids if node is None else [self._id(node)]:
+        for each in self.ids if node is None else self._named(node)[1]:
             action = {"stopped": "start", "paused": "resume"}.get(states[each])
             if action is not None:
                 self._apply(action, node=each)
@@ -546,7 +546,10 @@ class World(BaseCluster):
             >>> [node.state for node in world.status()]
             ['running', 'running', 'running']
         """
-        status = ClusterStatus.of({"id": id, **self._simulation.status(id)} for id in self.ids)
+        status = ClusterStatus.of(
+            {"id": id, "site": site_of(self.sites, id), **self._simulation.status(id)}
+            for id in self.ids
+        )
         return self._with_faults(status) if self._faults else status
 
     def chain(self, node: NodeName | None = None) -> Chain:

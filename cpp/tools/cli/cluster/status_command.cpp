@@ -146,6 +146,15 @@ std::string experiment_text(const Connection& connection, const std::vector<std:
   return lines;
 }
 
+// Returns an empty text for a node in no site.
+std::string site_of(const Connection& connection, NodeId node) {
+  if (!connection.configuration) return {};
+  for (const config::Site& site : connection.configuration->sites) {
+    if (std::ranges::count(site.nodes, node) != 0) return site.name;
+  }
+  return {};
+}
+
 // Passes each answer on whole, because a node of another release may have other fields.
 Json nodes_json(const Connection& connection, const std::vector<NodeReport>& nodes) {
   Json list = Json::array();
@@ -154,6 +163,8 @@ Json nodes_json(const Connection& connection, const std::vector<NodeReport>& nod
     Json& json = list.emplace_back(connection.identity(endpoint));
     if (!node.process.empty()) json["process"] = node.process;
     if (!node.etcd_front.empty()) json["etcd_front"] = node.etcd_front;
+    if (const std::string site = site_of(connection, NodeId(node.node)); !site.empty())
+      json["site"] = site;
     json["reachable"] = node.is_reachable;
     if (node.is_parsed) json.update(parse(node.answer));
     if (!node.is_reachable) json["error"] = node.error;

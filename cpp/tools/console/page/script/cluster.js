@@ -10,10 +10,11 @@ export class Cluster {
   #lostAt = null;            // since when no leader has a majority
   #tops = [0, 0];            // the greatest height at the last two samples
 
-  constructor({nodes, read_only, can_undo, plan}, address = "http://127.0.0.1:7301/") {
+  constructor({nodes, sites, read_only, can_undo, plan}, address = "http://127.0.0.1:7301/") {
     this.plan = plan;        // of a simulated cluster
     this.address = address;  // for links; in a notebook, where `paxledger sim --play` serves this page
     this.nodes = new Map(nodes.map(id => [id, {node: id, state: "", role: "", ballot: "", problem: "", height: 0}]));
+    this.sites = sites ?? (plan && JSON.parse(plan).network.sites) ?? [];   // each has `name` and `nodes`
     this.canChange = !read_only;
     this.canUndo = can_undo === true;
   }
@@ -77,6 +78,7 @@ export class Cluster {
   }
 
   clock(time) { return this.plan ? `${(time / 1000).toFixed(3)} s` : clock(time); }
+  siteOf(id) { return this.sites.find(({nodes}) => nodes.includes(id)); }
   fault(from, to) { return this.links.get(`${from}>${to}`); }
   isCut(from, to) { return this.fault(from, to)?.block ?? false; }
   get top() { return Math.max(...[...this.nodes.values()].map(node => node.height)); }

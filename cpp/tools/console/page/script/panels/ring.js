@@ -4,6 +4,7 @@ import {capitalize, format} from "../words.js";
 
 const FLIGHT_MS = 250;        // how long a message is seen on its way; a real one takes less than a millisecond
 const ROUND_MS = 1300;        // how often a round of ordinary messages is shown
+const SITE_LETTERS_MAX = 14;  // a longer name would leave the picture
 
 const RING = {width: 860, height: 570, x: 430, rx: 222, top: 60, high: 450};
 
@@ -32,7 +33,8 @@ export class RingPanel {
   constructor(cluster, send) {
     this.cluster = cluster;
     this.send = send;
-    const ids = [...cluster.nodes.keys()].sort((a, b) => a - b);
+    const place = id => cluster.sites.indexOf(cluster.siteOf(id));     // the nodes of a site are neighbours
+    const ids = [...cluster.nodes.keys()].sort((a, b) => place(a) - place(b) || a - b);
     this.radius = ids.length > 7 ? 38 : 48;
     this.#arrange(ids);
     this.#links.append(...ids.flatMap(a => ids.filter(b => b > a).map(b => this.#makeLink(a, b))));
@@ -72,13 +74,16 @@ export class RingPanel {
     const shift = upright ? (radius < 48 ? 42 : 22) * Math.sign(Math.sin(angle)) : 0;
     const at = (left ? -1 : 1) * (radius + 16);
     const line = (name, dy) => h("tspan", {class: name, x: at, dy});
-    const circle = h("circle", {r: radius});
-    return h("g", {"data-id": id, "aria-label": `Node ${id}`, transform: `translate(${x} ${y})`,
+    const circle = h("circle", {r: radius}), site = this.cluster.siteOf(id)?.name;
+    return h("g", {"data-id": id, "aria-label": `Node ${id}${site ? ` in ${site}` : ""}`,
+                   transform: `translate(${x} ${y})`,
                    ...this.cluster.canChange && {onclick: () => this.#openNodeMenu(id, circle)}},
              circle, h("text", {class: "number", "text-anchor": "middle", dy: "0.36em"}, id),
              h("text", {y: shift, "text-anchor": left ? "end" : "start"},
                line("role", "-0.4em"), line("second", "1.3em"), line("third", "1.2em")),
-             h("circle", {class: "focus", r: radius + 10}));
+             h("circle", {class: "focus", r: radius + 10}),
+             ...site ? [h("text", {class: "site", x: at, y: shift - 38, "text-anchor": left ? "end" : "start"},
+                          shortened(site))] : []);
   }
 
   #makeLink(a, b) {
@@ -218,6 +223,11 @@ export class RingPanel {
       ?? [act("start")];
     if (state === "running" && links.length)
       items.push(["Isolate", {action: "links", links, fault: {block: true}}]);
+    const site = this.cluster.siteOf(id), outside = others.filter(other => !site?.nodes.includes(other));
+    if (site?.nodes.length > 1 && outside.length) {
+      const across = site.nodes.flatMap(inside => outside.flatMap(other => [[inside, other], [other, inside]]));
+      items.push([`Isolate ${site.name}`, {action: "links", links: across, fault: {block: true}}]);
+    }
     if (links.some(link => this.cluster.fault(...link)))
       items.push(["Heal its links", {action: "links", links, fault: {}}]);
     if (state === "running" && role !== "leader" && this.cluster.votes(id))
@@ -264,6 +274,8 @@ export class RingPanel {
     for (const type of ["pointerup", "pointerleave", "pointercancel"]) svg.addEventListener(type, end);
   }
 }
+
+const shortened = name => name.length > SITE_LETTERS_MAX ? `${name.slice(0, SITE_LETTERS_MAX - 1)}…` : name;
 
 // The labels of two links must fit side by side.
 const linkLabel = text => text.replace(/( 100 %)? above/, " >");
