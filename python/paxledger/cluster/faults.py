@@ -20,15 +20,15 @@ _SIZE_MAX = 1 << 30
 
 def parse_amount(word: str) -> Any:
     """Return the number that "3", "10%" or "50ms" stands for, and any other word as it is."""
-    found = re.fullmatch(r"(-?\d+(\.\d+)?)(.*)", word, re.ASCII)
+    found = re.fullmatch(r"(-?(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?)(.*)", word, re.ASCII)
     if found is None:
         return word
-    number, fraction, unit = found.groups()
+    number, unit = found.groups()
     if unit == "%":
         return float(number) * 0.01
     if unit:
         return math.copysign(_core.parse_duration(word.removeprefix("-")), float(number))
-    return float(number) if fraction else int(number)
+    return int(number) if number.removeprefix("-").isdigit() else float(number)
 
 
 def parse_size(size: int | str) -> int:

@@ -12,27 +12,25 @@ import heapq
 import inspect
 import itertools
 import math
-import shlex
+import warnings
 from collections.abc import Callable, Iterable
 from random import Random
 from typing import Any, NamedTuple, Protocol
 
 from pydantic import BaseModel, ConfigDict, Field, field_serializer, model_validator
 
-from paxledger.cluster.faults import Fault, parse_amount, parse_size
-from paxledger.errors import BadRequest, NoQuorum
+from paxledger.cluster.faults import Fault
+from paxledger.errors import NoQuorum
+from paxledger.lab.words import ACTIONS as ACTIONS
+from paxledger.lab.words import CHECK_FAULTS as CHECK_FAULTS
+from paxledger.lab.words import CLIENT_FAULTS as CLIENT_FAULTS
+from paxledger.lab.words import FAULTS as FAULTS
+from paxledger.lab.words import doubts_about, is_plain_partition
+from paxledger.lab.words import parse as parse
 
-# Methods of a cluster that a schedule may call. Those of the first line can be undone.
-FAULTS = "kill pause cut partition isolate drop delay duplicate reorder crash".split()
-ACTIONS = [*FAULTS, *"stop start restart resume wipe reconnect heal lead".split()]
-ACTIONS += ["disk_fault", "clock_fault"]  # Only simulated clusters have these.
-CLIENT_FAULTS = ("kill_client", "pause_client", "cut_client", "lose_reply")
-CHECK_FAULTS = ("stall_client", "lose_majority", "lag_follower")  # Only `check` has these.
-ACTIONS += [*CLIENT_FAULTS, *CHECK_FAULTS]
 _NODE_PARAMETERS = ("node", "a", "b", "groups")
 _ROLES = ("leader", "follower", "random")
-_OF_LINKS = "cut partition isolate drop delay duplicate reorder reconnect".split()
-_OPTIONS_WITH_VALUE = ("above", "jitter")
+_OF_ONE_NODE = ("crash", "wipe", "lead", "disk_fault", "clock_fault")
 _LEADER_WAIT_S = 5.0
 
 
@@ -70,9 +68,9 @@ def at(time: float, action: str | Callable[[Any], Any], *, duration: float | Non
     Args:
         time: Seconds since the start of the experiment.
         action: A method of the cluster with its arguments, as in `paxledger fault`:
-            "kill leader", "cut 1 2 --one-way", "delay 1 2 50ms", "partition 1 2 | 3 4 5". A node is
-            an id, "leader", "follower" or "random". Faults of links also take "all" or a site, as
-            in "drop all 10%" and "isolate tokyo". "drop 2 100% --above 1400B" loses only large
+            "kill leader", "cut 1 2 --one-way", "delay 1 2 50ms", "partition 1,2 3,4,5". A node is
+            an id, "leader", "follower" or "random". Faults also take "all" or a site, as
+            in "drop all 10%" and "kill tokyo". "drop 2 100% --above 1400B" loses only large
             messages, and "lead 3" moves the lead. Or a function that takes the cluster.
             Or a fault of a client: "kill_client", "pause_client", "cut_client" or "lose_reply",
             with the name of a workload, a role or a worker, or else for a random one.
@@ -109,50 +107,6 @@ def every(
     """
     first = interval if start is None else start
     return Action(time=first, action=action, duration=duration, interval=interval, until=until)
-
-
-def parse(text: str) -> tuple[str, list[Any], dict[str, Any]]:
-    """Split an action into the name of a method, its arguments and its options.
-
-    Example:
-        >>> parse("delay 1 2 50ms --jitter=5ms --one-way")
-        ('delay', [1, 2, 0.05], {'jitter': 0.005, 'one_way': True})
-        >>> parse("drop 2 100% --above 1400B")
-        ('drop', [2, 1.0], {'above': 1400})
-        >>> parse("partition 1 leader | 3 4 5")
-        ('partition', [[1, 'leader'], [3, 4, 5]], {})
-    """
-    words = shlex.split(text)
-    if not words or words[0] not in ACTIONS:
-        raise ValueError(f"unknown action: {text!r}; use one of {', '.join(ACTIONS)}")
-    arguments: list[Any] = []
-    options: dict[str, Any] = {}
-    rest = iter(words[1:])
-    for word in rest:
-        if word.startswith("--"):
-            name, _, value = word[2:].partition("=")
-            if name in _OPTIONS_WITH_VALUE and not value:
-                value = next(rest, "")
-            options[name.replace("-", "_")] = _option_value(name, value)
-        else:
-            arguments.append(
-                word if words[0] in CLIENT_FAULTS + CHECK_FAULTS else parse_amount(word)
-            )
-    if words[0] == "partition":
-        groups = itertools.groupby(arguments, lambda word: word == "|")
-        arguments = [list(group) for separator, group in groups if not separator]
-    return words[0], arguments, options
-
-
-def _option_value(name: str, text: str) -> Any:
-    if name in _OPTIONS_WITH_VALUE and not text:
-        raise ValueError(f"--{name} needs a value")
-    if name != "above":
-        return parse_amount(text) if text else True
-    try:
-        return parse_size(text)
-    except BadRequest as error:
-        raise ValueError(f"--above: {error}") from None
 
 
 class Clients(Protocol):
@@ -290,6 +244,8 @@ class Player:
         name, arguments, options = parse(text)
         if name in CHECK_FAULTS:
             raise ValueError(f"{text!r}: only lab.check has this fault")
+        if is_plain_partition(text) and self._are_all_nodes(arguments[0]):
+            arguments = [[each] for each in arguments[0]]  # One group of all would cut nothing.
         method = getattr(self._cluster, name, None)
         if method is None:
             raise ValueError(f"{text!r}: this cluster has no {name!r}")
@@ -305,6 +261,12 @@ class Player:
             raise ValueError(f"{text!r}: {failure}") from None
         return method, bound
 
+    def _are_all_nodes(self, names: list[Any]) -> bool:
+        sites = self._cluster.sites
+        named = _flat([sites[name]["nodes"] if name in sites else name for name in names])
+        roles = [name for name in named if name in _ROLES]
+        return len(roles) + len(set(named) - set(roles)) >= len(self._cluster.ids)
+
     def _check(self, text: str) -> None:
         _, bound = self._bind(text)
         if bound.arguments.get("b") is None and isinstance(bound.arguments.get("seconds"), int):
@@ -312,11 +274,20 @@ class Player:
         ids, sites = self._cluster.ids, self._cluster.sites
         for node in _nodes_of(bound):
             if node == "all" or node in sites:
-                if parse(text)[0] not in _OF_LINKS:
-                    raise ValueError(f"{text!r}: only a fault of links takes {node}; name one node")
+                if parse(text)[0] in _OF_ONE_NODE:
+                    raise ValueError(f"{text!r}: this action takes one node, and not {node}")
             elif node is not None and node not in _ROLES and node not in ids:
                 also = f" and the sites {', '.join(sites)}" if sites else ""
                 raise ValueError(f"{text!r}: there is no node {node}, only {ids}{also}")
+        doubts = list(doubts_about(text))
+        if is_plain_partition(text) and len(bound.args) == 1:
+            names = [str(each) for each in bound.args[0]]
+            doubts.append(
+                f"{text!r} cuts these nodes off from all others, but `paxledger fault` cuts them "
+                f"off from each other; write {','.join(names)} or {' | '.join(names)}"
+            )
+        for doubt in doubts:
+            warnings.warn(doubt, stacklevel=4)
 
     def _call(self, action: str | Callable[[Any], Any]) -> Any:
         if not isinstance(action, str):

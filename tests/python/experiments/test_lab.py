@@ -20,7 +20,7 @@ from lab_cluster import _three, lab_cluster
 
 from paxledger import NoQuorum, lab, sim
 from paxledger.cluster.local import Cluster
-from paxledger.lab import schedule
+from paxledger.lab import schedule, words
 from paxledger.lab.checks import checking, findings, roles
 from paxledger.lab.experiments import comparison, experiment, load, plots, result, workload
 from waiting import scaled, wait_until
@@ -351,7 +351,8 @@ def test_the_examples_in_docstrings_hold(
     found = lab.run(lab_cluster, lab.Workload(rate=200), killed, duration=1.5)
     names = {**vars(lab), "cluster": lab_cluster, "result": found, "Random": Random}
     of_checks = (checking, findings, roles)
-    for module in (*of_checks, comparison, experiment, load, plots, result, schedule, workload):
+    of_experiments = (comparison, experiment, load, plots, result, workload)
+    for module in (*of_checks, *of_experiments, schedule, words):
         for test in doctest.DocTestFinder(exclude_empty=True).find(module, extraglobs=names):
             lab_cluster.heal()
             doctest.DebugRunner().run(test)

@@ -48,7 +48,7 @@ def test_overlapping_faults_keep_their_own_times():
     ("action", "message"),
     [
         ("isolate north", "no node north, only .* the sites east, west"),
-        ("kill east", "only a fault of links"),
+        ("lead east", "takes one node, and not east"),
         ("drop 2 1", "missing a required argument: 'probability'"),
         ("delay leader 50", "the time needs a unit"),
         ("delay east west", "missing a required argument: 'seconds'"),
@@ -90,3 +90,56 @@ def test_simulated_clients_wait_for_distant_nodes():
     far = {**SITES, "east": {"nodes": [1, 2], "round_trip": {"west": "230ms"}}}
     result = sim.run(sites=far, duration=6)
     assert set(result.operations["outcome"]) == {"ok"}
+
+
+@pytest.fixture(scope="module")
+def live():
+    with paxledger.Cluster(nodes=3, sites=SITES) as cluster:
+        yield cluster
+
+
+@pytest.fixture(params=["simulated", "live"])
+def cluster(request):
+    cluster = sim.World(sites=SITES) if request.param != "live" else request.getfixturevalue("live")
+    cluster.heal()
+    return cluster
+
+
+def states(cluster):
+    return [node.state for node in cluster.status()]
+
+
+@pytest.mark.parametrize(("kind", "state"), [("kill", "stopped"), ("pause", "paused")])
+def test_a_site_is_halted_and_revived_as_one_fault(cluster, kind, state):
+    before = len(cluster._fault_history)
+    with getattr(cluster, kind)("east") as fault:
+        assert states(cluster) == [state, state, "running"]
+        assert cluster.faults() == [fault] and fault.text == f"{kind} east"
+    assert states(cluster) == ["running"] * 3 and cluster._fault_history[before:] == [fault]
+
+
+def test_the_fault_of_a_site_leaves_those_of_its_nodes_in_place():
+    world = sim.World(sites=SITES)
+    with world.kill(1):
+        world.kill("east").undo()
+        assert states(world) == ["stopped", "running", "running"]
+    with world.pause(2):
+        world.pause("east").undo()
+        assert states(world) == ["running", "paused", "running"]
+    world.kill("all")
+    assert states(world.start("east")) == ["running", "running", "stopped"]
+
+
+def test_the_status_names_the_sites(cluster):
+    status = cluster.status()
+    assert [node.site for node in status] == ["east", "east", "west"]
+    assert str(status).startswith("node  site  state") and "west" in status.to_html()
+    assert "site" not in str(sim.World().status())
+
+
+@pytest.mark.quick
+def test_a_site_may_have_an_accent():
+    world = sim.World(nodes=1, sites={"zürich": {"nodes": [1]}})
+    world.play(lab.at(1, "pause zürich"))
+    world.run(2)
+    assert world.node(1).site == "zürich" and world.status().faults == ("pause zürich",)

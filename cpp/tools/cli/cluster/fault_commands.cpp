@@ -1,12 +1,12 @@
 // fault: stops nodes, disturbs links, and heals them.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <chrono>
 #include <set>
 #include <thread>
 
-#include "base/text.hpp"
 #include "base/try.hpp"
 #include "network/config/quantities.hpp"
 #include "tools/cli/cluster/node_names.hpp"
@@ -21,25 +21,41 @@ using std::chrono::steady_clock;
 
 constexpr auto kPollInterval = std::chrono::milliseconds(50);
 constexpr std::uint64_t kAboveBytesMax = std::uint64_t{1} << 30;
+constexpr const char* kNodeHelp = "An id, `leader`, `follower`, `random`, a site, or `all`";
 
-// Calls a method of LocalCluster for a node: an id, or "leader".
 using NodeAction = Result<void> (local_cluster::LocalCluster::*)(NodeId);
 
-Result<ExitCode> fault_node(const CommonOptions& options, const std::string& name,
-                            NodeAction action) {
+// Calls a method of LocalCluster for each node of a name.
+Result<ExitCode> fault_nodes(const CommonOptions& options, const std::string& name,
+                             NodeAction action) {
   ASSIGN_OR_RETURN(cluster, local_cluster(options));
-  ASSIGN_OR_RETURN(node, find_named_node(options, name));
-  RETURN_IF_ERROR(((*cluster).*action)(node));
-  const auto state = local_cluster::to_string(cluster->state_of(node));
-  return print(options, {{"node", node.value()}, {"process", state}},
-               fmt::format("node {} is {}", node.value(), state));
+  ASSIGN_OR_RETURN(named, find_named_nodes(options, cluster->configuration(), {name}));
+  std::set<NodeId> nodes = named.front();
+  // Only a restart needs no process. If all nodes are stopped, the action reports that.
+  const auto is_stopped = [&](NodeId node) {
+    return cluster->state_of(node) == local_cluster::ProcessState::stopped;
+  };
+  if (action != &local_cluster::LocalCluster::restart && !std::ranges::all_of(nodes, is_stopped))
+    std::erase_if(nodes, is_stopped);
+  Json list = Json::array();
+  std::vector<std::string> lines;
+  for (const NodeId node : nodes) {
+    RETURN_IF_ERROR(((*cluster).*action)(node));
+    const auto state = local_cluster::to_string(cluster->state_of(node));
+    list.push_back({{"node", node.value()}, {"process", state}});
+    lines.push_back(fmt::format("node {} is {}", node.value(), state));
+  }
+  Json json = list.front();
+  json["nodes"] = std::move(list);
+  return print(options, json, fmt::format("{}", fmt::join(lines, "\n")));
 }
 
 struct LinkArguments {
   std::string a;
-  std::string b;         // empty: every other node
-  bool one_way = false;  // only what a sends to b
-  std::string amount;    // This text gives `delay` or `probability`.
+  std::string b;          // empty: every other node
+  bool one_way = false;   // only what a sends to b
+  std::string direction;  // of `isolate`: "in", "out", or empty for both
+  std::string amount;     // This text gives `delay` or `probability`.
   Duration delay{0};
   Duration jitter{0};
   double probability = 0;
@@ -84,12 +100,13 @@ Result<ExitCode> fault_link(const CommonOptions& options, const LinkArguments& a
   const config::Configuration& configuration = cluster->configuration();
   if (configuration.nodes.size() == 1)
     return Error{ErrorCode::bad_request, "the cluster has no other node"};
-  ASSIGN_OR_RETURN(named, find_named_nodes(options, configuration, arguments.a));
-  ASSIGN_OR_RETURN(
-      others, find_named_nodes(options, configuration, arguments.b.empty() ? "all" : arguments.b));
+  const std::vector<std::string> names{arguments.a, arguments.b.empty() ? "all" : arguments.b};
+  ASSIGN_OR_RETURN(ends, find_named_nodes(options, configuration, names));
+  const std::set<NodeId>& named = ends.front();
+  std::set<NodeId>& others = ends.back();
   // The nodes of a site keep the links among themselves.
   if (arguments.b.empty() && arguments.a != "all") {
-    for (const NodeId node : named) std::erase(others, node);
+    for (const NodeId node : named) others.erase(node);
   }
   std::vector<local_cluster::LinkFaultSetting> directions;
   const auto add = [&directions](const local_cluster::LinkFaultSetting& link) {
@@ -98,8 +115,8 @@ Result<ExitCode> fault_link(const CommonOptions& options, const LinkArguments& a
   };
   for (const NodeId node : named) {
     for (const NodeId other : others) {
-      add({node, other});
-      if (!arguments.one_way) add({other, node});
+      if (arguments.direction != "in") add({node, other});
+      if (arguments.direction != "out" && !arguments.one_way) add({other, node});
     }
   }
   if (directions.empty()) return Error{ErrorCode::bad_request, "a link needs two different nodes"};
@@ -161,27 +178,6 @@ struct PartitionArguments {
   arguments::Words groups;
   bool one_way = false;
 };
-using NodeGroups = std::vector<std::set<NodeId>>;
-
-// A single group gets all other nodes as a second one.
-Result<NodeGroups> find_groups(const CommonOptions& options,
-                               const config::Configuration& configuration,
-                               const arguments::Words& lists) {
-  NodeGroups groups;
-  for (const std::string& names : lists) {
-    groups.emplace_back();
-    for (const std::string& name : split(names, ',')) {
-      ASSIGN_OR_RETURN(nodes, find_named_nodes(options, configuration, std::string(trimmed(name))));
-      groups.back().insert(nodes.begin(), nodes.end());
-    }
-  }
-  if (groups.size() > 1) return groups;
-  groups.emplace_back();
-  for (const NodeId node : configuration.node_ids()) {
-    if (!groups.front().contains(node)) groups.back().insert(node);
-  }
-  return groups;
-}
 
 // Tells whether `a` is in an earlier group than `b`, and they share none.
 bool is_split_from(const NodeGroups& groups, NodeId a, NodeId b) {
@@ -277,9 +273,9 @@ void add_node_faults(CommandLine& line) {
   const auto node = std::make_shared<std::string>();
   const auto add = [&](const char* path, const char* summary, NodeAction action) -> Command& {
     Command& command = line.add(path, summary, [=](const CommonOptions& options) {
-      return fault_node(options, *node, action);
+      return fault_nodes(options, *node, action);
     });
-    command.option("node", *node, "Its id, or `leader`").required();
+    command.option("node", *node, kNodeHelp).required();
     return command;
   };
   using local_cluster::LocalCluster;
@@ -304,7 +300,7 @@ void add_link_faults(CommandLine& line) {
           if (read_amount != nullptr) RETURN_IF_ERROR(read_amount(*link));
           return fault_link(options, *link, change);
         });
-    command.option("a", link->a, "The id of a node, `leader`, a site, or `all`").required();
+    command.option("a", link->a, kNodeHelp).required();
     if (read_amount == nullptr) {
       command.option("b", link->b, "The other end").required();
     } else {
@@ -318,7 +314,9 @@ void add_link_faults(CommandLine& line) {
   Command& isolate =
       line.add("fault isolate", "Cut the links from a node or a site to all others",
                [=](const CommonOptions& options) { return fault_link(options, *link, cut_link); });
-  isolate.option("node", link->a, "Its id, `leader`, or a site").required();
+  isolate.option("node", link->a, kNodeHelp).required();
+  isolate.option("--one-way", link->direction, "Only what it receives (in) or sends (out)")
+      .one_of({"in", "out"});
   isolate.example("Cut node 3 off", "paxledger fault isolate 3");
 
   const auto set_delay = [=](Setting& setting) {
@@ -364,13 +362,13 @@ void add_fault_commands(CommandLine& line) {
   const auto split = std::make_shared<PartitionArguments>();
   Command& partition =
       line.add("fault partition", "Cut all links between groups of nodes", fault_partition, split);
-  partition
-      .option("groups", split->groups, "Each has ids, sites or `leader`, with commas between them")
+  partition.option("groups", split->groups, "Each has nodes or sites, with commas between them")
       .required();
   partition.option("--one-way", split->one_way, "Only messages from earlier groups to later ones");
   partition.notes =
       "A single group is cut off from all other nodes. Otherwise a node in no group keeps its "
-      "links, and one in several groups reaches each.";
+      "links, and one in several groups reaches each. The groups may also be written as in a "
+      "schedule: '1 | 2 3'.";
   partition.example("Separate node 1 from nodes 2 and 3", "paxledger fault partition 1 2,3");
   add_link_faults(line);
 

@@ -1,40 +1,108 @@
 #include "tools/cli/cluster/node_names.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
+#include <algorithm>
+#include <random>
+
+#include "base/text.hpp"
 #include "base/try.hpp"
 #include "network/config/quantities.hpp"
+#include "tools/cli/cluster/status_command.hpp"
 #include "tools/cli/connection.hpp"
 #include "tools/local_cluster/voters.hpp"
 
 namespace paxledger::cli {
+namespace {
 
-Result<NodeId> find_named_node(const CommonOptions& options, const std::string& name) {
-  if (name != "leader") {
-    if (const auto id = config::parse_decimal<std::uint32_t>(name)) return NodeId(*id);
-    return Error{ErrorCode::configuration,
-                 fmt::format("invalid node '{}': expected an id or 'leader'", name)};
-  }
+// `taken` has the nodes that must not be drawn.
+Result<NodeId> find_role(const CommonOptions& options, const std::string& role,
+                         std::set<NodeId> taken) {
   ASSIGN_OR_RETURN(connection, connect(options));
-  ASSIGN_OR_RETURN(leader, local_cluster::find_leader(*connection.client));
-  return connection.configuration->nodes[leader.endpoint].id;
+  if (role != "random") {
+    ASSIGN_OR_RETURN(found, local_cluster::find_leader(*connection.client));
+    const NodeId leader = connection.configuration->nodes[found.endpoint].id;
+    if (role == "leader") return leader;
+    taken.insert(leader);
+  }
+  std::vector<NodeId> left;
+  for (const NodeReport& node : node_status(connection)) {
+    if (node.is_reachable && !taken.contains(NodeId(node.node))) left.emplace_back(node.node);
+  }
+  if (left.empty())
+    return Error{ErrorCode::bad_request, fmt::format("no running node is left for '{}'", role)};
+  return left[std::random_device()() % left.size()];
 }
 
-Result<std::vector<NodeId>> find_named_nodes(const CommonOptions& options,
-                                             const config::Configuration& configuration,
-                                             const std::string& name) {
-  if (name == "all") return configuration.node_ids();
-  if (const auto* const site = config::find_site(configuration.sites, name)) return site->nodes;
-  if (name != "leader" && !config::parse_decimal<std::uint32_t>(name)) {
-    std::string sites;
-    for (const config::Site& site : configuration.sites) sites += fmt::format("'{}', ", site.name);
-    return Error{
-        ErrorCode::configuration,
-        fmt::format("invalid node '{}': expected an id, {}'all' or 'leader'", name, sites)};
+Result<NodeId> find_node(const CommonOptions& options, const config::Configuration& configuration,
+                         const std::string& name, const std::set<NodeId>& taken) {
+  if (const auto id = config::parse_decimal<std::uint32_t>(name)) return NodeId(*id);
+  if (name == "leader" || name == "follower" || name == "random")
+    return find_role(options, name, taken);
+  std::string sites;
+  for (const config::Site& site : configuration.sites) sites += fmt::format("'{}', ", site.name);
+  return Error{ErrorCode::configuration,
+               fmt::format("invalid node '{}': expected an id, {}'all', 'leader', 'follower' or "
+                           "'random'",
+                           name, sites)};
+}
+
+std::vector<std::string> names_of_group(std::string group) {
+  std::ranges::replace(group, ',', ' ');
+  std::vector<std::string> names = split(group, ' ');
+  std::erase(names, "");
+  return names;
+}
+
+}  // namespace
+
+Result<NodeGroups> find_named_nodes(const CommonOptions& options,
+                                    const config::Configuration& configuration,
+                                    const std::vector<std::string>& names) {
+  std::set<NodeId> taken;
+  for (const std::string& name : names) {
+    if (const auto id = config::parse_decimal<std::uint32_t>(name)) taken.emplace(*id);
   }
-  ASSIGN_OR_RETURN(node, find_named_node(options, name));
-  RETURN_IF_ERROR(local_cluster::check_node(configuration, node));
-  return std::vector{node};
+  NodeGroups found;
+  for (const std::string& name : names) {
+    const config::Site* const site = config::find_site(configuration.sites, name);
+    if (site != nullptr || name == "all") {
+      const std::vector<NodeId> nodes = site != nullptr ? site->nodes : configuration.node_ids();
+      found.emplace_back(nodes.begin(), nodes.end());
+      continue;
+    }
+    ASSIGN_OR_RETURN(node, find_node(options, configuration, name, taken));
+    RETURN_IF_ERROR(local_cluster::check_node(configuration, node));
+    taken.insert(node);
+    found.push_back({node});
+  }
+  return found;
+}
+
+Result<NodeGroups> find_groups(const CommonOptions& options,
+                               const config::Configuration& configuration,
+                               const std::vector<std::string>& words) {
+  const std::string line = fmt::format("{}", fmt::join(words, " "));
+  const bool has_bars = line.find('|') != std::string::npos;
+  NodeGroups groups;
+  std::vector<std::string> names;
+  std::vector<std::size_t> group_of_name;
+  for (const std::string& group : has_bars ? split(line, '|') : words) {
+    const std::vector<std::string> members = names_of_group(group);
+    if (members.empty()) continue;
+    names.insert(names.end(), members.begin(), members.end());
+    group_of_name.resize(names.size(), groups.size());
+    groups.emplace_back();
+  }
+  ASSIGN_OR_RETURN(nodes, find_named_nodes(options, configuration, names));
+  for (std::size_t i = 0; i < names.size(); ++i) groups[group_of_name[i]].merge(nodes[i]);
+  if (groups.size() != 1) return groups;
+  groups.emplace_back();
+  for (const NodeId node : configuration.node_ids()) {
+    if (!groups.front().contains(node)) groups.back().insert(node);
+  }
+  return groups;
 }
 
 }  // namespace paxledger::cli

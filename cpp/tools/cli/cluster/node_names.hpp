@@ -1,6 +1,7 @@
-// How the arguments of `fault` name nodes.
+// How the arguments of `fault` name nodes. Schedules take the same words (lab/words.py).
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -8,12 +9,19 @@
 
 namespace paxledger::cli {
 
-// Finds a node by its id, or the present leader. Errors: configuration, no_quorum.
-[[nodiscard]] Result<NodeId> find_named_node(const CommonOptions& options, const std::string& name);
+using NodeGroups = std::vector<std::set<NodeId>>;
 
-// Also takes "all" and the name of a site. A single node must be on this machine.
-[[nodiscard]] Result<std::vector<NodeId>> find_named_nodes(
-    const CommonOptions& options, const config::Configuration& configuration,
-    const std::string& name);
+// Returns the nodes of each name: an id, a site, "all", "leader", "follower" or "random". The last
+// two draw a node that answers, and that is not the id or the draw of another name. A single node
+// must be on this machine. Errors: configuration, bad_request, no_quorum.
+[[nodiscard]] Result<NodeGroups> find_named_nodes(const CommonOptions& options,
+                                                  const config::Configuration& configuration,
+                                                  const std::vector<std::string>& names);
+
+// Returns the groups of a partition, which are written as `1,2 3` or as `1 2 | 3`. A single group
+// gets all other nodes as a second one.
+[[nodiscard]] Result<NodeGroups> find_groups(const CommonOptions& options,
+                                             const config::Configuration& configuration,
+                                             const std::vector<std::string>& words);
 
 }  // namespace paxledger::cli

@@ -1,0 +1,99 @@
+"""A schedule and `paxledger fault` take the same words, with the same effect."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+import subprocess
+
+import pytest
+
+import paxledger
+from cluster import COMMAND
+from paxledger import lab, sim
+
+SITES = {"east": {"nodes": [1, 2], "round_trip": {"zürich": "2ms"}}, "zürich": {"nodes": [3]}}
+
+# Node 1 leads at the start of each line, and the steps of a line leave no choice to chance.
+LINES = [
+    "cut 1 2 --one-way",
+    "cut east zürich; reconnect 3 1",
+    "cut leader 3 --one-way",
+    "cut 3 follower",
+    "partition 1,2 random",
+    "isolate zürich",
+    "isolate 2 --one-way in",
+    "isolate --one-way=out 3",
+    "partition 1,2 3",
+    "partition 2 '|' 1 3 --one-way",
+    "partition '3|2'",
+    "partition east zürich",
+    "partition 3",
+    "delay 1 2 5ms --jitter 1ms",
+    "delay leader 0.004s --jitter=1ms --one-way",
+    "drop all 1%",
+    "drop 2 3 .5",
+    "drop 2 100% --above 1400B",
+    "duplicate east 3 1e-1",
+    "reorder 2 3 1",
+    "pause east; resume 2",
+    "pause all; resume east; heal --wait 60s",
+    "kill 2; pause east",
+    "kill east; restart 2",
+]
+
+
+def fault(cluster, *words):
+    command = [COMMAND, "-f", cluster.file, *words]
+    return subprocess.run(command, capture_output=True, text=True, timeout=120)
+
+
+def effect(cluster):
+    links = {link: str(each) for link, each in cluster.link_faults().items()}
+    return dict(cluster._states()), links
+
+
+def test_each_line_has_the_same_effect_in_both():
+    with paxledger.Cluster(nodes=3, sites=SITES) as cluster:
+        for line in LINES:
+            world = sim.World(sites=SITES, events=False)
+            for each in (cluster, world):
+                each.heal()
+                assert each.in_sync(timeout=60)
+                each.lead(1, timeout=60)
+            for step in line.split("; "):
+                done = fault(cluster, "fault", *shlex.split(step))
+                assert done.returncode == 0, f"{step}: {done.stderr}"
+                world.play(lab.at(world.now, step))
+                world.run(0.001)
+            assert not world.result().metadata["notes"], line
+            assert effect(cluster) == effect(world), line
+
+        listed = re.findall(r"^  ([a-z]+)  ", fault(cluster, "fault", "--help").stdout, re.M)
+        tried = {step.split()[0] for line in LINES for step in line.split("; ")}
+        assert set(listed) == {*tried, "list"}
+        nodes = json.loads(fault(cluster, "status", "-o", "json").stdout)["nodes"]
+        assert [node["site"] for node in nodes] == ["east", "east", "zürich"]
+
+
+@pytest.mark.quick
+@pytest.mark.parametrize(
+    ("action", "warning", "meaning"),
+    [
+        ("delay 1 2 50", "50 is read as 50 seconds", "delay 1 2 50000ms"),
+        ("delay 1 0.5", "give the time a unit", "delay 1 500ms"),
+        ("delay 1 2 10%", "read as 0.1 seconds", "delay 1 2 100ms"),
+        ("delay 1 20ms --jitter=10", "10 seconds", "delay 1 20ms --jitter=10000ms"),
+        ("drop 1 2 50ms", "the probability 0.05", "drop 1 2 0.05"),
+        ("partition 1 2", r"write 1,2 or 1 \| 2", "partition 1 2 | 3"),
+    ],
+)
+def test_what_the_command_line_reads_otherwise_warns_and_keeps_its_meaning(
+    action, warning, meaning
+):
+    world = sim.World()
+    with pytest.warns(UserWarning, match=warning):
+        world.play(lab.at(0, action))
+    world.run(0.1)
+    assert world.status().faults == (meaning,)
