@@ -143,3 +143,15 @@ def test_a_site_may_have_an_accent():
     world.play(lab.at(1, "pause zürich"))
     world.run(2)
     assert world.node(1).site == "zürich" and world.status().faults == ("pause zürich",)
+
+
+def test_a_workload_takes_sites(live):
+    live.heal()
+    west = lab.Workload(name="west", nodes="west", rate=20, reads=0)
+    both = lab.Workload(name="both", nodes=["east", 1], rate=20, reads=0)
+    found = lab.run(live, [west, both], duration=0.2)
+    assert dict(found.operations[["workload", "node"]].to_numpy()) == {"west": 3, "both": 0}
+    assert [each["nodes"] for each in found.metadata["workloads"]] == [["west"], ["east", 1]]
+    with pytest.raises(ValueError, match="unknown site: 'north'; the sites are east, west"):
+        lab.start(live, lab.Workload(nodes="north"))
+    assert lab.Workload(nodes={2}).nodes == lab.Workload(nodes=["2"]).nodes == (2,)

@@ -173,7 +173,7 @@ class Load:
     def _record(self, workload: Workload, operation: Operation, due: float, outcome: str) -> None:
         kind, key, _ = operation
         nodes = workload.nodes or ()
-        node = nodes[0] if len(nodes) == 1 else 0  # Among several nodes, the client chooses.
+        node = int(nodes[0]) if len(nodes) == 1 else 0  # Among several nodes, the client chooses.
         self.rows.append((due, self._now(), workload.name, node, kind, key, outcome))
         if self.full:
             self._stopped.set()

@@ -108,7 +108,7 @@ class LoadFaults:
             await asyncio.sleep(_POLL_S)
         if not target.nodes:
             endpoints = {node: each["client"] for node, each in self._cluster._nodes.items()}
-            ids = workload.nodes or self._cluster.ids
+            ids = self._cluster._group(workload.nodes or "all")
             target.nodes = {node: target.gate.route(endpoints[node]) for node in ids}
         if target.db is None or target.db.closed:
             options: dict[str, Any] = {"timeout": workload.timeout, "pending_max": pending_max}

@@ -19,6 +19,7 @@ from random import Random
 from typing import Any
 
 from paxledger.aio import AsyncClient
+from paxledger.cluster.base import NodeName
 from paxledger.cluster.local import Cluster
 from paxledger.cluster.status import NodeStatus
 from paxledger.errors import ClosedError
@@ -58,7 +59,8 @@ class Recorder:
                 "for a simulated experiment use paxledger.sim.run"
             )
         self._cluster = cluster
-        self._workloads = [workload] if isinstance(workload, Workload) else list(workload)
+        self._given = [workload] if isinstance(workload, Workload) else list(workload)
+        self._workloads = [self._with_ids(each) for each in self._given]
         self._seed = secrets.randbits(32) if seed is None else seed
         self._interval = interval
         self._clients = LoadFaults(cluster, self._workloads, self._seed, self._now)
@@ -128,7 +130,7 @@ class Recorder:
                 "duration": self._now() if self._duration is None else self._duration,
                 "seed": self._seed,
                 "interval": self._interval,
-                "workloads": [each.model_dump(mode="json") for each in self._workloads],
+                "workloads": [each.model_dump(mode="json") for each in self._given],
                 "schedule": [each.model_dump(mode="json") for each in self._schedule],
                 "notes": notes,
                 **self._verdict,
@@ -138,15 +140,22 @@ class Recorder:
     def _now(self) -> float:
         return time.monotonic() - self._zero
 
+    def _with_ids(self, workload: Workload) -> Workload:
+        """Return a workload whose `nodes` are ids. Raises BadRequest for an unknown one."""
+        ids = tuple(dict.fromkeys(self._cluster._group(workload.nodes or ())))
+        if ids == tuple(workload.nodes or ()):
+            return workload
+        return workload.model_copy(update={"nodes": ids})
+
     def _connect(self, workload: Workload) -> AsyncClient:
         options: dict[str, Any] = {"timeout": workload.timeout, "pending_max": PENDING_MAX}
         return self._client(workload.nodes, options)
 
-    def _client(self, ids: Sequence[int] | None, options: dict[str, Any]) -> AsyncClient:
+    def _client(self, ids: Sequence[NodeName] | None, options: dict[str, Any]) -> AsyncClient:
         if ids is None:
             return self._cluster.async_client(**options)
         # Asking the nodes would delay the first requests, which would look like a stall.
-        nodes = {node: self._cluster._nodes[self._cluster._id(node)]["client"] for node in ids}
+        nodes = {node: self._cluster._nodes[node]["client"] for node in self._cluster._group(ids)}
         return AsyncClient(nodes, cluster=self._cluster.name, balance=False, **options)
 
     def _fill(self, workload: Workload) -> None:

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
 from itertools import accumulate
 from random import Random
 from typing import Any, Literal, NamedTuple
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, ConfigDict, Field, field_validator
 
 
 class Operation(NamedTuple):
@@ -49,7 +49,7 @@ class Workload(BaseModel):
         value_bytes: The size of each value.
         prefix: What each key starts with.
         consistency: The consistency of the reads: "linearizable", "local" or "ledger".
-        nodes: The nodes that the clients know; None for all.
+        nodes: The nodes that the clients know: a site, or a list of ids and sites. None for all.
         timeout: Seconds after which a request fails.
 
     Example:
@@ -69,8 +69,16 @@ class Workload(BaseModel):
     value_bytes: int = Field(default=64, ge=0, le=2 << 20)
     prefix: str = "key-"
     consistency: Literal["linearizable", "local", "ledger"] = "linearizable"
-    nodes: tuple[int, ...] | None = Field(default=None, min_length=1)
+    nodes: Sequence[int | str] | None = Field(default=None, min_length=1)
     timeout: float = Field(default=5.0, gt=0, le=3600)
+
+    @field_validator("nodes", mode="before")
+    @classmethod
+    def _as_tuple(cls, nodes: Any) -> Any:
+        if not isinstance(nodes, Iterable):
+            return nodes
+        names = [nodes] if isinstance(nodes, str) else nodes
+        return tuple(int(each) if str(each).isdecimal() else each for each in names)
 
     def operation(self, random: Random) -> Operation:
         """Return the next request. All randomness must come from `random`."""
