@@ -203,6 +203,7 @@ def measure_run(world: World) -> dict[str, Any]:
     gaps = gaps_after(faults, [start for start, _ in writes], [end for _, end in writes])
     operations = pd.DataFrame(operations_of(columns, world.now))
     operations["latency"] = operations["end"] - operations["start"]
+    stalls = find_stalls(operations, duration, None, {"plan": world.plan})
     spans = [span for span in world.leaderships() if span["start"] < duration]
     between = [after["start"] - before["end"] for before, after in itertools.pairwise(spans)]
     return {
@@ -214,5 +215,5 @@ def measure_run(world: World) -> dict[str, Any]:
         "election_gap": max((gap for gap in between if gap > 0), default=math.nan),
         "recovery": outcome["recovery_ms"] / 1000,
         "trace_hash": outcome["trace_hash"],
-        "stall": max(find_stalls(operations, duration, None)["length"], default=0.0),
+        "stall": max(stalls["length"], default=0.0),
     }

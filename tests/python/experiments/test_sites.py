@@ -8,6 +8,7 @@ import pytest
 
 import paxledger
 from paxledger import lab, sim
+from paxledger.lab.experiments.load import Load
 
 SITES = {
     "east": {"nodes": [1, 2], "round_trip": {"west": "40ms"}},
@@ -155,3 +156,33 @@ def test_a_workload_takes_sites(live):
     with pytest.raises(ValueError, match="unknown site: 'north'; the sites are east, west"):
         lab.start(live, lab.Workload(nodes="north"))
     assert lab.Workload(nodes={2}).nodes == lab.Workload(nodes=["2"]).nodes == (2,)
+
+
+def test_the_clients_of_a_run_have_their_sessions_when_the_clock_starts(live, monkeypatch):
+    live.heal()
+    opened = []
+    send = Load._send
+
+    async def note_sessions(self, db, *arguments):
+        opened.append(db._core.counters()["sessions_opened"])
+        await send(self, db, *arguments)
+
+    monkeypatch.setattr(Load, "_send", note_sessions)
+    with live.client() as db:
+        before = db.commit().revision
+        found = lab.run(live, lab.Workload(nodes="west", rate=20, reads=0), duration=0.2)
+        assert db.commit().revision == before + len(found.operations)
+    assert opened[0] == 1
+
+
+def test_the_round_trips_of_distant_sites_are_no_stall_but_an_outage_is_one():
+    sites = {name: {"nodes": [node], "round_trip": {}} for node, name in enumerate("abc", 1)}
+    for a, b in itertools.combinations(sites, 2):
+        sites[a]["round_trip"][b] = "350ms"
+    settings = {"sites": sites, "timing": sim.Timing(election_timeout=2, resend=1), "duration": 12}
+    settings["clients"] = sim.Clients(count=1, reads=0)
+    calm = sim.run(**settings)
+    assert calm.stalls().empty and not calm.stalls(longer_than=0.5).empty
+    assert sim.sweep([1], **settings)["stall"].tolist() == [0]
+    cut = sim.run(schedule=lab.at(5, "drop all 100%", duration=2), **settings)
+    assert cut.stalls()["length"].max() > 2

@@ -2,6 +2,9 @@
 
 A workload with a `rate` runs as an open loop: requests start on time, whether or not earlier ones
 were answered. Otherwise it runs as `concurrency` closed loops, each of which awaits its answer.
+
+The first write of a client also connects and opens a session, which takes as long as a further
+write. So the clients do that before the clock starts, where it cannot look like a stall.
 """
 
 from __future__ import annotations
@@ -15,6 +18,7 @@ from collections.abc import Callable, Coroutine, Sequence
 from random import Random
 from typing import Any
 
+from paxledger import op
 from paxledger.aio import AsyncClient
 from paxledger.errors import ClosedError, Error
 from paxledger.lab.experiments.coordination import coordinate
@@ -28,6 +32,8 @@ PENDING_MAX = 4096
 
 _POLL_S = 0.05
 _PAUSE_AFTER_ERROR_S = 0.01
+_ANY_KEY = "lab"
+_SESSION_WAIT_S = 3.0  # An experiment may begin while a client reaches no majority.
 
 
 class Load:
@@ -49,7 +55,9 @@ class Load:
         *,
         records_values: bool = False,
         faults: LoadFaults | None = None,
+        start_clock: Callable[[], None] | None = None,
     ) -> None:
+        self._start_clock = start_clock
         self._faults = faults
         self.values: list[Seen] | None = [] if records_values else None
         self._workloads = workloads
@@ -81,8 +89,14 @@ class Load:
         async with contextlib.AsyncExitStack() as clients:
             if self._faults is not None:
                 clients.push_async_callback(self._faults.close)
-            for number, workload in enumerate(self._workloads):
-                db = await clients.enter_async_context(self._connect(workload))
+            pairs = [
+                (await clients.enter_async_context(self._connect(workload)), workload)
+                for workload in self._workloads
+            ]
+            if self._start_clock is not None:
+                await asyncio.gather(*itertools.starmap(self._open_session, pairs))
+                self._start_clock()
+            for number, (db, workload) in enumerate(pairs):
                 random = Random(f"{self._seed}/{number}")
                 if workload.rate is not None:
                     self._spawn(self._open_loop(db, workload, workload.rate, random))
@@ -93,6 +107,14 @@ class Load:
                 await asyncio.wait(self._tasks)
         if self._failure is not None:
             raise self._failure
+
+    async def _open_session(self, db: AsyncClient, workload: Workload) -> None:
+        """Send a write that changes nothing. If that fails, the recorded requests show why."""
+        with contextlib.suppress(Error):
+            if self._faults is not None:
+                db = await self._faults.client_of(workload, PENDING_MAX, self._stopped.is_set)
+            never = [op.exists(_ANY_KEY), op.missing(_ANY_KEY)]
+            await db.commit(when=never, then=[op.delete(_ANY_KEY)], timeout=_SESSION_WAIT_S)
 
     def _spawn(self, coroutine: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
         task = asyncio.ensure_future(coroutine)

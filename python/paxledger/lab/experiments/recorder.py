@@ -14,7 +14,7 @@ import secrets
 import threading
 import time
 from collections.abc import Iterable, Sequence
-from concurrent.futures import wait
+from concurrent.futures import Future, wait
 from random import Random
 from typing import Any
 
@@ -77,6 +77,7 @@ class Recorder:
             self._stopped,
             records_values=check,
             faults=self._clients if self._clients.is_used else None,
+            start_clock=self._start_clock,
         )
         self._since: int | None = None  # With `check`, this is the revision before the run.
         self._verdict: dict[str, Any] = {}
@@ -85,9 +86,8 @@ class Recorder:
                 self._since = db.commit().revision
         for each in self._workloads:
             self._fill(each)
-        self._zero = time.monotonic()
         self._abort_reason = ""
-        self._threads = [in_thread(work) for work in (self._load.run, self._watch_nodes)]
+        self._threads = [self._start_load(), in_thread(self._watch_nodes)]
         self.finished = in_thread(self._play_and_finish)
 
     @property
@@ -132,10 +132,28 @@ class Recorder:
                 "interval": self._interval,
                 "workloads": [each.model_dump(mode="json") for each in self._given],
                 "schedule": [each.model_dump(mode="json") for each in self._schedule],
+                "sites": self._cluster.sites,
                 "notes": notes,
                 **self._verdict,
             },
         )
+
+    def _start_load(self) -> Future[None]:
+        """Start the thread of the requests, and wait until it has started the clock."""
+        self._zero = time.monotonic()
+        self._has_begun = threading.Event()
+        loading = in_thread(self._load.run)
+        try:
+            while not self._has_begun.wait(_POLL_S) and not loading.done():
+                pass
+        except BaseException:
+            self._stopped.set()
+            raise
+        return loading
+
+    def _start_clock(self) -> None:
+        self._zero = time.monotonic()
+        self._has_begun.set()
 
     def _now(self) -> float:
         return time.monotonic() - self._zero

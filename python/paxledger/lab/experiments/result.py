@@ -164,13 +164,13 @@ class Result:
 
         Args:
             longer_than: Seconds. By default three times the 10th percentile of the latency of
-                writes, but 0.1 to 0.5.
+                writes, but 0.1 to 0.5. With distant sites, it may rise to two round trips.
 
         Example:
             >>> result.stalls().columns.tolist()
             ['start', 'end', 'length']
         """
-        return find_stalls(self.operations, self.duration, longer_than)
+        return find_stalls(self.operations, self.duration, longer_than, self.metadata)
 
     def gaps(self, kind: str | None = None) -> pd.DataFrame:
         """Return how soon a write succeeded after each fault. `stalls` also finds later trouble.
