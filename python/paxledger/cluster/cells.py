@@ -37,6 +37,7 @@ class _Sighting:
 
 
 _watched: weakref.WeakKeyDictionary[Activity, _Sighting] = weakref.WeakKeyDictionary()
+_cells_ended = 0
 
 
 def _shell() -> Any:
@@ -52,6 +53,11 @@ def watch(activity: Activity) -> None:
         shell.events.register("post_run_cell", _after_cell)
 
 
+def count() -> int:
+    """Return how many cells have ended since the first `watch`. Outside of IPython, that is 0."""
+    return _cells_ended
+
+
 def tell(note: str) -> None:
     """Show a note below the cell. Outside of IPython, this does nothing."""
     if _shell() is not None:
@@ -59,6 +65,8 @@ def tell(note: str) -> None:
 
 
 def _after_cell(outcome: Any) -> None:
+    global _cells_ended
+    _cells_ended += 1
     shell = _shell()
     error = getattr(outcome, "error_in_exec", None)
     if isinstance(error, KeyboardInterrupt) and _watched:

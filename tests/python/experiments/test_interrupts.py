@@ -9,6 +9,7 @@ import pytest
 from lab_cluster import _three, lab_cluster
 
 from paxledger import lab, sim
+from paxledger.cluster import cells
 from waiting import wait_until
 
 __all__ = ["_three", "lab_cluster"]
@@ -57,11 +58,21 @@ def test_a_fault_with_a_duration_does_not_outlast_its_experiment(lab_cluster):
     assert lab_cluster.status().faults == ("delay 1 2 1ms",)
 
 
-def test_an_experiment_stops_only_if_a_newer_one_takes_its_variable(lab_cluster):
+def test_a_loop_with_one_variable_keeps_all_of_its_experiments(lab_cluster):
+    lab.stop_all()
+    for seed in (1, 2, 3):
+        run = lab.start(lab_cluster, LIGHT, seed=seed)
+    results = lab.stop_all()
+    assert [each.metadata["seed"] for each in results if not each.metadata["notes"]] == [1, 2, 3]
+    assert "stopped" in repr(run)
+
+
+def test_an_experiment_stops_only_if_a_later_cell_takes_its_variable(lab_cluster, monkeypatch):
     lab.stop_all()
     lab.start(lab_cluster, LIGHT, seed=1)
     run = lab.start(lab_cluster, LIGHT, lab.at(0, "cut 1 2"), seed=2)
     wait_until("the link is cut", lab_cluster.faults)
+    monkeypatch.setattr(cells, "_cells_ended", cells.count() + 1)
     with pytest.warns(UserWarning, match="an earlier experiment was stopped"):
         run = lab.start(lab_cluster, LIGHT, seed=3)
     wait_until("the link is mended", lambda: not lab_cluster.faults())

@@ -95,8 +95,8 @@ def stop_all() -> list[Result]:
 class Run:
     """An experiment that runs in the background. Made by `start`.
 
-    A `with` block stops it at the end. If a newer experiment takes its variable, as when a cell
-    runs twice, it stops with a warning.
+    A `with` block stops it at the end. In a notebook, it also stops with a warning if an experiment
+    of a later cell takes its variable, as when a cell runs twice.
     """
 
     def __init__(
@@ -117,7 +117,7 @@ class Run:
         self._recorder = reference = weakref.ref(recorder)
         self._finished = recorder.finished
         self._finished.add_done_callback(lambda _: _forget(reference))
-        weakref.finalize(self, _stop_if_replaced, reference).atexit = False
+        weakref.finalize(self, _stop_if_replaced, reference, cells.count()).atexit = False
         cells.watch(self)
 
     def wait(self, timeout: float) -> None:
@@ -192,12 +192,12 @@ def _forget(reference: weakref.ref[Recorder]) -> None:
         _recorders.remove(recorder)
 
 
-def _stop_if_replaced(reference: weakref.ref[Recorder]) -> None:
-    """Handle the end of a `Run`. A script may drop it at once, to have a load in the background."""
+def _stop_if_replaced(reference: weakref.ref[Recorder], cell: int) -> None:
+    """Handle the end of a `Run`. A script or a cell may drop it, for a load in the background."""
     recorder = reference()
     if recorder is None or not recorder.is_running:
         return
-    if recorder not in _newest:
+    if recorder not in _newest and cell != cells.count():
         recorder.abort(_REPLACED)
         warnings.warn(_REPLACED, stacklevel=3)
     else:
