@@ -264,6 +264,22 @@ def _deliver_to_busy_server(db: Client, *, retries: bool) -> None:
     db.topic("mail").work(handle, "senders", max_attempts=5 if retries else 1, backoff=0.2)
 
 
+def _file_orders(db: Client, *, lets_timeout_pass: bool) -> None:
+    def handle(job: paxledger.Message) -> None:
+        try:
+            db.put(f"done/{job.value}", 1)
+        except paxledger.Timeout:
+            if lets_timeout_pass:
+                raise
+
+    db.topic("jobs").work(handle, "workers", max_attempts=20, backoff=0.05)
+
+
+def _filing(*, lets_timeout_pass: bool) -> dict[str, lab.Role]:
+    consumer = lab.Role(partial(_file_orders, lets_timeout_pass=lets_timeout_pass), drain=True)
+    return {"producer": lab.Role(_order, workers=1), "consumer": consumer}
+
+
 def _order_for_later(db: Client) -> None:
     name = uuid.uuid4().hex
     db.topic("jobs").publish(name, delay=random.choice([0, 0, 0, 4]))
@@ -337,6 +353,9 @@ PAIRS = {
     "job-not-validated": Pair(*_both(_deliver, "validates", producer=_MAILER), cause="KeyError"),
     "job-without-retry": Pair(
         *_both(_deliver_to_busy_server, "retries", producer=_MAILER), cause="ConnectionRefusedError"
+    ),
+    "handler-swallows-timeout": Pair(
+        _filing(lets_timeout_pass=False), _filing(lets_timeout_pass=True), {"at_end": _all_done}
     ),
     "ack-before-delayed-work": Pair(
         _with_delays(_ack_then_work), _with_delays(_work_then_ack), {"at_end": _all_done}

@@ -24,6 +24,9 @@ from typing import Any
 from paxledger.coordination.holds import Claim, Held
 
 STALL = "stall_client"
+LOSE_REQUEST = "lose_request"
+# These let one call time out. They have no duration, and the worker keeps its leases.
+LOSSES = ("lose_reply", LOSE_REQUEST)
 SHORT_TTL_S = 5.0  # A stall waits in real time, so it does not outlast longer times to live.
 
 _LATE_S = 0.25  # After this time, a fault also strikes a worker that makes no calls.
@@ -71,7 +74,7 @@ class Strikes:
             late = math.inf
         elif fault["line"]:
             late = _PLACE_LATE_S
-        elif fault["kind"] == "lose_reply":
+        elif fault["kind"] in LOSSES:
             late = _REPLY_LATE_S
         else:
             late = _LATE_S
@@ -115,22 +118,22 @@ class Strikes:
             self._go.wait()
             call.is_cut_off = fault["kind"] == "cut_client" and not inside
 
-    def loses_reply(self, call: Traced) -> bool:
-        """Return whether the reply to this write is lost."""
-        if fault := self._take_due_fault(call, lambda fault: fault["kind"] == "lose_reply"):
+    def loses(self, kind: str, call: Traced) -> bool:
+        """Return whether this one of the `LOSSES` strikes a request of the call."""
+        if fault := self._take_due_fault(call, lambda fault: fault["kind"] == kind):
             self._strike(fault, call, "inside")
         return fault is not None
 
     def strike_if_late(self, call: Traced | None) -> None:
         """Strike a program that waits, computes or sleeps."""
         if fault := self._take_due_fault(None, self._is_late):
-            if fault["kind"] == "lose_reply":
+            if fault["kind"] in LOSSES:
                 self._tell("missed")
             else:
                 self._strike(fault, call, "during")
 
     def _is_due(self, fault: dict[str, Any], inside: bool) -> bool:
-        if fault["kind"] == "lose_reply" or fault["inside"] != inside:
+        if fault["kind"] in LOSSES or fault["inside"] != inside:
             return False
         if fault["kind"] != STALL:
             return True
@@ -151,7 +154,7 @@ class Strikes:
             if not fault.pop("has_waited", False):
                 continue
             fault["late"] = time.monotonic() + _LATE_S
-            if fault["kind"] == "lose_reply":
+            if fault["kind"] in LOSSES:
                 fault.update(is_aimed=False, call=min(fault["call"], self._round_calls or 1))
             elif self._round_calls == 1:
                 fault.update(is_aimed=False, inside=True, call=1)
@@ -176,7 +179,7 @@ class Strikes:
 
     def _strike(self, fault: dict[str, Any], call: Traced | None, place: str) -> None:
         where = call and (place, call.text, call.file, call.line)
-        self._tell("struck", where, [] if fault["kind"] == "lose_reply" else self.leases())
+        self._tell("struck", where, [] if fault["kind"] in LOSSES else self.leases())
         if fault["kind"] == "kill_client":
             os.killpg(0, signal.SIGKILL)
 

@@ -5,8 +5,8 @@ It wraps the classes of the client in this process, so the client itself knows n
 There are two layers of wrappers. The outer one is around the public methods. It reports each call
 with its source line, and lets a fault strike before it. The inner one is around `Call.start` and
 `Call.result`, through which each request passes. There a fault can strike while the request is in
-flight, or replace the reply to a write with a timeout. A context variable tells the inner layer to
-which call a request belongs.
+flight, or replace a request or the reply to a write with a timeout. A context variable tells the
+inner layer to which call a request belongs.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from typing import Any
 from paxledger import _core, op
 from paxledger.aio import AsyncClient
 from paxledger.check_runner.conditions import Conditions
-from paxledger.check_runner.strikes import SHORT_TTL_S, Strikes, Traced
+from paxledger.check_runner.strikes import LOSE_REQUEST, SHORT_TTL_S, Strikes, Traced
 from paxledger.client import transactions
 from paxledger.client.blocking import Client
 from paxledger.client.futures import PendingFutures
@@ -254,6 +254,9 @@ class Tracer:
         if self.conditions.is_outage and not 0 <= request.timeout < _OUTAGE_TIMEOUT_S:
             request.timeout = _OUTAGE_TIMEOUT_S
         request.send = _SentBy(request.send, call)
+        if self._strikes.loses(LOSE_REQUEST, call):
+            request.send.is_lost = True
+            request.timeout = 0  # The client ends it as after any timeout, but does not send it.
         started = start(request, *queue)
         self._strikes.at_call(call, inside=True)
         return started
@@ -264,8 +267,10 @@ class Tracer:
         if has_written and isinstance(request.send, _SentBy):
             call = request.send.call
             call.revision = ended.revision
-            if self._strikes.loses_reply(call):
+            if self._strikes.loses("lose_reply", call):
                 outcome = _LOST
+        elif ended.code == _LOST.code and getattr(request.send, "is_lost", False):
+            outcome = _LOST._replace(message="the check lost the request", unknown=request.is_write)
         try:
             return result(request, outcome)
         except ProcessError as failure:  # A request for one node fails so if that node is down.
@@ -289,6 +294,7 @@ class _SentBy:
     def __init__(self, send: Callable[..., Any], call: Traced) -> None:
         self._send: Callable[..., Any] = send._send if isinstance(send, _SentBy) else send
         self.call = call
+        self.is_lost = False
 
     def __call__(self, how: Any) -> Any:
         return self._send(how)

@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from random import Random
 from typing import Any, NamedTuple
 
-from paxledger.check_runner.strikes import STALL
+from paxledger.check_runner.strikes import LOSE_REQUEST, LOSSES, STALL
 from paxledger.lab.schedule import CLIENT_FAULTS, Action, at, parse
 
 # The names of faults of nodes, with their actions.
@@ -17,10 +17,11 @@ KINDS = (*CLIENT_FAULTS, *NODE_FAULTS)
 # The names of faults of the whole cluster, with their seconds.
 CLUSTER_FAULTS = {"lag_follower": 0.4, "lose_majority": 0.8}
 # By default these are tried too, but a check can be ok without them.
-OPTIONAL_KINDS = (STALL, *CLUSTER_FAULTS)
+OPTIONAL_KINDS = (STALL, LOSE_REQUEST, *CLUSTER_FAULTS)
 
 _DURATION_S = 0.3
 _WORKER_FAULTS_PER_S = 2.5  # This rate applies to each worker.
+_LOST_REQUESTS_PER_S = 1.0  # This one does too.
 _NODE_FAULT_EVERY_S = 2.5
 _CLUSTER_FAULT_EVERY_S = {"lag_follower": 5.0, "lose_majority": 10.0}
 _SHORT_CHECK_S = 5.0  # A shorter check has shorter faults of the cluster, so that it stays short.
@@ -52,7 +53,7 @@ class ClientFault(NamedTuple):
         if not isinstance(action.action, str):
             return None
         kind, names, options = parse(action.action)
-        if kind not in (*CLIENT_FAULTS, STALL):
+        if kind not in (*CLIENT_FAULTS, STALL, LOSE_REQUEST):
             return None
         types = {"call": int, "line": int, "inside": bool, "request": int}
         if len(names) > 1 or any(type(v) is not types.get(k) for k, v in options.items()):
@@ -76,7 +77,7 @@ class ClientFault(NamedTuple):
         if self.inside:
             words.append("--inside")
         text = " ".join(words)
-        duration = None if self.kind == "lose_reply" else self.duration
+        duration = None if self.kind in LOSSES else self.duration
         return at(round(time, 3), text, duration=duration)
 
 
@@ -127,6 +128,7 @@ def plan(
         *_draw_client_faults([n for n in names if n in CLIENT_FAULTS], workers, duration, seed),
         *_draw_node_faults([n for n in names if n in NODE_FAULTS], duration, seed),
         *_draw_cluster_faults([n for n in names if n in CLUSTER_FAULTS], duration, seed),
+        *(_draw_lost_requests(len(workers), duration, seed) if LOSE_REQUEST in names else ()),
     ]
     for action in actions:
         times = itertools.count(action.time, action.interval) if action.interval else [action.time]
@@ -156,6 +158,17 @@ def _draw_client_faults(
         inside = kind != "lose_reply" and random.random() < 0.25
         fault = ClientFault(kind, random.choice(workers), seconds, call, 0, inside)
         yield Planned(fault.at(time), kind)
+
+
+def _draw_lost_requests(workers: int, duration: float, seed: int) -> Iterator[Planned]:
+    """Name no worker, because only those that run a function can lose a request."""
+    random = Random(f"{seed}/requests")
+    step = 1 / (_LOST_REQUESTS_PER_S * min(workers, 6))
+    for number in itertools.count():
+        if (time := 0.1 + (number + random.random()) * step) >= duration:
+            return
+        fault = ClientFault(LOSE_REQUEST, call=random.randint(1, _CALLS_MAX // 3))
+        yield Planned(fault.at(time), LOSE_REQUEST)
 
 
 def _draw_node_faults(kinds: list[str], duration: float, seed: int) -> Iterator[Planned]:

@@ -19,6 +19,7 @@ from typing import Any, NamedTuple, Protocol
 
 from pydantic import BaseModel, ConfigDict, Field, field_serializer, model_validator
 
+from paxledger.check_runner.strikes import LOSSES
 from paxledger.cluster.faults import Fault
 from paxledger.errors import NoQuorum
 from paxledger.lab.words import ACTIONS as ACTIONS
@@ -49,7 +50,7 @@ class Action(BaseModel):
     def _check(self) -> Action:
         if isinstance(self.action, str):
             name, _, _ = parse(self.action)
-            lasting = [n for n in (*FAULTS, *CLIENT_FAULTS, *CHECK_FAULTS) if n != "lose_reply"]
+            lasting = [n for n in (*FAULTS, *CLIENT_FAULTS, *CHECK_FAULTS) if n not in LOSSES]
             if self.duration is not None and name not in lasting:
                 raise ValueError(f"{name!r} has no duration; only {', '.join(lasting)} have one")
         return self
@@ -74,7 +75,7 @@ def at(time: float, action: str | Callable[[Any], Any], *, duration: float | Non
             messages, and "lead 3" moves the lead. Or a function that takes the cluster.
             Or a fault of a client: "kill_client", "pause_client", "cut_client" or "lose_reply",
             with the name of a workload, a role or a worker, or else for a random one.
-            `check` also takes "stall_client", "lose_majority" and "lag_follower".
+            `check` also takes "stall_client", "lose_request", "lose_majority" and "lag_follower".
         duration: Seconds after which the fault is undone.
 
     Example:

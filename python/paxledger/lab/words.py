@@ -19,7 +19,8 @@ FAULTS = "kill pause cut partition isolate drop delay duplicate reorder crash".s
 ACTIONS = [*FAULTS, *"stop start restart resume wipe reconnect heal lead".split()]
 ACTIONS += ["disk_fault", "clock_fault"]  # Only simulated clusters have these.
 CLIENT_FAULTS = ("kill_client", "pause_client", "cut_client", "lose_reply")
-CHECK_FAULTS = ("stall_client", "lose_majority", "lag_follower")  # Only `check` has these.
+# Only `check` has these.
+CHECK_FAULTS = ("stall_client", "lose_request", "lose_majority", "lag_follower")
 ACTIONS += [*CLIENT_FAULTS, *CHECK_FAULTS]
 _OPTIONS_WITH_VALUE = ("above", "jitter", "wait")
 

@@ -7,7 +7,7 @@ import time
 from typing import Any
 
 import pytest
-from small_checks import PAIRS, check, count
+from small_checks import PAIRS, check, count, line_of
 
 import paxledger
 from paxledger import lab
@@ -41,6 +41,59 @@ def test_one_fault_alone_shows_its_mistake(name: str, kind: str, options: Any) -
     report = check(pair.mistake, faults=faults, **pair.settings, **options)
     assert pair.is_found_by(report), str(report)
     assert {each.kind for each in report.faults} <= {kind}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("faults", "verdict"), [(["lose_request"], "failed"), (["lose_reply"], "ok")]
+)
+def test_only_a_lost_request_shows_a_handler_that_swallows_its_timeout(
+    faults: list[str], verdict: str
+) -> None:
+    pair = PAIRS["handler-swallows-timeout"]
+    schedule = [lab.every(0.2, f"{each} consumer") for each in faults]
+    report = check(pair.mistake, faults=schedule, duration=1, **pair.settings)
+    assert report.verdict == verdict, str(report)
+    twin = check(pair.twin, faults=schedule, duration=1, **pair.settings)
+    assert twin.ok and twin.faults, str(twin)
+
+
+def _put_under_lock(db: paxledger.Client) -> None:
+    with db.lock("account") as lock:
+        try:
+            db.futures.put("k", "sent").result()
+        except paxledger.Timeout as error:
+            db.put("seen", [error.outcome_unknown, db.get("k")], guard=lock)
+        db.delete("k")
+
+
+async def _get_under_lock(db: paxledger.AsyncClient) -> None:
+    async with db.lock("account") as lock:
+        try:
+            await db.get("unread")
+        except paxledger.Timeout as error:
+            await db.put("seen", [error.outcome_unknown, None], guard=lock)
+
+
+@pytest.mark.parametrize(
+    ("program", "call", "is_unknown"),
+    [
+        pytest.param(_put_under_lock, "futures.put", True, marks=pytest.mark.quick),
+        (_get_under_lock, "unread", False),
+    ],
+)
+def test_a_lost_request_times_out_without_effect_and_the_lock_stays(
+    program: Any, call: str, is_unknown: bool
+) -> None:
+    fault = lab.at(0, f"lose_request --line={line_of(program, call)}")
+    report = check(program, faults=fault, always=lambda state: "seen" not in state)
+    assert [each.value for each in report.changes] == [[is_unknown, None]], str(report)
+    assert str(report.faults[0]).startswith("lost a request") and not report.faults[0].leases
+
+
+def test_a_command_cannot_lose_a_request() -> None:
+    with pytest.raises(ValueError, match="lose_request needs a function"):
+        check(["true"], faults="lose_request")
 
 
 @pytest.mark.long

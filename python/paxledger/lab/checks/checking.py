@@ -58,8 +58,9 @@ def check(
         duration: Seconds of faults.
         seed: Determines the faults, but not the timing; None for a random one.
         faults: Names, or actions of `at` and `every`; by default all kinds. The names are
-            "kill_client", "pause_client", "stall_client", "cut_client", "lose_reply", "kill_node",
-            "pause_node", "partition", "lose_majority" and "lag_follower".
+            "kill_client", "pause_client", "stall_client", "cut_client", "lose_request",
+            "lose_reply", "kill_node", "pause_node", "partition", "lose_majority" and
+            "lag_follower".
         cluster: Use this one, and heal it at the end. By default a temporary one.
         nodes: The number of nodes of the temporary cluster.
         timeout: The timeout of the clients, in seconds.

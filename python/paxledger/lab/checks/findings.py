@@ -176,6 +176,7 @@ _VERBS = {
     "stall_client": "paused beyond its time to live",
     "cut_client": "cut off",
     "lose_reply": "lost a reply",
+    "lose_request": "lost a request",
 }
 
 

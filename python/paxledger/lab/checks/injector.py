@@ -16,7 +16,7 @@ from random import Random
 from typing import NamedTuple
 
 from paxledger import _core
-from paxledger.check_runner.strikes import SHORT_TTL_S, STALL
+from paxledger.check_runner.strikes import LOSE_REQUEST, SHORT_TTL_S, STALL
 from paxledger.cluster.local import Cluster
 from paxledger.lab import client_faults
 from paxledger.lab.checks.node_faults import NodeFaults
@@ -31,10 +31,12 @@ from paxledger.lab.client_faults import (
 )
 from paxledger.lab.schedule import CLIENT_FAULTS
 
+_DRAWN = (*CLIENT_FAULTS, LOSE_REQUEST)  # A request with such a name may strike any worker.
 _OVERDUE_S = 1.0
 _STALE_S = 1.0  # A fault is dropped if no worker is free for it within this time.
 # Stalls strike so many calls after the write, in turn. The first lets the program read once.
 _STALL_CALLS = (2, 3, 1, 5)
+_NOT_FOR_COMMANDS = "a command has its own client, which sends the request again"
 _STALL_AFTER_S = 0.5  # Other workers get this much time after the key has expired.
 
 
@@ -59,6 +61,12 @@ def _impossible_kinds(cluster: Cluster) -> dict[str, str]:
     return reasons
 
 
+def _targets_of(fault: ClientFault, workers: Sequence[Worker]) -> list[Worker]:
+    """Return the workers that a fault may strike."""
+    named = [each for each in workers if fault.who in ("", each.name, each.role_name)]
+    return [each for each in named if fault.kind != LOSE_REQUEST or not each.role.is_command]
+
+
 class Injector:
     """The faults of one trial. Times are seconds since the workers began."""
 
@@ -81,6 +89,12 @@ class Injector:
                 "commands and cut_client do not work on a secured cluster; "
                 "leave out cluster= to get a temporary one"
             )
+        if setup.faults is None and not _targets_of(ClientFault(LOSE_REQUEST), workers):
+            self._impossible[LOSE_REQUEST] = _NOT_FOR_COMMANDS
+            names.remove(LOSE_REQUEST)
+        for fault in filter(None, [*faults, *map(ClientFault, names)]):
+            if fault.kind == LOSE_REQUEST and not _targets_of(fault, workers):
+                raise ValueError(f"{LOSE_REQUEST} needs a function: {_NOT_FOR_COMMANDS}")
         self._requests = list(dict.fromkeys([*names, *map(str, actions)]))
         self._optional = OPTIONAL_KINDS if setup.faults is None else ()
         planned = client_faults.plan(names, actions, targets, setup.duration, setup.seed)
@@ -89,7 +103,7 @@ class Injector:
         self._planned = deque(each for each in planned if ClientFault.of(each.action))
         self._due: list[_Due] = []
         self._retries = {each.request: ClientFault.of(each.action) for each in self._planned}
-        self._retries.update({name: ClientFault(name) for name in names if name in CLIENT_FAULTS})
+        self._retries.update({name: ClientFault(name) for name in names if name in _DRAWN})
         self._stalls_armed = 0
         self._next_stall = 0.0
 
@@ -138,6 +152,8 @@ class Injector:
             return False
         missing = self._not_struck()
         retries = {each: fault for each in missing if (fault := self._retries.get(each))}
+        if LOSE_REQUEST in self._optional and self._now() > self._setup.duration + _OVERDUE_S:
+            retries.pop(LOSE_REQUEST, None)  # A program that only waits has no such request.
         self._retry(retries, targets)
         nodes_are_due = self.nodes.is_busy or any(p.request in missing for p in self.nodes.planned)
         return not retries and not nodes_are_due and not self._awaits_stall(STALL in missing)
@@ -147,10 +163,9 @@ class Injector:
         while self._planned and self._planned[0].action.time <= now:
             action, request = self._planned.popleft()
             if fault := ClientFault.of(action):
-                self._due.append(_Due(fault, request, now, is_aimed=request in CLIENT_FAULTS))
+                self._due.append(_Due(fault, request, now, is_aimed=request in _DRAWN))
         for due in list(self._due):
-            named = [each for each in targets if due.fault.who in ("", each.name, each.role_name)]
-            if free := [each for each in named if each.is_healthy]:
+            if free := [each for each in _targets_of(due.fault, targets) if each.is_healthy]:
                 self._random.choice(free).arm(due.fault, due.request, is_aimed=due.is_aimed)
             if free or now > due.since + _STALE_S:
                 self._due.remove(due)
@@ -161,7 +176,7 @@ class Injector:
         pending = {each.request for each in self._due}
         for armed in filter(None, (each.armed for each in self._workers)):
             # A name may strike any worker, so it does not wait long for one that makes no calls.
-            if armed.request not in CLIENT_FAULTS or time.monotonic() < armed.at + _STALE_S:
+            if armed.request not in _DRAWN or time.monotonic() < armed.at + _STALE_S:
                 pending.add(armed.request)
         for request, fault in retries.items():
             if request not in pending:

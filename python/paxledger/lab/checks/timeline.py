@@ -33,6 +33,7 @@ _LOOKS = {
     "partition": _CUT,
     "lag_follower": _Look("B", "#CC79A7", "behind"),
     "lose_reply": _Look("L", "#009E73", "reply lost"),
+    "lose_request": _Look("R", "#56B4E9", "request lost"),
 }
 _COLUMNS = 72
 _NAME_MAX = 24

@@ -9,8 +9,8 @@ the method `_on_EVENT`. A fault passes through three states:
    revoked, as if they had expired.
 3. *Undone:* after the fault's duration, `poll` restarts, resumes or reconnects the process.
 
-A lost reply has no duration, so it ends as soon as it strikes. The duration of a stall begins when
-the time to live has run out.
+A lost request or reply has no duration, so it ends as soon as it strikes. The duration of a stall
+begins when the time to live has run out.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from typing import Any, NamedTuple
 
 from paxledger.check_runner.conditions import Conditions
 from paxledger.check_runner.failures import Excuse
-from paxledger.check_runner.strikes import SHORT_TTL_S, STALL
+from paxledger.check_runner.strikes import LOSSES, SHORT_TTL_S, STALL
 from paxledger.client.blocking import Client
 from paxledger.lab import authors
 from paxledger.lab.checks import sources
@@ -358,7 +358,7 @@ class Worker:
         again = fault._replace(call=1, line=line, inside=place == "inside")
         if place == "during":  # It struck by time, and so must its repetition.
             again = again._replace(line=0)
-        elif fault.kind == "lose_reply":
+        elif fault.kind in LOSSES:
             again = again._replace(inside=False)
         detail = f"{place} {text}, {sources.place(file, line)}" if where else ""
         self._strike(now, detail, again, leases)
@@ -372,7 +372,7 @@ class Worker:
         self.strikes.append(strike)
         if detail or self.last_call_at > self._started_at:
             self._kinds_at_work.add(fault.kind)
-        if fault.kind == "lose_reply":
+        if fault.kind in LOSSES:
             if self.role.is_command:
                 self.gate.reset()
             return
