@@ -33,6 +33,7 @@ from paxledger.lab.experiments.comparison import Comparison, compare
 from paxledger.lab.experiments.experiment import Run, run, start, stop_all
 from paxledger.lab.experiments.partial import partial_result
 from paxledger.lab.experiments.result import Result
+from paxledger.lab.experiments.sweeps import Sweep, partial_sweep, sweep
 from paxledger.lab.experiments.workload import Operation, Workload, phonebook
 from paxledger.lab.schedule import Action, at, every
 
@@ -45,14 +46,17 @@ __all__ = [
     "Result",
     "Role",
     "Run",
+    "Sweep",
     "Workload",
     "at",
     "check",
     "compare",
     "every",
     "partial_result",
+    "partial_sweep",
     "phonebook",
     "run",
     "start",
     "stop_all",
+    "sweep",
 ]

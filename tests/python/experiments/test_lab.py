@@ -22,7 +22,7 @@ from paxledger import NoQuorum, lab, sim
 from paxledger.cluster.local import Cluster
 from paxledger.lab import schedule, words
 from paxledger.lab.checks import checking, findings, roles
-from paxledger.lab.experiments import comparison, experiment, load, plots, result, workload
+from paxledger.lab.experiments import comparison, experiment, load, plots, result, sweeps, workload
 from waiting import scaled, wait_until
 
 matplotlib.use("Agg")
@@ -349,9 +349,9 @@ def test_the_examples_in_docstrings_hold(
     monkeypatch.chdir(tmp_path)
     killed = lab.at(0.3, "kill leader", duration=0.5)
     found = lab.run(lab_cluster, lab.Workload(rate=200), killed, duration=1.5)
-    names = {**vars(lab), "cluster": lab_cluster, "result": found, "Random": Random}
+    names = {**vars(lab), "cluster": lab_cluster, "result": found, "Random": Random, "sim": sim}
     of_checks = (checking, findings, roles)
-    of_experiments = (comparison, experiment, load, plots, result, workload)
+    of_experiments = (comparison, experiment, load, plots, result, sweeps, workload)
     for module in (*of_checks, *of_experiments, schedule, words):
         for test in doctest.DocTestFinder(exclude_empty=True).find(module, extraglobs=names):
             lab_cluster.heal()

@@ -2,4 +2,5 @@
 
 Start reading at `experiment`. It runs the `load` of a `workload` beside a schedule, and returns a
 `result`, which `plots` draws. With `check=True`, `linearizability` judges what the clients saw.
+`sweeps` repeats an experiment over a grid, and `curves` draws that.
 """

@@ -26,7 +26,9 @@ class Comparison:
 
     def __init__(self, results: Mapping[str, Result]) -> None:
         self.results = dict(results)
-        rows = {name: _row(result) for name, result in results.items()}
+        rows = {name: measures_of(result) for name, result in results.items()}
+        for row in rows.values():
+            row["per second"] = round(row["per second"])
         table = pd.DataFrame.from_dict(rows, orient="index")
         self.table: pd.DataFrame = table.dropna(axis="columns", how="all").round(2)
 
@@ -64,14 +66,15 @@ def compare(*results: Mapping[Any, Result], **named: Result) -> Comparison:
     return Comparison(merged)
 
 
-def _row(result: Result) -> dict[str, float]:
+def measures_of(result: Result) -> dict[str, float]:
+    """Return the columns of `Comparison.table` for one result."""
     # A simulation goes on after its duration, with a healed network.
     requests = result.operations[result.operations["start"] <= result.duration]
     answered = requests[requests["outcome"] == "ok"]
     row: dict[str, float] = {
         "requests": len(requests),
         "failed": len(requests) - len(answered),
-        "per second": round((answered["end"] <= result.duration).sum() / result.duration),
+        "per second": (answered["end"] <= result.duration).sum() / result.duration,
     }
     is_read = answered["kind"] == "get"
     # The local reads of simulated clients take no time, even without a quorum.

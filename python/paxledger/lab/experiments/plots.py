@@ -1,12 +1,13 @@
 """Draws results with matplotlib, large enough for a slide.
 
-Colours are those of Okabe and Ito, which colour-blind people can tell apart. Each has one meaning:
-pink for stalls, black and grey for nodes, the others for groups of requests. Failures have the
-colour of their group.
+Colours are those of Okabe and Ito, and from the sixth group on those of Paul Tol, which were both
+chosen for colour-blind people. Each has one meaning: pink for stalls, black and grey for nodes, the
+others for groups of requests. Failures have the colour of their group.
 """
 
 from __future__ import annotations
 
+import math
 from typing import TYPE_CHECKING, Any, Protocol
 
 import numpy as np
@@ -20,18 +21,21 @@ from paxledger.figures import literal
 from paxledger.figures.svg import SvgFigure
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping
+    from collections.abc import Container, Iterable, Iterator, Mapping
 
     from matplotlib.axes import Axes
 
 _NO_WRITES = "#F8DCE4"
-_GROUPS = ("#0072B2", "#E69F00", "#009E73", "#56B4E9")
+_STALLS = "no writes,\n"  # The label of the stalls begins with this.
+GROUP_COLOURS = "#0072B2 #E69F00 #009E73 #56B4E9 #D55E00 #332288 #999933 #882255 #AA4499".split()
+_OF_GROUPS = ("throughput", "latency")
 _ROLES = {"leader": ("black", 0.75), "candidate": ("#CC79A7", 0.75), "follower": ("#BBBBBB", 0.25)}
-_FONT = 12
+FONT = 12
 _WIDTH_INCHES = 10.0
 _LETTER_INCHES = 0.09
 _LANE_INCHES = 0.25  # This is the height of a line of faults.
 _NAME_MAX, _FAULT_MAX = 24, 80  # Longer labels would leave no room for the panels.
+_BESIDE_MAX = 4  # The legend of more groups is too high to stand beside each panel.
 _BINS = 60  # Throughput and latency are drawn for so many intervals.
 
 
@@ -83,13 +87,15 @@ def plot(
         else:
             _draw_lag(ax, result)
         ax.spines[["top", "right"]].set_visible(False)
-        ax.tick_params(labelsize=_FONT)
-        ax.yaxis.label.set_size(_FONT)
-        _draw_legend(ax)
+        ax.tick_params(labelsize=FONT)
+        ax.yaxis.label.set_size(FONT)
+    of_groups = [ax for panel, ax in zip(panels, axes[:, 0], strict=True) if panel in _OF_GROUPS]
+    is_shared = by is not None and result.operations[by].nunique() > _BESIDE_MAX
+    _draw_legends(figure, axes[:, 0], shared=of_groups if is_shared else [])
     _draw_faults(figure, axes[0, 0], result)
     axes[-1, 0].set_xlim(0, result.duration)
-    axes[-1, 0].set_xlabel("time (s)", fontsize=_FONT)
-    return _finish(figure, title)
+    axes[-1, 0].set_xlabel("time (s)", fontsize=FONT)
+    return finish(figure, title)
 
 
 def plot_several(results: Mapping[str, Recording], title: str, by: str | None) -> Figure:
@@ -113,39 +119,60 @@ def plot_several(results: Mapping[str, Recording], title: str, by: str | None) -
         _draw_throughput(left, result, by, _BINS // 2, names)
         _draw_latency(right, result, by, _BINS // 2, names)
         lanes.append(_draw_faults(figure, left, result, 2 * longest))
-        _draw_legend(right)
-        left.set_ylabel(literal.line(name, _NAME_MAX), fontsize=_FONT, **literal.LITERAL)
+        left.set_ylabel(literal.line(name, _NAME_MAX), fontsize=FONT, **literal.LITERAL)
         right.set_ylabel("")
+    _draw_legends(figure, axes[:, 1], shared=list(axes[:, 1]) if len(names) > _BESIDE_MAX else [])
     units = ("requests / s; failed ones below 0", "median latency (ms)")
     for column, unit in zip(axes.T, units, strict=True):
         lows, highs = zip(*(ax.get_ylim() for ax in column), strict=True)
         for ax in column:
             ax.set(xlim=(0, longest), ylim=(min(lows), max(highs)))
             ax.spines[["top", "right"]].set_visible(False)
-            ax.tick_params(labelsize=_FONT)
-        column[0].set_title(unit, fontsize=_FONT, pad=6 + 72 * _LANE_INCHES * lanes[0])
-        column[-1].set_xlabel("time (s)", fontsize=_FONT)
-    return _finish(figure, title)
+            ax.tick_params(labelsize=FONT)
+        column[0].set_title(unit, fontsize=FONT, pad=6 + 72 * _LANE_INCHES * lanes[0])
+        column[-1].set_xlabel("time (s)", fontsize=FONT)
+    return finish(figure, title)
 
 
-def _finish(figure: Figure, title: str) -> Figure:
-    figure.suptitle(literal.lines(title), fontsize=_FONT + 4, **literal.LITERAL)
+def finish(figure: Figure, title: str) -> Figure:
+    """Give a figure its title, and return it."""
+    figure.suptitle(literal.lines(title), fontsize=FONT + 4, **literal.LITERAL)
     if "inline" in get_backend():
         pyplot.close(figure)  # Jupyter shows the returned figure; pyplot would show it again.
     return figure
 
 
-def _draw_legend(ax: Axes) -> None:
-    if not ax.get_legend_handles_labels()[0]:
-        return
-    legend = ax.legend(loc="upper left", bbox_to_anchor=(1, 1.1), frameon=False, fontsize=_FONT)
+def _draw_legends(figure: Figure, panels: Iterable[Axes], *, shared: list[Axes]) -> None:
+    """Draw a legend beside each panel, but one below the figure for the groups of `shared`."""
+    below: dict[str, Any] = {}
+    for ax in shared:
+        for handle, label in zip(*ax.get_legend_handles_labels(), strict=True):
+            if not label.startswith(_STALLS):
+                below.setdefault(label, handle)
+    for ax in panels:
+        _draw_legend(ax, without=below if ax in shared else ())
+    if below:
+        figure.set_figheight(figure.get_figheight() + math.ceil(len(below) / 4) * 0.3)
+        entries = [(handle, label) for label, handle in below.items()]
+        _add_legend(figure, entries, loc="outside lower center", ncols=4)
+
+
+def _draw_legend(ax: Axes, without: Container[str] = ()) -> None:
+    pairs = zip(*ax.get_legend_handles_labels(), strict=True)
+    if entries := [(handle, label) for handle, label in pairs if label not in without]:
+        _add_legend(ax, entries, loc="upper left", bbox_to_anchor=(1, 1.1))
+
+
+def _add_legend(owner: Axes | Figure, entries: list[tuple[Any, str]], **place: Any) -> None:
+    handles, labels = zip(*entries, strict=True)
+    legend = owner.legend(handles, labels, frameon=False, fontsize=FONT, **place)
     for text in legend.get_texts():
         text.set(text=text.get_text().removeprefix(" "), **literal.LITERAL)  # see _groups
 
 
 def _shade_stalls(ax: Axes, result: Recording, *, named: bool) -> None:
     stalls = result.stalls()
-    label = f"no writes,\nup to {stalls['length'].max():.2f} s" if named else ""
+    label = f"{_STALLS}up to {stalls['length'].max():.2f} s" if named else ""
     for start, end in zip(stalls["start"], stalls["end"], strict=True):
         # The edge tells two stalls apart that have a single write between them.
         ax.axvspan(start, end, fc=_NO_WRITES, ec="white", lw=0.6, zorder=0, label=label)
@@ -175,7 +202,7 @@ def _draw_faults(figure: Figure, ax: Axes, result: Recording, seconds: float = 0
         )
         ax.plot([start, end], [1, 1], color="#DDDDDD", lw=15, solid_capstyle="butt", **above)
         ax.text(
-            left, 1, f" {text}", va="center_baseline", fontsize=_FONT, **above, **literal.LITERAL
+            left, 1, f" {text}", va="center_baseline", fontsize=FONT, **above, **literal.LITERAL
         )
     figure.set_figheight(figure.get_figheight() + len(free_from) * _LANE_INCHES)
     return len(free_from)
@@ -188,9 +215,11 @@ def _groups(
     table = result.operations
     keys = table[by] if by else np.where(table["kind"] == "get", "reads", "writes")
     names = sorted({*keys, *further_names}) if by else ["writes", "reads"]
-    if len(names) > len(_GROUPS):
-        raise ValueError(f"{by!r} has {len(names)} values; a plot shows at most {len(_GROUPS)}")
-    for name, colour in zip(names, _GROUPS, strict=False):
+    if len(names) > len(GROUP_COLOURS):
+        raise ValueError(
+            f"{by!r} has {len(names)} values; a plot shows at most {len(GROUP_COLOURS)}"
+        )
+    for name, colour in zip(names, GROUP_COLOURS, strict=False):
         if (keys == name).any():
             label = literal.line(str(name), _NAME_MAX)
             # A legend leaves out labels that are empty or begin with an underscore.
@@ -293,13 +322,13 @@ def plot_gaps(gaps: pd.Series[float], ax: Axes | None = None) -> Axes:
         ax = figure.add_subplot()
     gaps = gaps.dropna() * 1000
     if len(gaps):
-        ax.ecdf(gaps, color=_GROUPS[0], lw=2.2)
+        ax.ecdf(gaps, color=GROUP_COLOURS[0], lw=2.2)
         median = gaps.median()
         ax.axvline(median, color="black", ls="--", lw=1.5, label=f"median {median:,.0f} ms")
-        ax.legend(frameon=False, fontsize=_FONT)
+        ax.legend(frameon=False, fontsize=FONT)
     ax.set_xlim(left=0)
-    ax.set_xlabel("time without a write (ms)", fontsize=_FONT)
-    ax.set_ylabel(f"share of {len(gaps)} faults", fontsize=_FONT)
-    ax.tick_params(labelsize=_FONT)
+    ax.set_xlabel("time without a write (ms)", fontsize=FONT)
+    ax.set_ylabel(f"share of {len(gaps)} faults", fontsize=FONT)
+    ax.tick_params(labelsize=FONT)
     ax.spines[["top", "right"]].set_visible(False)
     return ax

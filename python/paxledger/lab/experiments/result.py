@@ -330,8 +330,8 @@ class Result:
             panels: "throughput", "latency", "roles" or "lag" (how many blocks each node is
                 behind); by default the first three.
             title: The title. Like names of workloads, it is plain text, never TeX.
-            by: Split requests by this column of `operations`, such as "workload"; by default into
-                reads and writes.
+            by: Split requests by this column of `operations`, such as "workload", into up to nine
+                groups; by default into reads and writes.
 
         Example:
             >>> result.plot("throughput", "latency", title="Killed").savefig("killed.svg")
