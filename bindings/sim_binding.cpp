@@ -2,12 +2,14 @@
 
 #include <pybind11/stl.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cmath>
 #include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,7 +20,7 @@
 #include "sim/checks/broken_invariant.hpp"
 #include "sim/plan/plan_json.hpp"
 #include "sim/run/live_view.hpp"
-#include "sim/run/simulation.hpp"
+#include "sim/run/timeline.hpp"
 #include "waiting.hpp"
 
 namespace paxledger::bindings {
@@ -115,9 +117,17 @@ class RecordedSimulation {
       }
       if (events) events_.push_back(event);
     };
+    auto on_restart = [this] {
+      events_.clear();
+      turns_.clear();
+      result_.reset();
+      failed_assertion_.clear();
+    };
     const sim::CatchInvariants catching;
-    simulation_ = std::make_unique<Simulation>(std::move(parsed), std::move(watcher), events);
-    view_ = std::make_unique<sim::LiveView>(*simulation_);
+    timeline_ = std::make_unique<sim::Timeline>(std::move(parsed), std::move(watcher), events,
+                                                std::move(on_restart));
+    view_ = std::make_unique<sim::LiveView>(*timeline_);
+    plan_ = simulation().plan();
   }
 
   // Runs until `until`, looking at every node each `interval` seconds (0: never). False if the
@@ -128,12 +138,12 @@ class RecordedSimulation {
     const py::gil_scoped_release released;
     const std::lock_guard lock(mutex_);
     return guarded([&] {
-      while (step > Duration::zero() && next_sample_ <= end && !simulation_->failed()) {
-        simulation_->run_until(next_sample_);
+      while (step > Duration::zero() && next_sample_ <= end && !simulation().failed()) {
+        timeline_->run_until(next_sample_);
         sample();
         next_sample_ += step;
       }
-      simulation_->run_until(end);
+      timeline_->run_until(end);
     });
   }
 
@@ -143,9 +153,33 @@ class RecordedSimulation {
     const py::gil_scoped_release released;
     const std::lock_guard lock(mutex_);
     bool happened = false;
-    guarded([&] { happened = simulation_->step(end); });
+    guarded([&] { happened = timeline_->step(end); });
     stepped_ = true;
     return happened;
+  }
+
+  // Moves towards an earlier or later time of the run, and returns whether it has arrived.
+  bool go_to(double time) {
+    const Duration target = duration_of(time);
+    const py::gil_scoped_release released;
+    const std::lock_guard lock(mutex_);
+    bool has_arrived = true;
+    caught([&] { has_arrived = view_->go_to(target); });
+    stepped_ = false;
+    return has_arrived;
+  }
+
+  void drop_future() {
+    const auto lock = locked();
+    caught([&] { timeline_->drop_future(); });
+  }
+
+  // (now, end, is in the past, inputs done, inputs repeated, restarts), as in sim::Timeline.
+  [[nodiscard]] py::tuple position() const {
+    const auto lock = locked();
+    return py::make_tuple(seconds_of(timeline_->now()), seconds_of(timeline_->end()),
+                          timeline_->is_in_past(), timeline_->inputs_done(),
+                          timeline_->inputs_repeated(), timeline_->restarts());
   }
 
   // --- for the console's page
@@ -160,7 +194,7 @@ class RecordedSimulation {
     const std::lock_guard lock(mutex_);
     guarded([&] { view_->advance(real, end); });
     stepped_ = true;
-    for (; step > Duration::zero() && next_sample_ <= simulation_->now(); next_sample_ += step) {
+    for (; step > Duration::zero() && next_sample_ <= simulation().now(); next_sample_ += step) {
       sample();
     }
   }
@@ -179,25 +213,25 @@ class RecordedSimulation {
   std::string run_command(const std::string& command) {
     const py::gil_scoped_release released;
     const std::lock_guard lock(mutex_);
-    sim::LiveView::Json answer;
-    guarded([&] { answer = view_->run(paxledger::json::parse<sim::LiveView::Json>(command)); });
+    auto answer = sim::LiveView::Json::object();
+    caught([&] { answer = view_->run(paxledger::json::parse<sim::LiveView::Json>(command)); });
     stepped_ = true;
     return paxledger::json::to_text(answer);
   }
 
   void apply(std::optional<double> at, const std::string& text) {
-    auto fault = value_or_raise(sim::parse_fault(text, simulation_->plan().profile.options.nodes));
+    auto fault = value_or_raise(sim::parse_fault(text, plan_.profile.options.nodes));
     std::optional<Duration> when;
     if (at) when = duration_of(*at);
     const py::gil_scoped_release released;
     const std::lock_guard lock(mutex_);
     guarded([&] {
       if (when) {
-        simulation_->at(*when, std::move(fault));
+        timeline_->at(*when, std::move(fault));
       } else {
         // After the last event, so that a script with this fault gives the same run.
-        if (std::exchange(stepped_, false)) simulation_->leave_instant();
-        simulation_->apply(fault);
+        if (std::exchange(stepped_, false)) timeline_->leave_instant();
+        timeline_->apply(fault);
       }
     });
   }
@@ -215,7 +249,7 @@ class RecordedSimulation {
     const py::gil_scoped_release released;
     const std::lock_guard lock(mutex_);
     std::size_t place = 0;
-    guarded([&] { place = simulation_->request(node, wanted, key_bytes, value_bytes, timeout); });
+    guarded([&] { place = timeline_->request(node, wanted, key_bytes, value_bytes, timeout); });
     return place;
   }
 
@@ -231,22 +265,22 @@ class RecordedSimulation {
   // What follows waits while another thread runs the simulation.
   [[nodiscard]] double now() const {
     const auto lock = locked();
-    return seconds_of(simulation_->now());
+    return seconds_of(simulation().now());
   }
   [[nodiscard]] std::string failure() const {
     const auto lock = locked();
-    return failed_assertion_.empty() ? simulation_->failure() : "invariant: " + failed_assertion_;
+    return failed_assertion_.empty() ? simulation().failure() : "invariant: " + failed_assertion_;
   }
-  [[nodiscard]] std::string plan() const { return sim::to_json(simulation_->plan()); }
+  [[nodiscard]] std::string plan() const { return sim::to_json(plan_); }
   [[nodiscard]] std::uint64_t trace_hash() const {
     const auto lock = locked();
-    return simulation_->world().trace_hash();
+    return simulation().world().trace_hash();
   }
 
   // (code, message) of the answer to the last fault of the kind "lead"; None until it has come.
   [[nodiscard]] std::optional<std::pair<int, std::string>> lead_reply() const {
     const auto lock = locked();
-    const std::optional<Error>& reply = simulation_->lead_reply();
+    const std::optional<Error>& reply = simulation().lead_reply();
     if (!reply) return std::nullopt;
     return std::pair(static_cast<int>(reply->code), reply->message);
   }
@@ -272,11 +306,11 @@ class RecordedSimulation {
     const auto lock = locked();
     const NodeId node = checked(number);
     py::dict all;
-    const bool running = simulation_->world().running(node);
+    const bool running = simulation().world().running(node);
     all["node"] = number;
-    all["state"] = !running ? "stopped" : simulation_->paused(node) ? "paused" : "running";
+    all["state"] = !running ? "stopped" : simulation().paused(node) ? "paused" : "running";
     if (!running) return all;
-    const engine::Status status = simulation_->world().status(node);
+    const engine::Status status = simulation().world().status(node);
     all["role"] = std::string(to_string(status.role));
     all["leader"] = status.leader == kNobody ? py::none() : py::cast(status.leader.value());
     all["ballot"] = to_string(status.promised);
@@ -306,8 +340,8 @@ class RecordedSimulation {
     const auto lock = locked();
     const NodeId node = checked(number);
     py::dict all;
-    if (!simulation_->world().running(node)) return all;
-    const auto page = kv::scan(simulation_->world().replica(node).applied().store().tree(), "", "",
+    if (!simulation().world().running(node)) return all;
+    const auto page = kv::scan(simulation().world().replica(node).applied().store().tree(), "", "",
                                SIZE_MAX, SIZE_MAX);
     for (const auto& item : page.items) {
       all[py::bytes(std::string(item.key.view()))] = py::bytes(std::string(item.value.view()));
@@ -319,7 +353,7 @@ class RecordedSimulation {
   py::list blocks() const {
     const auto lock = locked();
     py::list all;
-    const auto& history = simulation_->world().history();
+    const auto& history = simulation().world().history();
     for (std::uint64_t h = 1; h <= history.height().value(); ++h) {
       all.append(py::bytes(ledger::encode_block(history.block(Height(h)))));
     }
@@ -340,7 +374,7 @@ class RecordedSimulation {
   py::dict operations() const {
     using sim::Operation;
     const auto lock = locked();
-    const std::vector<Operation>& rows = simulation_->clients().history();
+    const std::vector<Operation>& rows = simulation().clients().history();
     py::dict all;
     all["client"] = column(rows, &Operation::client);
     all["kind"] = column(rows, [](const Operation& each) { return to_string(each.kind); });
@@ -360,7 +394,7 @@ class RecordedSimulation {
   // (start, end or None, outcome, value or None, revision, height) of one request.
   py::tuple outcome_of(std::size_t place) const {
     const auto lock = locked();
-    const auto& history = simulation_->clients().history();
+    const auto& history = simulation().clients().history();
     if (place >= history.size()) throw py::index_error("there is no such request");
     const sim::Operation& each = history[place];
     return py::make_tuple(time_of(each.begun), end_of(each),
@@ -379,29 +413,34 @@ class RecordedSimulation {
 
   py::dict heights() const {
     const auto lock = locked();
+    const double now = seconds_of(timeline_->now());
+    const std::span samples(samples_.begin(),
+                            std::ranges::upper_bound(samples_, now, {}, &Sample::time));
     py::dict all;
-    all["time"] = column(samples_, &Sample::time);
-    all["node"] = column(samples_, &Sample::node);
-    all["height"] = column(samples_, &Sample::height);
-    all["role"] = column(samples_, [](const Sample& each) {
+    all["time"] = column(samples, &Sample::time);
+    all["node"] = column(samples, &Sample::node);
+    all["height"] = column(samples, &Sample::height);
+    all["role"] = column(samples, [](const Sample& each) {
       return each.running ? to_string(each.role) : std::string_view();
     });
-    all["state"] = column(samples_, state_of);
-    all["leader"] = column(samples_, [](const Sample& each) { return each.leader.value(); });
-    all["ballot"] = column(samples_, [](const Sample& each) { return text_of(each.ballot); });
+    all["state"] = column(samples, state_of);
+    all["leader"] = column(samples, [](const Sample& each) { return each.leader.value(); });
+    all["ballot"] = column(samples, [](const Sample& each) { return text_of(each.ballot); });
     return all;
   }
 
   // (at, JSON of the fault, text).
   py::list faults() const {
     const auto lock = locked();
-    return column(simulation_->faults(), [](const sim::TimedFault& timed) {
+    return column(simulation().faults(), [](const sim::TimedFault& timed) {
       return py::make_tuple(time_of(timed.at), sim::to_json(timed.fault),
                             sim::describe(timed.fault));
     });
   }
 
  private:
+  [[nodiscard]] const Simulation& simulation() const { return timeline_->simulation(); }
+
   // The GIL is given up meanwhile: the thread that has the lock may need it to hear of Ctrl-C.
   [[nodiscard]] std::unique_lock<std::mutex> locked() const {
     const py::gil_scoped_release released;
@@ -416,7 +455,12 @@ class RecordedSimulation {
   // Whether nothing is wrong.
   template <class Work>
   bool guarded(const Work& work) {
-    if (!failed_assertion_.empty()) return false;
+    return failed_assertion_.empty() && caught(work);
+  }
+
+  // The same, also after a failed assertion: the view can go back to a time before it.
+  template <class Work>
+  bool caught(const Work& work) {
     const sim::CatchInvariants catching;
     try {
       work();
@@ -424,7 +468,17 @@ class RecordedSimulation {
       failed_assertion_ = broken.what();
       view_->fail(failed_assertion_);
     }
-    return failed_assertion_.empty() && !simulation_->failed();
+    if (!timeline_->is_in_past()) drop_later_samples();
+    return failed_assertion_.empty() && !simulation().failed();
+  }
+
+  // Samples are not taken again while the run is repeated. They go when their future is dropped.
+  void drop_later_samples() {
+    const double now = seconds_of(timeline_->now());
+    while (!samples_.empty() && samples_.back().time > now) {
+      next_sample_ = duration_of(samples_.back().time);
+      samples_.pop_back();
+    }
   }
 
   void judge() {
@@ -436,29 +490,29 @@ class RecordedSimulation {
       const py::gil_scoped_acquire held;
       check_signals();
     };
-    guarded([&] { result = simulation_->finish(poll); });
+    guarded([&] { result = timeline_->finish(poll); });
     if (!failed_assertion_.empty()) {
       result = {};
       result.verdict = sim::RunVerdict::assertion;
       result.failure = "invariant: " + failed_assertion_;
-      result.profile = simulation_->plan().profile.describe();
-      result.simulated = simulation_->now();
-      result.trace_hash = simulation_->world().trace_hash();
+      result.profile = plan_.profile.describe();
+      result.simulated = simulation().now();
+      result.trace_hash = simulation().world().trace_hash();
     }
     result_ = std::move(result);
   }
 
   void sample() {
-    const sim::World& world = simulation_->world();
+    const sim::World& world = simulation().world();
     for (const NodeId node : world.nodes()) {
       Sample each;
-      each.time = seconds_of(simulation_->now());
+      each.time = seconds_of(simulation().now());
       each.node = node.value();
       each.running = world.running(node);
       if (each.running) {
         const engine::Status status = world.status(node);
         each.height = status.head.height.value();
-        each.paused = simulation_->paused(node);
+        each.paused = simulation().paused(node);
         each.role = status.role;
         each.leader = status.leader;
         each.ballot = status.promised;
@@ -468,7 +522,7 @@ class RecordedSimulation {
   }
 
   [[nodiscard]] NodeId checked(std::uint32_t number) const {
-    const auto nodes = simulation_->plan().profile.options.nodes;
+    const auto nodes = plan_.profile.options.nodes;
     if (number < 1 || number > nodes) {
       throw py::value_error("there is no node " + std::to_string(number) + "; the nodes are 1 to " +
                             std::to_string(nodes));
@@ -477,7 +531,8 @@ class RecordedSimulation {
   }
 
   mutable std::mutex mutex_;
-  std::unique_ptr<Simulation> simulation_;
+  sim::Plan plan_;  // It is read without the lock.
+  std::unique_ptr<sim::Timeline> timeline_;
   std::unique_ptr<sim::LiveView> view_;
   Duration next_sample_{0};
   bool stepped_ = false;  // the last event happened now
@@ -496,6 +551,9 @@ void define_sim(py::module_& module) {
       .def(py::init<const std::string&, bool>(), py::arg("plan"), py::arg("events"))
       .def("run_until", &RecordedSimulation::run_until, py::arg("until"), py::arg("interval"))
       .def("step", &RecordedSimulation::step, py::arg("until"))
+      .def("go_to", &RecordedSimulation::go_to, py::arg("time"))
+      .def("drop_future", &RecordedSimulation::drop_future)
+      .def("position", &RecordedSimulation::position)
       .def("advance_view", &RecordedSimulation::advance_view, py::arg("passed"), py::arg("until"),
            py::arg("interval"))
       .def("view_events", &RecordedSimulation::view_events, py::arg("everything"))

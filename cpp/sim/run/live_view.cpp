@@ -58,16 +58,27 @@ Number unsigned_field(const Object& command, const std::string& name) {
   return *number;
 }
 
+Duration time_field(const LiveView::Json& command, const std::string& name) {
+  constexpr double kMillisecondsMax = 1e12;  // in nanoseconds, it still fits a Duration
+  const auto ms = command.at(name).get<double>();
+  if (ms < 0) throw std::invalid_argument("invalid command: " + name + " is negative");
+  return Duration(std::llround(std::min(ms, kMillisecondsMax) * 1e6));
+}
+
 }  // namespace
 
 void LiveView::on_event(const Event& event) {
   const bool leaves = event.kind == Event::Kind::message || event.kind == Event::Kind::lost;
   const bool moves =
       leaves || event.kind == Event::Kind::arrived || event.kind == Event::Kind::dropped;
-  if (event.kind == Event::Kind::role || event.kind == Event::Kind::fault) {
-    changed_[event.node] = event.at.since_origin() - kBegin;
+  const bool changes_node = event.kind == Event::Kind::role || event.kind == Event::Kind::fault;
+  const Duration at = event.at.since_origin() - kBegin;
+  if (changes_node) changed_[event.node] = at;
+  if (event.kind == Event::Kind::block) heights_[event.node] = event.slot.value();
+  if (changes_node || (moves && is_worth_seeing(event.name))) {
+    ++moments_;
+    if (at > last_moment_) moment_before_ = std::exchange(last_moment_, at);
   }
-  if (event.kind == Event::Kind::role || (moves && is_worth_seeing(event.name))) ++moments_;
   // In slow motion, the page sees each message on its way, but not those that cut links swallow.
   if (event.kind == Event::Kind::lost || (leaves && slowdown_ == 1)) {
     ++sent_[{event.node, event.peer, std::string(event.name)}];
@@ -77,16 +88,16 @@ void LiveView::on_event(const Event& event) {
 // --- time -----------------------------------------------------------------------------------
 
 void LiveView::advance(Duration passed, Duration until) {
-  playing_ = playing_ && !simulation_.failed();
+  playing_ = playing_ && !simulation().failed();
   if (!playing_) return;
   passed = std::min<Duration>(passed, kTickMax);
-  const Duration end = std::min(until, simulation_.now() + passed);
+  const Duration end = std::min(until, timeline_.now() + passed);
   write();
   if (slowdown_ > 1) {
-    while (!has_messages(simulation_.world()) && simulation_.step(end)) {
+    while (!has_messages(simulation().world()) && timeline_.step(end)) {
     }
-    if (has_messages(simulation_.world())) {
-      run_until(std::min(until, simulation_.now() + passed / slowdown_));
+    if (has_messages(simulation().world())) {
+      run_until(std::min(until, timeline_.now() + passed / slowdown_));
       return;
     }
   }
@@ -96,34 +107,60 @@ void LiveView::advance(Duration passed, Duration until) {
 // Gives up after a tenth of a second, so that the page can always stop what takes longer.
 void LiveView::run_until(Duration end) {
   const auto begin = std::chrono::steady_clock::now();
-  while (simulation_.step(end)) {
+  while (timeline_.step(end)) {
     if (std::chrono::steady_clock::now() - begin > kTickMax) return;
   }
-  simulation_.run_until(end);
+  timeline_.run_until(end);
 }
 
 void LiveView::step() {
   write();
   const std::uint64_t before = moments_;
-  const Duration end = simulation_.now() + kStepMax;
-  while (moments_ == before && simulation_.step(end)) {
+  const Duration end = timeline_.now() + kStepMax;
+  while (moments_ == before && timeline_.step(end)) {
   }
 }
 
+bool LiveView::go_to(Duration time) {
+  const auto begin = std::chrono::steady_clock::now();
+  playing_ = false;
+  time = std::min(time, timeline_.end());
+  if (time < timeline_.now() || timeline_.is_finished()) restart();
+  has_jumped_ = true;
+  bool is_late = false;
+  while (!is_late && !has_failed() && timeline_.is_in_past() && timeline_.step(time)) {
+    is_late = std::chrono::steady_clock::now() - begin > kTickMax;
+  }
+  if (!is_late && !has_failed() && timeline_.is_in_past()) timeline_.run_until(time);
+  sent_.clear();
+  return !is_late;
+}
+
+void LiveView::restart() {
+  forget();
+  failed_assertion_.clear();
+  next_write_ = last_moment_ = moment_before_ = Duration::zero();
+  heights_.clear();
+  changed_.clear();
+  timeline_.restart();
+  add("rewound", Json::object());
+}
+
 // The demo workload: a client that writes to the leader, or to another node if there is none.
+// In the past, the timeline repeats its writes.
 void LiveView::write() {
-  if (!writing_ || simulation_.now() < next_write_) return;
-  next_write_ = simulation_.now() + kWriteInterval;
+  if (!writing_ || timeline_.is_in_past() || timeline_.now() < next_write_) return;
+  next_write_ = timeline_.now() + kWriteInterval;
   NodeId chosen = kNobody;
-  for (const NodeId node : simulation_.world().nodes()) {
-    if (!simulation_.world().running(node) || simulation_.paused(node)) continue;
-    const bool leads = simulation_.world().status(node).role == engine::Role::leader;
+  for (const NodeId node : simulation().world().nodes()) {
+    if (!simulation().world().running(node) || simulation().paused(node)) continue;
+    const bool leads = simulation().world().status(node).role == engine::Role::leader;
     if (leads || chosen == kNobody) chosen = node;
   }
   if (chosen == kNobody) return;
   has_written_ = true;
   const std::string value = std::to_string(++draws_);
-  simulation_.request(chosen, Operation::Kind::put, "alice", value, kWriteTimeout);
+  timeline_.request(chosen, Operation::Kind::put, "alice", value, kWriteTimeout);
 }
 
 void LiveView::fail(const std::string& assertion) {
@@ -147,7 +184,8 @@ LiveView::Json LiveView::carry_out(const Json& command) {
   const auto action = command.at("action").get<std::string>();
   if (action == "block") return block(Height(unsigned_field<std::uint64_t>(command, "height")));
   if (action == "plan") return {{"plan", plan()}, {"lacks_writes", has_written_}};
-  if (!failed_assertion_.empty()) throw std::invalid_argument("the simulation has ended");
+  if (action == "go_to") return {{"arrived", go_to(time_field(command, "ms"))}};
+  if (has_failed()) throw std::invalid_argument("the simulation has ended");
   if (action == "time") {
     playing_ = command.value("playing", playing_);
     const double slowdown = command.value("slowdown", static_cast<double>(slowdown_));
@@ -157,13 +195,14 @@ LiveView::Json LiveView::carry_out(const Json& command) {
     step();
   } else if (action == "workload") {
     writing_ = command.at("on").get<bool>();
+    timeline_.drop_future();
   } else if (action == "links") {
     set_links(command);
   } else if (action == "add_voter" || action == "remove_voter") {
     set_vote(NodeId(unsigned_field<std::uint32_t>(command, "node")), action == "add_voter");
   } else if (action == "lead") {
     apply({{"kind", action}, {"node", command.at("node")}});
-    const std::optional<Error>& reply = simulation_.lead_reply();
+    const std::optional<Error>& reply = simulation().lead_reply();
     if (reply && reply->code != ErrorCode::ok) throw std::invalid_argument(reply->message);
   } else if (action == "restart") {
     apply({{"kind", "kill"}, {"node", command.at("node")}});
@@ -183,18 +222,18 @@ LiveView::Json LiveView::carry_out(const Json& command) {
 
 // What has happened so far, for somebody who wants to see the same. Writes by hand are missing.
 std::string LiveView::plan() const {
-  Plan plan = simulation_.plan();
-  plan.script = simulation_.faults();
+  Plan plan = simulation().plan();
+  plan.script = simulation().faults();
   plan.random_faults = false;
   return to_json(plan);
 }
 
 void LiveView::apply(Json fault) {
-  simulation_.leave_instant();
   fault["draw"] = ++draws_;
-  const auto parsed = parse_fault(json::to_text(fault), simulation_.plan().profile.options.nodes);
+  const auto parsed = parse_fault(json::to_text(fault), simulation().plan().profile.options.nodes);
   if (!parsed) throw std::invalid_argument(parsed.error().message);
-  simulation_.apply(*parsed);
+  timeline_.leave_instant();
+  timeline_.apply(*parsed);
 }
 
 void LiveView::set_links(const Json& command) {
@@ -218,7 +257,7 @@ void LiveView::set_links(const Json& command) {
 
 // An operator asks the leader.
 void LiveView::set_vote(NodeId node, bool votes) {
-  const World& world = simulation_.world();
+  const World& world = simulation().world();
   const auto& nodes = world.nodes();
   if (std::ranges::find(nodes, node) == nodes.end()) throw std::invalid_argument("unknown node");
   const auto leader = std::ranges::find_if(nodes, [&](NodeId each) {
@@ -234,7 +273,7 @@ void LiveView::set_vote(NodeId node, bool votes) {
 }
 
 LiveView::Json LiveView::block(Height height) const {
-  const AgreedHistory& history = simulation_.world().history();
+  const AgreedHistory& history = simulation().world().history();
   if (height == Height(0) || height > history.height()) {
     throw std::invalid_argument("there is no block " + std::to_string(height.value()));
   }
@@ -253,7 +292,7 @@ LiveView::Json LiveView::block(Height height) const {
 
 void LiveView::add(const char* type, Json fields, std::optional<Duration> at) {
   fields["type"] = type;
-  fields["time"] = to_ms(at.value_or(simulation_.now()));
+  fields["time"] = to_ms(at.value_or(timeline_.now()));
   events_.push_back(std::move(fields));
 }
 
@@ -278,27 +317,32 @@ std::vector<LiveView::Json> LiveView::take_events() {
   add_blocks();
   add_change("workload", {{"on", writing_}}, "workload");
   add_time();
+  if (std::exchange(has_jumped_, false) || timeline_.is_in_past()) {
+    for (Json& event : events_) event["repeated"] = true;
+  }
   return std::exchange(events_, {});
 }
 
 void LiveView::add_nodes() {
-  const World& world = simulation_.world();
+  const World& world = simulation().world();
+  Json heights = Json::object();
   for (const NodeId id : world.nodes()) {
     const std::string name = std::to_string(id.value());
     Json event{
         {"node", id.value()}, {"state", "killed"}, {"role", ""}, {"ballot", ""}, {"problem", ""}};
     if (world.running(id)) {
       const engine::Status status = world.status(id);
-      const bool paused = simulation_.paused(id);
+      const bool paused = simulation().paused(id);
       event["state"] = paused ? "paused" : "running";
       event["role"] = paused ? "" : engine::to_string(status.role);
       event["ballot"] = status.promised.is_none() ? "" : to_string(status.promised);
       event["problem"] = status.repair_reason;
-      heights_[name] = status.head.height.value();
+      heights_[id] = status.head.height.value();
     }
+    heights[name] = heights_[id];
     add_change("node", std::move(event), "node " + name, changed_[id]);
   }
-  add_change("heights", {{"heights", heights_}}, "heights");
+  add_change("heights", {{"heights", std::move(heights)}}, "heights");
   Json voters = Json::array();
   for (const auto& voter : world.history().newest_epoch().membership.voters()) {
     voters.push_back(voter.node.value());
@@ -307,11 +351,11 @@ void LiveView::add_nodes() {
 }
 
 void LiveView::add_links() {
-  const World& world = simulation_.world();
+  const World& world = simulation().world();
   Json links = Json::array();
   for (const NodeId from : world.nodes()) {
     for (const NodeId to : world.nodes()) {
-      const LinkEffect effect = simulation_.effect_on({from, to});
+      const LinkEffect effect = simulation().effect_on({from, to});
       const bool cut = world.is_cut(from, to);
       if (!cut && effect == LinkEffect{}) continue;
       links.push_back({{"from", from.value()},
@@ -342,7 +386,7 @@ void LiveView::add_messages() {
 }
 
 void LiveView::add_blocks() {
-  const AgreedHistory& history = simulation_.world().history();
+  const AgreedHistory& history = simulation().world().history();
   const std::uint64_t top = history.height().value();
   const std::uint64_t first = std::max(newest_block_.value(), top - std::min(top, kBlocksAtOnce));
   for (std::uint64_t height = first + 1; height <= top; ++height) {
@@ -357,10 +401,10 @@ void LiveView::add_blocks() {
 
 void LiveView::add_time() {
   Json flights = Json::array();
-  for (const auto& [id, flight] : simulation_.world().in_flight()) {
-    if (!is_flying(flight, simulation_.world()) || flights.size() == kFlightsMax) continue;
+  for (const auto& [id, flight] : simulation().world().in_flight()) {
+    if (!is_flying(flight, simulation().world()) || flights.size() == kFlightsMax) continue;
     const Duration whole = std::max(flight.due - flight.sent, Duration(1));
-    const Duration passed = Instant(simulation_.now() + kBegin) - flight.sent;
+    const Duration passed = Instant(timeline_.now() + kBegin) - flight.sent;
     const double part = static_cast<double>(passed.count()) / static_cast<double>(whole.count());
     flights.push_back({{"id", id},
                        {"from", flight.from.value()},
@@ -370,10 +414,12 @@ void LiveView::add_time() {
                        {"text", shorten(describe(flight.message))}});
   }
   add_change("time",
-             {{"now_ms", to_ms(simulation_.now())},
+             {{"now_ms", to_ms(timeline_.now())},
+              {"end_ms", to_ms(timeline_.end())},
+              {"back_ms", to_ms(last_moment_ < timeline_.now() ? last_moment_ : moment_before_)},
               {"playing", playing_},
               {"slowdown", slowdown_},
-              {"failure", failed_assertion_.empty() ? simulation_.failure() : failed_assertion_},
+              {"failure", has_failed() ? failed_assertion_ : simulation().failure()},
               {"flights", std::move(flights)}},
              "time");
 }

@@ -382,6 +382,7 @@ bool Simulation::next_event(Instant end) {
   }
   const Instant next = events_.next();
   if (std::min(next, earliest) > end) return false;
+  ++events_done_;
   if (next <= earliest) {
     const auto what = events_.take();
     advance_to(next);

@@ -59,6 +59,8 @@ class Simulation {
   // All events up to `end`, or until a guarantee is violated.
   void run_until(Duration end);
   [[nodiscard]] Duration now() const { return world_->now() - began_; }
+  // The number of events so far. Unlike the time, it tells the events of one instant apart.
+  [[nodiscard]] std::uint64_t events_done() const { return events_done_; }
 
   // Heals everything, demands progress, waits for the clients and judges the run. `poll` is called
   // every few simulated milliseconds; it may throw to end the call, and another call starts over.
@@ -229,6 +231,7 @@ class Simulation {
   Clients clients_;
   Operator operator_;
   EventQueue events_;
+  std::uint64_t events_done_ = 0;
   std::map<NodeId, Host> hosts_;
   std::map<NodeId, Height> confirmed_;   // of its history, by the newest heartbeat of each node
   std::map<RequestKey, NodeId> probes_;  // reads that show whether a node serves

@@ -175,7 +175,7 @@ class WorldWidget(_PageWidget):
             self.send({"event": event})
 
     def _order(self, command: dict[str, Any]) -> Any:
-        return json.loads(self._cluster._simulation.run_command(json.dumps(command)))
+        return self._cluster._run_command(command)
 
 
 def _name(fault: dict[str, Any]) -> str:

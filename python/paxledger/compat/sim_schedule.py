@@ -49,7 +49,7 @@ class OldWorld(World):
 
     def run(self, *args: Any, **kwargs: Any) -> None:
         super().run(*args, **kwargs)
-        while self._player.due() <= self.now + 1e-9 and not self.failure:  # due at the very end
+        while self._due() <= self.now + 1e-9 and not self.failure:  # due at the very end
             self._perform_due()
 
     def _perform_due(self) -> None:

@@ -69,17 +69,25 @@ class Request:
         self.key = key
         self._simulation = simulation
         self._place = place
+        self._start = simulation.now()
+        self._is_sent = True  # False once its world has gone back to a time before it
+
+    def _answer(self) -> tuple[float | None, str, bytes | None]:
+        """Return the time, the code and the value of the answer."""
+        if not self._is_sent:
+            return None, "", None
+        _, end, code, value, *_ = self._simulation.outcome_of(self._place)
+        return end, code, value
 
     @property
     def start(self) -> float:
         """When it was sent, in simulated seconds."""
-        return float(self._simulation.outcome_of(self._place)[0])
+        return self._start
 
     @property
     def end(self) -> float | None:
         """When it was answered; None before."""
-        end: float | None = self._simulation.outcome_of(self._place)[1]
-        return end
+        return self._answer()[0]
 
     @property
     def latency(self) -> float | None:
@@ -89,13 +97,12 @@ class Request:
     @property
     def outcome(self) -> str:
         """ "ok", "not_found", the code of an error, or "unfinished"."""
-        return word_of_code(str(self._simulation.outcome_of(self._place)[2])) or "unfinished"
+        return word_of_code(self._answer()[1]) or "unfinished"
 
     @property
     def value(self) -> bytes | None:
         """The value that a get returned."""
-        value: bytes | None = self._simulation.outcome_of(self._place)[3]
-        return value
+        return self._answer()[2]
 
     def __repr__(self) -> str:
         return (

@@ -24,6 +24,7 @@ from paxledger.errors import BadRequest, CompareFailed, NoQuorum, Timeout, error
 from paxledger.lab.experiments.result import Result
 from paxledger.lab.schedule import Action, Player
 from paxledger.sim import diagram, records
+from paxledger.sim.past import Past, RewindingPlayer
 from paxledger.sim.plan import Clients, Network, Timing, make_plan, sites_of
 from paxledger.sim.planted import planted_simulation
 from paxledger.sim.records import Event, Request
@@ -133,7 +134,8 @@ class World(BaseCluster):
         self._interval = interval
         self._links: dict[Link, LinkEffect] = {}
         self._stalling: set[Link] = set()  # the links with a wrong MTU
-        self._player = Player(self, Random(self.seed), self._now)
+        self._player = RewindingPlayer(self, Random(self.seed), self._now)
+        self._past = Past()
         self._schedule: list[Action] = []
         self._outcome: dict[str, Any] = {}
         self._duration = math.nan  # of the run, without `finish`
@@ -168,16 +170,61 @@ class World(BaseCluster):
         if not self.now <= end <= _TIME_MAX:
             raise ValueError(f"cannot run until {end:g} s; it is {self.now:g} s")
         while not self.failure:
-            due = self._player.due()
+            due = self._due()
             self._advance(min(due, end))
             if due >= end:
                 break
             self._perform_due()
 
+    def go_to(self, time: float) -> None:
+        """Go to another time of this run, as the slider of the console does.
+
+        The run is repeated from its seed, with your faults and requests. Those after `time` still
+        happen when time passes, until you change something: a new fault, request or schedule
+        replaces them. What `finish` did is taken back.
+
+        Args:
+            time: Simulated seconds, from 0 to the latest time that the run has reached.
+
+        Raises:
+            ValueError: The run has not reached this time.
+
+        Example:
+            >>> world = World(seed=1)
+            >>> world.run(1)
+            >>> fault = world.kill(2)
+            >>> world.run(1)
+            >>> world.go_to(0.5)
+            >>> world.node(2).state
+            'running'
+            >>> world.run(1)
+            >>> world.node(2).state
+            'stopped'
+        """
+        end = self._past.follow(self).end
+        if not 0 <= time <= end + 1e-9:
+            raise ValueError(f"cannot go to {time:g} s; the run reaches from 0 to {end:g} s")
+        try:
+            while not self._simulation.go_to(time):
+                pass
+        finally:
+            self._past.follow(self)
+
+    def _forget_run(self) -> None:
+        """Drop what was taken from the simulation, which has begun again."""
+        self._events = []
+        self._outcome = {}
+        self._duration = math.nan
+
+    def _due(self) -> float:
+        """Return when the schedule acts next. In the past, that is the end of the record."""
+        at = self._past.follow(self)
+        return max(at.end, at.now + 2e-9) if at.is_in_past else self._player.due()
+
     def _perform_due(self) -> None:
         """Perform the next action of the schedule, if it is time; the console may be faster."""
         with self._changing:
-            if self._player.due() <= self.now + 1e-9:
+            if self._due() <= self.now + 1e-9:
                 self._player.perform_next()
 
     def step(self) -> list[Event]:
@@ -191,8 +238,9 @@ class World(BaseCluster):
             'candidate'
         """
         before = len(self._all_events())
-        due = self._player.due()
+        due = self._due()
         happened = self._simulation.step(min(due, _TIME_MAX))
+        self._past.follow(self)
         if not happened and due <= _TIME_MAX and not self.failure:
             self._simulation.run_until(max(due, self.now), 0.0)
             self._perform_due()
@@ -219,7 +267,12 @@ class World(BaseCluster):
         for action in actions:
             if action.time < self.now:
                 raise ValueError(f"{action} is in the past: it is {self.now:g} s")
-        self._schedule += self._player.add(actions)
+        with self._changing:
+            if self._past.follow(self).is_in_past:
+                Player(self, Random(), self._now).add(actions)  # A mistake must not drop the rest.
+                self._simulation.drop_future()
+                self._past.follow(self)
+            self._schedule += self._player.add(actions)
 
     def finish(self) -> str:
         """Heal all faults, wait until all nodes and clients make progress, and judge the run.
@@ -238,6 +291,8 @@ class World(BaseCluster):
             'passed'
         """
         if not self._outcome:
+            self._simulation.drop_future()
+            self._past.follow(self)
             if math.isnan(self._duration):
                 self._duration = self.now
             self._outcome = json.loads(self._simulation.finish())
@@ -260,12 +315,15 @@ class World(BaseCluster):
 
     def _advance(self, end: float) -> None:
         """Run in pieces that take about `_PIECE_S` each."""
-        now = self.now
+        at = self._past.follow(self)
+        now = at.now
         while now < end and not self.failure:
             start = time.perf_counter()
             now = min(end, now + self._piece)
             self._simulation.run_until(now, self._interval)
             taken = time.perf_counter() - start
+            if at.is_in_past:
+                at = self._past.follow(self)
             if taken > _PIECE_S:
                 self._piece = max(self._piece / 2, 1e-4)
             elif taken < _PIECE_S / 4:
@@ -478,11 +536,11 @@ class World(BaseCluster):
 
     def _set_vote(self, node: int, votes: bool, timeout: float) -> None:
         end = self.now + timeout
-        command = json.dumps({"action": "add_voter" if votes else "remove_voter", "node": node})
+        command = {"action": "add_voter" if votes else "remove_voter", "node": node}
         while (node in self.status().voters) != votes or self.leader() is None:
             if self.now >= end:
                 raise NoQuorum(f"the voters are still {self.status().voters} after {timeout:g} s")
-            self._simulation.run_command(command)
+            self._run_command(command)
             self._sleep(0.1)
 
     def _set_links(self, effects: Mapping[Link, LinkEffect], reason: str) -> None:
@@ -524,10 +582,18 @@ class World(BaseCluster):
         """Let time pass as the console's page says, and return what it shows next."""
         now = time.monotonic()
         passed, self._viewed = now - self._viewed, now
-        due = min(self._player.due(), _TIME_MAX)
+        due = min(self._due(), _TIME_MAX)
         self._simulation.advance_view(min(passed, 60.0), due, self._interval)
         self._perform_due()
         return self._simulation.view_events(False)
+
+    def _run_command(self, command: Mapping[str, Any]) -> Any:
+        """Run a command of the console's page, which may move time in either direction."""
+        with self._changing:
+            self._past.follow(self)
+            answer = self._simulation.run_command(json.dumps(command))
+            self._past.follow(self)
+        return json.loads(answer)
 
     def _now(self) -> float:
         return self.now

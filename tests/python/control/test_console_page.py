@@ -837,6 +837,45 @@ def test_a_simulated_cluster(open_console: OpenConsole, open_page: OpenPage) -> 
     expect(page.get_by_role("alert").first).to_contain_text("The link does not work: nodes")
 
 
+def test_the_slider_of_a_simulation_goes_back_for_another_choice(
+    open_console: OpenConsole, open_page: OpenPage
+) -> None:
+    page = open_page(f"{open_console(None).url}/#seed=7&nodes=3")
+    time, log = page.locator(".player"), page.locator(".log li")
+    slider, clock = time.get_by_role("slider", name="Time"), time.locator("output")
+    button(time, "Play").click()
+    expect(page.locator(".chain li").first).to_be_visible()
+    button(time, "Pause").click()
+    choose(page, "Node 1", "Kill")
+    killed = log.filter(has_text="Node 1: killed.")
+    expect(killed).to_have_count(1)
+    end = clock.inner_text()
+
+    slider.press("Home")
+    expect(clock).to_have_text("0.0000 s")
+    expect(node(page, 1)).not_to_have_class(re.compile("killed"))
+    expect(page.locator(".chain li")).to_have_count(0)
+    expect(killed).to_have_class("ahead")
+    slider.press("End")
+    expect(clock).to_have_text(end)
+    expect(node(page, 1)).to_have_class(re.compile("killed"))
+    expect(page.locator(".chain li").first).to_be_visible()
+    expect(killed).to_have_count(1)
+
+    slider.press("Home")
+    expect(clock).to_have_text("0.0000 s")
+    button(time, "Step").click()
+    messages = time.locator("li")
+    expect(messages.first).to_be_visible()
+    route = messages.first.locator("b").inner_text()
+    button(messages.first, "Drop").click()
+    expect(messages.filter(has_text=route)).to_have_count(0)
+    expect(killed).to_have_count(0)
+    button(time, "Back").click()
+    button(messages.filter(has_text=route), "Deliver").click()
+    expect(messages.filter(has_text="PreVoteReply")).to_have_count(1)
+
+
 def test_the_link_of_a_simulation_repeats_it(
     open_console: OpenConsole, open_page: OpenPage
 ) -> None:

@@ -121,3 +121,17 @@ def test_a_world_is_played_and_broken_in_its_page() -> None:
     copy = World(plan=unquote(world.link.partition("#plan=")[2]))
     copy.run(until=world.now)
     assert copy.trace_hash == world.trace_hash
+
+
+def test_the_slider_of_the_page_takes_the_world_back() -> None:
+    world = World(nodes=3, seed=1)
+    world.run(1)
+    request = world.put(1, "alice", "555-0100")
+    world.run(1)
+    page = WorldPage(world)
+    page.order("kill", node=3)
+    assert page.order("go_to", ms=500) == {"arrived": True}
+    assert (world.now, world.faults(), request.outcome) == (0.5, [], "unfinished")
+    assert page.order("go_to", ms=60_000) == {"arrived": True}
+    assert [fault.text for fault in world.faults()] == ["kill 3"] and request.outcome == "ok"
+    assert "negative" in page.order("go_to", ms=-1)["error"]

@@ -48,19 +48,20 @@ void PlayedWorld::begin(sim::Plan plan) {
   const auto watch = [this](const sim::Event& event) {
     if (view_) view_->on_event(event);
   };
-  auto simulation = std::make_unique<sim::Simulation>(std::move(plan), watch, false);
-  view_ = std::make_unique<sim::LiveView>(*simulation);
-  simulation_ = std::move(simulation);
+  auto timeline = std::make_unique<sim::Timeline>(std::move(plan), watch, false);
+  view_ = std::make_unique<sim::LiveView>(*timeline);
+  timeline_ = std::move(timeline);
 }
 
 console::Json PlayedWorld::first_event() const {
+  const sim::Simulation& simulation = timeline_->simulation();
   console::Json nodes = console::Json::array();
-  for (const NodeId node : simulation_->world().nodes()) nodes.push_back(node.value());
+  for (const NodeId node : simulation.world().nodes()) nodes.push_back(node.value());
   return {{"type", "cluster"},
-          {"name", "seed " + std::to_string(simulation_->plan().seed)},
+          {"name", "seed " + std::to_string(simulation.plan().seed)},
           {"nodes", std::move(nodes)},
           {"read_only", false},
-          {"plan", sim::to_json(simulation_->plan())}};
+          {"plan", sim::to_json(simulation.plan())}};
 }
 
 template <class Work>
@@ -76,7 +77,9 @@ void PlayedWorld::guarded(const Work& work) {
 void PlayedWorld::publish() {
   for (console::Json& event : view_->take_events()) {
     const auto type = event["type"].get<std::string>();
-    const auto keep = type == "messages" ? console::Keep::no : console::Keep::latest;
+    if (type == "rewound") events_.clear();
+    const bool is_state = type != "messages" && type != "rewound";
+    const auto keep = is_state ? console::Keep::latest : console::Keep::no;
     const std::string key = key_of(event);
     events_.add(type.c_str(), std::move(event), keep, key);
   }

@@ -33,7 +33,7 @@ class PlayedWorld final : public console::Source {
   void play();
 
   std::mutex mutex_;
-  std::unique_ptr<sim::Simulation> simulation_;
+  std::unique_ptr<sim::Timeline> timeline_;
   std::unique_ptr<sim::LiveView> view_;
   console::EventLog events_;
   std::atomic<bool> ended_ = false;

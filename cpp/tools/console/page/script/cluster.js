@@ -22,6 +22,7 @@ export class Cluster {
   // Returns what to show: the event itself, and a "mark" for each fault and new leader that it tells of.
   apply(event) {
     let marks = [];
+    if (event.type === "rewound") this.#rewind();
     if (event.type === "node") marks = this.#applyNode(event);
     if (event.type === "voters") marks = this.#applyVoters(event);
     if (event.type === "health") this.#health = event;
@@ -29,7 +30,15 @@ export class Cluster {
     if (event.type === "heights") for (const node of this.nodes.values()) node.height = event.heights[node.node] ?? 0;
     if (event.type === "sample") this.#tops = [this.#tops[1], this.top];
     if (["node", "links"].includes(event.type)) this.#lostAt = this.leader ? null : this.#lostAt ?? event.time;
+    if (event.repeated) return [event];                // its marks were made the first time
     return [event, ...marks.map(mark => ({type: "mark", time: event.time, ...mark}))];
+  }
+
+  // A simulation has gone back in time, and tells its whole state again.
+  #rewind() {
+    for (const node of this.nodes.values()) node.time = 0;
+    this.#leader = {};
+    this.#lostAt = null;
   }
 
   #applyNode(event) {

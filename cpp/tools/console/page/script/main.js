@@ -94,7 +94,7 @@ function makePanels(cluster, source, send, compact) {
   return {
     views,
     show(event) {                      // a leader is shown when the messages that elected it have arrived
-      const wait = event.role === "leader" && !event.replay ? ring.electionLeft() : 0;
+      const wait = event.role === "leader" && !event.replay && !event.repeated ? ring.electionLeft() : 0;
       if (wait > 0) setTimeout(apply, wait, event); else apply(event);
     },
   };

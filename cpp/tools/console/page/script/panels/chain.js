@@ -36,6 +36,12 @@ export class ChainPanel {
     this.#update();
   }
 
+  // A simulation has gone back in time, and tells its newest blocks again.
+  rewound() {
+    this.#latest = [];
+    this.#select(null);
+  }
+
   // Blocks do not move while one is being clicked or reached by keyboard.
   #update = atMost(1000, () => {
     if (this.#selected || !this.#list.matches(":active, :focus-within")) this.#follow();

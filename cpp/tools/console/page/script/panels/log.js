@@ -11,4 +11,12 @@ export class LogPanel {
     this.view.insertBefore(h("li", {"data-time": time}, h("time", {}, this.cluster.clock(time)), text), older);
     if (this.view.children.length > LOG_LENGTH) this.view.lastChild.remove();
   }
+
+  // In the past of a simulation, later entries are dimmed. They go when a change replaces them.
+  time({now_ms, end_ms}) {
+    for (const entry of [...this.view.children]) {
+      const time = Number(entry.dataset.time);
+      if (time > end_ms) entry.remove(); else entry.classList.toggle("ahead", time > now_ms);
+    }
+  }
 }

@@ -1,5 +1,6 @@
-// Controls the time of a simulated cluster, and lets the user deliver, delay or drop single messages.
+// Controls the time of a simulated cluster, also backwards, and lets the user deliver, delay or drop single messages.
 import {h, setText} from "../elements.js";
+import {RunSlider} from "./run_slider.js";
 
 const SPEEDS = {1: "Real time", 200: "Slow motion", 1000: "Very slow"};
 const FAULTS = {"": "none", partitions: "partitions", kills: "kills", crashes: "power failures", links: "bad links"};
@@ -20,8 +21,11 @@ export class TimePanel {
     this.cluster = cluster;
     this.send = send;
     const step = h("button", {onclick: () => send({action: "step"})}, "Step");
-    const controls = cluster.canChange ? [this.#play, step, this.#speed, this.#link] : [];
-    this.view = h("section", {class: "player"}, this.#clock, h("div", {}, ...controls), this.#failure, this.#flights);
+    this.slider = new RunSlider(send);
+    const buttons = h("div", {}, this.#play, this.slider.back, step, this.#speed, this.#link);
+    const controls = cluster.canChange ? [this.slider.view, buttons] : [];
+    this.view = h("section", {class: "player"}, h("header", {}, this.#clock, this.slider.hint), ...controls,
+                  this.#failure, this.#flights);
     if (cluster.canChange && !compact) this.view.append(this.#makeForm(JSON.parse(cluster.plan)));
   }
 
@@ -40,14 +44,16 @@ export class TimePanel {
         h("option", {value, selected: value === chosen}, name)))), h("button", {}, "New run"));
   }
 
-  time({now_ms, playing, slowdown, failure, flights}) {
+  time(event) {
+    const {now_ms, playing, slowdown, failure, flights} = event;
+    this.slider.show(event);
     this.#isPlaying = playing;
     setText(this.#play, playing ? "Pause" : "Play");
     setText(this.#clock, `${(now_ms / 1000).toFixed(4)} s`);
     setText(this.#failure, failure);
     this.#speed.value = slowdown;
     const rows = playing ? [] : flights;                       // nobody can click what moves
-    const ids = rows.map(({id}) => id).join();
+    const ids = rows.map(({id, text}) => id + text).join();    // after going back, an id may name another message
     if (this.#flights.dataset.ids === ids) return;
     this.#flights.dataset.ids = ids;
     this.#flights.replaceChildren(...rows.map(({id, from, to, text}) => h("li", {title: text},
