@@ -533,6 +533,14 @@ LOSS = Benchmark(
     needs="python",
 )
 
+SLIDER = Benchmark(
+    "slider",
+    "a jump back in the time of a simulation, against simulating the run",
+    (Part("jump", "slider.jump", "from the end of the run to just before it"),),
+    (ROUNDS, Option("--duration", positive_float, 60, "simulated seconds of the run", tiny=3)),
+    needs="python",
+)
+
 CHECKS = Benchmark(
     "checks",
     "which classic mistakes `lab.check` finds",
@@ -563,7 +571,7 @@ BENCHMARKS = {
     each.name: each
     for each in (
         *(SPEED, COMPARE, CLIENTS, LEADER, FAULTS, SECURED, VALUES, LARGE, LARGE_NODE),
-        *(FEATURES, COORDINATION, LOSS),
+        *(FEATURES, COORDINATION, LOSS, SLIDER),
         *(ETCD_FRONT, KUBERNETES, ETCD_MOVE, MIRROR, PAST, KUBE, BUS, CELERY),
         *(CURVES, HISTORY, OPERATIONS, UPKEEP, NEW_NODE, IDLE, RETENTION, BACKUP, CHECKS, BUILD),
     )

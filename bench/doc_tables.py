@@ -391,6 +391,14 @@ TABLES = (
         ),
     ),
     Table(
+        "slider",
+        "slider",
+        tuple(
+            Row(f"jump in a run of 60 s, {load}, ms", "simulating it")
+            for load in ("with the user's writes", "with four clients too")
+        ),
+    ),
+    Table(
         "new-node",
         "new-node",
         (Row("block files of a node, MB"), Row("time until a new node votes, s", "a tenth")),
