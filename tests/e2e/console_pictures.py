@@ -1,6 +1,6 @@
-"""Makes the pictures of the console in docs/. It takes seven minutes, and needs Chromium.
+"""Makes the pictures in docs/. It takes seven minutes, and needs Chromium.
 
-    .venv/bin/python tests/e2e/console_pictures.py [undo] [failover]
+    .venv/bin/python tests/e2e/console_pictures.py [undo] [failover] [simulation] [diagram]
 
 The picture of the undo shows a new `make demo`, so a demo that is running ends. It shows the
 command of the undo without the folder of the clone.
@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import contextlib
 import random
+import re
 import shutil
 import subprocess
 import sys
@@ -21,6 +22,7 @@ from playwright.sync_api import Page, expect, sync_playwright
 
 from cluster import ROOT, Cluster
 from console import Console
+from paxledger import sim
 
 
 def shell(line: str) -> None:
@@ -85,8 +87,39 @@ def picture_failover(page: Page) -> None:
         page.screenshot(path=ROOT / "docs/console.png", animations="disabled")
 
 
+def picture_simulation(page: Page) -> None:
+    """Plays for a second, and goes back to a moment with an Accept for each follower."""
+    with contextlib.closing(Console(None)) as console:
+        page.goto(f"{console.url}/#seed=3&nodes=5")
+        player = page.locator(".player")
+        player.get_by_role("button", name="Play").click()
+        expect(player.locator("output")).to_have_text(re.compile(r"^[1-9]"))
+        player.get_by_role("button", name="Pause").click()
+        console.order("go_to", ms=600)
+        writes = player.locator("li", has_text=re.compile(r"Accept .*\[put "))
+        while writes.count() < 4:
+            console.order("step")
+            page.wait_for_timeout(100)
+        now_ms = 1000 * float(player.locator("output").inner_text().split()[0])
+        console.order("go_to", ms=now_ms + 0.08)  # The messages are on their way.
+        page.wait_for_timeout(1500)
+        page.screenshot(path=ROOT / "docs/simulation.png", animations="disabled")
+
+
+def picture_diagram(_: Page) -> None:
+    """Runs the example of the guide."""
+    guide = (ROOT / "docs/guide/simulation.md").read_text(encoding="utf-8")
+    example = guide.partition("## Draw the messages")[2].split("```")[1].removeprefix("python")
+    exec(example.replace("failover.png", str(ROOT / "docs/diagram.png")), {"sim": sim})
+
+
 def main() -> None:
-    pictures = {"undo": picture_undo, "failover": picture_failover}
+    pictures = {
+        "undo": picture_undo,
+        "failover": picture_failover,
+        "simulation": picture_simulation,
+        "diagram": picture_diagram,
+    }
     chosen = sys.argv[1:] or list(pictures)
     if not set(chosen) <= set(pictures):
         sys.exit(__doc__)

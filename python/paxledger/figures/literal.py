@@ -26,7 +26,7 @@ def line(text: str, length_max: int | None = None) -> str:
             return f"\\x{ord(letter) & 0xFF:02x}"
         return letter.encode("unicode_escape").decode()
 
-    text = "".join(map(drawn, text))
+    text = "".join(map(drawn, text if length_max is None else text[: length_max + 1]))
     return text if length_max is None or len(text) <= length_max else f"{text[: length_max - 1]}…"
 
 

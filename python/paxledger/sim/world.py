@@ -723,23 +723,34 @@ class World(BaseCluster):
         begin: float = 0.0,
         end: float | None = None,
         *,
+        nodes: Iterable[NodeName] | None = None,
         kinds: Iterable[str] | None = None,
+        axis: str = "time",
+        acceptors: bool = False,
         ax: Axes | None = None,
         title: str = "",
     ) -> Axes:
-        """Draw the messages between nodes as arrows over time. Long silence is cut out.
+        """Draw the messages between nodes as arrows, with the values that they carry.
 
         Args:
             begin: Simulated seconds.
             end: By default now.
+            nodes: The nodes or sites to draw; by default all.
             kinds: Which messages, such as ["Prepare", "Promise"]; by default all but heartbeats.
+            axis: "time" is to scale, without long silences. "events" gives each event the same
+                room, so that a round of 2 ms is as wide as an election.
+            acceptors: Whether a table below shows what each node holds for each slot at `end`.
             ax: Where to draw; by default in a new figure.
-            title: The title. Like keys, it is plain text, never TeX.
+            title: The title. Like keys and values, it is plain text, never TeX.
 
         Example:
             >>> axes = world.diagram(0.15, 0.25)
         """
-        return diagram.draw(self, begin or 0.0, self.now if end is None else end, kinds, ax, title)
+        first, last = begin or 0.0, self.now if end is None else end
+        shown = self.ids if nodes is None else self._group(nodes)
+        return diagram.draw(
+            self, first, last, kinds, ax, title, nodes=shown, axis=axis, acceptors=acceptors
+        )
 
     def _repr_html_(self) -> str:
         return self._to_html(f"{self!r} {self.failure}")

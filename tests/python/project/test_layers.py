@@ -24,6 +24,7 @@ LAYERS = [
     "aio",
     "celery",
     "figures",
+    "diagram",
     "cluster",
     "check_runner",
     "lab",

@@ -99,6 +99,9 @@ MOVED = {
     "workers.worker": "check_runner.worker",
     # These are paths of releases up to 0.6.
     "lab.experiments.literal": "figures.literal",
+    "sim.diagram:KINDS": "diagram.style",
+    "sim.diagram:Message": "diagram.story",
+    "sim.time_axis": "diagram.time_axis",
 }
 
 # This is `MOVED` by the full name of the old module, and then by name; "" is for all other names.

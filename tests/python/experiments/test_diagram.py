@@ -1,0 +1,229 @@
+"""Diagrams of messages: what they say, and that all of it can be read."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Iterator
+from typing import Any
+from xml.etree import ElementTree
+
+import matplotlib
+import pytest
+
+from paxledger import sim
+from paxledger.diagram import draw
+from paxledger.sim import Event
+
+matplotlib.use("Agg")
+
+from matplotlib import pyplot  # noqa: E402
+
+SLOW = sim.Network(latency=(0.01, 0.02))
+
+
+@pytest.fixture(autouse=True)
+def _figures() -> Iterator[None]:
+    yield
+    pyplot.close("all")
+
+
+def texts_of(axes: Any) -> list[str]:
+    return [text.get_text() for text in axes.texts]
+
+
+def table_of(axes: Any) -> list[str]:
+    return texts_of(axes.figure.axes[-1])
+
+
+def covered(axes: Any) -> list[tuple[str, str]]:
+    """Return the pairs of texts that overlap, in the whole figure."""
+    figure = axes.figure
+    figure.draw_without_rendering()
+    texts = [text for each in figure.axes for text in each.texts]
+    texts += [axes.xaxis.label, *axes.get_legend().get_texts()]
+    low, high = axes.get_xlim()
+    texts += [each for each in axes.get_xticklabels() if low <= each.get_position()[0] <= high]
+    boxes = [(text.get_text(), text.get_window_extent()) for text in texts]
+    return [(a, b) for (a, x), (b, y) in itertools.combinations(boxes, 2) if x.overlaps(y)]
+
+
+def failover(seed: int = 2, nodes: int = 3, **settings: Any) -> tuple[sim.World, float]:
+    """Kill a leader whose write is accepted but not chosen. Return when that write began."""
+    world = sim.World(nodes=nodes, seed=seed, **{"network": SLOW, **settings})
+    leader = world.wait_for_leader()
+    world.put(leader, "colour", "red")
+    world.run(0.5)
+    begin = world.now
+    world.put(leader, "colour", "blue")
+    world.run(0.021)
+    world.kill(leader)
+    world.run(0.3)
+    return world, begin
+
+
+def event(time: float, kind: str, node: int, peer: int = 0, **fields: Any) -> Event:
+    return Event(time, kind, node, peer, 0, "", "", 0, "")._replace(**fields)
+
+
+def message(time: float, arrives: float, sender: int, to: int, **fields: Any) -> list[Event]:
+    return [
+        event(time, "message", sender, to, **fields),
+        event(arrives, "arrived", to, sender, **fields),
+    ]
+
+
+@pytest.mark.quick
+def test_a_failover_shows_the_value_on_its_way_to_the_new_leader() -> None:
+    world, begin = failover()
+    axes = world.diagram(begin, axis="events", acceptors=True)
+    texts = texts_of(axes)
+    assert "Accept 1.1.3 [4]\nput colour blue" in texts
+    assert "Promise 1.2.1\nreports [4] of 1.1.3:\nput colour blue" in texts
+    assert "Accept 1.2.1 [4]\nput colour blue" in texts
+    assert table_of(axes).count("put colour blue") == 3
+    assert table_of(axes).count("accepted in 1.1.3") == 1  # The old leader never applied it.
+    assert not covered(axes)
+
+
+@pytest.mark.parametrize(
+    ("seed", "nodes", "axis", "clients"),
+    [
+        (2, 3, "time", 0),
+        (3, 5, "events", 1),
+        *(
+            pytest.param(*each, marks=pytest.mark.long)
+            for each in itertools.product((4, 5, 6), (3, 5, 9), ("time", "events"), (0, 4))
+        ),
+    ],
+)
+def test_no_label_covers_another(seed: int, nodes: int, axis: str, clients: int) -> None:
+    world, begin = failover(seed, nodes, clients=sim.Clients(count=clients))
+    world.drop("all", 0.2)
+    world.run(0.2)
+    assert not covered(world.diagram(begin, axis=axis, acceptors=True))
+
+
+@pytest.mark.parametrize(("size", "dpi", "layout"), [((6, 5), 72, None), ((16, 9), 200, "tight")])
+def test_no_label_covers_another_in_the_axes_of_a_user(
+    size: tuple[int, int], dpi: int, layout: str | None
+) -> None:
+    world, begin = failover()
+    _, ax = pyplot.subplots(figsize=size, dpi=dpi, layout=layout)
+    assert world.diagram(begin, ax=ax) is ax
+    assert not covered(ax)
+
+
+def test_blocks_that_are_applied_together_share_a_label() -> None:
+    blocks = [event(1.0, "block", 1, slot=slot) for slot in (4, 5)]
+    blocks += [event(1.05 + slot / 1e5, "block", 2, slot=slot) for slot in (2, 3, 4, 5, 9)]
+    assert texts_of(draw(blocks)) == ["4, 5", "2–5, 9"]
+
+
+def test_a_full_picture_says_how_many_labels_are_missing() -> None:
+    accepts = [
+        message(0.001, 0.002, 1, 2, id=slot, name="Accept", slot=slot, commands="put a b")
+        for slot in range(1, 31)
+    ]
+    *labels, note = texts_of(draw(itertools.chain(*accepts)))
+    assert note == f"{30 - len(labels)} labels have no room"
+
+
+def test_on_the_axis_of_events_a_short_round_is_as_wide_as_a_long_one() -> None:
+    times = [0.0, 0.001, 0.002, 0.1, 0.2, 0.3]
+    rounds = [
+        *message(times[0], times[1], 1, 2, id=1, name="Accept"),
+        *message(times[1], times[2], 2, 1, id=2, name="Accepted"),
+        *message(times[3], times[4], 1, 2, id=3, name="Prepare"),
+        *message(times[4], times[5], 2, 1, id=4, name="Promise"),
+    ]
+    axes = draw(rounds, axis="events")
+    x = [axes.transData.transform((time * 1000, 1))[0] for time in times]
+    assert x[2] - x[0] == pytest.approx(x[5] - x[3])
+    assert x[2] - x[0] > axes.get_window_extent().width / 4
+
+
+def test_the_table_has_only_what_is_durable_at_the_end_of_the_picture() -> None:
+    def accept(time: float, ticket: int, ballot: str, commands: str) -> list[Event]:
+        fields = {"name": "accept", "ballot": ballot, "slot": 7, "commands": commands}
+        return [
+            event(time, "log", 1, id=ticket, **fields),
+            event(time + 1, "durable", 1, id=ticket),
+        ]
+
+    events = [*accept(1, 1, "1.9.1", "put a old"), *accept(3, 2, "1.10.2", "put a new")]
+    events.append(event(5, "fault", 1, name="lose_disk"))
+    cells = [table_of(draw(events, 0, end, acceptors=True))[2:] for end in (3.5, 4.5, 6)]
+    assert cells == [
+        ["1.9.1", "slot 7", "put a old", "accepted in 1.9.1"],
+        ["1.10.2", "slot 7", "put a new", "accepted in 1.10.2"],
+        [],
+    ]
+
+
+def test_a_trace_may_begin_in_the_middle_have_gaps_and_disagreeing_clocks() -> None:
+    start = 1.8e9  # seconds since 1970
+    events = [
+        event(start, "arrived", 2, 1, id=1, name="Accept", slot=6, commands="put early 1"),
+        *message(start + 0.010, start + 0.007, 1, 2, id=2, name="Accept", slot=7),
+        event(start + 0.020, "gap", 2),
+        event(start + 0.030, "message", 1, 2, id=3, name="Accept", slot=8),
+    ]
+    axes = draw(events, axis="events")
+    assert {"Accept [6]\nput early 1", "Accept [7]", "Accept [8]", "not traced"} == set(
+        texts_of(axes)
+    )
+    assert "shifted by up to 3 ms" in axes.get_xlabel()
+    assert not covered(axes)
+
+
+def test_a_pause_with_a_duration_ends() -> None:
+    world = sim.World()
+    world._apply("pause", node=2, duration_us=100_000)
+    world.run(0.5)
+    assert "paused" in texts_of(world.diagram(0.05, 0.2))
+    assert "paused" not in texts_of(world.diagram(0.15, 0.3))
+
+
+@pytest.mark.parametrize(
+    ("value", "shown"),
+    [
+        ("$a_$b", "$a_$b"),
+        ("<b>&amp;", "<b>&amp;"),
+        ("\0\n\x1b", r"\x00"),
+        (b"\xff\xfe", r"\xff\xfe"),
+        pytest.param("W" * 100_000, "WWW…", id="long"),
+    ],
+)
+def test_values_stay_text_on_arrows_and_in_the_table(value: str | bytes, shown: str) -> None:
+    world = sim.World(network=SLOW)
+    leader = world.wait_for_leader()
+    world.put(leader, "k", "first")
+    world.run(0.3)
+    begin = world.put(leader, "k", value).start
+    world.run(0.1)
+    axes = world.diagram(begin, acceptors=True)
+    assert any(shown in text and text.startswith("Accept") for text in texts_of(axes))
+    with matplotlib.rc_context({"svg.fonttype": "none"}):
+        svg = ElementTree.fromstring(axes.figure._repr_svg_())
+    # A formula would be in pieces. There is one arrow, and there are three cells.
+    lines = [each.text or "" for each in svg.iter("{http://www.w3.org/2000/svg}text")]
+    assert sum(shown in line for line in lines) >= 4
+    assert not covered(axes)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "error"),
+    [
+        ({"axis": "space"}, 'the axis is "time" or "events", not \'space\''),
+        ({"begin": 2, "end": 1}, "a diagram ends after it begins"),
+        ({"end": float("inf")}, "a diagram ends after it begins"),
+        ({"events": []}, "nothing to draw"),
+        ({"events": [object()]}, "the events lack the column 'time'"),
+    ],
+)
+def test_a_mistake_is_reported_before_a_figure_is_made(
+    arguments: dict[str, Any], error: str
+) -> None:
+    with pytest.raises(ValueError, match=error):
+        draw(**{"events": [event(1, "block", 1, slot=1)], **arguments})
+    assert not pyplot.get_fignums()
