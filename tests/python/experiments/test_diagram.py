@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import itertools
+import json
+import re
 from collections.abc import Iterator
 from typing import Any
 from xml.etree import ElementTree
@@ -10,6 +12,7 @@ from xml.etree import ElementTree
 import matplotlib
 import pytest
 
+from cluster import ROOT
 from paxledger import sim
 from paxledger.diagram import draw
 from paxledger.sim import Event
@@ -18,6 +21,7 @@ matplotlib.use("Agg")
 
 from matplotlib import pyplot  # noqa: E402
 
+NOTEBOOK = ROOT / "examples/04_consensus_step_by_step.ipynb"
 SLOW = sim.Network(latency=(0.01, 0.02))
 
 
@@ -227,3 +231,38 @@ def test_a_mistake_is_reported_before_a_figure_is_made(
     with pytest.raises(ValueError, match=error):
         draw(**{"events": [event(1, "block", 1, slot=1)], **arguments})
     assert not pyplot.get_fignums()
+
+
+def notebook_names(*starts: str) -> dict[str, Any]:
+    """Run the cells of the notebook on consensus that begin with these texts."""
+    sources = ["".join(cell["source"]) for cell in json.loads(NOTEBOOK.read_bytes())["cells"]]
+    names: dict[str, Any] = {"sim": sim, "network": SLOW}
+    for start in starts:
+        exec(next(source for source in sources if source.startswith(start)), names)
+    return names
+
+
+def test_the_duels_of_the_notebook_happen_with_any_seed() -> None:
+    names = notebook_names("def duel", "def two_leaders")
+    for seed in range(1, 21):
+        world = names["duel"](seed)
+        events = world.events.query(f"event == 'message' and time > {world.faults()[-1].start}")
+        ballots = events.query("name == 'Prepare'")["ballot"].unique()
+        assert re.match("12+1", "".join(ballot[-1] for ballot in ballots)), seed
+        world = names["two_leaders"](seed)
+        *_, old, rival = world.leaderships()
+        assert rival["start"] < old["end"] < world.now, seed
+        assert "Nack" in set(world.events["name"]), seed
+
+
+@pytest.mark.long  # It needs the module with the planted bugs.
+def test_the_picture_of_the_planted_bug_names_both_values_of_the_slot() -> None:
+    names = notebook_names("def isolate_leader", "red = ")
+    axes = pyplot.gcf().axes[0]
+    slot = re.findall(r"height (\d+)", names["world"].failure)[0]
+    chosen = {f"chosen for slot {slot}:\n{value}" for value in ("put colour blue", "no-op")}
+    assert chosen <= set(texts_of(axes))
+    assert f"slot {slot}: two values!" in table_of(axes)
+    old, new = (span["node"] for span in names["world"].leaderships())
+    assert f"Nodes {min(old, new)} and {max(old, new)} lead" in NOTEBOOK.read_text(encoding="utf-8")
+    assert not any("no room" in text for text in texts_of(axes)) and not covered(axes)

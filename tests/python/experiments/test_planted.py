@@ -58,9 +58,12 @@ def test_an_unknown_bug_is_refused_with_a_hint(bug: int | str) -> None:
 def test_the_bugs_of_the_notebook_break_the_rules_that_its_solution_names() -> None:
     file = ROOT / "examples/04_consensus_step_by_step.ipynb"
     cells = json.loads(file.read_text(encoding="utf-8"))["cells"]
-    (source,) = ("".join(each["source"]) for each in cells if "def isolate" in str(each["source"]))
+    sources = ["".join(each["source"]) for each in cells]
     names: dict[str, Any] = {"sim": sim, "network": sim.Network(latency=(0.01, 0.02))}
-    exec(source, names)
-    rules = {None: "", 1: "value", 4: "promise", 12: "proposal", 47: "leadership"}
+    for source in sources:
+        if source.startswith(("def isolate_leader", "def two_leaders")):
+            exec(source.partition("\n\n\n")[0], names)  # only the function
+    assert names["two_leaders"](bug=4).failure.startswith("promise:")
+    rules = {None: "", 1: "value", 12: "proposal", 47: "leadership"}
     found = {bug: names["isolate_leader"](bug).failure.partition(":")[0] for bug in rules}
     assert found == rules
