@@ -22,7 +22,8 @@ GROUPS = {
     "client": "membership",
     "cmdline": "arguments terminal",
     "servers": "node etcd",
-    "tools": "cli console local_cluster backup importer kube mirror undo admin verify value_diff",
+    "tools": "cli console local_cluster backup importer kube mirror undo admin verify value_diff "
+    "tracer",
 }
 
 # Which folder may include what, from low to high: a module, a subfolder or one header.
@@ -44,7 +45,7 @@ ROWS = {
     "kv": "base ledger",
     "recipes": "base kv",
     "engine": "base ledger paxos kv recipes/recipe.hpp",
-    "trace": "base ledger paxos kv engine/writes/batch.hpp",
+    "trace": "base json ledger paxos kv engine/writes/batch.hpp",
     "kubernetes": "base json",
     "wire": "base paxos kv ledger",
     "wire/client": f"{PACK} kv ledger",
@@ -66,13 +67,14 @@ ROWS = {
     "importer": "base net/input_file.hpp kv recipes client config terminal",
     "value_diff": "base json kubernetes terminal/escape.hpp terminal/format.hpp",
     "kube": "base kv kubernetes client value_diff terminal arguments/words.hpp",
-    "node": "base json watchdog logging ledger paxos kv engine wire storage history upkeep net "
-    "config membership arguments compat/old_node.hpp",
+    "node": "base json watchdog logging ledger paxos kv engine trace wire storage history upkeep "
+    "net config membership arguments compat/old_node.hpp",
     "node/service": "base json kv engine wire/client history upkeep config/configuration.hpp "
     "net/clients/connection_id.hpp node/counters.hpp",
     "local_cluster": "base json client kv/user.hpp net/addresses config membership "
     "storage/directory.hpp storage/disk/posix_disk.hpp wire/peer/peer_messages.hpp "
     "net/replace_file.hpp",
+    "tracer": "base trace client",
     "paxledger": "base kv client ledger config membership",
     "console": "base json client local_cluster ledger kv kubernetes recipes net/addresses config "
     "membership value_diff kube undo terminal/shell_command.hpp arguments/words.hpp",
@@ -97,7 +99,7 @@ ROWS = {
     "local_cluster console sim kube compat engine/state/applied_state.hpp "
     "engine/checkpoints/snapshot.hpp storage/recovery storage/disk value_diff history/audit.hpp "
     "history/reader.hpp etcd/store etcd/client arguments importer backup mirror undo logging "
-    "admin verify",
+    "admin verify trace tracer",
 }
 MAY_INCLUDE = {folder: frozenset(row.split()) for folder, row in ROWS.items()}
 

@@ -24,6 +24,8 @@ spdlog::logger* logger = nullptr;
 
 spdlog::level::level_enum to_spdlog(Level level) {
   switch (level) {
+    case Level::trace:
+      return spdlog::level::trace;
     case Level::info:
       return spdlog::level::info;
     case Level::warning:
@@ -37,6 +39,7 @@ spdlog::level::level_enum to_spdlog(Level level) {
 }
 
 std::string_view color_of(spdlog::level::level_enum level) {
+  if (level == spdlog::level::trace) return "\033[36m";
   if (level == spdlog::level::info) return "\033[32m";
   if (level == spdlog::level::warn) return "\033[33m\033[1m";
   return level == spdlog::level::err ? "\033[31m\033[1m" : "\033[1m\033[41m";

@@ -10,7 +10,7 @@
 
 namespace paxledger::logging {
 
-enum class Level : std::uint8_t { info, warning, error, critical };
+enum class Level : std::uint8_t { trace, info, warning, error, critical };
 
 // Sends all later lines to stderr, through a thread that drops them if stderr does not keep up
 // (line_writer.hpp). A broken invariant and an uncaught exception are logged too. `pattern` and

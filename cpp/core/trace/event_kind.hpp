@@ -8,7 +8,7 @@
 
 namespace paxledger::trace {
 
-// The simulator hashes these numbers, so a new kind goes to the end.
+// The simulator hashes these numbers, and nodes send them. So a new kind goes to the end.
 enum class EventKind : std::uint8_t {
   message,  // leaves `node` for `peer`
   arrived,  // at `node`, from `peer`

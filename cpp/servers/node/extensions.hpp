@@ -1,4 +1,4 @@
-// What a program may add to the ports of a node. Each part is optional.
+// What a program may add to the ports and the log of a node. Each part is optional.
 #pragma once
 
 #include <functional>
@@ -7,6 +7,7 @@
 
 #include "core/kv/tree/tree.hpp"
 #include "network/net/clients/translator.hpp"
+#include "servers/node/tracing/trace_log.hpp"
 
 namespace paxledger::node {
 
@@ -21,6 +22,7 @@ struct Extensions {
   using AppliedTree = std::function<const kv::Tree&()>;
   std::function<std::unique_ptr<net::Translator>(AppliedTree)> make_translator;
   PageFilters pages;
+  TraceLog trace_log = TraceLog::nothing;
 };
 
 }  // namespace paxledger::node

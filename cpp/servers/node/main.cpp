@@ -37,6 +37,7 @@ struct Options {
   bool initialise = false;
   std::vector<std::string> faults;
   std::string log_level = "info";
+  bool log_heartbeats = false;
   pid_t parent = 0;
 };
 
@@ -69,6 +70,8 @@ void declare(arguments::Command& command, Options& options) {
       .shown_as("JSON");
   command.option("--log-level", options.log_level, "The least important events to log")
       .one_of({"trace", "debug", "info", "warning", "error", "off"});
+  command.option("--log-heartbeats", options.log_heartbeats,
+                 "With --log-level trace, which logs each message, log heartbeats too");
   command
       .option("--die-with-parent", options.parent,
               "The process that starts this node; when it ends, the node is killed")
@@ -139,6 +142,15 @@ node::Extensions for_old_programs(const config::Configuration& configuration) {
           {compat::with_old_status_fields, compat::with_old_metrics}};
 }
 
+node::TraceLog trace_log_of(const Options& options) {
+  if (options.log_level == "trace") {
+    return options.log_heartbeats ? node::TraceLog::with_heartbeats
+                                  : node::TraceLog::without_heartbeats;
+  }
+  if (options.log_heartbeats) logging::warn("--log-heartbeats needs --log-level trace");
+  return node::TraceLog::nothing;
+}
+
 int run(Options options) {
   if (options.parent != 0) {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -186,6 +198,7 @@ int run(Options options) {
   }
   const int stop = stop_descriptor();
   node::Extensions extensions = for_old_programs(*configuration);
+  extensions.trace_log = trace_log_of(options);
   auto progress = std::make_optional<node::StartProgress>();
   auto started = node::Node::start(std::move(*configuration), self, mode_of(options), stop, *faults,
                                    std::move(extensions));

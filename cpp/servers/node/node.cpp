@@ -87,8 +87,7 @@ std::variant<std::unique_ptr<Node>, StartFailure> Node::start(
   if (!events.ok()) return StartFailure{kExitUnavailable, events.error().message};
   std::unique_ptr<Node> node(new Node(std::move(configuration), self, stop_descriptor,  // NOLINT
                                       std::move(*context), std::move(*log_durable_event),
-                                      std::move(*events)));
-  node->extensions_ = std::move(extensions);
+                                      std::move(*events), std::move(extensions)));
   if (auto failure = node->open(mode)) return std::move(*failure);
   // Nothing is sent or taken in before run().
   for (const FaultRequest& fault : faults) {
@@ -100,11 +99,13 @@ std::variant<std::unique_ptr<Node>, StartFailure> Node::start(
 
 Node::Node(config::Configuration configuration, NodeId self, int stop_descriptor,
            net::Context context, net::Wakeup log_durable_event,
-           std::unique_ptr<EventMailbox> events)
+           std::unique_ptr<EventMailbox> events, Extensions extensions)
     : configuration_(std::move(configuration)),
       self_(self),
       stop_descriptor_(stop_descriptor),
       started_(monotonic_now()),
+      extensions_(std::move(extensions)),
+      trace_(self, extensions_.trace_log),
       disk_(storage::DirectoryPaths{configuration_.node_directory(self).string()}.log()),
       archive_disk_(archive_disk_for(configuration_)),
       context_(std::move(context)),
@@ -236,6 +237,7 @@ void Node::poll_once() {
   now_ = std::max(now_, monotonic_now());
   ++counters_.wake_ups;
   admin_.reply_bytes = 0;
+  trace_.expire(now_);
   engine::Output out;
   if (ready.stop) begin_to_stop(out);
   if (ready.connections) admit_connections();
@@ -270,7 +272,8 @@ void Node::release_durable(engine::Output& out) {
   if (durable <= log_writes_.durable()) return;
   auto released = log_writes_.confirm(durable, storage_->log_position());
   counters_.peer_messages_out += released.size();
-  peers_->post(std::move(released));
+  trace_.durable(durable);
+  post(std::move(released));
   replica_->step(engine::Persisted{durable, wall_now()}, now_, out);
 }
 
@@ -310,7 +313,10 @@ void Node::carry_out(engine::Output& out) {
   if (out.unknown_version) stop_for_version(*out.unknown_version);
   peers_->set_standing(replica_->applied().store().version(), log_writes_.position());
   counters_.peer_messages_out += out.send_now.size();
-  peers_->post(std::move(out.send_now));
+  trace_.has_role(replica_->role(), replica_->promised());
+  trace_.applied(out.new_blocks);
+  trace_.logged(out.persist);
+  post(std::move(out.send_now));
   if (!out.new_blocks.empty()) applied_at_ = now_;
   const ClusterTime time = cluster_time();
   for (engine::Reply& reply : out.replies) service_->answer(std::move(reply), time);

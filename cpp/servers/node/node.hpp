@@ -51,6 +51,7 @@
 #include "servers/node/storage/node_storage.hpp"
 #include "servers/node/storage/repairs.hpp"
 #include "servers/node/storage/upkeep_link.hpp"
+#include "servers/node/tracing/trace_recorder.hpp"
 
 namespace paxledger::node {
 
@@ -79,7 +80,7 @@ class Node {
 
  private:
   Node(config::Configuration configuration, NodeId self, int stop_descriptor, net::Context context,
-       net::Wakeup log_durable_event, std::unique_ptr<EventMailbox> events);
+       net::Wakeup log_durable_event, std::unique_ptr<EventMailbox> events, Extensions extensions);
 
   // These limit the input that one poll takes from peers, and from clients. So heartbeats leave
   // well before an election timeout, even on a busy machine.
@@ -163,6 +164,8 @@ class Node {
   void admit_connections();
 
   // node_peers.cpp
+  // Queues messages until the next flush. All messages for peers pass through here.
+  void post(std::vector<paxos::Envelope> envelopes);
   void drain_peers(engine::Output& out);
   void tend_connections(engine::Output& out);
   void report_busy_links(engine::Output& out);
@@ -234,6 +237,7 @@ class Node {
   void move_lead(net::ConnectionId connection, const wire::AdminRequest& request);
   void audit_history(net::ConnectionId connection, const wire::AdminRequest& request);
   void set_fault(net::ConnectionId connection, const wire::AdminRequest& request);
+  void answer_trace(net::ConnectionId connection, const wire::AdminRequest& request);
   void start_verify(net::ConnectionId connection, const wire::AdminRequest& request);
   void answer_json(net::ConnectionId connection, std::uint64_t id, std::string json);
 
@@ -244,6 +248,7 @@ class Node {
   const Instant started_;
   Counters counters_;
   Extensions extensions_;
+  TraceRecorder trace_;
   Instant now_;  // The loop reads the clock once in each poll.
 
   // The other parts and their threads use these.

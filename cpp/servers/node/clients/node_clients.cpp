@@ -137,6 +137,8 @@ void Node::serve(net::ConnectionId connection, const wire::AdminRequest& request
     answer_json(connection, request.id, status_json(report()));
   } else if (request.action == "queue") {
     answer_json(connection, request.id, queue_json(replica_->queue(kQueueItemsMax)));
+  } else if (request.action == "trace") {
+    answer_trace(connection, request);
   } else if (request.action == "verify") {
     start_verify(connection, request);
   } else if (request.action == "history") {
@@ -160,7 +162,7 @@ void Node::serve(net::ConnectionId connection, const wire::AdminRequest& request
         connection, request.id,
         Error{ErrorCode::bad_request,
               "unknown action \"" + printable(request.action) +
-                  "\", expected status, queue, verify, history, fault, "
+                  "\", expected status, queue, trace, verify, history, fault, "
                   "faults, voters, lead, prune, prove, backup, dismiss, leader or pulse"});
   }
 }
@@ -180,6 +182,15 @@ void Node::move_lead(net::ConnectionId connection, const wire::AdminRequest& req
   if (const auto request_id = service_->add_pending({connection, request.id, true})) {
     admin_.leads_wanted.push_back({*request_id, *node, deadline_of(request.budget_ms, now_)});
   }
+}
+
+void Node::answer_trace(net::ConnectionId connection, const wire::AdminRequest& request) {
+  auto page = trace_.answer(request.argument, now_);
+  if (!page) return service_->refuse(connection, request.id, page.error());
+  admin_.reply_bytes += page->size();
+  clients_->reply(connection, wire::ValueReply{.id = request.id,
+                                               .height = height(),
+                                               .value = SharedBytes(std::move(*page))});
 }
 
 void Node::start_verify(net::ConnectionId connection, const wire::AdminRequest& request) {

@@ -1,4 +1,4 @@
-// Input from peers, and from the connections to them.
+// Messages to and from peers, and input from the connections to them.
 
 #include <utility>
 
@@ -30,6 +30,11 @@ void Node::report_busy_links(engine::Output& out) {
   }
 }
 
+void Node::post(std::vector<paxos::Envelope> envelopes) {
+  trace_.sent(envelopes);
+  peers_->post(std::move(envelopes));
+}
+
 void Node::drain_peers(engine::Output& out) {
   const std::uint64_t bytes_end = peers_->traffic().bytes_received + kBytesPerPoll;
   for (std::size_t packets = 0; packets < kPacketsPerPoll; ++packets) {
@@ -50,6 +55,7 @@ void Node::drain_peers(engine::Output& out) {
         counters_.catch_up_blocks_received += blocks->blocks.size();
       }
       const wire::PeerHeader& header = (*packet)->header;
+      trace_.arrived(header.from, message);
       if (auto* const for_upkeep = std::get_if<paxos::UpkeepMessage>(&message)) {
         if (!is_deleted_) storage_->upkeep().receive(header.from, std::move(*for_upkeep));
         continue;

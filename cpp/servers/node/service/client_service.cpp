@@ -78,10 +78,12 @@ Result<void> ClientService::admit(std::string_view key, const wire::ClientReques
     }
     if (!allowed) return allowed;
   }
+  const auto* const admin = std::get_if<wire::AdminRequest>(&request);
+  // A trace also shows how a node hands over its lead, and how it is repaired.
+  if (admin != nullptr && admin->action == "trace") return {};
   if (moment.phase == Phase::stopping) {
     return Error{ErrorCode::shutting_down, "the node is stopping; try another one"};
   }
-  const auto* const admin = std::get_if<wire::AdminRequest>(&request);
   if (moment.phase == Phase::reopening && (admin == nullptr || admin->action != "status")) {
     return Error{ErrorCode::repairing, "the node is repairing its history; try another one"};
   }

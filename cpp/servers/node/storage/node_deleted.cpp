@@ -57,7 +57,7 @@ void Node::announce_no_holdings() {
     if (!peer.is_heard || peer.is_too_old) continue;
     messages.push_back({peer.node, paxos::UpkeepMessage{0, false, nothing}});
   }
-  peers_->post(std::move(messages));
+  post(std::move(messages));
 }
 
 bool Node::answer_without_files(net::ConnectionId connection, const wire::AdminRequest& request) {
