@@ -56,6 +56,7 @@ foreach(module
         cmdline/arguments cmdline/terminal
         servers/node servers/etcd sim compat
         tools/importer tools/value_diff tools/kube tools/mirror tools/undo
-        tools/local_cluster tools/console tools/backup tools/admin tools/verify tools/cli)
+        tools/local_cluster tools/console tools/backup tools/admin tools/verify tools/tracer
+        tools/cli)
   add_subdirectory(${module})
 endforeach()

@@ -46,7 +46,7 @@ void group_commands(Command& program) {
   program.group("Jobs and messages", {"publish", "subscribe", "work", "topic"});
   program.group("Machines and users", {"init", "join", "member", "user", "keygen"});
   program.group("Backup and recovery", {"backup", "restore", "recover", "lost", "upgrade"});
-  program.group("Test and learn", {"fault", "bench", "sim", "explore", "notebooks"});
+  program.group("Test and learn", {"fault", "trace", "bench", "sim", "explore", "notebooks"});
 }
 
 // These commands can run for long, so they choose their node as the clients of programs do.
@@ -83,8 +83,8 @@ bool prints_items(const Command& command) {
   if (name == "kube") return command.name != "undelete" && command.name != "undo";
   if (name == "topic") return command.has("--dead");
   if (name == "leader") return command.has("--follow");
-  return std::set<std::string>{"scan", "history", "diff", "log", "watch", "subscribe"}.contains(
-      name);
+  return std::set<std::string>{"scan", "history", "diff", "log", "watch", "subscribe", "trace"}
+      .contains(name);
 }
 
 // Follows the exit code for "no quorum". `lock` and `elect` pass on the code of another program,
@@ -123,6 +123,7 @@ void add_all_commands(CommandLine& line) {
   add_lost_commands(line);
   add_verify_command(line);
   add_fault_commands(line);
+  add_trace_command(line);
   add_console_command(line);
   add_etcd_command(line);
   add_mirror_commands(line);

@@ -101,6 +101,7 @@ void add_log_commands(CommandLine& line);   // log and export
 void add_lost_commands(CommandLine& line);  // lost show and dismiss
 void add_verify_command(CommandLine& line);
 void add_fault_commands(CommandLine& line);
+void add_trace_command(CommandLine& line);
 void add_console_command(CommandLine& line);
 void add_etcd_command(CommandLine& line);
 void add_mirror_commands(CommandLine& line);  // mirror start, run, verify and promote

@@ -1,0 +1,1 @@
+paxledger_module(tracer DEPS base trace client LIBS Threads::Threads)
