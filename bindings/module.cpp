@@ -14,6 +14,7 @@
 #include "lab_binding.hpp"
 #include "sim_binding.hpp"
 #include "tools/local_cluster/health.hpp"
+#include "trace_binding.hpp"
 #include "waiting.hpp"
 
 namespace py = pybind11;
@@ -76,4 +77,5 @@ PYBIND11_MODULE(_core, module) {
   paxledger::bindings::define_sim(module);
   paxledger::bindings::define_lab(module);
   paxledger::bindings::define_backup(module);
+  paxledger::bindings::define_trace(module);
 }

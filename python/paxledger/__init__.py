@@ -22,6 +22,7 @@ from paxledger.cluster.base import BaseCluster
 from paxledger.cluster.faults import Fault, LinkEffect
 from paxledger.cluster.local import Cluster
 from paxledger.cluster.status import ClusterStatus, NodeStatus
+from paxledger.cluster.trace import Trace
 from paxledger.codecs import Codec, Lenient, Undecodable
 from paxledger.compat import hooks as _hooks
 from paxledger.coordination.caches import AsyncCache, Cache
@@ -141,6 +142,7 @@ __all__ = [
     "TooLarge",
     "Topic",
     "TopicStatus",
+    "Trace",
     "Transaction",
     "Unauthorized",
     "Undecodable",

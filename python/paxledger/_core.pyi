@@ -33,6 +33,7 @@ __all__: list[str] = [
     "Simulation",
     "Spool",
     "Topic",
+    "Tracer",
     "Undo",
     "Watch",
     "WatchQuery",
@@ -568,6 +569,22 @@ class BackupJob:
     def fields(self) -> dict[str, typing.Any]: ...
     def notes(self) -> tuple[typing.Any, ...]: ...
     def start(self, how: _How) -> typing.Any: ...
+
+class Tracer:
+    """
+    Collects the events of running nodes.
+    """
+    def __init__(
+        self,
+        client: Client,
+        endpoints: collections.abc.Mapping[int, int],
+        heartbeats: bool,
+        limit: int,
+    ) -> None: ...
+    def check(self) -> None: ...
+    def events(self) -> list[typing.Any]: ...
+    def has_reached(self, time_us: int, nodes: collections.abc.Sequence[int]) -> bool: ...
+    def stop(self) -> None: ...
 
 def assess(reports: str) -> str:
     """

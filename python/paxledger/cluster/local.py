@@ -31,6 +31,7 @@ from paxledger.cluster.faults import Fault, Link, LinkEffect
 from paxledger.cluster.ports import PortBlock
 from paxledger.cluster.sites import Sites, as_setting, checked_sites, site_of
 from paxledger.cluster.status import ClusterStatus
+from paxledger.cluster.trace import Trace
 from paxledger.codecs import Codec
 from paxledger.errors import (
     BadRequest,
@@ -154,6 +155,7 @@ class Cluster(BaseCluster):
         self._process = os.getpid()
         self._closed = False
         self._closing = threading.RLock()
+        self._traces: weakref.WeakSet[Trace] = weakref.WeakSet()
         self._connections: weakref.WeakValueDictionary[int, Connection] = (
             weakref.WeakValueDictionary()
         )
@@ -310,6 +312,8 @@ class Cluster(BaseCluster):
                 return
             try:
                 self._end_console()
+                for trace in list(self._traces):
+                    trace._end()
                 close_all(self._connections)
                 if not kill:
                     self._end_nodes(kill=False)
@@ -495,6 +499,36 @@ class Cluster(BaseCluster):
             entries = db.scan(prefix, node=node, consistency="local", codec=codec)
             return {entry.key: entry.value for entry in entries}
 
+    def trace(
+        self,
+        nodes: NodeName | Iterable[NodeName] | None = None,
+        *,
+        heartbeats: bool = False,
+        limit: int = 100_000,
+    ) -> Trace:
+        """Begin to record the messages between the nodes, and the blocks that they apply.
+
+        Args:
+            nodes: One node, or several; by default all.
+            heartbeats: Whether to record heartbeats too.
+            limit: The most events to keep. Later ones are only counted.
+
+        Raises:
+            Unauthorized: The cluster is secured, and this user is not an administrator.
+            BadRequest: The nodes run a release that cannot be traced.
+
+        Example:
+            >>> with cluster.trace() as trace:
+            ...     _ = db.put("alice", "555-0100")
+            >>> "put alice 555-0100" in str(trace)
+            True
+        """
+        names = self.ids if nodes is None else [nodes] if isinstance(nodes, int | str) else nodes
+        with Client(self._address) as db:
+            trace = Trace(self, db, [self._id(name) for name in names], heartbeats, limit)
+        self._traces.add(trace)
+        return trace
+
     def logs(self, node: NodeName, lines: int = 50) -> str:
         """Return the last lines that a node logged.
 
@@ -576,7 +610,10 @@ class Cluster(BaseCluster):
         return {node: here.get(node, "elsewhere") for node in self.ids}
 
     def _order(self, action: str, node: int) -> None:
-        getattr(self._usable, action)(node)
+        with contextlib.ExitStack() as stack:
+            for trace in list(self._traces):
+                stack.enter_context(trace._around(action, node))
+            getattr(self._usable, action)(node)
 
     def _set_vote(self, node: int, votes: bool, timeout: float) -> None:
         self._usable.set_vote(node, votes, timeout)
