@@ -157,6 +157,13 @@ LEADER = Benchmark(
     needs="programs etcd",
 )
 
+TRACE = Benchmark(
+    "trace",
+    "what it costs that all nodes are traced",
+    (Part("puts", "tracing.puts", "puts with and without `paxledger trace`, and the memory"),),
+    (ROUNDS, SECONDS),
+)
+
 FAULTS = Benchmark(
     "faults",
     "the longest write with a wrong MTU at the leader, and while the lead moves",
@@ -571,7 +578,7 @@ BENCHMARKS = {
     each.name: each
     for each in (
         *(SPEED, COMPARE, CLIENTS, LEADER, FAULTS, SECURED, VALUES, LARGE, LARGE_NODE),
-        *(FEATURES, COORDINATION, LOSS, SLIDER),
+        *(FEATURES, COORDINATION, LOSS, SLIDER, TRACE),
         *(ETCD_FRONT, KUBERNETES, ETCD_MOVE, MIRROR, PAST, KUBE, BUS, CELERY),
         *(CURVES, HISTORY, OPERATIONS, UPKEEP, NEW_NODE, IDLE, RETENTION, BACKUP, CHECKS, BUILD),
     )

@@ -129,6 +129,17 @@ TABLES = (
             Row("longest write with a silent leader, through a follower, ms", "etcd"),
         ),
     ),
+    Table(
+        "trace",
+        "trace",
+        (
+            Row(PUTS, "not traced"),
+            Row("puts per second, 1 outstanding", "not traced"),
+            Row("memory of a node, MiB", "not traced"),
+            Row("memory of `paxledger trace`, MiB"),
+            Row("events dropped"),
+        ),
+    ),
     Table("mtu", "faults", rows_of(f"{WRONG_MTU}, 3 of 3 nodes", "etcd", *WRITERS)),
     Table("mtu-majority", "faults", rows_of(f"{WRONG_MTU}, 4 of 5 nodes", "etcd", *WRITERS)),
     Table(
