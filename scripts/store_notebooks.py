@@ -36,6 +36,7 @@ METADATA = {
 _WIDGET = "application/vnd.jupyter.widget-view+json"
 _SVG = "image/svg+xml"
 _PICTURE = re.compile(r'<img alt="" src="data:image/svg\+xml;[^>]*>')
+_EMPTY_BAR = re.compile(r" *0%\|")
 _TEMPORARY = re.compile(r"/tmp/paxledger-\w+")
 
 
@@ -63,10 +64,16 @@ def clean(notebook: Any, folder: str) -> None:
     for cell in notebook.cells:
         cell.metadata = _node({})
         if cell.cell_type == "code":
+            cell.outputs = [each for each in cell.outputs if not _is_progress_bar(each)]
             for output in cell.outputs:
                 output.get("data", {}).pop(_WIDGET, None)
                 output.get("data", {}).pop(_SVG, None)  # there is a PNG too, on one line
             cell.outputs = [_node(_cleaned(each, folder)) for each in cell.outputs]
+
+
+def _is_progress_bar(output: Any) -> bool:
+    data = output.get("data", {})
+    return _WIDGET in data and _EMPTY_BAR.match(data.get("text/plain", "")) is not None
 
 
 def _cleaned(value: Any, folder: str) -> Any:
