@@ -16,6 +16,7 @@ from collections.abc import Iterable, Sequence
 from typing import Any
 
 _HASH_DIGITS = 10
+_SITE_LETTERS_MAX = 10  # A longer name would leave the picture.
 
 
 def text(plain: str) -> str:
@@ -103,10 +104,11 @@ def ring(status: Any, cut: Iterable[tuple[int, int]]) -> str:
         label = (node.role if runs else node.state) or "no answer"
         if node.role and node.votes is False:
             label = "spare"
-        if node.site:
+        if site := node.site:
+            site = site if len(site) <= _SITE_LETTERS_MAX else f"{site[: _SITE_LETTERS_MAX - 1]}…"
             parts.append(
                 f'<text x="{x + side * (radius + 8):.0f}" y="{y - 12:.0f}" text-anchor="{anchor}" '
-                f'font-size="14" font-style="italic" fill="#808080">{html.escape(node.site)}</text>'
+                f'font-size="14" font-style="italic" fill="#808080">{html.escape(site)}</text>'
             )
         parts.append(
             f'<circle cx="{x:.0f}" cy="{y:.0f}" r="{radius}" fill="{fill}" '

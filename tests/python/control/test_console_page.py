@@ -891,3 +891,15 @@ def test_the_link_of_a_simulation_repeats_it(
     copy = open_page(link)
     button(copy, "Step").click()
     expect(node(copy, 2)).to_have_class(re.compile("killed"))
+
+
+def test_the_ring_names_the_sites_and_isolates_one(open_page: OpenPage) -> None:
+    sites = {"zürich": {"nodes": [1, 3], "round_trip": {"oslo": "2ms"}}, "oslo": {"nodes": [2]}}
+    with paxledger.Cluster(nodes=3, sites=sites) as spread:
+        spread._console = spread._make_console()  # The cluster ends it.
+        page = open_page(spread._console._url)
+        expect(page.locator(".node .site")).to_have_text(["zürich", "zürich", "oslo"])
+        expect(page.locator(".node.running")).to_have_count(3)
+        choose(page, "Node 3 in zürich", "Isolate zürich")
+        across = {(1, 2), (2, 1), (2, 3), (3, 2)}
+        wait_until("the site is cut off", lambda: set(spread.link_faults()) == across)

@@ -75,6 +75,8 @@ export class RingPanel {
     const at = (left ? -1 : 1) * (radius + 16);
     const line = (name, dy) => h("tspan", {class: name, x: at, dy});
     const circle = h("circle", {r: radius}), site = this.cluster.siteOf(id)?.name;
+    const sitePlace = shift < 0 ? {x: -at, y: shift - 10, "text-anchor": "end"}     // there is no room above the top
+      : {x: at, y: shift - 38, "text-anchor": left ? "end" : "start"};
     return h("g", {"data-id": id, "aria-label": `Node ${id}${site ? ` in ${site}` : ""}`,
                    transform: `translate(${x} ${y})`,
                    ...this.cluster.canChange && {onclick: () => this.#openNodeMenu(id, circle)}},
@@ -82,8 +84,7 @@ export class RingPanel {
              h("text", {y: shift, "text-anchor": left ? "end" : "start"},
                line("role", "-0.4em"), line("second", "1.3em"), line("third", "1.2em")),
              h("circle", {class: "focus", r: radius + 10}),
-             ...site ? [h("text", {class: "site", x: at, y: shift - 38, "text-anchor": left ? "end" : "start"},
-                          shortened(site))] : []);
+             ...site ? [h("text", {class: "site", ...sitePlace}, shortened(site))] : []);
   }
 
   #makeLink(a, b) {
