@@ -406,7 +406,7 @@ TABLES = (
         "slider",
         tuple(
             Row(f"jump in a run of 60 s, {load}, ms", "simulating it")
-            for load in ("with the user's writes", "with four clients too")
+            for load in ("with the user's writes", "with four clients")
         ),
     ),
     Table(

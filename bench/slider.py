@@ -16,17 +16,17 @@ from results import Figures, GoalMissedError, compared
 _RATIO_MAX = 1.5
 _WRITE_INTERVAL_S = 0.1
 _BACK_S = 0.05  # The longest jump is the shortest way back: it repeats nearly the whole run.
-_CLIENTS = {"with the user's writes": 0, "with four clients too": 4}
+_CLIENTS = {"with the user's writes": 0, "with four clients": 4}
 
 
 def _simulate(clients: int, duration: float) -> sim.World:
-    """Return a run in which the user has written and killed leaders."""
+    """Return a run with faults. Without clients, the user writes."""
     world = sim.World(nodes=5, seed=1, clients=sim.Clients(count=clients))
-    world.play(lab.every(10, "kill leader", duration=1))
-    for number in range(round(duration / _WRITE_INTERVAL_S)):
-        running = next(node.id for node in world.status() if node.state == "running")
-        world.put(running, "alice", str(number))
-        world.run(_WRITE_INTERVAL_S)
+    world.play(lab.every(10, "isolate leader", duration=1))
+    for number in range(0 if clients else int(duration / _WRITE_INTERVAL_S)):
+        world.run(until=number * _WRITE_INTERVAL_S)
+        world.put(1, "alice", str(number))
+    world.run(until=duration)
     return world
 
 
