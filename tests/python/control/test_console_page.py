@@ -8,6 +8,7 @@ import re
 import shutil
 import signal
 import time
+from collections import deque
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from itertools import pairwise
@@ -20,7 +21,8 @@ import paxledger
 from cluster import Cluster
 from cluster_fixtures import MakeCluster
 from console import Console, OpenConsole, run_copied
-from paxledger import op
+from paxledger import op, sim
+from paxledger.cluster.widget import WorldWidget
 from stored_objects import PASSWORD, SYSTEM, application, under
 from waiting import scaled, wait_until
 
@@ -874,6 +876,55 @@ def test_the_slider_of_a_simulation_goes_back_for_another_choice(
     button(time, "Back").click()
     button(messages.filter(has_text=route), "Deliver").click()
     expect(messages.filter(has_text="PreVoteReply")).to_have_count(1)
+
+
+# The side of Jupyter, for a widget whose Python side is in the test.
+WORLD_NOTEBOOK = """async () => {
+  const {default: widget} = await import("/console.js"), listeners = [];
+  setInterval(async () => {
+    for (const message of await fromPython()) for (const listener of listeners) listener(message);
+  }, 20);
+  const el = document.createElement("div");
+  document.body = document.createElement("body");
+  document.body.append(el);
+  widget.render({model: {on: (name, listener) => listeners.push(listener), send: toPython}, el});
+}"""
+
+
+def test_the_slider_of_the_widget_moves_its_world_and_values_stay_text(
+    open_console: OpenConsole, open_page: OpenPage
+) -> None:
+    world = sim.World(network=sim.Network(latency=(0.1, 0.1)))
+    leader = world.wait_for_leader()
+    world.put(leader, "first", "write")
+    world.run(until=2)
+    request = world.put(leader, "<i>$k$</i>", b"<b>\x1b\xff" + b"x" * 100_000)
+    world.run(until=4)
+    widget, sent = WorldWidget(world), deque[Any]()
+    widget.send = sent.append  # type: ignore[method-assign]
+    page = open_page(open_console(None).url, viewport={"width": 950, "height": 768})
+    page.expose_function("toPython", lambda message: widget._on_message(widget, message, []))
+    page.expose_function("fromPython", lambda: [sent.popleft() for _ in range(len(sent))])
+    page.evaluate(WORLD_NOTEBOOK)
+    try:
+        expect(page.locator("output")).to_have_text("4.0000 s")
+        assert (box := page.get_by_role("slider", name="Time").bounding_box())
+        middle = box["y"] + box["height"] / 2
+        page.mouse.move(box["x"] + box["width"] - 8, middle)
+        page.mouse.down()
+        page.mouse.move(box["x"] + 8 + (box["width"] - 16) * 2.05 / 4, middle, steps=10)
+        page.mouse.up()
+        accepts = page.locator(".player li", has_text=r"<i>$k$</i>=<b>\x1b\xffxx")
+        expect(accepts).to_have_count(2)
+        expect(page.locator("output")).to_have_text(re.compile(r"^2\.0[3-7]"))
+        expect(node(page, leader)).to_contain_text("height 3")
+        assert request.outcome == "unfinished" and not page.locator(".player i").count()
+        for left in (1, 0):
+            button(accepts.first, "Drop").click()
+            expect(accepts).to_have_count(left)
+        assert len(world.events.query("event == 'dropped' and name == 'Accept'")) == 2
+    finally:
+        widget._end_page()
 
 
 def test_the_link_of_a_simulation_repeats_it(

@@ -16,7 +16,7 @@ export class RunSlider {
 
   show(event) {
     const {now_ms, end_ms} = this.#latest = event;
-    setText(this.hint, now_ms < end_ms ? `of ${(end_ms / 1000).toFixed(4)} s. A change now replaces the rest.` : "");
+    setText(this.hint, now_ms < end_ms ? `of ${(end_ms / 1000).toFixed(1)} s. A change replaces the rest.` : "");
     this.view.ariaValueText = `${(now_ms / 1000).toFixed(4)} s`;
     if (this.#isHeld || this.#target !== null) return;
     this.view.max = end_ms;
