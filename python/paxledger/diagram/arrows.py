@@ -16,6 +16,7 @@ from paxledger.diagram.style import COLOURS, INK, QUIET
 from paxledger.figures import literal
 
 _HEADS_MAX = 1500  # More arrows are drawn as plain lines, which is much faster.
+_LABELS_MAX = 150  # More labels would hide the arrows, and could not be matched to them.
 _COMMANDS_MAX = 26  # characters in a line
 _REPORTED_MAX = 3
 _STUB_POINTS = 34.0  # the length of a message of which only one end is known
@@ -84,20 +85,22 @@ def draw_arrows(arrows: Sequence[Arrow], labels: Labels) -> None:
     labels.avoid((arrow.start, arrow.end) for arrow in arrows)
 
 
-def label_arrows(arrows: Sequence[Arrow], labels: Labels, *, with_values: bool) -> None:
-    """Label the arrows that carry values, or the others.
+def label_arrows(arrows: Sequence[Arrow], labels: Labels) -> None:
+    """Label the arrows, first those that carry values.
 
     Messages that say the same, such as those of a broadcast, share one label.
     """
-    for group in _groups(arrows):
-        texts = _texts(group[0].message.event)
-        if bool(_values(group[0].message.event)) == with_values:
-            spots = [spot for arrow in group for spot in _spots(arrow)]
-            labels.place(texts, spots, color=group[0].colour)
+    groups = _groups(arrows)
+    if len(groups) > _LABELS_MAX:
+        labels.left_out += len(groups)
+        return
+    for group in sorted(groups, key=lambda group: not _values(group[0].message.event)):
+        spots = [spot for arrow in group for spot in _spots(arrow)]
+        labels.place(_texts(group[0].message.event), spots, color=group[0].colour)
 
 
 def _groups(arrows: Sequence[Arrow]) -> list[list[Arrow]]:
-    """Return the arrows that leave one node for different others, close together and alike."""
+    """Return the arrows that leave one node for different others, and say the same."""
     groups: list[list[Arrow]] = []
     latest: dict[tuple[object, ...], list[Arrow]] = {}
     for arrow in arrows:

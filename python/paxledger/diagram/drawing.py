@@ -245,7 +245,7 @@ def _legend(scene: _Scene) -> list[Line2D]:
         if kind in found:
             names.setdefault(COLOURS[kind], []).append(kind)
     entries: list[dict[str, Any]] = [
-        {"color": colour, "lw": 1.6, "label": literal.line(" / ".join(kinds), 44)}
+        {"color": colour, "lw": 1.6, "label": literal.line(" / ".join(kinds), 34)}
         for colour, kinds in names.items()
     ]
     entries.append({"color": LEADS, "lw": 7, "alpha": 0.6, "label": "leads"})
@@ -281,8 +281,7 @@ def _draw_content(ax: Axes, scene: _Scene) -> None:
             labels.place(texts, spots, **style)
 
     write([*alarms, *faults, *heights, *states, *requests])
-    label_arrows(arrows, labels, with_values=True)
-    label_arrows(arrows, labels, with_values=False)
+    label_arrows(arrows, labels)
     if labels.left_out:
         words = "1 label has" if labels.left_out == 1 else f"{labels.left_out:,} labels have"
         ax.annotate(

@@ -25,6 +25,7 @@ _WORDS_MAX = 110
 _KEY_MAX = 32
 _COMMANDS_MAX = 40
 _TOGETHER_POINTS = 16  # Blocks that are closer share a label.
+_OUTLINED_MAX = 300  # The white edges of more marks would hide their colour.
 _SPAN_STYLES: dict[str, list[dict[str, Any]]] = {
     "down": [
         {"color": "white", "lw": 4, "zorder": 2.1},
@@ -174,7 +175,8 @@ class Marks:
     ) -> None:
         self.labels.ax.plot(
             [time for time, _ in places], [self.lines[node] for _, node in places], marker,
-            color=colour, ms=size + 3 * below_others, mec="white", mew=0.6,
+            color=colour, ms=size + 3 * below_others, mec="white",
+            mew=0.6 if len(places) < _OUTLINED_MAX else 0,
             zorder=5 if below_others else 6, clip_on=False, in_layout=False,
         )  # fmt: skip
 

@@ -18,6 +18,7 @@ DOWN = {
     "lose_disk": "disk lost",
     "disk failed": "disk failed",
     "too old": "too old",
+    "cannot start": "cannot start",
 }
 
 

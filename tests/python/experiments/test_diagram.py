@@ -123,13 +123,15 @@ def test_blocks_that_are_applied_together_share_a_label() -> None:
     assert texts_of(draw(blocks)) == ["4, 5", "2–5, 9"]
 
 
-def test_a_full_picture_says_how_many_labels_are_missing() -> None:
+@pytest.mark.parametrize(("count", "has_labels"), [(30, True), (200, False)])
+def test_a_full_picture_says_how_many_labels_are_missing(count: int, has_labels: bool) -> None:
     accepts = [
         message(0.001, 0.002, 1, 2, id=slot, name="Accept", slot=slot, commands="put a b")
-        for slot in range(1, 31)
+        for slot in range(1, count + 1)
     ]
     *labels, note = texts_of(draw(itertools.chain(*accepts)))
-    assert note == f"{30 - len(labels)} labels have no room"
+    assert note == f"{count - len(labels)} labels have no room"
+    assert bool(labels) == has_labels
 
 
 def test_on_the_axis_of_events_a_short_round_is_as_wide_as_a_long_one() -> None:
