@@ -61,9 +61,15 @@ Result<void> find_server_key(client::Options& to, const std::string& endpoint) {
   return {};
 }
 
-// On a machine of a cluster, `up --nodes` would make a second one.
+// Below the folder of a cluster, or on a machine of one, `up --nodes` would make a second one.
 std::string advice_without_configuration() {
   std::error_code error;
+  for (auto folder = std::filesystem::current_path(error); folder.has_relative_path();) {
+    folder = folder.parent_path();
+    if (std::filesystem::is_regular_file(folder / "cluster.yaml", error)) {
+      return "There is one in " + shell_word(folder.string()) + ", so run the command there";
+    }
+  }
   if (std::filesystem::exists("/var/lib/paxledger/cluster.yaml", error)) {
     return "The cluster of this machine is in /var/lib/paxledger, so run the command there";
   }

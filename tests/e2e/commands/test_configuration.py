@@ -128,3 +128,10 @@ def test_a_wrong_command_line_is_a_usage_error(make_cluster: MakeCluster) -> Non
     assert "9" in run.stderr and "1 2 3" in run.stderr.replace(",", "")
     assert daemon("--help").returncode == 0
     assert re.search(r"\d+\.\d+", daemon("--version").stdout)
+
+
+def test_in_a_subfolder_the_advice_names_the_folder_of_the_cluster(tmp_path: Path) -> None:
+    (tmp_path / "cluster.yaml").write_text("nodes: 1\n")
+    (below := tmp_path / "data" / "node-1").mkdir(parents=True)
+    said = subprocess.run([COMMAND, "status"], cwd=below, capture_output=True, text=True).stderr
+    assert f"There is one in {tmp_path}," in said and "--nodes" not in said
