@@ -225,8 +225,8 @@ void read_limits(YamlDocument& document, const YAML::Node& yaml, Configuration& 
 }
 
 void read_cluster_name(YamlDocument& document, const YamlSection& top, Configuration& target) {
-  const bool has_number_of_nodes = top.at("nodes") && top.at("nodes")->IsScalar();
-  if (has_number_of_nodes && !top.at("cluster")) return;
+  const bool has_list_of_nodes = top.at("nodes") && top.at("nodes")->size() > 0;
+  if (!has_list_of_nodes && !top.at("cluster")) return;
   const auto node = top.required("cluster", "the cluster's name");
   top.read("cluster", target.cluster);
   if (!node || document.failed()) return;
@@ -366,7 +366,7 @@ void read_document(YamlDocument& document, const YAML::Node& root, Configuration
   std::size_t version = 0;
   top.read_count("nodes_version", version, 0, UINT32_MAX);
   configuration.nodes_version = version;
-  if (const auto nodes = top.required("nodes", "a list of 1 to 9 nodes")) {
+  if (const auto nodes = top.required("nodes", "a list of 1 to 9 nodes, or their number")) {
     read_nodes(document, *nodes, configuration);
   }
   configuration.written_nodes = configuration.nodes;

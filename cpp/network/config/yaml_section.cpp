@@ -204,6 +204,7 @@ std::vector<YAML::Node> YamlSection::add_entries(const YAML::Node& node,
           mark, "found the key \"" + key + "\" of " + name_ + " a second time, expected it once");
     } else if (!at(key) && !is_null(key)) {
       entries_.emplace_back(key, entry.second);
+      if (entry.second.IsNull()) empty_keys_.emplace_back(key, mark);
     }
   }
   return merged;
@@ -229,13 +230,17 @@ std::optional<YAML::Node> YamlSection::required(std::string_view key,
                                                 std::string_view expected) const {
   auto node = at(key);
   if (!node) {
-    document_->fail(mark_of(key), "found no \"" + std::string(key) + "\" in " + name_ +
-                                      ", expected " + std::string(expected));
+    const std::string missing = is_null(key) ? "found no value for \"" : "found no \"";
+    document_->fail(mark_of(key), missing + std::string(key) + "\" in " + name_ + ", expected " +
+                                      std::string(expected));
   }
   return node;
 }
 
 YAML::Mark YamlSection::mark_of(std::string_view key) const {
+  for (const auto& [name, mark] : empty_keys_) {
+    if (name == key) return mark;
+  }
   for (const auto& [name, node] : entries_) {
     if (name == key) return node.Mark();
   }

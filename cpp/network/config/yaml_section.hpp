@@ -99,6 +99,8 @@ class YamlSection {
   std::string_view unlisted_;
   YAML::Mark mark_;
   std::vector<std::pair<std::string, YAML::Node>> entries_;
+  // The places of keys without a value. yaml-cpp puts such a value where the next key is.
+  std::vector<std::pair<std::string, YAML::Mark>> empty_keys_;
 };
 
 // A whole number as YAML writes it: 4096, 4_096, 0x1000, 1e6. Nothing for anything else.

@@ -212,7 +212,9 @@ TEST(Configuration, RefusesAnElectionTimeoutBelowThreeHeartbeats) {
 }
 
 TEST(Configuration, RefusesAMissingNameOrMissingNodes) {
-  expect_refusal("nodes: []\n", "1:1", {"no \"cluster\"", "the cluster's name"});
+  expect_refusal("nodes: [{id: 1}]\n", "1:1", {"no \"cluster\"", "the cluster's name"});
+  expect_refusal("nodes: []\n", "1:8", {"an empty list for nodes", "or their number"});
+  expect_refusal("nodes:\n", "1:1", {"no value for \"nodes\"", "or their number"});
   expect_refusal("cluster: demo\n", "1:1", {"no \"nodes\"", "a list of 1 to 9 nodes"});
   expect_refusal("cluster: demo\nnodes: []\n", "2:8", {"an empty list"});
   expect_refusal("", "1:1", {"an empty file", "cluster and nodes"});
