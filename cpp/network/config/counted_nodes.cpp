@@ -51,6 +51,16 @@ Result<std::size_t> draw_base_port() {
       "found no 30 free ports in a row from 11000 to 19999; list the nodes with their addresses"};
 }
 
+// `name` is a value in YAML.
+Result<void> write_choices(const std::filesystem::path& file, const std::string& name,
+                           std::size_t base_port) {
+  return net::replace_file(
+      file,
+      "# Paxledger chose these for `nodes: N`. Change the port only while all nodes are stopped.\n"
+      "cluster: " +
+          name + "\nbase_port: " + std::to_string(base_port) + "\n");
+}
+
 Result<void> draw_choices(const std::filesystem::path& file) {
   RETURN_IF_ERROR(net::make_folder_durably(file.parent_path()));
   // Closing the folder releases its lock.
@@ -64,12 +74,7 @@ Result<void> draw_choices(const std::filesystem::path& file) {
   if (std::filesystem::exists(file, ignored)) return {};
   ASSIGN_OR_RETURN(base_port, draw_base_port());
   // By the random name, commands notice another cluster that runs on the same ports.
-  return net::replace_file(
-      file,
-      "# Paxledger chose these for `nodes: N`. Change the port only while all nodes are stopped.\n"
-      "cluster: local-" +
-          std::to_string(std::random_device()()) + "\nbase_port: " + std::to_string(base_port) +
-          "\n");
+  return write_choices(file, "local-" + std::to_string(std::random_device()()), base_port);
 }
 
 Result<LocalChoices> read_choices(const std::filesystem::path& file) {
@@ -108,6 +113,31 @@ Result<LocalChoices> read_or_draw_choices(const std::filesystem::path& data_dir)
   std::error_code ignored;
   if (!std::filesystem::exists(file, ignored)) RETURN_IF_ERROR(draw_choices(file));
   return read_choices(file);
+}
+
+Result<LocalChoices> read_local_choices(const Configuration& configuration) {
+  if (!configuration.has_counted_nodes) {
+    return Error{ErrorCode::configuration, "the file lists its nodes"};
+  }
+  return read_choices(configuration.data_dir / "local.yaml");
+}
+
+Result<void> choose_name(const Configuration& configuration, const std::string& name) {
+  const auto refusal = [](const std::string& text) {
+    return Error{ErrorCode::configuration, text};
+  };
+  if (!is_plain_name(name)) return refusal("a name has 1 to 64 letters, digits, '-', '_' and '.'");
+  ASSIGN_OR_RETURN(text, net::read_whole_file(configuration.file));
+  ASSIGN_OR_RETURN(written, parse_configuration(text, configuration.file));
+  if (!written.cluster.empty()) return refusal("the file names the cluster in its key `cluster`");
+  std::error_code error;
+  for (const auto& entry : std::filesystem::directory_iterator(configuration.data_dir, error)) {
+    if (!entry.path().filename().string().starts_with("node-")) continue;
+    return refusal(
+        "a cluster keeps its name once it has run; for another one, use an empty folder");
+  }
+  ASSIGN_OR_RETURN(choices, read_local_choices(configuration));
+  return write_choices(configuration.data_dir / "local.yaml", '"' + name + '"', choices.base_port);
 }
 
 }  // namespace paxledger::config

@@ -11,6 +11,7 @@
 
 #include "base/result.hpp"
 #include "network/config/address_book.hpp"
+#include "network/config/configuration.hpp"
 
 namespace paxledger::config {
 
@@ -24,5 +25,12 @@ struct LocalChoices {
 
 // Processes that call this at the same time get the same answer. Errors: configuration, io.
 [[nodiscard]] Result<LocalChoices> read_or_draw_choices(const std::filesystem::path& data_dir);
+
+// Returns the stored choices. Errors: configuration, also if the file lists its nodes; io.
+[[nodiscard]] Result<LocalChoices> read_local_choices(const Configuration& configuration);
+
+// Stores `name` in place of the drawn one. Errors: configuration (the name is invalid, the file has
+// its own, or a node has data), io.
+[[nodiscard]] Result<void> choose_name(const Configuration& configuration, const std::string& name);
 
 }  // namespace paxledger::config
