@@ -73,7 +73,7 @@ ROWS = {
     "net/clients/connection_id.hpp node/counters.hpp",
     "local_cluster": "base json client kv/user.hpp net/addresses config membership "
     "storage/directory.hpp storage/disk/posix_disk.hpp wire/peer/peer_messages.hpp "
-    "net/replace_file.hpp",
+    "net/replace_file.hpp net/sockets/curve.hpp",
     "tracer": "base trace client",
     "paxledger": "base kv client ledger config membership",
     "console": "base json client local_cluster ledger kv kubernetes recipes net/addresses config "

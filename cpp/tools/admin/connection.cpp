@@ -9,6 +9,7 @@
 
 #include "base/try.hpp"
 #include "tools/local_cluster/companions/etcd_front.hpp"
+#include "tools/local_cluster/edits/roster.hpp"
 #include "tools/local_cluster/local_cluster.hpp"
 #include "tools/local_cluster/start_plan.hpp"
 
@@ -88,6 +89,7 @@ std::vector<local_cluster::NodeReport> node_status(Connection& connection) {
   };
   std::map<NodeId, local_cluster::ProcessState> fronts;
   if (local) fronts = local_cluster::front_states(*connection.configuration);
+  const auto roster = local ? local_cluster::read_roster(*connection.configuration) : std::nullopt;
   std::vector<local_cluster::NodeReport> nodes;
   for (const std::size_t endpoint : endpoints) {
     const client::Outcome& answer = answers[endpoint];
@@ -101,6 +103,7 @@ std::vector<local_cluster::NodeReport> node_status(Connection& connection) {
     const NodeId id = connection.configuration->nodes[endpoint].id;
     if (node.node == 0) node.node = id.value();
     if (is_here(id)) node.process = local_cluster::to_string(local->state_of(id));
+    node.is_joining = roster && roster->owed.contains(id);
     if (fronts.contains(id)) node.etcd_front = local_cluster::to_string(fronts.at(id));
   }
   return nodes;

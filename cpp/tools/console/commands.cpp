@@ -87,6 +87,7 @@ Result<Json> set_links(const Context& context) {
 // Starts what was stopped, too.
 Result<Json> heal(const Context& context) {
   local_cluster::LocalCluster cluster = context.cluster();
+  cluster.allow_restarts(false);
   const auto healed = cluster.heal(kHealTimeout);
   const auto started = cluster.up(kHealTimeout);
   // Without a quorum, only what was started now could help.

@@ -39,6 +39,7 @@ class Assessment {
         continue;
       }
       listed_[node] = report.process;
+      if (report.is_joining) joining_.insert(node);
       all_are_stopped_ = all_are_stopped_ && listed_[node] == "stopped";
       const std::string& front = report.etcd_front;
       if (!front.empty() && front != "running") add("front_down", node, "etcd front " + front);
@@ -58,6 +59,10 @@ class Assessment {
     choose_witness();
     for (const auto& [node, answer] : answers_) check_answer(node, answer);
     for (const std::uint32_t voter : health_.voters) check_voter(voter);
+    for (const std::uint32_t node : joining_) {
+      if (std::ranges::count(health_.voters, node) > 0) continue;
+      add("non_voting", node, "new in the file and not voting yet, run `paxledger up`");
+    }
     check_data_flow();
     check_data();
     assess_versions(answers_, health_);
@@ -367,6 +372,7 @@ class Assessment {
   const PeerView no_view_{};
   std::map<std::uint32_t, std::string> listed_;  // with the state of the process, if known
   NodeReports answers_;
+  std::set<std::uint32_t> joining_;
   std::set<std::uint32_t> only_small_;  // These answer small requests, but their status is lost.
   std::map<std::pair<std::uint32_t, std::uint32_t>, PeerView> views_;  // of a node on a peer
   bool all_are_stopped_ = true;

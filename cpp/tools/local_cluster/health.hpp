@@ -62,7 +62,7 @@ struct Health {
                             WallTime now = std::chrono::system_clock::now());
 
 // Does the same for a JSON array, which Python passes. Each item is a node's answer to `status`, or
-// else has only "node", if that is known. It may also have "process" and "etcd_front".
+// else has only "node", if that is known. It may also have "process", "etcd_front" and "joining".
 [[nodiscard]] Health assess(std::string_view reports,
                             WallTime now = std::chrono::system_clock::now());
 

@@ -31,6 +31,7 @@ Health assess(std::string_view reports, WallTime now) {
     report.is_reachable = each.contains("height");
     report.process = text_member(each, "process");
     report.etcd_front = text_member(each, "etcd_front");
+    report.is_joining = each.contains("joining") && each["joining"] == true;
     parsed.push_back(std::move(report));
   }
   return assess(parsed, now);

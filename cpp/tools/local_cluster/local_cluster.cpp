@@ -9,31 +9,25 @@
 #include <chrono>
 #include <csignal>
 #include <cstring>
-#include <thread>
 #include <utility>
 
 #include "base/text.hpp"
 #include "base/try.hpp"
-#include "client/membership/client_options.hpp"
-#include "client/transport/node_status.hpp"
 #include "disk/storage/directory.hpp"
 #include "tools/local_cluster/companions/supervisor.hpp"
+#include "tools/local_cluster/edits/records.hpp"
+#include "tools/local_cluster/edits/survey.hpp"
 #include "tools/local_cluster/voters.hpp"
 
 namespace paxledger::local_cluster {
 namespace {
 
-using std::chrono::milliseconds;
 using std::chrono::seconds;
 using Clock = std::chrono::steady_clock;
 
-constexpr auto kPollInterval = milliseconds(10);
 constexpr auto kTermTimeout = seconds(10);
 constexpr auto kKillTimeout = seconds(5);
 constexpr auto kAnswerTimeout = seconds(30);
-constexpr auto kMajorityTimeout = seconds(3);
-// A follower's read takes two round trips between nodes, and each may take 300 ms.
-constexpr auto kReadyReadTimeout = milliseconds(1500);
 constexpr auto kAllReadyTimeout = seconds(10);  // of `up`, once a node is ready
 
 std::string name(NodeId node) {
@@ -119,14 +113,14 @@ Supervisor LocalCluster::companions() const {
 }
 
 Result<void> LocalCluster::check_identity(NodeId node) const {
-  const storage::DirectoryPaths paths{configuration_.node_directory(node).string()};
   // A node whose identity is missing or damaged can be stopped.
-  const auto identity = storage::decode_identity(read_all(paths.identity()));
+  const auto identity = read_identity(configuration_, node);
   if (!identity || identity->cluster == configuration_.cluster_id) return {};
-  return Error{ErrorCode::bad_request,
-               fmt::format("{} in {} belongs to the cluster \"{}\", but {} describes \"{}\"",
-                           name(node), paths.root, identity->cluster_name,
-                           configuration_.file.string(), configuration_.cluster)};
+  return Error{
+      ErrorCode::bad_request,
+      fmt::format("{} in {} belongs to the cluster \"{}\", but {} describes \"{}\"", name(node),
+                  configuration_.node_directory(node).string(), identity->cluster_name,
+                  configuration_.file.string(), configuration_.cluster)};
 }
 
 Result<ControlLock> LocalCluster::lock(const char* file, bool wait) const {
@@ -201,7 +195,7 @@ Result<void> LocalCluster::end(const std::set<NodeId>& nodes, bool kill) {
 
 Result<void> LocalCluster::end_all(bool kill) {
   auto fronts_ended = companions().stop(kill);
-  const auto nodes = configuration_.node_ids();
+  const auto nodes = own_nodes();
   RETURN_IF_ERROR(end({nodes.begin(), nodes.end()}, kill));
   return fronts_ended;
 }
@@ -220,6 +214,12 @@ Result<void> LocalCluster::finish_stop(NodeId node) {
 }
 
 Result<std::size_t> LocalCluster::down() {
+  // The file may name another folder, or other keys, than the nodes run with.
+  const auto in_use = running_configuration(configuration_);
+  if (in_use &&
+      (in_use->data_dir != configuration_.data_dir || configuration_.nodes_here().empty())) {
+    configuration_ = *in_use;
+  }
   const std::vector<Process> orphans = find_orphans(configuration_.data_dir);
   RETURN_IF_ERROR(
       signal_until_ended(orphans, "a process without data", false, [this] { return sleep(); }));
@@ -230,10 +230,10 @@ Result<std::size_t> LocalCluster::down() {
   if (!std::filesystem::exists(configuration_.data_dir, ignored)) return std::size_t{0};
   ASSIGN_OR_RETURN(control, lock("control.lock"));
   std::set<NodeId> running;
-  for (const ProcessStatus& each : processes()) {
-    if (each.state == ProcessState::stopped) continue;
-    RETURN_IF_ERROR(check_identity(each.node));
-    running.insert(each.node);
+  for (const NodeId node : own_nodes()) {
+    if (process(node).state == ProcessState::stopped) continue;
+    RETURN_IF_ERROR(check_identity(node));
+    running.insert(node);
   }
   // Fronts first, so that they can close their sessions. One that stays must not keep the nodes up.
   const auto fronts_ended = companions().stop(false);
@@ -254,6 +254,7 @@ Result<StartPlan> LocalCluster::plan(const std::set<NodeId>& wanted, bool is_new
     if (state_of(node) != ProcessState::stopped) running.insert(node);
   }
   std::vector<NodeData> nodes = inspect_data(configuration_, running);
+  for (NodeData& each : nodes) each.is_joining = std::ranges::count(joining_, each.node) > 0;
   // Nodes with keys may be on several machines, even if this file names only one.
   bool serves = false;
   if (configuration_.has_keys()) {
@@ -291,46 +292,25 @@ Result<StartPlan> LocalCluster::plan(const std::set<NodeId>& wanted, bool is_new
   return plan;
 }
 
-bool LocalCluster::has_majority() const {
-  const auto client = connect();
-  if (!client) return false;
-  const auto outcome = await((*client)->get("paxledger/ready", kv::Consistency::linearizable,
-                                            {.deadline = kMajorityTimeout}));
-  return outcome.ok() || outcome.code == ErrorCode::not_found;
-}
-
-std::string LocalCluster::why_not_new() const {
-  const auto client = connect();
-  if (!client) return {};
-  for (const NodeId node : configuration_.node_ids()) {
-    const auto status = await((*client)->admin("status", {}, call_to(node)));
-    if (status.code == ErrorCode::unauthorized) {
-      return name(node) + " does not know the key of this machine. " +
-             (configuration_.nodes_version > 0
-                  ? "To join again, empty this folder, and use `paxledger member replace` there"
-                  : "Write it into the cluster.yaml there, and run `paxledger restart`");
-    }
-    if (status.height > Height(0)) {
-      return name(node) + " has a history, so the cluster is not new: start the others first";
-    }
-  }
-  return {};
-}
-
 Result<void> LocalCluster::launch(const StartPlan::Step& step, const FaultRecord& record) {
   const NodeId node = step.node;
   if (daemon_.empty()) {
     ASSIGN_OR_RETURN(found, find_program("paxledgerd"));
     daemon_ = std::move(found);
   }
-  DaemonArguments arguments{
-      daemon_,
-      {"--config", configuration_.file, "--node", std::to_string(node.value())},
-      die_with_parent_,
-      pid_file(node)};
+  std::filesystem::path file = configuration_.file;
+  if (!matches_its_file(configuration_)) {
+    RETURN_IF_ERROR(write_record(pid_file(node), configuration_, 0));
+    file = record_file(pid_file(node));
+  }
+  DaemonArguments arguments{daemon_,
+                            {"--config", file, "--node", std::to_string(node.value())},
+                            die_with_parent_,
+                            pid_file(node)};
   if (step.founds) arguments.flags.emplace_back("--initialise");
   for (const LinkFaultSetting& fault : record.links) {
     if (fault.from != node || fault.is_clear() || !configuration_.fault_injection) continue;
+    if (configuration_.find(fault.to) == nullptr) continue;
     arguments.flags.insert(arguments.flags.end(), {"--fault", fault.admin_argument()});
   }
   const auto log_begin = rotate_log(log_file(node));
@@ -339,6 +319,8 @@ Result<void> LocalCluster::launch(const StartPlan::Step& step, const FaultRecord
   started_.push_back({node, process, log_begin});
   const auto written = write_pid_file(pid_file(node), process);
   if (!written) tell("warning: " + written.error().message);
+  // A restore that fails leaves no files behind.
+  if (!configuration_.is_incomplete()) (void)write_record(pid_file(node), configuration_, pid);
   if (spawned_) spawned_(node, pid);
   const char* origin = step.has_data ? "" : ", which fetches the history from the others";
   if (step.founds) origin = ", with an empty history";
@@ -361,6 +343,9 @@ std::vector<std::string> LocalCluster::take_ended() {
 Result<void> LocalCluster::record_running() const {
   if (const auto record = faults(); record && record->empty()) return {};  // the disk may be full
   return change_faults([this](FaultRecord& record) {
+    // Nodes that were started without `fault_injection` have forgotten the faults of their links.
+    if (!configuration_.fault_injection && find_outdated(configuration_).empty())
+      record.links.clear();
     for (const ProcessStatus& each : processes()) {
       if (each.state == ProcessState::running) record.set_running(each.node);
     }
@@ -368,9 +353,23 @@ Result<void> LocalCluster::record_running() const {
 }
 
 Result<void> LocalCluster::up(Duration timeout, bool is_new) {
-  ASSIGN_OR_RETURN(control, lock("control.lock"));
+  Survey survey;
+  ASSIGN_OR_RETURN(control, take_control(survey));
   if (!is_running()) RETURN_IF_ERROR(write_fault_record(fault_file(), {}));
-  auto served = start_all(configuration_.nodes_here(), Need::ready, timeout, is_new);
+  std::vector<NodeId> stopped = survey.leaving();
+  std::erase_if(stopped, [this](NodeId node) { return state_of(node) != ProcessState::stopped; });
+  auto served = bring_up(survey, timeout, is_new);
+  if (!served && served.error().code == ErrorCode::shutting_down) return served;
+  // Only a cluster that serves can tell that it did not need them.
+  if (served && !stopped.empty()) RETURN_IF_ERROR(retire_spare(survey, stopped));
+  warn_of_unapplied_edits(survey);
+  return served;
+}
+
+Result<void> LocalCluster::bring_up(Survey& survey, Duration timeout, bool is_new) {
+  if (may_restart_) announce(survey);
+  auto served = start_all(nodes_to_start(survey), Need::ready, timeout, is_new);
+  if (served) served = grow(survey, timeout);
   // Fronts are of use if only some of the nodes have a problem.
   const bool may_serve = served || (served.error().code == ErrorCode::io && is_running());
   if (!has_fronts_ || !may_serve) return served;
@@ -383,7 +382,10 @@ Result<void> LocalCluster::up(Duration timeout, bool is_new) {
 
 Result<void> LocalCluster::start(NodeId node) {
   RETURN_IF_ERROR(check_node(configuration_, node));
-  ASSIGN_OR_RETURN(control, lock("control.lock"));
+  Survey survey;
+  ASSIGN_OR_RETURN(control, take_control(survey));
+  RETURN_IF_ERROR(check_node(configuration_, node));
+  if (std::ranges::count(joining_, node) > 0) announce(survey);
   return start_all({node}, Need::answer, kAnswerTimeout);
 }
 
@@ -403,14 +405,6 @@ Result<void> LocalCluster::start_all(const std::vector<NodeId>& nodes, Need need
     const ProcessStatus now = process(node);
     if (now.pid == 0) continue;
     tell(fmt::format("{} is already {} (process {})", name(node), to_string(now.state), now.pid));
-    std::error_code ignored;
-    if (std::filesystem::exists(pid_file(node), ignored) &&
-        std::filesystem::last_write_time(configuration_.file, ignored) >
-            std::filesystem::last_write_time(pid_file(node), ignored)) {
-      tell(configuration_.file.filename().string() +
-           " was changed since then; `paxledger restart` "
-           "applies it");
-    }
   }
   (void)take_ended();
   ASSIGN_OR_RETURN(planned, plan(startable, is_new));
@@ -445,6 +439,11 @@ Result<void> LocalCluster::restart(NodeId node) {
   return start(node);
 }
 
+Result<void> LocalCluster::replace(NodeId node) {
+  RETURN_IF_ERROR(stop(node));
+  return start_all({node}, Need::answer, kAnswerTimeout);
+}
+
 Result<void> LocalCluster::set_vote(NodeId node, bool votes, Duration timeout) {
   ASSIGN_OR_RETURN(client, connect());
   const auto edit = [=](Voters& voters, const Leader&) {
@@ -463,118 +462,6 @@ Result<MovedLead> LocalCluster::lead(NodeId node, Duration timeout) {
   auto moved = move_lead(*client, node, timeout, interrupted_);
   if (moved || moved.error().code != ErrorCode::compare_failed) return moved;
   return Error{ErrorCode::no_quorum, moved.error().message};
-}
-
-// --- Waiting ------------------------------------------------------------------------------------
-
-Result<void> LocalCluster::wait_for(const std::vector<NodeId>& nodes, Need need, Duration timeout,
-                                    Duration timeout_for_all) {
-  constexpr auto kReportInterval = seconds(2);
-  constexpr auto kSettleTimeout = seconds(2);  // so that the problems of all nodes are known
-  ASSIGN_OR_RETURN(client, connect());
-  const std::size_t quorum = need == Need::ready ? nodes.size() / 2 + 1 : 1;
-  const auto begin = Clock::now();
-  auto next_report = begin + kReportInterval;
-  for (;;) {
-    std::vector<std::pair<NodeId, std::future<client::Outcome>>> answers;
-    for (const NodeId node : nodes) {
-      if (state_of(node) != ProcessState::running) continue;
-      client::CallOptions read = call_to(node);
-      read.deadline = kReadyReadTimeout;
-      answers.emplace_back(node,
-                           need == Need::ready
-                               ? client->get("paxledger/ready", kv::Consistency::linearizable, read)
-                               : client->admin("status", {}, call_to(node)));
-    }
-    std::vector<std::string> missing;
-    Result<void> refusal;
-    for (auto& [node, answer] : answers) {
-      const auto outcome = await(std::move(answer));
-      if (outcome.ok() || outcome.code == ErrorCode::not_found) continue;
-      if (need == Need::ready && is_spare(*client, node)) continue;
-      missing.push_back(fmt::format("{} is not ready: {}", name(node), outcome.error().message));
-      const bool refused =
-          outcome.code == ErrorCode::bad_request || outcome.code == ErrorCode::unauthorized;
-      if (refused) refusal = outcome.error();
-    }
-    RETURN_IF_ERROR(sleep());
-    const auto waited = Clock::now() - begin;
-    const bool settled = missing.empty() || waited >= kSettleTimeout;
-    if (!refusal && settled) return refusal;
-    if (answers.size() < quorum && settled) {
-      return Error{ErrorCode::no_quorum,
-                   fmt::format("no quorum: {} of {} nodes are running, {} are needed",
-                               answers.size(), nodes.size(), quorum)};
-    }
-    if (missing.empty()) return {};
-    if (missing.size() < answers.size() && waited >= timeout_for_all) {
-      for (const std::string& line : missing) tell(line);
-      return {};
-    }
-    if (waited >= timeout) return error_of(missing, ErrorCode::no_quorum);
-    if (Clock::now() >= next_report) {
-      tell(missing.front());
-      next_report += kReportInterval;
-    }
-  }
-}
-
-void LocalCluster::wait_for_version() const {
-  constexpr auto kRiseTimeout = seconds(3);
-  const auto client = connect();
-  if (!client || configuration_.nodes_here().size() < configuration_.nodes.size()) return;
-  for (const auto until = Clock::now() + kRiseTimeout; Clock::now() < until;) {
-    std::uint32_t allowed = UINT32_MAX;
-    std::uint32_t reached = UINT32_MAX;
-    for (const NodeId node : configuration_.node_ids()) {
-      const auto answer = await((*client)->admin("status", {}, call_to(node)));
-      const auto versions = client::NodeStatus::parse(answer.value.view()).versions;
-      if (!versions) return;
-      allowed = std::min(allowed, versions->allowed);
-      reached = std::min(reached, versions->cluster);
-    }
-    if (reached >= allowed || !sleep()) return;
-  }
-}
-
-bool LocalCluster::is_spare(client::Client& client, NodeId node) const {
-  for (const NodeId other : configuration_.node_ids()) {
-    if (other == node) continue;
-    const auto answer = await(client.admin("status", {}, call_to(other)));
-    const auto status = client::NodeStatus::parse(answer.value.view());
-    if (status.is_ready()) return !status.has_voter(node.value());
-  }
-  return false;
-}
-
-Result<void> LocalCluster::sleep() const {
-  if (interrupted_ && interrupted_()) return Error{ErrorCode::shutting_down, "interrupted"};
-  std::this_thread::sleep_for(kPollInterval);
-  return {};
-}
-
-client::Outcome LocalCluster::await(std::future<client::Outcome> answer) const {
-  while (answer.wait_for(kPollInterval) != std::future_status::ready) {
-    if (interrupted_ && interrupted_())
-      return {ErrorCode::shutting_down, {}, {}, {}, "interrupted"};
-  }
-  return answer.get();
-}
-
-void LocalCluster::tell(const std::string& line) const {
-  if (progress_) progress_(line);
-}
-
-Result<std::unique_ptr<client::Client>> LocalCluster::connect() const {
-  ASSIGN_OR_RETURN(options, membership::client_options(configuration_));
-  return client::Client::connect(std::move(options));
-}
-
-client::CallOptions LocalCluster::call_to(NodeId node) const {
-  const auto ids = configuration_.node_ids();
-  return {
-      .deadline = milliseconds(500),
-      .endpoint = static_cast<std::size_t>(std::find(ids.begin(), ids.end(), node) - ids.begin())};
 }
 
 }  // namespace paxledger::local_cluster

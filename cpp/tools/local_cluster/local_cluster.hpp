@@ -1,10 +1,12 @@
 // Controls the nodes of a cluster.yaml that are processes of this machine, which is usually all.
 //
-// The data directory has, for each node N: node-N/, node-N.pid (tools/local_cluster/process.hpp),
-// node-N.log, and node-N.never-started until the node is initialized
-// (tools/local_cluster/start_plan.hpp); and faults.json. The nodes outlive the LocalCluster:
-// another one, in this process or in another, finds them again. What starts or stops all nodes does
-// so with their companions too (tools/local_cluster/companions/companion.hpp).
+// The data directory has, for each node N: node-N/, node-N.pid (process.hpp), node-N.settings
+// (edits/records.hpp), node-N.log, and node-N.never-started until the node is initialized
+// (start_plan.hpp). It also has faults.json, and the roster (edits/roster.hpp). The nodes outlive
+// the LocalCluster: another one, in this process or in another, finds them again. What starts or
+// stops all nodes does so with their companions too (companions/companion.hpp).
+//
+// Each call that starts nodes reads the file again, so configuration() may change with it.
 //
 // Threads: one at a time.
 #pragma once
@@ -25,6 +27,7 @@
 #include "base/time.hpp"
 #include "client/transport/client.hpp"
 #include "network/config/configuration.hpp"
+#include "network/config/settings.hpp"
 #include "tools/local_cluster/companions/etcd_front.hpp"
 #include "tools/local_cluster/fault_record.hpp"
 #include "tools/local_cluster/move_lead.hpp"
@@ -35,6 +38,7 @@
 namespace paxledger::local_cluster {
 
 class Supervisor;
+struct Survey;
 
 struct ProcessStatus {
   NodeId node;
@@ -70,14 +74,26 @@ class LocalCluster {
   // Keeps up() from starting etcd fronts and the mirror, for a cluster that must not have clients
   // yet.
   void leave_out_fronts() { has_fronts_ = false; }
+  // Whether up() may restart running nodes in order to add new ones.
+  void allow_restarts(bool allowed) { may_restart_ = allowed; }
+  // Called, in place of `progress`, for each edit or override that does not take effect.
+  void on_warning(Progress warned) { warned_ = std::move(warned); }
+  // These count instead of the file's own, which is never written.
+  void override_settings(config::Settings settings);
+  // Counts until the file is read again.
+  void assume(config::Configuration configuration) { configuration_ = std::move(configuration); }
 
   [[nodiscard]] const config::Configuration& configuration() const { return configuration_; }
 
   // Starts every node of this machine that does not run, and waits until they are ready. `is_new`:
   // no node of the cluster has ever run, which cannot be seen if some are on other machines. Errors
   // name every node with a problem: io (nodes ended, or lost their data), no_quorum (not ready
-  // within `timeout`), bad_request (nodes of another cluster answer).
+  // within `timeout`), bad_request (nodes of another cluster answer). It makes the nodes that are
+  // new in the file voters, and warns of all other edits that running processes do not have.
   [[nodiscard]] Result<void> up(Duration timeout, bool is_new = false);
+  // Does the same, but applies all edits. Processes with other settings stop at the same time, so
+  // this also works for a cluster that cannot serve with those.
+  [[nodiscard]] Result<void> apply(Duration timeout);
   // Stops every node and clears all faults. Returns how many nodes ran.
   [[nodiscard]] Result<std::size_t> down();
   // Stops every node, without down()'s lock: SIGTERM, and SIGKILL after 10 s, or at once with
@@ -90,8 +106,10 @@ class LocalCluster {
   [[nodiscard]] Result<void> stop(NodeId node);
   [[nodiscard]] Result<void> restart(NodeId node);
   // Restarts all nodes, each once the one before is ready, and stopped or unhealthy ones first. It
-  // warns if writes will stop. Errors: io, no_quorum; they name the nodes that were left alone.
-  [[nodiscard]] Result<void> restart_all(Duration timeout);
+  // warns if writes will stop. Before that, it adds and removes nodes as the file says. Returns
+  // false, after a warning, if the file cannot be applied. Errors: io, no_quorum; they name the
+  // nodes that were left alone.
+  [[nodiscard]] Result<bool> restart_all(Duration timeout);
   // SIGKILL. heal() starts the node again.
   [[nodiscard]] Result<void> kill(NodeId node);
   [[nodiscard]] Result<void> pause(NodeId node);
@@ -118,12 +136,18 @@ class LocalCluster {
   // A foreign node is one that no LocalCluster has started, such as a service. It is left alone: a
   // call that would stop, signal or wipe it fails with bad_request, and down() warns of it.
   [[nodiscard]] bool is_foreign(NodeId node) const;
+  [[nodiscard]] std::vector<NodeId> foreign_nodes() const;
   // A foreign node counts as running here, but not in the next three.
   [[nodiscard]] ProcessState state_of(NodeId node) const;
   [[nodiscard]] std::vector<ProcessStatus> processes() const;
   [[nodiscard]] ProcessStatus process(NodeId node) const;
   // Whether a process of a node runs, and was not told to end.
   [[nodiscard]] bool is_running() const;
+  // Whether a node runs that dies with this process.
+  [[nodiscard]] bool has_child() const;
+  // Returns the status of the node of this machine that knows the newest voters; a ready one if
+  // possible. It is empty if none answers.
+  [[nodiscard]] client::NodeStatus newest_status() const;
 
   [[nodiscard]] std::filesystem::path pid_file(NodeId node) const;
   [[nodiscard]] std::filesystem::path log_file(NodeId node) const;
@@ -140,6 +164,37 @@ class LocalCluster {
     ready,   // a linearizable read: the node knows the leader and has all decided blocks
   };
 
+  // --- Edits of the file (local_cluster_edits.cpp). The second half needs the lock. ---
+  [[nodiscard]] config::Configuration with_overrides(config::Configuration file) const;
+  // Returns the keys of the overrides that a running node may not have.
+  [[nodiscard]] config::Keys ignored_overrides() const;
+  // Reads the file again, and takes on the configuration of the survey.
+  Result<void> survey_file(Survey& survey);
+  // Takes the lock, surveys the file, and warns of what cannot be applied.
+  [[nodiscard]] Result<ControlLock> take_control(Survey& survey);
+  [[nodiscard]] std::vector<NodeId> nodes_to_start(const Survey& survey) const;
+  // Returns the nodes that run or vote although the file lacks them.
+  [[nodiscard]] std::vector<NodeId> surplus_nodes(const Survey& survey) const;
+  // Returns the nodes of this machine, with those that run although the file lacks them.
+  [[nodiscard]] std::vector<NodeId> own_nodes() const;
+  void warn_of_unapplied_edits(const Survey& survey) const;
+
+  // Stores the roster. This must precede the first start of a new node.
+  void announce(const Survey& survey) const;
+  // Starts nodes and companions, and gives the new nodes their votes.
+  Result<void> bring_up(Survey& survey, Duration timeout, bool is_new);
+  Result<void> stop_outdated(Survey& survey);
+  // Applies the edits of `nodes`. Like shrink(), it returns false if nodes cannot leave.
+  Result<bool> change_nodes(Survey& survey, Duration timeout);
+  Result<void> grow(Survey& survey, Duration timeout);
+  Result<bool> shrink(Survey& survey, Duration timeout);
+  Result<void> take_votes(Survey& survey, const std::vector<NodeId>& leaving, Duration timeout);
+  // Stops nodes for good. Precondition: they do not vote.
+  Result<void> retire(Survey& survey, const std::vector<NodeId>& nodes);
+  // Retires those of `nodes` that are leaving and do not vote.
+  Result<void> retire_spare(Survey& survey, std::vector<NodeId> nodes);
+
+  // --- Processes ---
   // The process of a node, unless it has ended.
   [[nodiscard]] std::optional<Process> find_process(NodeId node) const;
   // The same, by what other commands can see too.
@@ -167,6 +222,8 @@ class LocalCluster {
   // Starts what does not run of `nodes`, and waits. Precondition: lock() is held.
   Result<void> start_all(const std::vector<NodeId>& nodes, Need need, Duration timeout,
                          bool is_new = false);
+  // Stops a node and starts it again. Precondition: lock() is held.
+  Result<void> replace(NodeId node);
   // These two remove each node that they restart from `left`.
   Result<void> restart_nodes(const std::vector<NodeReport>& reports, std::vector<NodeId>& left,
                              Duration timeout);
@@ -195,17 +252,22 @@ class LocalCluster {
   [[nodiscard]] Result<std::unique_ptr<client::Client>> connect() const;
   [[nodiscard]] client::CallOptions call_to(NodeId node) const;
   void tell(const std::string& line) const;
+  void warn(const std::string& text) const;
   // Errors: shutting_down, when interrupted.
   [[nodiscard]] Result<void> sleep() const;
   [[nodiscard]] client::Outcome await(std::future<client::Outcome> answer) const;
 
   config::Configuration configuration_;
   std::filesystem::path daemon_;
+  config::Settings overrides_;
   Progress progress_;
+  Progress warned_;
   std::function<bool()> interrupted_;
   std::function<void(NodeId, pid_t)> spawned_;
   bool die_with_parent_ = false;
   bool has_fronts_ = true;
+  bool may_restart_ = true;
+  std::vector<NodeId> joining_;  // new in the file, and no voters yet
   std::vector<Started> started_;
   // Signalled without a pid file. An ending process has no environment, but still holds its lock.
   std::map<NodeId, Process> signalled_;

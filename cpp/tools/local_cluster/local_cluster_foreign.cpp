@@ -29,6 +29,12 @@ bool LocalCluster::is_foreign(NodeId node) const {
   return !find_process(node) && is_locked_for_writing(paths.lock());
 }
 
+std::vector<NodeId> LocalCluster::foreign_nodes() const {
+  std::vector<NodeId> nodes = configuration_.nodes_here();
+  std::erase_if(nodes, [this](NodeId node) { return !is_foreign(node); });
+  return nodes;
+}
+
 ProcessState LocalCluster::state_of(NodeId node) const {
   return is_foreign(node) ? ProcessState::running : process(node).state;
 }

@@ -11,6 +11,7 @@
 
 #include "base/try.hpp"
 #include "tools/local_cluster/companions/supervisor.hpp"
+#include "tools/local_cluster/edits/survey.hpp"
 #include "tools/local_cluster/health.hpp"
 #include "tools/local_cluster/local_cluster.hpp"
 #include "tools/local_cluster/restart_plan.hpp"
@@ -35,19 +36,35 @@ Error explain_failure(Error error, const std::vector<NodeReport>& before,
 
 }  // namespace
 
-Result<void> LocalCluster::restart_all(Duration timeout) {
+Result<bool> LocalCluster::restart_all(Duration timeout) {
   // Before a node is stopped.
   RETURN_IF_ERROR(check_not_foreign(configuration_.nodes_here()));
+  Survey survey;
+  ASSIGN_OR_RETURN(control, take_control(survey));
+  if (!survey.obstacle.empty()) return false;
   ASSIGN_OR_RETURN(reports, ask_nodes());
   for (const NodeReport& report : reports) {
     RETURN_IF_ERROR(check_peer_protocol(NodeId(report.node), report));
   }
+  started_.clear();
+  const std::vector<NodeId> before = configuration_.node_ids();
+  ASSIGN_OR_RETURN(has_its_nodes, change_nodes(survey, timeout));
+  if (!has_its_nodes) return false;
+  if (!started_.empty() || before != configuration_.node_ids()) {
+    ASSIGN_OR_RETURN(newer, ask_nodes());
+    reports = std::move(newer);
+  }
   std::vector<NodeId> left = configuration_.nodes_here();
+  const Outdated outdated = find_outdated(configuration_);
+  for (const Started& each : started_) {
+    if (std::ranges::count(outdated.nodes, each.node) == 0) std::erase(left, each.node);
+  }
   if (const auto restarted = restart_nodes(reports, left, timeout); !restarted) {
     return explain_failure(restarted.error(), reports, left);
   }
-  ASSIGN_OR_RETURN(control, lock("control.lock"));
-  return companions().restart(timeout);
+  RETURN_IF_ERROR(companions().restart(timeout));
+  warn_of_unapplied_edits(survey);
+  return true;
 }
 
 Result<void> LocalCluster::restart_nodes(const std::vector<NodeReport>& reports,
@@ -68,7 +85,7 @@ Result<void> LocalCluster::restart_nodes(const std::vector<NodeReport>& reports,
   }
   for (const NodeId node : all) {
     if (std::erase(left, node) > 0 || state_of(node) != ProcessState::running) {
-      RETURN_IF_ERROR(restart(node));
+      RETURN_IF_ERROR(replace(node));
     }
     RETURN_IF_ERROR(wait_for({node}, Need::ready, timeout, timeout));
   }
@@ -82,13 +99,13 @@ Result<void> LocalCluster::restart_unhealthy(const std::vector<NodeReport>& repo
   std::erase_if(halted, [this](NodeId node) { return state_of(node) == ProcessState::running; });
   for (const NodeId node : halted) {
     std::erase(left, node);
-    RETURN_IF_ERROR(restart(node));
+    RETURN_IF_ERROR(replace(node));
   }
   for (const NodeId node : halted) RETURN_IF_ERROR(wait_for({node}, Need::ready, timeout, timeout));
 
   for (const NodeId node : unhealthy_voters(left, reports)) {
     std::erase(left, node);
-    RETURN_IF_ERROR(restart(node));
+    RETURN_IF_ERROR(replace(node));
     RETURN_IF_ERROR(wait_for({node}, Need::ready, timeout, timeout));
   }
   return {};

@@ -20,6 +20,7 @@ struct NodeReport : client::NodeStatus {
   std::string process;
   std::string etcd_front;
   bool is_front_locked = false;  // The front runs, but serves nobody.
+  bool is_joining = false;       // It is new in cluster.yaml, and is to get a vote.
 
   // Tells whether nothing runs there, not even as a service.
   [[nodiscard]] bool is_stopped() const { return !is_reachable && process == "stopped"; }

@@ -214,6 +214,14 @@ bool Process::listens_on(std::uint16_t port) const {
                              [&](const std::string& each) { return opened.contains(each); });
 }
 
+std::optional<std::string> Process::option(std::string_view name) const {
+  std::istringstream words(read_all(fmt::format("/proc/{}/cmdline", pid)));
+  for (std::string word; std::getline(words, word, '\0');) {
+    if (word == name && std::getline(words, word, '\0')) return word;
+  }
+  return std::nullopt;
+}
+
 std::optional<std::string> Process::reap() const {
   int status = 0;
   pid_t reaped = 0;
@@ -259,25 +267,35 @@ std::optional<Process> find_lock_holder(const std::filesystem::path& lock_file,
   return process;
 }
 
-std::vector<Process> find_orphans(const std::filesystem::path& data_dir) {
+std::vector<std::pair<Process, std::filesystem::path>> find_spawned() {
   namespace fs = std::filesystem;
-  std::vector<Process> orphans;
+  std::vector<std::pair<Process, fs::path>> spawned;
   std::error_code ignored;
   const fs::path mounts = fs::read_symlink("/proc/self/ns/mnt", ignored);
   for (const auto& entry : fs::directory_iterator("/proc", ignored)) {
     pid_t pid = 0;
     if (!(std::istringstream(entry.path().filename()) >> pid)) continue;
-    // The nodes of a folder that was only moved still have their logs.
-    if (!fs::read_symlink(entry.path() / "fd/1", ignored).string().ends_with(" (deleted)"))
-      continue;
     // In a container, the same path names another folder.
     if (fs::read_symlink(entry.path() / "ns/mnt", ignored) != mounts) continue;
-    const Process process = Process::find(pid);
     const std::string variable = first_variable(pid);
-    const fs::path pid_file = data_dir / fs::path(variable).filename();
-    if (variable != pid_file_entry(pid_file)) continue;
+    if (!variable.starts_with(kPidFileVariable)) continue;
+    spawned.emplace_back(Process::find(pid), variable.substr(kPidFileVariable.size()));
+  }
+  return spawned;
+}
+
+std::vector<Process> find_orphans(const std::filesystem::path& data_dir) {
+  std::vector<Process> orphans;
+  for (const auto& [process, its_pid_file] : find_spawned()) {
+    const std::filesystem::path pid_file = data_dir / its_pid_file.filename();
+    if (pid_file_entry(pid_file) != std::string(kPidFileVariable) + its_pid_file.string()) continue;
+    // The nodes of a folder that was only moved still have their logs.
+    std::error_code ignored;
+    const auto log =
+        std::filesystem::read_symlink(fmt::format("/proc/{}/fd/1", process.pid), ignored);
+    if (!log.string().ends_with(" (deleted)")) continue;
     const auto recorded = read_pid_file(pid_file);
-    if (!recorded || recorded->pid != pid) orphans.push_back(process);
+    if (!recorded || recorded->pid != process.pid) orphans.push_back(process);
   }
   return orphans;
 }

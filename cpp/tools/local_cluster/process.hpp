@@ -41,6 +41,8 @@ struct Process {
   [[nodiscard]] bool is_stopping() const;
   // Whether it has a socket that listens on this TCP port.
   [[nodiscard]] bool listens_on(std::uint16_t port) const;
+  // The value of an option on its command line, such as "--config".
+  [[nodiscard]] std::optional<std::string> option(std::string_view name) const;
   // How it ended, e.g. "exit code 3" or "signal 9 (Killed)", if it is a child that has ended.
   [[nodiscard]] std::optional<std::string> reap() const;
 };
@@ -56,6 +58,8 @@ struct Process {
 // The process that `lock_file` names, if spawn() has started it for `pid_file`.
 [[nodiscard]] std::optional<Process> find_lock_holder(const std::filesystem::path& lock_file,
                                                       const std::filesystem::path& pid_file);
+// Returns the processes that spawn() has started on this machine, each with its pid file.
+[[nodiscard]] std::vector<std::pair<Process, std::filesystem::path>> find_spawned();
 // The processes that spawn() has started for `data_dir`, and whose log and pid file were deleted.
 [[nodiscard]] std::vector<Process> find_orphans(const std::filesystem::path& data_dir);
 // Replaces the file as a whole. Errors: io.

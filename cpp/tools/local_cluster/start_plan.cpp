@@ -52,6 +52,13 @@ std::string names(const std::vector<NodeId>& nodes) {
   return text;
 }
 
+std::optional<storage::Identity> read_identity(const config::Configuration& configuration,
+                                               NodeId node) {
+  auto identity = storage::decode_identity(read_all(paths_of(configuration, node).identity()));
+  if (!identity) return std::nullopt;
+  return std::move(*identity);
+}
+
 std::vector<NodeData> inspect_data(const config::Configuration& configuration,
                                    const std::set<NodeId>& running) {
   std::vector<NodeData> nodes;
@@ -97,10 +104,14 @@ StartPlan plan_start(const std::vector<NodeData>& nodes, const std::set<NodeId>&
   const auto remembers = [&](const NodeData& node) {
     return plan.is_new || node.runs || node.has_data || node.uninitialized;
   };
-  plan.kept = static_cast<std::size_t>(std::count_if(nodes.begin(), nodes.end(), remembers));
+  for (const NodeData& node : nodes) {
+    if (node.is_joining) continue;
+    ++plan.members;
+    plan.kept += remembers(node) ? 1 : 0;
+  }
   for (const NodeData& node : nodes) {
     if (node.runs || !wanted.contains(node.node)) continue;
-    if (remembers(node) || serves || plan.kept > nodes.size() / 2) {
+    if (remembers(node) || node.is_joining || serves || plan.kept > plan.members / 2) {
       plan.steps.push_back({node.node, remembers(node) && !node.has_data, node.has_data});
     } else {
       plan.lost.push_back(node.node);
@@ -116,7 +127,7 @@ std::string StartPlan::problem(const config::Configuration& configuration) const
       "be "
       "repaired: a majority of the nodes must have kept their data, and {} of {} did. `paxledger "
       "recover` makes a new cluster of what is left",
-      names(lost), configuration.data_dir.string(), kept, configuration.nodes.size());
+      names(lost), configuration.data_dir.string(), kept, members);
 }
 
 }  // namespace paxledger::local_cluster

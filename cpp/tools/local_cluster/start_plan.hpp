@@ -11,6 +11,7 @@
 // node fetches the history, and the leader makes it a voter again.
 #pragma once
 
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -19,6 +20,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "client/transport/node_status.hpp"
+#include "disk/storage/directory.hpp"
 #include "network/config/configuration.hpp"
 
 namespace paxledger::local_cluster {
@@ -29,7 +31,11 @@ struct NodeData {
   bool runs = false;
   bool has_data = false;
   bool uninitialized = false;  // known to have never voted
+  bool is_joining = false;     // new in the file, so it has no votes to remember
 };
+// Returns nothing if the identity is missing or damaged.
+[[nodiscard]] std::optional<storage::Identity> read_identity(
+    const config::Configuration& configuration, NodeId node);
 [[nodiscard]] std::vector<NodeData> inspect_data(const config::Configuration& configuration,
                                                  const std::set<NodeId>& running);
 
@@ -41,6 +47,7 @@ struct NodeData {
 //  1. A node gets --initialise only if it never voted: it is marked, or the whole cluster is new.
 //  2. Another node without data is started only if the cluster serves, or a majority has kept its
 //     data. Otherwise it is lost: nobody could make it a voter again.
+//  3. A joining node is always started, and is not counted for that majority.
 struct StartPlan {
   struct Step {
     NodeId node;
@@ -51,6 +58,7 @@ struct StartPlan {
   bool is_new = false;       // no node has data or runs
   std::vector<NodeId> lost;  // have no data, and are not started
   std::size_t kept = 0;      // nodes that remember their votes
+  std::size_t members = 0;   // nodes that are not joining
 
   // Why lost nodes are not started, and what to do; empty if there are none.
   [[nodiscard]] std::string problem(const config::Configuration& configuration) const;

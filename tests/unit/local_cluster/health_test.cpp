@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "tools/local_cluster/edits/resize_plan.hpp"
 #include "tools/local_cluster/restart_plan.hpp"
 
 namespace paxledger::local_cluster {
@@ -358,6 +359,22 @@ TEST_F(HealthTest, HolesAndFailedChoresNeedAttentionButCostNoReserve) {
               ElementsAre("history_lost 2", "wrong_peer 3", "history_waiting 2",
                           "history_unconfirmed 2", "repair_failed 2", "snapshot_failed 2",
                           "pruning_failed 2", "scrub_failed 2", "history_filling 2"));
+}
+
+TEST_F(HealthTest, VotersLeaveOnlyIfThoseThatStayAreHealthyAndKeepTheHistory) {
+  begin(5);
+  const auto reason = [&] { return why_needed({NodeId(4), NodeId(5)}, parsed()); };
+  stop(5);
+  EXPECT_EQ(reason(), "");
+  node(1)["holes"] = node(2)["holes"] = json::parse(R"([{"state": "filling"}])");
+  node(3)["holes"] = json::parse(R"([{"state": "lost"}])");
+  EXPECT_EQ(reason(), "");
+  node(3)["holes"] = json::parse(R"([{"state": "waiting"}])");
+  EXPECT_THAT(reason(), HasSubstr("lack parts of the history"));
+  stop(3);
+  EXPECT_THAT(reason(), HasSubstr("unlike node 3"));
+  begin(1);
+  EXPECT_THAT(why_needed({NodeId(1)}, parsed()), HasSubstr("no node of the file votes"));
 }
 
 TEST_F(HealthTest, KnowsNothingWithoutAnswersUnlessAllNodesAreStopped) {

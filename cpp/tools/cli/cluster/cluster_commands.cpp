@@ -36,6 +36,13 @@ std::string what_to_try(const CommonOptions& options) {
       file);
 }
 
+// Returns what the summary of `up` says about nodes of this machine that run without a vote.
+std::string votes_text(const std::vector<NodeId>& spare) {
+  if (spare.empty()) return "";
+  return fmt::format(", but {} {} not vote", local_cluster::names(spare),
+                     spare.size() == 1 ? "does" : "do");
+}
+
 struct UpArguments {
   Duration wait = std::chrono::seconds(60);
   bool is_new = false;
@@ -60,6 +67,8 @@ Result<ExitCode> up(const CommonOptions& options, const UpArguments& arguments) 
   RETURN_IF_ERROR(cluster->up(arguments.wait, is_new));
   Json nodes = Json::array();
   std::size_t running = 0;
+  const client::NodeStatus status = cluster->newest_status();
+  std::vector<NodeId> spare;
   for (const auto& process : cluster->processes()) {
     const auto* entry = configuration.find(process.node);
     const local_cluster::ProcessState state = cluster->state_of(process.node);
@@ -69,6 +78,10 @@ Result<ExitCode> up(const CommonOptions& options, const UpArguments& arguments) 
                      {"pid", process.pid},
                      {"client", entry->client.tcp()},
                      {"http", entry->http.http()}});
+    if (status.is_ready()) {
+      nodes.back()["votes"] = status.has_voter(process.node.value());
+      if (!status.has_voter(process.node.value())) spare.push_back(process.node);
+    }
     const std::string url = local_cluster::etcd_url(configuration, process.node);
     if (!url.empty()) nodes.back()["etcd"] = url;
   }
@@ -77,11 +90,11 @@ Result<ExitCode> up(const CommonOptions& options, const UpArguments& arguments) 
       urls.empty() ? "" : fmt::format("\netcd endpoints: {}", fmt::join(urls, ","));
   fronts += report_front_access(configuration);
   return print(options, {{"nodes", nodes}},
-               fmt::format("cluster {} is running: {} of {} nodes{}; data and logs are in {}{}{}",
+               fmt::format("cluster {} is running: {} of {} nodes{}{}; data and logs are in {}{}{}",
                            escape(configuration.cluster), running, nodes.size(),
                            nodes.size() < configuration.nodes.size() ? " on this machine" : "",
-                           escape_message(configuration.data_dir.string()), fronts,
-                           wrote ? what_to_try(options) : ""));
+                           votes_text(spare), escape_message(configuration.data_dir.string()),
+                           fronts, wrote ? what_to_try(options) : ""));
 }
 
 Result<ExitCode> down(const CommonOptions& options) {
@@ -97,8 +110,8 @@ Result<ExitCode> restart(const CommonOptions& options, Duration wait) {
     std::cerr << "warning: " << warning << "\n";
   }
   RETURN_IF_ERROR(check_upgraded(cluster->configuration()));
-  RETURN_IF_ERROR(cluster->restart_all(wait));
-  const std::size_t nodes = cluster->processes().size();
+  ASSIGN_OR_RETURN(is_applied, cluster->restart_all(wait));
+  const std::size_t nodes = is_applied ? cluster->processes().size() : 0;
   const std::string fronts = report_front_access(cluster->configuration());
   return print(options, {{"restarted", nodes}},
                fmt::format("restarted {} node{}{}", nodes, nodes == 1 ? "" : "s", fronts));

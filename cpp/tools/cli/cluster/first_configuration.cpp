@@ -75,10 +75,11 @@ Result<bool> write_local_configuration(const CommonOptions& options, std::size_t
               " exists, and its cluster is not secured; for --secure, use an empty folder"};
     }
     if (present.nodes.size() == nodes) return false;
-    return Error{ErrorCode::configuration,
-                 fmt::format("{} has {} nodes, not {}. `paxledger up` starts those; for another "
-                             "cluster, use an empty folder",
-                             wanted.file.string(), present.nodes.size(), nodes)};
+    return Error{
+        ErrorCode::configuration,
+        fmt::format("{} has {} nodes, not {}. `paxledger up` starts those. To change their "
+                    "number, edit `nodes` there; for another cluster, use an empty folder",
+                    wanted.file.string(), present.nodes.size(), nodes)};
   }
   RETURN_IF_ERROR(admin::check_no_node(wanted, true));
   ASSIGN_OR_RETURN(list, local_nodes_text(wanted, nodes, is_secure));

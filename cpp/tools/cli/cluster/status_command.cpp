@@ -8,11 +8,13 @@
 #include <iostream>
 
 #include "base/try.hpp"
+#include "cmdline/terminal/cluster_options.hpp"
 #include "tools/cli/cluster/await_voters.hpp"
 #include "tools/cli/cluster/front_access.hpp"
 #include "tools/cli/cluster/injected_faults.hpp"
 #include "tools/cli/cluster/small_answers.hpp"
 #include "tools/cli/terminal.hpp"
+#include "tools/local_cluster/edits/survey.hpp"
 #include "tools/local_cluster/health.hpp"
 #include "tools/local_cluster/start_plan.hpp"
 
@@ -44,6 +46,10 @@ std::string state_text(const NodeReport& node, const std::vector<NodeReport>& no
     return node.process.empty() || node.process == "running" ? node.error : node.process;
   }
   std::string text = node.is_ready() ? "ready" : or_unknown(node.not_ready_reason);
+  const bool is_spare = std::ranges::any_of(
+      nodes, [&](const NodeReport& each) { return each.is_ready() && !each.has_voter(node.node); });
+  // A node that has never voted reports a repair, which only a vote would end.
+  if (is_spare && node.repairing && node.damage.empty()) text = "serves no reads";
   if (node.non_voting) text += ", non-voting";
   if (node.is_preferred()) text += ", preferred";
   if (node.detour != 0) text += fmt::format(", detour through node {}", node.detour);
@@ -195,6 +201,12 @@ void hint_at_halted_nodes(const std::vector<NodeReport>& nodes) {
   if (any_is("paused")) say("To resume paused nodes, run `paxledger fault heal`.");
 }
 
+void warn_of_unapplied_edits(const CommonOptions& options, const Connection& connection) {
+  const auto& file = connection.configuration;
+  if (!file || !file->secret_key.empty() || is_piped(options)) return;
+  for (const std::string& text : local_cluster::unapplied_edits(*file)) say("warning: " + text);
+}
+
 Result<ExitCode> show_status(const CommonOptions& options, Connection& connection, Duration wait) {
   if (wait > Duration::zero()) RETURN_IF_ERROR(await_voters(connection, wait));
   auto nodes = node_status(connection);
@@ -205,6 +217,7 @@ Result<ExitCode> show_status(const CommonOptions& options, Connection& connectio
     const auto fits = local_cluster::check_peer_protocol(NodeId(node.node), node);
     if (!fits) std::cerr << "warning: " << escape_message(fits.error().message) << "\n";
   }
+  warn_of_unapplied_edits(options, connection);
   Json json{{"nodes", nodes_json(connection, nodes)}};
   const local_cluster::Health health = local_cluster::assess(nodes);
   for (const auto& voter : health.unlisted) {

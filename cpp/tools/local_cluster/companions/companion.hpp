@@ -29,7 +29,7 @@ struct CompanionHost {
 };
 
 struct Companion {
-  std::string name;     // of its files in the data folder: NAME.pid and NAME.log
+  std::string name;     // of its files in the data folder: NAME.pid, NAME.log and NAME.settings
   std::string label;    // for messages, such as "the etcd front of node 1"
   std::string address;  // for messages: where it serves; may be empty
   std::filesystem::path program;
@@ -49,6 +49,8 @@ struct Companion {
 struct CompanionKind {
   std::string prefix;  // of the names of its pid files
   std::string label;   // for messages, such as "the etcd front"
+  // The keys and sections of cluster.yaml whose edits its processes need a restart for.
+  std::vector<std::string> keys;
   // Returns those that the configuration asks of this machine. After an error, no process of this
   // kind is started or replaced. `timeout` is how long the user waits for a start.
   std::function<Result<std::vector<Companion>>(const CompanionHost&, Duration timeout)> describe;

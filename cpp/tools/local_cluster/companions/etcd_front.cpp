@@ -210,7 +210,7 @@ std::map<NodeId, ProcessState> front_states(const config::Configuration& configu
 }
 
 CompanionKind etcd_front_kind() {
-  return {"etcd-", "the etcd front", describe_fronts};
+  return {"etcd-", "the etcd front", {"etcd", "nodes.etcd"}, describe_fronts};
 }
 
 }  // namespace paxledger::local_cluster

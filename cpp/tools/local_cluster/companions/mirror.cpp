@@ -110,7 +110,7 @@ Result<ControlLock> lock_mirror(const config::Configuration& configuration) {
 }
 
 CompanionKind mirror_kind() {
-  return {"mirror.", "the mirror", describe_mirror};
+  return {"mirror.", "the mirror", {"mirror"}, describe_mirror};
 }
 
 }  // namespace paxledger::local_cluster

@@ -12,6 +12,7 @@
 #include "base/try.hpp"
 #include "tools/local_cluster/companions/etcd_front.hpp"
 #include "tools/local_cluster/companions/mirror.hpp"
+#include "tools/local_cluster/edits/records.hpp"
 
 namespace paxledger::local_cluster {
 namespace {
@@ -25,6 +26,7 @@ std::optional<Process> find_lasting(const std::filesystem::path& pid_file) {
 
 Result<void> move_pid_file(const std::filesystem::path& from, const std::filesystem::path& to) {
   std::error_code error;
+  std::filesystem::rename(record_file(from), record_file(to), error);  // It may have none.
   std::filesystem::rename(from, to, error);
   if (!error) return {};
   return Error{ErrorCode::io, fmt::format("cannot rename {}: {}", from.string(), error.message())};
@@ -123,6 +125,7 @@ Result<void> Supervisor::launch(const Companion& companion) const {
     return Error{ErrorCode::io,
                  fmt::format("cannot start {}: {}", companion.label, written.error().message)};
   }
+  (void)write_record(pid_file, host_.configuration, pid);
   const auto remark = companion.await(process);
   std::string failure;
   if (process.state() == ProcessState::stopped) {
@@ -153,7 +156,10 @@ Result<void> Supervisor::end(const Files& pid_files, std::string_view label, boo
   }
   RETURN_IF_ERROR(signal_until_ended(left, label, kill, host_.sleep));
   std::error_code ignored;
-  for (const auto& file : pid_files) std::filesystem::remove(file, ignored);
+  for (const auto& file : pid_files) {
+    std::filesystem::remove(file, ignored);
+    std::filesystem::remove(record_file(file), ignored);
+  }
   return {};
 }
 

@@ -1,8 +1,9 @@
 // Starts, replaces and stops the companions of a cluster.yaml (companion.hpp).
 //
-// The data folder has NAME.pid (tools/local_cluster/process.hpp) and NAME.log for each companion.
-// While a restart overlaps, NAME.old.pid names the old process. These files are all the state, so
-// the next command finishes what an interrupted one has begun.
+// The data folder has NAME.pid (tools/local_cluster/process.hpp), NAME.settings
+// (tools/local_cluster/edits/records.hpp) and NAME.log for each companion. While a restart
+// overlaps, NAME.old.pid names the old process. These files are all the state, so the next command
+// finishes what an interrupted one has begun.
 #pragma once
 
 #include <filesystem>

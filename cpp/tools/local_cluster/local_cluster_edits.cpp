@@ -1,0 +1,347 @@
+// Brings a cluster in line with its file (docs/decisions/0115 and 0116).
+//
+// Each command that starts nodes reads the file again and surveys it (edits/survey.hpp). `up` then
+// adds nodes, and warns of the other edits. `restart_all` and `apply` also replace processes and
+// remove nodes. Nodes are added before others leave, and the voters change only while every running
+// node knows all of them.
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/try.hpp"
+#include "disk/storage/directory.hpp"
+#include "tools/local_cluster/companions/supervisor.hpp"
+#include "tools/local_cluster/edits/records.hpp"
+#include "tools/local_cluster/edits/resize_plan.hpp"
+#include "tools/local_cluster/edits/survey.hpp"
+#include "tools/local_cluster/local_cluster.hpp"
+
+namespace paxledger::local_cluster {
+namespace {
+
+bool is_interrupt(const Error& error) {
+  return error.code == ErrorCode::shutting_down;
+}
+
+bool has_node(const std::vector<NodeId>& nodes, NodeId node) {
+  return std::ranges::find(nodes, node) != nodes.end();
+}
+
+}  // namespace
+
+// --- The file -----------------------------------------------------------------------------------
+
+config::Configuration LocalCluster::with_overrides(config::Configuration file) const {
+  if (overrides_.empty()) return file;
+  // Some settings are valid only together.
+  if (auto all = config::with_settings(file, overrides_)) return std::move(*all);
+  for (const auto& [key, value] : overrides_) {
+    if (auto changed = config::with_settings(file, {{key, value}})) {
+      file = std::move(*changed);
+    } else {
+      warn(fmt::format("the argument for `{}` is not applied: {}", key, changed.error().message));
+    }
+  }
+  return file;
+}
+
+void LocalCluster::override_settings(config::Settings settings) {
+  overrides_ = std::move(settings);
+  configuration_ = with_overrides(configuration_);
+}
+
+config::Keys LocalCluster::ignored_overrides() const {
+  config::Keys ignored;
+  for (const NodeId node : configuration_.nodes_here()) {
+    if (state_of(node) == ProcessState::stopped) continue;
+    const auto changed = changes_since_start(pid_file(node), process(node).pid, configuration_);
+    for (const auto& [key, value] : overrides_) {
+      if (!changed || changed->contains(key)) ignored.insert(key);
+    }
+  }
+  return ignored;
+}
+
+Result<void> LocalCluster::survey_file(Survey& survey) {
+  if (auto file = config::read_configuration(configuration_.file)) {
+    ASSIGN_OR_RETURN(fresh, survey_edits(with_overrides(std::move(*file))));
+    survey = std::move(fresh);
+    configuration_ = survey.configuration;
+  } else {
+    survey = {};
+    survey.obstacle = "the nodes keep their settings: " + file.error().message;
+  }
+  joining_ = survey.joining();
+  return {};
+}
+
+Result<ControlLock> LocalCluster::take_control(Survey& survey) {
+  const std::filesystem::path folder = configuration_.data_dir;
+  const bool had_data = std::ranges::any_of(configuration_.node_ids(), [this](NodeId node) {
+    return read_identity(configuration_, node).has_value();
+  });
+  ASSIGN_OR_RETURN(control, lock("control.lock"));
+  RETURN_IF_ERROR(survey_file(survey));
+  for (const std::string& remark : survey.remarks) warn(remark);
+  if (!survey.obstacle.empty()) warn(survey.obstacle);
+  std::error_code missing;
+  if (std::filesystem::equivalent(folder, configuration_.data_dir, missing)) return control;
+  if (survey.obstacle.empty() && had_data) {
+    warn(fmt::format("`data_dir` is {} now, and the earlier data stays in {}",
+                     configuration_.data_dir.string(), folder.string()));
+  }
+  return lock("control.lock");
+}
+
+void LocalCluster::announce(const Survey& survey) const {
+  // A full disk must not prevent a start. The next survey finds the same.
+  if (survey.roster) (void)write_roster(configuration_, *survey.roster);
+  for (const NodeId node : survey.joining()) {
+    // It may be left from a cluster that never ran, and would let the node found another one.
+    std::error_code ignored;
+    const storage::DirectoryPaths paths{configuration_.node_directory(node).string()};
+    std::filesystem::remove(paths.never_started(), ignored);
+  }
+}
+
+std::vector<NodeId> LocalCluster::nodes_to_start(const Survey& survey) const {
+  const std::vector<NodeId> leaving = survey.leaving();
+  std::vector<NodeId> nodes = configuration_.nodes_here();
+  std::erase_if(nodes, [&](NodeId node) {
+    if (has_node(leaving, node)) return !read_identity(configuration_, node);
+    return has_node(joining_, node) && !may_restart_;
+  });
+  return nodes;
+}
+
+void LocalCluster::warn_of_unapplied_edits(const Survey& survey) const {
+  if (!survey.obstacle.empty()) return;
+  if (!survey.needs_stop.empty()) return warn(stop_warning(survey));
+  const std::vector<NodeId> foreign = foreign_nodes();
+  Outdated outdated = find_outdated(configuration_, foreign);
+  const config::Keys ignored = may_restart_ ? config::Keys() : ignored_overrides();
+  if (!ignored.empty()) {
+    warn(
+        fmt::format("the argument for {} is not applied to nodes that another program has "
+                    "started; stop them first",
+                    key_list(ignored)));
+  }
+  const auto explained =
+      std::erase_if(outdated.keys, [&](const std::string& key) { return ignored.contains(key); });
+  if (!outdated.empty() && (explained == 0 || !outdated.keys.empty())) {
+    warn(outdated.text(configuration_) + (foreign.empty() ? "; `paxledger restart` applies it"
+                                                          : "; restart the services to apply it"));
+  }
+  if (const auto leaving = surplus_nodes(survey); !leaving.empty()) {
+    warn(leaving_warning(configuration_, leaving));
+  }
+  const auto& highest = configuration_.cluster_version;
+  if (!highest) return;
+  const auto versions = newest_status().versions;
+  if (versions && versions->cluster > highest->value()) {
+    warn(fmt::format("`cluster_version` cannot lower the version, which is {}; set it to that",
+                     versions->cluster));
+  }
+}
+
+// --- Applying it --------------------------------------------------------------------------------
+
+Result<void> LocalCluster::apply(Duration timeout) {
+  Survey survey;
+  ASSIGN_OR_RETURN(control, take_control(survey));
+  if (!is_running()) RETURN_IF_ERROR(write_fault_record(fault_file(), {}));
+  RETURN_IF_ERROR(stop_outdated(survey));
+  RETURN_IF_ERROR(bring_up(survey, timeout, false));
+  if (!surplus_nodes(survey).empty()) {
+    ASSIGN_OR_RETURN(has_shrunk, shrink(survey, timeout));
+    if (!has_shrunk) return {};
+    RETURN_IF_ERROR(stop_outdated(survey));
+    RETURN_IF_ERROR(bring_up(survey, timeout, false));
+  }
+  warn_of_unapplied_edits(survey);
+  return {};
+}
+
+Result<void> LocalCluster::stop_outdated(Survey& survey) {
+  if (!survey.obstacle.empty()) return {};
+  const Outdated outdated = find_outdated(configuration_);
+  if (outdated.empty() && survey.needs_stop.empty()) return {};
+  if (survey.needs_stop.empty()) {
+    tell(outdated.text(configuration_) + "; restarting");
+    RETURN_IF_ERROR(companions().stop(false));
+    return end({outdated.nodes.begin(), outdated.nodes.end()}, false);
+  }
+  tell("writes stop for a moment, because all nodes must get the new " +
+       key_list(survey.needs_stop) + " at the same time");
+  RETURN_IF_ERROR(end_all(false));
+  return survey_file(survey);
+}
+
+Result<bool> LocalCluster::change_nodes(Survey& survey, Duration timeout) {
+  const bool needs_stop = !survey.needs_stop.empty();
+  if (needs_stop) RETURN_IF_ERROR(stop_outdated(survey));
+  announce(survey);
+  if (!needs_stop && joining_.empty() && surplus_nodes(survey).empty()) return true;
+  const auto served = start_all(nodes_to_start(survey), Need::ready, timeout);
+  if (!served) {
+    // A node may be leaving because it no longer starts.
+    if (is_interrupt(served.error()) || survey.leaving().empty()) return served.error();
+    tell("warning: " + served.error().message);
+  }
+  RETURN_IF_ERROR(grow(survey, timeout));
+  if (surplus_nodes(survey).empty()) return true;
+  return shrink(survey, timeout);
+}
+
+// --- More nodes ---------------------------------------------------------------------------------
+
+Result<void> LocalCluster::grow(Survey& survey, Duration timeout) {
+  if (joining_.empty()) return {};
+  const auto postpone = [this](const std::string& reason) {
+    warn(fmt::format("`nodes` is not applied yet, so {} cannot vote: {}", names(joining_), reason));
+    return Result<void>();
+  };
+  if (!may_restart_) return postpone("run `paxledger up`");
+  auto answered = wait_for(joining_, Need::answer, timeout, timeout);
+  if (const auto ended = take_ended(); !ended.empty()) return Error{ErrorCode::io, ended.front()};
+  if (!answered) return answered;
+  ASSIGN_OR_RETURN(reports, ask_nodes());
+  std::vector<NodeId> unaware = unaware_nodes(joining_, reports);
+  if (!check_not_foreign(unaware)) {
+    return postpone("restart the services of " + names(unaware) + ", and run `paxledger up`");
+  }
+  if (!unaware.empty()) {
+    tell(fmt::format("restarting {} one at a time, to add {}", names(unaware), names(joining_)));
+    RETURN_IF_ERROR(restart_nodes(reports, unaware, timeout));
+  }
+  ASSIGN_OR_RETURN(client, connect());
+  const auto add = [this](Voters& voters, const Leader&) {
+    for (const NodeId node : joining_) voters.insert(node.value());
+  };
+  if (const auto changed = change_voters(*client, timeout, add, interrupted_); !changed) {
+    if (is_interrupt(changed.error())) return changed.error();
+    return postpone(changed.error().message + ". Run `paxledger up` again later");
+  }
+  const std::vector<NodeId> joined = std::exchange(joining_, {});
+  for (const NodeId node : joined) survey.roster->owed.erase(node);
+  RETURN_IF_ERROR(write_roster(configuration_, *survey.roster));
+  tell(fmt::format("added {} to the voters", names(joined)));
+  return wait_for(joined, Need::ready, timeout, timeout);
+}
+
+// --- Fewer nodes --------------------------------------------------------------------------------
+
+std::vector<NodeId> LocalCluster::surplus_nodes(const Survey& survey) const {
+  if (!survey.roster) return {};
+  std::vector<NodeId> surplus = survey.leaving();
+  // The file of a secured machine may be outdated, so only the roster counts there.
+  if (configuration_.has_keys()) return surplus;
+  // The roster of a folder that an earlier release has made may not know all nodes.
+  std::vector<NodeId> others = own_nodes();
+  for (const std::uint32_t voter : newest_status().voters) others.emplace_back(voter);
+  for (const NodeId node : others) {
+    if (configuration_.find(node) == nullptr && !has_node(surplus, node)) surplus.push_back(node);
+  }
+  return surplus;
+}
+
+Result<bool> LocalCluster::shrink(Survey& survey, Duration timeout) {
+  const std::vector<NodeId> leaving = surplus_nodes(survey);
+  auto removed = joining_.empty() ? check_not_foreign(leaving)
+                                  : Error{ErrorCode::no_quorum, "the new nodes must vote first"};
+  if (removed) removed = take_votes(survey, leaving, timeout);
+  if (removed) {
+    RETURN_IF_ERROR(retire(survey, leaving));
+    return true;
+  }
+  if (is_interrupt(removed.error())) return removed.error();
+  warn(fmt::format(
+      "`nodes` is not applied, and the cluster keeps {}: {}. See `paxledger status`, and try again",
+      names(leaving), removed.error().message));
+  return false;
+}
+
+Result<void> LocalCluster::take_votes(Survey& survey, const std::vector<NodeId>& leaving,
+                                      Duration timeout) {
+  ASSIGN_OR_RETURN(client, connect());
+  ASSIGN_OR_RETURN(leader, find_leader_within(timeout, *client, interrupted_));
+  std::vector<NodeId> voting = leaving;
+  std::erase_if(voting, [&](NodeId node) { return !leader.voters.contains(node.value()); });
+  if (voting.empty()) return {};
+
+  const auto until = std::chrono::steady_clock::now() + timeout;
+  for (std::string told;;) {
+    ASSIGN_OR_RETURN(reports, ask_nodes());
+    RETURN_IF_ERROR(sleep());
+    const std::string reason = why_needed(voting, reports);
+    if (reason.empty()) break;
+    if (std::chrono::steady_clock::now() >= until) return Error{ErrorCode::no_quorum, reason};
+    if (std::exchange(told, reason) != reason) tell("waiting, because " + reason);
+  }
+  // If the file gets these nodes back before they have left, they get their votes back.
+  for (const NodeId node : survey.leaving()) {
+    if (has_node(voting, node)) survey.roster->owed.insert(node);
+  }
+  RETURN_IF_ERROR(write_roster(configuration_, *survey.roster));
+  const auto remove = [&voting](Voters& voters, const Leader&) {
+    for (const NodeId node : voting) voters.erase(node.value());
+  };
+  RETURN_IF_ERROR(change_voters(*client, timeout, remove, interrupted_));
+  tell(fmt::format("removed {} from the voters", names(voting)));
+  return {};
+}
+
+Result<void> LocalCluster::retire(Survey& survey, const std::vector<NodeId>& nodes) {
+  RETURN_IF_ERROR(end({nodes.begin(), nodes.end()}, false));
+  RETURN_IF_ERROR(change_faults([&](FaultRecord& record) {
+    std::erase_if(record.killed, [&](NodeId node) { return has_node(nodes, node); });
+    std::erase_if(record.links, [&](const LinkFaultSetting& fault) {
+      return has_node(nodes, fault.from) || has_node(nodes, fault.to);
+    });
+  }));
+  const auto is_retired = [&](const config::NodeEntry& node) { return has_node(nodes, node.id); };
+  config::Configuration rest = configuration_;
+  std::erase_if(rest.written_nodes, is_retired);
+  std::erase_if(survey.roster->leaving, is_retired);
+  std::erase_if(survey.roster->owed, [&](NodeId node) { return has_node(nodes, node); });
+  RETURN_IF_ERROR(write_roster(rest, *survey.roster));
+  for (const NodeId node : nodes) {
+    std::error_code ignored;
+    std::filesystem::remove(record_file(pid_file(node)), ignored);
+    tell(fmt::format("{} has left the cluster; its data stays in {}", names({node}),
+                     configuration_.node_directory(node).string()));
+  }
+  return survey_file(survey);
+}
+
+Result<void> LocalCluster::retire_spare(Survey& survey, std::vector<NodeId> nodes) {
+  const client::NodeStatus status = newest_status();
+  const std::vector<NodeId> leaving = survey.leaving();
+  std::erase_if(nodes, [&](NodeId node) {
+    return !has_node(leaving, node) || !status.is_ready() || status.has_voter(node.value());
+  });
+  return nodes.empty() ? Result<void>() : retire(survey, nodes);
+}
+
+// --- What runs ----------------------------------------------------------------------------------
+
+std::vector<NodeId> LocalCluster::own_nodes() const {
+  std::vector<NodeId> nodes = configuration_.nodes_here();
+  for (const NodeId node : started_nodes(configuration_.data_dir)) {
+    if (!has_node(nodes, node) && check_identity(node)) nodes.push_back(node);
+  }
+  return nodes;
+}
+
+bool LocalCluster::has_child() const {
+  return std::ranges::any_of(own_nodes(), [this](NodeId node) {
+    const auto found = find_process(node);
+    return found && found->option("--die-with-parent") == std::to_string(::getpid());
+  });
+}
+
+}  // namespace paxledger::local_cluster

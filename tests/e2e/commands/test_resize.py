@@ -1,0 +1,218 @@
+"""More or fewer `nodes` in cluster.yaml, as `up` and `restart` apply that."""
+
+from __future__ import annotations
+
+import itertools
+import json
+import re
+import shutil
+import subprocess
+
+import pytest
+
+from cluster import COMMAND
+from waiting import scaled, wait_until
+
+
+class Folder:
+    """A folder whose cluster.yaml has only a number of nodes. The cluster has the key `kept`."""
+
+    def __init__(self, root):
+        self.file, self.data = root / "cluster.yaml", root / "data"
+
+    def start(self, nodes):
+        self.edit(nodes)
+        self.run("up")
+        self.run("put kept yes")
+
+    def edit(self, nodes):
+        self.file.write_text(f"nodes: {nodes}\nfault_injection: true\n")
+
+    def command(self, words):
+        return [COMMAND, "-f", self.file, *words.split()]
+
+    def run(self, words):
+        done = subprocess.run(
+            self.command(words), capture_output=True, text=True, timeout=scaled(120)
+        )
+        assert done.returncode == 0, done.stdout + done.stderr
+        return done.stdout + done.stderr
+
+    def status(self):
+        return json.loads(
+            subprocess.run(self.command("status -o json"), capture_output=True).stdout
+        )
+
+    def running(self):
+        return sorted(int(file.stem[5:]) for file in self.data.glob("node-*.pid"))
+
+    def check(self, voters, running=None):
+        """The file is applied: nothing is left to say, and the data is there."""
+        assert "warning" not in re.sub(".*even number.*", "", self.run("up"))
+        assert self.status()["voters"] == voters and self.running() == (running or voters)
+        wait_until("all vote", lambda: self.status()["survives"] == (len(voters) - 1) // 2)
+        assert self.run("get kept").strip() == "yes"
+
+
+@pytest.fixture
+def folder(tmp_path):
+    folder = Folder(tmp_path)
+    yield folder
+    folder.run("down")
+    assert not folder.running()
+
+
+@pytest.mark.quick
+def test_up_adds_voters_and_restart_removes_them(folder):
+    folder.start(3)
+    folder.edit(5)
+    assert "nodes 4, 5: new in the file and not voting yet" in folder.status()["summary"]
+    assert "added nodes 4, 5 to the voters" in folder.run("up")
+    folder.check([1, 2, 3, 4, 5])
+
+    folder.run("member lead 5")
+    folder.edit(3)
+    for words in ("status", "up"):
+        assert re.search("`nodes` .* lacks nodes 4, 5.* `paxledger restart`", folder.run(words))
+    assert "nodes 4, 5 from the voters" in folder.run("restart")
+    folder.check([1, 2, 3])
+    assert (folder.data / "node-5/identity").exists()
+
+
+@pytest.mark.long
+def test_a_removed_voter_stays_so_and_is_not_counted(folder):
+    folder.start(3)
+    folder.run("member remove 2")
+    folder.run("down")
+    shutil.rmtree(folder.data / "node-2")
+    folder.edit(4)
+    assert "4 of 4 nodes, but node 2 does not vote" in folder.run("up")
+    assert re.search(r"node 2 .* serves no reads, non-voting", folder.run("status"))
+    folder.run("restart")
+    folder.check([1, 3, 4], running=[1, 2, 3, 4])
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("is_of_last_release", [False, True])
+def test_a_stopped_cluster_changes_by_more_than_its_majority(folder, is_of_last_release):
+    def stop_and_edit(nodes):
+        folder.run("down")
+        if is_of_last_release:
+            for file in (folder.data / "roster", *folder.data.glob("*.settings")):
+                file.unlink()
+        folder.edit(nodes)
+
+    folder.start(1)
+    stop_and_edit(5)
+    folder.run("up")
+    folder.check([1, 2, 3, 4, 5])
+    stop_and_edit(1)
+    assert "lacks nodes 2, 3, 4, 5" in folder.run("up")
+    folder.run("put late yes")
+    folder.run("restart")
+    folder.check([1])
+    folder.edit(3)
+    folder.run("restart")
+    folder.check([1, 2, 3])
+    assert folder.run("get late --node 3").strip() == "yes"
+
+
+@pytest.mark.long
+def test_no_voter_leaves_while_one_that_stays_is_unhealthy(folder):
+    folder.start(5)
+    folder.run("fault isolate 3")
+    folder.edit(3)
+    said = folder.run("restart --wait 3s")
+    assert "`nodes` is not applied" in said and "unlike node 3" in said and "restarted 0" in said
+    assert folder.status()["voters"] == folder.running() == [1, 2, 3, 4, 5]
+    folder.run("fault heal")
+    folder.run("restart")
+    folder.check([1, 2, 3])
+
+
+@pytest.mark.long
+def test_a_node_whose_disk_is_gone_can_leave(folder):
+    folder.start(3)
+    folder.run("fault kill 3")
+    shutil.rmtree(folder.data / "node-3")
+    folder.edit(2)
+    folder.run("restart")
+    folder.check([1, 2])
+
+
+@pytest.mark.long
+def test_up_lets_go_of_a_node_that_was_removed_from_the_voters_and_the_file(folder):
+    folder.start(2)
+    folder.run("member remove 2")
+    folder.run("down")
+    folder.edit(1)
+    assert "node 2 has left" in folder.run("up")
+    folder.run("restart")
+    folder.check([1])
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("goes_back", [False, True])
+@pytest.mark.parametrize(("before", "after"), [(1, 3), (3, 1)])
+def test_the_next_restart_finishes_a_change_that_was_killed(folder, before, after, goes_back):
+    """It kills the command after its first line of progress, then after its second, and so on."""
+    folder.start(before)
+    for lines in itertools.count(1):
+        folder.edit(after)
+        with subprocess.Popen(
+            folder.command("restart"), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
+        ) as restart:
+            said = [restart.stdout.readline() for _ in range(lines)]
+            restart.kill()
+        for nodes in (before,) if goes_back else (after, before):
+            folder.edit(nodes)
+            folder.run("restart")
+            folder.check(list(range(1, nodes + 1)))
+        if said[-1].startswith("restarted") or not said[-1]:
+            break
+
+
+@pytest.mark.long
+def test_a_secured_cluster_on_one_machine_grows_and_shrinks(make_cluster):
+    cluster = make_cluster(3, with_keys=True)
+    three = cluster.config.read_text()
+    one = re.sub(r"  - \{id: [23],.*\n", "", three)
+    cluster.config.write_text(one)
+    cluster.json("up", "--new")
+    cluster.json("put", "kept", "yes")
+    for text, voters in ((three, [1, 2, 3]), (one, [1])):
+        cluster.config.write_text(text)
+        cluster.json("restart")
+        assert cluster.json("status")["voters"] == sorted(cluster.daemons()) == voters
+        assert cluster.json("get", "kept")["value"] == "yes"
+
+
+@pytest.mark.long
+def test_restart_secures_a_cluster_whose_nodes_got_keys(make_cluster):
+    cluster = make_cluster(3, with_keys=True)
+    secured = cluster.config.read_text()
+    cluster.config.write_text(re.sub(r', key: ".{40}"', "", secured))
+    cluster.json("up")
+    cluster.json("put", "kept", "yes")
+    cluster.config.write_text(secured)
+    assert "all nodes must stop for the new `nodes.key`" in cluster.command("up").stderr
+    cluster.json("restart")
+    assert cluster.json("get", "kept")["value"] == "yes"
+
+
+@pytest.mark.long
+def test_the_file_does_not_change_a_list_of_nodes_that_the_cluster_replicates(make_cluster):
+    cluster = make_cluster(3, with_keys=True)
+    cluster.json("up", "--new")
+    cluster.json("member", "add")  # An invitation stores the list.
+    wait_until("the list is stored", (cluster.data_dir / "nodes.yaml").exists)
+    cluster.config.write_text(re.sub(r"  - \{id: 3,.*\n", "", cluster.config.read_text()))
+    assert "`nodes` has no effect" in cluster.command("restart").stderr
+    assert cluster.json("status")["voters"] == [1, 2, 3]
+
+
+def test_down_stops_the_nodes_of_the_data_folder_that_the_file_named_before(folder):
+    folder.start(1)
+    folder.file.write_text("nodes: 1\ndata_dir: other\n")
+    assert "`data_dir` was changed" in folder.run("up")
+    assert "stopped 1 node" in folder.run("down")
