@@ -18,9 +18,12 @@
 #include "casters.hpp"
 #include "errors.hpp"
 #include "network/config/configuration.hpp"
+#include "network/config/counted_nodes.hpp"
 #include "network/config/moments.hpp"
 #include "network/config/quantities.hpp"
 #include "network/config/sites.hpp"
+#include "tools/local_cluster/edits/records.hpp"
+#include "tools/local_cluster/edits/roster.hpp"
 #include "tools/local_cluster/local_cluster.hpp"
 #include "waiting.hpp"
 
@@ -142,11 +145,16 @@ class ClusterBinding {
   using Progress = std::function<void(const py::str&)>;
 
   ClusterBinding(const std::filesystem::path& file, const std::filesystem::path& daemon,
-                 const Progress& progress)
-      : configuration_(value_or_raise(config::read_configuration(file))),
-        cluster_(configuration_, daemon,
+                 const Progress& progress, const config::Settings& overrides)
+      : cluster_(value_or_raise(config::read_configuration(file)), daemon,
                  [progress](const std::string& line) { tell(progress, line); }),
-        observer_(configuration_, daemon) {
+        observer_(cluster_.configuration(), daemon) {
+    cluster_.on_warning([this](const std::string& text) {
+      const std::lock_guard alone(observer_mutex_);
+      if (std::ranges::count(warnings_, text) == 0) warnings_.push_back(text);
+    });
+    cluster_.override_settings(overrides);
+    observe(cluster_.configuration());
     cluster_.interrupt_when([this] { return is_interrupted(); });
     cluster_.on_spawn([this](NodeId, pid_t) {
       if (owner_ == Owner::unknown) owner_ = Owner::here;
@@ -154,7 +162,26 @@ class ClusterBinding {
   }
 
   [[nodiscard]] bool is_owned() const { return owner_ == Owner::here; }
-  void note_sibling() { has_sibling_ = true; }
+
+  // Starts all nodes. It applies the edits of the file, unless the nodes are somebody else's.
+  void up(Duration timeout, bool is_new) {
+    start([&](LocalCluster& cluster) {
+      const bool is_ours =
+          cluster.foreign_nodes().empty() && (!cluster.is_running() || cluster.has_child());
+      cluster.allow_restarts(is_ours);
+      return is_ours && !is_new ? cluster.apply(timeout) : cluster.up(timeout, is_new);
+    });
+  }
+
+  // Runs a call that reads the file again.
+  template <class Call>
+  void start(Call call) {
+    run([&](LocalCluster& cluster) {
+      auto started = call(cluster);
+      observe(cluster.configuration());
+      return started;
+    });
+  }
 
   // Runs `call` on the cluster without the GIL, one at a time, and raises its error.
   template <class Call>
@@ -166,10 +193,14 @@ class ClusterBinding {
       const Turn turn(*this, [this] { return is_interrupted(); });
       using Answer = decltype(call(cluster_));
       if (!turn.is_ours() || ended_) return Answer(Error{ErrorCode::shutting_down, "interrupted"});
+      {
+        const std::lock_guard alone(observer_mutex_);
+        cluster_.assume(observer_.configuration());
+      }
       if (owner_ == Owner::unknown) {
         const bool any_runs = cluster_.is_running();
         if (any_runs) owner_ = Owner::elsewhere;
-        cluster_.die_with_this_process(!any_runs || has_sibling_);
+        cluster_.die_with_this_process(!any_runs || cluster_.has_child());
       }
       return call(cluster_);
     }();
@@ -221,6 +252,20 @@ class ClusterBinding {
     return value_or_raise(std::move(seen));
   }
 
+  // Returns the configuration that the nodes run with, or else the one that was read last.
+  config::Configuration refresh() {
+    const auto observed = [](const LocalCluster& cluster) {
+      return Result<config::Configuration>(cluster.configuration());
+    };
+    observe(look(observed));
+    return look(observed);
+  }
+
+  std::vector<std::string> take_warnings() {
+    const std::lock_guard alone(observer_mutex_);
+    return std::exchange(warnings_, {});
+  }
+
  private:
   using Clock = std::chrono::steady_clock;
   // Nodes die with this interpreter if it started them while none ran. A cluster that ran before is
@@ -237,6 +282,12 @@ class ClusterBinding {
     } catch (py::error_already_set& raised) {
       raised.restore();
     }
+  }
+
+  void observe(const config::Configuration& read_last) {
+    auto in_use = local_cluster::running_configuration(read_last).value_or(read_last);
+    const std::lock_guard alone(observer_mutex_);
+    observer_.assume(std::move(in_use));
   }
 
   [[nodiscard]] bool is_interrupted() const { return ended_ || has_exception(); }
@@ -270,15 +321,14 @@ class ClusterBinding {
                  "ends it by raising an exception"});
   }
 
-  const config::Configuration configuration_;
   std::atomic<bool> ended_ = false;
-  std::atomic<bool> has_sibling_ = false;
   std::atomic<Owner> owner_ = Owner::unknown;
   std::timed_mutex mutex_;  // never waited for with the GIL
   std::atomic<std::thread::id> whose_turn_;
   LocalCluster cluster_;
-  std::mutex observer_mutex_;  // never held for long
-  LocalCluster observer_;
+  std::mutex observer_mutex_;          // never held for long
+  LocalCluster observer_;              // has the configuration that the nodes run with
+  std::vector<std::string> warnings_;  // guarded by observer_mutex_
 };
 
 // A method of LocalCluster that changes the cluster.
@@ -287,6 +337,38 @@ auto changing(Result<void> (LocalCluster::*method)(Arguments...)) {
   return [method](ClusterBinding& self, Arguments... arguments) {
     self.run([&](LocalCluster& cluster) { return (cluster.*method)(arguments...); });
   };
+}
+
+// The same for a method that starts nodes.
+template <class Argument>
+auto starting(Result<void> (LocalCluster::*method)(Argument)) {
+  return [method](ClusterBinding& self, Argument argument) {
+    self.start([&](LocalCluster& cluster) { return (cluster.*method)(argument); });
+  };
+}
+
+py::str file_for_clients(ClusterBinding& self) {
+  return path_text(self.look([](const LocalCluster& cluster) {
+    return Result<std::filesystem::path>(local_cluster::file_for_clients(cluster.configuration()));
+  }));
+}
+
+std::vector<NodeId> joining(ClusterBinding& self) {
+  return self.look([](const LocalCluster& cluster) {
+    const auto roster = local_cluster::read_roster(cluster.configuration());
+    return Result<std::vector<NodeId>>(roster ? roster->joining() : std::vector<NodeId>());
+  });
+}
+
+py::list take_warnings(ClusterBinding& self) {
+  py::list list;
+  for (const std::string& text : self.take_warnings()) list.append(text_for_people(text));
+  return list;
+}
+
+void choose_name(const std::filesystem::path& file, const std::string& name) {
+  const auto configuration = value_or_raise(config::read_configuration(file));
+  if (configuration.cluster != name) value_or_raise(config::choose_name(configuration, name));
 }
 
 std::vector<ProcessStatus> processes_of(ClusterBinding& self) {
@@ -338,18 +420,26 @@ void define_cluster(py::module_& module) {
         return to_python(value_or_raise(config::parse_sites(text, nodes)));
       },
       py::arg("text"), py::arg("nodes"), "The sites of a YAML text that has only this key.");
+  module.def("choose_name", &choose_name, py::arg("file"), py::arg("name"),
+             "Names a cluster whose file leaves that open. Raises ConfigurationError.");
   py::class_<ClusterBinding>(module, "LocalCluster", "The nodes of a cluster.yaml as processes.")
       .def(py::init<const std::filesystem::path&, const std::filesystem::path&,
-                    const ClusterBinding::Progress&>(),
-           py::arg("file"), py::arg("daemon"), py::arg("progress"))
-      .def("up", changing(&LocalCluster::up), py::arg("patience"), py::arg("is_new") = false)
+                    const ClusterBinding::Progress&, const config::Settings&>(),
+           py::arg("file"), py::arg("daemon"), py::arg("progress"), py::arg("overrides"))
+      .def(
+          "refresh", [](ClusterBinding& self) { return to_python(self.refresh()); },
+          "The configuration that the nodes run with, as read_configuration gives it.")
+      .def("file_for_clients", &file_for_clients, "A file that has this configuration.")
+      .def("joining", &joining, "The nodes that are new in the file, and are to get a vote.")
+      .def("take_warnings", &take_warnings, "The edits and overrides that did not take effect.")
+      .def("up", &ClusterBinding::up, py::arg("patience"), py::arg("is_new") = false)
       .def("down", &ClusterBinding::down)
-      .def("start", changing(&LocalCluster::start), py::arg("node"))
+      .def("start", starting(&LocalCluster::start), py::arg("node"))
       .def("stop", changing(&LocalCluster::stop), py::arg("node"))
       .def("kill", changing(&LocalCluster::kill), py::arg("node"))
       .def("pause", changing(&LocalCluster::pause), py::arg("node"))
       .def("resume", changing(&LocalCluster::resume), py::arg("node"))
-      .def("restart", changing(&LocalCluster::restart), py::arg("node"))
+      .def("restart", starting(&LocalCluster::restart), py::arg("node"))
       .def("wipe", changing(&LocalCluster::wipe), py::arg("node"))
       .def("set_vote", changing(&LocalCluster::set_vote), py::arg("node"), py::arg("votes"),
            py::arg("patience"))
@@ -359,11 +449,9 @@ void define_cluster(py::module_& module) {
            "All at once: [(from, to, and the fields of a LinkEffect)…]")
       .def_property_readonly("owned", &ClusterBinding::is_owned,
                              "Whether the nodes die with this interpreter.")
-      .def("note_sibling", &ClusterBinding::note_sibling,
-           "Another object of this interpreter owns the nodes, so new ones die with it too.")
       .def("end", &ClusterBinding::end, py::arg("kill"),
            "Ends every call, and the nodes if they are owned.")
-      .def("heal", changing(&LocalCluster::heal), py::arg("patience"))
+      .def("heal", starting(&LocalCluster::heal), py::arg("patience"))
       .def("faults",
            [](ClusterBinding& self) {
              const auto record =

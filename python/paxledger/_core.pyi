@@ -40,6 +40,7 @@ __all__: list[str] = [
     "assess",
     "await_waiters",
     "check_name",
+    "choose_name",
     "command_text",
     "decode_outcomes",
     "decode_results",
@@ -475,6 +476,7 @@ class LocalCluster:
         file: os.PathLike[str] | str | bytes,
         daemon: os.PathLike[str] | str | bytes,
         progress: collections.abc.Callable[[str], None],
+        overrides: collections.abc.Mapping[str, str],
     ) -> None: ...
     def down(self) -> int: ...
     def end(self, kill: bool) -> None:
@@ -482,6 +484,10 @@ class LocalCluster:
         Ends every call, and the nodes if they are owned.
         """
     def faults(self) -> dict[str, typing.Any]: ...
+    def file_for_clients(self) -> str:
+        """
+        A file that has this configuration.
+        """
     def fronts(self) -> list[typing.Any]: ...
     def heal(self, patience: float) -> None: ...
     def inject(
@@ -493,25 +499,33 @@ class LocalCluster:
         """
         All at once: [(from, to, and the fields of a LinkEffect)…]
         """
+    def joining(self) -> list[int]:
+        """
+        The nodes that are new in the file, and are to get a vote.
+        """
     def kill(self, node: int) -> None: ...
     def lead(self, node: int, patience: float) -> tuple[int, str]:
         """
         Returns the previous leader, and a warning or an empty text.
-        """
-    def note_sibling(self) -> None:
-        """
-        Another object of this interpreter owns the nodes, so new ones die with it too.
         """
     def pause(self, node: int) -> None: ...
     def processes(self) -> list[typing.Any]:
         """
         [(node, "stopped" | "running" | "paused", pid)…]
         """
+    def refresh(self) -> dict[str, typing.Any]:
+        """
+        The configuration that the nodes run with, as read_configuration gives it.
+        """
     def restart(self, node: int) -> None: ...
     def resume(self, node: int) -> None: ...
     def set_vote(self, node: int, votes: bool, patience: float) -> None: ...
     def start(self, node: int) -> None: ...
     def stop(self, node: int) -> None: ...
+    def take_warnings(self) -> list[typing.Any]:
+        """
+        The edits and overrides that did not take effect.
+        """
     def up(self, patience: float, is_new: bool = False) -> None: ...
     def wipe(self, node: int) -> None: ...
     @property
@@ -597,6 +611,11 @@ def await_waiters(seconds: float) -> bool:
     """
 
 def check_name(arg0: str, arg1: bytes) -> None: ...
+def choose_name(file: os.PathLike[str] | str | bytes, name: str) -> None:
+    """
+    Names a cluster whose file leaves that open. Raises ConfigurationError.
+    """
+
 def command_text(command: bytes) -> str: ...
 def decode_outcomes(outcomes: bytes) -> list[tuple[str, int, int, bool, str, bool, str]]:
     """

@@ -25,23 +25,23 @@ from paxledger._paths import typed_path
 from paxledger.aio import AsyncClient
 from paxledger.chain import Chain
 from paxledger.client.blocking import Client
-from paxledger.cluster import cells
+from paxledger.cluster import arguments, cells
 from paxledger.cluster.base import BaseCluster, NodeName
 from paxledger.cluster.faults import Fault, Link, LinkEffect
 from paxledger.cluster.ports import PortBlock
-from paxledger.cluster.sites import Sites, as_setting, checked_sites, site_of
+from paxledger.cluster.sites import Sites, site_of
 from paxledger.cluster.status import ClusterStatus
 from paxledger.cluster.trace import Trace
 from paxledger.codecs import Codec
 from paxledger.errors import (
     BadRequest,
     ClosedError,
-    ConfigurationError,
     Error,
     ForkedError,
-    ProcessError,
+    NoQuorum,
 )
 from paxledger.programs import find_program
+from paxledger.transport.arguments import warn_caller
 from paxledger.transport.calls import as_outcome
 from paxledger.transport.connection import Connection, close_all
 
@@ -54,8 +54,10 @@ AnyClient = TypeVar("AnyClient", Client, AsyncClient)
 class Cluster(BaseCluster):
     """The nodes of a cluster.yaml, as processes of this machine.
 
-    On one of several machines it starts, stops and disturbs the node of this machine only. Create
-    another `Cluster` after nodes have joined or left.
+    On one of several machines it starts, stops and disturbs the node of this machine only.
+
+    `start` applies the edits of the file to nodes that Python has started, and keeps their data.
+    The attributes show what runs, as of the last `start` or `status`.
 
     A `with` block starts the nodes, and stops them at the end. They never outlive the interpreter,
     even if it is killed. But if a node ran before, as after `paxledger up`, all nodes run on.
@@ -78,7 +80,9 @@ class Cluster(BaseCluster):
     """
 
     _ended = True  # Until `__init__` has succeeded, there is nothing to clean up.
+    _passed: Mapping[str, Any]
 
+    @arguments.notes_keywords
     def __init__(
         self,
         file: str | os.PathLike[str] | None = None,
@@ -95,13 +99,18 @@ class Cluster(BaseCluster):
     ) -> None:
         """Open or create a cluster, without starting it.
 
+        If you pass `fault_injection`, `heartbeat`, `election_timeout` or `work_bits` beside a file,
+        they count instead of its settings. The file is never written. An argument that cannot be
+        applied gets a warning.
+
         Args:
             file: A cluster.yaml (docs/reference/configuration.md). Without it, a new cluster is
                 created from the other arguments.
             nodes: The number of nodes, 1 to 9; by default 3.
             directory: Where to create cluster.yaml and all data. By default a temporary directory
                 that `close` removes.
-            name: The name of the cluster.
+            name: The name of the cluster. Beside a file, it counts only if the file has no name,
+                and no node has run yet.
             fault_injection: Whether links can be disturbed.
             heartbeat: Seconds between two heartbeats.
             election_timeout: Seconds after which a silent leader is replaced.
@@ -124,7 +133,7 @@ class Cluster(BaseCluster):
         if file is not None and sites:
             raise BadRequest("sites is for new clusters; write the sites into the existing file")
         nodes = 3 if nodes is None else nodes
-        placement = _placement(nodes, sites, prefer_leader)
+        placement = arguments.placement_of(nodes, sites, prefer_leader)
         if file is not None and placement:
             raise BadRequest("prefer_leader is for new clusters; write it into the existing file")
         file = None if file is None else typed_path(file, "file")
@@ -132,26 +141,26 @@ class Cluster(BaseCluster):
         self._ports = None if file else PortBlock()
         if self._ports is not None:
             timing = {"heartbeat": heartbeat, "election_timeout": election_timeout}
-            file = _write_configuration(
+            file = arguments.write_configuration(
                 self._ports.directory if folder is None else folder,
                 {
                     "cluster": name,
                     "data_dir": "data",
-                    "nodes": _addresses(nodes, self._ports),
-                    "timing": {key: f"{value * 1e6:.0f}us" for key, value in timing.items()},
+                    "nodes": arguments.free_addresses(nodes, self._ports),
+                    "timing": {key: arguments.duration_text(each) for key, each in timing.items()},
                     "ledger": {"work_bits": work_bits},
                     "fault_injection": fault_injection,
                     **placement,
                 },
             )
-        configuration = _core.read_configuration(os.fspath(file))  # type: ignore[arg-type]
-        self.name: str = configuration["cluster"]
-        self.file: str = configuration["file"]
-        self._nodes = {node["id"]: node for node in configuration["nodes"]}
-        self._data_dir = Path(configuration["data_dir"])
-        self.ids = tuple(self._nodes)
-        self.sites = configuration["sites"]
-        self._core = _core.LocalCluster(self.file, find_program("paxledgerd"), _log.info)
+        path = os.fspath(file)  # type: ignore[arg-type]
+        passed = self._passed if self._ports is None else {}
+        refusals = [] if passed.get("name") is None else arguments.give_name(path, name)
+        self._core = _core.LocalCluster(
+            path, find_program("paxledgerd"), _log.info, arguments.overrides_of(passed)
+        )
+        self._shown: Mapping[str, Any] = {}
+        self._show(self._core.refresh())
         self._process = os.getpid()
         self._closed = False
         self._closing = threading.RLock()
@@ -162,8 +171,6 @@ class Cluster(BaseCluster):
         # These have started nodes for a `Cluster` of the same file that has become garbage.
         self._inherited: list[_core.LocalCluster] = []
         siblings = self._siblings()
-        if any(each._owns_nodes for each in siblings):
-            self._core.note_sibling()
         # The collector would otherwise remove a temporary directory together with its first owner.
         self._shared_ports: PortBlock | None = (
             siblings[0]._shared_ports if siblings else self._ports
@@ -171,6 +178,37 @@ class Cluster(BaseCluster):
         self._ended = False
         _open_clusters[id(self)] = self
         cells.watch(self)
+        self._refusals = refusals + self._core.take_warnings()  # `start` does not repeat these.
+        for text in self._refusals:
+            warn_caller(text)
+
+    def _show(self, configuration: Mapping[str, Any]) -> None:
+        """Set the attributes, and forget the faults of nodes that have left."""
+        configuration = {**configuration, "warnings": None}
+        if configuration == self._shown:
+            return
+        nodes = {node["id"]: node for node in configuration["nodes"]}
+        with self._changing:
+            self._end_console()
+            self._shown = configuration
+            self.name: str = configuration["cluster"]
+            self.file: str = configuration["file"]
+            self._nodes = nodes
+            self._data_dir = Path(configuration["data_dir"])
+            self.ids = tuple(nodes)
+            self.sites = configuration["sites"]
+            for fault in self._faults:
+                fault.nodes = tuple(node for node in fault.nodes if node in nodes)
+                for link in [link for link in fault._links if not nodes.keys() >= set(link)]:
+                    del fault._links[link]
+
+    def _show_start(self) -> None:
+        """Update the attributes and warn, after a call that has read the file again."""
+        for cluster in (self, *self._siblings()):
+            cluster._show(cluster._core.refresh())
+        for text in self._core.take_warnings():
+            if text not in self._refusals:
+                warn_caller(text)
 
     @staticmethod
     def opened() -> list[Cluster]:
@@ -186,7 +224,7 @@ class Cluster(BaseCluster):
     def _siblings(self) -> list[Cluster]:
         """Return the other open clusters that have the same nodes."""
         others = [each for each in self.opened() if each is not self]
-        return [each for each in others if each._data_dir == self._data_dir]
+        return [each for each in others if each._data_dir.resolve() == self._data_dir.resolve()]
 
     @property
     def _owns_nodes(self) -> bool:
@@ -196,6 +234,10 @@ class Cluster(BaseCluster):
 
     def start(self, node: NodeName | None = None, *, timeout: float = 30.0) -> Cluster:
         """Start all nodes, or one, and wait until they serve requests.
+
+        For all nodes, it also applies the edits of the file: it restarts nodes with other settings,
+        and adds or removes voters. It warns of each edit that it cannot apply, and of all edits if
+        another program has started the nodes.
 
         Args:
             node: A node or a site; by default all that do not run.
@@ -213,11 +255,15 @@ class Cluster(BaseCluster):
             >>> cluster.start().node(2).state
             'running'
         """
-        if node is None:
-            self._usable.up(timeout)
-        else:
-            for each in self._named(node)[1]:
-                self._order("resume" if self._states()[each] == "paused" else "start", each)
+        self._check_usable()
+        try:
+            if node is None:
+                self._usable.up(timeout)
+            else:
+                for each in self._named(node)[1]:
+                    self._order("resume" if self._states()[each] == "paused" else "start", each)
+        finally:
+            self._show_start()
         self.faults()
         return self
 
@@ -259,7 +305,11 @@ class Cluster(BaseCluster):
             NoQuorum: It does not serve in time.
             ProcessError: A node ended; the message has the last lines of its log.
         """
-        self._usable.heal(timeout)
+        core = self._usable
+        try:
+            core.heal(timeout)
+        finally:
+            self._show_start()
         self.faults()
 
     def lead(self, node: NodeName, timeout: float = 10.0) -> None:
@@ -405,8 +455,14 @@ class Cluster(BaseCluster):
 
     @property
     def _address(self) -> Path:
-        self._check_usable()
-        return Path(self.file)  # Unlike the endpoints, it also works for a secured cluster.
+        """A file with the settings that run. Unlike endpoints, it works for a secured cluster."""
+        return Path(self._usable.file_for_clients())
+
+    def _hint_if_stopped(self) -> str:
+        """Return what to add to an error if no node runs, or else an empty text."""
+        if self._closed or self._forked or set(self._states().values()) != {"stopped"}:
+            return ""
+        return ". No node of this cluster runs; call start(), or use a `with` block"
 
     # ---- state
 
@@ -417,6 +473,7 @@ class Cluster(BaseCluster):
             >>> [node.role for node in cluster.status()].count("leader")
             1
         """
+        self._show(self._usable.refresh())  # The command line may have applied an edit.
         reports: dict[int, dict[str, Any]] = {}
         pids = {node: pid or None for node, _, pid in self._usable.processes()}
         for node, state in self._states().items():
@@ -427,6 +484,8 @@ class Cluster(BaseCluster):
             reports[node]["site"] = site_of(self.sites, node)
         for node, state in self._usable.fronts():
             reports[node]["etcd_front"] = state
+        for node in reports.keys() & self._usable.joining():
+            reports[node]["joining"] = True
         # An older connection may not know yet that a node restarted.
         with Client(self._address) as db:
             core = db._connection.core
@@ -445,6 +504,23 @@ class Cluster(BaseCluster):
                     # The node may run on another machine, or as a service.
                     reports[node]["state"] = "running"
         return self._with_faults(ClusterStatus.of(reports.values()))
+
+    def wait_for_leader(self, timeout: float = 10.0, *, other_than: int | None = None) -> int:
+        """Wait for a leader that a majority of the nodes follows, and return its id.
+
+        Args:
+            timeout: Seconds.
+            other_than: Ignore this node, such as the previous leader.
+
+        Raises:
+            NoQuorum: There is no leader in time.
+        """
+        try:
+            return super().wait_for_leader(timeout, other_than=other_than)
+        except NoQuorum as error:
+            if hint := self._hint_if_stopped():
+                raise NoQuorum(error.message.rstrip(".") + hint) from None
+            raise
 
     def _client_of(self, node: NodeName) -> tuple[int, Client]:
         """Check that a node runs, and open a client."""
@@ -646,53 +722,6 @@ class Cluster(BaseCluster):
     def _usable(self) -> _core.LocalCluster:
         self._check_usable()
         return self._core
-
-
-def _placement(
-    nodes: int, sites: Sites | None, prefer_leader: int | str | Iterable[int | str] | None
-) -> dict[str, Any]:
-    """Return the keys `sites` and `prefer_leader` of cluster.yaml, as far as they are set."""
-    settings = {"sites": as_setting(checked_sites(sites, nodes))} if sites else {}
-    if isinstance(prefer_leader, int | str):
-        prefer_leader = [prefer_leader]
-    if preferred := list(prefer_leader or ()):
-        settings["prefer_leader"] = preferred
-    return settings
-
-
-def _addresses(nodes: int, ports: PortBlock) -> list[dict[str, Any]]:
-    if not 1 <= nodes <= 9:
-        raise BadRequest(f"a cluster has 1 to 9 nodes, not {nodes}")
-    host = "127.0.0.1"
-    return [
-        {
-            "id": node,
-            "peer": f"tcp://{host}:{ports.take()}",
-            "client": f"tcp://{host}:{ports.take()}",
-            "http": f"{host}:{ports.take()}",
-        }
-        for node in range(1, nodes + 1)
-    ]
-
-
-def _write_configuration(directory: Path, settings: dict[str, Any]) -> Path:
-    """Create a cluster.yaml. Raises BadRequest, ProcessError."""
-    file = directory / "cluster.yaml"
-    nodes = "".join(f"\n  - {json.dumps(node)}" for node in settings.pop("nodes"))
-    text = "".join(f"{key}: {json.dumps(value)}\n" for key, value in settings.items())
-    try:
-        directory.mkdir(parents=True, exist_ok=True)
-        with file.open("x", encoding="utf-8") as stream:
-            stream.write(f"{text}nodes:{nodes}\n")
-        _core.read_configuration(file)
-    except FileExistsError:
-        raise BadRequest(f"{file} exists; open it with Cluster({str(file)!r})") from None
-    except ConfigurationError:
-        file.unlink()
-        raise
-    except OSError as failure:
-        raise ProcessError(f"cannot create {file}: {failure.strerror}") from failure
-    return file
 
 
 # The keys are the `id()` of each cluster. Unlike a WeakSet, this dictionary can be read while

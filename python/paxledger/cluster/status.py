@@ -267,7 +267,7 @@ def _problem_of(report: Mapping[str, Any], voters: Sequence[int] | None) -> str:
     if conflicting:
         return f"different history than node {', '.join(conflicting)}"
     if voters and report["id"] not in voters and "height" in report:
-        return ""
+        return "does not vote yet" if report.get("joining") else ""
     if report.get("repairing"):
         return "repairing"
     if report.get("non_voting"):

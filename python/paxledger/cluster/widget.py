@@ -102,7 +102,7 @@ class ConsoleWidget(_PageWidget):
     def __init__(self, cluster: Any) -> None:
         command = [find_program("paxledger"), "console", "--port=0", "--output=json"]
         self._process = subprocess.Popen(
-            [*command, "--end-with-input", "--file", cluster.file],
+            [*command, "--end-with-input", "--file", cluster._address],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             start_new_session=True,  # Jupyter interrupts all processes of the kernel's group.

@@ -21,7 +21,7 @@ from paxledger import _core
 from paxledger.codecs import Codec, find_codec
 from paxledger.errors import CompareFailed, Error, ReceiptError, error_of
 from paxledger.transport.arguments import Key, named, timeout_of
-from paxledger.transport.connection import Connection
+from paxledger.transport.connection import Connection, hint_without_quorum
 from paxledger.transport.greenlets import wait_for
 
 P = ParamSpec("P")
@@ -119,6 +119,8 @@ class Call(Generic[T]):
         ended = _name_fields(outcome)
         if not ended.code or ended.code in self.handles:
             return self.finish(ended)
+        if ended.code == _core.ErrorCode.no_quorum:
+            ended = ended._replace(message=ended.message + hint_without_quorum(self.core))
         error = error_from(ended, self.what, self.key)
         if ended.reason == _core.Reason.history_changed:
             vars(error)["evidence"] = tuple(self.core.evidence())

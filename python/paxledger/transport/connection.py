@@ -13,7 +13,7 @@ import re
 import weakref
 from collections.abc import Iterable, Mapping
 from numbers import Real
-from typing import NoReturn, SupportsIndex
+from typing import Any, NoReturn, SupportsIndex
 
 from paxledger import _core
 from paxledger._paths import names_file, typed_path
@@ -61,7 +61,7 @@ class Connection:
         else:
             self.endpoints = _endpoints(address)
             names = range(len(self.endpoints))
-        self.cluster: object = None
+        self.cluster: Any = None
         self.spools: weakref.WeakSet[_core.Spool] = weakref.WeakSet()
         self._nodes = {node: index for index, node in enumerate(names)}
         if cluster is not None and not isinstance(cluster, str):
@@ -182,6 +182,15 @@ def _endpoints(addresses: str | Iterable[str]) -> list[str]:
 # The keys are the `id()` of each connection. Unlike a WeakSet, this dictionary can be listed while
 # other threads add to it.
 _open_connections: weakref.WeakValueDictionary[int, Connection] = weakref.WeakValueDictionary()
+
+
+def hint_without_quorum(core: _core.Client) -> str:
+    """Return what the `Cluster` that made a client adds to NoQuorum, or an empty text."""
+    for reference in _open_connections.valuerefs():
+        connection = reference()
+        if connection is not None and connection.core is core and connection.cluster is not None:
+            return str(connection.cluster._hint_if_stopped())
+    return ""
 
 
 def close_all(connections: weakref.WeakValueDictionary[int, Connection]) -> None:

@@ -54,7 +54,7 @@ def _impossible_kinds(cluster: Cluster) -> dict[str, str]:
     reasons = {}
     if _core.has_keys(cluster.file):
         reasons["cut_client"] = "the cluster is secured"
-    if not _core.read_configuration(cluster.file)["fault_injection"]:
+    if not _core.read_configuration(cluster._address)["fault_injection"]:
         reasons.update(dict.fromkeys(["partition", *CLUSTER_FAULTS], "fault_injection is off"))
     if len(cluster.ids) < 3:
         reasons.update(dict.fromkeys([*NODE_FAULTS, *CLUSTER_FAULTS], "fewer than three nodes"))
