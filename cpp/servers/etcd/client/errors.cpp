@@ -28,7 +28,7 @@ Error error_of_status(const Status& status, const std::string& user) {
     case Code::permission_denied:
       return {ErrorCode::unauthorized,
               (user.empty() ? "the user of the certificate" : "the user '" + user + "'") +
-                  " lacks a right (" + text + "); --etcd-user names another"};
+                  " lacks a right (" + text + ")"};
     case Code::not_found:
       return {ErrorCode::not_found, text};
     case Code::invalid_argument:
