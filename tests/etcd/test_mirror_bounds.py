@@ -127,7 +127,7 @@ def test_with_a_new_file_it_gives_up_its_oldest_history(etcd, mirror, small_disk
     assert least_free_mib_under_a_runaway_writer(etcd, mirror) >= 40
     mirror.wait_for(etcd.revision(), 600)
     assert not mirror.status()["gaps"]
-    assert "pruning has removed the history before" in mirror.attention()["disk_fills"]
+    assert "older changes are pruned" in mirror.run("status", code=None)
     assert "pruning the history up to" in mirror.follower.log_file.read_text()
     with paxledger.Client(mirror.config) as db, pytest.raises(paxledger.Pruned):
         db.get(b"status/0", revision=2)

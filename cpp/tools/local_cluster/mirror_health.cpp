@@ -70,15 +70,10 @@ std::optional<std::string> mirror_disk_warning(const NodeReport& report, std::ui
   const std::uint64_t room = std::max(*report.disk_free_bytes, disk.stop_bytes) - disk.stop_bytes;
   if (room >= disk.margin_bytes() && room / days >= report.growth_bytes_per_day)
     return std::nullopt;
-  std::string warning = fmt::format(
+  return fmt::format(
       "{} MiB until the mirror stops at its reserve of {} MiB, free some space or see `paxledger "
       "prune`",
       room >> 20, disk.reserve_bytes >> 20);
-  // This close to the reserve, a mirror may prune long before `history` says so.
-  if (report.pruned > 0 && report.history_since) {
-    warning += fmt::format(" (pruning has removed the history before {})", *report.history_since);
-  }
-  return warning;
 }
 
 }  // namespace paxledger::local_cluster

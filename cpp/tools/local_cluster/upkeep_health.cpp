@@ -95,15 +95,21 @@ std::optional<std::uint32_t> lowest_copies(const NodeReports& reports) {
   return lowest;
 }
 
-std::string history_line(const NodeReports& reports, const Health::Upkeep& upkeep) {
+// A mirror that prunes early may have only minutes of history, which a date would hide.
+std::string history_start_text(const NodeReports& reports, const std::string& since, WallTime now) {
+  const auto is_mirror = [](const auto& each) { return each.second.mirror.has_value(); };
+  if (std::ranges::none_of(reports, is_mirror)) return since.substr(0, kDateCharacters);
+  std::string text = since.substr(0, kTimeCharacters) + "Z";
+  if (std::ranges::all_of(reports, [](const auto& each) { return each.second.pruned > 0; })) {
+    text += fmt::format(" ({}; older changes are pruned)", age_text(since, now));
+  }
+  return text;
+}
+
+std::string history_line(const NodeReports& reports, const Health::Upkeep& upkeep, WallTime now) {
   std::string line;
   if (upkeep.history_since) {
-    // A mirror that prunes early may have only minutes of history, which a date would hide.
-    const bool is_mirror = std::ranges::any_of(
-        reports, [](const auto& each) { return each.second.mirror.has_value(); });
-    const std::string& since = *upkeep.history_since;
-    line = is_mirror ? fmt::format("since {}Z, ", since.substr(0, kTimeCharacters))
-                     : fmt::format("since {}, ", since.substr(0, kDateCharacters));
+    line = fmt::format("since {}, ", history_start_text(reports, *upkeep.history_since, now));
   }
   if (!upkeep.history_copies) {
     line += "number of copies unknown";
@@ -205,7 +211,7 @@ Health::Upkeep summarize_upkeep(const NodeReports& reports, WallTime now) {
       lost.emplace(hole.first, hole_text(hole));
     }
   }
-  upkeep.lines.push_back({"history", history_line(reports, upkeep)});
+  upkeep.lines.push_back({"history", history_line(reports, upkeep, now)});
   for (const auto& [first, text] : lost) upkeep.lines.push_back({"lost", text});
   upkeep.lines.push_back({"scrub", scrub_line(reports, now)});
   upkeep.lines.push_back(
