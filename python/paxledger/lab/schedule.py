@@ -95,6 +95,8 @@ def every(
 ) -> Action:
     """Do something repeatedly.
 
+    If the action waits for a leader in vain, the repetitions that were due meanwhile are skipped.
+
     Args:
         interval: Seconds between two times.
         action: See `at`.
@@ -148,6 +150,7 @@ class Player:
         self._agenda: list[_Entry] = []
         self._lasting: list[tuple[Action, Fault]] = []  # These faults have no duration.
         self._numbers = itertools.count()
+        self._gave_up: dict[int, float] = {}  # When each action has last found no leader, by `id`.
         self.failures: list[str] = []
         self.performed: dict[int, float] = {}
         self.moves: list[tuple[float, float, int]] = []
@@ -215,7 +218,11 @@ class Player:
         def perform() -> None:
             if action.interval is not None and time + action.interval <= action.until + 1e-9:
                 self._plan(time + action.interval, action)
-            self._try(action, lambda: self._perform(action))
+            # Each further wait would put the schedule further behind.
+            if time < self._gave_up.get(id(action), 0.0) <= self._now():
+                self.failures.append(f"{action} was skipped at {time:g} s: there was no leader")
+            else:
+                self._try(action, lambda: self._perform(action))
 
         self._at(time, perform)
 
@@ -236,6 +243,8 @@ class Player:
         try:
             return perform()
         except Exception as failure:
+            if isinstance(failure, NoQuorum):
+                self._gave_up[id(action)] = self._now()
             self.failures.append(f"{action} failed: {type(failure).__name__}: {failure}")
             return None
 

@@ -86,6 +86,14 @@ def test_a_drawn_plan_is_what_the_command_line_runs() -> None:
     assert int(world.trace_hash, 16) == int(expected, 16)
 
 
+def test_repetitions_do_not_pile_up_while_there_is_no_leader() -> None:
+    world = sim.World(seed=1)
+    world.play([at(0, "kill 1"), at(0, "kill 2"), every(0.5, "pause follower", duration=0.1)])
+    world.run(until=20)
+    assert 20 <= world.now < 26
+    assert any("was skipped" in note for note in world.result().metadata["notes"])
+
+
 def test_a_schedule_finds_the_leader_when_the_time_comes() -> None:
     schedule = [every(2, "kill leader", duration=1), at(3.5, "pause follower", duration=0.2)]
     result = sim.run(seed=2, duration=7.0, schedule=schedule)
