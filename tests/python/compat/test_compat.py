@@ -3,6 +3,7 @@
 import asyncio
 import copy
 import pickle
+import sys
 import warnings
 from pathlib import Path
 
@@ -259,7 +260,8 @@ def test_links_break_in_the_old_words(three):
     assert not fault.active
 
 
-def test_the_old_views_show_the_cluster(three, capsys):
+def test_the_old_views_show_the_cluster(three, capsys, monkeypatch):
+    monkeypatch.delitem(sys.modules, "ipykernel", raising=False)  # Other tests import it.
     three.client("json").put("k", 1)
     assert three.in_sync(scaled(20)) and three.in_sync(None) in (True, False)
     with three.kill(3):
