@@ -133,8 +133,8 @@ TABLES = (
         "trace",
         "trace",
         (
-            Row(PUTS, "not traced"),
-            Row("puts per second, 1 outstanding", "not traced"),
+            Row(f"traced {PUTS}", "not traced"),
+            Row("traced puts per second, 1 outstanding", "not traced"),
             Row("memory of a node, MiB", "not traced"),
             Row("memory of `paxledger trace`, MiB"),
             Row("events dropped"),

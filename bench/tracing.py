@@ -53,7 +53,7 @@ def puts(folder: Path, options: Options) -> Figures:
                     rates[traced], memory, dropped = traced_run(traced, load)
                     memories.append(memory)
                     drops.append(dropped)
-                row = f"puts per second, {load.outstanding} outstanding"
+                row = f"traced puts per second, {load.outstanding} outstanding"
                 yield from compared(row, rates[traced], UNTRACED, rates[plain])
             row = "memory of a node, MiB"
             yield from compared(row, traced.memory_mib(), UNTRACED, plain.memory_mib())
