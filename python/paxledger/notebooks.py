@@ -21,7 +21,16 @@ from pathlib import Path
 PACKAGE = Path(__file__).parent
 DOCS = "paxledger-docs"
 # These are the packages of the extra `lab` of pyproject.toml.
-NEEDED = ("jupyterlab", "anywidget", "pandas", "pyarrow", "matplotlib", "pydantic", "cloudpickle")
+NEEDED = (
+    "jupyterlab",
+    "anywidget",
+    "pandas",
+    "pyarrow",
+    "matplotlib",
+    "pydantic",
+    "cloudpickle",
+    "tqdm",
+)
 
 # Code is matched too, so that nothing in it is taken for a link.
 _LINK = re.compile(r"```.*?```|`[^`\n]*`|\[([^\[\]]*)\]\(([^)\s#:]+)(#[^)\s]*)?\)", re.DOTALL)
