@@ -88,6 +88,7 @@ class Past:
         # What a world has had at its latest time; its own lists are shorter in the past.
         self._requests: list[Request] = []
         self._fault_ends: dict[Fault, float] = {}
+        self._ahead: set[Fault] = set()  # faults that begin later in the record, and never end
 
     def follow(self, world: Any) -> Position:
         """Catch up with the simulation. Call it before and after time moves."""
@@ -104,6 +105,10 @@ class Past:
                     self._drop_future(world, at)
                 self._take_note(world, at)
             return at
+
+    def is_ahead(self, fault: Fault) -> bool:
+        """Return whether the rest of the record begins this fault, and leaves it in effect."""
+        return fault in self._ahead
 
     def _note_at(self, at: Position) -> _Note:
         place = bisect.bisect_right(self._moments, (at.now, at.inputs_done))
@@ -126,8 +131,13 @@ class Past:
 
     def _restore(self, world: Any, note: _Note) -> None:
         for fault in world._faults:
-            if fault not in note.faults:
-                fault._note_end(self._fault_ends.get(fault, world.now))
+            if fault in note.faults:
+                continue
+            if fault in self._fault_ends:
+                fault._note_end(self._fault_ends[fault])
+            else:
+                self._ahead.add(fault)
+        self._ahead.difference_update(note.faults)
         for fault, links in note.faults.items():
             if fault.end is not None:
                 self._fault_ends.setdefault(fault, fault.end)
@@ -152,3 +162,5 @@ class Past:
         del world._player.failures[note.failures :]
         world._player.rewind(at.now)
         self._fault_ends.clear()
+        while self._ahead:
+            self._ahead.pop()._note_end(at.now)

@@ -181,7 +181,8 @@ class World(BaseCluster):
 
         The run is repeated from its seed, with your faults and requests. Those after `time` still
         happen when time passes, until you change something: a new fault, request or schedule
-        replaces them. What `finish` did is taken back.
+        replaces them. So does undoing a fault that has not begun yet, as at the end of its `with`
+        block. What `finish` did is taken back.
 
         Args:
             time: Simulated seconds, from 0 to the latest time that the run has reached.
@@ -518,6 +519,14 @@ class World(BaseCluster):
     def link_faults(self) -> dict[Link, LinkEffect]:
         """Return the disturbed links as {(from, to): effect}; random faults are missing."""
         return dict(self._links)
+
+    def _undo(self, fault: Fault) -> None:
+        with self._changing:
+            self._past.follow(self)
+            if self._past.is_ahead(fault):
+                self._simulation.drop_future()
+                self._past.follow(self)
+            super()._undo(fault)
 
     def _note_others(self, states: Mapping[int, str], links: dict[Link, LinkEffect]) -> None:
         """Add nothing: only this object can disturb its cluster."""

@@ -92,6 +92,21 @@ def test_a_fault_that_has_ended_is_in_effect_again_and_can_be_undone() -> None:
         world.go_to(2.5)
 
 
+def test_a_block_that_ends_before_its_fault_began_takes_the_fault_back() -> None:
+    world, calm = sim.World(), sim.World()
+    world.run(1)
+    with world.isolate(1) as fault, world.pause(2):
+        world.run(1)
+        world.go_to(0.5)
+        world.go_to(1.5)
+        assert fault.active
+        world.go_to(0.5)
+        assert not fault.active
+    world.run(5)
+    calm.run(5.5)
+    assert (world.faults(), fault.end, world.trace_hash) == ([], 0.5, calm.trace_hash)
+
+
 def test_going_back_takes_finish_back() -> None:
     world = sim.run_world(seed=5, duration=1, schedule=at(0.5, "kill leader"))
     outcome = world.outcome
