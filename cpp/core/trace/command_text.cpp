@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "base/bytes.hpp"
@@ -19,8 +20,19 @@ bool contains(std::string_view text, std::string_view part) {
   return text.find(part) != std::string_view::npos;
 }
 
+// Quotes are escaped too, so that those of the text always enclose a key or a value.
 std::string shown(std::string_view bytes) {
-  return printable(bytes, kBytesShownMax);
+  std::string text;
+  for (const char letter : printable(bytes, kBytesShownMax)) {
+    text += letter == '"' ? std::string("\\x22") : std::string(1, letter);
+  }
+  return text;
+}
+
+// Adds quotes if the text could not be told from its neighbours without them.
+std::string as_word(const std::string& text) {
+  const bool is_word = !text.empty() && text.find_first_of(" ;") == std::string::npos;
+  return is_word ? text : '"' + text + '"';
 }
 
 // A Secret of Kubernetes may also be stored under a key of the user's choice, as JSON or YAML.
@@ -37,15 +49,24 @@ std::optional<std::string> secret_key_of(const kv::Command& command) {
       const std::size_t slash = access.key.find('/', kv::kSystemPrefix.size());
       found = printable(access.key, std::min(slash, kBytesShownMax - 1) + 1);
     } else if (contains(access.key, "/secrets/")) {
-      found = shown(access.key);
+      found = as_word(shown(access.key));
     }
   });
   return found;
 }
 
-// Whether the text needs no quotes to be told from its neighbours.
-bool is_word(std::string_view text) {
-  return !text.empty() && text.find_first_of(" ;\"") == std::string_view::npos;
+// kv::text_of quotes values and ranges, but not single keys. It shows all of them with one
+// function, which recognizes a key by its place in the command.
+std::string text_with_quoted_keys(const kv::Command& command) {
+  std::set<const char*> keys;
+  kv::for_each_access(command.operation, [&keys](const kv::KeyAccess& access) {
+    if (!access.to && !access.key.empty()) keys.insert(access.key.data());
+  });
+  const auto show = [&keys](std::string_view bytes) {
+    const std::string text = shown_unless_secret(bytes);
+    return !bytes.empty() && keys.contains(bytes.data()) ? as_word(text) : text;
+  };
+  return kv::text_of(command, show, kStepsShownMax);
 }
 
 std::string list_text(const std::vector<std::string_view>& commands) {
@@ -66,10 +87,9 @@ std::string command_text(std::string_view bytes) {
     return std::string(kv::name_of(command->operation)) + " " + *key + " (hidden)";
   }
   if (const auto* const put = command->as<kv::Put>(); put && !put->if_revision && !put->receipt) {
-    const std::string value = shown_unless_secret(put->value);
-    return "put " + shown(put->key) + " " + (is_word(value) ? value : '"' + value + '"');
+    return "put " + as_word(shown(put->key)) + " " + as_word(shown_unless_secret(put->value));
   }
-  std::string text = kv::text_of(*command, shown_unless_secret, kStepsShownMax);
+  std::string text = text_with_quoted_keys(*command);
   if (text.size() <= kCommandCharactersMax) return text;
   // Cut before a space, and thus not within a "…".
   return text.substr(0, text.rfind(' ', kCommandCharactersMax)) + " …";

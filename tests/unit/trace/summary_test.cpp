@@ -65,6 +65,15 @@ TEST(CommandText, IsShortAndSafeToPrint) {
   EXPECT_THAT(text, testing::EndsWith("x…; … 12 more"));
 }
 
+TEST(CommandText, ShowsWhereAKeyEnds) {
+  EXPECT_EQ(command_text(put("a b", "").view()), R"(put "a b" "")");
+  EXPECT_EQ(command_text(put("a", "b \"\"").view()), R"(put a "b \x22\x22")");
+  EXPECT_EQ(command_text(put("a b/secrets/c", "d").view()), R"(put "a b/secrets/c" (hidden))");
+  EXPECT_EQ(command_text(command(kv::Read{"a; b"}).view()), R"(read "a; b")");
+  const kv::Put conditional{.key = "a b", .value = "a b", .if_revision = Revision(1)};
+  EXPECT_THAT(command_text(command(conditional).view()), HasSubstr(R"(put "a b" "a b" )"));
+}
+
 TEST(Summary, HasNoSecretWhicheverMessageCarriesIt) {
   const std::string secret = "hunter2";
   const std::string user_key = std::string(kv::kUserPrefix) + secret;
