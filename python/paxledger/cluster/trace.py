@@ -51,6 +51,7 @@ class Trace:
         self._heartbeats = heartbeats
         self._halts: list[Row] = []
         self._rows: list[Row] = []
+        self._until = 0.0  # The seconds up to which the rows were last read.
         self._began_us = time.time_ns() // 1000
         self._began = cluster._now()  # The same moment, by the clock of the faults.
         endpoints = {node: db._connection.endpoint_of(node) for node in self.ids}
@@ -122,7 +123,7 @@ class Trace:
         cluster = self._cluster
         if cluster is None:
             return self._rows
-        end = self._seconds()
+        end = self._until = self._seconds()
         behind = self._catch_up(cluster, self.ids)
         rows, cuts = self._faults(cluster)
         for row in map(Row._make, self._tracer.events()):
@@ -219,6 +220,7 @@ class Trace:
             kinds = set(messages["name"]) or None
         options: dict[str, Any] = {"kinds": kinds, "axis": axis, "acceptors": acceptors}
         nodes = sorted({*self.ids, *map(int, messages["peer"])})
+        options["until"] = self._until
         return draw(events, begin, end, nodes=nodes, ax=ax, title=title, **options)
 
     def __str__(self) -> str:

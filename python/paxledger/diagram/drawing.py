@@ -7,6 +7,7 @@ its title, axes and legend. Then the layout is computed, and then the content is
 from __future__ import annotations
 
 import math
+import warnings
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
@@ -50,6 +51,7 @@ def draw(
     ax: Axes | None = None,
     title: str = "",
     clock: str = "time",
+    until: float = math.inf,
 ) -> Axes:
     """Draw the messages between nodes as arrows, with the values that they carry.
 
@@ -68,6 +70,8 @@ def draw(
         ax: Where to draw; by default in a new figure.
         title: The title. Like keys and values, it is plain text, never TeX.
         clock: What the x axis calls the time.
+        until: When the record of the events ends. The picture ends there at the latest. If it
+            begins only then, it is empty, and there is a warning.
 
     Raises:
         ValueError: An argument is invalid, or there is nothing to draw.
@@ -76,7 +80,14 @@ def draw(
         raise ValueError(f'the axis is "time" or "events", not {axis!r}')
     if acceptors and ax is not None and ax.get_subplotspec() is None:
         raise ValueError("the table of acceptors needs an `ax` that is a subplot")
+    is_beyond = begin is not None and begin >= until
+    if end is not None and not is_beyond:
+        end = min(end, until)
     scene = _scene_of(events, begin, end, nodes, _wanted(kinds), list(requests))
+    if is_beyond:
+        warnings.warn(f"the diagram is empty: nothing is known after {until:g} s", stacklevel=3)
+        scene = _Scene([], scene.first, scene.last, scene.lines, [], [], [], set(), 0.0)
+        acceptors = False
     is_own_figure = ax is None
     ax, table_ax = _make_axes(ax, scene, acceptors)
     _draw_frame(ax, scene, axis, title, clock)

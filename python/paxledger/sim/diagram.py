@@ -32,6 +32,7 @@ def draw(
         ax=ax,
         title=title,
         clock="simulated time",
+        until=world.now,
         **{"nodes": world.ids, **options},
     )
 

@@ -743,7 +743,7 @@ class World(BaseCluster):
 
         Args:
             begin: Simulated seconds.
-            end: By default now.
+            end: By default now, which is also the latest.
             nodes: The nodes or sites to draw; by default all.
             kinds: Which messages, such as ["Prepare", "Promise"]; by default all but heartbeats.
             axis: "time" is to scale, without long silences. "events" gives each event the same

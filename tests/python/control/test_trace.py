@@ -43,6 +43,8 @@ def test_a_trace_has_a_write_up_to_the_kill_and_the_election_after_it(lab_cluste
     assert set(applied["node"]) == {1, 2, 3}
     assert "applies block" in str(trace)
 
+    with pytest.warns(UserWarning, match="the diagram is empty"):
+        trace.diagram(1000, 1001)
     figure = trace.diagram(acceptors=True).figure
     figure.canvas.draw()  # It would fail if a value were read as TeX.
     plt.close(figure)

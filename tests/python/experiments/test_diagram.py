@@ -182,6 +182,15 @@ def test_a_trace_may_begin_in_the_middle_have_gaps_and_disagreeing_clocks() -> N
     assert not covered(axes)
 
 
+def test_nothing_is_drawn_for_a_time_that_has_not_run() -> None:
+    world = sim.World()
+    world.run(1)
+    assert world.diagram(0.5, 6).get_xlim()[1] == pytest.approx(1000)
+    with pytest.warns(UserWarning, match="the diagram is empty: nothing is known after 1 s"):
+        axes = world.diagram(5, 6, acceptors=True)
+    assert axes.figure.axes == [axes] and not any("leads" in text for text in texts_of(axes))
+
+
 def test_a_pause_with_a_duration_ends() -> None:
     world = sim.World()
     world._apply("pause", node=2, duration_us=100_000)
