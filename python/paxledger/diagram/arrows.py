@@ -94,9 +94,11 @@ def label_arrows(arrows: Sequence[Arrow], labels: Labels) -> None:
     if len(groups) > _LABELS_MAX:
         labels.left_out += len(groups)
         return
+    numbers = {id(arrow): number for number, arrow in enumerate(arrows)}
     for group in sorted(groups, key=lambda group: not _values(group[0].message.event)):
         spots = [spot for arrow in group for spot in _spots(arrow)]
-        labels.place(_texts(group[0].message.event), spots, color=group[0].colour)
+        own = [numbers[id(arrow)] for arrow in group]
+        labels.place_at_arrows(_texts(group[0].message.event), spots, own, group[0].colour)
 
 
 def _groups(arrows: Sequence[Arrow]) -> list[list[Arrow]]:
@@ -124,9 +126,10 @@ def _spots(arrow: Arrow) -> list[Spot]:
     tip, root = (arrow.start, arrow.end) if arrow.message.sent is None else (arrow.end, arrow.start)
     away = float(np.sign(tip[1] - root[1]))
     return [
-        Spot(tip, (shift, 7 * level * away), align, 40 + 3 * level + cost)
+        Spot(tip, (shift, 7 * level * away), align, 40 + 3 * level + cost, is_at_tip=True)
         for level in range(7)
-        for align, shift, cost in (("left", 6, 0), ("center", 0, 1), ("right", -10, 4))
+        for align, shift, cost in (("left", 8, 0), ("center", 0, 1), ("right", -10, 4))
+        if level or shift
     ]
 
 

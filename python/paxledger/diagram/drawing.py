@@ -294,8 +294,16 @@ def _draw_content(ax: Axes, scene: _Scene) -> None:
     write([*alarms, *faults, *heights, *states, *requests])
     label_arrows(arrows, labels)
     if labels.left_out:
-        words = "1 label has" if labels.left_out == 1 else f"{labels.left_out:,} labels have"
-        ax.annotate(
-            f"{words} no room", (1, 0), xycoords="axes fraction", xytext=(0, -26), ha="right",
-            va="center", textcoords="offset points", color=MUTED, fontsize=FONT, in_layout=False,
-        )  # fmt: skip
+        _note_left_out(ax, labels.left_out)
+
+
+def _note_left_out(ax: Axes, count: int) -> None:
+    """Count the missing labels beside the name of the axis, with advice if that fits."""
+    words = ("1 label has" if count == 1 else f"{count:,} labels have") + " no room"
+    note = ax.annotate(
+        f"{words}; pass begin= or end=", (1, 0), xycoords="axes fraction", xytext=(0, -26),
+        ha="right", va="center", textcoords="offset points", color=MUTED, fontsize=FONT,
+        in_layout=False,
+    )  # fmt: skip
+    if note.get_window_extent().x0 < ax.xaxis.label.get_window_extent().x1:
+        note.set_text(words)

@@ -3,12 +3,15 @@
 Each label offers some spots, and some texts from long to short. It gets the longest text that fits
 a free spot. So the caller decides what matters by the order of its calls. All labels are level, and
 all lengths are points from the lower left corner of the figure.
+
+A reader must be able to tell which arrow a label belongs to. So the label either lies on its arrow
+and touches no other, or it has a frame, and a line joins it to a dot that is on its arrow alone.
 """
 
 from __future__ import annotations
 
 import textwrap
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
@@ -29,6 +32,9 @@ _FAILURES_MAX = 300  # After so many labels without room, the picture is full.
 _SAMPLE_STEP = 4.0  # between the points that stand for a line
 _SAMPLES_MAX = 50_000
 _LEADER_FROM = 16.0  # a label that is further from its mark gets a line to it
+_DOT_ROOM = 3.5  # around a dot, in which no other arrow may be
+_JOIN = 8.0  # between a dot and its label
+_STYLE: dict[str, Any] = {"fontsize": FONT, "linespacing": 1.1, "ma": "center", **literal.LITERAL}
 
 
 class Spot(NamedTuple):
@@ -38,6 +44,7 @@ class Spot(NamedTuple):
     offset: Point = (0.0, 0.0)
     align: str = "center"  # "left", "center" or "right"
     cost: float = 0.0  # of a spot that is less good; covering 4 points of a line costs 1
+    is_at_tip: bool = False  # The point is the loose end of an arrow, which may have a cross.
 
 
 class Labels:
@@ -50,6 +57,8 @@ class Labels:
         self._frame = self._extents(ax)
         self._taken = np.empty((0, 4))  # left, bottom, right and top of each box
         self._lines = np.empty((0, 2))  # points on the arrows, which labels cover only if needed
+        self._owners = np.empty(0, dtype=int)  # the number of the arrow of each of these points
+        self._knows_all_lines = False
 
     def point(self, x: float, y: float) -> Point:
         """Return where a time and a node are."""
@@ -76,30 +85,85 @@ class Labels:
         self._taken = np.vstack([self._taken, self._extents(text)])
 
     def avoid(self, lines: Iterable[tuple[Point, Point]]) -> None:
-        """Prefer spots that these lines do not cross."""
-        samples, count = [self._lines], len(self._lines)
+        """Prefer spots that these arrows do not cross. They are numbered from 0."""
+        samples, count = [], 0
         for start, end in lines:
             steps = int(min(np.hypot(*np.subtract(end, start)), 2000) / _SAMPLE_STEP) + 2
             if (count := count + steps) > _SAMPLES_MAX:
                 break
             samples.append(np.linspace(start, end, steps))
-        self._lines = np.vstack(samples)
+        self._knows_all_lines = count <= _SAMPLES_MAX
+        if samples:
+            self._lines = np.vstack(samples)
+            self._owners = np.repeat(range(len(samples)), [len(each) for each in samples])
 
     def place(self, texts: Sequence[str], spots: Sequence[Spot], **style: Any) -> None:
         """Write the first of the texts that has room, or count the label in `left_out`.
 
         The texts must have passed `literal.line`.
         """
-        style = {"fontsize": FONT, "linespacing": 1.1, "ma": "center", **style, **literal.LITERAL}
+        style = {**_STYLE, **style}
+        if found := self._find(texts, spots, style, None):
+            text, spot, box = found
+            self._write(text, spot, box, style)
+            if abs(spot.offset[1]) - (box[3] - box[1]) / 2 + _GAP > _LEADER_FROM:
+                end = (spot.point[0], spot.point[1] + spot.offset[1])
+                self._join(spot.point, end, color=style["color"], lw=0.5, zorder=4)
+
+    def place_at_arrows(
+        self, texts: Sequence[str], spots: Sequence[Spot], arrows: Collection[int], colour: str
+    ) -> None:
+        """Write a label as `place` does, so that it clearly belongs to the arrows of these numbers.
+
+        The point of each spot must be on one of these arrows.
+        """
+        style = {**_STYLE, "color": colour}
+        others = self._lines[~np.isin(self._owners, list(arrows))]
+        if not (found := self._find(texts, spots, style, others)):
+            return
+        text, spot, box = found
+        if any(spot.offset):
+            frame = {"boxstyle": "round,pad=0.12", "fc": "white", "ec": colour, "lw": 0.5}
+            style["bbox"] = {**frame, "alpha": 0.92}
+            x, y = np.clip(spot.point, box[:2] + 2 * _GAP, box[2:] - 2 * _GAP)
+            dot = {"marker": "o", "markevery": [0], "ms": 0 if spot.is_at_tip else 3.5}
+            self._join(spot.point, (x, y), color=colour, lw=0.9, zorder=6.5, **dot)
+            ends = np.array([spot.point, (x, y)])
+            self._taken = np.vstack([self._taken, [*(ends.min(0) - 2), *(ends.max(0) + 2)]])
+        self._write(text, spot, box, style)
+
+    def _find(
+        self,
+        texts: Sequence[str],
+        spots: Sequence[Spot],
+        style: dict[str, Any],
+        others: np.ndarray | None,
+    ) -> tuple[str, Spot, np.ndarray] | None:
+        """Return the first text that has room, with its best spot and its box.
+
+        `others` has the points of the arrows to which the label must not seem to belong.
+        """
         for text in texts if self.left_out < _FAILURES_MAX else ():
             width, height = self._size(text, style)
-            boxes = [(spot, _box(spot, width, height)) for spot in spots]
-            if free := [(spot, box) for spot, box in boxes if self._is_free(box)]:
-                spot, box = min(free, key=lambda each: each[0].cost + self._covered(each[1]))
-                self._taken = np.vstack([self._taken, box])
-                self._write(text, spot, height, style)
-                return
+            free = [
+                (spot, box)
+                for spot in spots
+                if self._is_free(box := _box(spot, width, height))
+                if others is None or self._is_clear(spot, box, others)
+            ]
+            if free:
+                spot, box = min(free, key=lambda each: each[0].cost + _inside(self._lines, each[1]))
+                return text, spot, box
         self.left_out += 1
+        return None
+
+    def _is_clear(self, spot: Spot, box: np.ndarray, others: np.ndarray) -> bool:
+        if not any(spot.offset):
+            return self._knows_all_lines and not _inside(others, box)
+        if spot.is_at_tip:
+            return True
+        dot = np.array([*np.subtract(spot.point, _DOT_ROOM), *np.add(spot.point, _DOT_ROOM)])
+        return self._is_free(dot) and not _inside(others, dot)
 
     def _size(self, text: str, style: dict[str, Any]) -> Point:
         probe = Text(0, 0, text, figure=self.ax.figure, **style)
@@ -115,10 +179,8 @@ class Labels:
         apart = (self._taken[:, :2] >= box[2:]) | (self._taken[:, 2:] <= box[:2])
         return bool(apart.any(axis=1).all())
 
-    def _covered(self, box: np.ndarray) -> int:
-        return int(((self._lines > box[:2]) & (self._lines < box[2:])).all(axis=1).sum())
-
-    def _write(self, text: str, spot: Spot, height: float, style: dict[str, Any]) -> None:
+    def _write(self, text: str, spot: Spot, box: np.ndarray, style: dict[str, Any]) -> None:
+        self._taken = np.vstack([self._taken, box])
         paper = {"boxstyle": "round,pad=0.12", "fc": "white", "ec": "none", "alpha": 0.92}
         anchor = self.data(spot.point)
         self.ax.annotate(
@@ -126,9 +188,15 @@ class Labels:
             va="center", annotation_clip=False, in_layout=False, zorder=7,
             **{"bbox": paper, **style},
         )  # fmt: skip
-        if abs(spot.offset[1]) - height / 2 > _LEADER_FROM:
-            _, y = self.data((spot.point[0], spot.point[1] + spot.offset[1]))
-            self.ax.plot([anchor[0]] * 2, [anchor[1], y], color=style["color"], lw=0.5, zorder=4)
+
+    def _join(self, start: Point, end: Point, **style: Any) -> None:
+        self.ax.plot(*zip(self.data(start), self.data(end), strict=True), **style)
+
+
+def _inside(points: np.ndarray, box: np.ndarray) -> int:
+    """Return how many of the points are in the box."""
+    x, y = points.T
+    return int(np.count_nonzero((x > box[0]) & (x < box[2]) & (y > box[1]) & (y < box[3])))
 
 
 def _box(spot: Spot, width: float, height: float) -> np.ndarray:
@@ -160,10 +228,10 @@ def beside(point: Point, *, above: bool, lines: int = 1) -> list[Spot]:
 
 
 def along(start: Point, end: Point) -> list[Spot]:
-    """Return the spots on an arrow."""
+    """Return the spots on an arrow, and beside it."""
     spots = []
     for share in np.linspace(0.1, 0.9, 17):
         x, y = np.add(start, share * np.subtract(end, start))
-        for align, shift, cost in (("center", 0, 0), ("left", -6, 25), ("right", 6, 25)):
+        for align, shift, cost in (("center", 0, 0), ("left", _JOIN, 25), ("right", -_JOIN, 25)):
             spots.append(Spot((x, y), (shift, 0), align, cost + 12 * abs(share - 0.5)))
     return spots

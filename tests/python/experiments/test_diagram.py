@@ -20,6 +20,8 @@ from paxledger.sim import Event
 matplotlib.use("Agg")
 
 from matplotlib import pyplot  # noqa: E402
+from matplotlib.path import Path  # noqa: E402
+from matplotlib.transforms import Bbox  # noqa: E402
 
 NOTEBOOK = ROOT / "examples/04_consensus_step_by_step.ipynb"
 SLOW = sim.Network(latency=(0.01, 0.02))
@@ -117,20 +119,46 @@ def test_no_label_covers_another_in_the_axes_of_a_user(
     assert not covered(ax)
 
 
+@pytest.mark.parametrize("writes", [2, 9])
+def test_a_label_touches_only_its_own_arrow_or_is_joined_to_it(writes: int) -> None:
+    events = []
+    for slot in range(1, writes + 1):
+        events += message(slot, slot + 0.4, 1, 2, id=slot, name="Accept", slot=slot)
+        events += message(slot + 0.5, slot + 0.9, 2, 1, id=slot, name="Accepted", slot=slot)
+    axes = draw(events)
+    axes.figure.draw_without_rendering()
+    names = [f"{name} [{n}]" for n in range(1, writes + 1) for name in ("Accept", "Accepted")]
+    shafts = [patch.get_path().vertices[:3] for patch in axes.patches]
+    paths = [Path(axes.transData.transform(shaft)) for shaft in shafts]
+    dots = [line.get_xydata()[0] for line in axes.lines if line.get_markevery()]
+    assert len(axes.texts) == len(names) and bool(dots) == (writes == 9)
+    for text in axes.texts:
+        box = text.get_window_extent()
+        if any(tuple(dot) == pytest.approx(text.xy) for dot in dots):
+            middle = axes.transData.transform(text.xy)
+            box = Bbox([middle - 2, middle + 2])
+        touched = [
+            name
+            for name, path in zip(names, paths, strict=True)
+            if path.intersects_bbox(box, filled=False)
+        ]
+        assert touched == [text.get_text().replace("\n", " ")]
+
+
 def test_blocks_that_are_applied_together_share_a_label() -> None:
     blocks = [event(1.0, "block", 1, slot=slot) for slot in (4, 5)]
     blocks += [event(1.05 + slot / 1e5, "block", 2, slot=slot) for slot in (2, 3, 4, 5, 9)]
     assert texts_of(draw(blocks)) == ["4, 5", "2–5, 9"]
 
 
-@pytest.mark.parametrize(("count", "has_labels"), [(30, True), (200, False)])
+@pytest.mark.parametrize(("count", "has_labels"), [(120, True), (200, False)])
 def test_a_full_picture_says_how_many_labels_are_missing(count: int, has_labels: bool) -> None:
     accepts = [
-        message(0.001, 0.002, 1, 2, id=slot, name="Accept", slot=slot, commands="put a b")
+        message(slot, slot + 9, 1, 2, id=slot, name="Accept", slot=slot, commands="put a b")
         for slot in range(1, count + 1)
     ]
     *labels, note = texts_of(draw(itertools.chain(*accepts)))
-    assert note == f"{count - len(labels)} labels have no room"
+    assert note == f"{count - len(labels)} labels have no room; pass begin= or end="
     assert bool(labels) == has_labels
 
 
