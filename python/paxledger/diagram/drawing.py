@@ -23,7 +23,7 @@ from paxledger.diagram.labels import Labels
 from paxledger.diagram.marks import LANE_POINTS, Marks, Request, Words, marked_faults
 from paxledger.diagram.rows import Row, clock_shifts, rows_of, shifted, transfers_of
 from paxledger.diagram.story import Message, disputed_slots, messages_of, spans_of
-from paxledger.diagram.style import COLOURS, FONT, INK, KINDS, LEADS, MUTED, QUIET
+from paxledger.diagram.style import COLOURS, FONT, GOOD, INK, KINDS, LEADS, MUTED, QUIET
 from paxledger.diagram.time_axis import TimeAxis
 from paxledger.figures import literal
 from paxledger.figures.svg import SvgFigure
@@ -123,8 +123,12 @@ class _Scene:
 
     def mark_times(self) -> list[float]:
         """Return the times of all that is drawn, except messages."""
-        asked = [time for each in self.requests for time in (each.start, each.end)]
-        times = [row.time for row in self.marked] + [t * 1000 for t in asked if t is not None]
+        return [row.time for row in self.marked] + self.request_times()
+
+    def request_times(self) -> list[float]:
+        """Return the times of the requests and answers that are drawn."""
+        asked = [each for each in self.requests if each.node in self.lines]
+        times = [t * 1000 for each in asked for t in (each.start, each.end) if t is not None]
         return [time for time in times if self.first <= time <= self.last]
 
 
@@ -261,6 +265,9 @@ def _legend(scene: _Scene) -> list[Line2D]:
     ]
     entries.append({"color": LEADS, "lw": 7, "alpha": 0.6, "label": "leads"})
     entries.append({"color": INK, "marker": "s", "lw": 0, "label": "block applied (height)"})
+    if scene.request_times():
+        entries.append({"color": GOOD, "marker": "v", "lw": 0, "label": "request"})
+        entries.append({"color": GOOD, "marker": "^", "lw": 0, "label": "answer"})
     if any(message.lost for message in scene.messages):
         entries.append({"color": INK, "marker": "x", "lw": 0, "label": "lost"})
     if any(len(message.times) == 1 and not message.lost for message in scene.messages):

@@ -11,6 +11,8 @@ from dataclasses import dataclass
 from itertools import groupby
 from typing import Any, NamedTuple, Protocol
 
+from matplotlib.transforms import offset_copy
+
 from paxledger.diagram.labels import Labels, Spot, beside
 from paxledger.diagram.rows import Row
 from paxledger.diagram.story import DOWN, Span
@@ -25,6 +27,7 @@ _WORDS_MAX = 110
 _KEY_MAX = 32
 _COMMANDS_MAX = 40
 _TOGETHER_POINTS = 16  # Blocks that are closer share a label.
+_REQUEST_LIFT_POINTS = 8.0  # An answer comes when its block is applied, whose mark is on the line.
 _OUTLINED_MAX = 300  # The white edges of more marks would hide their colour.
 _SPAN_STYLES: dict[str, list[dict[str, Any]]] = {
     "down": [
@@ -158,7 +161,7 @@ class Marks:
                 places.setdefault(("^", colour), []).append((end * 1000, node))
                 answered.append(self._note(end * 1000, node, text, colour, above=True))
         for (marker, colour), marked in places.items():
-            self._mark(marked, marker, colour, 8, below_others=True)
+            self._mark(marked, marker, colour, 9, lift=_REQUEST_LIFT_POINTS)
         return asked + answered
 
     def _point(self, time: float, node: int) -> tuple[float, float]:
@@ -171,13 +174,18 @@ class Marks:
         colour: str,
         size: float,
         *,
-        below_others: bool = False,
+        lift: float = 0.0,
     ) -> None:
-        self.labels.ax.plot(
+        """Draw marks on the lines of the nodes, or so many points above them."""
+        ax = self.labels.ax
+        lifted = offset_copy(ax.transData, ax.figure.figure, y=lift, units="points")
+        if lift:
+            points = [self._point(*place) for place in places]
+            self.labels.keep_free([(x, y + lift) for x, y in points], size / 2 - 1)
+        ax.plot(
             [time for time, _ in places], [self.lines[node] for _, node in places], marker,
-            color=colour, ms=size + 3 * below_others, mec="white",
-            mew=0.6 if len(places) < _OUTLINED_MAX else 0,
-            zorder=5 if below_others else 6, clip_on=False, in_layout=False,
+            color=colour, ms=size, mec="white", mew=0.6 if len(places) < _OUTLINED_MAX else 0,
+            transform=lifted, zorder=6, clip_on=False, in_layout=False,
         )  # fmt: skip
 
     def _note(

@@ -210,6 +210,20 @@ def test_a_trace_may_begin_in_the_middle_have_gaps_and_disagreeing_clocks() -> N
     assert not covered(axes)
 
 
+def test_an_answer_is_not_hidden_by_its_block_and_is_in_the_legend() -> None:
+    world = sim.World(network=SLOW)
+    world.put(world.wait_for_leader(), "alice", "555-0100")
+    world.run(0.3)
+    axes = world.diagram()
+    axes.figure.draw_without_rendering()
+    marks = {line.get_marker(): line for line in axes.lines if line.get_xydata().size}
+    (answer,) = marks["^"].get_transform().transform(marks["^"].get_xydata())
+    blocks = axes.transData.transform(marks["s"].get_xydata())
+    radii = (marks["^"].get_markersize() + marks["s"].get_markersize()) / 2 * axes.figure.dpi / 72
+    assert abs(blocks - answer).max(axis=1).min() >= radii
+    assert {"request", "answer"} <= {text.get_text() for text in axes.get_legend().get_texts()}
+
+
 def test_nothing_is_drawn_for_a_time_that_has_not_run() -> None:
     world = sim.World()
     world.run(1)
