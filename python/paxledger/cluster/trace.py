@@ -87,6 +87,9 @@ class Trace:
         cluster = self._cluster
         if cluster is None or action not in trace_rows.HALTS:
             yield
+            if cluster is not None and action == "wipe":
+                wiped = Row(self._seconds(), "fault", node, name="lose_disk", text=f"wipe {node}")
+                self._halts.append(wiped)
             return
         self._catch_up(cluster, [node])
         was_running = cluster._states()[node] != "stopped"

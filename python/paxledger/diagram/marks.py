@@ -34,11 +34,12 @@ _SPAN_STYLES: dict[str, list[dict[str, Any]]] = {
         {"color": "white", "lw": 4, "zorder": 2.1},
         {"color": "#AAAAAA", "lw": 1, "ls": (0, (1, 3)), "zorder": 2.2},
     ],
+    "harmed": [],
     "paused": [{"color": "#8FA3B0", "lw": 7, "alpha": 0.75, "zorder": 2.3}],
     "leading": [{"color": LEADS, "lw": 9, "alpha": 0.6, "zorder": 1.5}],
     "gap": [{"color": MUTED, "lw": 7, "ls": (0, (0.2, 0.4)), "zorder": 2.3}],
 }
-_SPAN_INKS = {"down": FAULT, "paused": MUTED, "leading": LEADS_INK, "gap": MUTED}
+_SPAN_INKS = {"down": FAULT, "harmed": FAULT, "paused": MUTED, "leading": LEADS_INK, "gap": MUTED}
 
 
 class Request(Protocol):
@@ -97,7 +98,7 @@ class Marks:
                 ax.plot(times, [self.lines[node]] * 2, solid_capstyle="butt", **style)
             if state == "down" and begin < self.first:
                 text = "down"
-            elif state == "down":
+            elif state in ("down", "harmed"):
                 downs.append((begin, node))
             words.append(self._note(times[0], node, text, _SPAN_INKS[state]))
             if state == "down" and end <= self.last:

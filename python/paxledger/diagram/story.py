@@ -15,7 +15,7 @@ DOWN = {
     "stop": "stop",
     "crash": "crash",
     "damage": "damage",
-    "lose_disk": "disk lost",
+    "lose_disk": "wipe",
     "disk failed": "disk failed",
     "too old": "too old",
     "cannot start": "cannot start",
@@ -40,7 +40,10 @@ class Message:
 
 
 class Span(NamedTuple):
-    """A time in which a node was "down", "paused" or "leading", or its trace had a "gap"."""
+    """A time in which a node was "down", "paused" or "leading", or its trace had a "gap".
+
+    "harmed" is the instant in which a node that was already down lost data.
+    """
 
     state: str
     node: int
@@ -90,6 +93,8 @@ def spans_of(rows: Iterable[Row]) -> list[Span]:
         elif row.event == "gap":
             since = last_seen.get(row.node, row.time)
             spans.append(Span("gap", row.node, since, row.time, "not traced"))
+        elif fault in ("lose_disk", "damage") and ("down", row.node) in lasting:
+            spans.append(Span("harmed", row.node, row.time, row.time, DOWN[fault]))
         elif fault in DOWN:
             end("leading", row.node, row.time)
             end("paused", row.node, row.time)

@@ -82,6 +82,13 @@ def test_a_trace_may_begin_before_its_nodes_and_ends_with_its_cluster() -> None:
     assert "put alice 1" in set(events["commands"])
 
 
+def test_a_trace_has_the_wipe_of_a_node() -> None:
+    with Cluster(nodes=1) as cluster, cluster.trace() as trace:
+        cluster.stop(1)
+        cluster.wipe(1)
+    assert trace.events.query("event == 'fault'")["text"].tolist() == ["stop 1", "wipe 1"]
+
+
 def test_a_node_of_an_older_release_gives_a_clear_error() -> None:
     cluster = Cluster(nodes=1)
     done = threading.Event()

@@ -224,6 +224,18 @@ def test_an_answer_is_not_hidden_by_its_block_and_is_in_the_legend() -> None:
     assert {"request", "answer"} <= {text.get_text() for text in axes.get_legend().get_texts()}
 
 
+def test_the_wipe_of_a_stopped_node_is_drawn() -> None:
+    world = sim.World()
+    world.run(1)
+    world.kill(2)
+    world.wipe(2)
+    world.start(2)
+    world.wipe(3)
+    world.run(0.001)
+    words = [text for text in texts_of(world.diagram(0.99)) if text in ("kill", "wipe", "start")]
+    assert sorted(words) == ["kill", "start", "wipe", "wipe"]
+
+
 def test_nothing_is_drawn_for_a_time_that_has_not_run() -> None:
     world = sim.World()
     world.run(1)
