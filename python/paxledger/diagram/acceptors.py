@@ -10,7 +10,7 @@ from matplotlib.patches import Rectangle
 from matplotlib.text import Text
 
 from paxledger.diagram.labels import two_lines
-from paxledger.diagram.rows import Row
+from paxledger.diagram.rows import Row, unescaped
 from paxledger.diagram.story import DOWN
 from paxledger.diagram.style import FAULT, FONT, INK, MUTED
 from paxledger.figures import literal
@@ -118,7 +118,7 @@ def _draw_cell(
     ax.add_artist(Rectangle((left, line), width, 1, fc=paper, ec="#C8CCD0", lw=0.6, clip_on=False))
     if held is None:
         return
-    lines = two_lines(held.commands, max(1, int(width / (0.62 * FONT))))
+    lines = two_lines(unescaped(held.commands), max(1, int(width / (0.62 * FONT))))
     ink = FAULT if is_disputed and is_applied else INK
     _write(ax, left, line + 0.36, lines, width, color=ink)
     states = [f"accepted in {held.ballot}"] if held.ballot else []

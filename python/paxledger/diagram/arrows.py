@@ -10,7 +10,7 @@ from matplotlib.collections import LineCollection
 from matplotlib.patches import FancyArrowPatch
 
 from paxledger.diagram.labels import Labels, Point, Spot, along, two_lines
-from paxledger.diagram.rows import Row
+from paxledger.diagram.rows import Row, unescaped
 from paxledger.diagram.story import Message
 from paxledger.diagram.style import COLOURS, INK, QUIET
 from paxledger.figures import literal
@@ -149,13 +149,14 @@ def _texts(event: Row) -> list[str]:
 def _values(event: Row) -> list[str]:
     """Return the lines for the commands that a message carries, or that a Promise reports."""
     if event.commands:
-        return two_lines(event.commands, _COMMANDS_MAX)
+        return two_lines(unescaped(event.commands), _COMMANDS_MAX)
     if len(event.reported) == 1:
         slot, ballot, commands = event.reported[0]
         head = literal.line(f"reports [{slot}] of {ballot}:", _COMMANDS_MAX)
-        return [head, *two_lines(commands, _COMMANDS_MAX)]
+        return [head, *two_lines(unescaped(commands), _COMMANDS_MAX)]
     lines = [
-        literal.line(f"[{slot}] {ballot}: ", _COMMANDS_MAX) + literal.line(commands, _COMMANDS_MAX)
+        literal.line(f"[{slot}] {ballot}: ", _COMMANDS_MAX)
+        + literal.line(unescaped(commands), _COMMANDS_MAX)
         for slot, ballot, commands in event.reported[-_REPORTED_MAX:]
     ]
     earlier = len(event.reported) - len(lines)

@@ -14,7 +14,7 @@ from typing import Any, NamedTuple, Protocol
 from matplotlib.transforms import offset_copy
 
 from paxledger.diagram.labels import Labels, Spot, beside
-from paxledger.diagram.rows import Row
+from paxledger.diagram.rows import Row, unescaped
 from paxledger.diagram.story import DOWN, Span
 from paxledger.diagram.style import FAULT, FONT, GOOD, INK, LEADS, LEADS_INK, MUTED
 from paxledger.figures import literal
@@ -197,7 +197,8 @@ class Marks:
 
     def _alarm(self, block: Row) -> Words:
         head = f"chosen for slot {block.slot}:"
-        texts = [f"{head}\n{literal.line(block.commands, most)}" for most in (_COMMANDS_MAX, 20)]
+        commands = unescaped(block.commands)
+        texts = [f"{head}\n{literal.line(commands, most)}" for most in (_COMMANDS_MAX, 20)]
         frame = {"boxstyle": "round,pad=0.15", "fc": "#FDECEF", "ec": FAULT, "lw": 0.8}
         style = {"color": FAULT, "fontweight": "bold", "fontsize": FONT + 1, "bbox": frame}
         return Words(texts, beside(self._point(block.time, block.node), above=True, lines=3), style)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict, deque
 from collections.abc import Iterable
 from typing import Any, NamedTuple
@@ -45,6 +46,13 @@ def _row_of(event: Any) -> Row:
     # An empty cell of a table that was read from a file is NaN.
     cells = ((getattr(event, name, empty), empty) for name, empty in Row._field_defaults.items())
     return Row._make([*needed, *(empty if cell != cell else cell for cell, empty in cells)])
+
+
+def unescaped(commands: str) -> str:
+    """Return commands with the letters that their escapes stand for, as a request shows its key."""
+    escaped = commands.encode(errors="surrogateescape")
+    raw = re.sub(rb"\\x([0-9a-f]{2})", lambda found: bytes([int(found[1], 16)]), escaped)
+    return raw.decode(errors="surrogateescape")
 
 
 def transfers_of(rows: Iterable[Row]) -> list[Transfer]:

@@ -236,6 +236,16 @@ def test_the_wipe_of_a_stopped_node_is_drawn() -> None:
     assert sorted(words) == ["kill", "start", "wipe", "wipe"]
 
 
+@pytest.mark.parametrize(("key", "shown"), [("größe", "größe"), ("東京\n", r"\u6771\u4eac\n")])
+def test_a_key_looks_the_same_in_the_whole_diagram(key: str, shown: str) -> None:
+    world = sim.World(network=SLOW)
+    begin = world.put(world.wait_for_leader(), key, "v").start
+    world.run(0.2)
+    axes = world.diagram(begin, acceptors=True)
+    assert f"put {shown}" in texts_of(axes) and f"put {shown} v" in table_of(axes)
+    assert any(text.endswith(f"]\nput {shown} v") for text in texts_of(axes))
+
+
 def test_nothing_is_drawn_for_a_time_that_has_not_run() -> None:
     world = sim.World()
     world.run(1)
