@@ -216,10 +216,16 @@ def faults_of(raw: Sequence[RawFault]) -> list[dict[str, Any]]:
                 "end": _cleared(time, fault, parsed[place + 1 :]),
                 "kind": label if label in (*FAULTS, "wrong_mtu") else kind,
                 "nodes": " ".join(map(str, sorted(nodes))),
-                "text": words.replace(" node ", " "),
+                "text": _text_of(kind, words),
             }
         )
     return rows
+
+
+def _text_of(kind: str, words: str) -> str:
+    """Return the simulator's words for a fault as those of a schedule."""
+    text = words.replace(" node ", " ")
+    return text.replace(kind, "wipe", 1) if kind == "lose_disk" else text
 
 
 def _cleared(

@@ -308,6 +308,11 @@ def test_without_the_extra_the_import_says_what_to_install(module: str) -> None:
     assert "pip install pandas pyarrow matplotlib pydantic" in last
 
 
+def test_a_wipe_is_recorded_in_the_words_of_a_schedule() -> None:
+    faults = sim.run(duration=1, schedule=at(0.5, "wipe 1")).faults
+    assert faults[["kind", "text"]].values.tolist() == [["lose_disk", "wipe 1"]]
+
+
 def lose_two_disks(world: Any) -> None:
     world.wipe(1)
     world.wipe(2)
