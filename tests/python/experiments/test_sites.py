@@ -156,6 +156,7 @@ def test_a_workload_takes_sites(live):
     with pytest.raises(ValueError, match="unknown site: 'north'; the sites are east, west"):
         lab.start(live, lab.Workload(nodes="north"))
     assert lab.Workload(nodes={2}).nodes == lab.Workload(nodes=["2"]).nodes == (2,)
+    assert lab.Workload(nodes=2).nodes == (2,)
 
 
 def test_the_clients_of_a_run_have_their_sessions_when_the_clock_starts(live, monkeypatch):

@@ -6,6 +6,7 @@ import json
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
 from itertools import accumulate
+from numbers import Integral
 from random import Random
 from typing import Any, Literal, NamedTuple
 
@@ -49,7 +50,7 @@ class Workload(BaseModel):
         value_bytes: The size of each value.
         prefix: What each key starts with.
         consistency: The consistency of the reads: "linearizable", "local" or "ledger".
-        nodes: The nodes that the clients know: a site, or a list of ids and sites. None for all.
+        nodes: The nodes that the clients know: an id, a site, or a list of them. None for all.
         timeout: Seconds after which a request fails.
 
     Example:
@@ -75,9 +76,9 @@ class Workload(BaseModel):
     @field_validator("nodes", mode="before")
     @classmethod
     def _as_tuple(cls, nodes: Any) -> Any:
-        if not isinstance(nodes, Iterable):
+        names = [nodes] if isinstance(nodes, str | Integral) else nodes
+        if isinstance(nodes, bool) or not isinstance(names, Iterable):
             return nodes
-        names = [nodes] if isinstance(nodes, str) else nodes
         return tuple(int(each) if str(each).isdecimal() else each for each in names)
 
     def operation(self, random: Random) -> Operation:
