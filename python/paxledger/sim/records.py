@@ -152,6 +152,22 @@ def operations_of(columns: Mapping[str, Sequence[Any]], now: float) -> dict[str,
     }
 
 
+def sessions_blocked(
+    plan: Mapping[str, Any], faults: Sequence[RawFault], starts: Iterable[float], duration: float
+) -> dict[str, list[float]]:
+    """Return the metadata for the time in which a fault kept all writers from opening a session.
+
+    It is empty if the first of the requests, which began at `starts`, came about as soon as without
+    a fault: after the first election, and a client's time to think.
+    """
+    work = plan["work"]
+    if not (faults and work["clients"] and work["operations"] and work["reads_percent"] < 100):
+        return {}
+    begin, end = faults[0][0], min(duration, min(starts, default=duration))
+    usual = (plan["timing"]["election_timeout_us"] + work["think_us_max"]) / 1e6
+    return {"sessions_blocked": [begin, end]} if end > max(begin, usual) else {}
+
+
 def heights_of(columns: Mapping[str, Sequence[Any]]) -> dict[str, list[Any]]:
     """Return the table of heights; paused and stopped nodes do not answer."""
     silent = [state != "running" for state in columns["state"]]

@@ -19,7 +19,7 @@ from paxledger.lab.experiments.stalls import find_stalls
 from paxledger.lab.experiments.workload import Workload
 from paxledger.lab.schedule import Action
 from paxledger.sim.plan import Clients, Network, Timing
-from paxledger.sim.records import WRITES, faults_of, operations_of
+from paxledger.sim.records import WRITES, faults_of, operations_of, sessions_blocked
 from paxledger.sim.world import World
 
 Measure = Callable[[World], Mapping[str, Any]]
@@ -203,7 +203,8 @@ def measure_run(world: World) -> dict[str, Any]:
     gaps = gaps_after(faults, [start for start, _ in writes], [end for _, end in writes])
     operations = pd.DataFrame(operations_of(columns, world.now))
     operations["latency"] = operations["end"] - operations["start"]
-    stalls = find_stalls(operations, duration, None, {"plan": world.plan})
+    blocked = sessions_blocked(world.plan, world._simulation.faults(), columns["start"], duration)
+    stalls = find_stalls(operations, duration, None, {"plan": world.plan, **blocked})
     spans = [span for span in world.leaderships() if span["start"] < duration]
     between = [after["start"] - before["end"] for before, after in itertools.pairwise(spans)]
     return {

@@ -716,8 +716,10 @@ class World(BaseCluster):
         if duration <= 0:
             raise ValueError("nothing has happened yet; run the world first")
         outcome = self._outcome or {"verdict": "unfinished", "trace_hash": self.trace_hash}
+        starts = self._simulation.operations()["start"]
         return {
             **outcome,
+            **records.sessions_blocked(self.plan, self._simulation.faults(), starts, duration),
             "failure": self.failure or outcome.get("failure", ""),
             "duration": duration,
             "seed": self.seed,

@@ -313,6 +313,19 @@ def test_a_wipe_is_recorded_in_the_words_of_a_schedule() -> None:
     assert faults[["kind", "text"]].values.tolist() == [["lose_disk", "wipe 1"]]
 
 
+@pytest.mark.parametrize(
+    ("action", "lasts", "stall"),
+    [("partition 1 | 2 | 3", 1.0, 1.0), ("kill all", None, 1.5), ("kill 3", None, 0.0)],
+)
+def test_an_outage_from_the_start_is_a_stall(
+    action: str, lasts: float | None, stall: float
+) -> None:
+    world = sim.run_world(duration=1.5, schedule=at(0, action, duration=lasts))
+    stalls = world.result().stalls()
+    assert stalls["start"].tolist() == ([0.0] if stall else [])
+    assert stall <= stalls["length"].sum() == sim.measure_run(world)["stall"] < stall + 0.5
+
+
 def lose_two_disks(world: Any) -> None:
     world.wipe(1)
     world.wipe(2)

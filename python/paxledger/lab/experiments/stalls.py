@@ -2,6 +2,9 @@
 
 Only the requests count. The schedule does not, because a stall can begin long after its fault, or
 without any. But the round trips between the sites of a healthy cluster are not a stall.
+
+Simulated clients record nothing until they have a session. If a fault keeps them from opening one,
+the metadata has that time as `sessions_blocked`, which counts as a write that waited.
 """
 
 from __future__ import annotations
@@ -26,7 +29,11 @@ def find_stalls(
     metadata: Mapping[str, Any] | None = None,
 ) -> pd.DataFrame:
     """Return `start`, `end` and `length` of each stall; see `Result.stalls`."""
-    writes = operations[operations["kind"] != "get"].sort_values("end")
+    writes = operations[operations["kind"] != "get"]
+    if blocked := (metadata or {}).get("sessions_blocked"):
+        wait = pd.DataFrame([blocked], columns=["start", "end"]).assign(outcome="timeout")
+        writes = wait if writes.empty else pd.concat([wait, writes], ignore_index=True)
+    writes = writes.sort_values("end")
     succeeded = writes["outcome"] == "ok"
     if longer_than is None:
         quick = (
