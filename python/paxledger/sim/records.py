@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Mapping, Sequence
-from itertools import chain
+from itertools import chain, compress
 from typing import Any, NamedTuple
 
 from paxledger import _core
@@ -150,6 +150,20 @@ def operations_of(columns: Mapping[str, Sequence[Any]], now: float) -> dict[str,
         "workload": [f"client {client}" for client in columns["client"]],
         "node": list(columns["node"]),
     }
+
+
+def without_young(
+    columns: Mapping[str, Sequence[Any]], plan: Mapping[str, Any], now: float
+) -> dict[str, list[Any]]:
+    """Leave out the requests that are under way, and younger than the timeout of the clients."""
+    sites = plan["network"].get("sites", ())
+    round_trip_us = max((each for site in sites for each in site["round_trips_us"]), default=0)
+    oldest = now - plan["work"]["timeout_ms_max"] / 1e3 - 4 * round_trip_us / 1e6
+    kept = [
+        code != "unfinished" or start <= oldest
+        for code, start in zip(columns["outcome"], columns["start"], strict=True)
+    ]
+    return {name: list(compress(cells, kept)) for name, cells in columns.items()}
 
 
 def sessions_blocked(

@@ -702,10 +702,15 @@ class World(BaseCluster):
         """Return data frames and plots like those of a live experiment.
 
         `metadata` has the plan, and after `finish` also `verdict`, `failure` and `trace_hash`.
+        Before `finish`, a request that is under way is left out until it is older than the timeout
+        of `Clients`.
         """
+        requests = self._simulation.operations()
+        if not self._outcome:
+            requests = records.without_young(requests, self.plan, self.now)
         return Result(
             metadata=self._metadata(),
-            operations=records.operations_of(self._simulation.operations(), self.now),
+            operations=records.operations_of(requests, self.now),
             faults=records.faults_of(self._simulation.faults()),
             heights=records.heights_of(self._simulation.heights()),
             leaders=self.leaderships(),

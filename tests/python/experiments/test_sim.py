@@ -326,6 +326,15 @@ def test_an_outage_from_the_start_is_a_stall(
     assert stall <= stalls["length"].sum() == sim.measure_run(world)["stall"] < stall + 0.5
 
 
+def test_a_request_that_is_under_way_is_not_a_failure_until_it_is_late(world: sim.World) -> None:
+    world.isolate(1)
+    world.put(1, "alice", "555-0100")
+    world.run(0.01)
+    assert world.result().operations.empty
+    world.run(0.5)
+    assert world.result().operations["outcome"].tolist() == ["unknown"]
+
+
 def lose_two_disks(world: Any) -> None:
     world.wipe(1)
     world.wipe(2)
