@@ -193,3 +193,25 @@ def test_a_cluster_that_was_not_started_says_so():
                 call()
     finally:
         cluster.close()
+
+
+@pytest.mark.quick
+def test_the_credentials_of_a_user_beside_the_data_give_only_the_rights_of_that_user(file):
+    def run(*words):
+        return subprocess.run([COMMAND, "-f", file, *words], check=True, capture_output=True).stdout
+
+    run("up", "--nodes", "1", "--secure")
+    run("put", "k", "v")
+    run("down")
+    owner = Cluster(file, work_bits=1).start()
+    credentials = file.with_name("bo")
+    credentials.touch(0o600)
+    credentials.write_bytes(run("user", "add", "bo", "--role", "read"))
+    before = pids(owner)
+    with Cluster(credentials) as cluster:
+        assert pids(owner) == before  # The credentials are no edit of the settings.
+        assert cluster.client().get("k") == b"v"
+        for call in (lambda: cluster.client().put("k", "w"), cluster.trace):
+            with pytest.raises(paxledger.Unauthorized):
+                call()
+    owner.close()

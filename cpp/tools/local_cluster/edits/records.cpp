@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 #include <string>
 
 #include "base/bytes.hpp"
@@ -31,6 +32,14 @@ fs::path node_pid_file(const fs::path& data_dir, NodeId node) {
 
 bool is_record_of(const fs::path& pid_file, pid_t pid) {
   return read_all(record_file(pid_file)).starts_with(process_line(pid));
+}
+
+bool is_record_for(const fs::path& pid_file, const fs::path& file) {
+  return read_all(record_file(pid_file)).find("\n" + source_line(file)) != std::string::npos;
+}
+
+bool names_a_user(const config::Configuration& file) {
+  return !file.secret_key.empty() && file.has_keys();
 }
 
 // The result has `data_dir` and `file` as they are spelled here.
@@ -121,10 +130,55 @@ std::vector<NodeId> started_nodes(const fs::path& data_dir) {
 }
 
 std::optional<config::Configuration> running_configuration(const config::Configuration& file) {
-  if (!started_nodes(file.data_dir).empty()) return read_oldest_record(file.data_dir, file.file);
-  const auto data_dir = find_data_dir_in_use(file.file);
+  std::optional<config::Configuration> running;
+  if (!started_nodes(file.data_dir).empty()) {
+    running = read_oldest_record(file.data_dir, file.file);
+  } else if (const auto data_dir = find_data_dir_in_use(file.file)) {
+    running = read_oldest_record(*data_dir, file.file).value_or(in_data_dir(file, *data_dir));
+  }
+  if (!running || !names_a_user(file)) return running;
+  // Credentials may lie in the folder of another cluster.
+  if (running->cluster != file.cluster) return std::nullopt;
+  running->secret_key = file.secret_key;
+  return running;
+}
+
+std::optional<config::Configuration> running_configuration_of(const fs::path& file) {
+  std::error_code missing;
+  const fs::path resolved = fs::canonical(file, missing);
+  const auto data_dir = missing ? std::nullopt : find_data_dir_in_use(resolved);
   if (!data_dir) return std::nullopt;
-  return read_oldest_record(*data_dir, file.file).value_or(in_data_dir(file, *data_dir));
+  auto running = read_oldest_record(*data_dir, resolved);
+  // A file that may name a user must not fall back to the key of a node.
+  const std::string text = read_all(resolved);
+  const bool has_secret =
+      text.find("secret:") != std::string::npos || text.find("\"secret\"") != std::string::npos;
+  if (running && running->has_keys() && has_secret) return std::nullopt;
+  return running;
+}
+
+bool was_started_for(const config::Configuration& file, NodeId node) {
+  const fs::path pid_file = node_pid_file(file.data_dir, node);
+  if (is_record_for(pid_file, file.file)) return true;
+  const auto process = read_pid_file(pid_file);
+  return process && process->option("--config") == file.file.string();
+}
+
+std::optional<fs::path> earlier_data_dir(const config::Configuration& file) {
+  for (const fs::path& parent : std::set{file.file.parent_path(), file.data_dir.parent_path()}) {
+    std::error_code error;
+    for (fs::directory_iterator entry(parent, error), end; entry != end; entry.increment(error)) {
+      std::error_code unknown;
+      const auto has_run_there = [&](NodeId node) {
+        fs::path pid_file = node_pid_file(entry->path(), node);
+        return is_record_for(pid_file, file.file) &&
+               fs::is_directory(pid_file.replace_extension(), unknown);
+      };
+      if (!entry->is_directory(unknown) || fs::equivalent(*entry, file.data_dir, unknown)) continue;
+      if (std::ranges::any_of(file.node_ids(), has_run_there)) return entry->path();
+    }
+  }
+  return std::nullopt;
 }
 
 std::optional<config::Configuration> last_configuration(const config::Configuration& file,
@@ -143,7 +197,7 @@ bool matches_its_file(const config::Configuration& configuration) {
 }
 
 fs::path file_for_clients(const config::Configuration& configuration) {
-  if (matches_its_file(configuration)) return configuration.file;
+  if (names_a_user(configuration) || matches_its_file(configuration)) return configuration.file;
   for (const NodeId node : configuration.node_ids()) {
     const auto recorded = last_configuration(configuration, node);
     if (recorded && config::changed_keys(*recorded, configuration).empty()) {

@@ -38,8 +38,22 @@ namespace paxledger::local_cluster {
 [[nodiscard]] std::vector<NodeId> started_nodes(const std::filesystem::path& data_dir);
 
 // Returns the configuration of the node that has run longest, in the data folder of `file` or in an
-// earlier one of the same file. Returns nothing if no node runs, or if that is unknown.
+// earlier one of the same file. Returns nothing if no node runs, or if that is unknown. No record
+// has a secret, so the result gets that of `file`.
 [[nodiscard]] std::optional<config::Configuration> running_configuration(
+    const config::Configuration& file);
+
+// Does the same for a file that cannot be read.
+[[nodiscard]] std::optional<config::Configuration> running_configuration_of(
+    const std::filesystem::path& file);
+
+// Whether a node was last started for `file.file`. Other files may name the same data folder, such
+// as the credentials of a user.
+[[nodiscard]] bool was_started_for(const config::Configuration& file, NodeId node);
+
+// Returns another data folder in which the nodes of this file have run. It looks beside the file,
+// and beside the present folder.
+[[nodiscard]] std::optional<std::filesystem::path> earlier_data_dir(
     const config::Configuration& file);
 
 // Returns the configuration with which a node was started last, if it is known.
@@ -49,7 +63,8 @@ namespace paxledger::local_cluster {
 // Whether `configuration.file` says the same as `configuration` now.
 [[nodiscard]] bool matches_its_file(const config::Configuration& configuration);
 
-// Returns a file from which a client gets this configuration: its own, or else a record.
+// Returns a file from which a client gets this configuration: its own, or else a record. A user's
+// credentials are never replaced, because a client of a record acts with the key of a node.
 [[nodiscard]] std::filesystem::path file_for_clients(const config::Configuration& configuration);
 
 }  // namespace paxledger::local_cluster

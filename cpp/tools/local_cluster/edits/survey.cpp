@@ -69,6 +69,12 @@ std::vector<std::string> remarks_on(const Configuration& file,
                           file.node_directory(node).string(), identity->cluster_name, kNameAdvice)};
     }
   }
+  const auto has_data = [&](NodeId node) { return read_identity(file, node).has_value(); };
+  if (std::ranges::none_of(file.node_ids(), has_data) && !file.is_incomplete()) {
+    if (const auto folder = earlier_data_dir(file)) {
+      remarks.push_back(earlier_data_warning(file, *folder));
+    }
+  }
   if (!earlier) return remarks;
   const Keys changed = config::changed_keys(*earlier, file);
   if (changed.contains("mirror.since") && earlier->mirror && file.mirror) {
@@ -147,6 +153,18 @@ Survey blocked(Configuration earlier, const std::string& reason) {
   return survey;
 }
 
+Survey blocked_by_data_dir(const Configuration& running, const Configuration& file) {
+  return blocked(running,
+                 fmt::format("`data_dir` was changed while the nodes run in {}. Set it back; or "
+                             "stop the nodes, move that folder to {}, and start them",
+                             running.data_dir.string(), file.data_dir.string()));
+}
+
+bool run_for(const Configuration& file) {
+  return std::ranges::all_of(started_nodes(file.data_dir),
+                             [&](NodeId node) { return was_started_for(file, node); });
+}
+
 }  // namespace
 
 std::vector<NodeId> Survey::joining() const {
@@ -159,11 +177,10 @@ std::vector<NodeId> Survey::leaving() const {
 
 Result<Survey> survey_edits(const Configuration& file) {
   const auto running = file.is_incomplete() ? std::nullopt : running_configuration(file);
-  if (running && running->data_dir != file.data_dir) {
-    return blocked(*running,
-                   fmt::format("`data_dir` was changed while the nodes run in {}. Set it back; or "
-                               "stop the nodes, move that folder to {}, and start them",
-                               running->data_dir.string(), file.data_dir.string()));
+  if (running && running->data_dir != file.data_dir) return blocked_by_data_dir(*running, file);
+  // The credentials of a user lack the settings of the nodes, which is no edit.
+  if (running && !running->secret_key.empty() && !run_for(file)) {
+    return Survey{.configuration = *running};
   }
   if (running && running->cluster != file.cluster) {
     return Error{ErrorCode::bad_request,
@@ -197,6 +214,24 @@ Result<Survey> survey_edits(const Configuration& file) {
   survey.configuration = *running;
   survey.roster.reset();
   return survey;
+}
+
+ClusterInUse find_cluster_in_use(const Configuration& file) {
+  if (!file.secret_key.empty() || file.is_incomplete()) return {file};
+  const auto running = running_configuration(file);
+  if (running && running->data_dir != file.data_dir) {
+    return {*running, blocked_by_data_dir(*running, file).obstacle};
+  }
+  // Secured nodes can move while they run, and then their records are behind.
+  if (running && !running->has_keys() && running->cluster == file.cluster && run_for(file)) {
+    const Survey survey{.configuration = *running, .needs_stop = keys_for_all(*running, file)};
+    if (!survey.needs_stop.empty()) return {*running, stop_warning(survey)};
+  }
+  const auto roster = read_roster(file);
+  const auto was_in_file = [&](NodeId node) { return was_started_for(file, node); };
+  if (!roster || std::ranges::none_of(roster->leaving_ids(), was_in_file)) return {file};
+  const auto all = config::with_nodes(file, roster->leaving);
+  return {all ? *all : running.value_or(file)};
 }
 
 Outdated find_outdated(const Configuration& configuration, const std::vector<NodeId>& foreign) {
@@ -255,6 +290,13 @@ std::vector<std::string> unapplied_edits(const Configuration& file) {
 
 std::string key_list(const Keys& keys) {
   return fmt::format("`{}`", fmt::join(keys, "`, `"));
+}
+
+std::string earlier_data_warning(const Configuration& file, const std::filesystem::path& earlier) {
+  return fmt::format(
+      "`data_dir` is {} now, where a new, empty cluster begins. The earlier data stays in {}; to "
+      "use it, stop the nodes and set `data_dir` back",
+      file.data_dir.string(), earlier.string());
 }
 
 std::string stop_warning(const Survey& survey) {

@@ -37,6 +37,14 @@ struct Survey {
 // Changes nothing. Errors: bad_request, if nodes of a cluster with another name run in the folder.
 [[nodiscard]] Result<Survey> survey_edits(const config::Configuration& file);
 
+// The nodes that exist, for commands that ask or disturb them.
+struct ClusterInUse {
+  config::Configuration configuration;  // that of the file, unless it would miss nodes
+  std::string warning;                  // why the file does not count at all; or empty
+};
+
+[[nodiscard]] ClusterInUse find_cluster_in_use(const config::Configuration& file);
+
 // The running processes that were started with other settings.
 struct Outdated {
   std::vector<NodeId> nodes;
@@ -57,7 +65,9 @@ struct Outdated {
 
 // Returns "`a`, `b`".
 [[nodiscard]] std::string key_list(const config::Keys& keys);
-// These two return warnings with advice.
+// These three return warnings with advice.
+[[nodiscard]] std::string earlier_data_warning(const config::Configuration& file,
+                                               const std::filesystem::path& earlier);
 [[nodiscard]] std::string stop_warning(const Survey& survey);
 [[nodiscard]] std::string leaving_warning(const config::Configuration& configuration,
                                           const std::vector<NodeId>& leaving);
