@@ -107,11 +107,11 @@ Result<config::Configuration> read_configuration(const CommonOptions& options) {
   return configuration;
 }
 
-Result<NamedCluster> find_cluster(const CommonOptions& options) {
+Result<NamedCluster> find_cluster(const CommonOptions& options, ReadConfiguration read) {
   NamedCluster cluster;
   client::Options& to = cluster.options;
   if (options.endpoints.empty() || !options.file.empty()) {
-    ASSIGN_OR_RETURN(configuration, read_configuration(options));
+    ASSIGN_OR_RETURN(configuration, read(options));
     ASSIGN_OR_RETURN(its_options, membership::client_options(configuration));
     to = std::move(its_options);
     if (configuration.secret_key.empty()) cluster.data_dir = configuration.data_dir;

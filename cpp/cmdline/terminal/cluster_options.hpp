@@ -13,10 +13,12 @@ struct NamedCluster {
   std::filesystem::path data_dir;  // if the configuration has nodes of this machine
 };
 
-// --endpoint wins over -f, -f over ./cluster.yaml. Errors: configuration, io.
-[[nodiscard]] Result<NamedCluster> find_cluster(const CommonOptions& options);
 // Reads the file that -f names, or cluster.yaml. It ignores the other options.
 [[nodiscard]] Result<config::Configuration> read_configuration(const CommonOptions& options);
+// --endpoint wins over -f, -f over ./cluster.yaml. Errors: configuration, io.
+using ReadConfiguration = Result<config::Configuration> (*)(const CommonOptions&);
+[[nodiscard]] Result<NamedCluster> find_cluster(const CommonOptions& options,
+                                                ReadConfiguration read = read_configuration);
 [[nodiscard]] bool is_piped(const CommonOptions& options);
 
 }  // namespace paxledger::terminal

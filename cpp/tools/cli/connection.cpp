@@ -10,6 +10,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <iostream>
+#include <mutex>
 #include <set>
 #include <utility>
 
@@ -18,6 +19,8 @@
 #include "cmdline/terminal/cluster_options.hpp"
 #include "core/ledger/sha256.hpp"
 #include "tools/cli/terminal.hpp"
+#include "tools/local_cluster/edits/records.hpp"
+#include "tools/local_cluster/edits/survey.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -44,7 +47,56 @@ std::shared_ptr<client::Verifier> make_verifier(client::Client& client,
   return verifier;
 }
 
+std::optional<config::Configuration> read_running(const CommonOptions& options) {
+  return local_cluster::running_configuration_of(options.file.empty() ? "cluster.yaml"
+                                                                      : options.file);
+}
+
+Result<config::Configuration> read_as_written(const CommonOptions& options) {
+  auto file = read_configuration(options);
+  if (file || !read_running(options)) return file;
+  return Error{file.error().code,
+               file.error().message + "\nThe nodes still run, with their earlier settings."};
+}
+
+Result<config::Configuration> read_in_use(const CommonOptions& options) {
+  auto file = read_configuration(options);
+  if (is_piped(options)) return file;
+  if (file) {
+    local_cluster::ClusterInUse in_use = local_cluster::find_cluster_in_use(*file);
+    if (!in_use.warning.empty()) warn_once(in_use.warning);
+    return std::move(in_use.configuration);
+  }
+  auto running = read_running(options);
+  if (!running) return file;
+  warn_once("this command uses the settings that the nodes run with, because the file is wrong: " +
+            file.error().message);
+  return std::move(*running);
+}
+
+Result<std::unique_ptr<local_cluster::LocalCluster>> open_local_cluster(
+    const CommonOptions& options, terminal::ReadConfiguration read) {
+  RETURN_IF_ERROR(check_is_file(options));
+  if (!options.endpoints.empty()) {
+    return Error{ErrorCode::configuration,
+                 "--endpoint: this command manages processes of this machine; use -f FILE"};
+  }
+  ASSIGN_OR_RETURN(configuration, read(options));
+  auto cluster = std::make_unique<local_cluster::LocalCluster>(
+      std::move(configuration), std::filesystem::path(),
+      [](const std::string& line) { say(line); });
+  cluster->on_warning(warn_once);
+  return cluster;
+}
+
 }  // namespace
+
+void warn_once(const std::string& text) {
+  static std::mutex mutex;
+  static std::set<std::string> printed;
+  const std::lock_guard alone(mutex);
+  if (printed.insert(text).second) say("warning: " + text);
+}
 
 // The name does not depend on what a node says, or a node could make the client forget.
 Result<std::filesystem::path> Connection::trust_file() const {
@@ -99,7 +151,7 @@ Json Connection::identity(std::size_t endpoint) const {
 }
 
 Result<Connection> connect(const CommonOptions& options) {
-  ASSIGN_OR_RETURN(cluster, find_cluster(options));
+  ASSIGN_OR_RETURN(cluster, find_cluster(options, read_in_use));
   auto client = client::Client::connect(std::move(cluster.options));
   if (!client && client.error().code == ErrorCode::bad_request) {
     return Error{ErrorCode::configuration, client.error().message};
@@ -119,15 +171,11 @@ Result<void> check_is_file(const CommonOptions& options) {
 }
 
 Result<std::unique_ptr<local_cluster::LocalCluster>> local_cluster(const CommonOptions& options) {
-  RETURN_IF_ERROR(check_is_file(options));
-  if (!options.endpoints.empty()) {
-    return Error{ErrorCode::configuration,
-                 "--endpoint: this command manages processes of this machine; use -f FILE"};
-  }
-  ASSIGN_OR_RETURN(configuration, read_configuration(options));
-  return std::make_unique<local_cluster::LocalCluster>(std::move(configuration),
-                                                       std::filesystem::path(),
-                                                       [](const std::string& line) { say(line); });
+  return open_local_cluster(options, read_as_written);
+}
+
+Result<std::unique_ptr<local_cluster::LocalCluster>> cluster_in_use(const CommonOptions& options) {
+  return open_local_cluster(options, read_in_use);
 }
 
 }  // namespace paxledger::cli

@@ -35,8 +35,12 @@ struct Connection : admin::Connection {
       const std::string& keys_file) const;
 };
 
-// Connects to the cluster that -f or --endpoint names. Errors: configuration, io.
+// Connects to the cluster that -f or --endpoint names. After an edit of the file, that is the nodes
+// as they run, with a warning if the file cannot reach them. Errors: configuration, io.
 [[nodiscard]] Result<Connection> connect(const CommonOptions& options);
+
+// Prints a warning, unless this command has printed it already.
+void warn_once(const std::string& text);
 
 using admin::no_answer_reason;
 using admin::status_in;
@@ -47,6 +51,9 @@ using admin::status_in;
 // Returns the cluster of -f as processes of this machine; progress goes to standard error. Errors:
 // configuration, io.
 [[nodiscard]] Result<std::unique_ptr<local_cluster::LocalCluster>> local_cluster(
+    const CommonOptions& options);
+// Does the same with the nodes that connect() reaches, for commands that apply no edit.
+[[nodiscard]] Result<std::unique_ptr<local_cluster::LocalCluster>> cluster_in_use(
     const CommonOptions& options);
 
 }  // namespace paxledger::cli

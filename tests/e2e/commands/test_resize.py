@@ -211,8 +211,44 @@ def test_the_file_does_not_change_a_list_of_nodes_that_the_cluster_replicates(ma
     assert cluster.json("status")["voters"] == [1, 2, 3]
 
 
-def test_down_stops_the_nodes_of_the_data_folder_that_the_file_named_before(folder):
+def test_commands_reach_the_nodes_of_the_data_folder_that_the_file_named_before(folder):
     folder.start(1)
     folder.file.write_text("nodes: 1\ndata_dir: other\n")
-    assert "`data_dir` was changed" in folder.run("up")
+    for words in ("up", "status", "get kept"):
+        assert folder.run(words).count("`data_dir` was changed") == 1
+    assert folder.status()["takes_writes"]
     assert "stopped 1 node" in folder.run("down")
+    assert f"The earlier data stays in {folder.data};" in folder.run("up")
+    assert "warning" not in folder.run("up")
+
+
+def test_a_mistake_in_the_file_blocks_only_the_commands_that_apply_it(folder):
+    folder.start(1)
+    folder.file.write_text("nodes: 1\ntiming: {electon_timeout: 800ms}\n")
+    for words in ("up", "restart"):
+        done = subprocess.run(folder.command(words), capture_output=True, text=True)
+        assert done.returncode == 2 and "The nodes still run" in done.stderr
+    for words, said in (("get kept", "yes"), ("status", "takes writes"), ("down", "stopped 1")):
+        assert re.search(f"(?s){said}.*warning: .*electon_timeout", folder.run(words))
+    assert subprocess.run(folder.command("status"), capture_output=True).returncode == 2
+    folder.edit(1)
+
+
+def test_a_wrong_file_that_names_a_user_does_not_get_the_rights_of_a_node(make_cluster):
+    cluster = make_cluster(1, with_keys=True)
+    cluster.json("up", "--new")
+    text = cluster.config.read_text()
+    cluster.config.write_text(text + "secret: short\n")
+    code = cluster.command("put", "k", "v").returncode
+    cluster.config.write_text(text)
+    assert code == 2
+
+
+@pytest.mark.long
+def test_commands_reach_a_node_whose_address_was_edited(make_cluster):
+    cluster = make_cluster(1)
+    cluster.json("up")
+    port = cluster.endpoints[0].rpartition(":")[2]
+    cluster.config.write_text(cluster.config.read_text().replace(port, str(cluster.take_port())))
+    run = cluster.command("put", "k", "v")
+    assert run.returncode == 0 and "the new `nodes.client`" in run.stderr

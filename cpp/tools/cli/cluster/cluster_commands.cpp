@@ -98,7 +98,7 @@ Result<ExitCode> up(const CommonOptions& options, const UpArguments& arguments) 
 }
 
 Result<ExitCode> down(const CommonOptions& options) {
-  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  ASSIGN_OR_RETURN(cluster, cluster_in_use(options));
   ASSIGN_OR_RETURN(stopped, cluster->down());
   return print(options, {{"stopped", stopped}},
                fmt::format("stopped {} node{}", stopped, stopped == 1 ? "" : "s"));

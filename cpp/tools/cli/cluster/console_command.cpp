@@ -108,7 +108,7 @@ Result<Served> serve_published(console::Console& console, const ConsoleArguments
 }
 
 Result<ExitCode> run_console(const CommonOptions& options, const ConsoleArguments& arguments) {
-  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  ASSIGN_OR_RETURN(cluster, cluster_in_use(options));
   std::optional<config::Address> audience;
   if (!arguments.listen.empty()) {
     ASSIGN_OR_RETURN(address, listening_address(arguments.listen));

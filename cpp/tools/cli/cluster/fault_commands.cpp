@@ -96,7 +96,7 @@ Result<ExitCode> change_links(const CommonOptions& options, local_cluster::Local
 
 Result<ExitCode> fault_link(const CommonOptions& options, const LinkArguments& arguments,
                             const LinkChange& change) {
-  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  ASSIGN_OR_RETURN(cluster, cluster_in_use(options));
   const config::Configuration& configuration = cluster->configuration();
   if (configuration.nodes.size() == 1)
     return Error{ErrorCode::bad_request, "the cluster has no other node"};
@@ -193,7 +193,7 @@ bool is_split_from(const NodeGroups& groups, NodeId a, NodeId b) {
 
 Result<ExitCode> fault_partition(const CommonOptions& options,
                                  const PartitionArguments& arguments) {
-  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  ASSIGN_OR_RETURN(cluster, cluster_in_use(options));
   ASSIGN_OR_RETURN(groups, find_groups(options, cluster->configuration(), arguments.groups));
   const std::vector<NodeId> nodes = cluster->configuration().node_ids();
   std::vector<local_cluster::LinkFaultSetting> directions;
@@ -212,7 +212,7 @@ Result<ExitCode> fault_partition(const CommonOptions& options,
 }
 
 Result<ExitCode> fault_heal(const CommonOptions& options, Duration wait) {
-  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  ASSIGN_OR_RETURN(cluster, cluster_in_use(options));
   RETURN_IF_ERROR(cluster->heal(wait));
   ASSIGN_OR_RETURN(connection, connect(options));
   // LocalCluster waits only for nodes that `up` started.
@@ -247,7 +247,7 @@ Result<ExitCode> fault_heal(const CommonOptions& options, Duration wait) {
 }
 
 Result<ExitCode> fault_list(const CommonOptions& options) {
-  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  ASSIGN_OR_RETURN(cluster, cluster_in_use(options));
   ASSIGN_OR_RETURN(record, cluster->faults());
   // A cleared link stays in the record until a paused node has been told.
   std::erase_if(record.links,

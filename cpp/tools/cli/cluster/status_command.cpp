@@ -50,7 +50,10 @@ std::string state_text(const NodeReport& node, const std::vector<NodeReport>& no
       nodes, [&](const NodeReport& each) { return each.is_ready() && !each.has_voter(node.node); });
   // A node that has never voted reports a repair, which only a vote would end.
   if (is_spare && node.repairing && node.damage.empty()) text = "serves no reads";
-  if (node.non_voting) text += ", non-voting";
+  if (node.non_voting) {
+    const bool is_voter = !is_spare && node.has_voter(node.node);
+    text += is_voter ? ", a voter that cannot vote yet" : ", non-voting";
+  }
   if (node.is_preferred()) text += ", preferred";
   if (node.detour != 0) text += fmt::format(", detour through node {}", node.detour);
   if (node.directory_deleted) {
@@ -201,10 +204,15 @@ void hint_at_halted_nodes(const std::vector<NodeReport>& nodes) {
   if (any_is("paused")) say("To resume paused nodes, run `paxledger fault heal`.");
 }
 
-void warn_of_unapplied_edits(const CommonOptions& options, const Connection& connection) {
-  const auto& file = connection.configuration;
-  if (!file || !file->secret_key.empty() || is_piped(options)) return;
-  for (const std::string& text : local_cluster::unapplied_edits(*file)) say("warning: " + text);
+// The connection has the nodes as they run, so this reads the file itself.
+void compare_with_file(const CommonOptions& options, std::vector<NodeReport>& nodes) {
+  if (!options.endpoints.empty() || is_piped(options)) return;
+  const auto file = read_configuration(options);
+  if (!file || !file->secret_key.empty()) return;
+  for (const std::string& text : local_cluster::unapplied_edits(*file)) warn_once(text);
+  for (NodeReport& node : nodes) {
+    if (file->find(NodeId(node.node)) == nullptr) node.is_joining = false;
+  }
 }
 
 Result<ExitCode> show_status(const CommonOptions& options, Connection& connection, Duration wait) {
@@ -217,7 +225,7 @@ Result<ExitCode> show_status(const CommonOptions& options, Connection& connectio
     const auto fits = local_cluster::check_peer_protocol(NodeId(node.node), node);
     if (!fits) std::cerr << "warning: " << escape_message(fits.error().message) << "\n";
   }
-  warn_of_unapplied_edits(options, connection);
+  compare_with_file(options, nodes);
   Json json{{"nodes", nodes_json(connection, nodes)}};
   const local_cluster::Health health = local_cluster::assess(nodes);
   for (const auto& voter : health.unlisted) {

@@ -143,7 +143,7 @@ struct OldLinkArguments {
 };
 
 Result<ExitCode> set_old_link(const CommonOptions& options, const OldLinkArguments& arguments) {
-  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  ASSIGN_OR_RETURN(cluster, cluster_in_use(options));
   local_cluster::LinkFaultSetting setting = arguments.setting;
   setting.from = NodeId(arguments.a);
   setting.to = NodeId(arguments.b);
