@@ -110,6 +110,8 @@ class LocalCluster {
   // false, after a warning, if the file cannot be applied. Errors: io, no_quorum; they name the
   // nodes that were left alone.
   [[nodiscard]] Result<bool> restart_all(Duration timeout);
+  // Stops a node as a fault: heal() starts it again.
+  [[nodiscard]] Result<void> halt(NodeId node);
   // SIGKILL. heal() starts the node again.
   [[nodiscard]] Result<void> kill(NodeId node);
   [[nodiscard]] Result<void> pause(NodeId node);

@@ -51,6 +51,11 @@ Result<void> LocalCluster::change_faults(const std::function<void(FaultRecord&)>
   return write_fault_record(fault_file(), record);
 }
 
+Result<void> LocalCluster::halt(NodeId node) {
+  RETURN_IF_ERROR(stop(node));
+  return change_faults([node](FaultRecord& record) { record.killed.insert(node); });
+}
+
 Result<void> LocalCluster::kill(NodeId node) {
   RETURN_IF_ERROR(check_node(configuration_, node));
   RETURN_IF_ERROR(signal(node, SIGKILL));

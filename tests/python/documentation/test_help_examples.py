@@ -80,7 +80,7 @@ def test_the_examples_for_one_machine_work(tmp_path: Path, ports: PortBlock) -> 
             records = [stored("Secret", f"sh.helm.release.v1.web.v{n}", "shop") for n in (1, 2)]
             for each in (stored("Namespace", "shop"), *versions, *records):
                 run(["paxledger", "put", *each], folder)
-        if name == "fault delay":  # It needs a leader, which the faults before it have removed.
+        if name in ("fault lead", "fault delay"):  # The faults before them remove the leader.
             shell(folder, "paxledger fault heal")
         for line in [] if name in ON_MACHINES or name.startswith("mirror ") else lines:
             if name in ENDLESS:

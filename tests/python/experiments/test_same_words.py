@@ -6,6 +6,7 @@ import json
 import re
 import shlex
 import subprocess
+from pathlib import Path
 
 import pytest
 
@@ -41,12 +42,16 @@ LINES = [
     "pause all; resume east; heal --wait 60s",
     "kill 2; pause east",
     "kill east; restart 2",
+    "stop east; start 2",
+    "stop 2; pause 3; start all",
+    "stop 3; wipe 3; start 3",
+    "lead 3; isolate leader",
 ]
 
 
-def fault(cluster, *words):
+def fault(cluster, *words, answer="y"):
     command = [COMMAND, "-f", cluster.file, *words]
-    return subprocess.run(command, capture_output=True, text=True, timeout=120)
+    return subprocess.run(command, input=answer, capture_output=True, text=True, timeout=120)
 
 
 def effect(cluster):
@@ -75,6 +80,25 @@ def test_each_line_has_the_same_effect_in_both():
         assert set(listed) == {*tried, "list"}
         nodes = json.loads(fault(cluster, "status", "-o", "json").stdout)["nodes"]
         assert [node["site"] for node in nodes] == ["east", "east", "zürich"]
+
+
+def test_wipe_deletes_only_the_data_of_one_stopped_node_and_asks_first():
+    with paxledger.Cluster(nodes=1) as cluster:
+        folder = Path(cluster.file).with_name("data") / "node-1"
+        assert "fault stop 1" in fault(cluster, "fault", "wipe", "1", "--yes").stderr
+        assert fault(cluster, "fault", "stop", "1").returncode == 0
+        for words, answer, said in (
+            ("1", "n", "all data is lost"),
+            ("1", "", "add --yes"),
+            ("1 -o json", "y", "add --yes"),
+            ("all --yes", "y", "a single node"),
+            ("2 --yes", "y", "unknown node 2"),
+        ):
+            done = fault(cluster, "fault", "wipe", *words.split(), answer=answer)
+            assert done.returncode != 0 and said in done.stdout + done.stderr
+            assert folder.exists()
+        assert fault(cluster, "fault", "wipe", "1", "--yes", answer="").returncode == 0
+        assert not folder.exists()
 
 
 @pytest.mark.quick

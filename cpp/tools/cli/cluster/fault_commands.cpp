@@ -1,4 +1,4 @@
-// fault: stops nodes, disturbs links, and heals them.
+// fault: disturbs links, lists the faults, and heals them.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -9,6 +9,7 @@
 
 #include "base/try.hpp"
 #include "network/config/quantities.hpp"
+#include "tools/cli/cluster/node_faults.hpp"
 #include "tools/cli/cluster/node_names.hpp"
 #include "tools/cli/cluster/status_command.hpp"
 #include "tools/cli/commands.hpp"
@@ -21,34 +22,6 @@ using std::chrono::steady_clock;
 
 constexpr auto kPollInterval = std::chrono::milliseconds(50);
 constexpr std::uint64_t kAboveBytesMax = std::uint64_t{1} << 30;
-constexpr const char* kNodeHelp = "An id, `leader`, `follower`, `random`, a site, or `all`";
-
-using NodeAction = Result<void> (local_cluster::LocalCluster::*)(NodeId);
-
-// Calls a method of LocalCluster for each node of a name.
-Result<ExitCode> fault_nodes(const CommonOptions& options, const std::string& name,
-                             NodeAction action) {
-  ASSIGN_OR_RETURN(cluster, local_cluster(options));
-  ASSIGN_OR_RETURN(named, find_named_nodes(options, cluster->configuration(), {name}));
-  std::set<NodeId> nodes = named.front();
-  // Only a restart needs no process. If all nodes are stopped, the action reports that.
-  const auto is_stopped = [&](NodeId node) {
-    return cluster->state_of(node) == local_cluster::ProcessState::stopped;
-  };
-  if (action != &local_cluster::LocalCluster::restart && !std::ranges::all_of(nodes, is_stopped))
-    std::erase_if(nodes, is_stopped);
-  Json list = Json::array();
-  std::vector<std::string> lines;
-  for (const NodeId node : nodes) {
-    RETURN_IF_ERROR(((*cluster).*action)(node));
-    const auto state = local_cluster::to_string(cluster->state_of(node));
-    list.push_back({{"node", node.value()}, {"process", state}});
-    lines.push_back(fmt::format("node {} is {}", node.value(), state));
-  }
-  Json json = list.front();
-  json["nodes"] = std::move(list);
-  return print(options, json, fmt::format("{}", fmt::join(lines, "\n")));
-}
 
 struct LinkArguments {
   std::string a;
@@ -267,27 +240,6 @@ Result<ExitCode> fault_list(const CommonOptions& options) {
     rows.push_back({fmt::format("node {}", process.node.value()), "paused"});
   }
   return print(options, json, rows.size() == 1 ? "no faults" : format_table(rows));
-}
-
-void add_node_faults(CommandLine& line) {
-  const auto node = std::make_shared<std::string>();
-  const auto add = [&](const char* path, const char* summary, NodeAction action) -> Command& {
-    Command& command = line.add(path, summary, [=](const CommonOptions& options) {
-      return fault_nodes(options, *node, action);
-    });
-    command.option("node", *node, kNodeHelp).required();
-    return command;
-  };
-  using local_cluster::LocalCluster;
-  add("fault kill", "Kill a node, as `kill -9` does", &LocalCluster::kill)
-      .example("Force an election", "paxledger fault kill leader");
-  add("fault restart", "Start a node, after stopping it if it runs", &LocalCluster::restart)
-      .example("Restart node 3", "paxledger fault restart 3");
-  add("fault pause", "Pause a node: it keeps its connections, but does not answer",
-      &LocalCluster::pause)
-      .example("Freeze node 3", "paxledger fault pause 3");
-  add("fault resume", "Resume a paused node", &LocalCluster::resume)
-      .example("Let node 3 continue", "paxledger fault resume 3");
 }
 
 void add_link_faults(CommandLine& line) {

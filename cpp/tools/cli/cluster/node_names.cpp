@@ -22,7 +22,7 @@ Result<NodeId> find_role(const CommonOptions& options, const std::string& role,
   ASSIGN_OR_RETURN(connection, connect(options));
   if (role != "random") {
     ASSIGN_OR_RETURN(found, local_cluster::find_leader(*connection.client));
-    const NodeId leader = connection.configuration->nodes[found.endpoint].id;
+    const NodeId leader(found.nodes.front().id);
     if (role == "leader") return leader;
     taken.insert(leader);
   }
@@ -35,13 +35,13 @@ Result<NodeId> find_role(const CommonOptions& options, const std::string& role,
   return left[std::random_device()() % left.size()];
 }
 
-Result<NodeId> find_node(const CommonOptions& options, const config::Configuration& configuration,
+Result<NodeId> find_node(const CommonOptions& options, const config::Sites& known_sites,
                          const std::string& name, const std::set<NodeId>& taken) {
   if (const auto id = config::parse_decimal<std::uint32_t>(name)) return NodeId(*id);
   if (name == "leader" || name == "follower" || name == "random")
     return find_role(options, name, taken);
   std::string sites;
-  for (const config::Site& site : configuration.sites) sites += fmt::format("'{}', ", site.name);
+  for (const config::Site& site : known_sites) sites += fmt::format("'{}', ", site.name);
   return Error{ErrorCode::configuration,
                fmt::format("invalid node '{}': expected an id, {}'all', 'leader', 'follower' or "
                            "'random'",
@@ -72,12 +72,24 @@ Result<NodeGroups> find_named_nodes(const CommonOptions& options,
       found.emplace_back(nodes.begin(), nodes.end());
       continue;
     }
-    ASSIGN_OR_RETURN(node, find_node(options, configuration, name, taken));
+    ASSIGN_OR_RETURN(node, find_node(options, configuration.sites, name, taken));
     RETURN_IF_ERROR(local_cluster::check_node(configuration, node));
     taken.insert(node);
     found.push_back({node});
   }
   return found;
+}
+
+Result<std::set<NodeId>> find_nodes_anywhere(const CommonOptions& options,
+                                             const Connection& connection,
+                                             const std::string& name) {
+  const config::Sites sites =
+      connection.configuration ? connection.configuration->sites : config::Sites();
+  if (const config::Site* const site = config::find_site(sites, name)) {
+    return std::set<NodeId>(site->nodes.begin(), site->nodes.end());
+  }
+  ASSIGN_OR_RETURN(node, find_node(options, sites, name, {}));
+  return std::set<NodeId>{node};
 }
 
 Result<NodeGroups> find_groups(const CommonOptions& options,

@@ -9,6 +9,8 @@
 
 namespace paxledger::cli {
 
+inline constexpr const char* kNodeHelp = "An id, `leader`, `follower`, `random`, a site, or `all`";
+
 using NodeGroups = std::vector<std::set<NodeId>>;
 
 // Returns the nodes of each name: an id, a site, "all", "leader", "follower" or "random". The last
@@ -17,6 +19,11 @@ using NodeGroups = std::vector<std::set<NodeId>>;
 [[nodiscard]] Result<NodeGroups> find_named_nodes(const CommonOptions& options,
                                                   const config::Configuration& configuration,
                                                   const std::vector<std::string>& names);
+
+// Returns the nodes of one name other than "all", on any machine. Errors: the same.
+[[nodiscard]] Result<std::set<NodeId>> find_nodes_anywhere(const CommonOptions& options,
+                                                           const Connection& connection,
+                                                           const std::string& name);
 
 // Returns the groups of a partition, which are written as `1,2 3` or as `1 2 | 3`. A single group
 // gets all other nodes as a second one.

@@ -23,6 +23,7 @@
 #include "tools/cli/commands.hpp"
 #include "tools/cli/connection.hpp"
 #include "tools/cli/history/past_options.hpp"
+#include "tools/cli/membership/lead.hpp"
 #include "tools/cli/membership/move_command.hpp"
 #include "tools/cli/terminal.hpp"
 #include "tools/local_cluster/move_lead.hpp"
@@ -75,24 +76,6 @@ Result<ExitCode> list(const CommonOptions& options, Connection& connection) {
         {fmt::format("node {}", node.id), votes ? "yes" : "no", std::to_string(behind), state});
   }
   return print(options, {{"epoch", leader.epoch}, {"members", members}}, format_table(rows));
-}
-
-Result<ExitCode> lead(const CommonOptions& options, Connection& connection, std::uint32_t node) {
-  const auto outcome =
-      local_cluster::move_lead(*connection.client, NodeId(node), max_wait_of(options));
-  // The exit code of compare_failed is for the revisions of keys.
-  if (!outcome && outcome.error().code == ErrorCode::compare_failed)
-    return Error{ErrorCode::bad_request, outcome.error().message};
-  if (!outcome) return outcome.error();
-  const local_cluster::MovedLead& moved = *outcome;
-  Json json{{"leader", node}, {"previous", moved.previous}, {"warnings", Json::array()}};
-  if (!moved.warning.empty()) {
-    say("warning: " + moved.warning);
-    json["warnings"].push_back(moved.warning);
-  }
-  return print(
-      options, json,
-      fmt::format("node {} {}", node, moved.previous == node ? "already leads" : "leads now"));
 }
 
 Result<ExitCode> print_keys(const CommonOptions& options, Connection& connection) {
@@ -301,6 +284,24 @@ void add_lead_command(CommandLine& line) {
 }
 
 }  // namespace
+
+Result<ExitCode> lead(const CommonOptions& options, Connection& connection, std::uint32_t node) {
+  const auto outcome =
+      local_cluster::move_lead(*connection.client, NodeId(node), max_wait_of(options));
+  // The exit code of compare_failed is for the revisions of keys.
+  if (!outcome && outcome.error().code == ErrorCode::compare_failed)
+    return Error{ErrorCode::bad_request, outcome.error().message};
+  if (!outcome) return outcome.error();
+  const local_cluster::MovedLead& moved = *outcome;
+  Json json{{"leader", node}, {"previous", moved.previous}, {"warnings", Json::array()}};
+  if (!moved.warning.empty()) {
+    say("warning: " + moved.warning);
+    json["warnings"].push_back(moved.warning);
+  }
+  return print(
+      options, json,
+      fmt::format("node {} {}", node, moved.previous == node ? "already leads" : "leads now"));
+}
 
 void add_member_commands(CommandLine& line) {
   line.program.command("member", "Show and change the nodes of the cluster");
