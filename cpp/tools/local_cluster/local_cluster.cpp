@@ -369,11 +369,15 @@ Result<void> LocalCluster::up(Duration timeout, bool is_new) {
 Result<void> LocalCluster::bring_up(Survey& survey, Duration timeout, bool is_new) {
   if (may_restart_) announce(survey);
   auto served = start_all(nodes_to_start(survey), Need::ready, timeout, is_new);
-  if (served) served = grow(survey, timeout);
+  const bool was_to_grow = !joining_.empty();
+  if (served) served = grow(survey, timeout, /*may_stop_writes=*/false);
   // Fronts are of use if only some of the nodes have a problem.
   const bool may_serve = served || (served.error().code == ErrorCode::io && is_running());
   if (!has_fronts_ || !may_serve) return served;
-  const auto started = companions().start(timeout);
+  // Each front tells its clients the addresses of all fronts.
+  const bool has_new_fronts =
+      was_to_grow && joining_.empty() && find_outdated(configuration_).keys.contains("nodes.etcd");
+  const auto started = has_new_fronts ? companions().restart(timeout) : companions().start(timeout);
   if (started) return served;
   return error_of(
       {started.error().message, served ? "the nodes are ready" : served.error().message},

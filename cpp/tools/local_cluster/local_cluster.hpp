@@ -89,7 +89,8 @@ class LocalCluster {
   // no node of the cluster has ever run, which cannot be seen if some are on other machines. Errors
   // name every node with a problem: io (nodes ended, or lost their data), no_quorum (not ready
   // within `timeout`), bad_request (nodes of another cluster answer). It makes the nodes that are
-  // new in the file voters, and warns of all other edits that running processes do not have.
+  // new in the file voters, unless the restarts for that would stop the writes. It warns of all
+  // edits that running processes do not have.
   [[nodiscard]] Result<void> up(Duration timeout, bool is_new = false);
   // Does the same, but applies all edits. Processes with other settings stop at the same time, so
   // this also works for a cluster that cannot serve with those.
@@ -188,7 +189,7 @@ class LocalCluster {
   Result<void> stop_outdated(Survey& survey);
   // Applies the edits of `nodes`. Like shrink(), it returns false if nodes cannot leave.
   Result<bool> change_nodes(Survey& survey, Duration timeout);
-  Result<void> grow(Survey& survey, Duration timeout);
+  Result<void> grow(Survey& survey, Duration timeout, bool may_stop_writes);
   Result<bool> shrink(Survey& survey, Duration timeout);
   Result<void> take_votes(Survey& survey, const std::vector<NodeId>& leaving, Duration timeout);
   // Stops nodes for good. Precondition: they do not vote.
@@ -231,8 +232,8 @@ class LocalCluster {
                              Duration timeout);
   Result<void> restart_unhealthy(const std::vector<NodeReport>& reports, std::vector<NodeId>& left,
                                  Duration timeout);
-  // Warns if the cluster still cannot spare each of `nodes` after `patience`.
-  Result<void> warn_of_stopped_writes(const std::vector<NodeId>& nodes, Duration patience) const;
+  // Waits briefly until the cluster can spare each of `nodes`. Returns why not, or an empty text.
+  [[nodiscard]] Result<std::string> await_reserve(const std::vector<NodeId>& nodes) const;
   // Returns a report for each node of the configuration.
   [[nodiscard]] Result<std::vector<NodeReport>> ask_nodes() const;
   // As end_all(), for these nodes and no fronts.

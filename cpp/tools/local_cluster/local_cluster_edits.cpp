@@ -90,7 +90,8 @@ Result<ControlLock> LocalCluster::take_control(Survey& survey) {
   if (!survey.obstacle.empty()) warn(survey.obstacle);
   std::error_code missing;
   if (std::filesystem::equivalent(folder, configuration_.data_dir, missing)) return control;
-  if (survey.obstacle.empty() && had_data) {
+  // The survey finds only an earlier folder that is nearby.
+  if (survey.obstacle.empty() && had_data && survey.remarks.empty()) {
     warn(fmt::format("`data_dir` is {} now, and the earlier data stays in {}",
                      configuration_.data_dir.string(), folder.string()));
   }
@@ -192,14 +193,14 @@ Result<bool> LocalCluster::change_nodes(Survey& survey, Duration timeout) {
     if (is_interrupt(served.error()) || survey.leaving().empty()) return served.error();
     tell("warning: " + served.error().message);
   }
-  RETURN_IF_ERROR(grow(survey, timeout));
+  RETURN_IF_ERROR(grow(survey, timeout, /*may_stop_writes=*/true));
   if (surplus_nodes(survey).empty()) return true;
   return shrink(survey, timeout);
 }
 
 // --- More nodes ---------------------------------------------------------------------------------
 
-Result<void> LocalCluster::grow(Survey& survey, Duration timeout) {
+Result<void> LocalCluster::grow(Survey& survey, Duration timeout, bool may_stop_writes) {
   if (joining_.empty()) return {};
   const auto postpone = [this](const std::string& reason) {
     warn(fmt::format("`nodes` is not applied yet, so {} cannot vote: {}", names(joining_), reason));
@@ -213,6 +214,13 @@ Result<void> LocalCluster::grow(Survey& survey, Duration timeout) {
   std::vector<NodeId> unaware = unaware_nodes(joining_, reports);
   if (!check_not_foreign(unaware)) {
     return postpone("restart the services of " + names(unaware) + ", and run `paxledger up`");
+  }
+  if (!unaware.empty() && !may_stop_writes) {
+    ASSIGN_OR_RETURN(lack, await_reserve(unaware));
+    if (!lack.empty()) {
+      return postpone("the other nodes must restart first, and " + lack +
+                      " To accept that, run `paxledger restart`");
+    }
   }
   if (!unaware.empty()) {
     tell(fmt::format("restarting {} one at a time, to add {}", names(unaware), names(joining_)));
@@ -312,8 +320,10 @@ Result<void> LocalCluster::retire(Survey& survey, const std::vector<NodeId>& nod
   for (const NodeId node : nodes) {
     std::error_code ignored;
     std::filesystem::remove(record_file(pid_file(node)), ignored);
-    tell(fmt::format("{} has left the cluster; its data stays in {}", names({node}),
-                     configuration_.node_directory(node).string()));
+    const std::filesystem::path folder = configuration_.node_directory(node);
+    const bool has_folder = std::filesystem::exists(folder, ignored);
+    tell(names({node}) + " has left the cluster" +
+         (has_folder ? "; its data stays in " + folder.string() : ""));
   }
   return survey_file(survey);
 }

@@ -79,7 +79,8 @@ Result<void> LocalCluster::restart_nodes(const std::vector<NodeReport>& reports,
   const bool loses_data =
       std::ranges::count(assess(reports).attention, "loses_data", &Health::Problem::kind) > 0;
   if (early && !loses_data && left.size() < all.size()) {
-    RETURN_IF_ERROR(warn_of_stopped_writes(left, kReserveTimeout));
+    ASSIGN_OR_RETURN(lack, await_reserve(left));
+    if (!lack.empty()) tell("warning: " + lack);
   } else if (const auto warning = restart_warning(left, reports)) {
     tell("warning: " + *warning);
   }
@@ -111,17 +112,13 @@ Result<void> LocalCluster::restart_unhealthy(const std::vector<NodeReport>& repo
   return {};
 }
 
-Result<void> LocalCluster::warn_of_stopped_writes(const std::vector<NodeId>& nodes,
-                                                  Duration patience) const {
-  const auto until = std::chrono::steady_clock::now() + patience;
+Result<std::string> LocalCluster::await_reserve(const std::vector<NodeId>& nodes) const {
+  const auto until = std::chrono::steady_clock::now() + kReserveTimeout;
   for (;;) {
     ASSIGN_OR_RETURN(reports, ask_nodes());
     RETURN_IF_ERROR(sleep());
     const auto warning = restart_warning(nodes, reports);
-    if (!warning) return {};
-    if (std::chrono::steady_clock::now() < until) continue;
-    tell("warning: " + *warning);
-    return {};
+    if (!warning || std::chrono::steady_clock::now() >= until) return warning.value_or("");
   }
 }
 

@@ -11,6 +11,7 @@ import subprocess
 import pytest
 
 from cluster import COMMAND
+from etcd_front import Gateway, require_front
 from waiting import scaled, wait_until
 
 
@@ -136,7 +137,7 @@ def test_a_node_whose_disk_is_gone_can_leave(folder):
     folder.run("fault kill 3")
     shutil.rmtree(folder.data / "node-3")
     folder.edit(2)
-    folder.run("restart")
+    assert "node 3 has left the cluster\n" in folder.run("restart")
     folder.check([1, 2])
 
 
@@ -252,3 +253,65 @@ def test_commands_reach_a_node_whose_address_was_edited(make_cluster):
     cluster.config.write_text(cluster.config.read_text().replace(port, str(cluster.take_port())))
     run = cluster.command("put", "k", "v")
     assert run.returncode == 0 and "the new `nodes.client`" in run.stderr
+
+
+@pytest.mark.long
+def test_commands_know_the_nodes_that_are_still_to_leave(folder):
+    folder.start(5)
+    folder.edit(3)
+    assert re.search(r"node 5 +is (follower|leader)", folder.run("trace --node 5 --limit 1"))
+    folder.run("fault kill 5")
+    assert "node 5: stopped" in folder.status()["summary"]
+    folder.run("fault kill all")
+    assert not folder.running()
+    folder.run("fault start all")
+    folder.run("fault heal")
+    assert folder.running() == [1, 2, 3, 4, 5]
+    folder.run("restart")
+    folder.check([1, 2, 3])
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("before", "fault"), [(3, "isolate 3"), (1, "list")])
+def test_up_adds_no_voters_if_that_would_stop_the_writes(folder, before, fault):
+    folder.start(before)
+    folder.run(f"fault {fault}")
+    processes = {file: file.read_text() for file in folder.data.glob("*.pid")}
+    folder.edit(5)
+    said = folder.run("up --wait 5s")
+    assert "`nodes` is not applied yet" in said and "4, 5 do not vote" in said
+    assert processes == {file: file.read_text() for file in processes}
+    folder.run("fault heal")
+    folder.run("up" if before == 3 else "restart")
+    folder.check([1, 2, 3, 4, 5])
+
+
+@pytest.mark.long
+def test_status_tells_a_voter_that_is_cut_off_from_a_node_without_a_vote(folder):
+    folder.start(3)
+    folder.run("fault isolate 3")
+    folder.edit(5)
+    folder.run(f"restart --wait {scaled(5):.0f}s")
+    assert folder.status()["voters"] == [1, 2, 3, 4, 5]
+    assert "non-voting" not in folder.run("status")
+
+
+@pytest.mark.long
+def test_the_etcd_fronts_follow_the_nodes(make_cluster):
+    require_front()
+    cluster = make_cluster(5)
+    fronts = {node: Gateway(cluster.take_port()) for node in range(1, 6)}
+    five = cluster.config.read_text()
+    for node, front in fronts.items():
+        five = five.replace(f"{{id: {node},", f'{{id: {node}, etcd: "{front.address}",')
+    three = re.sub(r"  - \{id: [45],.*\n", "", five)
+    for text, command, size in ((three, "up", 3), (five, "up", 5), (three, "restart", 3)):
+        cluster.config.write_text(text)
+        run = cluster.command(command)
+        assert run.returncode == 0 and "warning" not in run.stderr, run.stderr
+        assert len(list(cluster.data_dir.glob("etcd-*.pid"))) == size
+        for node in range(1, size + 1):
+            members = fronts[node].call("cluster/member/list")["members"]
+            urls = sorted(url for member in members for url in member["clientURLs"])
+            assert urls == sorted(fronts[each].url for each in range(1, size + 1))
+    cluster.json("down")
