@@ -84,3 +84,17 @@ def test_it_fails_if_no_node_answers(make_cluster):
     run = make_cluster().command("trace")
     assert (run.returncode, run.stdout) == (4, "")
     assert "no node answers" in run.stderr
+
+
+def test_it_takes_the_names_of_nodes_that_fault_takes(cluster):
+    leader = cluster.leader()
+    assert cluster.json("trace", "--node", "leader", "--limit", 1)["node"] == leader.id
+    assert cluster.json("trace", "--node", "follower", "--limit", 1)["node"] != leader.id
+    assert "invalid node 'boss'" in cluster.command("trace", "--node", "boss").stderr
+
+
+@pytest.mark.parametrize("command", ["up", "restart"])
+def test_a_log_level_for_a_command_points_to_the_trace(make_cluster, command):
+    run = make_cluster().command(command, "--log-level", "trace")
+    assert run.returncode == 2
+    assert "`paxledgerd`" in run.stderr and "`paxledger trace`" in run.stderr

@@ -148,6 +148,15 @@ Result<ExitCode> queue(const CommonOptions& options, Connection& connection,
   return complete ? ExitCode::ok : ExitCode::other;
 }
 
+// Users who have read of `paxledgerd --log-level trace` try that option here.
+void refuse_log_level(Command& command) {
+  command.option("--log-level", "").shown_as("LEVEL").hidden().check([](const std::string&) {
+    return std::string(
+        "only `paxledgerd` has this option. `paxledger trace` prints the messages of the running "
+        "nodes, without a restart");
+  });
+}
+
 }  // namespace
 
 void add_cluster_commands(CommandLine& line) {
@@ -169,6 +178,7 @@ void add_cluster_commands(CommandLine& line) {
   starting.example("Create a cluster in this folder", "paxledger up --nodes 3 --secure");
   starting.example("Start the nodes that do not run", "paxledger up");
   starting.synonyms = {"start"};
+  refuse_log_level(starting);
 
   Command& stopping = line.add("down", "Stop the nodes of cluster.yaml; the data stays", down);
   stopping.example("Stop the cluster of this folder", "paxledger down");
@@ -181,6 +191,7 @@ void add_cluster_commands(CommandLine& line) {
   restarting.flag("--rolling", "One after another, which is the default");
   restarting.option("--wait", *wait, "How long to wait for each node");
   restarting.example("Apply a change of cluster.yaml", "paxledger restart");
+  refuse_log_level(restarting);
 
   add_status_command(line);
 

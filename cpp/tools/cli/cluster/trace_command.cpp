@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "base/try.hpp"
+#include "tools/cli/cluster/node_names.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/coordination/waiting.hpp"
 #include "tools/cli/terminal.hpp"
@@ -18,7 +19,7 @@ namespace {
 constexpr std::uint64_t kSortingMicroseconds = 100'000;
 
 struct TraceArguments {
-  std::optional<std::uint32_t> node;
+  std::string node = "all";
   bool heartbeats = false;
   bool disk = false;
   std::optional<std::size_t> limit;
@@ -59,10 +60,22 @@ std::string traced_json(const trace::Event& event) {
                {"note", summary.note}});
 }
 
+Result<std::vector<std::size_t>> traced_endpoints(const CommonOptions& options,
+                                                  Connection& connection, const std::string& name) {
+  if (name == "all") return connection.select(std::nullopt);
+  ASSIGN_OR_RETURN(nodes, find_nodes_anywhere(options, connection, name));
+  std::vector<std::size_t> endpoints;
+  for (const NodeId node : nodes) {
+    ASSIGN_OR_RETURN(selected, connection.select(node.value()));
+    endpoints.push_back(selected.front());
+  }
+  return endpoints;
+}
+
 Result<std::unique_ptr<tracer::Tracer>> start_tracer(const CommonOptions& options,
                                                      const TraceArguments& arguments) {
   ASSIGN_OR_RETURN(connection, connect(options));
-  ASSIGN_OR_RETURN(endpoints, connection.select(arguments.node));
+  ASSIGN_OR_RETURN(endpoints, traced_endpoints(options, connection, arguments.node));
   tracer::Settings settings{.heartbeats = arguments.heartbeats};
   for (const std::size_t endpoint : endpoints) {
     const auto& configuration = connection.configuration;
@@ -103,7 +116,7 @@ void add_trace_command(CommandLine& line) {
   const auto arguments = std::make_shared<TraceArguments>();
   Command& command = line.add("trace", "Print the messages of Paxos as the nodes exchange them",
                               trace_nodes, arguments);
-  command.option("--node", arguments->node, "Only this node");
+  command.option("--node", arguments->node, "An id, `leader`, `follower`, `random`, or a site");
   command.option("--heartbeats", arguments->heartbeats, "Also show heartbeats");
   command.option("--disk", arguments->disk, "Also show when a node writes and syncs its log");
   add_limit(command, arguments->limit, "events");
