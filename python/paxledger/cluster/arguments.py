@@ -23,6 +23,8 @@ _KEY_OF = {
     "election_timeout": "timing.election_timeout",
     "work_bits": "ledger.work_bits",
 }
+# These warnings of the parser are about settings that count, and that experiments often choose.
+_ADVICE = ("found an even number of nodes", "is 32768 or above", "this cluster is not secured")
 
 
 def notes_keywords(constructor: Constructor) -> Constructor:
@@ -50,6 +52,15 @@ def give_name(file: str, name: object) -> list[str]:
     except ConfigurationError as refusal:
         return [f"the argument name={name!r} is not applied: {refusal}"]
     return []
+
+
+def warnings_on(file: str) -> list[str]:
+    """Return what the parser says of settings that do not count as they are written."""
+    try:
+        texts = _core.read_configuration(file)["warnings"]
+    except ConfigurationError:
+        return []  # A start reports that itself.
+    return [text for text in texts if not any(advice in text for advice in _ADVICE)]
 
 
 def _as_text(key: str, value: Any) -> str:

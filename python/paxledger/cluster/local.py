@@ -178,7 +178,8 @@ class Cluster(BaseCluster):
         self._ended = False
         _open_clusters[id(self)] = self
         cells.watch(self)
-        self._refusals = refusals + self._core.take_warnings()  # `start` does not repeat these.
+        # `start` does not repeat these.
+        self._refusals = refusals + self._core.take_warnings() + arguments.warnings_on(path)
         for text in self._refusals:
             warn_caller(text)
 
@@ -206,7 +207,7 @@ class Cluster(BaseCluster):
         """Update the attributes and warn, after a call that has read the file again."""
         for cluster in (self, *self._siblings()):
             cluster._show(cluster._core.refresh())
-        for text in self._core.take_warnings():
+        for text in self._core.take_warnings() + arguments.warnings_on(self.file):
             if text not in self._refusals:
                 warn_caller(text)
 
@@ -237,7 +238,7 @@ class Cluster(BaseCluster):
 
         For all nodes, it also applies the edits of the file: it restarts nodes with other settings,
         and adds or removes voters. It warns of each edit that it cannot apply, and of all edits if
-        another program has started the nodes.
+        another program has started the nodes. After an interrupt, call it again.
 
         Args:
             node: A node or a site; by default all that do not run.
@@ -258,7 +259,7 @@ class Cluster(BaseCluster):
         self._check_usable()
         try:
             if node is None:
-                self._usable.up(timeout)
+                self._start_all(timeout)
             else:
                 for each in self._named(node)[1]:
                     self._order("resume" if self._states()[each] == "paused" else "start", each)
@@ -266,6 +267,20 @@ class Cluster(BaseCluster):
             self._show_start()
         self.faults()
         return self
+
+    def _start_all(self, timeout: float) -> None:
+        any_ran = "running" in self._states().values()
+        try:
+            self._usable.up(timeout)
+        except KeyboardInterrupt:
+            if any_ran:
+                # A warning could be turned into an exception, which would replace the interrupt.
+                _log.warning(
+                    "start() was interrupted, so nodes that it was restarting for an edit of %s "
+                    "may be stopped. Their data stays, and another start() finishes the change",
+                    self.file,
+                )
+            raise
 
     def stop(self, node: NodeName | None = None) -> None:
         """Stop all nodes, or one. Their data stays.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gc
 import json
+import logging
 import socket
 import subprocess
 import time
@@ -193,6 +194,40 @@ def test_a_cluster_that_was_not_started_says_so():
                 call()
     finally:
         cluster.close()
+
+
+def test_a_setting_without_effect_gets_a_warning_and_mere_advice_does_not(file):
+    file.write_text("nodes: 2\ntiming: {keep_awake: 1ms}\n")
+    with pytest.warns(UserWarning, match="keep_awake has no effect") as warned:
+        cluster = Cluster(file).start()
+    assert [each.filename for each in warned] == [__file__]
+    file.write_text("nodes: 2\nsecurity:\n")
+    with pytest.warns(UserWarning, match="security has no effect"):
+        cluster.start()
+    cluster.close()
+
+
+@pytest.mark.long
+def test_an_interrupted_start_says_that_another_one_finishes_the_edit(file, caplog):
+    def interrupt_the_first_start(record):
+        if record.getMessage().startswith("started node"):
+            raise KeyboardInterrupt
+        return True
+
+    file.write_text("nodes: 3\n")
+    log = logging.getLogger("paxledger.cluster")
+    with Cluster(file) as cluster, caplog.at_level(logging.INFO, log.name):
+        cluster.client().put("kept", "yes")
+        file.write_text("nodes: 5\n")
+        log.addFilter(interrupt_the_first_start)
+        try:
+            with pytest.raises(KeyboardInterrupt):
+                cluster.start()
+        finally:
+            log.removeFilter(interrupt_the_first_start)
+        assert "another start() finishes the change" in caplog.text
+        assert cluster.start().status().voters == (1, 2, 3, 4, 5)
+        assert cluster.client().get("kept") == b"yes"
 
 
 @pytest.mark.quick
