@@ -101,6 +101,12 @@ Result<NodeGroups> find_groups(const CommonOptions& options,
   std::vector<std::string> names;
   std::vector<std::size_t> group_of_name;
   for (const std::string& group : has_bars ? split(line, '|') : words) {
+    // `1, 2` looks like one group, but the shell makes two words of it.
+    if (!has_bars && (group.starts_with(',') || group.ends_with(','))) {
+      return Error{
+          ErrorCode::configuration,
+          fmt::format("invalid group '{}': write its nodes without spaces, as in 1,2 3", group)};
+    }
     const std::vector<std::string> members = names_of_group(group);
     if (members.empty()) continue;
     names.insert(names.end(), members.begin(), members.end());
