@@ -79,6 +79,8 @@ class Cluster(BaseCluster):
         1
     """
 
+    name: str = ""
+    file: str = ""
     _ended = True  # Until `__init__` has succeeded, there is nothing to clean up.
     _passed: Mapping[str, Any]
 
@@ -192,8 +194,8 @@ class Cluster(BaseCluster):
         with self._changing:
             self._end_console()
             self._shown = configuration
-            self.name: str = configuration["cluster"]
-            self.file: str = configuration["file"]
+            self.name = configuration["cluster"]
+            self.file = configuration["file"]
             self._nodes = nodes
             self._data_dir = Path(configuration["data_dir"])
             self.ids = tuple(nodes)
