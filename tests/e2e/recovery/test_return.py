@@ -1,5 +1,6 @@
 """A new or long absent node votes after a snapshot, and copies the history afterwards."""
 
+import re
 import subprocess
 
 import pytest
@@ -35,7 +36,9 @@ def test_a_node_skips_the_blocks_that_the_others_keep(make_cluster, is_new):
     cluster.wait_same_heads()
     expect_no_damage(cluster, node)
     assert node.metric("snapshots_received_total") == 1
-    assert node.metric("blocks_applied_total") < 40
+    (snapshot,) = map(int, re.findall(r"received the snapshot of height (\d+)", node.log_text()))
+    assert snapshot > 40
+    assert node.metric("blocks_applied_total") <= node.status()["height"] - snapshot
     assert node.status()["first_block"] == 1
     assert "derives the history" not in node.log_text()
     check_kept(cluster, promise)
