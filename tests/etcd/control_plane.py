@@ -28,6 +28,8 @@ from steady_client import SteadyClient, Use
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
 TEAM = "/api/v1/namespaces/team"
 NODES = 100
+# A server is killed when the thread that started it ends. This thread outlives those of incidents.
+_STARTER = ThreadPoolExecutor(1)
 ON_ETCD = bool(os.environ.get("PAXLEDGER_INCIDENTS_ON_ETCD"))
 
 
@@ -120,7 +122,8 @@ class ControlPlane:
 
     def restart_controllers(self, *more_flags: str) -> None:
         self._stop_controllers()
-        self._controllers = self.api.start_controllers(*self._flags, *more_flags)
+        started = _STARTER.submit(self.api.start_controllers, *self._flags, *more_flags)
+        self._controllers = started.result()
 
     def add_steady_client(self, stack: contextlib.ExitStack, growth_max: Use | None = None) -> None:
         """On etcd, any error of a further client, any alarm, or much growth fails the test."""
