@@ -6,9 +6,12 @@ end of a `Run` shows that the user has let go of it.
 
 from __future__ import annotations
 
+import atexit
+import os
 import warnings
 import weakref
 from collections.abc import Iterable, Sequence
+from concurrent.futures import wait
 
 from paxledger.cluster import cells
 from paxledger.cluster.local import Cluster
@@ -20,6 +23,7 @@ from paxledger.lab.schedule import Action
 _INTERRUPTED = "the experiment was interrupted"
 _REPLACED = "an earlier experiment was stopped, because a newer one has replaced its Run"
 _STILL_RUNS = "an experiment without a variable runs until lab.stop_all()"
+_EXIT_WAIT_S = 10.0
 
 _recorders: list[Recorder] = []  # These have not finished.
 _newest: weakref.WeakSet[Recorder] = weakref.WeakSet()  # It has the one that started last.
@@ -185,6 +189,18 @@ class Run:
         requests = recorder.requests if recorder else len(self.result().operations)
         state = "running" if self._is_running else "stopped"
         return f"<paxledger.lab.Run: {state}, {requests:,} requests>"
+
+
+@atexit.register
+def _end_with_program() -> None:
+    """Let the threads end first, or the interpreter would end them within a library's C++ code."""
+    recorders = list(_recorders)
+    for recorder in recorders:
+        recorder.abort("the program has ended")
+    wait([recorder.finished for recorder in recorders], _EXIT_WAIT_S)
+
+
+os.register_at_fork(after_in_child=_recorders.clear)  # A child has none of their threads.
 
 
 def _forget(reference: weakref.ref[Recorder]) -> None:

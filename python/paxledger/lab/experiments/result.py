@@ -401,6 +401,7 @@ def _frame(name: str, rows: Any) -> pd.DataFrame:
     if "latency" in schema.names:
         frame["latency"] = frame["end"] - frame["start"]
     frame = frame.sort_values(schema.names[0], kind="stable")
-    table = pa.Table.from_pandas(frame, schema, preserve_index=False)
-    typed: pd.DataFrame = table.to_pandas()
+    # If the interpreter ends while a thread of Arrow needs it, the process never exits.
+    table = pa.Table.from_pandas(frame, schema, preserve_index=False, nthreads=1)
+    typed: pd.DataFrame = table.to_pandas(use_threads=False)
     return typed
