@@ -239,10 +239,12 @@ def test_a_wrong_file_that_names_a_user_does_not_get_the_rights_of_a_node(make_c
     cluster = make_cluster(1, with_keys=True)
     cluster.json("up", "--new")
     text = cluster.config.read_text()
-    cluster.config.write_text(text + "secret: short\n")
-    code = cluster.command("put", "k", "v").returncode
+    codes = []
+    for key in ("secret", "'secret'", '"secret"', "secret "):
+        cluster.config.write_text(f"{text}{key}: short\n")
+        codes.append(cluster.command("put", "k", "v").returncode)
     cluster.config.write_text(text)
-    assert code == 2
+    assert codes == [2, 2, 2, 2]
 
 
 @pytest.mark.long
