@@ -11,6 +11,6 @@ nodes:
 
 timing: {heartbeat: 50ms, election_timeout: 400ms, resend: 150ms}
 
-ledger: {work_bits: 0}    # no proof of work; docs/reference/chain-format.md says why none is needed
+ledger: {work_bits: 0}    # no proof of work; docs/spec/chain-format.md says why none is needed
 
 fault_injection: true     # allows `paxledger fault …`; leave it out where data matters

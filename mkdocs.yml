@@ -21,12 +21,12 @@ plugins:
         python:
           paths: [python]
           options:
-            extensions: [scripts/internal/docs_hooks.py:Examples]
+            extensions: [scripts/internal/docs_hooks.py:Docstrings]
             docstring_style: google
             filters: public
             heading_level: 2
             inherited_members: true
-            members_order: source
+            members_order: [__all__, source]
             merge_init_into_class: true
             separate_signature: true
             show_root_heading: false
@@ -35,6 +35,8 @@ plugins:
             show_source: false
             show_submodules: false
 hooks: [scripts/internal/docs_hooks.py]
+extra:
+  polyfills: [search/worker-for-files.js]  # the hooks write it
 markdown_extensions:
   - pymdownx.highlight
   - pymdownx.superfences
@@ -42,3 +44,110 @@ markdown_extensions:
   - toc: {permalink: true}
 validation:
   anchors: warn
+# These pages only lead on to others. Files of earlier releases name them.
+not_in_nav: |
+  guide/alerts.md
+  guide/memory.md
+  reference/chain-format.md
+nav:
+  - Start:
+      - README.md
+      - guide/tutorial.md
+      - guide/install.md
+      - guide/concepts.md
+      - guide/cluster-file.md
+      - guide/command-line.md
+      - guide/console.md
+      - guide/history.md
+      - guarantees.md
+  - Program:
+      - guide/python.md
+      - guide/cpp.md
+      - guide/transactions.md
+      - guide/coordination.md
+      - guide/queues.md
+      - guide/celery.md
+      - guide/tamper-evidence.md
+      - Python API:
+          - python/client.md
+          - python/experiments.md
+          - python/simulation.md
+  - Experiment:
+      - guide/experiments.md
+      - guide/tracing.md
+      - guide/testing.md
+  - etcd:
+      - guide/mirror.md
+      - guide/kubernetes-undo.md
+      - guide/etcd.md
+  - Operate:
+      - guide/machines.md
+      - guide/compose.md
+      - guide/kubernetes.md
+      - guide/backup.md
+      - guide/security.md
+      - guide/upgrade.md
+      - guide/troubleshooting.md
+  - Reference:
+      - Start:
+          - reference/configuration.md
+          - reference/commands.md
+          - reference/history.md
+          - reference/readable-values.md
+          - reference/import.md
+      - Program:
+          - reference/clients.md
+          - reference/delivery.md
+          - reference/topics.md
+          - reference/celery.md
+      - Experiment:
+          - reference/result-format.md
+          - reference/checks.md
+      - etcd:
+          - reference/mirror.md
+          - reference/kubernetes-undo.md
+          - reference/etcd.md
+      - Operate:
+          - reference/memory.md
+          - reference/http.md
+          - reference/backup.md
+          - reference/recovery.md
+          - reference/security.md
+  - Releases and figures:
+      - changelog.md
+      - old-releases.md
+      - tested.md
+      - benchmarks.md
+      - benchmark-methods.md
+  - Internals:
+      - internals/architecture.md
+      - internals/performance.md
+      - internals/upkeep.md
+      - contributing.md
+      - Tests:
+          - internals/simulation.md
+          - internals/exploration.md
+          - internals/planted-bugs.md
+          - internals/drill.md
+          - internals/fuzzing.md
+      - Specifications:
+          - spec/client-protocol.md
+          - spec/peer-protocol.md
+          - spec/console.md
+          - spec/recipes.md
+          - spec/chain-format.md
+          - spec/proof-format.md
+          - spec/export-format.md
+          - spec/log-format.md
+          - spec/history-format.md
+          - spec/simulator.md
+      - Decisions:
+          - decisions/README.md
+          - decisions/consensus.md
+          - decisions/state.md
+          - decisions/disk.md
+          - decisions/network.md
+          - decisions/clients.md
+          - decisions/etcd.md
+          - decisions/old-releases.md
+          - decisions/code.md

@@ -1,4 +1,4 @@
-"""Check that the block files keep the bound of docs/guide/production.md, on three nodes.
+"""Check that the block files keep the bound of docs/guide/machines.md, on three nodes.
 
 Clients overwrite their keys at a fixed rate until each node has pruned ten times. The exit code is
 1 if the folder `blocks` of a node was ever above the bound.

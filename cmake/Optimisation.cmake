@@ -1,5 +1,5 @@
 # How much a target is optimised, and the precompiled standard library that goes with that level
-# (docs/decisions/0073-a-shorter-build.md).
+# (docs/decisions/0073).
 #
 #   full    the flags of the build type: for the node, the client and the etcd front
 #   quick   -Og in a release build: for code that mostly waits, such as the command line

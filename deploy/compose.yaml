@@ -34,7 +34,7 @@ x-server: &server
   entrypoint: [sh, -euc]
   restart: unless-stopped
   stop_grace_period: 30s
-  mem_limit: 2g  # allows 496 MiB of data (docs/guide/memory.md)
+  mem_limit: 2g  # allows 496 MiB of data (docs/reference/memory.md)
   ulimits: {nofile: 32768}
   read_only: true
   cap_drop: [ALL]

@@ -31,7 +31,7 @@ spec:
     - name: node
       image: *image
       command: [paxledgerd]
-      # The keys of etcd may take about a quarter of the limit (docs/guide/memory.md).
+      # The keys of etcd may take about a quarter of the limit (docs/reference/memory.md).
       resources: {requests: {cpu: 100m, memory: 256Mi}, limits: {memory: 2Gi}}
       securityContext: *confined
       volumeMounts: *mounts

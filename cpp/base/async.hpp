@@ -1,6 +1,6 @@
 // Coroutines, so that an operation of several steps reads from top to bottom. The client, the
 // etcd front and the upkeep use them
-// (docs/decisions/0075-write-the-clients-operations-as-coroutines.md).
+// (docs/decisions/0075).
 //
 // There is no scheduler. A coroutine continues inside the callback that it waits for, so it runs on
 // the thread of that callback, and under its locks. Nothing cancels it from outside: it continues

@@ -1,4 +1,4 @@
-// Where client protocol 1 differs from today's (docs/reference/client-protocol.md):
+// Where client protocol 1 differs from today's (docs/spec/client-protocol.md):
 //
 //  1. Packets and commands begin with version 1.
 //  2. Requests and commands are of the kinds 1 to 5 and 1 to 6. A scan has no `at`.

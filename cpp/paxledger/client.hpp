@@ -220,7 +220,7 @@ class Past {
 
 struct Block {
   struct Command {
-    std::string bytes;    // docs/reference/chain-format.md
+    std::string bytes;    // docs/spec/chain-format.md
     std::string text;     // such as `put alice "555-0100"`
     std::string outcome;  // such as "revision 7"; empty if the node does not know it
   };

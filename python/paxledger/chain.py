@@ -185,7 +185,7 @@ class Block(audit.Block):
         return _EPOCH + timedelta(microseconds=self.timestamp)
 
     def encode(self) -> bytes:
-        """Return the bytes of the block (docs/reference/chain-format.md)."""
+        """Return the bytes of the block (docs/spec/chain-format.md)."""
         header = audit.HEADER.pack(
             audit.FORMAT_VERSION,
             self.work_bits,

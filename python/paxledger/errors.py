@@ -1,7 +1,7 @@
 """The exceptions of Paxledger.
 
 All derive from `Error`. The classes follow the codes of the protocol, which are the same in C++, on
-the wire and on the command line (docs/reference/client-protocol.md). What a write's exception says
+the wire and on the command line (docs/spec/client-protocol.md). What a write's exception says
 about its outcome:
 
 - `CompareFailed`, `NotFound`: it was decided, exactly once, with this result.

@@ -10,11 +10,11 @@ from harness.guide import Guide
 from harness.paths import DEB, GUEST, ROOT, VERSION
 
 FOLDER = "/var/lib/paxledger"
-PRODUCTION = Guide("production.md")
+PRODUCTION = Guide("machines.md", "Production")
 INSTALL = Guide("install.md").command("apt install")
 ENABLE = PRODUCTION.command("systemctl enable --now paxledger")
 WAIT = PRODUCTION.command("paxledger status --wait 10m")
-RESTART = Guide("production.md", "Restart one node after another").command("restart")
+RESTART = Guide("machines.md", "Restart one node after another").command("restart")
 READ_FRONT = """curl -fsS 127.0.0.1:2379/v3/kv/range -d '{"key": "YWxpY2U="}'"""
 ETCD = shlex.quote(str(ROOT / "build/etcd/bin/etcd"))
 ETCD_3_4 = shlex.quote(str(GUEST / "tools/bin/etcd"))
@@ -77,7 +77,7 @@ def test_a_restart_fails_if_the_node_cannot_start(guest, m1):
 
 def test_the_front_serves_once_it_has_started(guest, m1):
     assert guest.attempt("systemctl start paxledger-etcd").returncode != 0, "it has no credentials"
-    for command in Guide("production.md", "Serve etcd clients").commands():
+    for command in Guide("machines.md", "Serve etcd clients").commands():
         m1(command)
     assert NUMBER_IN_BASE64 in m1(READ_FRONT)
 

@@ -1,6 +1,6 @@
 """The files of a stopped node as bytes: where things stand in them, damaging and forging them.
 
-Written after docs/reference/chain-format.md and log-format.md; nothing of Paxledger is used.
+Written after docs/spec/chain-format.md and log-format.md; nothing of Paxledger is used.
 """
 
 from __future__ import annotations

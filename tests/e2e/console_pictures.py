@@ -108,7 +108,7 @@ def picture_simulation(page: Page) -> None:
 
 def picture_diagram(_: Page) -> None:
     """Runs the example of the guide."""
-    guide = (ROOT / "docs/guide/simulation.md").read_text(encoding="utf-8")
+    guide = (ROOT / "docs/guide/experiments.md").read_text(encoding="utf-8")
     example = guide.partition("## Draw the messages")[2].split("```")[1].removeprefix("python")
     exec(example.replace("failover.png", str(ROOT / "docs/diagram.png")), {"sim": sim})
 

@@ -1,6 +1,6 @@
 """A client in plain Python: a ZeroMQ socket, msgpack and struct, and nothing of Paxledger.
 
-Written after docs/reference/client-protocol.md. It is a test of that page, and of every promise
+Written after docs/spec/client-protocol.md. It is a test of that page, and of every promise
 that the cluster gives to clients; it is therefore deliberately direct.
 """
 

@@ -1,4 +1,4 @@
-"""From etcd to Paxledger and back, with the commands of docs/guide/etcd-move.md."""
+"""From etcd to Paxledger and back, with the commands of docs/guide/etcd.md."""
 
 import contextlib
 import json
@@ -18,7 +18,7 @@ from test_kubernetes import MAPS, Kubectl, config_map, version_of
 from test_random_calls import Calls, answer_of
 from waiting import wait_until
 
-GUIDE = (ROOT / "docs/guide/etcd-move.md").read_text()
+GUIDE = (ROOT / "docs/guide/etcd.md").read_text()
 ALL = {"key": b"\0", "range_end": b"\0"}
 
 
@@ -30,7 +30,7 @@ class Move:
 
     def follow(self, heading, server, **variables):
         """Runs the commands of a section of the guide."""
-        section = GUIDE.split(f"## {heading}\n")[1].split("\n## ")[0]
+        section = GUIDE.split(f"## {heading}\n")[1].split("\n##")[0]
         commands = "".join(re.findall(r"```text\n(.*?)```", section, re.S))
         variables |= {"PATH": f"{self.programs}:{BIN_DIR}:{os.environ['PATH']}"}
         variables |= {"ETCD": server.url, "FRONT": server.url, "DATA": str(self.data)}

@@ -38,7 +38,7 @@ def test_a_page_or_notebook_fails_only_where_the_releases_conflict(path, blocks,
     assert count == blocks
     expected = {number: found for (file, number), found in CONFLICTS.items() if file == path}
     assert failures.keys() == expected.keys(), "\n".join(f"{n}: {t}" for n, t in failures.items())
-    conflicts = (ROOT / "docs/reference/first-release.md").read_text(encoding="utf-8")
+    conflicts = (ROOT / "docs/old-releases.md").read_text(encoding="utf-8")
     for number, (pattern, call) in expected.items():
         assert re.search(pattern, failures[number]), failures[number]
         assert f"`{call}`" in conflicts

@@ -23,7 +23,7 @@ FIRST = Path(__file__).parent / "6ae62e5/surface.json"
 RECORDS = sorted(set(Path(__file__).parent.glob("*/surface.json")) - {FIRST})
 # The operation with a revision is the one that a front logs in an empty cluster.
 NEEDS_FRONT = re.compile(r"etcd|^front |^mirror |operations\[\]\.revision$")
-# The facts of the first release that do not hold; docs/reference/first-release.md lists them.
+# The facts of the first release that do not hold; docs/old-releases.md lists them.
 CONFLICTS = [
     r"sim\.World\.run\(until at 0",
     r"(aio\.)?(Client|Cluster)\.chain\(first defaults to 1",
@@ -114,9 +114,7 @@ def test_a_change_of_a_public_cpp_declaration_is_noticed():
 
 
 def test_the_reference_has_every_old_name():
-    page = (Path(__file__).parents[2] / "docs/reference/first-release.md").read_text(
-        encoding="utf-8"
-    )
+    page = (Path(__file__).parents[2] / "docs/old-releases.md").read_text(encoding="utf-8")
     listed = set(re.findall(r"\w+", " ".join(re.findall(r"`([^`\n]+)`", page))))
     names = set(old_names.MOVED)
     for module in pkgutil.iter_modules(compat.__path__):

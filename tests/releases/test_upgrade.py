@@ -149,7 +149,7 @@ def test_a_damaged_minority_loses_nothing(folder, harm):
 
 def test_the_commands_of_the_guide_work(folder):
     sample(folder, "reserved-keys")
-    pages = (ROOT / "docs/guide/upgrade.md", ROOT / "docs/reference/first-release.md")
+    pages = (ROOT / "docs/guide/upgrade.md", ROOT / "docs/old-releases.md")
     text = "".join(page.read_text(encoding="utf-8") for page in pages)
     script = "".join(re.findall(r"^```sh\n(.*?)^```$", text, re.M | re.S))
     path = f"{COMMAND.parent}:{Path(sys.executable).parent}:{os.environ['PATH']}"

@@ -59,7 +59,7 @@ inline constexpr std::size_t kEndpointsMax = 64;
 inline constexpr Duration kWatchFailoverMin = std::chrono::seconds(3);
 inline constexpr Duration kWatchFailoverMax = std::chrono::minutes(10);
 
-// The version of the client protocol that is spoken (docs/reference/client-protocol.md).
+// The version of the client protocol that is spoken (docs/spec/client-protocol.md).
 [[nodiscard]] std::uint64_t protocol_version();
 
 struct Options {

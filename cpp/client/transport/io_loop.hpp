@@ -1,5 +1,5 @@
 // The I/O thread and the ZeroMQ context that all clients of a process share
-// (docs/decisions/0085-share-one-loop-among-the-clients-of-a-process.md).
+// (docs/decisions/0085).
 //
 // The loop knows only jobs. A job is a function that gets a turn when its descriptor is readable,
 // or when its time has come. A client has one job for its sockets (socket_driver.hpp), and one for

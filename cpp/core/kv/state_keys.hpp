@@ -1,5 +1,5 @@
 // The keys under which the tree holds the rest of the replicated state. No command writes them.
-// docs/reference/proof-format.md describes their values.
+// docs/spec/proof-format.md describes their values.
 #pragma once
 
 #include <cstdint>

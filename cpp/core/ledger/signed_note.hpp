@@ -1,5 +1,5 @@
 // Checkpoints as signed notes (c2sp.org/signed-note, c2sp.org/tlog-checkpoint), and the public keys
-// that check them. docs/reference/proof-format.md has the details.
+// that check them. docs/spec/proof-format.md has the details.
 //
 //   note   := origin LF height LF base64(chain) LF "state " base64(state) LF LF
 //             { "— " name " " base64(key_id signature) LF }+

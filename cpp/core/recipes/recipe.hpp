@@ -1,4 +1,4 @@
-// Locks are made of transactions, leases and watches (docs/reference/recipes.md). A
+// Locks are made of transactions, leases and watches (docs/spec/recipes.md). A
 // recipe says which request comes next, and sends none. So the client
 // (client/coordination/hold.hpp) and the simulator run the same code.
 #pragma once

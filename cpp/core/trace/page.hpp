@@ -1,4 +1,4 @@
-// The argument and the answer of the admin action `trace` (docs/reference/client-protocol.md).
+// The argument and the answer of the admin action `trace` (docs/spec/client-protocol.md).
 //
 // The argument is JSON. The answer is binary, because JSON would cost a busy cluster much of its
 // throughput:

@@ -1,5 +1,5 @@
 // The base is a copy of all entries as they were just before the first block that the node keeps
-// (docs/reference/history-format.md). A key may have had its value since a block that is now
+// (docs/spec/history-format.md). A key may have had its value since a block that is now
 // pruned. Once the key changes, the base is the only place that still has that value.
 //
 //   file      := <dir>/history/<height of the last block before, 20 digits>.base

@@ -1,4 +1,4 @@
-// A segment is a part of the index on disk (docs/reference/history-format.md). It is written as a
+// A segment is a part of the index on disk (docs/spec/history-format.md). It is written as a
 // whole from a table, with the changes sorted by key. A search for a range reads the directory and
 // then only the key pages of that range. A search for one key first asks the Bloom filter.
 //

@@ -1,4 +1,4 @@
-// How much memory a node may use, and how it divides that (docs/guide/memory.md).
+// How much memory a node may use, and how it divides that (docs/reference/memory.md).
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // What commands do to keys, as simply as possible: the oracle for cpp/core/kv, with which it shares
-// no code. It follows docs/reference/chain-format.md, and knows no limits.
+// no code. It follows docs/spec/chain-format.md, and knows no limits.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Plays a simulation for the page of the console (docs/reference/console.md).
+// Plays a simulation for the page of the console (docs/spec/console.md).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Reads the fields of a page's commands (docs/reference/console.md). It needs no cluster.
+// Reads the fields of a page's commands (docs/spec/console.md). It needs no cluster.
 //
 // All functions throw Json::exception or std::invalid_argument if a field is missing or wrong.
 #pragma once

@@ -1,4 +1,4 @@
-// Does what a page orders (docs/reference/console.md lists the commands).
+// Does what a page orders (docs/spec/console.md lists the commands).
 #pragma once
 
 #include <atomic>

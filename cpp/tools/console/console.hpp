@@ -1,4 +1,4 @@
-// Watches a cluster on this machine, and does what a page orders (docs/reference/console.md).
+// Watches a cluster on this machine, and does what a page orders (docs/spec/console.md).
 #pragma once
 
 #include <atomic>

@@ -1,4 +1,4 @@
-// What happened in the cluster, for any number of readers (docs/reference/console.md).
+// What happened in the cluster, for any number of readers (docs/spec/console.md).
 #pragma once
 
 #include <chrono>

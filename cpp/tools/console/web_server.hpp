@@ -1,4 +1,4 @@
-// Serves the page, its events and its commands over HTTP (docs/reference/console.md).
+// Serves the page, its events and its commands over HTTP (docs/spec/console.md).
 #pragma once
 
 #include <memory>

@@ -1,4 +1,4 @@
-// Recognizes the format of a file, and reads its keys (docs/guide/import.md).
+// Recognizes the format of a file, and reads its keys (docs/reference/import.md).
 #pragma once
 
 #include <optional>

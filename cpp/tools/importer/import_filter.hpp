@@ -1,5 +1,5 @@
 // What `import` does with keys whose meaning depends on the cluster that they came from: those of
-// leases, locks and topics (docs/reference/recipes.md).
+// leases, locks and topics (docs/spec/recipes.md).
 #pragma once
 
 #include <cstdint>

@@ -66,7 +66,7 @@ struct Health {
 [[nodiscard]] Health assess(std::string_view reports,
                             WallTime now = std::chrono::system_clock::now());
 
-// Returns an object with the fields that docs/reference/command-line.md lists for `status`.
+// Returns an object with the fields that docs/reference/commands.md lists for `status`.
 [[nodiscard]] std::string to_json(const Health& health);
 
 }  // namespace paxledger::local_cluster

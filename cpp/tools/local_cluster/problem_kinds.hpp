@@ -6,7 +6,7 @@
 
 namespace paxledger::local_cluster {
 
-// The worst comes first. Each kind has a section in docs/guide/alerts.md, which names its alert.
+// The worst comes first. docs/guide/troubleshooting.md has a section and an alert for each kind.
 inline constexpr auto kProblemKinds = std::to_array<std::string_view>({
     "directory_deleted",
     "lost_writes",

@@ -1,4 +1,4 @@
-// Turns a mirror into the store (docs/guide/etcd-move.md).
+// Turns a mirror into the store (docs/guide/etcd.md).
 //
 // The slow part, a comparison of all keys with a copy of the accounts, was done while etcd served.
 // What is left is to apply the last revisions, to copy the leases, and to see that etcd stays

@@ -1,4 +1,4 @@
-// Where an undo reads and writes (docs/reference/undo-into-etcd.md).
+// Where an undo reads and writes (docs/reference/mirror.md).
 //
 //                             the past      the present, and the writes
 //   an ordinary cluster       the cluster   the cluster

@@ -1,4 +1,4 @@
-// Values, and changes of values, as lines for people (docs/guide/readable-values.md).
+// Values, and changes of values, as lines for people (docs/reference/readable-values.md).
 //
 // 1. Keys and values are any bytes. All results are UTF-8 and safe to print: they have no control
 //    characters, except tabs in lines and the newlines of text_of().

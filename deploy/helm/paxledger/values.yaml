@@ -21,7 +21,7 @@ storage:
   # By default, the default StorageClass.
   className: ""
 
-# The resources of each node. A limit of 2Gi allows 496 MiB of data (docs/guide/memory.md).
+# The resources of each node. A limit of 2Gi allows 496 MiB of data (docs/reference/memory.md).
 # The requests fit a laptop. In production, request a whole core and all of the limit.
 resources:
   requests: {cpu: 100m, memory: 512Mi}

@@ -9,7 +9,7 @@ problem of each file is printed, and the nodes are compared with each other. The
 all is well, 1 if something is wrong, and 2 if there was nothing to read, or a newer format. Nothing
 is ever written.
 
-This is a second implementation of docs/reference/chain-format.md and proof-format.md, on purpose.
+This is a second implementation of docs/spec/chain-format.md and proof-format.md, on purpose.
 It needs only Python's standard library: copy this folder, and run `python3 -m audit` beside it.
 Before Python 3.14, compressed block files also need the system's libzstd.
 """

@@ -1,4 +1,4 @@
-"""The commands that fill a cluster with etcd's data (docs/reference/chain-format.md)."""
+"""The commands that fill a cluster with etcd's data (docs/spec/chain-format.md)."""
 
 from __future__ import annotations
 

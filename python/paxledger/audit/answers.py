@@ -1,4 +1,4 @@
-"""Answers about the past that a majority has signed (docs/reference/proof-format.md)."""
+"""Answers about the past that a majority has signed (docs/spec/proof-format.md)."""
 
 from __future__ import annotations
 

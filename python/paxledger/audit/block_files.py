@@ -1,4 +1,4 @@
-"""The frames and checksums of block files (docs/reference/chain-format.md)."""
+"""The frames and checksums of block files (docs/spec/chain-format.md)."""
 
 from __future__ import annotations
 

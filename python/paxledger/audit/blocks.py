@@ -1,4 +1,4 @@
-"""Blocks and their commands (docs/reference/chain-format.md)."""
+"""Blocks and their commands (docs/spec/chain-format.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Checkpoints, their signatures, and the keys of a cluster (docs/reference/proof-format.md)."""
+"""Checkpoints, their signatures, and the keys of a cluster (docs/spec/proof-format.md)."""
 
 from __future__ import annotations
 

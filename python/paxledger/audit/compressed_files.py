@@ -1,4 +1,4 @@
-"""Reads a compressed block file as the plain one that it was (docs/reference/chain-format.md)."""
+"""Reads a compressed block file as the plain one that it was (docs/spec/chain-format.md)."""
 
 from __future__ import annotations
 

@@ -276,7 +276,7 @@ def audit_node(
     audit: NodeAudit | None = None,
     archive: Path | None = None,
 ) -> NodeAudit:
-    """Check a data directory or an archive (docs/reference/chain-format.md, "How to verify").
+    """Check a data directory or an archive (docs/spec/chain-format.md, "How to verify").
 
     `cluster` is the id that it must have. `archive` has the pruned blocks of a data directory.
     The node may be running. Raises OSError if a file cannot be read, and OtherFormat.

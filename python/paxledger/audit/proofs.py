@@ -1,4 +1,4 @@
-"""Proofs, receipts and backups (docs/reference/proof-format.md)."""
+"""Proofs, receipts and backups (docs/spec/proof-format.md)."""
 
 from __future__ import annotations
 

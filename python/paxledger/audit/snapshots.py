@@ -1,4 +1,4 @@
-"""Snapshot files (docs/reference/chain-format.md)."""
+"""Snapshot files (docs/spec/chain-format.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The bytes of transactions (docs/reference/chain-format.md)."""
+"""The bytes of transactions (docs/spec/chain-format.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The tree of the state, and proofs of its ranges (docs/reference/proof-format.md).
+"""The tree of the state, and proofs of its ranges (docs/spec/proof-format.md).
 
 The state is a binary Merkle trie, whose inner nodes branch at a bit of the keys. A proof is that
 trie with some subtrees replaced by their digests. It is valid if it hashes to the signed digest,

@@ -1,7 +1,7 @@
 """Locks, and elections: locks whose holder tells who it is.
 
 Each contender creates a numbered key under a lease, and the oldest key holds the lock. The C++
-client runs that recipe (docs/reference/recipes.md), and `holds` explains how a lock is lost.
+client runs that recipe (docs/spec/recipes.md), and `holds` explains how a lock is lost.
 """
 
 from __future__ import annotations

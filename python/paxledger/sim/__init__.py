@@ -4,7 +4,7 @@
     world = sim.World(nodes=3, seed=1)                     # step by step
     table = sim.sweep(range(1000), {"nodes": [3, 5]})      # many runs in parallel
 
-See docs/guide/simulation.md.
+See docs/guide/experiments.md.
 """
 
 try:

@@ -8,16 +8,18 @@ from harness.paths import ROOT
 
 
 class Guide:
-    """A page of docs/guide, or the section of it that has the given heading."""
+    """A page of docs/guide, or the section with the given heading, including its subsections."""
 
     def __init__(self, page: str, heading: str = "") -> None:
         self._name = f"{page} {heading}".strip()
         self.blocks: list[str] = []
         text = (ROOT / "docs/guide" / page).read_text(encoding="utf-8")
-        section = ""
-        for title, block in re.findall(r"^#+ ([^\n]+)$|^```\w*\n(.*?)^```$", text, re.M | re.S):
-            section = title or section
-            if block and heading in ("", section):
+        parts = re.findall(r"^(#+) ([^\n]+)$|^```\w*\n(.*?)^```$", text, re.M | re.S)
+        sections: list[str] = []  # the headings above a block, from the page's title downwards
+        for level, title, block in parts:
+            if title:
+                sections[len(level) - 1 :] = [title]
+            elif not heading or heading in sections:
                 self.blocks.append(block)
         assert self.blocks, f"{self._name} has no code"
 

@@ -98,7 +98,7 @@ def check_access(drill: Drill) -> None:
 
 
 def _plain_bytes(file: Path) -> bytes:
-    """Return the content of a file, and decompress a block file (reference/chain-format.md)."""
+    """Return the content of a file, and decompress a block file (docs/spec/chain-format.md)."""
     try:
         data = file.read_bytes()
     except FileNotFoundError:

@@ -1,4 +1,4 @@
-"""Three machines, run as docs/guide/production.md says."""
+"""Three machines, run as docs/guide/machines.md says."""
 
 from __future__ import annotations
 

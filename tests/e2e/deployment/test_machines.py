@@ -133,7 +133,7 @@ def test_machines_join_at_once_and_the_first_one_is_replaced(machines: Machines)
 
 
 def test_services_start_the_nodes(machines: Machines) -> None:
-    """As docs/guide/production.md says, without systemd."""
+    """As docs/guide/machines.md says, without systemd."""
     service = "exec setpriv --pdeathsig KILL paxledgerd --config cluster.yaml"
     machines.run("m1", "paxledger init --listen 10.0.0.1 --no-start")
     services = [machines.start("m1", service)]
@@ -275,7 +275,7 @@ def test_mistakes_while_joining_are_refused(machines: Machines) -> None:
 
 @pytest.mark.quick
 def test_metrics_need_a_token_on_other_machines(machines: Machines) -> None:
-    """As docs/guide/production.md says."""
+    """As docs/guide/machines.md says."""
     token = "0123456789abcdef"
     machines.run("m1", "paxledger init --listen 10.0.0.1 --no-start")
     service = "exec setpriv --pdeathsig KILL paxledgerd --config cluster.yaml --bind 10.0.0.1"

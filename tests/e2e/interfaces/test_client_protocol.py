@@ -35,7 +35,7 @@ MIB = 1 << 20
 
 @pytest.mark.quick
 def test_the_documented_example_works_as_it_stands(cluster: Cluster, tmp_path: Path) -> None:
-    page = (ROOT / "docs/reference/client-protocol.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/spec/client-protocol.md").read_text(encoding="utf-8")
     examples = re.findall(r"^```python\n(.*?)^```", page, re.M | re.S)
     assert examples, "the page has an example"
     endpoint = cluster.node(2).endpoint

@@ -17,7 +17,8 @@ def found_in(path: str, pattern: str) -> set:
 
 def sections() -> dict[str, str]:
     """The alerts of each section of the guide that has a paragraph of advice, by its heading."""
-    return dict(found_in("docs/guide/alerts.md", r"^### (.+)\n\nAlerts?: (`Paxledger.+)\n\n\w"))
+    section = r"^#### (.+)\n\nAlerts?: (`Paxledger.+)\n\n\w"
+    return dict(found_in("docs/guide/troubleshooting.md", section))
 
 
 def test_each_kind_of_attention_has_an_alert_and_a_paragraph() -> None:

@@ -18,7 +18,7 @@ OLD_MEMBERS = {"done"}
 def documented() -> dict[str, str]:
     """The column "JSON" for each command, such as "lease grant"."""
     page = (ROOT / "docs/reference/commands.md").read_text(encoding="utf-8")
-    rows = re.findall(r"^\| (`.*) \| .* \| (.*) \|$", page, re.M)
+    rows = re.findall(r"^\| (`.*) \| .* \| (.*) \|$", page.split("\n## Rules\n")[0], re.M)
     return {
         name.strip(): members
         for usages, members in rows

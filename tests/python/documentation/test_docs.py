@@ -26,6 +26,7 @@ PAGES = sorted(
     + [*ROOT.glob("tests/**/README.md")]
 )
 REFERENCE = ROOT / "docs/reference"
+SPECIFICATIONS = ROOT / "docs/spec"
 
 
 def page_name(page: Path) -> str:
@@ -172,13 +173,24 @@ def program(page: Path) -> str:
 
 
 # The example of the client protocol is for those without this package; it has a test of its own.
-PYTHON_PAGES = [page for page in PAGES if page.parent != REFERENCE and program(page).strip()]
+PYTHON_PAGES = [
+    page
+    for page in PAGES
+    if page.parent not in (REFERENCE, SPECIFICATIONS) and program(page).strip()
+]
+PLANTED_BUG = "bug="  # Planted bugs need a build of their own.
 
 
-def run_program(page: Path, folder: Path) -> subprocess.CompletedProcess[str]:
+def run_program(
+    page: Path, folder: Path, *, with_bugs: bool = False
+) -> subprocess.CompletedProcess[str]:
     """Runs the Python blocks of a page in a folder of their own."""
+    text = program(page)
+    for block in blocks(page, "python"):
+        if PLANTED_BUG in block and not with_bugs:
+            text = text.replace(block, "\n" * block.count("\n"))
     script = folder / page.name
-    script.write_text(program(page), encoding="utf-8")
+    script.write_text(text, encoding="utf-8")
     return subprocess.run(
         [sys.executable, "-W", "error", str(script)],
         capture_output=True,
@@ -190,14 +202,18 @@ def run_program(page: Path, folder: Path) -> subprocess.CompletedProcess[str]:
     )
 
 
-@pytest.mark.parametrize(
-    "page",
-    # Planted bugs need a build of their own.
-    [pytest.param(p, marks=pytest.mark.long if "bug=" in program(p) else ()) for p in PYTHON_PAGES],
-    ids=page_name,
-)
+@pytest.mark.parametrize("page", PYTHON_PAGES, ids=page_name)
 def test_the_python_of_a_page_runs_as_one_program(page: Path, tmp_path: Path) -> None:
     done = run_program(page, tmp_path)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "page", [page for page in PYTHON_PAGES if PLANTED_BUG in program(page)], ids=page_name
+)
+def test_the_python_of_a_page_runs_with_its_planted_bugs(page: Path, tmp_path: Path) -> None:
+    done = run_program(page, tmp_path, with_bugs=True)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
@@ -282,9 +298,28 @@ def test_programs_and_targets_that_a_page_names_exist(page: Path) -> None:
         assert not source or any(ROOT.glob(line.rstrip("/"))), f"{page_name(page)}: {line}"
 
 
+def test_the_pages_and_decisions_that_the_sources_name_exist() -> None:
+    # The tests of releases read the pages of old commits, and one test invents a page.
+    others = [":!tests/releases", ":!tests/python/documentation"]
+    pattern = r"docs/([a-z/-]+\.md|decisions/[0-9]{4}[a-z0-9-]*(\.md)?)"
+    command = ["git", "-C", str(ROOT), "grep", "-ohE", pattern, "--", *others]
+    named = set(subprocess.check_output(command, text=True).split())
+    decisions = "".join(page.read_text("utf-8") for page in ROOT.glob("docs/decisions/*.md"))
+    numbered = {f"docs/decisions/{n}" for n in re.findall(r"^#+ (\d{4}):", decisions, re.M)}
+    assert [name for name in sorted(named - numbered) if not (ROOT / name).exists()] == []
+
+
+def test_the_pages_that_released_programs_and_files_name_still_exist() -> None:
+    guides = "alerts backup command-line compose etcd kubernetes machines memory mirror security"
+    named = [f"guide/{name}" for name in guides.split()]
+    named += ["reference/chain-format", "reference/configuration"]
+    assert [name for name in named if not (ROOT / f"docs/{name}.md").exists()] == []
+
+
 def test_the_messages_of_the_troubleshooting_page_are_in_the_programs() -> None:
     page = (ROOT / "docs/guide/troubleshooting.md").read_text(encoding="utf-8")
-    cells = [row.split("|")[1] for row in page.splitlines() if row.startswith("| `")]
+    rows = page.split("\n## Alerts\n")[0].splitlines()
+    cells = [row.split("|")[1] for row in rows if row.startswith("| `")]
     messages = re.findall(r"`([^`]+)`", "".join(cells))
     assert messages
     texts = []

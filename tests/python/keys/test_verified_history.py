@@ -19,7 +19,7 @@ def number(stream):
 
 
 def segment_pages(data):
-    """The offset and size of each page (docs/reference/history-format.md)."""
+    """The offset and size of each page (docs/spec/history-format.md)."""
     at, size = struct.unpack_from("<QQ", data, 56)
     directory = io.BytesIO(data[at : at + size])
     key_pages = number(directory)

@@ -108,7 +108,7 @@ TEST(DeepTree, ChangesFewNodesPerWriteInAnyOrder) {
   EXPECT_EQ(tree.digest(), copy.digest());
 }
 
-// The keys that a child could have, as docs/reference/proof-format.md defines them.
+// The keys that a child could have, as docs/spec/proof-format.md defines them.
 KeyRange span_of(std::string_view sample, unsigned position, std::size_t side) {
   const unsigned bit = position % kBitsPerKeyByte;
   const std::string prefix(sample.substr(0, position / kBitsPerKeyByte));

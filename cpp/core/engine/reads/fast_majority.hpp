@@ -1,5 +1,5 @@
 // Which voters a leader asks to confirm a round of reads
-// (docs/decisions/0086-confirm-reads-with-the-fastest-majority.md).
+// (docs/decisions/0086).
 #pragma once
 
 #include <optional>

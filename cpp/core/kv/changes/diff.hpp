@@ -11,7 +11,7 @@
 //   side   := 0:u8 | 1:u8 created:u64 revision:u64 version:u64 lease:u64 value:str
 //
 // The body of a page is its rows, its tallies (tally.hpp), or a signed note
-// (docs/reference/proof-format.md#answers).
+// (docs/spec/proof-format.md#answers).
 #pragma once
 
 #include <cstdint>

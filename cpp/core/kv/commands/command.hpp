@@ -94,7 +94,7 @@ void for_each_write(const Operation& operation, const Outcome& outcome, const Ac
 [[nodiscard]] std::string text_of(const Command& command,
                                   std::function<std::string(std::string_view)> show,
                                   std::size_t items_max = SIZE_MAX);
-// The members of the command in JSON (docs/reference/export-format.md).
+// The members of the command in JSON (docs/spec/export-format.md).
 [[nodiscard]] Fields fields_of(const Command& command);
 
 // --- results ------------------------------------------------------------------------------------

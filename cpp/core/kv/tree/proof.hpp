@@ -1,4 +1,4 @@
-// Proofs of which entries a range of keys has (docs/reference/proof-format.md). A range of one key
+// Proofs of which entries a range of keys has (docs/spec/proof-format.md). A range of one key
 // proves its value, or that it is absent.
 //
 //   proof := note:str from:str to:str tree:str consistency:str       str := length:u32 bytes

@@ -1,4 +1,4 @@
-// The format of block files (docs/reference/chain-format.md).
+// The format of block files (docs/spec/chain-format.md).
 //
 //   block file  := <dir>/blocks/<height of its first block, 20 digits>.blocks
 //                  file_header frame*

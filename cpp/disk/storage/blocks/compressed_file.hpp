@@ -1,4 +1,4 @@
-// Closed block files, compressed in pieces that can be read alone (docs/reference/chain-format.md).
+// Closed block files, compressed in pieces that can be read alone (docs/spec/chain-format.md).
 // Such a file keeps its name. Its readers see the plain bytes, and all offsets count those.
 //
 //   file   := header end:u64[pieces] piece*

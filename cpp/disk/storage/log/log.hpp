@@ -1,4 +1,4 @@
-// The write-ahead log: what this node promised. docs/reference/log-format.md describes the files.
+// The write-ahead log: what this node promised. docs/spec/log-format.md describes the files.
 #pragma once
 
 #include <cstdint>

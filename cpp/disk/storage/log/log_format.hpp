@@ -1,4 +1,4 @@
-// The format of log segments (docs/reference/log-format.md).
+// The format of log segments (docs/spec/log-format.md).
 //
 //   segment file := log/<sequence of its first frame, 20 digits>.log
 //   segment      := sector*                             as long as its header says

@@ -1,4 +1,4 @@
-// The format of snapshot files (docs/reference/chain-format.md).
+// The format of snapshot files (docs/spec/chain-format.md).
 //
 //   snapshot file := <dir>/snapshots/<height, 20 digits>.snapshot
 //                    frame* end

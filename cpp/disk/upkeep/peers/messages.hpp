@@ -1,4 +1,4 @@
-// What nodes ask each other in a paxos::UpkeepMessage (docs/reference/peer-protocol.md).
+// What nodes ask each other in a paxos::UpkeepMessage (docs/spec/peer-protocol.md).
 //
 //   message := kind:u8 field*        `kind` is the index in Message; the fields are in their order
 //

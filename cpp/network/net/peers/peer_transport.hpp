@@ -1,4 +1,4 @@
-// Sends and receives messages of peers (docs/reference/peer-protocol.md).
+// Sends and receives messages of peers (docs/spec/peer-protocol.md).
 //
 // One bound ROUTER receives, two DEALERs per peer send: one for each wire::Lane. Delivery is best
 // effort: packets that cannot be queued are dropped and counted.

@@ -1,4 +1,4 @@
-// The encoding of requests and replies of clients (docs/reference/client-protocol.md).
+// The encoding of requests and replies of clients (docs/spec/client-protocol.md).
 //
 //   requests := [version, cluster, [request…]]            request := [kind, id, budget_ms, field…]
 //   replies  := [version, cluster, node, [reply…]]        reply   := [kind, id, field…]

@@ -1,4 +1,4 @@
-// The kind and the fields of each request and reply (docs/reference/client-protocol.md). The
+// The kind and the fields of each request and reply (docs/spec/client-protocol.md). The
 // encoder and the decoder (field_codec.hpp) both follow these tables.
 //
 // A row passes the fields of the message `m` to `f`, in their order on the wire. It leaves out the

@@ -1,4 +1,4 @@
-// Kinds of requests and replies (docs/reference/client-protocol.md). Never reuse a number.
+// Kinds of requests and replies (docs/spec/client-protocol.md). Never reuse a number.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Requests and replies of clients (docs/reference/client-protocol.md).
+// Requests and replies of clients (docs/spec/client-protocol.md).
 #pragma once
 
 #include <cstdint>

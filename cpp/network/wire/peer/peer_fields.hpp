@@ -1,4 +1,4 @@
-// The kind and the fields of each peer message (docs/reference/peer-protocol.md). The encoder and
+// The kind and the fields of each peer message (docs/spec/peer-protocol.md). The encoder and
 // the decoder both follow this table.
 #pragma once
 

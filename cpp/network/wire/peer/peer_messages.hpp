@@ -1,4 +1,4 @@
-// The encoding of messages between nodes (docs/reference/peer-protocol.md).
+// The encoding of messages between nodes (docs/spec/peer-protocol.md).
 //
 //   packet  := [5, cluster, from, to, incarnation, [message…]]
 //            | [6, cluster, from, to, incarnation, log_position, [message…]]

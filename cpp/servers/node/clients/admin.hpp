@@ -48,7 +48,7 @@ struct RepairProgress {
   std::string reason;
 };
 
-// Returns the reply to `verify` (docs/reference/client-protocol.md). It is not `ok` while blocks
+// Returns the reply to `verify` (docs/spec/client-protocol.md). It is not `ok` while blocks
 // are missing.
 [[nodiscard]] std::string verify_json(const storage::VerifyReport& report,
                                       const RepairProgress& repair);

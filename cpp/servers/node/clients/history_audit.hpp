@@ -1,4 +1,4 @@
-// The admin action "history" (docs/reference/client-protocol.md).
+// The admin action "history" (docs/spec/client-protocol.md).
 #pragma once
 
 #include <string_view>

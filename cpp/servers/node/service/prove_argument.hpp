@@ -1,4 +1,4 @@
-// The argument of the admin action `prove` (docs/reference/client-protocol.md).
+// The argument of the admin action `prove` (docs/spec/client-protocol.md).
 #pragma once
 
 #include <string_view>

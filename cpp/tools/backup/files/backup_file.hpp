@@ -1,4 +1,4 @@
-// A backup: the proofs of the whole state at one checkpoint (docs/reference/proof-format.md).
+// A backup: the proofs of the whole state at one checkpoint (docs/spec/proof-format.md).
 //
 //   file := zstd("paxledger/backup/1\n" { length:u32 proof:bytes[length] }+)
 #pragma once

@@ -1,4 +1,4 @@
-// The file of `backup --history` (docs/reference/proof-format.md#backups-with-history).
+// The file of `backup --history` (docs/spec/proof-format.md#backups-with-history).
 //
 //   file   := "paxledger/history/1\n" length:u64 crc:u32 page* { blocks* seal }+
 //           | "paxledger/history/2\n" length:u64 crc:u32 [ page+ range* ] { blocks* seal }+

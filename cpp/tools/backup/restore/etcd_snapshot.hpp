@@ -1,4 +1,4 @@
-// Creates a cluster from a snapshot of etcd (docs/guide/etcd-move.md).
+// Creates a cluster from a snapshot of etcd (docs/guide/etcd.md).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// The file that `paxledger export` writes (docs/reference/export-format.md):
+// The file that `paxledger export` writes (docs/spec/export-format.md):
 //
 //   file   := header LF { block LF }*
 //   header := {"paxledger_chain": 2 | 3, "cluster": name, "last_block": n [, "first_block": n]}

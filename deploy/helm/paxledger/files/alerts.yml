@@ -1,6 +1,6 @@
 # scripts/render-manifests copies this file from deploy/prometheus.
 # Alert rules for Prometheus. Each cluster is a job whose name begins with "paxledger".
-# docs/guide/alerts.md says what to do about each alert.
+# docs/guide/troubleshooting.md says what to do about each alert.
 groups:
   - name: paxledger
     rules:

@@ -72,7 +72,7 @@ spec:
             {httpGet: {path: /livez, port: http}, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 720}
           livenessProbe: {httpGet: {path: /livez, port: http}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 30}
           readinessProbe: {httpGet: {path: /readyz, port: http}, periodSeconds: 5, timeoutSeconds: 5}
-          # The limit decides how much data fits (docs/guide/memory.md). In production, request all of it.
+          # The limit decides how much data fits (docs/reference/memory.md). In production, request all of it.
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts: {{- include "paxledger.nodeMounts" . | nindent 12 }}
         {{- if .Values.mirror.from }}

@@ -1,6 +1,6 @@
 """Recognizes the requests in the bytes that a command sends.
 
-A connection speaks ZeroMQ to a node (docs/reference/client-protocol.md), or HTTP/1 or HTTP/2 to an
+A connection speaks ZeroMQ to a node (docs/spec/client-protocol.md), or HTTP/1 or HTTP/2 to an
 etcd front. Handshakes are not requests. Neither is what a Paxledger client sends on its own, such
 as the opening of a session. Bytes that fit no protocol are ignored: the server will refuse them.
 """

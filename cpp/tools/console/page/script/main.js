@@ -6,7 +6,7 @@
 //   source.send(command)            returns a promise of the answer
 //   source.view                     "cluster" or "changes": which view is shown
 //
-// docs/reference/console.md lists the events and commands. A source adds the event "lost": no connection, or
+// docs/spec/console.md lists the events and commands. A source adds the event "lost": no connection, or
 // `refused`.
 //
 // Events flow one way: source → Cluster → panels. A panel has a `view` (its element), a method for each type of event

@@ -3,7 +3,7 @@ import {count, format} from "../words.js";
 import {fromHex, integer, toHex} from "./bytes.js";
 import {sha256} from "./sha256.js";
 
-// An encoded header, as hexadecimal text (docs/reference/chain-format.md).
+// An encoded header, as hexadecimal text (docs/spec/chain-format.md).
 export const HEADER = {
   previous: header => header.slice(104, 168),
   withPrevious: (header, previous) => header.slice(0, 104) + previous + header.slice(168),

@@ -5,7 +5,7 @@ import {sha256} from "./sha256.js";
 
 const HAS_LEASE = 1n << 63n;      // in the version of an entry
 
-// Computes the root of a tree proof (docs/reference/proof-format.md). All bytes are hexadecimal.
+// Computes the root of a tree proof (docs/spec/proof-format.md). All bytes are hexadecimal.
 export function hashProof(tree) {
   let at = 0, entry = null, root = "00".repeat(32);
   const take = size => tree.slice(at, at += 2 * size), sized = () => take(Number(integer(take(4), 0, 4)));
