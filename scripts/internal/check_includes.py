@@ -54,7 +54,7 @@ ROWS = {
     "upkeep": "base ledger paxos/messages.hpp kv engine storage history",
     "net": "base watchdog wire paxos/messages.hpp",
     "net/sockets": f"{PACK} {NET}",
-    "config": f"base ledger {NET} kv/user.hpp kv/changes/moment.hpp",
+    "config": f"base ledger {NET} kv/user.hpp kv/changes/moment.hpp kv/topics/keys.hpp",
     "client": f"{CLIENT} recipes kubernetes",
     "client/compat": CLIENT,
     "client/transport": f"{CLIENT} client/compat",

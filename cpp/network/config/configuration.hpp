@@ -18,6 +18,7 @@
 #include "network/config/etcd_settings.hpp"
 #include "network/config/mirror_settings.hpp"
 #include "network/config/sites.hpp"
+#include "network/config/zeromq_settings.hpp"
 
 namespace paxledger::config {
 
@@ -67,6 +68,7 @@ struct Configuration {
   HistorySettings history;
   EtcdSettings etcd;
   std::optional<MirrorSettings> mirror;
+  ZeromqSettings zeromq;
   std::uint8_t work_bits = 0;
   std::optional<Version> cluster_version;  // the cluster rises no higher
   bool fault_injection = false;
@@ -97,6 +99,8 @@ struct Configuration {
   [[nodiscard]] std::filesystem::path archive_directory(NodeId id) const;
   [[nodiscard]] std::filesystem::path nodes_file() const { return data_dir / "nodes.yaml"; }
   [[nodiscard]] std::filesystem::path book_file() const { return data_dir / "addresses.yaml"; }
+  // Where the ZeroMQ front of this machine serves its report.
+  [[nodiscard]] std::filesystem::path zeromq_socket() const { return data_dir / "zeromq.sock"; }
   // The cluster and its nodes as a configuration, without any secret.
   [[nodiscard]] std::string nodes_text() const;
   [[nodiscard]] bool has_keys() const { return !nodes.front().key.empty(); }

@@ -19,6 +19,7 @@
 #include "network/config/typed_path.hpp"
 #include "network/config/yaml_documents.hpp"
 #include "network/config/yaml_section.hpp"
+#include "network/config/zeromq_yaml.hpp"
 
 namespace paxledger::config {
 namespace {
@@ -352,11 +353,13 @@ void read_document(YamlDocument& document, const YAML::Node& root, Configuration
     document.fail_at_line_one("found an empty file, expected at least the keys cluster and nodes");
     return;
   }
-  const YamlSection top(document, root, "the configuration",
-                        {"cluster", "data_dir", "history", "archive_dir", "nodes", "nodes_version",
-                         "timing", "limits", "ledger", "fault_injection", "secret", "listen",
-                         "cluster_version", "etcd", "scrub", "mirror", "sites", "prefer_leader"},
-                        kOldTopKey);
+  const YamlSection top(
+      document, root, "the configuration",
+      {"cluster",       "data_dir", "history",         "archive_dir", "nodes",
+       "nodes_version", "timing",   "limits",          "ledger",      "fault_injection",
+       "secret",        "listen",   "cluster_version", "etcd",        "scrub",
+       "mirror",        "sites",    "prefer_leader",   "zeromq",      "zeromq_http"},
+      kOldTopKey);
   if (document.failed()) return;
   read_cluster_name(document, top, configuration);
   read_folders(document, top, configuration);
@@ -374,6 +377,7 @@ void read_document(YamlDocument& document, const YAML::Node& root, Configuration
   read_listen(document, top, configuration);
   settle_etcd_credentials(document, top, configuration);
   read_mirror_section(document, top, configuration);
+  read_zeromq_section(document, top, configuration);
   if (const auto timing = top.at("timing")) read_timing(document, *timing, configuration);
   if (const auto limits = top.at("limits")) read_limits(document, *limits, configuration);
   if (const auto yaml = top.at("ledger")) {

@@ -59,6 +59,17 @@ std::string yaml_node(const NodeEntry& node, const EtcdSettings& etcd) {
   return text + "}";
 }
 
+std::string yaml_zeromq_entry(const ZeromqEntry& entry) {
+  std::string text = "{topic: " + yaml_text(entry.topic) +
+                     (entry.connects ? ", connect: " : ", bind: ") +
+                     yaml_text(entry.address.text());
+  if (!entry.group.empty()) text += ", group: " + yaml_text(entry.group);
+  if (!entry.subscriber.empty()) text += ", subscriber: " + yaml_text(entry.subscriber);
+  if (entry.since) text += ", since: " + format_duration(*entry.since);
+  if (entry.resend > 0) text += ", resend: " + std::to_string(entry.resend);
+  return text + (entry.insecure ? ", insecure: true}" : "}");
+}
+
 std::string yaml_history(const HistorySettings& history) {
   if (history.age_max) return format_duration(*history.age_max);
   return history.bytes_max ? format_size(*history.bytes_max) : "keep";
@@ -116,7 +127,9 @@ Settings companion_settings(const Configuration& of) {
           {"mirror.verify", format_duration(mirror.verify_interval)},
           {"mirror.since", mirror.since.text()},
           {"mirror.reserve", format_size(mirror.reserve.bytes.value_or(0))},
-          {"mirror.prune_early", yaml_flag(mirror.prunes_early)}};
+          {"mirror.prune_early", yaml_flag(mirror.prunes_early)},
+          {"zeromq", yaml_list(of.zeromq.entries, yaml_zeromq_entry)},
+          {"zeromq_http", yaml_text(of.zeromq.http ? of.zeromq.http->text() : "")}};
 }
 
 // Has every key but `nodes`, `data_dir` and `secret`. A key that is not set has a value that the
@@ -148,7 +161,7 @@ void add_changes_of_nodes(const Configuration& before, const Configuration& afte
 std::string write_yaml(const Configuration& configuration, const Settings& overrides) {
   Settings settings = all_settings(configuration);
   for (const auto& [key, unset] : all_settings(Configuration())) {
-    if (settings[key] == unset && key != "history") settings.erase(key);  // A mirror needs that.
+    if (settings[key] == unset && key != "history") settings.erase(key);  // Companions need it.
   }
   for (const auto& [key, value] : overrides) settings[key] = value;
 
