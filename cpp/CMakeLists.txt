@@ -57,6 +57,6 @@ foreach(module
         servers/node servers/etcd sim compat
         tools/importer tools/value_diff tools/kube tools/mirror tools/undo
         tools/local_cluster tools/console tools/backup tools/admin tools/verify tools/tracer
-        tools/cli)
+        tools/zeromq tools/cli)
   add_subdirectory(${module})
 endforeach()

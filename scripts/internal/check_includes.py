@@ -23,7 +23,7 @@ GROUPS = {
     "cmdline": "arguments terminal",
     "servers": "node etcd",
     "tools": "cli console local_cluster backup importer kube mirror undo admin verify value_diff "
-    "tracer",
+    "tracer zeromq",
 }
 
 # Which folder may include what, from low to high: a module, a subfolder or one header.
@@ -75,6 +75,8 @@ ROWS = {
     "storage/directory.hpp storage/disk/posix_disk.hpp wire/peer/peer_messages.hpp "
     "net/replace_file.hpp net/sockets/curve.hpp",
     "tracer": "base trace client",
+    "zeromq": f"base json logging {NET} kv recipes client config",
+    "zeromq/zmtp": "base",
     "paxledger": "base kv client ledger config membership",
     "console": "base json client local_cluster ledger kv kubernetes recipes net/addresses config "
     "membership value_diff kube undo terminal/shell_command.hpp arguments/words.hpp",
@@ -99,7 +101,7 @@ ROWS = {
     "local_cluster console sim kube compat engine/state/applied_state.hpp "
     "engine/checkpoints/snapshot.hpp storage/recovery storage/disk value_diff history/audit.hpp "
     "history/reader.hpp etcd/store etcd/client arguments importer backup mirror undo logging "
-    "admin verify trace tracer",
+    "admin verify trace tracer zeromq",
 }
 MAY_INCLUDE = {folder: frozenset(row.split()) for folder, row in ROWS.items()}
 

@@ -1,0 +1,1 @@
+paxledger_module(zmtp PART FOLDERS zmtp DEPS base)
