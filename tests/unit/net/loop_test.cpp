@@ -1,11 +1,11 @@
-#include "servers/etcd/server/loop.hpp"
+#include "network/net/polling/loop.hpp"
 
 #include <gtest/gtest.h>
 
 #include <string>
 #include <thread>
 
-namespace paxledger::etcd {
+namespace paxledger::net {
 namespace {
 
 using namespace std::chrono_literals;
@@ -55,4 +55,4 @@ TEST(EtcdLoop, LosesNoWakeUpOfAnotherThread) {
 }
 
 }  // namespace
-}  // namespace paxledger::etcd
+}  // namespace paxledger::net

@@ -1,10 +1,10 @@
-#include "servers/etcd/server/loop.hpp"
+#include "network/net/polling/loop.hpp"
 
 #include <algorithm>
 
 #include "base/invariant.hpp"
 
-namespace paxledger::etcd {
+namespace paxledger::net {
 namespace {
 
 // Deferred functions may defer others. Beyond this many rounds they wait for the next turn.
@@ -50,7 +50,7 @@ bool Timer::is_pending() const {
 
 Loop::Loop()
     : selector_(create_at_start<Selector>()),
-      wakeup_(create_at_start<net::Wakeup>()),
+      wakeup_(create_at_start<Wakeup>()),
       now_(read_clock()) {
   // Each wake() is an edge, so the wakeup is never cleared.
   const auto added =
@@ -137,4 +137,4 @@ void Loop::run_all(std::vector<Task>& tasks) {
   running_.clear();
 }
 
-}  // namespace paxledger::etcd
+}  // namespace paxledger::net
