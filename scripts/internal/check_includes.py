@@ -73,7 +73,7 @@ ROWS = {
     "net/clients/connection_id.hpp node/counters.hpp",
     "local_cluster": "base json client kv/user.hpp net/addresses config membership "
     "storage/directory.hpp storage/disk/posix_disk.hpp wire/peer/peer_messages.hpp "
-    "net/replace_file.hpp net/sockets/curve.hpp",
+    "net/key_file.hpp net/replace_file.hpp net/sockets/curve.hpp kv/topics",
     "tracer": "base trace client",
     "zeromq": f"base json logging {NET} kv recipes client config",
     "zeromq/zmtp": "base",

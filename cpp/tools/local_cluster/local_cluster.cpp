@@ -108,8 +108,13 @@ bool LocalCluster::is_running() const {
 }
 
 Supervisor LocalCluster::companions() const {
+  return companions(companion_kinds());
+}
+
+Supervisor LocalCluster::companions(std::vector<CompanionKind> kinds) const {
   return Supervisor({configuration_, daemon_.parent_path(), die_with_parent_,
-                     [this](const std::string& line) { tell(line); }, [this] { return sleep(); }});
+                     [this](const std::string& line) { tell(line); }, [this] { return sleep(); }},
+                    std::move(kinds));
 }
 
 Result<void> LocalCluster::check_identity(NodeId node) const {

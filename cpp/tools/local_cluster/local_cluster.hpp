@@ -71,8 +71,7 @@ class LocalCluster {
   void on_spawn(std::function<void(NodeId, pid_t)> spawned) { spawned_ = std::move(spawned); }
   // Whether nodes that are started from now on are killed when this process ends.
   void die_with_this_process(bool wanted) { die_with_parent_ = wanted; }
-  // Keeps up() from starting etcd fronts and the mirror, for a cluster that must not have clients
-  // yet.
+  // Keeps up() from starting fronts and the mirror, for a cluster that must not have clients yet.
   void leave_out_fronts() { has_fronts_ = false; }
   // Whether up() may restart running nodes in order to add new ones.
   void allow_restarts(bool allowed) { may_restart_ = allowed; }
@@ -119,6 +118,16 @@ class LocalCluster {
   [[nodiscard]] Result<void> resume(NodeId node);
   // Removes the directory of a stopped node.
   [[nodiscard]] Result<void> wipe(NodeId node);
+
+  // These concern the ZeroMQ front alone. Errors: configuration, if this machine has none.
+  // Sends SIGKILL, SIGTERM, SIGSTOP or SIGCONT, and waits for the effect. heal() undoes it.
+  [[nodiscard]] Result<void> signal_zeromq(int number);
+  // Starts or resumes it, and waits until it serves.
+  [[nodiscard]] Result<void> start_zeromq(Duration timeout);
+  // The old process ends only after the new one serves.
+  [[nodiscard]] Result<void> restart_zeromq(Duration timeout);
+  [[nodiscard]] ProcessState zeromq_state() const;
+  [[nodiscard]] pid_t zeromq_pid() const;  // 0 if it is stopped
 
   // Lets a node vote, or ends that. Errors: no_quorum, with the reason, once `timeout` ends.
   [[nodiscard]] Result<void> set_vote(NodeId node, bool votes, Duration timeout);
@@ -239,6 +248,8 @@ class LocalCluster {
   // As end_all(), for these nodes and no fronts.
   Result<void> end(const std::set<NodeId>& nodes, bool kill);
   [[nodiscard]] Supervisor companions() const;
+  [[nodiscard]] Supervisor companions(std::vector<CompanionKind> kinds) const;
+  Result<void> heal_zeromq(Duration timeout);
   // Waits for a node that was told to end, e.g. by a stop() that was interrupted.
   Result<void> finish_stop(NodeId node);
   // Which processes of this object have ended since the last call, how, and what they wrote last.

@@ -15,6 +15,7 @@
 #include "base/try.hpp"
 #include "disk/storage/directory.hpp"
 #include "tools/local_cluster/companions/supervisor.hpp"
+#include "tools/local_cluster/companions/zeromq_front.hpp"
 #include "tools/local_cluster/edits/records.hpp"
 #include "tools/local_cluster/edits/resize_plan.hpp"
 #include "tools/local_cluster/edits/survey.hpp"
@@ -163,6 +164,11 @@ Result<void> LocalCluster::apply(Duration timeout) {
     RETURN_IF_ERROR(stop_outdated(survey));
     RETURN_IF_ERROR(bring_up(survey, timeout, false));
   }
+  const CompanionKind zeromq = zeromq_front_kind();
+  if (survey.obstacle.empty() &&
+      std::ranges::count(find_outdated(configuration_).companions, zeromq.label) > 0) {
+    RETURN_IF_ERROR(companions({zeromq}).restart(timeout));
+  }
   warn_of_unapplied_edits(survey);
   return {};
 }
@@ -173,7 +179,10 @@ Result<void> LocalCluster::stop_outdated(Survey& survey) {
   if (outdated.empty() && survey.needs_stop.empty()) return {};
   if (survey.needs_stop.empty()) {
     tell(outdated.text(configuration_) + "; restarting");
-    RETURN_IF_ERROR(companions().stop(false));
+    // The ZeroMQ front buffers meanwhile, and apply() replaces it without a pause.
+    std::vector<CompanionKind> kinds = companion_kinds();
+    std::erase_if(kinds, [](const auto& kind) { return kind.label == zeromq_front_kind().label; });
+    RETURN_IF_ERROR(companions(std::move(kinds)).stop(false));
     return end({outdated.nodes.begin(), outdated.nodes.end()}, false);
   }
   tell("writes stop for a moment, because all nodes must get the new " +

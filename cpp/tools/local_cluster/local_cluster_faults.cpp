@@ -211,6 +211,10 @@ Result<void> LocalCluster::heal(Duration timeout) {
   if (is_running() || !has_services) {
     ready = wait_for(configuration_.nodes_here(), Need::ready, timeout, Duration::max());
   }
+  if (auto started = heal_zeromq(timeout); !started) {
+    if (started.error().code == ErrorCode::shutting_down) return started;
+    problems.push_back(started.error().message);
+  }
   if (problems.empty()) return ready;
   if (!ready) problems.push_back(ready.error().message);
   return Error{ErrorCode::io, fmt::format("{}", fmt::join(problems, "\n"))};

@@ -1,1 +1,4 @@
 paxledger_module(zmtp PART FOLDERS zmtp DEPS base)
+paxledger_module(zeromq_monitor PART QUICK FOLDERS monitor DEPS base json net config
+                 PRIVATE_LIBS paxledger::http OpenSSL::Crypto)
+target_compile_definitions(paxledger_zeromq_monitor PRIVATE PAXLEDGER_VERSION="${PROJECT_VERSION}")

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <csignal>
 #include <functional>
 #include <set>
 
@@ -19,16 +20,41 @@ using local_cluster::LocalCluster;
 using local_cluster::ProcessState;
 
 constexpr const char* kOneNodeHelp = "An id, `leader`, `follower` or `random`";
+constexpr Duration kFrontStartTimeout = std::chrono::seconds(60);
 
 struct NodeAction {
   std::function<Result<void>(LocalCluster&, NodeId)> call;
+  std::function<Result<void>(LocalCluster&)> call_front;
   bool needs_process = true;
 };
+
+std::function<Result<void>(LocalCluster&)> signal_front(int number) {
+  return [number](LocalCluster& cluster) { return cluster.signal_zeromq(number); };
+}
+
+Result<void> start_front(LocalCluster& cluster) {
+  return cluster.start_zeromq(kFrontStartTimeout);
+}
+
+Result<void> restart_front(LocalCluster& cluster) {
+  return cluster.restart_zeromq(kFrontStartTimeout);
+}
+
+// A site may have such a name, from the time before the front.
+bool names_front(const config::Configuration& configuration, const std::string& name) {
+  return (name == "zeromq" || name == "front") &&
+         config::find_site(configuration.sites, name) == nullptr;
+}
 
 // Acts on each node of a name.
 Result<ExitCode> fault_nodes(const CommonOptions& options, const std::string& name,
                              const NodeAction& action) {
   ASSIGN_OR_RETURN(cluster, cluster_in_use(options));
+  if (names_front(cluster->configuration(), name)) {
+    RETURN_IF_ERROR(action.call_front(*cluster));
+    const auto state = local_cluster::to_string(cluster->zeromq_state());
+    return print(options, {{"zeromq", state}}, fmt::format("the ZeroMQ front is {}", state));
+  }
   ASSIGN_OR_RETURN(named, find_named_nodes(options, cluster->configuration(), {name}));
   std::set<NodeId> nodes = named.front();
   // If all nodes are stopped, the action reports that.
@@ -112,23 +138,24 @@ void add_node_faults(CommandLine& line) {
     Command& command = line.add(path, summary, [=](const CommonOptions& options) {
       return fault_nodes(options, *node, action);
     });
-    command.option("node", *node, kNodeHelp).required();
+    command.option("node", *node, std::string(kNodeHelp) + "; or `zeromq` for that front")
+        .required();
     return command;
   };
-  add("fault kill", "Kill a node, as `kill -9` does", {&LocalCluster::kill})
+  add("fault kill", "Kill a node, as `kill -9` does", {&LocalCluster::kill, signal_front(SIGKILL)})
       .example("Force an election", "paxledger fault kill leader");
-  add("fault stop", "Stop a node in an orderly way", {&LocalCluster::halt})
+  add("fault stop", "Stop a node in an orderly way", {&LocalCluster::halt, signal_front(SIGTERM)})
       .example("Stop node 3", "paxledger fault stop 3");
   add("fault start", "Start a node that does not run",
-      {.call = start_or_resume, .needs_process = false})
+      {.call = start_or_resume, .call_front = start_front, .needs_process = false})
       .example("Bring node 3 back", "paxledger fault start 3");
   add("fault restart", "Start a node, after stopping it if it runs",
-      {.call = &LocalCluster::restart, .needs_process = false})
+      {.call = &LocalCluster::restart, .call_front = restart_front, .needs_process = false})
       .example("Restart node 3", "paxledger fault restart 3");
   add("fault pause", "Pause a node: it keeps its connections, but does not answer",
-      {&LocalCluster::pause})
+      {&LocalCluster::pause, signal_front(SIGSTOP)})
       .example("Freeze node 3", "paxledger fault pause 3");
-  add("fault resume", "Resume a paused node", {&LocalCluster::resume})
+  add("fault resume", "Resume a paused node", {&LocalCluster::resume, signal_front(SIGCONT)})
       .example("Let node 3 continue", "paxledger fault resume 3");
 
   Command& leading = line.add("fault lead", "Let a node lead", fault_lead, node);

@@ -1,5 +1,5 @@
-// Describes a companion: a process that runs beside the nodes as their client, such as an etcd
-// front or the mirror. The Supervisor starts and stops all of them.
+// Describes a companion: a process that runs beside the nodes as their client, such as a front or
+// the mirror. The Supervisor starts and stops all of them.
 //
 // A new kind of companion needs a CompanionKind, and a line in companion_kinds() (supervisor.cpp).
 #pragma once
@@ -44,6 +44,8 @@ struct Companion {
   // After the error `timeout`, whose text continues the label, the process is killed. After other
   // errors it runs on.
   std::function<Result<std::string>(const Process&)> await;
+  // Optional. Runs once the new process serves, and the old one beside it has ended.
+  std::function<void()> after_overlap;
 };
 
 struct CompanionKind {

@@ -12,6 +12,7 @@
 #include "base/try.hpp"
 #include "tools/local_cluster/companions/etcd_front.hpp"
 #include "tools/local_cluster/companions/mirror.hpp"
+#include "tools/local_cluster/companions/zeromq_front.hpp"
 #include "tools/local_cluster/edits/records.hpp"
 
 namespace paxledger::local_cluster {
@@ -36,7 +37,7 @@ Result<void> move_pid_file(const std::filesystem::path& from, const std::filesys
 
 std::vector<CompanionKind> companion_kinds() {
   // The mirror comes first, because a front would take the first revision of a new cluster.
-  return {mirror_kind(), etcd_front_kind()};
+  return {mirror_kind(), etcd_front_kind(), zeromq_front_kind()};
 }
 
 Result<std::filesystem::path> CompanionHost::program(const std::string& name) const {
@@ -103,10 +104,15 @@ Result<void> Supervisor::replace(const Companion& companion) const {
   }
   RETURN_IF_ERROR(end({current}, companion.label, false));
   auto launched = launch(companion);
-  if (launched) return end({old}, companion.label, false);
-  // The old process keeps serving.
-  if (find_lasting(old) && !find_lasting(current)) (void)move_pid_file(old, current);
-  return launched;
+  if (!launched) {
+    // The old process keeps serving.
+    if (find_lasting(old) && !find_lasting(current)) (void)move_pid_file(old, current);
+    return launched;
+  }
+  const bool has_overlapped = find_lasting(old).has_value();
+  RETURN_IF_ERROR(end({old}, companion.label, false));
+  if (has_overlapped && companion.after_overlap) companion.after_overlap();
+  return {};
 }
 
 Result<void> Supervisor::launch(const Companion& companion) const {

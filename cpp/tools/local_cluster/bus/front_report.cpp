@@ -1,0 +1,205 @@
+#include "tools/local_cluster/bus/front_report.hpp"
+
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <chrono>
+#include <cstring>
+#include <nlohmann/json.hpp>
+
+#include "base/bytes.hpp"
+#include "base/json/numbers.hpp"
+#include "base/json/text.hpp"
+#include "base/try.hpp"
+#include "network/net/addresses/socket_file.hpp"
+
+namespace paxledger::local_cluster {
+namespace {
+
+constexpr auto kFrontAnswerTimeout = std::chrono::seconds(2);
+constexpr std::size_t kFrontAnswerBytesMax = std::size_t{16} << 20;
+
+// Reads the members of an object. One that is missing, or has another type, has its default.
+class FrontFields {
+ public:
+  using Value = nlohmann::ordered_json;
+
+  explicit FrontFields(const Value& object) : object_(object) {}
+
+  [[nodiscard]] const Value& at(const char* name) const {
+    static const Value missing;
+    const auto found = object_.find(name);
+    return found == object_.end() ? missing : *found;
+  }
+  [[nodiscard]] std::string text(const char* name) const {
+    return at(name).is_string() ? at(name).get<std::string>() : "";
+  }
+  [[nodiscard]] bool flag(const char* name) const { return at(name) == true; }
+  [[nodiscard]] std::uint64_t count(const char* name) const {
+    return json::to_unsigned<std::uint64_t>(at(name)).value_or(0);
+  }
+  [[nodiscard]] std::optional<double> seconds(const char* name) const {
+    return at(name).is_number() ? std::optional(at(name).get<double>()) : std::nullopt;
+  }
+  // Leaves out the counts that are 0.
+  [[nodiscard]] FrontReport::Counts counts(const char* name) const {
+    FrontReport::Counts counts;
+    const Value& members = at(name);
+    for (auto each = members.begin(); members.is_object() && each != members.end(); ++each) {
+      const auto count = json::to_unsigned<std::uint64_t>(*each).value_or(0);
+      if (count > 0) counts.emplace(each.key(), count);
+    }
+    return counts;
+  }
+
+ private:
+  const Value& object_;
+};
+
+FrontReport::Entry parse_front_entry(const FrontFields& fields) {
+  FrontReport::Entry entry{.address = fields.text("address"),
+                           .topic = fields.text("topic"),
+                           .group = fields.text("group"),
+                           .subscriber = fields.text("subscriber"),
+                           .state = fields.text("state"),
+                           .connections = fields.counts("connections"),
+                           .waiting_readers = fields.count("waiting_readers"),
+                           .stored = fields.count("stored"),
+                           .delivered = fields.count("delivered"),
+                           .lag_s = fields.seconds("lag_s").value_or(0),
+                           .buffered_bytes = fields.count("buffered_bytes"),
+                           .buffered_s = fields.seconds("buffered_s").value_or(0),
+                           .is_paused = fields.flag("paused"),
+                           .pauses = fields.count("pauses"),
+                           .refused_messages = fields.counts("refused_messages"),
+                           .refused_message_age_s = fields.seconds("refused_message_age_s"),
+                           .refused_peers = fields.counts("refused_peers"),
+                           .last_refusal = fields.text("last_refusal"),
+                           .gaps = fields.count("gaps"),
+                           .gap_age_s = fields.seconds("gap_age_s")};
+  for (const auto& warning : fields.at("warnings")) {
+    if (warning.is_string()) entry.warnings.push_back(warning.get<std::string>());
+  }
+  return entry;
+}
+
+// One request of HTTP/1.0, whose answer ends with the connection.
+class StatusRequest {
+ public:
+  explicit StatusRequest(int family)
+      : socket_(::socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)) {}
+  StatusRequest(const StatusRequest&) = delete;
+  StatusRequest& operator=(const StatusRequest&) = delete;
+  ~StatusRequest() { ::close(socket_); }
+
+  [[nodiscard]] int socket() const { return socket_; }
+
+  // Returns the body. Errors: timeout, if a connection was made; io.
+  Result<std::string> get(const std::string& token) {
+    const std::string request = "GET /status HTTP/1.0\r\n" +
+                                (token.empty() ? "" : "Authorization: Bearer " + token + "\r\n") +
+                                "\r\n";
+    if (!await(POLLOUT)) return Error{ErrorCode::io, "no connection"};
+    if (::send(socket_, request.data(), request.size(), MSG_NOSIGNAL) < 0) return failure();
+    ASSIGN_OR_RETURN(answer, read_to_end());
+    const std::string_view first_line = std::string_view(answer).substr(0, answer.find('\r'));
+    const std::size_t body = answer.find("\r\n\r\n");
+    if (body != std::string::npos && first_line.find(" 200 ") != std::string::npos) {
+      return answer.substr(body + 4);
+    }
+    return Error{ErrorCode::io, "it answers \"" + printable(first_line) + "\""};
+  }
+
+  static Error failure() { return {ErrorCode::io, std::strerror(errno)}; }
+
+ private:
+  Result<std::string> read_to_end() {
+    std::string answer;
+    std::array<char, 16384> buffer{};
+    while (answer.size() < kFrontAnswerBytesMax) {
+      if (!await(POLLIN)) return Error{ErrorCode::timeout, "no answer"};
+      const ssize_t size = ::read(socket_, buffer.data(), buffer.size());
+      if (size < 0) return failure();
+      if (size == 0) break;
+      answer.append(buffer.data(), static_cast<std::size_t>(size));
+    }
+    return answer;
+  }
+
+  [[nodiscard]] bool await(short events) const {
+    for (;;) {
+      const auto left = (until_ - std::chrono::steady_clock::now()) / std::chrono::milliseconds(1);
+      pollfd watched{socket_, events, 0};
+      const int ready = left > 0 ? ::poll(&watched, 1, static_cast<int>(left)) : 0;
+      if (ready >= 0 || errno != EINTR) return ready > 0;
+    }
+  }
+
+  int socket_;
+  std::chrono::steady_clock::time_point until_ =
+      std::chrono::steady_clock::now() + kFrontAnswerTimeout;
+};
+
+FrontReport front_report_of(const Result<std::string>& answer) {
+  if (answer) return FrontReport::parse(*answer);
+  if (answer.error().code == ErrorCode::timeout) return {.state = FrontReport::State::hung};
+  return {.state = FrontReport::State::unreachable, .error = answer.error().message};
+}
+
+Result<std::string> get_front_status(const net::Address& http, const std::string& token) {
+  ASSIGN_OR_RETURN(addresses, net::resolve(http));
+  Result<std::string> answer = Error{ErrorCode::io, "it has no address"};
+  for (const net::Address& address : addresses) {
+    const auto name = net::SocketAddress::of(address);
+    if (!name) continue;
+    StatusRequest request(name->storage.ss_family);
+    const bool is_begun =
+        ::connect(request.socket(), name->raw(), name->length) == 0 || errno == EINPROGRESS;
+    answer = is_begun ? request.get(token) : StatusRequest::failure();
+    if (answer) break;
+  }
+  return answer;
+}
+
+}  // namespace
+
+FrontReport FrontReport::parse(std::string_view text) {
+  const auto object = json::parse<FrontFields::Value>(text);
+  const FrontFields fields(object);
+  if (!fields.at("entries").is_array()) {
+    return {.state = State::unreachable, .error = "its answer is not that of a ZeroMQ front"};
+  }
+  FrontReport report{.state = fields.flag("stalled") ? State::hung : State::running,
+                     .answer = std::string(text),
+                     .pid = static_cast<pid_t>(fields.count("pid")),
+                     .cluster_problem = fields.text("cluster_problem")};
+  for (const auto& entry : fields.at("entries")) {
+    report.entries.push_back(parse_front_entry(FrontFields(entry)));
+  }
+  return report;
+}
+
+std::string_view to_string(FrontReport::State state) {
+  constexpr std::array kNames{"running", "stopped", "paused", "hung", "unreachable"};
+  return kNames.at(static_cast<std::size_t>(state));
+}
+
+FrontReport ask_front(const std::filesystem::path& socket_file) {
+  StatusRequest request(AF_UNIX);
+  if (net::connect_to_file(request.socket(), socket_file)) return front_report_of(request.get({}));
+  if (errno == ENOENT || errno == ECONNREFUSED) return {.state = FrontReport::State::stopped};
+  // Its queue of connections is full.
+  if (errno == EAGAIN) return {.state = FrontReport::State::hung};
+  return front_report_of(StatusRequest::failure());
+}
+
+FrontReport ask_front(const net::Address& http, const std::string& token) {
+  FrontReport report = front_report_of(get_front_status(http, token));
+  report.http = http.text();
+  return report;
+}
+
+}  // namespace paxledger::local_cluster
