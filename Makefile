@@ -17,7 +17,7 @@ help:
 	@echo "make verify             run everything else that CI runs: lint, all other tests, the docs, smoke tests"
 	@echo "make check              lint and check types; scripts/check --fix formats the code"
 	@echo "make docs               build the documentation: build/docs/index.html"
-	@echo "make bench              measure the README's figures against etcd; scripts/bench --list has all parts"
+	@echo "make bench              measure writes and a failover beside etcd; scripts/bench --list has all parts"
 	@echo "make bench-guard        fail if a write takes more instructions than before"
 	@echo
 	@echo "make test-long          run what takes too long for CI: notebooks, sanitizers, planted bugs, 100,000 seeds"
