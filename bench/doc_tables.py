@@ -116,7 +116,6 @@ TABLES = (
         "first-node",
         "leader",
         (
-            Row(f"{PUTS}, first node follows", "at the leader"),
             Row("puts per second, 1 outstanding, first node follows", "at the leader"),
             Row(f"{PUTS}, at the leader", "etcd"),
         ),
@@ -420,7 +419,6 @@ TABLES = (
         (
             Row("processor time of three idle nodes, ms per second", "etcd"),
             Row("the same with keys, ms per second", "etcd"),
-            Row("longest write while the leader is silent, ms", "etcd"),
         ),
     ),
     Table(
