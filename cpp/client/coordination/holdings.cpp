@@ -124,6 +124,11 @@ bool Holdings::holds_suspect() const {
   return suspect && !suspect->ending();
 }
 
+bool Holdings::awaits_room() const {
+  const auto message = without_room_.lock();
+  return message && message->state() == Message::State::settling;
+}
+
 bool Holdings::is_giving_back() const {
   for (const auto& [id, lease] : leases_) {
     // The end of a retired lease gives back the messages of a take that got no answer.
@@ -185,7 +190,9 @@ void Holdings::settle(const Messages& messages, const Verdict& verdict, Client::
     } else {
       const bool ends = verdict.is_final && message->state() == Message::State::held;
       if (ends) end_with_verdict(*message, verdict);
-      if (!verdict.is_batched || settles_under_way_ == 0) {
+      if (message->reply_) {
+        if (message->verdicts_under_way_ == 0) send_reply(message, joined.part());
+      } else if (!verdict.is_batched || settles_under_way_ == 0) {
         batch.push_back(message);
       } else if (ends) {
         batched_.push_back(message);
@@ -226,8 +233,56 @@ void Holdings::settle_with_own_lease(const std::shared_ptr<Message>& message,
     return background_->client()->execute(
         kv::Settle{{group.prefix, encode_verdict(*message, verdict)}}, {}, answered);
   const Attempt::Part part = message->acknowledgement();
-  commit(*background_->client(), part.transaction, {{part.guard}}, {},
+  commit(*background_->client(), encode_acknowledgement(*message), {{part.guard}}, {},
          [answered](const ReceiptOutcome& end) { answered(end.put); });
+}
+
+// The history keeps a reply, so its key can go at once. But no transaction may write a key twice.
+// So the next reply deletes it, or else its time to live, which also covers a crash.
+std::string Holdings::encode_acknowledgement(const Message& message) {
+  constexpr std::uint64_t kReplyTtlMs = 1000;
+  constexpr std::size_t kDeletesMax = 8;
+  kv::TransactionWriter writer;
+  recipes::add_acknowledgement(writer, message.claim_);
+  if (!message.reply_) return writer.encode();
+
+  const std::string prefix = reply_prefix_of(kv::topic_of(group.prefix));
+  const Revision own = message.claim_.message;
+  std::erase(replied_, own);  // A rewind brings a request again.
+  for (std::size_t count = 0; count < kDeletesMax && !replied_.empty(); ++count) {
+    writer.then({kv::Step::Kind::remove, {kv::with_number(prefix, replied_.back())}});
+    replied_.pop_back();
+  }
+  writer.then({.kind = kv::Step::Kind::put,
+               .keys = {kv::with_number(prefix, own)},
+               .value = message.reply_->view(),
+               .ttl_ms = kReplyTtlMs});
+  return writer.encode();
+}
+
+// A verdict cannot write a key, so a transaction takes its place, and ends as it would.
+void Holdings::send_reply(const std::shared_ptr<Message>& message, const Client::Callback& done) {
+  constexpr auto kPauseWithoutRoom = std::chrono::milliseconds(500);
+  if (background_->client() == nullptr) return send_verdicts({message}, done);
+  ++message->verdicts_under_way_;
+  ++settles_under_way_;
+  const auto answered = [this, self = shared_from_this(), message, done,
+                         kPauseWithoutRoom](const ReceiptOutcome& end) {
+    Outcome outcome = end.put;
+    if (outcome.ok()) {
+      outcome.value = {};
+      replied_.push_back(message->claim_.message);
+    } else if (outcome.reason == Reason::lock_lost || outcome.reason == Reason::results_lost) {
+      outcome = {.value = SharedBytes(std::string(sizeof(Revision), '\0')), .count = 1};
+    } else if (outcome.reason == Reason::data_limit) {
+      without_room_ = message;
+      message->resend_at_ = background_->now() + kPauseWithoutRoom;
+    }
+    on_verdicts_answered({message}, outcome);
+    done(std::move(outcome));
+  };
+  commit(*background_->client(), encode_acknowledgement(*message), {{guard_of(message->claim_)}},
+         {}, background_->locked(answered));
 }
 
 // Sends the pending verdict of each message. A message that has none is acknowledged.
@@ -438,7 +493,7 @@ void Holdings::tick() {
     for (const auto& [serial, message] : lease.messages) {
       if (message->verdicts_under_way_ > 0) continue;
       if (message->state() == Message::State::settling) {
-        due.push_back(message);
+        if (message->resend_at_ <= now) due.push_back(message);
       } else if (message->ack_deadline_ && *message->ack_deadline_ <= now) {
         message->has_timed_out_ = true;
         due.push_back(message);

@@ -90,6 +90,8 @@ class Holdings : public std::enable_shared_from_this<Holdings> {
   // A *suspect* is a message whose last holder crashed. A worker runs one at a time, so that the
   // next crash can be blamed on the right message.
   [[nodiscard]] bool holds_suspect() const;
+  // Returns whether a reply waits for room in the data. Further ones would pile up behind it.
+  [[nodiscard]] bool awaits_room() const;
   // Returns whether messages may be on their way back, which a take would overtake.
   [[nodiscard]] bool is_giving_back() const;
   [[nodiscard]] std::vector<std::string> take_warnings() { return std::exchange(warnings_, {}); }
@@ -112,6 +114,8 @@ class Holdings : public std::enable_shared_from_this<Holdings> {
   void settle_with_own_lease(const std::shared_ptr<Message>& message, const Verdict& verdict,
                              const Client::Callback& done);
   void send_verdicts(const Messages& messages, const Client::Callback& done);
+  void send_reply(const std::shared_ptr<Message>& message, const Client::Callback& done);
+  [[nodiscard]] std::string encode_acknowledgement(const Message& message);
   void on_verdicts_answered(const Messages& messages, const Outcome& outcome);
   void send_batched_verdicts();
   void remove(const Message& message);
@@ -140,6 +144,8 @@ class Holdings : public std::enable_shared_from_this<Holdings> {
   std::size_t held_count_ = 0;  // This many messages of `leases_` are held.
   std::uint64_t last_serial_ = 0;
   std::weak_ptr<Message> suspect_;
+  std::weak_ptr<Message> without_room_;  // Its reply was the last that met the data limit.
+  std::vector<Revision> replied_;        // The next reply deletes the keys of these.
   std::size_t settles_under_way_ = 0;
   Messages batched_;  // Their verdicts wait for the answer to one of those requests.
   std::vector<std::weak_ptr<Message>> with_own_lease_;

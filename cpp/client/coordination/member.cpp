@@ -159,6 +159,8 @@ void Member::count_idle_time(Clock::time_point sent, Duration wait) {
 std::optional<std::string> Member::obstacle() const {
   const auto held = background_->lock();
   if (!obstacle_ && holdings_->is_in_doubt()) return std::string(kNotRenewed);
+  if (!obstacle_ && holdings_->awaits_room())
+    return "a reply waits, because the data is at its limit";
   return obstacle_;
 }
 
@@ -208,7 +210,7 @@ Async<Member::Next> Member::next_step(LeaseId lease) {
     next = co_await join();
   } else if (!expects_messages_) {
     next = co_await await_turn();
-  } else if (holdings_->is_in_doubt()) {
+  } else if (holdings_->is_in_doubt() || holdings_->awaits_room()) {
     next = Next::pause;
   } else if (takes_nothing) {
     end_fetch(fetches_.front(), {});

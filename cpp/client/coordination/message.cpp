@@ -41,6 +41,19 @@ void Message::settle(const Verdict& verdict, Client::Callback done) {
                     std::move(done));
 }
 
+void Message::reply(std::string_view value, Client::Callback done) {
+  if (value.size() > kReplyBytesMax) {
+    const Error error{ErrorCode::too_large, "the reply has " + std::to_string(value.size()) +
+                                                " bytes; at most " +
+                                                std::to_string(kReplyBytesMax) + " are allowed"};
+    return settle({.kind = Verdict::Kind::dead, .error = error.message},
+                  [error, done = std::move(done)](const Outcome&) { done(Outcome::of(error)); });
+  }
+  const auto held = background_->lock();
+  if (state() == State::held) reply_ = SharedBytes::copy_of(value);
+  settle({.kind = Verdict::Kind::done, .is_final = true}, std::move(done));
+}
+
 Attempt::Part Message::acknowledgement() {
   const auto held = background_->lock();
   is_in_transaction_ = true;

@@ -22,6 +22,9 @@ struct Verdict {
   bool is_batched = false;
 };
 
+// The rest of a transaction is for the keys of the message and of earlier replies.
+inline constexpr std::size_t kReplyBytesMax = kv::kValueBytesMax - (std::size_t{32} << 10);
+
 class Holdings;
 
 // Thread-safe.
@@ -40,6 +43,11 @@ class Message final : public Hold {
   // Returns whether the message has ended in any way, and its visibility timeout is in the past.
   [[nodiscard]] bool is_past_deadline() const;
   void settle(const Verdict& verdict, Client::Callback done);
+  // Acknowledges the message, and stores the reply in the same transaction (replies.hpp). That is a
+  // final verdict: the client repeats it through an outage, or until the data has room. A reply
+  // above kReplyBytesMax makes the message a dead letter instead, so that its requester hears of
+  // that. Errors: too_large (without a reason, for that case), and those of settle().
+  void reply(std::string_view value, Client::Callback done);
   void release(Client::Callback done) override { settle({Verdict::Kind::failed}, std::move(done)); }
   // Returns the steps that acknowledge the message within a transaction. That transaction fails
   // unless the cluster still has the message as held by this member.
@@ -69,7 +77,9 @@ class Message final : public Hold {
   bool has_warned_of_doubt_ = false;
   bool has_warned_of_verdict_ = false;
   std::optional<Clock::time_point> ack_deadline_;
-  std::string pending_verdict_;  // While it is settling, this is its encoded kv::Settlement.
+  std::string pending_verdict_;       // While it is settling, this is its encoded kv::Settlement.
+  std::optional<SharedBytes> reply_;  // The verdict `done` stores this.
+  Clock::time_point resend_at_;       // A reply that found no room is not sent again before this.
   int verdicts_under_way_ = 0;
 };
 using Messages = std::vector<std::shared_ptr<Message>>;

@@ -5,19 +5,11 @@
 #include "base/json/text.hpp"
 #include "base/try.hpp"
 #include "client/coordination/compat/old_topics.hpp"
+#include "client/coordination/subscribers.hpp"
 #include "client/transport/async_calls.hpp"
 
 namespace paxledger::client {
 namespace {
-
-DeadMessage dead_message_of(const kv::Entry& mark) {
-  const std::string_view detail = kv::detail_in(mark);
-  const auto error = detail.starts_with('"') ? json::parse<nlohmann::json>(detail) : nullptr;
-  return {kv::number_in(mark.key),
-          {},
-          kv::attempts_in(mark),
-          error.is_string() ? error.get<std::string>() : printable(detail)};
-}
 
 // One command changes a bounded number of messages, and says where the next must continue.
 Async<Outcome> edit_until_done(Client& client, std::string prefix, kv::EditTopic::Edit edit) {
@@ -78,6 +70,36 @@ Async<Result<DeadPage>> read_dead_letters(Client& client, kv::GroupKeys group, R
   co_return std::move(page);
 }
 
+Async<Outcome> remove_prefixes(Client& client, const std::vector<std::string>& prefixes,
+                               const CallOptions& call) {
+  const AsyncCalls calls(client);
+  kv::TransactionWriter writer;
+  for (const std::string& prefix : prefixes) {
+    writer.then({kv::Step::Kind::remove, kv::Keys::of(kv::KeyRange::of_prefix(prefix))});
+  }
+  const std::string removes = writer.encode();
+  Outcome outcome = co_await calls.commit(removes, call);
+  if (!outcome.ok()) co_return std::move(outcome);
+  const auto removed = kv::decode_results(removes, outcome.value.view());
+  if (!removed) co_return Outcome::of(removed.error());
+  for (const kv::StepResult& each : removed->results) outcome.count += each.count;
+  co_return std::move(outcome);
+}
+
+Async<Outcome> remove_topic(Client& client, kv::TopicKeys topic, CallOptions call) {
+  const std::string_view name = kv::topic_of(topic.prefix);
+  std::vector<std::string> prefixes;
+  prefixes.push_back(topic.prefix);
+  prefixes.push_back(SubscriberKeys::prefix_of(name));
+  prefixes.push_back(reply_prefix_of(name));
+  Outcome outcome = co_await remove_prefixes(client, prefixes, call);
+  if (outcome.code != ErrorCode::unauthorized) co_return std::move(outcome);
+  // A user whose prefix is that of the topic's own keys may delete these.
+  prefixes.resize(1);
+  outcome = co_await remove_prefixes(client, prefixes, call);
+  co_return std::move(outcome);
+}
+
 // The groups of one topic may be spread over several pages.
 void append_topics(kv::TopicPage& all, kv::TopicPage page) {
   for (kv::TopicStatus& topic : page.topics) {
@@ -109,6 +131,30 @@ Async<Result<kv::TopicPage>> read_topics(Client& client, std::string prefix, Cal
 
 }  // namespace
 
+DeadMessage dead_message_of(const kv::Entry& mark) {
+  const std::string_view detail = kv::detail_in(mark);
+  const auto error = detail.starts_with('"') ? json::parse<nlohmann::json>(detail) : nullptr;
+  return {kv::number_in(mark.key),
+          {},
+          kv::attempts_in(mark),
+          error.is_string() ? error.get<std::string>() : printable(detail)};
+}
+
+std::string reply_prefix_of(std::string_view topic) {
+  return std::string(topic) + "#reply/";
+}
+
+Result<void> check_message(const kv::Publication& message) {
+  if (message.id.size() > kv::kLabelBytesMax) {
+    return Error{ErrorCode::bad_request,
+                 "invalid message: its id may have 300 bytes, and its delay 365 days"};
+  }
+  if (message.value.size() <= kv::kValueBytesMax) return {};
+  return Error{ErrorCode::too_large, "the messages take " + std::to_string(message.value.size()) +
+                                         " bytes; at most " + std::to_string(kv::kValueBytesMax) +
+                                         " are allowed"};
+}
+
 bool MessageBatch::add(const kv::Publication& message) {
   constexpr std::size_t kBytesMax = std::size_t{512} << 10;
   if (count_ == kv::kMessagesAtOnceMax ||
@@ -133,6 +179,7 @@ void MessageBatch::send(Client& client, const CallOptions& call, Client::Callbac
 
 void Topic::publish(Client& client, kv::Publication message, const CallOptions& call,
                     Client::Callback done) const {
+  if (const auto fits = check_message(message); !fits) return done(Outcome::of(fits.error()));
   message.topic = keys_.prefix;
   MessageBatch batch;
   std::ignore = batch.add(message);
@@ -169,6 +216,10 @@ void Topic::edit_group(Client& client, std::string_view group, const kv::EditTop
 
 void Topic::purge(Client& client, const Client::Callback& done) const {
   spawn(edit_until_done(client, keys_.prefix, {Action::purge, 0, UINT64_MAX}), done);
+}
+
+void Topic::remove(Client& client, const CallOptions& call, const Client::Callback& done) const {
+  spawn(remove_topic(client, keys_, call), done);
 }
 
 void Topic::dead(Client& client, std::string_view group, Revision from,

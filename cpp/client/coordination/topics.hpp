@@ -8,6 +8,9 @@
 
 namespace paxledger::client {
 
+// Checks the sizes of a message, without copying it. Errors: too_large, bad_request.
+[[nodiscard]] Result<void> check_message(const kv::Publication& message);
+
 // Messages that share a command. Send one batch after the other, and they keep their order.
 class MessageBatch {
  public:
@@ -29,6 +32,8 @@ struct DeadMessage {
   std::uint64_t attempt = 0;
   std::string error;
 };
+// Reads a key `dead/N`. The value of the message stays empty.
+[[nodiscard]] DeadMessage dead_message_of(const kv::Entry& mark);
 struct DeadPage {
   std::vector<DeadMessage> messages;
   Revision next;  // 0 at the end
@@ -72,17 +77,23 @@ class Topic {
   // If `due` is 0, it searches the keys of all delayed messages.
   void cancel(Client& client, Revision number, std::uint64_t due,
               const Client::Callback& done) const;
+  // Deletes the topic with its groups, subscribers and replies. Outcome::count is the number of
+  // keys.
+  void remove(Client& client, const CallOptions& call, const Client::Callback& done) const;
   // Returns the query of a watch whose changes are the messages, with their numbers as revisions.
   [[nodiscard]] WatchQuery messages(bool skips_old) const;
 
   [[nodiscard]] const std::string& prefix() const { return keys_.prefix; }
-  // Callers use these ranges to count the messages, and to delete the topic.
+  // Subscribers and replies are outside of these ranges.
   [[nodiscard]] kv::KeyRange message_keys() const { return keys_.messages(); }
   [[nodiscard]] kv::KeyRange all_keys() const { return kv::KeyRange::of_prefix(keys_.prefix); }
 
  private:
   kv::TopicKeys keys_;
 };
+
+// Returns what the keys of a topic's replies begin with (replies.hpp).
+[[nodiscard]] std::string reply_prefix_of(std::string_view topic);
 
 // Lists the topics whose keys begin with `prefix`. The deadline applies to each page.
 void list_topics(Client& client, const std::string& prefix, const CallOptions& call,

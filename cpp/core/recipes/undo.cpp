@@ -16,6 +16,7 @@ std::optional<LeftAlone> reason_to_leave(const kv::Difference& difference,
   const std::string_view rest = key.substr(std::min(key.find('#'), key.size()));
   if (rest.starts_with("#lock/")) return LeftAlone::lock;
   if (rest.starts_with("#topic/")) return LeftAlone::topic;
+  if (rest.starts_with("#subscriber/") || rest.starts_with("#reply/")) return LeftAlone::topic;
   if (last.lease != kNoLease || (before && before->lease != kNoLease)) return LeftAlone::lease;
   if (user && !kv::Author::parse(last.user).matches(*user)) return LeftAlone::other_user;
   return std::nullopt;

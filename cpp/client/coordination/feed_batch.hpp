@@ -1,0 +1,34 @@
+// The messages that a feed (feed.hpp) delivers at once.
+#pragma once
+
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "base/ids.hpp"
+
+namespace paxledger::client {
+
+// Its bytes belong to its batch.
+struct FeedMessage {
+  Revision number;
+  std::string_view topic;  // the name
+  std::string_view value;
+};
+
+// Messages with numbers above `after` and up to `through` may be missing. Those among them that
+// their topic still keeps do follow.
+struct FeedGap {
+  Revision after;
+  Revision through;
+};
+
+struct FeedBatch {
+  std::optional<FeedGap> gap;         // It comes before the messages.
+  std::vector<FeedMessage> messages;  // by rising numbers
+  Revision through;                   // the place after this batch; at least the last number
+  std::vector<SharedBytes> pages;     // the replies that the messages point into
+};
+
+}  // namespace paxledger::client
