@@ -12,7 +12,7 @@ import subprocess
 
 FOLDERS = {
     "parsers": "tests/fuzz scripts/fuzz cpp/network cpp/servers/etcd/api cpp/servers/etcd/server "
-    "cpp/core/kubernetes cpp/tools/importer cpp/tools/backup/files",
+    "cpp/core/kubernetes cpp/tools/importer cpp/tools/backup/files cpp/tools/zeromq/zmtp",
     "upgrade": "tests/releases scripts/build-release cpp/compat cpp/network/wire cpp/core/paxos "
     "cpp/core/engine/membership cpp/disk/storage",
     "browser": "cpp/tools/console tests/python/control/test_console_page.py",

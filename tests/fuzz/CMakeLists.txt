@@ -55,6 +55,7 @@ fuzz_unit(configuration network/config/* network/config/compat/* network/net/* n
           network/net/sockets/frame_meter servers/etcd/program/option_file servers/etcd/program/option_table
           servers/etcd/program/option_values)
 fuzz_unit(text base/json/* cmdline/terminal/* tools/importer/* tools/value_diff/*)
+fuzz_unit(zmtp tools/zeromq/zmtp/*)
 fuzz_unit(kube core/kubernetes/* cmdline/arguments/words tools/kube/objects/kinds tools/kube/objects/manifest
           tools/kube/objects/rules tools/kube/objects/served_version tools/kube/plans/services)
 fuzz_unit(commands tools/cli/history/export_file tools/cli/history/block_view tools/cli/keys/transaction_json

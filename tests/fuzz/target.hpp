@@ -41,5 +41,6 @@ Targets proof_targets();
 Targets readable_targets();
 Targets storage_targets();
 Targets wire_targets();
+Targets zmtp_targets();
 
 }  // namespace paxledger::fuzz
