@@ -1,6 +1,6 @@
 # The commands of the project. Each runs a script in scripts/, which describes it.
 .DEFAULT_GOAL := help
-.PHONY: help up demo etcd down notebooks wheel package test verify test-long test-etcd test-deploy test-planted test-pythons test-bindings-asan bench bench-guard \
+.PHONY: help up demo etcd down notebooks wheel package test verify test-long test-etcd test-zeromq test-deploy test-planted test-pythons test-bindings-asan bench bench-guard \
 	check docs clean
 
 help:
@@ -22,6 +22,7 @@ help:
 	@echo
 	@echo "make test-long          run what takes too long for CI: notebooks, sanitizers, planted bugs, 100,000 seeds"
 	@echo "make test-etcd          test the etcd front with Kubernetes, Patroni, etcdctl and etcd's own validators"
+	@echo "make test-zeromq        test the ZeroMQ front with programs in five languages, also under 100 faults"
 	@echo "make test-deploy        test the package, Compose and the chart in an emulated machine; needs root"
 	@echo "make test-planted       plant bugs, and check that the simulator finds each"
 	@echo "make test-pythons       test the wheel with every supported Python on this machine"
@@ -60,6 +61,9 @@ test-long:
 
 test-etcd:
 	@scripts/test-etcd
+
+test-zeromq:
+	@scripts/test-zeromq
 
 test-deploy:
 	@scripts/test-deploy

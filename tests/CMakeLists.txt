@@ -107,3 +107,4 @@ if(scenario_sources AND TARGET paxledger::sim)
 endif()
 
 add_subdirectory(planted/quick)
+add_subdirectory(zeromq)
