@@ -9,7 +9,6 @@
 namespace paxledger::config {
 namespace {
 
-constexpr std::size_t kShownCharactersMax = 64;
 
 // The first and the last character, which have equally many bytes. UTF-8 sorts as its code points
 // do.
@@ -44,9 +43,9 @@ std::size_t letter_bytes(std::string_view text) {
   return 0;
 }
 
-std::string as_typed(std::string_view text) {
+std::string as_typed(std::string_view text, std::size_t characters_max) {
   std::string shown;
-  for (std::size_t count = 0; count < kShownCharactersMax && !text.empty(); ++count) {
+  for (std::size_t count = 0; count < characters_max && !text.empty(); ++count) {
     const std::size_t bytes = letter_bytes(text);
     shown += bytes == 0 ? printable(text.substr(0, 1)) : std::string(text.substr(0, bytes));
     text.remove_prefix(std::max<std::size_t>(bytes, 1));

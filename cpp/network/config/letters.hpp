@@ -15,6 +15,9 @@ namespace paxledger::config {
 [[nodiscard]] std::size_t letter_bytes(std::string_view text);
 
 // Returns a text for a message. It escapes what `printable` escapes, except for letters.
-[[nodiscard]] std::string as_typed(std::string_view text);
+[[nodiscard]] std::string as_typed(std::string_view text, std::size_t characters_max = 64);
+
+// The same for an address of ZeroMQ, which is never cut: paths differ at their ends.
+[[nodiscard]] inline std::string address_as_typed(std::string_view text) { return as_typed(text, text.size()); }
 
 }  // namespace paxledger::config

@@ -168,7 +168,7 @@ class EntryParser {
 }  // namespace
 
 std::string ZeromqEntry::label() const {
-  return "the entry " + as_typed(address.text()) + " (topic " + as_typed(topic) + ")";
+  return "the entry " + address_as_typed(address.text()) + " (topic " + as_typed(topic) + ")";
 }
 
 Result<ZeromqEntry> ZeromqEntryText::parse(Source source, const std::filesystem::path& folder,

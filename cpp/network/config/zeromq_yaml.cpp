@@ -44,7 +44,7 @@ void use_address(YamlDocument& document, const YAML::Mark& mark, UsedAddress wan
                  std::vector<UsedAddress>& used) {
   for (const UsedAddress& earlier : used) {
     if (!earlier.collides_with(wanted)) continue;
-    document.fail(mark, "found the address " + as_typed(wanted.address.text()) +
+    document.fail(mark, "found the address " + address_as_typed(wanted.address.text()) +
                             " a second time (first " + earlier.user +
                             "), expected one of its own for each entry");
   }

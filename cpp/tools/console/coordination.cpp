@@ -5,6 +5,7 @@
 
 #include "base/try.hpp"
 #include "client/coordination/overview.hpp"
+#include "client/coordination/subscribers.hpp"
 #include "client/coordination/topics.hpp"
 #include "core/recipes/lock.hpp"
 
@@ -68,15 +69,35 @@ Result<void> add_topics(client::Client& db, const std::string& prefix, Json& ans
   return {};
 }
 
+Result<void> add_subscribers(client::Client& db, const client::SubscriberQuery& query, Json& answer) {
+  using Listing = Result<std::vector<client::SubscriberStatus>>;
+  ASSIGN_OR_RETURN(all, client::await<Listing>([&](const auto& done) {
+                     client::list_subscribers(db, query, {}, done);
+                   }));
+  if (all.size() > kRowsShown) answer["more"] = true;
+  for (const auto& each : std::span(all).first(std::min(all.size(), kRowsShown))) {
+    answer["subscribers"].push_back({{"topic", to_hex(each.topic)},
+                                     {"name", to_hex(each.name)},
+                                     {"lag", each.lag},
+                                     {"lag_exact", each.is_lag_exact},
+                                     {"age_s", each.age_s ? Json(*each.age_s) : Json()},
+                                     {"holder", to_hex(each.holder.substr(0, kHolderBytesShown))},
+                                     {"waiting", each.waiting},
+                                     {"pruning", client::to_string(each.pruning)}});
+  }
+  return {};
+}
+
 }  // namespace
 
-Result<Json> coordination_json(client::Client& db, const std::string& prefix) {
+Result<Json> coordination_json(client::Client& db, const std::string& prefix, std::optional<Duration> history) {
   ASSIGN_OR_RETURN(page, client::await<Result<kv::LeasePage>>([&](const auto& done) {
                      db.leases({kNoLease, kLeasesSearched, 3}, {}, done);
                    }));
   Json answer{{"leases", Json::array()},
               {"locks", Json::array()},
               {"topics", Json::array()},
+              {"subscribers", Json::array()},
               {"more", page.next != kNoLease}};
   std::set<std::string> locks;
   for (const kv::LeaseInfo& lease : page.leases) {
@@ -101,6 +122,7 @@ Result<Json> coordination_json(client::Client& db, const std::string& prefix) {
   }
   RETURN_IF_ERROR(add_locks(db, locks, answer));
   RETURN_IF_ERROR(add_topics(db, prefix, answer));
+  if (!answer["topics"].empty()) RETURN_IF_ERROR(add_subscribers(db, {prefix, history}, answer));
   return answer;
 }
 

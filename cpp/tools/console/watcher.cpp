@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/ledger/block.hpp"
+#include "tools/local_cluster/bus/bus_health.hpp"
 #include "tools/local_cluster/health.hpp"
 
 namespace paxledger::console {
@@ -30,6 +31,7 @@ Watcher::Watcher(const config::Configuration& configuration, client::Client& db,
       db_(db),
       events_(events),
       workload_(db),
+      bus_(configuration_, db),
       nodes_(configuration.nodes.size()),
       thread_([this] { run(); }) {}
 
@@ -60,8 +62,8 @@ void Watcher::run() {
     for (int i = 0; i < writes; ++i) workload_.write();
     // A console that runs as a service mostly has no page. It then looks only for its samples.
     if (events_.has_readers()) watched_at = Clock::now();
-    const bool is_watched = Clock::now() - watched_at < kUnwatchedAfter;
-    if (is_watched || Clock::now() - sampled_ >= kSampleInterval) look();
+    is_watched_ = Clock::now() - watched_at < kUnwatchedAfter;
+    if (is_watched_ || Clock::now() - sampled_ >= kSampleInterval) look();
     locked.lock();
   }
 }
@@ -195,7 +197,9 @@ void Watcher::add_health() {
     const auto front = fronts.find(NodeId(report.node));
     if (front != fronts.end()) report.etcd_front = local_cluster::to_string(front->second);
   }
-  const local_cluster::Health health = local_cluster::assess(reports);
+  local_cluster::Health health = local_cluster::assess(reports);
+  if (is_watched_) bus_.refresh(health);
+  local_cluster::assess_bus(bus_.report(), health);
   // These kinds do not replace the page's own headline.
   static constexpr auto kNotShown =
       std::to_array<std::string_view>({"down", "cut_off", "repairing", "non_voting", "behind",
@@ -209,6 +213,7 @@ void Watcher::add_health() {
   for (const auto& [topic, text] : health.upkeep.lines) {
     event["upkeep"].push_back({{"topic", topic}, {"text", text}});
   }
+  if (!health.bus.entries.empty()) event["entries"] = health.bus.entries;
   if (event == health_) return;
   health_ = event;
   events_.add("health", std::move(event), Keep::latest, "health");

@@ -16,6 +16,7 @@
 #include "client/transport/client.hpp"
 #include "client/transport/node_status.hpp"
 #include "network/config/configuration.hpp"
+#include "tools/console/bus_watch.hpp"
 #include "tools/console/demo_workload.hpp"
 #include "tools/console/event_log.hpp"
 #include "tools/local_cluster/local_cluster.hpp"
@@ -73,6 +74,8 @@ class Watcher {
   client::Client& db_;
   EventLog& events_;
   DemoWorkload workload_;
+  BusWatch bus_;
+  bool is_watched_ = true;  // by a page, now or a moment ago
   std::vector<Node> nodes_;
   Json heights_ = Json::object();
   Json voters_;

@@ -28,7 +28,9 @@ void advise(Health& health, bool has_answers) {
   }
   std::vector<std::string> parts;
   parts.reserve(groups.size());
-  for (const auto& [text, nodes] : groups) parts.push_back(node_list(nodes) + ": " + text);
+  for (const auto& [text, nodes] : groups) {
+    parts.push_back(nodes.front() == 0 ? text : node_list(nodes) + ": " + text);
+  }
   if (!parts.empty()) {
     health.advice = fmt::format("Needs attention: {}.", fmt::join(parts, "; "));
   } else if (!has_answers) {

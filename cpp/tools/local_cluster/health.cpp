@@ -285,6 +285,7 @@ class Assessment {
 
   void check_data() {
     const NodeReport& answer = answer_of(witness_);
+    health_.data_bytes_max = answer.data_bytes_max;
     const auto limit = static_cast<double>(answer.data_bytes_max);
     const auto used = static_cast<double>(answer.data_bytes + answer.queue_reserve_bytes);
     const std::uint32_t node = answer.data_limit_node.value_or(witness_);

@@ -19,7 +19,7 @@ using WallTime = std::chrono::system_clock::time_point;
 struct Health {
   struct Problem {
     std::string kind;  // one of tools/local_cluster/problem_kinds.hpp
-    std::uint32_t node = 0;
+    std::uint32_t node = 0;  // 0 for a problem of the message bus
     std::string text;
   };
   // A voter that is not in the list of reports, as another node sees it.
@@ -33,13 +33,20 @@ struct Health {
   // All of it is empty if only nodes of earlier releases answered.
   struct Upkeep {
     struct Line {
-      std::string topic;  // "mirror", "compared", "history", "lost", "scrub" or "backup"
+      std::string topic;  // such as "mirror", "history", "scrub", "backup" or "zeromq"
       std::string text;
     };
     std::optional<std::uint32_t> history_copies;  // the lowest that a node reports
     std::optional<std::string> history_since;     // the earliest
     std::optional<std::string> last_backup;       // the latest
     std::vector<Line> lines;
+  };
+  using Table = std::vector<std::vector<std::string>>;  // The first row has the titles.
+  // All of it is empty before assess_bus() (bus/bus_health.hpp).
+  struct Bus {
+    Table entries;
+    Table subscribers;
+    std::string json;  // an object, whose members to_json() adds
   };
 
   std::optional<bool> takes_writes;  // nothing: the reports do not tell
@@ -52,7 +59,9 @@ struct Health {
   std::string version_text;           // one sentence on it, or empty
   std::string verdict;                // one sentence on writes and failures
   std::string advice;                 // one sentence on `attention`
+  std::uint64_t data_bytes_max = 0;
   Upkeep upkeep;
+  Bus bus;
 
   [[nodiscard]] std::string summary() const { return verdict + " " + advice; }
 };

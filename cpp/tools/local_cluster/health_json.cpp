@@ -51,6 +51,7 @@ std::string to_json(const Health& health) {
   for (const auto& [topic, text] : health.upkeep.lines) {
     json["upkeep"].push_back({{"topic", topic}, {"text", text}});
   }
+  if (!health.bus.json.empty()) json.update(json::parse<Json>(health.bus.json));
   json["attention"] = Json::array();
   for (const auto& [kind, node, text] : health.attention) {
     json["attention"].push_back({{"kind", kind}, {"node", node}, {"text", text}});

@@ -161,7 +161,8 @@ def test_leases_locks_and_topics_are_listed(
 ) -> None:
     cluster = make_cluster(1)
     assert cluster.command("up").returncode == 0
-    order, nothing = open_console(cluster).order, {"leases": [], "locks": [], "topics": []}
+    order = open_console(cluster).order
+    nothing = {"leases": [], "locks": [], "topics": [], "subscribers": []}
     assert order("coordination") == {**nothing, "more": False}
     with ThreadPoolExecutor() as pool, paxledger.Client(cluster.config, codec="str") as db:
         db.topic("t").publish("v")

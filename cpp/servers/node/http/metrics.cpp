@@ -172,6 +172,16 @@ void write_topics(MetricsText& text, const std::vector<kv::TopicStatus>& topics)
     text.sample("topic_messages", label("topic", topic.name) + ",state=\"kept\"", topic.messages);
     text.sample("topic_messages", label("topic", topic.name) + ",state=\"delayed\"", topic.delayed);
   }
+  text.family("topic_keep_messages", "The count of a topic's retention; 0 if it has none.", "gauge");
+  for (const auto& topic : topics) {
+    text.sample("topic_keep_messages", label("topic", topic.name), topic.retention.keep);
+  }
+  text.family("topic_unlimited", "1 if no retention deletes the messages of a topic.", "gauge");
+  for (const auto& topic : topics) {
+    const auto& [keep, keep_for_ms, until_acked] = topic.retention;
+    text.sample("topic_unlimited", label("topic", topic.name),
+                keep == 0 && keep_for_ms == 0 && (!until_acked || topic.groups.empty()));
+  }
   std::vector<std::pair<std::string, const kv::GroupStatus*>> groups;
   for (const auto& topic : topics) {
     for (const auto& group : topic.groups)

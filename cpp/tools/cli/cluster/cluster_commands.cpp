@@ -9,6 +9,7 @@
 #include "base/text.hpp"
 #include "base/try.hpp"
 #include "network/config/quantities.hpp"
+#include "tools/cli/cluster/bus_status.hpp"
 #include "tools/cli/cluster/first_configuration.hpp"
 #include "tools/cli/cluster/front_access.hpp"
 #include "tools/cli/cluster/status_command.hpp"
@@ -88,7 +89,7 @@ Result<ExitCode> up(const CommonOptions& options, const UpArguments& arguments) 
   const auto urls = local_cluster::etcd_urls(configuration);
   std::string fronts =
       urls.empty() ? "" : fmt::format("\netcd endpoints: {}", fmt::join(urls, ","));
-  fronts += report_front_access(configuration);
+  fronts += report_front_access(configuration) + entry_lines(configuration);
   return print(options, {{"nodes", nodes}},
                fmt::format("cluster {} is running: {} of {} nodes{}{}; data and logs are in {}{}{}",
                            escape(configuration.cluster), running, nodes.size(),

@@ -10,10 +10,12 @@
 #include "base/try.hpp"
 #include "cmdline/terminal/cluster_options.hpp"
 #include "tools/cli/cluster/await_voters.hpp"
+#include "tools/cli/cluster/bus_status.hpp"
 #include "tools/cli/cluster/front_access.hpp"
 #include "tools/cli/cluster/injected_faults.hpp"
 #include "tools/cli/cluster/small_answers.hpp"
 #include "tools/cli/terminal.hpp"
+#include "tools/local_cluster/bus/bus_health.hpp"
 #include "tools/local_cluster/edits/survey.hpp"
 #include "tools/local_cluster/health.hpp"
 #include "tools/local_cluster/start_plan.hpp"
@@ -215,8 +217,15 @@ void compare_with_file(const CommonOptions& options, std::vector<NodeReport>& no
   }
 }
 
-Result<ExitCode> show_status(const CommonOptions& options, Connection& connection, Duration wait) {
-  if (wait > Duration::zero()) RETURN_IF_ERROR(await_voters(connection, wait));
+struct StatusArguments {
+  Duration wait{};
+  BusArguments bus;
+};
+
+Result<ExitCode> show_status(const CommonOptions& options, Connection& connection,
+                             const StatusArguments& arguments) {
+  if (arguments.bus.wants_metrics) return print_subscriber_metrics(connection);
+  if (arguments.wait > Duration::zero()) RETURN_IF_ERROR(await_voters(connection, arguments.wait));
   auto nodes = node_status(connection);
   find_small_answers(connection, nodes);
   mark_locked_fronts(connection, nodes);
@@ -227,7 +236,9 @@ Result<ExitCode> show_status(const CommonOptions& options, Connection& connectio
   }
   compare_with_file(options, nodes);
   Json json{{"nodes", nodes_json(connection, nodes)}};
-  const local_cluster::Health health = local_cluster::assess(nodes);
+  local_cluster::Health health = local_cluster::assess(nodes);
+  ASSIGN_OR_RETURN(bus, read_bus(connection, arguments.bus, health));
+  local_cluster::assess_bus(bus, health);
   for (const auto& voter : health.unlisted) {
     json["nodes"].push_back({{"endpoint", ""},
                              {"node", voter.node},
@@ -241,23 +252,25 @@ Result<ExitCode> show_status(const CommonOptions& options, Connection& connectio
   json["faults"] = faults;
   const std::string version = health.version_text.empty() ? "" : health.version_text + "\n";
   print(options, json,
-        status_table(connection, nodes, health) + "\n" + experiment_text(connection, faults) +
+        status_table(connection, nodes, health) + "\n" + bus_text(health) + experiment_text(connection, faults) +
             upkeep_text(health.upkeep) + disk_text(nodes) + version +
             escape_message(health.summary()));
   if (!options.json()) {
     std::cout.flush();
     hint_at_halted_nodes(nodes);
   }
-  return std::ranges::any_of(nodes, &NodeReport::is_ready) ? ExitCode::ok : ExitCode::no_quorum;
+  if (std::ranges::none_of(nodes, &NodeReport::is_ready)) return ExitCode::no_quorum;
+  return all_fronts_run(bus) ? ExitCode::ok : ExitCode::other;
 }
 
 }  // namespace
 
 void add_status_command(CommandLine& line) {
-  const auto wait = std::make_shared<Duration>();
+  const auto arguments = std::make_shared<StatusArguments>();
   Command& command = line.add("status", "Show every node, and whether the cluster takes writes",
-                              show_status, wait);
-  command.option("--wait", *wait, "First wait so long for every voter to vote, or fail");
+                              show_status, arguments);
+  command.option("--wait", arguments->wait, "First wait so long for every voter to vote, or fail");
+  add_bus_options(command, arguments->bus);
   command.example("Check the cluster", "paxledger status")
       .example("Wait until the next node may be restarted", "paxledger status --wait 10m")
       .example("Check it in a script", "paxledger status -o json");

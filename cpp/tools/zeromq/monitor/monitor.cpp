@@ -15,6 +15,7 @@
 #include "network/net/service_manager.hpp"
 #include "tools/zeromq/monitor/listeners.hpp"
 #include "tools/zeromq/monitor/pages.hpp"
+#include "tools/zeromq/monitor/subscriber_survey.hpp"
 
 namespace paxledger::zeromq {
 namespace {
@@ -109,6 +110,8 @@ class Monitor::Server {
     reported_ = now;
   }
 
+  SubscriberSurvey& subscribers() { return *subscribers_; }
+
   // A later front may have taken the file, and ended since.
   void regain_socket_file() {
     const std::filesystem::path& file = options_.socket_file;
@@ -178,7 +181,7 @@ class Monitor::Server {
     const DatedReport dated = dated_report();
     if (path == "/status") return {200, status_page(dated), "application/json"};
     if (path == "/metrics") {
-      return {200, metrics_page(dated), "text/plain; version=0.0.4; charset=utf-8"};
+      return {200, metrics_page(dated) + subscriber_metrics(subscribers_->latest()), "text/plain; version=0.0.4; charset=utf-8"};
     }
     if (dated.is_stalled) return {503, "the event loop does not respond\n"};
     if (path == "/readyz" && !dated.report.cluster_problem.empty()) {
@@ -203,6 +206,7 @@ class Monitor::Server {
 
   const MonitorOptions options_;
   const MonitorClock::time_point started_ = MonitorClock::now();
+  const std::shared_ptr<SubscriberSurvey> subscribers_ = std::make_shared<SubscriberSurvey>();
   ino_t socket_inode_ = 0;
   mutable std::mutex mutex_;  // guards the next three
   Report report_;
@@ -264,7 +268,12 @@ Monitor::Monitor(std::unique_ptr<Server> server) : server_(std::move(server)) {}
 
 Monitor::~Monitor() = default;
 
+void Monitor::show_subscribers(client::Client& client, std::optional<Duration> history) {
+  server_->subscribers().begin(client, history);
+}
+
 void Monitor::update(Report report) {
+  server_->subscribers().refresh(report);
   server_->store(std::move(report));
   server_->regain_socket_file();
 }

@@ -17,9 +17,13 @@
 #include <string>
 
 #include "base/result.hpp"
+#include "base/time.hpp"
 #include "network/net/addresses/address.hpp"
 #include "tools/zeromq/report.hpp"
 
+namespace paxledger::client {
+class Client;
+}
 namespace paxledger::config {
 struct Configuration;
 }
@@ -51,6 +55,10 @@ class Monitor {
   ~Monitor();
   Monitor(const Monitor&) = delete;
   Monitor& operator=(const Monitor&) = delete;
+
+  // Adds the named subscribers that this client may see to /metrics. `history` is that setting, if it
+  // is a known duration. The client must outlive the last update().
+  void show_subscribers(client::Client& client, std::optional<Duration> history);
 
   // The front's loop calls this every kUpdateInterval.
   void update(Report report);

@@ -219,4 +219,26 @@ std::string metrics_page(const DatedReport& dated) {
   return page.take();
 }
 
+std::string subscriber_metrics(const std::vector<client::SubscriberStatus>& all) {
+  using Status = client::SubscriberStatus;
+  std::string text;
+  const auto gauge = [&](std::string_view name, std::string_view help,
+                         double (*value)(const Status&)) {
+    text += fmt::format("# HELP paxledger_{0} {1}\n# TYPE paxledger_{0} gauge\n", name, help);
+    for (const Status& each : all) {
+      text += fmt::format("paxledger_{}{{{},{}}} {}\n", name, label("topic", each.topic),
+                          label("subscriber", each.name), value(each));
+    }
+  };
+  gauge("subscriber_messages", "Messages after the subscriber's place that the topic still keeps.",
+        [](const Status& each) { return static_cast<double>(each.lag); });
+  gauge("subscriber_age_seconds", "Age of its next message; 0 if it has none, or that is pruned.",
+        [](const Status& each) { return each.age_s.value_or(0); });
+  gauge("subscriber_readers", "Its reader, and those that wait for the name.",
+        [](const Status& each) { return (each.holder.empty() ? 0 : 1) + static_cast<double>(each.waiting); });
+  gauge("subscriber_pruning", "1 if the pruning is about to reach its place, and 2 if it has.",
+        [](const Status& each) { return static_cast<double>(each.pruning); });
+  return text;
+}
+
 }  // namespace paxledger::zeromq

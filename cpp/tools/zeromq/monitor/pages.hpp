@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "client/coordination/subscribers.hpp"
 #include "tools/zeromq/report.hpp"
 
 namespace paxledger::zeromq {
@@ -27,5 +28,7 @@ struct DatedReport {
 
 [[nodiscard]] std::string status_page(const DatedReport& dated);
 [[nodiscard]] std::string metrics_page(const DatedReport& dated);
+// Nodes cannot give these metrics, because they need the history.
+[[nodiscard]] std::string subscriber_metrics(const std::vector<client::SubscriberStatus>& all);
 
 }  // namespace paxledger::zeromq

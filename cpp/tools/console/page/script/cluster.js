@@ -116,10 +116,16 @@ export class Cluster {
 
   get hasWarning() { return Boolean(this.#health.warning); }
 
+  // The rows of the table in `paxledger status`, without its titles.
+  get zeromqEntries() { return this.#health.entries?.slice(1) ?? []; }
+
   // The lines of `paxledger status` on history, scrub and backup. Lost ranges are in the warning.
   describeUpkeep() {
     const lines = (this.#health.upkeep ?? []).filter(({topic}) => topic !== "lost");
-    return lines.map(({topic, text}) => `${topic[0].toUpperCase()}${topic.slice(1)}: ${text}`).join(" · ");
+    const entries = this.zeromqEntries.length;
+    if (entries) lines.unshift({topic: "zeromq", text: entries === 1 ? "1 entry" : `${entries} entries`});
+    const title = topic => topic === "zeromq" ? "ZeroMQ" : topic[0].toUpperCase() + topic.slice(1);
+    return lines.map(({topic, text}) => `${title(topic)}: ${text}`).join(" · ");
   }
 
   // What is going on, in two plain sentences.

@@ -1,10 +1,12 @@
-// Lists locks, topics and leases. It polls the console while it is open.
+// Lists the entries of the ZeroMQ front, locks, topics, subscribers and leases. It polls the console while it is open.
 import {h, setText, table} from "../elements.js";
 import {fromText, keyText, toText} from "../formats/bytes.js";
 import {format, formatSpan} from "../words.js";
 
 const OVERVIEW_MS = 1000;    // how often the open sheet asks: a renewal changes no key, so no watch tells of it
 const COUNTDOWN_MS = 100;
+const ENTRY_COLUMNS = ["entry", "topic", "reader", "connections", "stored", "delivered", "lag", "pauses", "refused", "state"];
+const PRUNING_TEXTS = {safe: "", near: "about to reach it", overtaken: "has passed it"};
 
 export class CoordinationPanel {
   #prefix = h("input", {placeholder: "prefix", "aria-label": "Prefix", spellcheck: "false", autocomplete: "off",
@@ -15,13 +17,15 @@ export class CoordinationPanel {
   #locks = new Listing("Locks", ["lock", "holder", "token", "waiting"], "Nobody holds a lock.");
   #topics = new Listing("Topics", ["topic", "messages", "group", "waiting", "held", "delayed", "dead", "oldest"],
                         "There are no topics.");
+  #subscribers = new Listing("Subscribers", ["topic", "subscriber", "behind", "oldest", "reader", "pruning"], "");
+  #entries = new Listing("ZeroMQ", ENTRY_COLUMNS, "");
   #leases = new Listing("Leases", ["lease", "keys", "owner", "time left", ""], "There are no leases.");
   #leaseRows = new Map();    // id → LeaseRow
   #isReading = false;
   #timers = [];
   view = h("div", {popover: "auto", class: "sheet coordination", ontoggle: () => this.#toggle()},
-           h("header", {}, h("h3", {}, "Locks, topics and leases"), this.#prefix), this.#error,
-           this.#locks.view, this.#topics.view, this.#leases.view, this.#refusal, this.#more);
+           h("header", {}, h("h3", {}, "Locks, topics and leases"), this.#prefix), this.#entries.view, this.#error,
+           this.#locks.view, this.#topics.view, this.#subscribers.view, this.#leases.view, this.#refusal, this.#more);
   button = h("button", {onclick: () => this.view.showPopover()}, "Locks, topics, leases");
 
   constructor(cluster, send) {
@@ -30,6 +34,13 @@ export class CoordinationPanel {
   }
 
   get #isOpen() { return this.view.matches(":popover-open"); }
+
+  // The entries come from the front itself, so they stay when the cluster does not answer.
+  update() {
+    const rows = this.cluster.zeromqEntries;
+    this.#entries.view.hidden = !rows.length;
+    this.#entries.showTexts(rows);
+  }
 
   // Also ends the timers of a sheet that was taken out of the page, which has no event.
   #toggle() {
@@ -51,7 +62,9 @@ export class CoordinationPanel {
     setText(this.#error, answer.error ?? "");
     this.#more.hidden = !answer.more;
     for (const listing of [this.#locks, this.#topics, this.#leases]) listing.view.hidden = Boolean(answer.error);
+    this.#subscribers.view.hidden = !answer.subscribers?.length;
     if (answer.error) return;
+    this.#subscribers.showTexts(answer.subscribers.map(subscriberCells));
     this.#locks.showTexts(answer.locks.map(lockCells));
     this.#topics.showTexts(answer.topics.flatMap(topicCells));
     this.#showLeases(answer.leases);
@@ -83,6 +96,12 @@ function topicCells({name, messages, delayed, groups}) {
                                     group.oldest_age_s === null ? "" : formatSpan(1000 * group.oldest_age_s)]);
   const kept = format(messages) + (delayed ? ` + ${format(delayed)} delayed` : "");
   return (rows.length ? rows : [Array(6).fill("")]).map((cells, i) => [...i ? ["", ""] : [keyText(name), kept], ...cells]);
+}
+
+function subscriberCells({topic, name, lag, lag_exact, age_s, holder, waiting, pruning}) {
+  const reader = (holder ? toText(holder, {isCut: true}) : "away") + (waiting ? `, ${format(waiting)} waiting` : "");
+  return [keyText(topic), keyText(name), format(lag) + (lag_exact ? "" : "+"),
+          age_s === null ? "" : formatSpan(1000 * age_s), reader, PRUNING_TEXTS[pruning]];
 }
 
 // A table with a title, or a sentence if it has no rows. Rows that stay keep their focus and selected text.
