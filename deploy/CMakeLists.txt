@@ -2,7 +2,7 @@
 install(TARGETS program_paxledger program_paxledgerd RUNTIME DESTINATION bin COMPONENT server)
 install(PROGRAMS ../cpp/tools/cli/kube/kubectl-paxledger DESTINATION bin COMPONENT server)
 install(FILES systemd/paxledger.service systemd/paxledger-backup.service systemd/paxledger-backup.timer
-              systemd/paxledger-mirror.service
+              systemd/paxledger-mirror.service systemd/paxledger-zeromq.service
         DESTINATION lib/systemd/system COMPONENT server)
 install(FILES ../LICENSE DESTINATION share/doc/paxledger RENAME copyright COMPONENT server)
 set(control_files debian/postinst debian/prerm debian/postrm debian/triggers)

@@ -330,3 +330,105 @@ groups:
         annotations:
           summary: "The mirror of {{ $labels.job }} has not been compared with etcd for a day"
           description: Run `paxledger mirror verify`, which names what keeps it from that.
+
+      - alert: PaxledgerZeromqDown
+        expr: up{job=~"zeromq-paxledger.*"} == 0 or paxledger_zeromq_stalled == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The ZeroMQ front {{ $labels.instance }} does not answer, or hangs"
+          description: PUB sockets lose messages meanwhile. Read its log, and start it.
+
+      - alert: PaxledgerZeromqBlocked
+        expr: |
+          max by (job, instance) (paxledger_zeromq_buffered_seconds > 5
+            or paxledger_zeromq_paused == 1 or paxledger_zeromq_cluster_problem == 1)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The ZeroMQ front {{ $labels.instance }} cannot store its messages in time"
+          description: With a full buffer it stops reading, and PUB sockets drop messages. `paxledger status` names the cause.
+
+      - alert: PaxledgerZeromqUnconnected
+        expr: paxledger_zeromq_connecting == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "No program answers at {{ $labels.entry }}, so the topic {{ $labels.topic }} records nothing"
+          description: Start that program, or correct the address of the entry.
+
+      - alert: PaxledgerZeromqRefuses
+        expr: increase(paxledger_zeromq_refused_messages_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The entry {{ $labels.entry }} has not stored messages ({{ $labels.reason }})"
+          description: A PUB or PUSH socket does not learn of that. Correct the program that sends them.
+
+      - alert: PaxledgerZeromqGap
+        expr: increase(paxledger_zeromq_gaps_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A reader at {{ $labels.entry }} has missed messages of the topic {{ $labels.topic }}"
+          description: The history no longer had them. The front's log has the range. Keep a longer history.
+
+      - alert: PaxledgerZeromqLag
+        expr: paxledger_zeromq_lag_seconds > 60
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A reader at {{ $labels.entry }} is {{ $value | humanizeDuration }} behind"
+          description: It loses nothing while the history has its messages. Find out why it is slow.
+
+      - alert: PaxledgerZeromqWarning
+        expr: paxledger_zeromq_warnings > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The ZeroMQ front {{ $labels.instance }} has a warning for {{ $labels.entry }}"
+          description: Its /status and `paxledger status` have the text.
+
+      - alert: PaxledgerSubscriberNearPruning
+        expr: max by (job, topic, subscriber) (paxledger_subscriber_pruning) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The pruning is about to reach the subscriber {{ $labels.subscriber }} of {{ $labels.topic }}"
+          description: Start its reader, keep a longer history, or remove the subscriber.
+
+      - alert: PaxledgerSubscriberOvertaken
+        expr: max by (job, topic, subscriber) (paxledger_subscriber_pruning) == 2
+        labels: {severity: critical}
+        annotations:
+          summary: "The pruning has passed the subscriber {{ $labels.subscriber }} of {{ $labels.topic }}"
+          description: Messages that it has not had may be gone. Rewind it, or remove it.
+
+      - alert: PaxledgerBacklogAtRisk
+        expr: |
+          max by (job, topic, group) (sum without (state) (paxledger_group_messages{state!="dead"}))
+            > on (job, topic) group_left max by (job, topic) (paxledger_topic_keep_messages > 0) / 2
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The retention of {{ $labels.topic }} may soon delete messages that its group {{ $labels.group }} has not done"
+          description: Add workers, or keep the messages until they are acknowledged.
+
+      - alert: PaxledgerTopicUnlimited
+        expr: |
+          max by (job, topic) (paxledger_topic_unlimited) == 1
+            and on (topic) paxledger_zeromq_stored_messages_total
+        for: 1h
+        labels: {severity: info}
+        annotations:
+          summary: "The topic {{ $labels.topic }} of a ZeroMQ front grows without a limit"
+          description: Give it a retention before it fills the data limit.
+
+      # Nodes report no sizes of topics, so this names the topics that have a tenth of all keys.
+      - alert: PaxledgerTopicFillsData
+        expr: |
+          max by (job, topic) (paxledger_topic_messages{state="kept"})
+            > on (job) group_left max by (job) (paxledger_keys) / 10
+            and on (job) (paxledger_data_bytes + paxledger_queue_reserve_bytes) / (paxledger_data_limit_bytes > 0) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The topic {{ $labels.topic }} fills the data of {{ $labels.job }} with {{ $value }} messages"
+          description: "`paxledger status` names the group that they wait for. Start its workers, or purge the topic."

@@ -284,3 +284,72 @@ tests:
           - {labels: '{alertname="PaxledgerMirrorDiffers"}', value: 1}
           - {labels: '{alertname="PaxledgerMirrorGap"}', value: 1}
           - {labels: '{alertname="PaxledgerMirrorNotCompared"}', value: 1}
+
+  - name: a ZeroMQ front in trouble, one that is down, and one that works
+    interval: 1m
+    input_series:
+      - {series: 'up{job="zeromq-paxledger", instance="down"}', values: 0x70}
+      - {series: 'paxledger_zeromq_stalled{job="zeromq-paxledger", instance="hung"}', values: 1x70}
+      - {series: 'paxledger_zeromq_buffered_seconds{job="zeromq-paxledger", instance="bad", entry="a"}', values: 0+60x70}
+      - {series: 'paxledger_zeromq_paused{job="zeromq-paxledger", instance="bad", entry="b"}', values: 1x70}
+      - {series: 'paxledger_zeromq_cluster_problem{job="zeromq-paxledger", instance="idle"}', values: 1x70}
+      - {series: 'paxledger_zeromq_connecting{job="zeromq-paxledger", instance="bad"}', values: 1x70}
+      - {series: 'paxledger_zeromq_refused_messages_total{job="zeromq-paxledger", instance="bad"}', values: 0x50 1x19}
+      - {series: 'paxledger_zeromq_gaps_total{job="zeromq-paxledger", instance="bad"}', values: 0x50 1x19}
+      - {series: 'paxledger_zeromq_lag_seconds{job="zeromq-paxledger", instance="bad"}', values: 0+60x70}
+      - {series: 'paxledger_zeromq_warnings{job="zeromq-paxledger", instance="bad"}', values: 1x70}
+      - {series: 'paxledger_subscriber_pruning{job="zeromq-paxledger", instance="bad", subscriber="near"}', values: 1x70}
+      - {series: 'paxledger_subscriber_pruning{job="zeromq-paxledger", instance="good", subscriber="near"}', values: 1x70}
+      - {series: 'paxledger_subscriber_pruning{job="zeromq-paxledger", instance="bad", subscriber="late"}', values: 2x70}
+      - {series: 'up{job="zeromq-paxledger", instance="good"}', values: 1x70}
+      - {series: 'paxledger_zeromq_stalled{job="zeromq-paxledger", instance="good"}', values: 0x70}
+      - {series: 'paxledger_zeromq_buffered_seconds{job="zeromq-paxledger", instance="good"}', values: 0.1x70}
+      - {series: 'paxledger_zeromq_paused{job="zeromq-paxledger", instance="good"}', values: 0x69 1}
+      - {series: 'paxledger_zeromq_connecting{job="zeromq-paxledger", instance="good"}', values: 0x68 1 1}
+      - {series: 'paxledger_zeromq_refused_messages_total{job="zeromq-paxledger", instance="good"}', values: 0 3x69}
+      - {series: 'paxledger_zeromq_gaps_total{job="zeromq-paxledger", instance="good"}', values: 0x70}
+      - {series: 'paxledger_zeromq_lag_seconds{job="zeromq-paxledger", instance="good"}', values: 2x70}
+      - {series: 'paxledger_zeromq_warnings{job="zeromq-paxledger", instance="good"}', values: 0x70}
+      - {series: 'paxledger_subscriber_pruning{job="zeromq-paxledger", instance="good", subscriber="safe"}', values: 0x70}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing", job="zeromq-paxledger"})'
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="PaxledgerZeromqDown"}', value: 2}
+          - {labels: '{alertname="PaxledgerZeromqBlocked"}', value: 2}
+          - {labels: '{alertname="PaxledgerZeromqUnconnected"}', value: 1}
+          - {labels: '{alertname="PaxledgerZeromqRefuses"}', value: 1}
+          - {labels: '{alertname="PaxledgerZeromqGap"}', value: 1}
+          - {labels: '{alertname="PaxledgerZeromqLag"}', value: 1}
+          - {labels: '{alertname="PaxledgerZeromqWarning"}', value: 1}
+          - {labels: '{alertname="PaxledgerSubscriberNearPruning"}', value: 1}
+          - {labels: '{alertname="PaxledgerSubscriberOvertaken"}', value: 1}
+
+  - name: topics that lose or fill, and ones that do neither
+    interval: 5m
+    input_series:
+      - {series: 'paxledger_topic_keep_messages{job="paxledger", topic="counted"}', values: 1000x14}
+      - {series: 'paxledger_group_messages{job="paxledger", topic="counted", group="slow", state="waiting"}', values: 400x14}
+      - {series: 'paxledger_group_messages{job="paxledger", topic="counted", group="slow", state="held"}', values: 200x14}
+      - {series: 'paxledger_group_messages{job="paxledger", topic="counted", group="fast", state="waiting"}', values: 9x14}
+      - {series: 'paxledger_group_messages{job="paxledger", topic="counted", group="fast", state="dead"}', values: 900x14}
+      - {series: 'paxledger_topic_keep_messages{job="paxledger", topic="jobs"}', values: 0x14}
+      - {series: 'paxledger_group_messages{job="paxledger", topic="jobs", group="idle", state="waiting"}', values: 9000x14}
+      - {series: 'paxledger_topic_messages{job="paxledger", topic="jobs", state="kept"}', values: 9000x14}
+      - {series: 'paxledger_topic_messages{job="paxledger", topic="counted", state="kept"}', values: 1000x14}
+      - {series: 'paxledger_keys{job="paxledger"}', values: 11000x14}
+      - {series: 'paxledger_data_bytes{job="paxledger"}', values: 90x14}
+      - {series: 'paxledger_queue_reserve_bytes{job="paxledger"}', values: 0x14}
+      - {series: 'paxledger_data_limit_bytes{job="paxledger"}', values: 100x14}
+      - {series: 'paxledger_topic_messages{job="roomy", topic="jobs", state="kept"}', values: 9000x14}
+      - {series: 'paxledger_keys{job="roomy"}', values: 9000x14}
+      - {series: 'paxledger_topic_unlimited{job="paxledger", topic="scans"}', values: 1x14}
+      - {series: 'paxledger_topic_unlimited{job="paxledger", topic="log"}', values: 1x14}
+      - {series: 'paxledger_zeromq_stored_messages_total{job="zeromq-paxledger", topic="scans"}', values: 5x14}
+    promql_expr_test:
+      - expr: 'count by (alertname, topic) (ALERTS{alertstate="firing", topic!=""})'
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="PaxledgerBacklogAtRisk", topic="counted"}', value: 1}
+          - {labels: '{alertname="PaxledgerTopicFillsData", topic="jobs"}', value: 1}
+          - {labels: '{alertname="PaxledgerTopicUnlimited", topic="scans"}', value: 1}

@@ -50,6 +50,19 @@ fronts:
     requests: {cpu: 100m, memory: 256Mi}
     limits: {memory: 2Gi}
 
+# A front serves ZeroMQ programs at tcp://RELEASE-zeromq:PORT. It needs settings.history.
+zeromq:
+  # As in cluster.yaml, but with `port` in place of `bind`. For example, `- {topic: scans, port: 5577}`.
+  entries: []
+  # The front's user may use only keys and topics that begin with this. It cannot change later.
+  prefix: ""
+  # Pods with the label RELEASE-zeromq-client=true may connect, and these peers of a NetworkPolicy.
+  allowFrom: []
+  replicas: 1
+  resources:
+    requests: {cpu: 100m, memory: 128Mi}
+    limits: {memory: 1Gi}
+
 # A CronJob runs `paxledger backup --history` (docs/guide/backup.md).
 backups:
   enabled: false

@@ -1,17 +1,22 @@
 """What Helm renders from the chart. tests/deploy installs it."""
 
+import json
+import os
 import subprocess
 
 import pytest
 import yaml
 
-from cluster import ROOT
+from cluster import BIN_DIR, COMMAND, ROOT
+from zeromq_probe import fetch, publish
 
 CHART = ROOT / "deploy/helm/paxledger"
 ALL_PARTS = (
     "fronts.enabled=true,backups.enabled=true,monitoring.enabled=true,users.app.role=read,"
     "mirror.from={http://etcd:2379}"
 )
+ENTRY = "zeromq.entries[0].topic=scans,zeromq.entries[0].port=5577"
+ZEROMQ = f"{ENTRY},settings.history=7d"
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -24,8 +29,8 @@ def template(*options, name="ledger"):
     return subprocess.run(command, capture_output=True, text=True, check=False)
 
 
-def render(*options):
-    done = template("--set", ALL_PARTS, *options)
+def render(*options, parts=ALL_PARTS):
+    done = template("--set", parts, *options)
     assert done.returncode == 0, done.stderr
     objects = yaml.load_all(done.stdout, yaml.CSafeLoader)
     return {(each["kind"], each["metadata"]["name"]): each for each in objects}
@@ -64,6 +69,48 @@ def test_values_reach_the_nodes_as_they_were_written():
     assert (settings["history"], settings["mirror"]["user"]) == ("1d", "$$(SIZE): #")
 
 
+def test_only_the_named_peers_reach_the_ports_of_the_zeromq_front():
+    peer = "zeromq.allowFrom[0].ipBlock.cidr=10.1.0.0/16"
+    objects = render(parts=f"{ZEROMQ},{peer},zeromq.prefix=sc,monitoring.enabled=true")
+    metrics, programs = objects["NetworkPolicy", "ledger-zeromq"]["spec"]["ingress"]
+    assert metrics == {"ports": [{"port": 7190}]} and programs["ports"] == [{"port": 5577}]
+    labelled = {"podSelector": {"matchLabels": {"ledger-zeromq-client": "true"}}}
+    assert programs["from"] == [labelled, {"ipBlock": {"cidr": "10.1.0.0/16"}}]
+    ports = objects["Service", "ledger-zeromq"]["spec"]["ports"]
+    assert [each["port"] for each in ports] == [7190, 5577]
+    (add,) = objects["Deployment", "ledger-users"]["spec"]["template"]["spec"]["initContainers"]
+    assert add["command"][2:] == ["zeromq", "ledger-zeromq", "write", "sc"]
+    assert ("PodMonitor", "ledger-zeromq") in objects
+
+
+def test_the_container_of_the_zeromq_front_serves(make_cluster, tmp_path):
+    """It runs the container's command, with other folders and ports."""
+    topic = "a: $(b) 'c\" %s"
+    objects = render(f"--set-literal=zeromq.entries[0].topic={topic}", parts=ZEROMQ)
+    (front,) = objects["Deployment", "ledger-zeromq"]["spec"]["template"]["spec"]["containers"]
+    cluster = make_cluster(1, with_keys=True).start()
+    secrets, token = tmp_path / "secrets", "0123456789abcdef"
+    secrets.mkdir()
+    (secrets / "credentials").write_bytes(cluster.add_user("zeromq", "--role=write").read_bytes())
+    (secrets / "http.token").write_text(token)
+    entry, http = (f"127.0.0.1:{cluster.take_port()}" for _ in range(2))
+    settings = front["env"][0]["value"].replace("$$", "$")
+    settings = settings.replace("0.0.0.0:5577", entry).replace("0.0.0.0:7190", http)
+    script = front["args"][0].replace("/etc/paxledger-zeromq", str(secrets))
+    variables = {"PATH": f"{BIN_DIR}:{os.environ['PATH']}", "SETTINGS": settings}
+    with subprocess.Popen([*front["command"], script], cwd=secrets, env=variables) as process:
+        try:
+            assert publish(f"tcp://{entry}", b"hello") > 0
+            assert fetch(http, front["readinessProbe"]["httpGet"]["path"])[0] == 200
+            assert fetch(http, "/status")[0] == 401
+            (served,) = json.loads(fetch(http, "/status", token)[1])["entries"]
+            assert served["topic"] == topic
+            status = subprocess.check_output([COMMAND, "status"], cwd=secrets, text=True)
+            assert f"tcp://{entry}" in status
+        finally:
+            process.terminate()
+
+
 @pytest.mark.parametrize(
     ("value", "named"),
     [
@@ -82,6 +129,14 @@ def test_values_reach_the_nodes_as_they_were_written():
         ("backups.schedule=hourly", "/backups/schedule"),
         ("backups.newAfter=7x", "/backups/newAfter"),
         ("mirror.from={etcd}", "/mirror/from"),
+        (ENTRY, "settings.history"),
+        (f"{ZEROMQ},zeromq.entries[0].topic=a#b", "/zeromq/entries/0/topic"),
+        (f"{ZEROMQ},zeromq.entries[0].connect=tcp://app:1", "/zeromq/entries/0"),
+        (f"{ZEROMQ},zeromq.entries[0].port=7190", "is taken"),
+        (f"{ZEROMQ},zeromq.entries[0].group=g,zeromq.entries[0].subscriber=s", "has group"),
+        (f"{ZEROMQ},zeromq.prefix=lab/", "zeromq.prefix"),
+        (f"{ZEROMQ},users.zeromq.role=read", "the user of the ZeroMQ front"),
+        (f"{ZEROMQ},mirror.from={{http://etcd:2379}}", "a mirror takes no messages"),
         ("mirror.from={https://etcd},mirror.cacert=ca.crt", "mirror.secret"),
     ],
 )

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import os
 import re
+import socket
 import subprocess
 from pathlib import Path
 
@@ -12,11 +13,13 @@ import pytest
 import yaml
 from outside_project import build_project, example_of_the_guide
 
-from cluster import ROOT
+from cluster import COMMAND, ROOT
 from cluster_fixtures import MakeCluster
 from etcd_front import Server, make_front
 from mirrors import Mirror
 from ports import PortBlock
+from waiting import wait_until
+from zeromq_probe import fetch, publish
 
 __all__ = ["make_front"]
 
@@ -31,6 +34,13 @@ def specs(kind: str, manifest: str) -> list:
 def test_alerts_and_dashboard_name_metrics_that_a_node_has(make_cluster, make_front, tmp_path):
     cluster = make_cluster().start()
     text = cluster.node(1).http("/metrics")[1]
+    http = f"127.0.0.1:{cluster.take_port()}"
+    entry = ["scans", "--bind", f"tcp://127.0.0.1:{cluster.take_port()}", "--http", http]
+    with subprocess.Popen([COMMAND, "zeromq", "-f", cluster.config, *entry]) as front:
+        try:
+            text += wait_until("the front serves", lambda: fetch(http, "/metrics"))[1]
+        finally:
+            front.terminate()
     with Mirror(tmp_path / "mirror") as mirror:
         mirror.prepare(make_front(cluster).url)
         mirror.start()
@@ -44,7 +54,7 @@ def test_alerts_and_dashboard_name_metrics_that_a_node_has(make_cluster, make_fr
 
 
 def test_every_server_has_a_memory_limit() -> None:
-    for unit in ("paxledger", "paxledger-etcd"):
+    for unit in ("paxledger", "paxledger-etcd", "paxledger-zeromq"):
         assert "\nMemoryMax=" in (DEPLOY / f"systemd/{unit}.service").read_text(encoding="utf-8")
     (nodes,) = specs("StatefulSet", "kubernetes.yaml")
     (node,) = nodes["template"]["spec"]["containers"]
@@ -155,6 +165,24 @@ def test_the_service_and_the_client_of_the_debian_package_run(
         "fish/vendor_completions.d/paxledger.fish",
     ):
         assert (installed / "usr/share" / name).stat().st_size > 100
+
+    address = f"tcp://127.0.0.1:{cluster.take_port()}"
+    with cluster.config.open("a") as file:
+        file.write(f"history: 7d\nzeromq: [{{topic: scans, bind: {address}}}]\n")
+    unit = (installed / "usr/lib/systemd/system/paxledger-zeromq.service").read_text("utf-8")
+    (command,) = re.findall(r"^ExecStart=(.+)$", unit, re.M)
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
+        systemd.bind("")
+        systemd.settimeout(60)
+        variables = {"NOTIFY_SOCKET": "@" + systemd.getsockname()[1:].decode()}
+        words = re.sub(r"(?<!\S)/", f"{installed}/", command).split()
+        with subprocess.Popen(words, env=variables) as service:
+            try:
+                assert b"READY=1" in systemd.recv(100)
+                assert publish(address, b"hello") > 0
+            finally:
+                service.terminate()
+    assert service.returncode == 0
 
     defaults = "/etc/default/paxledger-etcd"
     assert "CREDENTIALS=" in (installed / defaults[1:]).read_text(encoding="utf-8")

@@ -18,7 +18,9 @@ from typing import Any
 import pytest
 
 from paxledger.notebooks import NEEDED
+from ports import PortBlock
 from waiting import wait_until
+from zeromq_probe import publish
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(3600)]  # it compiles and installs
 
@@ -186,6 +188,18 @@ def test_brings_both_programs_and_the_libraries_that_they_need(environment: Path
     assert (
         run(environment / "bin/python", "-m", "paxledger", "--version", cwd=environment) == version
     )
+
+
+def test_has_the_zeromq_front(environment: Path, tmp_path: Path) -> None:
+    with closing(PortBlock()) as ports:
+        address = f"tcp://127.0.0.1:{ports.take()}"
+        entries = f"[{{topic: scans, bind: {address}}}]"
+        (tmp_path / "cluster.yaml").write_text(f"nodes: 1\nhistory: 7d\nzeromq: {entries}\n")
+        try:
+            run(environment / "bin/paxledger", "up", cwd=tmp_path)
+            assert publish(address, b"hello") > 0
+        finally:
+            run(environment / "bin/paxledger", "down", cwd=tmp_path)
 
 
 def test_carries_its_types(environment: Path) -> None:

@@ -27,6 +27,21 @@ spec:
       relabelings:
         - {sourceLabels: [__meta_kubernetes_namespace], targetLabel: job, replacement: "etcd-paxledger/${1}/{{ $name }}"}
 {{- end }}
+{{- if (.Values.zeromq).entries }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata: {name: {{ $name }}-zeromq, labels: {{ $labels }}}
+spec:
+  selector: {matchLabels: {app: {{ $name }}-zeromq}}
+  podMetricsEndpoints:
+    - port: http
+      interval: {{ quote .Values.monitoring.interval }}
+      authorization: {credentials: {name: {{ quote $name }}, key: http.token}}
+      relabelings:
+        - {sourceLabels: [__meta_kubernetes_namespace], targetLabel: job, replacement: "zeromq-paxledger/${1}/{{ $name }}"}
+        - {sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}
+{{- end }}
 {{- if .Values.monitoring.alerts }}
 ---
 apiVersion: monitoring.coreos.com/v1

@@ -1,4 +1,4 @@
-{{- if or .Values.users .Values.fronts.enabled }}
+{{- if or .Values.users .Values.fronts.enabled (.Values.zeromq).entries }}
 {{- $release := .Release.Name }}
 {{- $name := print $release "-users" }}
 {{- $secrets := list $release }}
@@ -6,6 +6,13 @@
 {{- if .Values.fronts.enabled }}
   {{- $secrets = concat $secrets (list (print $release "-etcd") (print $release "-etcd-client")) }}
   {{- $arguments = list "etcd" (print $release "-etcd") "write" "" }}
+{{- end }}
+{{- if (.Values.zeromq).entries }}
+  {{- if .Values.users.zeromq }}
+    {{- fail "users.zeromq is the user of the ZeroMQ front; choose another name" }}
+  {{- end }}
+  {{- $secrets = append $secrets (print $release "-zeromq") }}
+  {{- $arguments = concat $arguments (list "zeromq" (print $release "-zeromq") "write" .Values.zeromq.prefix) }}
 {{- end }}
 {{- range $user, $rights := .Values.users }}
   {{- if eq $user "etcd" }}
