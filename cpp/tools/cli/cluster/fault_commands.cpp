@@ -13,6 +13,7 @@
 #include "tools/cli/cluster/node_names.hpp"
 #include "tools/cli/cluster/status_command.hpp"
 #include "tools/cli/commands.hpp"
+#include "tools/local_cluster/companions/zeromq_front.hpp"
 #include "tools/local_cluster/start_plan.hpp"
 
 namespace paxledger::cli {
@@ -238,6 +239,12 @@ Result<ExitCode> fault_list(const CommonOptions& options) {
     if (process.state != local_cluster::ProcessState::paused) continue;
     json["paused"].push_back(process.node.value());
     rows.push_back({fmt::format("node {}", process.node.value()), "paused"});
+  }
+  const auto front =
+      local_cluster::read_pid_file(local_cluster::zeromq_pid_file(cluster->configuration()));
+  if (front && front->state() != local_cluster::ProcessState::running) {
+    json["zeromq"] = front->state() == local_cluster::ProcessState::paused ? "paused" : "killed";
+    rows.push_back({"the ZeroMQ front", json["zeromq"].get<std::string>()});
   }
   return print(options, json, rows.size() == 1 ? "no faults" : format_table(rows));
 }

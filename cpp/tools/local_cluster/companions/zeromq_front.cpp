@@ -95,8 +95,10 @@ std::optional<FrontReport> ask_own_front(const config::Configuration& configurat
     return FrontReport{.state = FrontReport::State::paused, .pid = process->pid};
   }
   FrontReport report = ask_front(configuration.zeromq_socket());
-  if (report.state != FrontReport::State::stopped) return report;
-  if (state == ProcessState::running) {
+  if (report.state == FrontReport::State::running || report.state == FrontReport::State::hung) {
+    return report;
+  }
+  if (state == ProcessState::running && report.state == FrontReport::State::stopped) {
     return FrontReport{.state = FrontReport::State::unreachable,
                        .error = "it is starting or stopping",
                        .pid = process->pid};

@@ -2,6 +2,7 @@
 
 #include <netinet/in.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -50,8 +51,10 @@ Result<int> listen_at_file(const std::filesystem::path& file) {
   const std::string temporary = file.string() + "." + std::to_string(::getpid());
   ::unlink(temporary.c_str());
   const int socket = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  // As a node's status on loopback, it is open to each user who gets that far.
   if (socket >= 0 && net::bind_to_file(socket, temporary) &&
-      ::listen(socket, kReportBacklog) == 0 && std::rename(temporary.c_str(), file.c_str()) == 0) {
+      ::chmod(temporary.c_str(), 0666) == 0 && ::listen(socket, kReportBacklog) == 0 &&
+      std::rename(temporary.c_str(), file.c_str()) == 0) {
     return socket;
   }
   const Error error = cannot_listen(file.string(), socket);
