@@ -82,6 +82,13 @@ def test_the_front_serves_once_it_has_started(guest, m1):
     assert NUMBER_IN_BASE64 in m1(READ_FRONT)
 
 
+def test_the_zeromq_front_serves_once_it_has_started(m1):
+    for command in Guide("machines.md", "Serve ZeroMQ programs").commands():
+        m1(command)
+    assert re.search(r"tcp://127.0.0.1:5577 +scans .* listening", m1("paxledger status"))
+    m1("systemctl disable --now paxledger-zeromq; sed -i /^zeromq:/d cluster.yaml")
+
+
 def test_backups_continue_their_file(m1):
     for command in Guide("backup.md", "Hourly backups").commands():
         m1(command)

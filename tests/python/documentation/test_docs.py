@@ -252,6 +252,7 @@ def test_the_documented_http_answers_are_the_real_ones(make_cluster: MakeCluster
     assert sorted(same_shape(json.loads(example), node.status())) == old_fields
 
     page = (REFERENCE / "http.md").read_text(encoding="utf-8").split("## /metrics")[1]
+    page = page.split("\n## ")[0]  # test_zeromq_up.py checks the section of the front
     rows = [row.split("|")[1] for row in page.splitlines() if row.startswith("| `")]
     documented = {name for row in rows for name in re.findall(r"`(\w+)`", row)}
     families = set(re.findall(r"^# TYPE paxledger_(\w+)", node.http("/metrics")[1], re.M))
