@@ -75,7 +75,8 @@ ROWS = {
     "storage/directory.hpp storage/disk/posix_disk.hpp wire/peer/peer_messages.hpp "
     "net/key_file.hpp net/replace_file.hpp net/sockets/curve.hpp kv/topics",
     "tracer": "base trace client",
-    "zeromq": f"base json logging {NET} kv recipes client config",
+    "zeromq": f"base json logging {NET} ledger kv recipes client config",
+    "zeromq/logic": "base kv recipes client/coordination/feed_batch.hpp zeromq/zmtp",
     "zeromq/zmtp": "base",
     "paxledger": "base kv client ledger config membership",
     "console": "base json client local_cluster ledger kv kubernetes recipes net/addresses config "

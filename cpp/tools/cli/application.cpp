@@ -43,15 +43,15 @@ void group_commands(Command& program) {
                             "export", "verify", "prune"});
   program.group("Run a cluster", {"up", "status", "down", "restart", "console", "queue", "etcd"});
   program.group("Coordination", {"watch", "lease", "lock", "elect", "leader"});
-  program.group("Jobs and messages", {"publish", "subscribe", "work", "topic"});
+  program.group("Jobs and messages", {"publish", "subscribe", "work", "topic", "zeromq"});
   program.group("Machines and users", {"init", "join", "member", "user", "keygen"});
   program.group("Backup and recovery", {"backup", "restore", "recover", "lost", "upgrade"});
   program.group("Test and learn", {"fault", "trace", "bench", "sim", "explore", "notebooks"});
 }
 
 // These commands can run for long, so they choose their node as the clients of programs do.
-constexpr std::array<std::string_view, 8> kBalancingCommands = {
-    "watch", "lock", "elect", "leader", "subscribe", "work", "publish", "import"};
+constexpr std::array<std::string_view, 9> kBalancingCommands = {
+    "watch", "lock", "elect", "leader", "subscribe", "work", "publish", "import", "zeromq"};
 
 void add_balance_options(Command& program, CommonOptions& common) {
   for (const std::string_view name : kBalancingCommands) {
@@ -126,6 +126,7 @@ void add_all_commands(CommandLine& line) {
   add_trace_command(line);
   add_console_command(line);
   add_etcd_command(line);
+  add_zeromq_command(line);
   add_mirror_commands(line);
   add_bench_command(line);
   add_sim_command(line);

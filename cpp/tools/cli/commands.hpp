@@ -96,6 +96,7 @@ void add_lease_commands(CommandLine& line);    // lease grant, renew, revoke and
 void add_lock_commands(CommandLine& line);     // lock, elect and leader
 void add_message_commands(CommandLine& line);  // publish and subscribe
 void add_work_command(CommandLine& line);
+void add_zeromq_command(CommandLine& line);
 void add_topic_command(CommandLine& line);
 void add_log_commands(CommandLine& line);   // log and export
 void add_lost_commands(CommandLine& line);  // lost show and dismiss

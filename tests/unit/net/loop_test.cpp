@@ -10,7 +10,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-TEST(EtcdLoop, FlushesAfterAllOtherWorkOfATurn) {
+TEST(Loop, FlushesAfterAllOtherWorkOfATurn) {
   Loop loop;
   std::string order;
   loop.at_flush([&] { order += 'f'; });
@@ -22,7 +22,7 @@ TEST(EtcdLoop, FlushesAfterAllOtherWorkOfATurn) {
   EXPECT_EQ(order, "pdf");
 }
 
-TEST(EtcdLoop, RunsTimersInOrderUnlessTheyAreDropped) {
+TEST(Loop, RunsTimersInOrderUnlessTheyAreDropped) {
   Loop loop;
   std::string order;
   Timer first = loop.after(1ms, [&] {
@@ -36,7 +36,7 @@ TEST(EtcdLoop, RunsTimersInOrderUnlessTheyAreDropped) {
   EXPECT_FALSE(second.is_pending());
 }
 
-TEST(EtcdLoop, LosesNoWakeUpOfAnotherThread) {
+TEST(Loop, LosesNoWakeUpOfAnotherThread) {
   Loop loop;
   std::atomic<int> count = 0;
   std::thread other([&] {

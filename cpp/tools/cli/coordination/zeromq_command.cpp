@@ -1,0 +1,121 @@
+// zeromq: the front for ZeroMQ programs (tools/zeromq/front.hpp), in the foreground.
+#include <sys/prctl.h>
+#include <unistd.h>
+
+#include "base/logging/log.hpp"
+#include "cmdline/terminal/cluster_options.hpp"
+#include "cmdline/terminal/end_signals.hpp"
+#include "network/net/polling/descriptors.hpp"
+#include "tools/cli/commands.hpp"
+#include "tools/local_cluster/companions/zeromq_user.hpp"
+#include "tools/zeromq/front.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+struct ZeromqArguments {
+  config::ZeromqEntryText entry;
+  std::string http;
+  std::string token_file;
+  Duration worker_timeout = zeromq::FrontOptions().worker_silence_max;
+  std::int32_t parent = 0;
+};
+
+Result<config::Configuration> read_as_front_user(const CommonOptions& options) {
+  ASSIGN_OR_RETURN(configuration, terminal::read_configuration(options));
+  return local_cluster::zeromq_credentials(configuration);
+}
+
+Result<zeromq::FrontOptions> front_of_options(const ZeromqArguments& arguments) {
+  std::error_code ignored;
+  ASSIGN_OR_RETURN(entry, arguments.entry.parse(config::ZeromqEntryText::Source::options,
+                                                std::filesystem::current_path(ignored)));
+  ASSIGN_OR_RETURN(monitor,
+                   zeromq::MonitorOptions::of_options(arguments.http, arguments.token_file));
+  return zeromq::FrontOptions{.entries = {entry}, .monitor = monitor};
+}
+
+Result<zeromq::FrontOptions> front_of_file(const CommonOptions& options,
+                                           const ZeromqArguments& arguments) {
+  RETURN_IF_ERROR(check_is_file(options));
+  ASSIGN_OR_RETURN(configuration, terminal::read_configuration(options));
+  zeromq::FrontOptions front{.entries = config::zeromq_entries_here(configuration),
+                             .lock_folder = configuration.data_dir};
+  if (front.entries.empty()) {
+    return Error{ErrorCode::configuration,
+                 configuration.file.string() +
+                     " has no `zeromq` entry for this machine; add one, or name a topic, as in "
+                     "`paxledger zeromq scans --bind tcp://127.0.0.1:5577`"};
+  }
+  ASSIGN_OR_RETURN(monitor, zeromq::MonitorOptions::of_cluster(configuration));
+  front.monitor = monitor;
+  if (!arguments.http.empty()) {
+    ASSIGN_OR_RETURN(own, zeromq::MonitorOptions::of_options(arguments.http, arguments.token_file));
+    front.monitor.http = own.http;
+    if (!arguments.token_file.empty()) front.monitor.token = own.token;
+  }
+  return front;
+}
+
+Result<ExitCode> run_zeromq(const CommonOptions& options, const ZeromqArguments& arguments) {
+  if (arguments.parent != 0) {
+    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (::getppid() != arguments.parent) return ExitCode::ok;  // It has ended already.
+  }
+  EndSignals signals;
+  RETURN_IF_ERROR(net::raise_descriptor_limit());
+  const bool has_own_entry = arguments.entry.topic.has_value();
+  ASSIGN_OR_RETURN(front,
+                   has_own_entry ? front_of_options(arguments) : front_of_file(options, arguments));
+  front.worker_silence_max = arguments.worker_timeout;
+  ASSIGN_OR_RETURN(cluster,
+                   terminal::find_cluster(
+                       options, has_own_entry ? terminal::read_configuration : read_as_front_user));
+  const auto client = client::Client::connect(std::move(cluster.options));
+  if (!client) return Error{ErrorCode::configuration, client.error().message};
+
+  logging::start("paxledger", "%Y-%m-%dT%H:%M:%S.%e%z zeromq: %v", "info");
+  const Result<void> served =
+      zeromq::serve(front, **client, [&signals] { return signals.arrived() != 0; });
+  logging::flush();
+  if (!served) return served.error();
+  return ExitCode::ok;
+}
+
+void add_entry_options(Command& command, config::ZeromqEntryText& entry) {
+  command.option("topic", entry.topic, "Serve this topic, instead of the entries of cluster.yaml");
+  const auto add = [&](std::string_view name, auto& value, std::string_view help) -> Option& {
+    return command.option(name, value, help).needs("topic");
+  };
+  add("--bind", entry.bind, "Listen at tcp://HOST:PORT or ipc://PATH").shown_as("ADDRESS");
+  add("--connect", entry.connect, "Connect to a program that binds").shown_as("ADDRESS");
+  add("--group", entry.group, "PULL and REP sockets share the messages as this group");
+  add("--subscriber", entry.subscriber, "A SUB socket continues at this name's stored place");
+  add("--since", entry.since, "A SUB socket without a place begins so far back, such as 10m")
+      .shown_as("DURATION");
+  add("--resend", entry.resend, "After a reader has gone, send so many of its messages again")
+      .shown_as("COUNT");
+  add("--insecure", entry.insecure, "Allow an address off loopback, which has no authentication");
+}
+
+}  // namespace
+
+void add_zeromq_command(CommandLine& line) {
+  const auto arguments = std::make_shared<ZeromqArguments>();
+  Command& command = line.add("zeromq", "Serve ZeroMQ programs from topics, in the foreground",
+                              run_zeromq, arguments);
+  add_entry_options(command, arguments->entry);
+  command.option("--worker-timeout", arguments->worker_timeout,
+                 "Disconnect a REP socket that has not replied within this time");
+  command.option("--http", arguments->http, "Serve /status and /metrics here")
+      .shown_as("HOST:PORT");
+  command.option("--http-token-file", arguments->token_file, "The token that those pages need")
+      .path()
+      .needs("--http");
+  command.option("--die-with-parent", arguments->parent, "End with this process").hidden();
+  command.example("Serve the entries of cluster.yaml", "paxledger zeromq");
+  command.example("Serve one topic on a machine without a node",
+                  "paxledger zeromq -f app.credentials scans --bind tcp://127.0.0.1:5577");
+}
+
+}  // namespace paxledger::cli

@@ -1,0 +1,78 @@
+// One address of the front: its connections, and what they share.
+#pragma once
+
+#include <map>
+
+#include "client/coordination/replies.hpp"
+#include "tools/zeromq/senders/publisher.hpp"
+#include "tools/zeromq/sockets/connection.hpp"
+#include "tools/zeromq/sockets/dialer.hpp"
+#include "tools/zeromq/sockets/listener.hpp"
+#include "tools/zeromq/subscribers/shared_feed.hpp"
+#include "tools/zeromq/workers/worker_pool.hpp"
+
+namespace paxledger::zeromq {
+
+// The two halves of the programs. Senders stop first, because they may wait for workers.
+enum class Side : std::uint8_t { senders, readers };
+
+class Entry {
+ public:
+  // What an entry needs from its front.
+  struct Hooks {
+    std::function<bool()> has_room_for_connection;
+    std::function<void()> on_stored;  // The backlog has shrunk.
+    Duration worker_silence_max{};
+  };
+
+  Entry(Services& services, config::ZeromqEntry settings, SharedFeed& feed, Hooks hooks);
+
+  // As Listener::open(). The message of an error names the entry.
+  [[nodiscard]] Result<void> open(const std::filesystem::path& lock_folder);
+  // Begins to store and to take messages. Precondition: prepare_topics() has succeeded.
+  void start();
+  void tick();
+  void resume_senders();
+
+  // These are the steps of a stop. The first drain also ends the accepting of connections.
+  void drain(Side side);
+  void shut(Side side);
+  [[nodiscard]] bool has_connections(Side side) const;
+  // Lets another front connect to the program, once this one has stored all that it has read.
+  void hand_over_if_done();
+  // Closes what is left, and returns the number of messages that the cluster has not confirmed.
+  std::size_t finish();
+
+  [[nodiscard]] EntryReport report() const;
+  [[nodiscard]] const Publisher& publisher() const { return publisher_; }
+  [[nodiscard]] const auto& connections() const { return connections_; }
+  [[nodiscard]] const config::ZeromqEntry& settings() const { return settings_; }
+
+ private:
+  void add_connection(Descriptor socket);
+  [[nodiscard]] std::unique_ptr<Role> make_role(Connection& connection);
+  // Returns why the entry cannot serve this type, or an empty text.
+  [[nodiscard]] std::string misfit_of(zmtp::SocketType type) const;
+  [[nodiscard]] bool is_paused() const;
+
+  Services& services_;
+  const config::ZeromqEntry settings_;
+  SharedFeed& feed_;
+  const Hooks hooks_;
+  Tally tally_;
+
+  Publisher publisher_;
+  std::shared_ptr<client::Replies> replies_;  // if it has a group
+  WorkerPool pull_workers_;
+  WorkerPool rep_workers_;
+  // It has one of these two.
+  std::optional<Listener> listener_;
+  std::optional<Dialer> dialer_;
+
+  bool was_paused_ = false;
+  std::uint64_t last_connection_ = 0;
+  // This comes last, because the roles of the connections use the parts above.
+  std::map<std::uint64_t, std::unique_ptr<Connection>> connections_;
+};
+
+}  // namespace paxledger::zeromq

@@ -1,0 +1,108 @@
+// Decides which commands store the messages of one entry, each exactly once and in their order.
+//
+// A session makes a command take effect at most once, but it expires in a long outage. A change of
+// the leader can also reorder the commands that are under way. So the queue numbers its batches,
+// and each batch writes a *counter* key on the condition that its version is the number before.
+// A copy of a stored batch, and a batch that comes too early, then have no effect and return the
+// counter. After any failure, the queue simply sends its batches again.
+//
+// The counter also has the revision of the last stored batch, which gives the numbers of that
+// batch's messages. So a batch whose numbers somebody waits for is never followed by another one
+// until it is confirmed.
+//
+// Invariants:
+//  1. The batches have the numbers from `confirmed_` + 1 on.
+//  2. A batch does not change once it has been sent.
+//  3. Of the batches that were ever sent and are not confirmed, only the last has callbacks.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/ids.hpp"
+#include "base/time.hpp"
+#include "core/kv/topics/commands.hpp"
+
+namespace paxledger::zeromq {
+
+class PublishQueue {
+ public:
+  using Stored = std::function<void(Revision number)>;
+
+  static constexpr std::size_t kBatchesUnderWayMax = 4;
+
+  // Names one sending of a batch.
+  struct Attempt {
+    std::uint64_t batch = 0;
+    std::uint64_t confirmed = 0;  // the last batch that was confirmed when this one was sent
+  };
+  struct Command {
+    Attempt attempt;
+    kv::Publish publish;  // valid until the next call
+  };
+  // The counter as a command has left or found it. A missing key has the version 0.
+  struct Counter {
+    std::uint64_t version = 0;
+    Revision revision;
+  };
+
+  // No other queue may ever have had this `id`.
+  PublishQueue(std::string_view topic, std::uint64_t id);
+
+  // Returns the size of the largest value that fits into a command.
+  [[nodiscard]] std::size_t value_bytes_max() const;
+  // Precondition: the value fits. `stored` may be empty; callbacks run in the order of the values.
+  void add(std::string_view value, Instant now, Stored stored = {});
+
+  // Returns the next command to send now, if there is one.
+  [[nodiscard]] std::optional<Command> next();
+  // Reads the counter from the result of a command. Returns nothing if that is malformed.
+  [[nodiscard]] static std::optional<Counter> counter_in(const Attempt& attempt,
+                                                         std::string_view value, Revision revision);
+  // Every command must end here, without a counter if it has failed. Returns the number of messages
+  // that are now known to be stored.
+  std::size_t on_answer(const Attempt& attempt, const std::optional<Counter>& counter);
+
+  [[nodiscard]] bool empty() const { return batches_.empty(); }
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  [[nodiscard]] std::size_t count() const;
+  // Precondition: !empty().
+  [[nodiscard]] Instant oldest() const { return batches_.front().since; }
+  [[nodiscard]] std::string counter_key() const;
+  [[nodiscard]] bool has_counter() const { return confirmed_ > 0; }
+
+ private:
+  struct Batch {
+    std::string body;  // room for the transaction, and then the publications
+    std::size_t count = 0;
+    std::size_t bytes = 0;                                  // its share of `bytes_`
+    std::vector<std::pair<std::size_t, Stored>> callbacks;  // with the index of the message
+    Instant since;
+    bool is_closed = false;  // It is full, or was sent.
+  };
+
+  [[nodiscard]] std::string transaction_of(std::uint64_t batch) const;
+  [[nodiscard]] bool may_send_next() const;
+  void open_batch(Instant now);
+  std::size_t confirm(const Counter& counter);
+
+  const std::string topic_;
+  const std::string topic_prefix_;
+  std::uint64_t id_;
+  const std::size_t transaction_bytes_;
+
+  std::deque<Batch> batches_;
+  std::vector<std::string> spare_bodies_;  // Reusing them saves the page faults of new memory.
+  std::size_t bytes_ = 0;
+  std::uint64_t confirmed_ = 0;  // the number of the last confirmed batch
+  std::uint64_t sent_ = 0;       // the number of the last batch that was sent in this round
+  std::size_t under_way_ = 0;
+  bool must_resend_ = false;      // A new round begins when no command is under way.
+  bool is_retrying_ = false;      // It sends one batch at a time, until one is confirmed.
+  bool is_counter_lost_ = false;  // A restore or a delete has set the counter back.
+};
+
+}  // namespace paxledger::zeromq

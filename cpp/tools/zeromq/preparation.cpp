@@ -1,0 +1,101 @@
+#include "tools/zeromq/preparation.hpp"
+
+#include <algorithm>
+#include <set>
+
+#include "base/logging/log.hpp"
+#include "base/try.hpp"
+#include "client/coordination/subscribers.hpp"
+#include "client/coordination/topics.hpp"
+#include "tools/zeromq/subscribers/since.hpp"
+
+namespace paxledger::zeromq {
+namespace {
+
+// Subscribers read older messages from the history.
+constexpr std::uint64_t kMessagesKept = 1000;
+
+Result<void> result_of(const client::Outcome& outcome) {
+  if (outcome.ok()) return {};
+  return outcome.error();
+}
+
+// The delete changes nothing, but it needs the right to write, and a mirror refuses it.
+std::string survey_of(std::string_view topic) {
+  const kv::TopicKeys keys(topic);
+  const kv::KeyRange messages = keys.messages();
+  const kv::KeyRange groups = kv::KeyRange::of_prefix(keys.groups_prefix());
+  return kv::TransactionWriter()
+      .then({.keys = {keys.retention_key()}})
+      .then({.keys = {keys.until_acked_key()}})
+      .then({.keys = kv::Keys::of(messages), .keys_only = true, .limit = 1})
+      .then({.keys = kv::Keys::of(groups), .keys_only = true, .limit = 1})
+      .then({.kind = kv::Step::Kind::remove, .keys = {std::string(topic) + "#front/"}})
+      .encode();
+}
+
+Result<void> choose_retention(client::Client& client, const std::string& topic, bool has_group) {
+  const std::string survey = survey_of(topic);
+  const client::Outcome outcome = client.commit(survey).get();
+  RETURN_IF_ERROR(result_of(outcome));
+  ASSIGN_OR_RETURN(found, kv::decode_results(survey, outcome.value.view()));
+
+  const auto is_empty = [](const kv::StepResult& step) { return step.entries.empty(); };
+  if (std::ranges::all_of(found.results, is_empty)) {
+    const kv::Retention retention{.keep = has_group ? 0 : kMessagesKept, .until_acked = has_group};
+    return result_of(client::await(
+        [&](const auto& done) { client::Topic(topic).retain(client, retention, done); }));
+  }
+
+  bool has_limit = !is_empty(found.results[1]);
+  for (const kv::Entry& entry : found.results[0].decode_entries()) {
+    const Result<kv::Retention> retention = kv::Retention::parse(entry.value);
+    has_limit = has_limit || (retention && (retention->keep > 0 || retention->keep_for_ms > 0));
+  }
+  if (!has_limit) {
+    logging::warn("the topic {} grows without a limit; give it one with `paxledger topic retain`",
+                  printable(topic));
+  }
+  return {};
+}
+
+Result<void> create_reader(client::Client& client, const config::ZeromqEntry& entry) {
+  if (entry.group.empty() && entry.subscriber.empty()) return {};
+  return result_of(client::await([&](const auto& done) {
+    if (entry.group.empty()) {
+      client::create_subscriber(client, {entry.topic, entry.subscriber}, since_of(entry), done);
+    } else {
+      client::Topic(entry.topic)
+          .edit_group(client, entry.group, {client::Topic::Action::add_group}, done);
+    }
+  }));
+}
+
+}  // namespace
+
+Result<void> prepare_topics(client::Client& client,
+                            const std::vector<config::ZeromqEntry>& entries) {
+  std::set<std::string> topics;
+  for (const config::ZeromqEntry& entry : entries) {
+    const bool has_group = std::ranges::any_of(entries, [&](const config::ZeromqEntry& other) {
+      return other.topic == entry.topic && !other.group.empty();
+    });
+    Result<void> done;
+    if (topics.insert(entry.topic).second) done = choose_retention(client, entry.topic, has_group);
+    if (done) done = create_reader(client, entry);
+    if (done) continue;
+    Error error = done.error();
+    error.message = entry.label() + ": " + error.message;
+    return error;
+  }
+  return {};
+}
+
+Result<Revision> read_revision(client::Client& client, std::string_view topic) {
+  const kv::ChangeQuery query{.range = kv::TopicKeys(topic).messages()};
+  const auto ask = [&](const auto& done) { client.changes(query, Duration::zero(), {}, done); };
+  ASSIGN_OR_RETURN(reply, client::await<Result<wire::ChangesReply>>(ask));
+  return Revision(reply.page.next.revision.value() - 1);
+}
+
+}  // namespace paxledger::zeromq

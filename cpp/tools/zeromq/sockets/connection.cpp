@@ -1,0 +1,216 @@
+#include "tools/zeromq/sockets/connection.hpp"
+
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+
+#include <array>
+#include <cerrno>
+
+#include "core/kv/commands/layout.hpp"
+#include "core/recipes/frames.hpp"
+#include "tools/zeromq/sockets/stream_socket.hpp"
+
+namespace paxledger::zeromq {
+namespace {
+
+constexpr Duration kHandshakeTimeMax = std::chrono::seconds(10);
+constexpr std::size_t kReadBytes = std::size_t{256} << 10;
+// Behind more output than this, a PING gets no PONG. Any bytes satisfy a heartbeat.
+constexpr std::size_t kPongBacklogMax = std::size_t{64} << 10;
+
+// These leave room for an envelope. The role checks the rest of a message exactly.
+constexpr zmtp::Limits kDecoderLimits{.message_bytes = kv::kValueBytesMax,
+                                      .frames = recipes::kFramesMax + 32};
+
+}  // namespace
+
+Connection::Connection(net::Loop& loop, Tally& tally, Descriptor socket, MakeRole make_role,
+                       std::function<void()> closed)
+    : loop_(loop),
+      tally_(tally),
+      socket_(std::move(socket)),
+      make_role_(std::move(make_role)),
+      closed_(std::move(closed)),
+      opened_at_(loop.now()),
+      decoder_(kDecoderLimits) {
+  tune_connection(socket_);
+  zmtp::append_greeting(out());
+}
+
+Connection::~Connection() {
+  if (watched_ != 0) loop_.unwatch(socket_.get());
+  socket_ = {};
+}
+
+std::size_t Connection::held_bytes() const {
+  return decoder_.held_bytes() + (role_ ? role_->held_bytes() : 0);
+}
+
+void Connection::on_ready(net::Selector::Events events) {
+  constexpr auto kInput = net::Selector::kReadable | net::Selector::kHungUp;
+  if (is_open() && (events & kInput) != 0) read();
+  if (!output_.empty()) wake();
+}
+
+// --- input --------------------------------------------------------------------------------------
+
+void Connection::read() {
+  if (role_ && !role_->accepts_input()) {
+    is_paused_ = true;
+    return wake();
+  }
+  std::array<char, kReadBytes> buffer;
+  const ssize_t count = ::read(socket_.get(), buffer.data(), buffer.size());
+  if (count < 0 && (errno == EAGAIN || errno == EINTR)) return;
+  if (count <= 0) {
+    if (decoder_.is_inside_message()) tally_.refuse(MessageRefusal::incomplete);
+    return close();
+  }
+  std::string_view bytes(buffer.data(), static_cast<std::size_t>(count));
+  while (is_open()) {
+    const zmtp::Event event = decoder_.next(bytes);
+    if (event == zmtp::Event::none) break;
+    handle(event);
+  }
+  if (wants_shut_) wake();
+}
+
+void Connection::handle(zmtp::Event event) {
+  switch (event) {
+    case zmtp::Event::ready:
+      return complete_handshake();
+    case zmtp::Event::ping:
+      return answer_ping(decoder_.data());
+    case zmtp::Event::failed:
+      return refuse_bytes();
+    default:
+      return role_->on_event(event, decoder_);
+  }
+}
+
+void Connection::complete_handshake() {
+  zmtp::append_ready(out(), zmtp::counterpart_of(peer().type));
+  role_ = make_role_(*this);
+  invariant(role_ || !is_open(), "a peer gets a role, or is refused");
+}
+
+void Connection::answer_ping(std::string_view context) {
+  has_heartbeats_ = true;
+  if (output_.size() < kPongBacklogMax) zmtp::append_pong(out(), context);
+}
+
+void Connection::refuse_bytes() {
+  const std::string detail = printable(decoder_.data());
+  switch (decoder_.failure()) {
+    case zmtp::Failure::mechanism:
+      return refuse(PeerRefusal::mechanism, "the program uses " + detail +
+                                                ", but the front takes only sockets without keys "
+                                                "or passwords (NULL)");
+    case zmtp::Failure::socket_type:
+      return refuse(PeerRefusal::socket_type,
+                    "a " + detail + " socket is not served; use PUB, SUB, PUSH, PULL, REQ or REP");
+    case zmtp::Failure::refused:
+      return refuse(PeerRefusal::not_zmtp, "the program has refused the front: " + detail);
+    case zmtp::Failure::old_version:
+      return refuse(PeerRefusal::not_zmtp, "the program speaks ZMTP 2; use libzmq 4 or later");
+    case zmtp::Failure::malformed:
+      return refuse(PeerRefusal::not_zmtp, "the program has sent bytes that ZMTP 3 does not allow");
+    default:
+      return refuse(PeerRefusal::not_zmtp, "the program does not speak ZMTP 3");
+  }
+}
+
+void Connection::resume() {
+  if (!is_paused_ || !role_->accepts_input()) return;
+  is_paused_ = false;
+  wake();
+}
+
+// --- output -------------------------------------------------------------------------------------
+
+std::string& Connection::out() {
+  wake();
+  return output_.tail();
+}
+
+void Connection::send(SharedBytes bytes) {
+  wake();
+  output_.append(std::move(bytes));
+}
+
+void Connection::wake() {
+  if (std::exchange(is_flush_due_, true)) return;
+  loop_.at_flush(callbacks_.guarded([this] { flush(); }));
+}
+
+void Connection::flush() {
+  is_flush_due_ = false;
+  if (can_write() && output_.empty() && role_) role_->on_output_empty();
+  if (can_write() && !output_.empty()) {
+    can_write_ = output_.write_to(socket_.get());
+    if (can_write_ && output_.empty() && role_) role_->on_output_empty();
+  }
+  if (!is_open()) return;
+  if (!can_write_) output_.clear();
+  if (wants_shut_ && can_write_ && output_.empty()) shut_if_quiet();
+  update_watch();
+}
+
+void Connection::shut() {
+  if (!std::exchange(wants_shut_, true)) wake();
+}
+
+// libzmq discards the bytes that it has encoded and not yet written when it sees the end. It has
+// such bytes only while the socket is full.
+void Connection::shut_if_quiet() {
+  int waiting_bytes = 0;
+  ::ioctl(socket_.get(), FIONREAD, &waiting_bytes);
+  if (waiting_bytes > 0 && !is_paused_) return;
+  ::shutdown(socket_.get(), SHUT_WR);
+  can_write_ = false;
+}
+
+// A socket that waits for nothing must leave the set, or its hang-up would wake the loop for ever.
+void Connection::update_watch() {
+  const bool is_blocked = !output_.empty() && !is_flush_due_;
+  const net::Selector::Events wanted =
+      (is_paused_ ? 0 : net::Selector::kReadable) | (is_blocked ? net::Selector::kWritable : 0);
+  if (wanted == watched_) return;
+  if (wanted == 0) {
+    loop_.unwatch(socket_.get());
+  } else if (watched_ != 0) {
+    loop_.change(socket_.get(), wanted, *this);
+  } else if (!loop_.watch(socket_.get(), wanted, *this)) {
+    return refuse(PeerRefusal::too_many_connections, "the system cannot watch more connections");
+  }
+  watched_ = wanted;
+}
+
+// --- time and the end ---------------------------------------------------------------------------
+
+void Connection::tick() {
+  if (!is_open()) return;
+  if (!role_) {
+    if (loop_.now() - opened_at_ < kHandshakeTimeMax) return;
+    return refuse(PeerRefusal::no_greeting, "the program has sent no greeting within 10 s");
+  }
+  // The PINGs of a paused sender are not read. It would hang up if it heard nothing.
+  if (is_paused_ && has_heartbeats_ && output_.empty()) zmtp::append_pong(out(), {});
+  resume();
+  role_->tick(loop_.now());
+}
+
+void Connection::refuse(PeerRefusal reason, const std::string& why) {
+  if (is_open()) tally_.refuse(reason, why);
+  close();
+}
+
+void Connection::close() {
+  if (!is_open()) return;
+  if (std::exchange(watched_, 0) != 0) loop_.unwatch(socket_.get());
+  socket_ = {};
+  output_.clear();
+  loop_.defer(callbacks_.guarded(closed_));
+}
+
+}  // namespace paxledger::zeromq

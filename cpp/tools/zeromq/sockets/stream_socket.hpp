@@ -1,0 +1,23 @@
+// Makes the sockets of tcp:// and ipc:// addresses. None of them blocks.
+#pragma once
+
+#include <string>
+
+#include "network/net/addresses/address.hpp"
+#include "tools/zeromq/sockets/descriptor.hpp"
+
+namespace paxledger::zeromq {
+
+// Precondition: the path, or @NAME, fits into a sockaddr_un.
+[[nodiscard]] net::SocketAddress ipc_address(const std::string& path);
+
+// The result is not open after a failure, and errno says why.
+[[nodiscard]] Descriptor open_socket_for(const net::SocketAddress& address);
+// Begins to connect. A later failure shows when the socket is read.
+[[nodiscard]] Descriptor begin_connect(const net::SocketAddress& address);
+
+void set_option(const Descriptor& socket, int level, int name, int value);
+// Sends small messages at once, and notices a machine that has gone within a minute.
+void tune_connection(const Descriptor& socket);
+
+}  // namespace paxledger::zeromq

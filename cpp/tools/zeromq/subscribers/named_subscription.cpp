@@ -1,0 +1,113 @@
+#include "tools/zeromq/subscribers/named_subscription.hpp"
+
+#include "tools/zeromq/subscribers/since.hpp"
+
+namespace paxledger::zeromq {
+namespace {
+
+// With this many messages without a receipt, it waits for one.
+constexpr std::uint64_t kUnconfirmedMax = 50'000;
+
+}  // namespace
+
+NamedSubscription::~NamedSubscription() {
+  if (subscriber_) subscriber_->close(parts_.services.errands.begin());
+}
+
+void NamedSubscription::on_subscribe() {
+  if (!std::exchange(has_subscribed_, true)) open();
+}
+
+void NamedSubscription::open() {
+  const config::ZeromqEntry& entry = parts_.entry;
+  subscriber_ = client::Subscriber::open(parts_.services.client, entry.topic, entry.subscriber,
+                                         {.ttl_ms = kLeaseTtlMs, .start = since_of(entry)});
+  subscriber_->start(callbacks_.posted([this](const client::Outcome& outcome) {
+    if (client::is_retryable(outcome.code)) return subscriber_.reset();  // tick() tries again.
+    follow_position();
+  }));
+}
+
+void NamedSubscription::follow_position() {
+  const Result<client::Subscriber::Position> position = subscriber_->position();
+  if (!position) return fail(position.error());
+  if (position->round != position_.round) begin_round(position->place);
+  position_ = *position;
+  subscriber_->when_changed(position_, callbacks_.posted([this] { follow_position(); }));
+  parts_.connection.wake();
+}
+
+void NamedSubscription::begin_round(const client::StoredPlace& place) {
+  place_ = place.after;
+  last_message_ = {};
+  unsettled_before_ += unsettled_.size();
+  unsettled_.clear();
+  own_feed_.reset();
+  if (place.after < place.kept_through)
+    own_feed_.emplace(parts_.services, parts_.entry.topic, 0, place.kept_through);
+}
+
+SharedFeed* NamedSubscription::source() {
+  is_running_ = has_prefixes() && (is_running_ || has_all_prefixes());
+  if (!is_running_ || !position_.is_held || is_draining_) return nullptr;
+  if (receipts_.unconfirmed() >= kUnconfirmedMax) return nullptr;
+  if (*place_ >= position_.place.kept_through) own_feed_.reset();
+  return own_feed_ ? &*own_feed_ : &parts_.feed;
+}
+
+void NamedSubscription::on_sent(const Page& page, const std::vector<Revision>& numbers) {
+  unsettled_.insert(unsettled_.end(), numbers.begin(), numbers.end());
+  last_message_ = std::max(last_message_, page.last_number());
+  receipts_.note_sent(numbers.size());
+  const std::string context = receipts_.take_ping();
+  if (!context.empty() && parts_.connection.peer().has_commands)
+    zmtp::append_ping(parts_.connection.out(), context);
+  if (numbers.empty()) settle();
+}
+
+void NamedSubscription::on_event(zmtp::Event event, const zmtp::Decoder& decoder) {
+  if (event != zmtp::Event::pong) return Subscription::on_event(event, decoder);
+  receipts_.on_pong(decoder.data());
+  settle();
+  parts_.connection.wake();
+}
+
+void NamedSubscription::on_output_empty() {
+  if (!parts_.connection.peer().has_commands && receipts_.unconfirmed() > 0) {
+    receipts_.confirm_all();
+    settle();
+  }
+  if (is_draining_ && receipts_.unconfirmed() == 0) parts_.connection.shut();
+  Subscription::on_output_empty();
+}
+
+void NamedSubscription::settle() {
+  const std::size_t settled = receipts_.take_settled();
+  const std::size_t earlier = std::min(settled, unsettled_before_);
+  unsettled_before_ -= earlier;
+  invariant(settled - earlier <= unsettled_.size(), "only messages that were sent are settled");
+  unsettled_.erase(unsettled_.begin(),
+                   unsettled_.begin() + static_cast<std::ptrdiff_t>(settled - earlier));
+  if (!place_) return;
+  const Revision done = unsettled_.empty() ? *place_ : Revision(unsettled_.front().value() - 1);
+  subscriber_->advance(position_.round, std::min(done, last_message_));
+  subscriber_->pass(position_.round, done);
+}
+
+void NamedSubscription::tick(Instant /*now*/) {
+  if (has_subscribed_ && !subscriber_ && !is_draining_) open();
+  if (own_feed_) own_feed_->tick();
+  if (!is_running_ && has_all_prefixes()) parts_.connection.wake();
+}
+
+void NamedSubscription::drain() {
+  is_draining_ = true;
+  parts_.connection.wake();
+}
+
+void NamedSubscription::add_to(EntryReport& report) const {
+  if (has_subscribed_ && !position_.is_held) ++report.waiting_readers;
+  if (position_.is_held) Subscription::add_to(report);
+}
+
+}  // namespace paxledger::zeromq

@@ -1,0 +1,20 @@
+// Where a reader without a stored place begins.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+
+#include "core/kv/changes/moment.hpp"
+#include "network/config/zeromq_settings.hpp"
+
+namespace paxledger::zeromq {
+
+// Returns the moment that the entry's `since` names now, if it has one.
+[[nodiscard]] inline std::optional<kv::Moment> since_of(const config::ZeromqEntry& entry) {
+  if (!entry.since) return std::nullopt;
+  const Duration now = std::chrono::system_clock::now().time_since_epoch();
+  const auto microseconds = (now - std::min(now, *entry.since)) / std::chrono::microseconds(1);
+  return kv::Moment{.time = Timestamp(static_cast<std::uint64_t>(microseconds))};
+}
+
+}  // namespace paxledger::zeromq
