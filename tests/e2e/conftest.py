@@ -7,11 +7,13 @@ from console import open_console
 from etcd_front import front, make_front
 from etcd_grpc import connect
 from etcd_stores import make_store, server, store
+from zeromq_front import bus, own_bus, shared_node
 
 # A runner in the background of a shell ignores Ctrl-C, and so would every process that it starts.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
 __all__ = [
+    "bus",
     "cluster",
     "connect",
     "five",
@@ -20,7 +22,9 @@ __all__ = [
     "make_front",
     "make_store",
     "open_console",
+    "own_bus",
     "pytest_runtest_makereport",
     "server",
+    "shared_node",
     "store",
 ]
