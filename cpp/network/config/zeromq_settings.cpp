@@ -147,10 +147,11 @@ class EntryParser {
   Result<void> read_resend() {
     if (!text_.resend) return {};
     const auto count = parse_count(*text_.resend);
-    if (!count || *count > ZeromqEntry::kResendMax) {
-      return refuse_value(
-          "resend", *text_.resend,
-          "a number of messages from 0 to " + std::to_string(ZeromqEntry::kResendMax));
+    // A group holds these messages, and can hold only so many.
+    const std::uint64_t most = text_.group ? 10'000 : ZeromqEntry::kResendMax;
+    if (!count || *count > most) {
+      return refuse_value("resend", *text_.resend,
+                          "a number of messages from 0 to " + std::to_string(most));
     }
     entry_.resend = *count;
     if (*count == 0 || text_.group || text_.subscriber) return {};

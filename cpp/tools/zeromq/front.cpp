@@ -108,6 +108,7 @@ Result<void> Front::open() {
   for (Entry& entry : entries_) RETURN_IF_ERROR(entry.open(options_.lock_folder));
   ASSIGN_OR_RETURN(monitor, Monitor::open(options_.monitor, report()));
   monitor_ = std::move(monitor);
+  if (options_.monitor.http) monitor_->show_subscribers(services_.client);
   for (const Entry& entry : entries_) logging::info("serving {}", entry.settings().label());
   tick();
   return {};

@@ -19,10 +19,9 @@ enum class MessageRefusal : std::uint8_t {
   too_large,
   too_many_frames,
   incomplete,  // Its connection ended inside it.
-  rejected,    // The cluster has refused it for good.
 };
 inline constexpr auto kMessageRefusalNames =
-    std::to_array<std::string_view>({"too_large", "too_many_frames", "incomplete", "rejected"});
+    std::to_array<std::string_view>({"too_large", "too_many_frames", "incomplete"});
 
 // Why the front closed a connection.
 enum class PeerRefusal : std::uint8_t {

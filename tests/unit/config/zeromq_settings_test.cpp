@@ -62,6 +62,7 @@ TEST(ZeromqSettings, AWrongEntryIsRefusedAtItsPlace) {
       {bound + ", group: g, since: 1h", "4:58: found since with group"},
       {bound + ", resend: 5", "4:49: found resend alone"},
       {bound + ", group: g, resend: -1", "4:59: found \"-1\" for zeromq.resend"},
+      {bound + ", group: g, resend: 10001", "from 0 to 10000"},
       {bound + ", since: 10", "4:48: found \"10\" for zeromq.since"},
       {bound + ", group: 'a#b'", "4:48: found \"a#b\" for zeromq.group"},
       {bound + ", subscriber: ", "4:41: found no value for \"subscriber\""},

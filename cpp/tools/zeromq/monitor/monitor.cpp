@@ -111,6 +111,7 @@ class Monitor::Server {
   }
 
   SubscriberSurvey& subscribers() { return *subscribers_; }
+  [[nodiscard]] std::optional<Duration> history() const { return options_.history; }
 
   // A later front may have taken the file, and ended since.
   void regain_socket_file() {
@@ -181,7 +182,8 @@ class Monitor::Server {
     const DatedReport dated = dated_report();
     if (path == "/status") return {200, status_page(dated), "application/json"};
     if (path == "/metrics") {
-      return {200, metrics_page(dated) + subscriber_metrics(subscribers_->latest()), "text/plain; version=0.0.4; charset=utf-8"};
+      return {200, metrics_page(dated) + subscriber_metrics(subscribers_->latest()),
+              "text/plain; version=0.0.4; charset=utf-8"};
     }
     if (dated.is_stalled) return {503, "the event loop does not respond\n"};
     if (path == "/readyz" && !dated.report.cluster_problem.empty()) {
@@ -218,7 +220,7 @@ class Monitor::Server {
 };
 
 Result<MonitorOptions> MonitorOptions::of_cluster(const config::Configuration& cluster) {
-  MonitorOptions options{.http = cluster.zeromq.http};
+  MonitorOptions options{.http = cluster.zeromq.http, .history = cluster.history.age_max};
   // The credentials of a user have no data folder of their own.
   if (cluster.secret_key.empty()) options.socket_file = cluster.zeromq_socket();
   if (!options.http) return options;
@@ -268,8 +270,8 @@ Monitor::Monitor(std::unique_ptr<Server> server) : server_(std::move(server)) {}
 
 Monitor::~Monitor() = default;
 
-void Monitor::show_subscribers(client::Client& client, std::optional<Duration> history) {
-  server_->subscribers().begin(client, history);
+void Monitor::show_subscribers(client::Client& client) {
+  server_->subscribers().begin(client, server_->history());
 }
 
 void Monitor::update(Report report) {

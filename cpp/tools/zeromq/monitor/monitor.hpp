@@ -33,7 +33,8 @@ namespace paxledger::zeromq {
 struct MonitorOptions {
   std::filesystem::path socket_file;  // where `paxledger status` asks; may be empty
   std::optional<net::Address> http;
-  std::string token;  // if set, /status and /metrics at `http` need it
+  std::string token;                // if set, /status and /metrics at `http` need it
+  std::optional<Duration> history;  // that setting, if it is a known duration
 
   // For a front that serves the entries of a cluster.yaml. Errors: configuration.
   [[nodiscard]] static Result<MonitorOptions> of_cluster(const config::Configuration& cluster);
@@ -56,9 +57,9 @@ class Monitor {
   Monitor(const Monitor&) = delete;
   Monitor& operator=(const Monitor&) = delete;
 
-  // Adds the named subscribers that this client may see to /metrics. `history` is that setting, if it
-  // is a known duration. The client must outlive the last update().
-  void show_subscribers(client::Client& client, std::optional<Duration> history);
+  // Adds the named subscribers that this client may see to /metrics. The client must outlive the
+  // last update().
+  void show_subscribers(client::Client& client);
 
   // The front's loop calls this every kUpdateInterval.
   void update(Report report);

@@ -19,6 +19,9 @@
   {{- if and .resend (not (or .group .subscriber)) }}
     {{- fail (printf "an entry of the topic %q has resend, so it needs subscriber or group" .topic) }}
   {{- end }}
+  {{- if and .group (gt (int .resend) 10000) }}
+    {{- fail (printf "an entry of the topic %q has group, so its resend can be at most 10000" .topic) }}
+  {{- end }}
   {{- $entry := set (omit . "port") "insecure" true }}
   {{- if .port }}
     {{- if or (has (int .port) $ports) (eq (int .port) 7190) }}
