@@ -25,6 +25,7 @@ from paxledger import op, sim
 from paxledger.cluster.widget import WorldWidget
 from stored_objects import PASSWORD, SYSTEM, application, under
 from waiting import scaled, wait_until
+from zeromq_probe import publish
 
 pytestmark = pytest.mark.long
 expect.set_options(timeout=scaled(15) * 1000)
@@ -632,6 +633,24 @@ def test_locks_show_who_holds_and_who_waits(db: paxledger.Client, page: Page) ->
     expect(cells).to_have_text(["<b>job", "web-2", str(second.token), "nobody"])
     second.release()
     expect(page.get_by_text("Nobody holds a lock.")).to_be_visible()
+
+
+def test_entries_and_subscribers_are_text_and_a_dead_front_is_the_headline(
+    make_cluster: MakeCluster, open_console: OpenConsole, open_page: OpenPage
+) -> None:
+    cluster = make_cluster(1)
+    address = f"tcp://127.0.0.1:{cluster.take_port()}"
+    entry = f'{{topic: "<b>t", bind: {address}, subscriber: "<img src=x>"}}'
+    cluster.config.write_text(cluster.config.read_text() + f"history: 7d\nzeromq: [{entry}]\n")
+    cluster.json("up")
+    publish(address, b"hello")
+    page = open_page(open_console(cluster).url)
+    sheet = open_coordination(page)
+    expect(sheet.locator(".zeromq td")).to_contain_text([address, "<b>t", "<img src=x>", "1"])
+    expect(sheet.locator(".subscribers td")).to_contain_text(["<b>t", "<img src=x>", "1"])
+    cluster.json("fault", "kill", "zeromq")
+    expect(page.locator(".status")).to_contain_text("the ZeroMQ front is stopped")
+    expect(sheet.locator(".zeromq")).to_be_hidden()
 
 
 def test_topics_show_their_groups(db: paxledger.Client, page: Page) -> None:

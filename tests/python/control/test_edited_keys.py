@@ -21,6 +21,7 @@ from ports import PortBlock
 RESTART = "`paxledger restart`"
 KEY = "rq:rM>}U?@Lns47E1%kR.o@n%FcmmsL/@{H8]yf7"
 FREE = object()  # This stands for a free address.
+LISTS = ("nodes", "zeromq")  # An edit concerns the first item.
 TLS = {"etcd.cert_file": "tls.crt", "etcd.key_file": "tls.key"}
 HTTPS = {"mirror.from": ["https://127.0.0.1:1"]}
 CLIENT_KEY = {"mirror.cert": "client.crt", "mirror.key": "client.key", **HTTPS}
@@ -88,6 +89,15 @@ ROWS = {
     "mirror.since": row("recent", "in an empty folder", on="mirror"),
     "mirror.reserve": row("2MiB", on="mirror"),
     "mirror.prune_early": row(True, on="mirror"),
+    "zeromq.topic": row("other", on="bus", named="zeromq"),
+    "zeromq.bind": row("ipc://@paxledger-other", on="bus", named="zeromq"),
+    "zeromq.connect": row("ipc://@paxledger-other", on="bus", named="zeromq"),
+    "zeromq.group": row("workers", on="bus", named="zeromq"),
+    "zeromq.subscriber": row("archive", on="bus", named="zeromq"),
+    "zeromq.since": row("10min", on="bus", named="zeromq"),
+    "zeromq.resend": row(5, on="bus", also={"zeromq.group": "workers"}, named="zeromq"),
+    "zeromq.insecure": row(True, on="bus", named="zeromq"),
+    "zeromq_http": row(FREE, on="bus"),
 }
 
 
@@ -137,7 +147,9 @@ class Running:
             *sections, last = key.split(".")
             place = settings
             for name in sections:
-                place = place["nodes"][0] if name == "nodes" else place.setdefault(name, {})
+                place = place[name][0] if name in LISTS else place.setdefault(name, {})
+            if key == "zeromq.connect":
+                del place["bind"]
             if key == "nodes":
                 place[last].append(self.new_node(2))
             elif sections == ["sites"]:
@@ -185,6 +197,8 @@ def clusters(tmp_path_factory):
         make("mirror", history="7d", mirror={"from": [f"http://{front}"], "reserve": "1MiB"})
         sites = {"east": {"nodes": [1], "round_trip": {"west": "2ms"}}, "west": {"nodes": [2]}}
         make("pair", 2, fault_injection=True, sites=sites)
+        bus = make("bus", history="7d")
+        bus.settings["zeromq"] = [{"topic": "scans", "bind": f"tcp://{bus.address()}"}]
         secured = make("secured")
         keygen = [COMMAND, "keygen", root / "secured/data/node-1.key"]
         secured.settings["nodes"][0]["key"] = subprocess.check_output(keygen, text=True).strip()

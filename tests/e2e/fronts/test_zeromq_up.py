@@ -1,0 +1,263 @@
+"""How `up`, `restart` and `down` run the ZeroMQ front, and what `status` and its metrics show."""
+
+import itertools
+import json
+import re
+import shutil
+import socket
+import subprocess
+import threading
+
+import pytest
+import zmq
+
+import paxledger
+from cluster import COMMAND, ROOT
+from waiting import wait_until
+from zeromq_probe import fetch, publish
+
+USAGE, OTHER = 2, 8
+
+
+class Bus:
+    """A cluster whose file has a front with entries at free ports."""
+
+    def __init__(self, cluster, settings):
+        self.cluster = cluster
+        self.plain = cluster.config.read_text() + settings
+        self.addresses = [f"tcp://127.0.0.1:{cluster.take_port()}" for _ in range(2)]
+        self.http = f"127.0.0.1:{cluster.take_port()}"
+
+    def write(self, *entries):
+        bound = [{"bind": at, **each} for at, each in zip(self.addresses, entries, strict=False)]
+        section = f"zeromq: {json.dumps(bound)}\nzeromq_http: {self.http}\n"
+        self.cluster.config.write_text(self.plain + section)
+
+    def status(self):
+        return json.loads(self.cluster.command("status", "-o", "json").stdout)
+
+    def front(self):
+        return self.status()["zeromq"][0]
+
+    def await_problem(self, kind):
+        """Return the text of the problem."""
+
+        def texts():
+            return [each["text"] for each in self.status()["attention"] if each["kind"] == kind]
+
+        return wait_until(f"status reports {kind}", texts, 60, 0.2)[0]
+
+    def users(self):
+        return self.cluster.json("user", "list")["users"]
+
+
+@pytest.fixture
+def make_bus(make_cluster):
+    clusters = []
+
+    def make(*entries, size=1, history="7d", **options):
+        clusters.append(make_cluster(size, **options))
+        bus = Bus(clusters[-1], f"history: {history}\n")
+        bus.write(*entries)
+        return bus
+
+    yield make
+    for cluster in clusters:
+        cluster.command("down")
+
+
+@pytest.mark.quick
+def test_status_tells_a_working_front_from_a_paused_and_a_dead_one(make_bus, open_console):
+    topic = '<b>"a"\\\n'
+    bus = make_bus({"topic": topic}, {"topic": topic, "subscriber": "archive"})
+    cluster = bus.cluster
+    assert bus.addresses[0] in cluster.command("up").stdout
+    publish(bus.addresses[0], b"hello")
+    wait_until("it is counted", lambda: bus.front()["entries"][0]["stored"] == 1)
+    status = cluster.json("status")
+    assert status["attention"] == []
+    assert [(each["name"], each["lag"]) for each in status["subscribers"]] == [("archive", 1)]
+    assert "subscriber archive" in cluster.command("status").stdout
+    metrics = (
+        fetch(bus.http, "/metrics")[1] + cluster.command("status", "--subscriber-metrics").stdout
+    )
+    assert f'{{entry="{bus.addresses[0]}",topic="<b>\\"a\\"' in metrics
+    assert 'subscriber="archive"} 1\n' in metrics
+    open_console(cluster).events().wait("health", lambda event: len(event.get("entries", [])) == 3)
+
+    for fault, state in (("pause", "paused"), ("kill", "stopped")):
+        assert cluster.json("fault", fault, "zeromq") == {"zeromq": state}
+        assert "ZeroMQ front" in cluster.command("fault", "list").stdout
+        (problem,) = cluster.json("status", code=OTHER)["attention"]
+        assert problem["kind"] == "zeromq_down" and state in problem["text"]
+        cluster.json("fault", "heal")
+        assert bus.front()["state"] == "running"
+    cluster.json("down")
+    assert bus.front()["state"] == "stopped" and not list(cluster.data_dir.glob("zeromq.*pid"))
+
+
+def test_the_reference_names_each_field_and_metric_of_the_front(make_bus):
+    bus = make_bus({"topic": "scans"})
+    bus.cluster.json("up")
+    section = (ROOT / "docs/reference/http.md").read_text().split("## The ZeroMQ front")[1]
+    status = json.loads(fetch(bus.http, "/status")[1])
+    (entry,) = status["entries"]
+    metrics = re.findall(
+        r"^# TYPE (?:paxledger_zeromq_)?(\w+)", fetch(bus.http, "/metrics")[1], re.M
+    )
+    names = {*status, *entry, *entry["refused_messages"], *entry["refused_peers"], *metrics}
+    assert names - set(re.findall(r'[`"](\w+)[`"]', section)) == set()
+
+
+def test_a_restart_loses_nothing_of_a_pub_socket(make_bus):
+    bus = make_bus({"topic": "scans"}, size=3)
+    bus.cluster.json("up")
+    sent, is_done, pids = [], threading.Event(), {bus.front()["pid"]}
+    with zmq.Context() as context, context.socket(zmq.XPUB) as publisher:
+        publisher.connect(bus.addresses[0])
+        assert publisher.poll(60_000), "the front subscribes"
+
+        def send():
+            for number in itertools.count():
+                publisher.send(b"%d" % number)
+                sent.append(b"%d" % number)
+                if is_done.wait(0.002):
+                    return
+
+        sender = threading.Thread(target=send)
+        sender.start()
+        try:
+            for command in (["restart"], ["fault", "restart", "zeromq"]):
+                bus.cluster.json(*command)
+                pids.add(bus.front()["pid"])
+        finally:
+            is_done.set()
+            sender.join()
+        with paxledger.Client(bus.cluster.config) as db:
+
+            def stored():
+                changes = db.history(prefix="scans#topic/message/")
+                return [each.value for each in reversed(list(changes)) if each.kind == "put"]
+
+            wait_until("the last one is stored", lambda: sent[-1] in stored(), 60, 0.2)
+            assert stored() == sent
+    assert len(pids) == 3
+
+
+def test_a_taken_port_fails_up_and_restart_and_all_else_keeps_running(make_bus):
+    bus = make_bus({"topic": "scans"}, {"topic": "jobs"})
+    with socket.create_server(("127.0.0.1", int(bus.addresses[1].rpartition(":")[2]))):
+        refused = bus.cluster.command("up")
+        assert refused.returncode == OTHER and f"{bus.addresses[1]} (topic jobs)" in refused.stderr
+        bus.cluster.json("put", "a", "1")
+
+        bus.write({"topic": "scans"})
+        bus.cluster.json("up")
+        pid = bus.front()["pid"]
+        bus.write({"topic": "scans"}, {"topic": "jobs"})
+        assert "(topic jobs)" in bus.cluster.command("fault", "restart", "zeromq").stderr
+        assert bus.front()["pid"] == pid and publish(bus.addresses[0], b"still served")
+    assert "`zeromq` cannot count yet" in bus.cluster.command("status").stderr
+    bus.cluster.json("restart")
+    assert publish(bus.addresses[1], b"new")
+
+
+def test_a_wrong_entry_starts_nothing(make_bus):
+    bus = make_bus({"topic": "a#b"})
+    refused = bus.cluster.command("up")
+    assert refused.returncode == USAGE and "cluster.yaml:" in refused.stderr
+    assert not bus.cluster.data_dir.exists()
+
+
+def test_the_user_of_the_front_follows_edits_a_removal_and_a_restore(make_bus):
+    bus = make_bus({"topic": "lab/scans"}, with_keys=True)
+    cluster = bus.cluster
+
+    def rights():
+        assert publish(bus.addresses[0], b"hello")
+        return [(each["name"], each["role"], each["prefix"]) for each in bus.users()]
+
+    cluster.json("up", "--new")
+    assert rights() == [("zeromq@node-1", "write", "lab/scans#")]
+    for topics, prefix in ((["lab/scans", "lab/jobs"], "lab/"), (["other"], "other#")):
+        bus.write(*({"topic": each} for each in topics))
+        cluster.json("fault", "restart", "zeromq")
+        assert rights() == [("zeromq@node-1", "write", prefix)]
+
+    (leaked,) = bus.users()
+    cluster.json("backup", cluster.root / "backup")
+    cluster.json("user", "remove", leaked["name"])
+    cluster.json("fault", "restart", "zeromq")
+    cluster.json("down")
+    shutil.rmtree(cluster.data_dir / "node-1")
+    cluster.json("restore", cluster.root / "backup")
+    assert rights() == [("zeromq@node-1", "write", "other#")]
+    assert bus.users()[0]["key"] != leaked["key"]
+
+
+def test_a_front_that_was_started_by_hand_is_shown_and_left_alone(make_bus):
+    bus = make_bus({"topic": "scans"})
+    bus.cluster.json("up")
+    bus.cluster.json("fault", "stop", "zeromq")
+    with subprocess.Popen([COMMAND, "zeromq", "-f", bus.cluster.config]) as front:
+        try:
+            wait_until("it serves", lambda: bus.front().get("pid") == front.pid)
+            assert "as a service or by hand" in bus.cluster.command("restart").stderr
+            assert bus.cluster.command("fault", "kill", "zeromq").returncode != 0
+            assert bus.front()["pid"] == front.pid
+        finally:
+            front.terminate()
+
+
+@pytest.mark.long
+def test_status_shows_the_front_while_the_cluster_has_no_majority(make_bus):
+    bus = make_bus({"topic": "scans"}, size=3, with_keys=True)
+    bus.cluster.json("up", "--new")
+    for node in (2, 3):
+        bus.cluster.json("fault", "kill", node)
+    bus.cluster.json("fault", "restart", "zeromq")
+    with zmq.Context() as context, context.socket(zmq.PUSH) as sender:
+        sender.connect(bus.addresses[0])
+        sender.send(b"waits")
+        bus.await_problem("zeromq_blocked")
+        wait_until("it is buffered", lambda: bus.front()["entries"][0]["buffered_bytes"])
+        assert [fetch(bus.http, path)[0] for path in ("/livez", "/readyz")] == [200, 503]
+        bus.cluster.json("fault", "heal")
+        wait_until("it is stored", lambda: bus.front()["entries"][0]["stored"] == 1, 60)
+    wait_until("all is well", lambda: bus.status()["attention"] == [], 60)
+    metrics = fetch(bus.http, "/metrics")[1]
+    promtool = [ROOT / "scripts/internal/promtool", "check", "metrics"]
+    subprocess.run(promtool, input=metrics, text=True, check=True)
+
+
+@pytest.mark.long
+def test_status_names_the_topic_whose_group_fills_the_data(make_bus):
+    bus = make_bus({"topic": "jobs", "group": "idle"}, settings="limits: {data_bytes: 4MiB}\n")
+    bus.cluster.json("up")
+    with zmq.Context() as context, context.socket(zmq.PUSH) as sender:
+        sender.linger = 0
+        sender.connect(bus.addresses[0])
+        for _ in range(600):
+            sender.send(bytes(64 << 10))
+        sender.send(b"last")
+        assert "group idle without workers" in bus.await_problem("topic_fills_data")
+        wait_until("it stops reading", lambda: bus.front()["entries"][0]["paused"], 60)
+        assert "NOT reading" in bus.cluster.command("status").stdout
+    bus.cluster.json("fault", "kill", "zeromq")
+
+
+@pytest.mark.long
+def test_status_and_metrics_warn_before_and_after_the_pruning_reaches_a_subscriber(make_bus):
+    bus = make_bus({"topic": "scans"}, history="4s")
+    bus.cluster.json("up")
+    with paxledger.Client(bus.cluster.config) as db:
+        topic = db.topic("of python")
+        topic.retain(count=1)
+        topic.subscribe(subscriber="away").close()
+        for _ in range(5):
+            topic.publish(b"missed")
+    assert "subscriber away" in bus.await_problem("subscriber_near_pruning")
+    sample = 'paxledger_subscriber_pruning{topic="of python",subscriber="away"} '
+    wait_until("it is exported", lambda: f"{sample}1" in fetch(bus.http, "/metrics")[1], 60, 0.2)
+    bus.cluster.json("prune", "--before", "now", "--yes")
+    bus.await_problem("subscriber_overtaken")
