@@ -78,6 +78,7 @@ void define_history(pybind11::module_& module, ClientClass& client);
 void define_coordination(pybind11::module_& module, ClientClass& client);
 void define_topics(pybind11::module_& module, ClientClass& client,
                    pybind11::class_<Handle<client::Hold>>& hold);
+void define_bus(pybind11::module_& module, ClientClass& client);
 // Throws TypeError.
 [[nodiscard]] std::shared_ptr<client::Message> message_of(const Handle<client::Hold>& hold);
 void define_client(pybind11::module_& module);

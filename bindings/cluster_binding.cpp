@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <csignal>
 #include <filesystem>
 #include <functional>
 #include <mutex>
@@ -16,12 +17,15 @@
 #include <vector>
 
 #include "casters.hpp"
+#include "client_binding.hpp"
 #include "errors.hpp"
 #include "network/config/configuration.hpp"
 #include "network/config/counted_nodes.hpp"
 #include "network/config/moments.hpp"
 #include "network/config/quantities.hpp"
 #include "network/config/sites.hpp"
+#include "tools/local_cluster/bus/bus_health.hpp"
+#include "tools/local_cluster/companions/zeromq_front.hpp"
 #include "tools/local_cluster/edits/records.hpp"
 #include "tools/local_cluster/edits/roster.hpp"
 #include "tools/local_cluster/local_cluster.hpp"
@@ -75,6 +79,25 @@ py::dict to_python(const config::Sites& sites) {
   return all;
 }
 
+// As the names of topics, bytes that are not UTF-8 stand as lone surrogates. No name is None.
+py::object name_or_none(const std::string& name) {
+  if (name.empty()) return py::none();
+  return py::bytes(name).attr("decode")("utf-8", "surrogateescape");
+}
+
+py::dict to_python(const config::ZeromqEntry& entry) {
+  py::dict all;
+  all["topic"] = name_or_none(entry.topic);
+  all["address"] = path_text(entry.address.text());
+  all["connects"] = entry.connects;
+  all["group"] = name_or_none(entry.group);
+  all["subscriber"] = name_or_none(entry.subscriber);
+  all["since"] = py::none();
+  if (entry.since) all["since"] = std::chrono::duration<double>(*entry.since).count();
+  all["resend"] = entry.resend;
+  return all;
+}
+
 py::dict to_python(const config::Configuration& configuration) {
   py::list nodes;
   for (const config::NodeEntry& entry : configuration.nodes) {
@@ -94,6 +117,10 @@ py::dict to_python(const config::Configuration& configuration) {
   all["nodes"] = nodes;
   all["fault_injection"] = configuration.fault_injection;
   all["sites"] = to_python(configuration.sites);
+  py::list entries;
+  for (const config::ZeromqEntry& entry : config::zeromq_entries_here(configuration))
+    entries.append(to_python(entry));
+  all["zeromq"] = entries;
   py::list warnings;
   for (const std::string& each : configuration.warnings) warnings.append(text_for_people(each));
   all["warnings"] = warnings;
@@ -405,6 +432,44 @@ void inject(ClusterBinding& self, const std::vector<Link>& links) {
   self.run([&](LocalCluster& cluster) { return cluster.inject(faults); });
 }
 
+// --- the ZeroMQ front ---------------------------------------------------------------------------
+
+void order_zeromq(ClusterBinding& self, const std::string& action, Duration timeout) {
+  self.start([&](LocalCluster& cluster) {
+    if (action == "start") return cluster.start_zeromq(timeout);
+    if (action == "restart") return cluster.restart_zeromq(timeout);
+    if (action == "pause") return cluster.signal_zeromq(SIGSTOP);
+    if (action == "resume") return cluster.signal_zeromq(SIGCONT);
+    return cluster.signal_zeromq(action == "kill" ? SIGKILL : SIGTERM);
+  });
+}
+
+std::string zeromq_state(ClusterBinding& self) {
+  return self.look([](const LocalCluster& cluster) {
+    return Result<std::string>(std::string(to_string(cluster.zeromq_state())));
+  });
+}
+
+bool zeromq_has_run(ClusterBinding& self) {
+  return self.look([](const LocalCluster& cluster) {
+    std::error_code ignored;
+    const auto pid_file = local_cluster::zeromq_pid_file(cluster.configuration());
+    return Result<bool>(std::filesystem::exists(pid_file, ignored));
+  });
+}
+
+// Precondition: no other thread closes the client.
+std::pair<std::string, std::vector<local_cluster::Health::Table>> assess_bus(
+    ClusterBinding& self, ClientBinding& owner, const std::string& reports) {
+  const config::Configuration configuration = self.refresh();
+  client::Client& client = owner.client();
+  const Waiter counted;
+  const py::gil_scoped_release released;
+  local_cluster::Health health = local_cluster::assess(reports);
+  local_cluster::assess_bus(local_cluster::read_bus(configuration, client, health), health);
+  return {to_json(health), {health.bus.entries, health.bus.subscribers}};
+}
+
 }  // namespace
 
 void define_cluster(py::module_& module) {
@@ -469,6 +534,12 @@ void define_cluster(py::module_& module) {
                list.append(py::make_tuple(node.value(), std::string(to_string(state))));
              return list;
            })
+      .def("order_zeromq", &order_zeromq, py::arg("action"), py::arg("patience"),
+           "Starts, restarts, pauses, resumes, kills or stops the ZeroMQ front.")
+      .def("zeromq_state", &zeromq_state)
+      .def("zeromq_has_run", &zeromq_has_run, "Whether it has started since the last down().")
+      .def("assess_bus", &assess_bus, py::arg("client"), py::arg("reports"),
+           "As assess(), with the front and the subscribers; and the tables of both.")
       .def("processes", &processes, "[(node, \"stopped\" | \"running\" | \"paused\", pid)…]");
   module.def("parse_duration", &parse_duration, py::arg("text"),
              "Seconds of a text such as '1h30m' or '60'. Raises ValueError.");

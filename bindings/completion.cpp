@@ -131,6 +131,16 @@ PythonOutcome convert(const client::DeadPage& page) {
   return make_outcome({.revision = page.next}, messages);
 }
 
+PythonOutcome convert(const std::vector<client::SubscriberStatus>& all) {
+  py::list subscribers;
+  for (const client::SubscriberStatus& each : all) {
+    subscribers.append(py::make_tuple(
+        py::bytes(each.topic), py::bytes(each.name), each.place, each.lag, each.is_lag_exact,
+        each.age_s, text_for_people(each.holder), each.waiting, to_string(each.pruning)));
+  }
+  return make_outcome({}, subscribers);
+}
+
 template <class Value>
 PythonOutcome convert(const Result<Value>& result) {
   return result ? convert(*result) : convert(result.error());

@@ -20,6 +20,7 @@
 #include "base/result.hpp"
 #include "casters.hpp"
 #include "client/coordination/holdings.hpp"
+#include "client/coordination/subscribers.hpp"
 #include "client/keys/diff.hpp"
 #include "client/keys/history.hpp"
 #include "client/keys/reads.hpp"
@@ -51,7 +52,8 @@ using Completion =
                  Result<client::Entries>, Result<client::History::Page>, client::ReceiptOutcome,
                  Result<kv::LeasePage>, Result<client::Diff::Page>, Result<client::VerifiedDiff>,
                  Result<std::shared_ptr<const client::Undo>>, Result<kv::TopicPage>,
-                 Result<client::DelayedPage>, Result<client::DeadPage>>;
+                 Result<client::DelayedPage>, Result<client::DeadPage>,
+                 Result<std::vector<client::SubscriberStatus>>>;
 
 // A revision, or the fields of `Outcome` in python/paxledger/transport/calls.py. Needs the GIL.
 using PythonOutcome = pybind11::object;

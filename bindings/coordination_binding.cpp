@@ -156,6 +156,7 @@ void define_coordination(py::module_& module, ClientClass& client) {
   define_cache(module);
   auto hold = define_hold(module);
   define_topics(module, client, hold);
+  define_bus(module, client);
   module.def("check_name", [](std::string_view what, Key name) {
     value_or_raise(recipes::check_name(what, name));
   });

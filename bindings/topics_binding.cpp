@@ -49,6 +49,10 @@ void purge_topic(client::Topic& self, const Call& call, ClientBinding& owner) {
   self.purge(owner.client(), call.done);
 }
 
+void remove_topic(client::Topic& self, const Call& call, ClientBinding& owner) {
+  self.remove(owner.client(), call, call.done);
+}
+
 void list_delayed(client::Topic& self, const Call& call, ClientBinding& owner, Key start) {
   self.delayed(owner.client(), start, call.done);
 }
@@ -65,7 +69,6 @@ void list_topics(ClientBinding& self, const Call& call, Key prefix) {
 void define_topic(py::module_& module) {
   py::class_<client::Topic> topic(module, "Topic", "cpp/client/coordination/topics.hpp.");
   topic.def(py::init<Key>())
-      .def("messages", &client::Topic::messages)
       .def("message_keys", &client::Topic::message_keys)
       .def("all_keys", &client::Topic::all_keys);
   define_call(topic, "publish", publish, "client", "value", "delay_ms", "id", "id_ms");
@@ -73,6 +76,7 @@ void define_topic(py::module_& module) {
   define_call(topic, "edit_group", edit_group, "client", "group", "action", "first", "second");
   define_call(topic, "dead", list_dead, "client", "group", "first");
   define_call(topic, "purge", purge_topic, "client");
+  define_call(topic, "remove", remove_topic, "client");
   define_call(topic, "delayed", list_delayed, "client", "start");
   define_call(topic, "cancel", cancel_delayed, "client", "number", "due");
 
@@ -124,6 +128,10 @@ void settle_message(HeldMessage& self, const Call& call, std::uint8_t verdict,
                            call.done);
 }
 
+void reply_to_message(HeldMessage& self, const Call& call, Value value) {
+  message_of(self)->reply(value, call.done);
+}
+
 void define_member(py::module_& module, py::class_<HeldMessage>& hold) {
   using Number = std::uint64_t;
   py::class_<client::MemberSettings>(module, "MemberSettings")
@@ -167,6 +175,7 @@ void define_member(py::module_& module, py::class_<HeldMessage>& hold) {
       });
   define_call(hold, "settle", settle_message, "verdict", "delay_ms", "error", "is_final",
               "is_batched");
+  define_call(hold, "reply", reply_to_message, "value");
 }
 
 // --- inboxes ------------------------------------------------------------------------------------

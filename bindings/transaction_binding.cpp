@@ -5,6 +5,7 @@
 
 #include <string_view>
 #include <tuple>
+#include <utility>
 
 #include "completion.hpp"
 #include "core/kv/commands/command.hpp"
@@ -20,6 +21,8 @@ namespace {
 std::optional<std::string_view> raw_bytes(const py::handle& object) {
   if (PyBytes_CheckExact(object.ptr())) return py::reinterpret_borrow<py::bytes>(object);
   if (!PyUnicode_CheckExact(object.ptr())) return std::nullopt;
+  // Encoding would copy a text that the slow way refuses first.
+  if (std::cmp_greater(PyUnicode_GET_LENGTH(object.ptr()), kv::kValueBytesMax)) return std::nullopt;
   Py_ssize_t size = 0;
   const char* const data = PyUnicode_AsUTF8AndSize(object.ptr(), &size);
   if (data != nullptr) return std::string_view(data, static_cast<std::size_t>(size));

@@ -21,8 +21,9 @@ from paxledger.client.transactions import AsyncTransaction, Transaction
 from paxledger.cluster.base import BaseCluster
 from paxledger.cluster.faults import Fault, LinkEffect
 from paxledger.cluster.local import Cluster
-from paxledger.cluster.status import ClusterStatus, NodeStatus
+from paxledger.cluster.status import ClusterStatus, NodeStatus, ZeromqStatus
 from paxledger.cluster.trace import Trace
+from paxledger.cluster.zeromq import ZeromqEntries, ZeromqEntry
 from paxledger.codecs import Codec, Lenient, Undecodable
 from paxledger.compat import hooks as _hooks
 from paxledger.coordination.caches import AsyncCache, Cache
@@ -30,7 +31,7 @@ from paxledger.coordination.inboxes import AsyncInbox, Inbox
 from paxledger.coordination.leases import AsyncLease, Lease, LeaseStatus
 from paxledger.coordination.locks import AsyncElection, AsyncLock, Election, Lock
 from paxledger.coordination.messages import AsyncMessage, DeadMessage, DelayedMessage, Message
-from paxledger.coordination.statuses import GroupStatus, TopicStatus
+from paxledger.coordination.statuses import GroupStatus, SubscriberStatus, TopicStatus
 from paxledger.coordination.subscriptions import AsyncSubscription, Subscription
 from paxledger.coordination.topics import AsyncTopic, Topic
 from paxledger.coordination.watches import AsyncWatch, Watch
@@ -55,6 +56,9 @@ from paxledger.errors import (
     Pruned,
     ReceiptError,
     Repairing,
+    ReplyTimeout,
+    RequestDropped,
+    RequestFailed,
     SessionExpired,
     ShuttingDown,
     Timeout,
@@ -135,8 +139,12 @@ __all__ = [
     "Pruned",
     "ReceiptError",
     "Repairing",
+    "ReplyTimeout",
+    "RequestDropped",
+    "RequestFailed",
     "SessionExpired",
     "ShuttingDown",
+    "SubscriberStatus",
     "Subscription",
     "Timeout",
     "TooLarge",
@@ -150,6 +158,9 @@ __all__ = [
     "UnsupportedType",
     "VerificationError",
     "Watch",
+    "ZeromqEntries",
+    "ZeromqEntry",
+    "ZeromqStatus",
     "op",
 ]
 

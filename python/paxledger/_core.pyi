@@ -30,8 +30,11 @@ __all__: list[str] = [
     "PutSource",
     "ReadMode",
     "Reason",
+    "Replies",
+    "ReplyWait",
     "Simulation",
     "Spool",
+    "Subscription",
     "Topic",
     "Tracer",
     "Undo",
@@ -42,10 +45,12 @@ __all__: list[str] = [
     "check_name",
     "choose_name",
     "command_text",
+    "decode_frames",
     "decode_outcomes",
     "decode_results",
     "describe_future",
     "draw_plan",
+    "encode_frames",
     "encode_transaction",
     "find_violation",
     "has_keys",
@@ -171,6 +176,9 @@ class Client:
         balance: bool = False,
         watch_failover: float | None = None,
     ) -> None: ...
+    def add_subscriber(
+        self, topic: bytes, name: bytes, start: tuple[int | None, int | None] | None, how: _How
+    ) -> typing.Any: ...
     def admin(self, action: str, argument: bytes, how: _How) -> typing.Any: ...
     def begin_close(self, abandon_session: bool = False) -> None:
         """
@@ -196,6 +204,7 @@ class Client:
         self, bounds: tuple[bytes, bytes], mode: int, revision: int | None, how: _How
     ) -> typing.Any: ...
     def counters(self) -> dict[str, int]: ...
+    def delete_subscriber(self, topic: bytes, name: bytes, how: _How) -> typing.Any: ...
     def diff(self, diff: Diff, how: _How) -> typing.Any: ...
     def evidence(self) -> list[str]: ...
     def find_revision(self, moment: tuple[int | None, int | None], how: _How) -> typing.Any: ...
@@ -235,6 +244,9 @@ class Client:
     def remove_range(self, bounds: tuple[bytes, bytes], how: _How) -> typing.Any: ...
     def renew(self, lease: int, how: _How) -> typing.Any: ...
     def revoke(self, lease: int, how: _How) -> typing.Any: ...
+    def rewind_subscriber(
+        self, topic: bytes, name: bytes, start: tuple[int | None, int | None] | None, how: _How
+    ) -> typing.Any: ...
     def scan(
         self,
         prefix: bytes,
@@ -247,6 +259,7 @@ class Client:
         verify: bool,
         how: _How,
     ) -> typing.Any: ...
+    def subscribers(self, prefix: bytes, how: _How) -> typing.Any: ...
     def topics(self, prefix: bytes, how: _How) -> typing.Any: ...
     def trust(self) -> tuple[str, str]: ...
     def undo(self, plan: Undo, how: _How) -> typing.Any: ...
@@ -350,6 +363,7 @@ class Hold:
         self, name: bytes, value: bytes | None, ttl_ms: int, patience: float | None, how: _How
     ) -> typing.Any: ...
     def release(self, how: _How) -> typing.Any: ...
+    def reply(self, value: bytes, how: _How) -> typing.Any: ...
     def see(self) -> None: ...
     def settle(
         self,
@@ -377,11 +391,11 @@ class Topic:
         self, client: Client, group: bytes, action: int, first: int, second: int, how: _How
     ) -> typing.Any: ...
     def message_keys(self) -> tuple[bytes, bytes]: ...
-    def messages(self, arg0: bool) -> WatchQuery: ...
     def publish(
         self, client: Client, value: bytes, delay_ms: int, id: bytes, id_ms: int, how: _How
     ) -> typing.Any: ...
     def purge(self, client: Client, how: _How) -> typing.Any: ...
+    def remove(self, client: Client, how: _How) -> typing.Any: ...
     def retain(
         self, client: Client, keep: int, keep_for_ms: int, until_acked: bool, how: _How
     ) -> typing.Any: ...
@@ -444,6 +458,44 @@ class Inbox:
         """
     def when_ready(self, how: _How) -> typing.Any: ...
 
+class Subscription:
+    """
+    cpp/client/coordination/subscription.hpp.
+    """
+    def __init__(
+        self,
+        arg0: Client,
+        arg1: bytes,
+        arg2: bool,
+        arg3: tuple[int | None, int | None] | None,
+        arg4: bytes | None,
+        arg5: int,
+    ) -> None: ...
+    def ack(self, arg0: int, arg1: int) -> None: ...
+    def close(self, how: _How) -> typing.Any: ...
+    def signal_when_ready(self, arg0: Inbox, arg1: int) -> None: ...
+    def start(self, how: _How) -> typing.Any: ...
+    def take(self, arg0: int) -> list[typing.Any]:
+        """
+        [(number, round, topic, value)], without waiting.
+        """
+    def when_ready(self, how: _How) -> typing.Any: ...
+
+class Replies:
+    """
+    cpp/client/coordination/replies.hpp.
+    """
+    def __init__(self, arg0: Client, arg1: bytes) -> None: ...
+
+class ReplyWait:
+    def __init__(self, arg0: Replies) -> None: ...
+    def answer(self) -> tuple[typing.Any, ...]:
+        """
+        (kind, value, is_taken) of client::Answer.
+        """
+    def cancel(self, how: _How) -> typing.Any: ...
+    def wait(self, request: int, patience: float | None, how: _How) -> typing.Any: ...
+
 class Attempt:
     """
     cpp/client/keys/attempt.hpp.
@@ -478,6 +530,10 @@ class LocalCluster:
         progress: collections.abc.Callable[[str], None],
         overrides: collections.abc.Mapping[str, str],
     ) -> None: ...
+    def assess_bus(self, client: Client, reports: str) -> tuple[str, list[list[list[str]]]]:
+        """
+        As assess(), with the front and the subscribers; and the tables of both.
+        """
     def down(self) -> int: ...
     def end(self, kill: bool) -> None:
         """
@@ -508,6 +564,10 @@ class LocalCluster:
         """
         Returns the previous leader, and a warning or an empty text.
         """
+    def order_zeromq(self, action: str, patience: float) -> None:
+        """
+        Starts, restarts, pauses, resumes, kills or stops the ZeroMQ front.
+        """
     def pause(self, node: int) -> None: ...
     def processes(self) -> list[typing.Any]:
         """
@@ -528,6 +588,11 @@ class LocalCluster:
         """
     def up(self, patience: float, is_new: bool = False) -> None: ...
     def wipe(self, node: int) -> None: ...
+    def zeromq_has_run(self) -> bool:
+        """
+        Whether it has started since the last down().
+        """
+    def zeromq_state(self) -> str: ...
     @property
     def owned(self) -> bool:
         """
@@ -617,6 +682,7 @@ def choose_name(file: os.PathLike[str] | str | bytes, name: str) -> None:
     """
 
 def command_text(command: bytes) -> str: ...
+def decode_frames(value: bytes) -> list[bytes]: ...
 def decode_outcomes(outcomes: bytes) -> list[tuple[str, int, int, bool, str, bool, str]]:
     """
     [(result, revision, changes, repeated, user, succeeded, text)].
@@ -631,6 +697,11 @@ def describe_future(name: str, moment: tuple[int | None, int | None]) -> str | N
 def draw_plan(seed: int) -> str:
     """
     The plan that `paxledger sim --seed` runs, as JSON.
+    """
+
+def encode_frames(frames: collections.abc.Sequence[bytes]) -> bytes:
+    """
+    Raises ValueError.
     """
 
 def encode_transaction(

@@ -18,13 +18,16 @@ from paxledger.coordination.holds import Held, Ttl
 from paxledger.coordination.inboxes import AsyncInbox
 from paxledger.coordination.leases import AsyncLease
 from paxledger.coordination.locks import AsyncElection, AsyncLock
+from paxledger.coordination.readers import Query, Reader, beginning_of
+from paxledger.coordination.subscriptions import AsyncSubscription
 from paxledger.coordination.topics import AsyncTopic
 from paxledger.coordination.watches import AsyncWatch, WatchArguments
 from paxledger.transport.arguments import Key, Moment
-from paxledger.transport.calls import Call, T
+from paxledger.transport.calls import Call, Outcome, T
 from paxledger.transport.loop_bridge import LoopBridge
 from paxledger.transport.styles import Async
-from paxledger.transport.waits import Wait
+from paxledger.transport.turns import NO_TURN
+from paxledger.transport.waits import Deadline, Wait
 
 __all__ = ["AsyncClient", "LoopBridge"]
 
@@ -65,14 +68,31 @@ class AsyncClient(BaseClient):
 
     async def _run(self, call: Call[T]) -> T:
         self._core.check()
+        if call.is_write and self._connection.starts.may_be_pending:
+            timeout = None if call.timeout < 0 else call.timeout
+            if not await self._await_starts(timeout):
+                return call.result(NO_TURN)
         return await self._bridge().run(call)
+
+    async def _await_starts(self, timeout: float | None) -> bool:
+        """Wait until earlier watches and subscriptions have begun. False: the time is up."""
+        deadline = Deadline(timeout)
+        for start in self._connection.starts.pending():
+            if await self._bridge().wait(Wait(start.send, deadline.left)) is None:
+                return False
+        return True
+
+    async def _wait(self, step: Wait) -> Outcome | None:
+        if step.writes and self._connection.starts.may_be_pending:
+            await self._await_starts(None)
+        return await self._bridge().wait(step)
 
     def _await(self, step: Wait | Call[Any] | Awaitable[Any] | None) -> Awaitable[Any]:
         """Return an awaitable for a step that an operation has yielded; see `transport.waits`."""
         if isinstance(step, Call):
             return self._run(step)
         if isinstance(step, Wait):
-            return self._bridge().wait(step)
+            return self._wait(step)
         if step is None:
             return asyncio.sleep(0)
         return step
@@ -114,7 +134,10 @@ class AsyncClient(BaseClient):
         """Follow keys, with `async with` or `async for`; see `Client.watch`."""
         named = prefix, key, start, stop
         arguments = WatchArguments(*named, after, initial, previous, node, codec, timeout, keys)
-        return AsyncWatch(self, arguments)
+        watch = AsyncWatch(self, arguments)
+        if after is None:  # A watch after a revision misses nothing, whenever it begins.
+            watch._begin_early(self._connection.starts)
+        return watch
 
     def inbox(self, *, prefetch: int | None = None) -> AsyncInbox:
         """Return an inbox; see `Client.inbox`."""
@@ -143,6 +166,20 @@ class AsyncClient(BaseClient):
     def topic(self, name: Key, *, codec: str | Codec | None = None) -> AsyncTopic:
         """Return a topic; see `Client.topic`."""
         return AsyncTopic(self, name, codec)
+
+    def subscribe(
+        self,
+        prefix: Key = "",
+        *,
+        since: Moment | None = None,
+        new: bool = False,
+        codec: str | Codec | None = None,
+    ) -> AsyncSubscription:
+        """Return the messages of all topics with a prefix; see `Client.subscribe`."""
+        reader = Reader(self, Query(prefix, True, beginning_of(new, since)))
+        subscription = AsyncSubscription(self, prefix, self._choose(codec), reader)
+        subscription._begin_early(self._connection.starts)
+        return subscription
 
     async def close(self) -> None:
         """Close the connection without blocking the event loop; see `Client.close`."""

@@ -9,6 +9,9 @@ Choose a codec for a client, as in `Client(address, codec="json")`, or for one c
 | `"str"` | `str` | `str` |
 | `"json"` | `dict` with `str` keys, `list`, `str`, numbers, `bool`, `None` | the same |
 | `"msgpack"` | the same, and `bytes`; keys may be numbers, `bytes`, `bool` or `None` | the same |
+| `"frames"` | a `list` of what `"bytes"` takes, or one such value | a `list` of `bytes` |
+
+`"frames"` reads and writes the messages of ZeroMQ programs. It stores a single frame as it is.
 
 A codec refuses values that it could not read again. Only a tuple comes back as a list.
 
@@ -18,12 +21,15 @@ Any object with the two methods of `Codec` is a codec, too.
 from __future__ import annotations
 
 import json
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Protocol, runtime_checkable
 
 import msgpack
 
+from paxledger import _core
 from paxledger.errors import BadRequest
+from paxledger.sizes import least_bytes
 
 
 @runtime_checkable
@@ -137,6 +143,23 @@ class _MsgPack:
         return msgpack.unpackb(data, strict_map_key=False)
 
 
+class _Frames:
+    def encode(self, value: Any, /) -> bytes:
+        frames = _frames_in(value)
+        for frame in frames:
+            if not isinstance(frame, (bytes, str, bytearray, memoryview)):
+                kind = type(frame).__qualname__
+                raise TypeError(f"unsupported type of a frame: {kind}; use bytes or str")
+        return _core.encode_frames([_BY_NAME["bytes"].encode(frame) for frame in frames])
+
+    def decode(self, data: bytes, /) -> list[bytes]:
+        return _core.decode_frames(data)
+
+
+def _frames_in(value: Any) -> Sequence[Any]:
+    return value if isinstance(value, (list, tuple)) else [value]
+
+
 def _check_keys(value: Any, types: tuple[type, ...]) -> None:
     """Raise TypeError for keys that would come back as something else, or not at all."""
     if isinstance(value, dict):
@@ -157,6 +180,7 @@ _BY_NAME: dict[str, Codec] = {
     "str": _Str(),
     "json": _Json(),
     "msgpack": _MsgPack(),
+    "frames": _Frames(),
 }
 
 
@@ -178,6 +202,16 @@ def find_codec(codec: str | Codec) -> Codec:
     if isinstance(codec, Codec) and not isinstance(codec, type):
         return codec
     raise TypeError(f"a codec needs encode() and decode(); {type(codec).__qualname__} lacks them")
+
+
+def least_encoded_bytes(codec: Codec, value: Any) -> int:
+    """Return how many bytes the codec makes of a value at least, as far as that is cheap to see."""
+    if isinstance(codec, Lenient):
+        return least_encoded_bytes(codec._codec, value)
+    if type(codec) is _Frames:
+        return sum(map(least_bytes, _frames_in(value)))
+    # A codec of the user may compress.
+    return least_bytes(value) if type(codec) in (_Bytes, _Str, _Json, _MsgPack) else 0
 
 
 def name_of(codec: Codec) -> str:

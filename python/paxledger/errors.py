@@ -32,11 +32,13 @@ class Error(Exception):
         written: After `put_many` or `undo`, how many of its keys were written.
         leader: The node that the answering node takes for the leader, where it said so.
         source: After `Inbox.fetch`, the subscription or watch that has failed.
+        request: After `Topic.request` or `reply_to`, the number of the request if it is published.
     """
 
     code: ClassVar[str] = "error"
     written: int = 0
     source: Any = None
+    request: int | None = None
 
     def __init__(
         self, message: str, *, outcome_unknown: bool = False, leader: int | None = None
@@ -86,6 +88,38 @@ class Timeout(Error, TimeoutError):
     """The request timed out. A write may have happened nevertheless: see `outcome_unknown`."""
 
     code = "timeout"
+
+
+class ReplyTimeout(Timeout):
+    """A request has no reply yet. It stays in its topic, and `reply_to(error.request)` waits again.
+
+    If even the publish has timed out, `request` is None.
+
+    Attributes:
+        taken: Whether a worker has taken the request; None if the cluster did not tell in time.
+    """
+
+    def __init__(self, message: str, *, taken: bool | None = None) -> None:
+        super().__init__(message, outcome_unknown=True)
+        self.taken = taken
+
+
+class RequestFailed(Error):
+    """A request is a dead letter: its handler has rejected it, or has failed in every attempt.
+
+    Attributes:
+        error: The last error of the handler, such as "ValueError: no image"; at most 300 bytes.
+    """
+
+    code = "request_failed"
+
+    def __init__(self, message: str, *, error: str = "") -> None:
+        super().__init__(message)
+        self.error = error
+
+
+class RequestDropped(NotFound):
+    """No reply will come: the request was purged or deleted, or acknowledged without a reply."""
 
 
 class Overloaded(Error):

@@ -17,6 +17,8 @@ from paxledger.coordination.holds import Held, Ttl
 from paxledger.coordination.inboxes import Inbox
 from paxledger.coordination.leases import Lease
 from paxledger.coordination.locks import Election, Lock
+from paxledger.coordination.readers import Query, Reader, beginning_of
+from paxledger.coordination.subscriptions import Subscription
 from paxledger.coordination.topics import Topic
 from paxledger.coordination.watches import Watch, WatchArguments
 from paxledger.transport.arguments import Key, Moment, missing
@@ -230,6 +232,29 @@ class Client(BaseClient):
             True
         """
         return Topic(self, name, codec)
+
+    def subscribe(
+        self,
+        prefix: Key = "",
+        *,
+        since: Moment | None = None,
+        new: bool = False,
+        codec: str | Codec | None = None,
+    ) -> Subscription:
+        """Return the messages of all topics whose names begin with `prefix`, in one order.
+
+        It also covers topics that are made later. `since` and `new` are as in `Topic.subscribe`.
+
+        Example:
+            >>> _ = db.topic("sensors/roof").publish("21.5")
+            >>> message = db.subscribe("sensors/").next(timeout=5)
+            >>> message.topic, message.value
+            ('sensors/roof', b'21.5')
+        """
+        reader = Reader(self, Query(prefix, True, beginning_of(new, since)))
+        subscription = Subscription(self, prefix, self._choose(codec), reader)
+        subscription._begin()
+        return subscription
 
     def __getitem__(self, key: Key) -> Any:
         return self.entry(key).value

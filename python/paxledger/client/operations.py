@@ -18,7 +18,7 @@ from paxledger import op
 from paxledger.codecs import Codec, find_codec
 from paxledger.coordination.holds import Held, Ttl, guards_of, lease_and_ttl, lease_id, ttl_ms
 from paxledger.coordination.leases import LeaseStatus, statuses_of
-from paxledger.coordination.statuses import TopicStatus, topics_of
+from paxledger.coordination.statuses import TopicStatus, topics_of, with_subscribers
 from paxledger.errors import BadRequest
 from paxledger.keys import commits
 from paxledger.keys.commits import Commit
@@ -480,8 +480,15 @@ class Operations(Caller):
             >>> db.topics()["visits"].messages
             1
         """
-        send = partial(self._core.topics, key_bytes(prefix))
-        return self._read_call("topics", None, send, partial(topics_of, prefix), timeout)
+        stored = key_bytes(prefix)
+
+        def read_subscribers(outcome: Outcome) -> Any:
+            finish = partial(with_subscribers, prefix, topics_of(prefix, outcome))
+            send = partial(self._core.subscribers, stored)
+            return self._read_call("topics", None, send, finish, timeout)
+
+        send = partial(self._core.topics, stored)
+        return self._read_call("topics", None, send, read_subscribers, timeout)
 
     # ---- nodes and their signatures
 
@@ -508,7 +515,7 @@ class Operations(Caller):
             raise TypeError(f"action must be a str, not {type(action).__qualname__}")
         if not action.isascii():
             raise BadRequest(f"unknown action: {named(action)}")
-        text = b"" if argument is None else find_codec("json").encode(argument)
+        text = b"" if argument is None else encode_value(find_codec("json"), action, argument)
         send = partial(self._core.admin, action, text)
         return self._read_call(
             "admin", action, send, lambda end: json.loads(end.value or "null"), timeout, node

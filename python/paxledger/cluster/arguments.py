@@ -104,15 +104,23 @@ def free_addresses(nodes: int, ports: PortBlock) -> list[dict[str, Any]]:
     ]
 
 
+def _yaml_of(item: Mapping[str, Any]) -> str:
+    """Return JSON that is also YAML, which writes a character above U+FFFF as one escape."""
+    text = json.dumps(item, ensure_ascii=False)
+    return "".join(each if " " <= each <= "~" else f"\\U{ord(each):08x}" for each in text)
+
+
 def write_configuration(directory: Path, settings: dict[str, Any]) -> Path:
     """Create a cluster.yaml. Raises BadRequest, ProcessError."""
     file = directory / "cluster.yaml"
-    nodes = "".join(f"\n  - {json.dumps(node)}" for node in settings.pop("nodes"))
+    lists = {key: settings.pop(key) for key in ("nodes", "zeromq") if key in settings}
     text = "".join(f"{key}: {json.dumps(value)}\n" for key, value in settings.items())
+    for key, items in lists.items():
+        text += f"{key}:\n" + "".join(f"  - {_yaml_of(item)}\n" for item in items)
     try:
         directory.mkdir(parents=True, exist_ok=True)
         with file.open("x", encoding="utf-8") as stream:
-            stream.write(f"{text}nodes:{nodes}\n")
+            stream.write(text)
         _core.read_configuration(file)
     except FileExistsError:
         raise BadRequest(f"{file} exists; open it with Cluster({str(file)!r})") from None

@@ -23,6 +23,7 @@ from paxledger.chain import Chain
 from paxledger.cluster.faults import Fault, Link, LinkEffect, parse_amount, parse_size
 from paxledger.cluster.sites import Sites
 from paxledger.cluster.status import ClusterStatus, NodeStatus
+from paxledger.cluster.zeromq import FRONT
 from paxledger.codecs import Codec
 from paxledger.errors import BadRequest, Error, NoQuorum
 
@@ -68,6 +69,10 @@ class BaseCluster(ABC):
     def kv(self, node: NodeName, prefix: str = "", codec: str | Codec = "bytes") -> dict[str, Any]:
         """Return the keys and values that a node has."""
 
+    def _status_of_nodes(self) -> ClusterStatus:
+        """Return `status`, perhaps without what takes further requests."""
+        return self.status()
+
     def node(self, node: NodeName) -> NodeStatus:
         """Return what one node reports about itself.
 
@@ -75,11 +80,11 @@ class BaseCluster(ABC):
             >>> cluster.node(2).state
             'running'
         """
-        return self.status()[self.ids.index(self._id(node))]
+        return self._status_of_nodes()[self.ids.index(self._id(node))]
 
     def leader(self) -> int | None:
         """Return the leader that a majority of the nodes follows, or None."""
-        return self.status().leader
+        return self._status_of_nodes().leader
 
     def wait_for_leader(self, timeout: float = 10.0, *, other_than: int | None = None) -> int:
         """Wait for a leader that a majority of the nodes follows, and return its id.
@@ -99,7 +104,7 @@ class BaseCluster(ABC):
         """
         end = self._now() + timeout
         while True:
-            status = self.status()
+            status = self._status_of_nodes()
             leader = status.leader
             if leader is not None and leader != other_than:
                 return leader
@@ -118,7 +123,7 @@ class BaseCluster(ABC):
             True
         """
         end = self._now() + timeout
-        while not self.status().in_sync:
+        while not self._status_of_nodes().in_sync:
             if self._now() >= end:
                 return False
             self._sleep(_POLL_S)
@@ -148,8 +153,11 @@ class BaseCluster(ABC):
 
     def resume(self, node: NodeName) -> None:
         """Resume a paused node or site."""
-        for each in self._with_process(self._named(node)[1]):
-            self._order("resume", each)
+        if self._names_front(node):
+            self._order_front("resume")
+        else:
+            for each in self._with_process(self._named(node)[1]):
+                self._order("resume", each)
         self.faults()
 
     def stop(self, node: NodeName) -> None:
@@ -166,6 +174,10 @@ class BaseCluster(ABC):
         Example:
             >>> cluster.restart("leader")
         """
+        if self._names_front(node):  # The new front starts before the old one stops.
+            self._order_front("restart")
+            self.faults()
+            return
         for each in self._named(node)[1]:
             self.stop(each)
             self.start(each)
@@ -209,6 +221,8 @@ class BaseCluster(ABC):
         self._set_vote(self._id(node), False, timeout)
 
     def _halt(self, kind: str, node: NodeName) -> Fault:
+        if self._names_front(node):
+            return self._halt_front(kind)
         name, named = self._named(node)
         with self._changing:
             nodes = self._with_process(named)
@@ -227,6 +241,39 @@ class BaseCluster(ABC):
         """Leave out stopped nodes. If all are stopped they stay, so that the order reports it."""
         states = self._states()
         return [node for node in nodes if states[node] != "stopped"] or nodes
+
+    # ---- faults of the ZeroMQ front
+
+    def _names_front(self, name: NodeName) -> bool:
+        """Return whether a name stands for the front. Raises BadRequest if there is none."""
+        if name != FRONT or name in self.sites:
+            return False
+        if self._front_state() is None:
+            raise BadRequest("this cluster has no ZeroMQ front; use Cluster(zeromq=[…])")
+        return True
+
+    def _halt_front(self, kind: str) -> Fault:
+        with self._changing:
+            was_running = self._front_state() == "running"
+            try:
+                self._order_front(kind)
+                return self._begin(Fault(self, f"{kind} {FRONT}", (), {}, self._now()))
+            except KeyboardInterrupt:
+                if was_running and kind != "stop":  # As in `_halt`.
+                    self.start(FRONT)
+                raise
+
+    def _halts_front(self, fault: Fault) -> bool:
+        """Return whether this is a fault of the front, and still in effect."""
+        return fault._is_of_front and self._front_state() == _STATE_AFTER[fault.kind]
+
+    def _front_state(self) -> str | None:
+        """Return "running", "paused" or "stopped"; None if there is no front."""
+        return None
+
+    def _order_front(self, action: str, timeout: float = 30.0) -> None:
+        """Do to the front what the method of this name says. A cluster with one overrides this."""
+        raise NotImplementedError
 
     # ---- faults of links
 
@@ -463,6 +510,7 @@ class BaseCluster(ABC):
             for fault in list(self._faults):
                 # Anybody may have healed the cluster, also from the command line.
                 is_halted = any(states[n] == _STATE_AFTER.get(fault.kind) for n in fault.nodes)
+                is_halted = is_halted or self._halts_front(fault)
                 if not is_halted and not any(link in links for link in fault._links):
                     self._faults.remove(fault)
                     fault._note_end(self._now())
@@ -503,6 +551,8 @@ class BaseCluster(ABC):
                 return
             if fault._links:
                 self._mend_links(fault)
+            elif fault._is_of_front:
+                self.start(FRONT)
             else:
                 self._revive_nodes(fault)
             if fault in self._faults:  # `start` drops it once all of its nodes run.

@@ -119,7 +119,7 @@ class Fault:
     Attributes:
         kind: The method that injected it, such as "kill" or "partition".
         text: The fault as in `paxledger fault`, such as "kill 3" or "cut 1 2".
-        nodes: The nodes that it concerns.
+        nodes: The nodes that it concerns; none for a fault of the ZeroMQ front.
         start: When it took effect: `time.monotonic()`, or the simulated time.
         end: When it was undone; None while it is in effect.
 
@@ -145,6 +145,7 @@ class Fault:
         self.start = start
         self.end: float | None = None
         self._links = dict(links)
+        self._is_of_front = not nodes and self.kind in ("kill", "pause", "stop")
         self._cluster = cluster  # It is a BaseCluster, whose module imports this one.
 
     @property

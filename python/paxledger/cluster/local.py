@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import atexit
 import contextlib
-import json
 import logging
 import os
 import threading
@@ -17,6 +16,8 @@ import time
 import warnings
 import weakref
 from collections.abc import Iterable, Mapping
+from datetime import timedelta
+from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -29,9 +30,11 @@ from paxledger.cluster import arguments, cells
 from paxledger.cluster.base import BaseCluster, NodeName
 from paxledger.cluster.faults import Fault, Link, LinkEffect
 from paxledger.cluster.ports import PortBlock
-from paxledger.cluster.sites import Sites, site_of
+from paxledger.cluster.reports import ask_nodes
+from paxledger.cluster.sites import Sites
 from paxledger.cluster.status import ClusterStatus
 from paxledger.cluster.trace import Trace
+from paxledger.cluster.zeromq import FRONT, ZeromqEntries, ZeromqEntry, settings_of
 from paxledger.codecs import Codec
 from paxledger.errors import (
     BadRequest,
@@ -42,11 +45,9 @@ from paxledger.errors import (
 )
 from paxledger.programs import find_program
 from paxledger.transport.arguments import warn_caller
-from paxledger.transport.calls import as_outcome
 from paxledger.transport.connection import Connection, close_all
 
 _log = logging.getLogger("paxledger.cluster")
-_STATUS_TIMEOUT_S = 1.0
 
 AnyClient = TypeVar("AnyClient", Client, AsyncClient)
 
@@ -55,6 +56,8 @@ class Cluster(BaseCluster):
     """The nodes of a cluster.yaml, as processes of this machine.
 
     On one of several machines it starts, stops and disturbs the node of this machine only.
+
+    `kill`, `pause`, `resume`, `stop`, `start` and `restart` also take "zeromq", for the front.
 
     `start` applies the edits of the file to nodes that Python has started, and keeps their data.
     The attributes show what runs, as of the last `start` or `status`.
@@ -72,6 +75,7 @@ class Cluster(BaseCluster):
         name: The name of the cluster.
         file: The path of its cluster.yaml.
         ids: The ids of the nodes.
+        zeromq: The entries of the ZeroMQ front; `zeromq.address("scans")` finds an address.
 
     Example:
         >>> with paxledger.Cluster(nodes=3) as three:
@@ -81,6 +85,7 @@ class Cluster(BaseCluster):
 
     name: str = ""
     file: str = ""
+    zeromq: ZeromqEntries = ZeromqEntries()
     _ended = True  # Until `__init__` has succeeded, there is nothing to clean up.
     _passed: Mapping[str, Any]
 
@@ -98,6 +103,8 @@ class Cluster(BaseCluster):
         work_bits: int = 0,
         sites: Sites | None = None,
         prefer_leader: int | str | Iterable[int | str] = (),
+        zeromq: Iterable[Mapping[str, Any]] = (),
+        history: str | timedelta | None = None,
     ) -> None:
         """Open or create a cluster, without starting it.
 
@@ -121,6 +128,9 @@ class Cluster(BaseCluster):
                 number of seconds, or a text such as "90ms".
             prefer_leader: Ids or sites. The lead returns to one of these nodes once that has been
                 healthy for a while.
+            zeromq: The entries of a ZeroMQ front, with the keys of cluster.yaml. An entry without
+                an address, or with the port `*`, gets a free port; see the attribute `zeromq`.
+            history: How much of the ledger to keep: "keep" (the default), "7d" or "100GB".
 
         Raises:
             BadRequest: The directory already has a cluster.
@@ -138,6 +148,8 @@ class Cluster(BaseCluster):
         placement = arguments.placement_of(nodes, sites, prefer_leader)
         if file is not None and placement:
             raise BadRequest("prefer_leader is for new clusters; write it into the existing file")
+        if file is not None and (zeromq or history is not None):
+            raise BadRequest("zeromq and history are for new clusters; write them into the file")
         file = None if file is None else typed_path(file, "file")
         folder = None if directory is None else typed_path(directory, "directory")
         self._ports = None if file else PortBlock()
@@ -153,6 +165,7 @@ class Cluster(BaseCluster):
                     "ledger": {"work_bits": work_bits},
                     "fault_injection": fault_injection,
                     **placement,
+                    **settings_of(zeromq, history, self._ports),
                 },
             )
         path = os.fspath(file)  # type: ignore[arg-type]
@@ -200,6 +213,7 @@ class Cluster(BaseCluster):
             self._data_dir = Path(configuration["data_dir"])
             self.ids = tuple(nodes)
             self.sites = configuration["sites"]
+            self.zeromq = ZeromqEntries(map(ZeromqEntry._of, configuration["zeromq"]))
             for fault in self._faults:
                 fault.nodes = tuple(node for node in fault.nodes if node in nodes)
                 for link in [link for link in fault._links if not nodes.keys() >= set(link)]:
@@ -243,7 +257,7 @@ class Cluster(BaseCluster):
         another program has started the nodes. After an interrupt, call it again.
 
         Args:
-            node: A node or a site; by default all that do not run.
+            node: A node, a site or "zeromq"; by default all that do not run.
             timeout: Seconds to wait for all nodes.
 
         Returns:
@@ -262,6 +276,8 @@ class Cluster(BaseCluster):
         try:
             if node is None:
                 self._start_all(timeout)
+            elif self._names_front(node):
+                self._order_front("resume" if self._front_state() == "paused" else "start", timeout)
             else:
                 for each in self._named(node)[1]:
                     self._order("resume" if self._states()[each] == "paused" else "start", each)
@@ -484,43 +500,24 @@ class Cluster(BaseCluster):
     # ---- state
 
     def status(self) -> ClusterStatus:
-        """Return what every node reports about itself. It is shown as a table.
+        """Return what every node and the ZeroMQ front report. It is shown as a table.
 
         Example:
             >>> [node.role for node in cluster.status()].count("leader")
             1
         """
+        status = self._status_of_nodes()
+        if self.zeromq:
+            with Client(self._address) as db:
+                status._add_bus(partial(self._usable.assess_bus, db._core))
+        return status
+
+    def _status_of_nodes(self) -> ClusterStatus:
         self._show(self._usable.refresh())  # The command line may have applied an edit.
-        reports: dict[int, dict[str, Any]] = {}
-        pids = {node: pid or None for node, _, pid in self._usable.processes()}
-        for node, state in self._states().items():
-            settings = self._nodes[node]
-            addresses = {"endpoint": settings["client"], "http": settings["http"]}
-            reports[node] = {"id": node, "state": state, "pid": pids.get(node), **addresses}
-            reports[node]["directory"] = settings["directory"]
-            reports[node]["site"] = site_of(self.sites, node)
-        for node, state in self._usable.fronts():
-            reports[node]["etcd_front"] = state
-        for node in reports.keys() & self._usable.joining():
-            reports[node]["joining"] = True
         # An older connection may not know yet that a node restarted.
         with Client(self._address) as db:
-            core = db._connection.core
-            endpoint_of = db._connection.endpoint_of
-            calls: dict[int, Any] = {
-                node: core.admin("status", b"", (None, _STATUS_TIMEOUT_S, endpoint_of(node), False))
-                for node, report in reports.items()
-                if report["state"] != "paused"
-            }
-            for node, call in calls.items():
-                outcome = as_outcome(call.result())
-                if outcome.code:
-                    reports[node]["error"] = f"no answer: {outcome.message}"
-                else:
-                    reports[node] = {**json.loads(outcome.value), **reports[node]}
-                    # The node may run on another machine, or as a service.
-                    reports[node]["state"] = "running"
-        return self._with_faults(ClusterStatus.of(reports.values()))
+            reports = ask_nodes(self._usable, db, self._nodes, self._states(), self.sites)
+        return self._with_faults(ClusterStatus.of(reports))
 
     def wait_for_leader(self, timeout: float = 10.0, *, other_than: int | None = None) -> int:
         """Wait for a leader that a majority of the nodes follows, and return its id.
@@ -623,13 +620,14 @@ class Cluster(BaseCluster):
         return trace
 
     def logs(self, node: NodeName, lines: int = 50) -> str:
-        """Return the last lines that a node logged.
+        """Return the last lines that a node logged, or the front as "zeromq".
 
         Example:
             >>> "node 1" in cluster.logs(1)
             True
         """
-        file = self._data_dir / f"node-{self._id(node)}.log"
+        name = FRONT if self._names_front(node) else f"node-{self._id(node)}"
+        file = self._data_dir / f"{name}.log"
         text = file.read_text(encoding="utf-8", errors="replace") if file.exists() else ""
         return "\n".join(text.splitlines()[-lines:])
 
@@ -641,6 +639,7 @@ class Cluster(BaseCluster):
             is_fault = state == "paused" or (state == "stopped" and node in killed)
             if is_fault and (kind, node) not in stopped:
                 self._note(f"{kind} {node}", (node,), {})
+        self._note_fault_of_front(states)
         known = {link for fault in self._faults for link in fault._links}
         others = {link: effect for link, effect in links.items() if link not in known}
         for effect in set(others.values()):
@@ -648,6 +647,15 @@ class Cluster(BaseCluster):
             nodes = tuple(sorted({node for link in same for node in link}))
             text = f"{str(effect).partition(' ')[0]} {' '.join(map(str, nodes))}"
             self._note(text, nodes, same)
+
+    def _note_fault_of_front(self, states: Mapping[int, str]) -> None:
+        state = self._front_state()
+        if state in (None, "running") or any(map(self._halts_front, self._faults)):
+            return
+        if state == "paused":
+            self._note(f"pause {FRONT}", (), {})
+        elif "running" in states.values() and self._usable.zeromq_has_run():
+            self._note(f"kill {FRONT}", (), {})
 
     def _note(self, text: str, nodes: tuple[int, ...], links: dict[Link, LinkEffect]) -> None:
         """Add a fault that the console or the command line has injected."""
@@ -707,6 +715,12 @@ class Cluster(BaseCluster):
             for trace in list(self._traces):
                 stack.enter_context(trace._around(action, node))
             getattr(self._usable, action)(node)
+
+    def _front_state(self) -> str | None:
+        return self._usable.zeromq_state() if self.zeromq else None
+
+    def _order_front(self, action: str, timeout: float = 30.0) -> None:
+        self._usable.order_zeromq(action, timeout)
 
     def _set_vote(self, node: int, votes: bool, timeout: float) -> None:
         self._usable.set_vote(node, votes, timeout)

@@ -58,6 +58,7 @@ class PortBlock:
     """
 
     _all: weakref.WeakSet[PortBlock] = weakref.WeakSet()
+    _next_block: PortBlock | None = None
 
     def __init__(self) -> None:
         self._process = os.getpid()
@@ -99,8 +100,11 @@ class PortBlock:
         )
 
     def take(self) -> int:
-        """Return the next port."""
-        return next(self._ports)
+        """Return the next port. When the block is used up, it reserves another one."""
+        if (port := next(self._ports, None)) is not None:
+            return port
+        self._next_block = self._next_block or PortBlock()
+        return self._next_block.take()
 
     def close(self) -> None:
         """Remove the directory, and let others have the ports."""
@@ -108,6 +112,8 @@ class PortBlock:
         if not self._lock.closed and self._process == os.getpid():
             shutil.rmtree(self.directory, ignore_errors=True)
         self._lock.close()
+        if self._next_block is not None:
+            self._next_block.close()
 
     def __del__(self) -> None:
         if hasattr(self, "_lock"):  # It is missing if `__init__` has failed.

@@ -79,6 +79,28 @@ class NodeStatus:
     site: str = ""
 
 
+@dataclass(frozen=True)
+class ZeromqStatus:
+    """The ZeroMQ front at the time when it was asked.
+
+    Attributes:
+        state: "running", "paused", "stopped" or "hung".
+        pid: Its process, if it has answered.
+        entries: What it reports of each entry, such as `address`, `connections`, `stored`,
+            `delivered`, `lag_s`, `pauses` and `refused_messages` (docs/reference/http.md).
+
+    Example:
+        >>> with paxledger.Cluster(nodes=1, zeromq=[{"topic": "scans"}]) as bus:
+        ...     front = bus.status().zeromq
+        >>> front.state, front.entries[0]["stored"]
+        ('running', 0)
+    """
+
+    state: str
+    pid: int | None
+    entries: tuple[dict[str, Any], ...]
+
+
 class ClusterStatus(tuple[NodeStatus, ...]):
     """The status of all nodes: a tuple that is shown as a table, with a verdict below it.
 
@@ -86,6 +108,7 @@ class ClusterStatus(tuple[NodeStatus, ...]):
 
     Attributes:
         faults: The injected faults that are in effect, such as "cut 1 2".
+        zeromq: The ZeroMQ front; None if the cluster has none.
 
     Example:
         >>> print(cluster.status())
@@ -95,7 +118,9 @@ class ClusterStatus(tuple[NodeStatus, ...]):
     """
 
     faults: tuple[str, ...] = ()
+    zeromq: ZeromqStatus | None = None
     _reports: Sequence[Mapping[str, Any]] = ()
+    _bus_tables: Sequence[Sequence[Sequence[str]]] = ()  # The first row of each has its titles.
 
     @classmethod
     def of(cls, reports: Iterable[Mapping[str, Any]]) -> ClusterStatus:
@@ -119,8 +144,20 @@ class ClusterStatus(tuple[NodeStatus, ...]):
         status._reports = reports
         return status
 
+    def _add_bus(self, assess: Callable[[str], tuple[str, Any]]) -> None:
+        """Add the front and the subscribers, with `assess_bus` of `_core.LocalCluster`."""
+        verdict, tables = assess(self._reports_as_json())
+        vars(self)["_verdict"] = json.loads(verdict)
+        self._bus_tables = [[[title.lower() for title in t[0]], *t[1:]] for t in tables if t]
+        for front in self._verdict["zeromq"]:
+            self.zeromq = ZeromqStatus(front["state"], front.get("pid"), tuple(front["entries"]))
+
     @cached_property
     def _verdict(self) -> Mapping[str, Any]:
+        verdict: Mapping[str, Any] = json.loads(_core.assess(self._reports_as_json()))
+        return verdict
+
+    def _reports_as_json(self) -> str:
         reports = [
             {
                 **(report if report["state"] == "running" else {}),
@@ -130,8 +167,7 @@ class ClusterStatus(tuple[NodeStatus, ...]):
             }
             for report in self._reports
         ]
-        verdict: Mapping[str, Any] = json.loads(_core.assess(json.dumps(reports, default=str)))
-        return verdict
+        return json.dumps(reports, default=str)
 
     @property
     def takes_writes(self) -> bool | None:
@@ -226,7 +262,9 @@ class ClusterStatus(tuple[NodeStatus, ...]):
 
     def __repr__(self) -> str:
         upkeep = [f"{topic:<10}{text}" for topic, text in self._topics()]
-        return "\n".join([display.text_table(*self._table()), *upkeep, self.summary])
+        tables = [f"\n{display.text_table(titles, rows)}" for titles, *rows in self._bus_tables]
+        lines = [display.text_table(*self._table()), *tables, *([""] if tables else [])]
+        return "\n".join([*lines, *upkeep, self.summary])
 
     def _repr_html_(self) -> str:
         return display.page("", self.to_html())
@@ -235,7 +273,8 @@ class ClusterStatus(tuple[NodeStatus, ...]):
         """Return an HTML table, and the verdict."""
         upkeep = [f"{topic}: {text}" for topic, text in self._topics()]
         lines = "<br>".join(display.text(line) for line in [*upkeep, self.summary])
-        return f"{display.html_table(*self._table())}<p>{lines}</p>"
+        tables = "".join(display.html_table(titles, rows) for titles, *rows in self._bus_tables)
+        return f"{display.html_table(*self._table())}{tables}<p>{lines}</p>"
 
 
 def _time_of(text: str | None) -> datetime | None:

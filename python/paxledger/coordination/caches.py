@@ -11,7 +11,7 @@ from typing import Any
 
 from paxledger import _core
 from paxledger.codecs import Codec
-from paxledger.errors import BadRequest, ClosedError
+from paxledger.errors import BadRequest, ClosedError, TooLarge
 from paxledger.transport.arguments import (
     U64_MAX,
     Key,
@@ -77,12 +77,12 @@ class BaseCache(Mapping[Any, Any]):
             self._core.close()
 
     def __getitem__(self, key: Key) -> Any:
-        if (data := self._loaded.get(key_bytes(key))) is None:
+        if (data := self._stored(key)) is None:
             raise missing(key)
         return decode_value(self._codec, key, data)
 
     def __contains__(self, key: Any) -> bool:
-        return self._loaded.get(key_bytes(key)) is not None
+        return self._stored(key) is not None
 
     def __iter__(self) -> Iterator[Any]:
         return (key_like(self._prefix, key) for key, _ in self._loaded.items())
@@ -92,6 +92,12 @@ class BaseCache(Mapping[Any, Any]):
 
     def __repr__(self) -> str:
         return f"<paxledger.{type(self).__name__} of {named(self._prefix)}>"
+
+    def _stored(self, key: Key) -> bytes | None:
+        try:
+            return self._loaded.get(key_bytes(key))
+        except TooLarge:
+            return None
 
     @waits
     def _load(self) -> Steps[None]:

@@ -20,6 +20,7 @@ from typing import Any, NamedTuple
 
 from paxledger import _core
 from paxledger.errors import BadRequest
+from paxledger.sizes import KEY_BYTES_MAX, least_bytes
 from paxledger.transport.arguments import U64_MAX, Key, key_bytes
 from paxledger.transport.calls import Caller, Outcome, error_from
 from paxledger.transport.connection import whole
@@ -76,7 +77,8 @@ def delay_ms(delay: Ttl, what: str = "delay") -> int:
 
 def name_bytes(what: str, name: Key) -> bytes:
     """Return the name of a lock, a topic or a group as it is stored. Raises BadRequest."""
-    stored = key_bytes(name)
+    # The start of a huge name is refused in the same way, and spares the copy.
+    stored = key_bytes(name[:KEY_BYTES_MAX] if least_bytes(name) > KEY_BYTES_MAX else name)
     _core.check_name(what, stored)
     return stored
 
@@ -131,7 +133,7 @@ class Held:
         """Acquire it with `send(hold, *arguments)`. An interrupted wait releases it again."""
         hold = self._hold = _core.Hold(self._client._core)
         self._claim = Claim()
-        wait = Wait(partial(send, hold, *arguments), None, timeout)
+        wait = Wait(partial(send, hold, *arguments), None, timeout, writes=True)
         outcome = yield from outcome_of(wait, hold.release)
         if not outcome.code:
             self._claim = Claim.of(hold)
@@ -142,7 +144,7 @@ class Held:
     def _release(self, what: str) -> Steps[None]:
         if self._hold is None:
             return
-        outcome = yield Wait(self._hold.release)
+        outcome = yield Wait(self._hold.release, writes=True)
         if outcome.code:
             raise error_from(outcome, what)
 
@@ -153,7 +155,7 @@ class Held:
         In a forked process this does nothing, because the parent still holds it.
         """
         if self._hold is not None and not self._hold.forked:
-            yield Wait(self._hold.release)
+            yield Wait(self._hold.release, writes=True)
 
 
 def lease_id(lease: Held | int) -> int:

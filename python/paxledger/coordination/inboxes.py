@@ -2,8 +2,8 @@
 
 The C++ client takes the messages of groups within the prefetch limit, and keeps them until they are
 fetched (cpp/client/coordination/inbox.hpp). Of a watch it only says that it is worth reading, once.
-This module then reads the watch, and asks to be told again. A subscription without a group is a
-watch too.
+This module then reads the watch, and asks to be told again. It reads a subscription without a
+group in the same way.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from typing import Any
 
 from paxledger import _core
 from paxledger.coordination.messages import Verdict
+from paxledger.coordination.readers import Reader
 from paxledger.coordination.subscriptions import BaseSubscription
 from paxledger.coordination.watches import BaseWatch
 from paxledger.errors import BadRequest, ClosedError, CodecError, Error
@@ -80,11 +81,10 @@ class BaseInbox:
         number = self._ids.setdefault(source, next(self._new_ids))
         self._sources[number] = source
         source._inbox = weakref.ref(self)
-        reader = _reader_of(source)
-        if isinstance(reader, BaseWatch):
-            self._core.signal(number)
+        if isinstance(source, BaseSubscription) and not isinstance(source._source, Reader):
+            self._core.add(number, source._source, rank)
         else:
-            self._core.add(number, reader, rank)
+            self._core.signal(number)
 
     def remove(self, source: Source) -> None:
         """Stop reading a source, which stays open. Messages that were not fetched go back."""
@@ -185,23 +185,30 @@ class BaseInbox:
         """Add changes of a watch until `count` have arrived. Return whether it may have more."""
         if (source := self._sources.get(number)) is None:
             return False
-        watch = _reader_of(source)
-        assert isinstance(watch, BaseWatch)
         try:
             while len(arrived) < count:
-                if not watch._fill_buffer(False):
-                    self._core.signal_when_ready(number, watch._core)
+                if (item := self._next_item(number, source)) is None:
                     return False
-                (change,) = watch._pop_changes(1)
-                if isinstance(source, BaseSubscription):
-                    arrived.append((source, source._message_of_change(change)))
-                else:
-                    arrived.append((source, change))
+                arrived.append((source, item))
         except Error as error:
             self._note_error(source, error)
             self._core.signal(number)
             return False
         return True
+
+    def _next_item(self, number: int, source: Source) -> Any:
+        """Return a change or a message. If none has arrived, ask for a signal and return None."""
+        if isinstance(source, BaseWatch):
+            if source._fill_buffer(False):
+                return source._pop_changes(1)[0]
+            self._core.signal_when_ready(number, source._core)
+            return None
+        reader = source._source
+        assert isinstance(reader, Reader)
+        if taken := reader.take(1):
+            return source._message_of_delivery(reader, taken[0])
+        reader.core.signal_when_ready(self._core, number)
+        return None
 
     def _note_error(self, source: Source, error: Error) -> None:
         if not isinstance(error, CodecError):
@@ -209,10 +216,6 @@ class BaseInbox:
         if not source._is_closed:
             error.source = source
             self._errors.append(error)
-
-
-def _reader_of(source: Source) -> BaseWatch | _core.Member:
-    return source if isinstance(source, BaseWatch) else source._source
 
 
 class Inbox(BaseInbox):

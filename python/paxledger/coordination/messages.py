@@ -6,12 +6,15 @@ cannot renew its lease for nine tenths of the subscription's `ttl`, it gives the
 `ack` raises LockLost. When the lease has expired, the group delivers the message again.
 With `keep_in_outage`, the message is *in doubt* instead, until the cluster answers.
 
-A message of a subscription without a group has no `_hold`, and settling it does nothing.
+A message of a subscription without a group has no `_hold`. For a named subscriber, `ack` moves the
+stored place behind it. Otherwise settling it does nothing.
 """
 
 from __future__ import annotations
 
+import contextlib
 import functools
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from enum import IntEnum
 from functools import partial
@@ -20,13 +23,15 @@ from typing import Any
 from paxledger import _core
 from paxledger.codecs import Codec
 from paxledger.coordination.holds import Claim, Held, Ttl, delay_ms, ttl_ms
-from paxledger.errors import BadRequest
-from paxledger.transport.arguments import Key, decode_value, key_bytes, named
+from paxledger.errors import BadRequest, ClosedError, NotFound
+from paxledger.sizes import KEY_BYTES_MAX
+from paxledger.transport.arguments import Key, decode_value, encode_value, key_bytes, named
 from paxledger.transport.calls import error_from, succeeded
 from paxledger.transport.styles import Async, Blocking, waits
 from paxledger.transport.waits import Deadline, Steps, Wait
 
 _DOUBT_POLL_S = 0.05
+_LABEL_BYTES_MAX = 300  # of an id or an error; it is kv::kLabelBytesMax
 
 
 class Verdict(IntEnum):
@@ -47,11 +52,15 @@ def publish_terms(delay: Ttl | None, message_id: Key | None, id_ttl: Ttl) -> tup
         raise TypeError(f"id must be str or bytes, not {type(message_id).__qualname__}")
     if not message_id:
         raise BadRequest("id must not be empty")
+    if len(message_id) > KEY_BYTES_MAX:
+        raise BadRequest(f"id must have at most {_LABEL_BYTES_MAX} bytes, not {named(message_id)}")
     return milliseconds, key_bytes(message_id), ttl_ms(id_ttl, "id_ttl")
 
 
 class BaseMessage(Held):
     """What `Message` and `AsyncMessage` share."""
+
+    _advance: Callable[[], None] | None = None  # Moves the place of its named subscriber.
 
     def __init__(self, client: Any, topic: Key, codec: Codec) -> None:
         super().__init__(client)
@@ -64,6 +73,11 @@ class BaseMessage(Held):
         if self._hold is not None:
             self._hold.see()  # From now on, giving the message back uses up an attempt.
         return decode_value(self._codec, self._topic, self._claim.value)
+
+    @property
+    def topic(self) -> Key:
+        """The name of its topic."""
+        return self._topic
 
     @property
     def revision(self) -> int:
@@ -90,15 +104,34 @@ class BaseMessage(Held):
 
     @waits
     def ack(self) -> Steps[None]:
-        """Tell the group that it is done. Without a group this does nothing.
+        """Tell the group that it is done, or move the place of its subscriber behind it.
+
+        A subscriber's place also passes all earlier messages. It is stored within 100 ms, and when
+        the subscription or the client closes. Without a group or a subscriber this does nothing.
 
         Raises:
             LockLost: It was given back or acknowledged, or its time ran out.
+            NotFound: Its subscriber was deleted.
+            ClosedError: The subscription of its subscriber was closed or dropped.
         """
-        if self._hold is not None:
+        if self._advance is not None:
+            self._advance()
+        elif self._hold is not None:
             self._client._core.check()
             send = partial(self._hold.settle, Verdict.DONE, None, b"", False, False)
             yield self._client._write_call("ack", self._topic, send, succeeded)
+
+    @waits
+    def reply(self, value: Any) -> Steps[None]:
+        """Acknowledge a message of a group, and store the reply for `Topic.request` with that.
+
+        Raises:
+            LockLost: As `ack`.
+            TooLarge: The reply exceeds about 2 MiB.
+        """
+        outcome = yield self._reply_step(encode_value(self._codec, self._topic, value))
+        if outcome.code:
+            raise error_from(outcome, "reply", self._topic)
 
     @waits
     def release(self, delay: Ttl | None = None, *, error: object = None) -> Steps[None]:
@@ -126,7 +159,11 @@ class BaseMessage(Held):
         The client sends many such verdicts with one request, and repeats them until a node answers.
         Close the subscription before the client: that waits for them.
         """
-        self._settle_nowait(Verdict.DONE, None)
+        if self._advance is None:
+            self._settle_nowait(Verdict.DONE, None)
+        else:
+            with contextlib.suppress(ClosedError, NotFound):
+                self._advance()
 
     def release_nowait(self, delay: Ttl | None = None, *, error: object = None) -> None:
         """`release` it without waiting; see `ack_nowait`."""
@@ -154,13 +191,28 @@ class BaseMessage(Held):
         self, verdict: Verdict, error: object, pause: int | None = None, batched: bool = False
     ) -> Wait | None:
         """Return the step that settles it for good; the C++ client retries until a node answers."""
+        self._refuse_for_subscriber()
         if self._hold is None:
             return None
-        text = "" if error is None else str(error)
+        text = (
+            "" if error is None else str(error)[:KEY_BYTES_MAX]
+        )  # The client shortens it further.
         if isinstance(error, BaseException):
             text = f"{type(error).__name__}: {text}".removesuffix(": ")
         reason = text.encode(errors="replace")
-        return Wait(partial(self._hold.settle, verdict, pause, reason, True, batched))
+        return Wait(partial(self._hold.settle, verdict, pause, reason, True, batched), writes=True)
+
+    def _reply_step(self, data: bytes) -> Wait:
+        """Return the step that acknowledges it for good, with a reply."""
+        if self._hold is None:
+            raise BadRequest("only a message of a group has a reply; subscribe with group=")
+        return Wait(partial(self._hold.reply, data), writes=True)
+
+    def _refuse_for_subscriber(self) -> None:
+        if self._advance is not None:
+            raise BadRequest(
+                "a subscriber can only acknowledge; use a group for retries and dead letters"
+            )
 
     def _adopt(self, hold: _core.Hold) -> None:
         self._hold = hold

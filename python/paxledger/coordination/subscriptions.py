@@ -1,8 +1,8 @@
 """Reading a topic, alone or in a group.
 
-Without a group, a subscription is a watch on the topic's keys, and the cluster keeps no state for
-it. With a consumer group it is a `_core.Member`, which takes messages under a lease, so that only
-one member at a time has each message (cpp/client/coordination/member.hpp).
+Without a group, the source of a subscription is a `Reader`, which takes no message from anybody.
+With a consumer group it is a `_core.Member`, which takes messages under a lease, so that only one
+member at a time has each message (cpp/client/coordination/member.hpp).
 """
 
 from __future__ import annotations
@@ -15,12 +15,13 @@ from paxledger import _core
 from paxledger.codecs import Codec
 from paxledger.coordination.holds import Claim, Ttl, delay_ms, name_bytes, ttl_ms
 from paxledger.coordination.messages import AsyncMessage, BaseMessage, Message, Verdict
-from paxledger.coordination.watches import BaseWatch, Readable, WatchArguments, until_closed
+from paxledger.coordination.readers import Delivery, Query, Reader, beginning_of
+from paxledger.coordination.watches import Readable, until_closed, warn_of_late_start
 from paxledger.errors import BadRequest, ClosedError
-from paxledger.keys.entries import Change
-from paxledger.transport.arguments import U64_MAX, Key
+from paxledger.transport.arguments import U64_MAX, Key, Moment, key_like
 from paxledger.transport.calls import Caller, error_from, succeeded
 from paxledger.transport.connection import whole
+from paxledger.transport.starts import Start, Starts
 from paxledger.transport.styles import Async, Blocking, waits
 from paxledger.transport.waits import Deadline, Steps, Wait, outcome_of
 
@@ -67,41 +68,54 @@ def _backoff_ms(backoff: Backoff | None) -> tuple[int, int]:
     raise BadRequest(f"backoff must be seconds, or (first, longest) above 0, not {backoff!r:.60}")
 
 
+def source_of(
+    client: Caller,
+    topic: Key,
+    group: Key | None,
+    new: bool,
+    ttl: Ttl,
+    retries: Retries,
+    since: Moment | None = None,
+    subscriber: Key | None = None,
+) -> Reader | _core.Member:
+    """Check the arguments of `Topic.subscribe`, and return what reads the messages."""
+    milliseconds = ttl_ms(ttl)
+    if group is None:
+        if any(retries):
+            raise BadRequest(
+                "keep_in_outage, ordered=False, max_attempts, backoff, ack_within and work "
+                "need a group; pass group="
+            )
+        return Reader(
+            client, Query(topic, False, beginning_of(new, since), subscriber, milliseconds)
+        )
+    if subscriber is not None:
+        raise BadRequest(
+            "a group shares the messages, and a subscriber gets all; pass group= or subscriber="
+        )
+    if since is not None:
+        raise BadRequest(
+            "a group gets only kept messages, so it takes no since=; use rewind(), or a subscriber"
+        )
+    settings = _core.MemberSettings(milliseconds, bool(new), *retries)
+    names = name_bytes("topic", topic), name_bytes("group", group)
+    return _core.Member(client._core, *names, settings)
+
+
 class BaseSubscription(Readable, Generic[M]):
-    """What `Subscription` and `AsyncSubscription` share."""
+    """What `Subscription` and `AsyncSubscription` share. `topic` may be a prefix."""
 
     _message_type: type[M]
 
     def __init__(
-        self,
-        client: Caller,
-        topic: Key,
-        codec: Codec,
-        group: Key | None,
-        new: bool,
-        ttl: Ttl,
-        retries: Retries | None = None,
+        self, client: Caller, topic: Key, codec: Codec, source: Reader | _core.Member
     ) -> None:
         self._client = client
         self._topic = topic
         self._codec = codec
-        stored = name_bytes("topic", topic)
-        milliseconds = ttl_ms(ttl)
+        self._source = source
         self._is_closed = False
-        self._source: BaseWatch | _core.Member
-        retries = retries or Retries()
-        if group is None:
-            if any(retries):
-                raise BadRequest(
-                    "keep_in_outage, ordered=False, max_attempts, backoff, ack_within and work "
-                    "need a group; pass group="
-                )
-            messages = _core.Topic(stored).messages(bool(new))
-            self._source = BaseWatch(client, WatchArguments(topic, codec="bytes"), messages)
-        else:
-            name = name_bytes("group", group)
-            settings = _core.MemberSettings(milliseconds, bool(new), *retries)
-            self._source = _core.Member(client._core, stored, name, settings)
+        self._early_join: Start | None = None
 
     @waits
     def next(self, timeout: float | None = None) -> Steps[M | None]:
@@ -119,7 +133,7 @@ class BaseSubscription(Readable, Generic[M]):
 
     @waits
     def ack(self, messages: Iterable[M]) -> Steps[None]:
-        """Acknowledge messages with one request.
+        """Acknowledge messages with one request; see `Message.ack`.
 
         Raises:
             LockLost: Some were no longer held. The others are acknowledged.
@@ -135,40 +149,41 @@ class BaseSubscription(Readable, Generic[M]):
     def close(self) -> Steps[None]:
         """End it, from any thread. A loop over it ends too."""
         self._is_closed = True
-        if isinstance(self._source, BaseWatch):
-            self._source.close()
+        if isinstance(self._source, Reader):
+            yield from self._source.close()
         else:
             yield Wait(self._source.close)
 
+    def _begin_early(self, starts: Starts) -> None:
+        """Start it in the background, so that it counts from now; see `transport.starts`."""
+        source = self._source
+        if isinstance(source, Reader):
+            source.begin_early(starts)
+        else:
+            self._early_join = starts.begin(lambda how: source.fetch(_core.Fetch(0), None, how))
+
     @waits
     def _begin(self) -> Steps[None]:
-        """Start the watch, or create the group. A fetch of 0 messages does only that."""
-        if isinstance(self._source, BaseWatch):
-            yield from BaseWatch._begin(self._source)
+        """Start the reader, or create the group. A fetch of 0 messages does only that."""
+        if isinstance(self._source, Reader):
+            yield from self._source.begin()
         else:
             yield from self._fetch_from_group(self._source, 0, None)
 
     def _fetch(self, count: int, timeout: float | None) -> Steps[list[M]]:
         self._refuse_in_inbox()
-        if isinstance(self._source, BaseWatch):
-            return self._fetch_from_watch(self._source, count, timeout)
-        return self._fetch_from_group(self._source, count, timeout)
-
-    def _fetch_from_watch(
-        self, watch: BaseWatch, count: int, timeout: float | None
-    ) -> Steps[list[M]]:
-        first = yield from BaseWatch.next(watch, timeout)
-        if first is None:
-            return []
-        # Nothing below waits, so a cancellation cannot lose the messages that are taken.
-        changes = [first]
-        while len(changes) < count and watch._fill_buffer(False):
-            changes += watch._pop_changes(1)
-        return [self._message_of_change(change) for change in changes]
+        if isinstance(self._source, Reader):
+            deliveries = yield from self._source.fetch(count, timeout)
+            return [self._message_of_delivery(self._source, each) for each in deliveries]
+        return (yield from self._fetch_from_group(self._source, count, timeout))
 
     def _fetch_from_group(
         self, member: _core.Member, count: int, timeout: float | None
     ) -> Steps[list[M]]:
+        if self._early_join is not None and self._early_join.has_ended:
+            join, self._early_join = self._early_join, None
+            if (outage := join.outage) is not None:
+                warn_of_late_start(self._topic, outage)
         fetch = _core.Fetch(count)
         wait = Wait(partial(member.fetch, fetch, Deadline(timeout).left))
         outcome = yield from outcome_of(wait, undo=partial(member.cancel, fetch))
@@ -179,9 +194,12 @@ class BaseSubscription(Readable, Generic[M]):
             raise error_from(outcome, "subscribe", self._topic)
         return [self._message_of_hold(hold) for hold in fetch.messages()]
 
-    def _message_of_change(self, change: Change) -> M:
-        message = self._message_type(self._client, self._topic, self._codec)
-        message._claim = Claim(message=change.revision, value=change.value)
+    def _message_of_delivery(self, reader: Reader, delivery: Delivery) -> M:
+        topic = key_like(self._topic, delivery.topic) if reader.query.is_prefix else self._topic
+        message = self._message_type(self._client, topic, self._codec)
+        message._claim = Claim(message=delivery.number, value=delivery.value)
+        if reader.query.subscriber is not None:
+            message._advance = partial(reader.core.ack, delivery.number, delivery.round)
         return message
 
     def _message_of_hold(self, hold: _core.Hold) -> M:
@@ -194,9 +212,14 @@ class BaseSubscription(Readable, Generic[M]):
         if not all(isinstance(each, BaseMessage) for each in given):
             raise TypeError(f"{what} takes messages, not {given!r:.60}")
         holds = [each._hold for each in dict.fromkeys(given) if each._hold is not None]
-        if holds and isinstance(self._source, BaseWatch):
+        if holds and isinstance(self._source, Reader):
             raise BadRequest(f"{what}: a message is of another subscription; pass it to that one")
-        if not isinstance(self._source, BaseWatch):
+        for each in given:
+            if verdict != Verdict.DONE:
+                each._refuse_for_subscriber()
+            elif each._advance is not None:
+                each._advance()
+        if not isinstance(self._source, Reader):
             is_final = verdict != Verdict.DONE  # The caller may repeat an ack that has failed.
             send = partial(self._source.settle, holds, verdict, is_final)
             yield self._client._write_call(what, self._topic, send, succeeded)
@@ -205,7 +228,8 @@ class BaseSubscription(Readable, Generic[M]):
 class Subscription(BaseSubscription[Message]):
     """What `Topic.subscribe` returns: an endless iterator of `Message`. One thread reads it.
 
-    When it is closed or dropped, it gives back the messages that are not acknowledged.
+    When it is closed or dropped, it gives back the messages that are not acknowledged, and a named
+    subscriber stores its place and frees its name.
 
     Example:
         >>> db.topic("quiet").subscribe().next(timeout=0)
@@ -230,7 +254,10 @@ class Subscription(BaseSubscription[Message]):
 
 
 class AsyncSubscription(BaseSubscription[AsyncMessage]):
-    """What `AsyncTopic.subscribe` returns; see `Subscription`. It begins when it is first awaited.
+    """What `AsyncTopic.subscribe` returns; see `Subscription`.
+
+    It begins at that call, and misses nothing that the same client publishes later. Await or enter
+    it to be sure of the messages of other clients too.
 
     Example:
         >>> async def main():

@@ -9,9 +9,11 @@ from __future__ import annotations
 
 import contextlib
 import itertools
+import logging
 import weakref
 from collections import deque
 from collections.abc import Generator, Iterable, Iterator
+from functools import partial
 from typing import Any, NamedTuple, cast
 
 from paxledger import _core
@@ -25,11 +27,13 @@ from paxledger.transport.arguments import (
     decode_value,
     key_like,
     key_range,
+    named,
     one_key,
     timeout_of,
 )
 from paxledger.transport.calls import Caller, error_from
 from paxledger.transport.connection import whole
+from paxledger.transport.starts import Start, Starts
 from paxledger.transport.styles import Async, Blocking, streams, waits
 from paxledger.transport.waits import Deadline, Items, Steps, Stream, Wait
 
@@ -106,7 +110,9 @@ class BaseWatch(Readable):
             query.select(stored)
         query = query or _core.WatchQuery(arguments.bounds(), after, bool(initial), bool(previous))
         endpoint = client._connection.endpoint_of(node)
-        self._core = _core.Watch(client._core, query, timeout_of(timeout), endpoint)
+        self._open = partial(_core.Watch, client._core, query, timeout_of(timeout), endpoint)
+        self._core = self._open()
+        self._early_start: Start | None = None
         self._has_begun = self._is_closed = False
         self._start_wait = _START_WAIT_MIN_S
         self._reads = itertools.count(1)
@@ -168,10 +174,19 @@ class BaseWatch(Readable):
         self._is_closed = True
         self._core.close()
 
+    def _begin_early(self, starts: Starts) -> None:
+        """Start it in the background, so that it counts from now; see `transport.starts`."""
+        self._early_start = starts.begin(self._core.start)
+
     @waits
     def _begin(self, timeout: float | None = None) -> Steps[None]:
         """Wait until the watch has started. After a timeout, it keeps trying in the background."""
         max_wait = None if timeout is None else max(timeout, self._start_wait)
+        if self._start_wait and self._early_start is not None and not self._is_closed:
+            outage = self._early_start.outage
+            if outage is not None:
+                warn_of_late_start(self._named, outage)
+                self._core = self._open()
         self._start_wait = 0
         outcome = yield Wait(self._core.start, max_wait)
         if outcome is None:
@@ -248,6 +263,12 @@ class BaseWatch(Readable):
         )
 
 
+def warn_of_late_start(name: Key, failure: str) -> None:
+    """Log that a reader could not start when it was made, so that its first read starts it."""
+    text = "the reader of %s could not begin at its call, and counts from its first read: %s"
+    logging.getLogger("paxledger").warning(text, named(name), failure)
+
+
 @contextlib.contextmanager
 def until_closed(source: Any) -> Iterator[None]:
     """End a loop when its watch or subscription is closed, but raise if its client is."""
@@ -297,10 +318,10 @@ class Watch(BaseWatch):
 
 
 class AsyncWatch(BaseWatch):
-    """What `AsyncClient.watch` returns; see `Watch`. It begins when it is first awaited or entered.
+    """What `AsyncClient.watch` returns; see `Watch`.
 
-    Otherwise the first read begins it, and waits at least 0.5 s for that. If no node answers, the
-    read can time out before the watch has begun.
+    It begins at that call, and misses no later write of the same client. Await or enter it to be
+    sure of the writes of other clients too. The first read waits at least 0.5 s for the start.
 
     Example:
         >>> async def main():

@@ -1,4 +1,4 @@
-"""`Topic.work`: handlers in threads, or in tasks, that share one subscription.
+"""`Topic.work` and `Topic.serve`: handlers in threads, or in tasks, that share one subscription.
 
 Each *runner* is a thread or a task that fetches a message, calls the handler, and settles the
 message, in a loop. The caller of `work` supervises: it keeps `concurrency` runners going, and looks
@@ -39,8 +39,8 @@ from paxledger import _core
 from paxledger.coordination.messages import BaseMessage, Verdict
 from paxledger.coordination.signals import CTRL_C, SIGTERM, ctrl_c_put_off
 from paxledger.coordination.subscriptions import BaseSubscription
-from paxledger.errors import ClosedError, DataLimit, Pruned
-from paxledger.transport.arguments import Key, named
+from paxledger.errors import ClosedError, DataLimit, Pruned, TooLarge, UnsupportedType
+from paxledger.transport.arguments import Key, encode_value, named
 from paxledger.transport.greenlets import is_gevent_timeout
 from paxledger.transport.waits import Steps, Wait, run_async, run_blocking
 
@@ -68,6 +68,7 @@ class _Runner:
 
     message: BaseMessage | None = None
     reported: BaseMessage | None = None  # The log has said that the handler of this one hangs.
+    reply: bytes | None = None  # The encoded result of the handler, if the worker replies.
     must_pause: bool = False
     has_ended: bool = False
     thread: int | None = None
@@ -111,7 +112,10 @@ class _ObstacleLog:
 
 
 class Worker:
-    """One call of `work`. A handler whose time is up no longer counts against the concurrency."""
+    """One call of `work`, or with `replies` of `serve`.
+
+    A handler whose time is up no longer counts against the concurrency.
+    """
 
     def __init__(
         self,
@@ -119,6 +123,8 @@ class Worker:
         handler: Callable[[Any], Any],
         concurrency: int,
         stop: Flag | None,
+        *,
+        replies: bool = False,
     ) -> None:
         if not callable(handler):
             raise TypeError(f"the handler must be a function of a message, not {handler!r:.60}")
@@ -129,6 +135,7 @@ class Worker:
         self._handler = handler
         self._concurrency = concurrency
         self._stop = stop
+        self._replies = replies
         self._runners: list[_Runner] = []
         self._failure: BaseException | None = None
         self._is_stopping = False
@@ -141,7 +148,7 @@ class Worker:
     def run(self) -> None:
         """Work until it must stop, and finish what has begun."""
         if inspect.iscoroutinefunction(self._handler):
-            raise TypeError("a coroutine function needs the work() of an AsyncClient")
+            raise TypeError("a coroutine function needs the work() or serve() of an AsyncClient")
         with SIGTERM.caught(), contextlib.closing(self):
             run_blocking(self._client, BaseSubscription._begin(self._subscription))
             try:
@@ -172,6 +179,7 @@ class Worker:
                             "pass a plain function, or use the work() of an AsyncClient"
                         )
                         raise self._failure
+                    self._keep_reply(runner, message, result)
                 if runner.must_pause:
                     time.sleep(_PAUSE_WHEN_FULL_S)
 
@@ -207,12 +215,13 @@ class Worker:
                 with self._settling(runner, message):
                     try:
                         if inspect.isawaitable(result := self._handler(message)):
-                            await result
+                            result = await result
                     except asyncio.CancelledError as cancelled:
                         if runner.task is None or self._is_stopping:
                             raise
                         runner.has_ended = True
                         raise RuntimeError("the handler was cancelled") from cancelled
+                    self._keep_reply(runner, message, result)
                 if runner.must_pause:
                     await asyncio.sleep(_PAUSE_WHEN_FULL_S)
 
@@ -314,6 +323,7 @@ class Worker:
     def _settling(self, runner: _Runner, message: BaseMessage) -> Iterator[None]:
         """Acknowledge the message after the handler, or release it if the handler raises."""
         runner.must_pause = False
+        runner.reply = None
         try:
             yield
         except BaseException as error:
@@ -324,10 +334,26 @@ class Worker:
                 raise
             verdict = self._verdict_on_failure(runner, message, error)
         else:
-            verdict = message._settle_step(Verdict.DONE, None)
+            if runner.reply is None:
+                verdict = message._settle_step(Verdict.DONE, None)
+            else:
+                verdict = message._reply_step(runner.reply)
         assert verdict is not None
         # Nothing waits for the answer, so the verdict can share a request with the next fetch.
         verdict.start()
+
+    def _keep_reply(self, runner: _Runner, message: BaseMessage, result: object) -> None:
+        """Encode the result of a handler. If that fails, so does the attempt."""
+        if not self._replies:
+            return
+        try:
+            runner.reply = encode_value(message._codec, message.topic, result)
+        except UnsupportedType:
+            if result is not None:
+                raise
+            runner.reply = b""
+        except TooLarge as error:  # As for a smaller excess, another attempt would not help.
+            message.reject_nowait(error)
 
     def _verdict_on_failure(
         self, runner: _Runner, message: BaseMessage, error: BaseException

@@ -10,6 +10,7 @@ from paxledger import _core, op
 from paxledger.codecs import Codec, Lenient, find_codec
 from paxledger.errors import BadRequest, CodecError, TooLarge
 from paxledger.keys.pages import entries_of
+from paxledger.sizes import Budget
 from paxledger.transport.arguments import encode_value
 from paxledger.transport.calls import Outcome
 
@@ -51,8 +52,11 @@ def check_reads_digits(codec: Codec) -> None:
         raise BadRequest("increment stores decimal digits; use a client with codec='json'")
 
 
-def encode(transaction: op.Operation, codec: Codec, depth: int = 1) -> bytes:
-    """Return the bytes of an `op.commit`."""
+def encode(
+    transaction: op.Operation, codec: Codec, depth: int = 1, outer: Budget | None = None
+) -> bytes:
+    """Return the bytes of an `op.commit`. Nested ones share the budget of the outermost."""
+    budget = outer or Budget()
     if depth > _DEPTH_MAX:
         raise TooLarge(f"the transaction has more than {_DEPTH_MAX} levels; nothing was written")
 
@@ -62,6 +66,7 @@ def encode(transaction: op.Operation, codec: Codec, depth: int = 1) -> bytes:
         is_value = each.target == "value"
         value = encode_value(codec, keys.named, each.operand) if is_value else b""
         number = 0 if is_value else each.operand
+        budget.spend(len(keys.start) + len(value))
         return (
             _TARGETS[each.target],
             _RELATIONS[each.relation],
@@ -80,8 +85,9 @@ def encode(transaction: op.Operation, codec: Codec, depth: int = 1) -> bytes:
         elif each.kind == "increment":
             check_reads_digits(codec)
             value = b"%d" % each.value
-        elif each.kind == "commit":
-            value = encode(each, codec, depth + 1)
+        budget.spend(len(keys.start) + len(value))
+        if each.kind == "commit":
+            value = encode(each, codec, depth + 1, budget)
         flags = each.previous, each.reverse, each.keys_only, counts
         limit = 0 if counts else each.limit or _NO_LIMIT
         return (

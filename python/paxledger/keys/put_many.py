@@ -10,9 +10,7 @@ from paxledger import _core
 from paxledger.codecs import Codec, find_codec
 from paxledger.errors import Error
 from paxledger.transport.arguments import encode_value, key_bytes
-from paxledger.transport.calls import Call, Caller, Outcome, error_from
-
-_ALL_CODES = range(256)
+from paxledger.transport.calls import ALL_CODES, Call, Caller, Outcome, error_from
 
 
 def first_batch(client: Caller, items: Any, chosen: Codec, timeout: float | None) -> Call[int]:
@@ -48,7 +46,7 @@ def first_batch(client: Caller, items: Any, chosen: Codec, timeout: float | None
             raise TypeError(f"{error}; the first {written} items were written") from error
         send = partial(client._core.put_batch, source)
         then = partial(finish, count)
-        return client._write_call("put_many", None, send, then, timeout, handles=_ALL_CODES)
+        return client._write_call("put_many", None, send, then, timeout, handles=ALL_CODES)
 
     def finish(count: int, outcome: Outcome) -> Any:
         nonlocal written

@@ -32,6 +32,7 @@ from paxledger.lab.words import parse as parse
 _NODE_PARAMETERS = ("node", "a", "b", "groups")
 _ROLES = ("leader", "follower", "random")
 _OF_ONE_NODE = ("crash", "wipe", "lead", "disk_fault", "clock_fault")
+_OF_THE_FRONT = ("kill", "pause", "resume", "stop", "start", "restart")
 _LEADER_WAIT_S = 5.0
 
 
@@ -72,7 +73,8 @@ def at(time: float, action: str | Callable[[Any], Any], *, duration: float | Non
             "kill leader", "cut 1 2 --one-way", "delay 1 2 50ms", "partition 1,2 3,4,5". A node is
             an id, "leader", "follower" or "random". Faults also take "all" or a site, as
             in "drop all 10%" and "kill tokyo". "drop 2 100% --above 1400B" loses only large
-            messages, and "lead 3" moves the lead. Or a function that takes the cluster.
+            messages, "lead 3" moves the lead, and "kill zeromq" and "pause zeromq" strike the
+            ZeroMQ front. Or a function that takes the cluster.
             Or a fault of a client: "kill_client", "pause_client", "cut_client" or "lose_reply",
             with the name of a workload, a role or a worker, or else for a random one.
             `check` also takes "stall_client", "lose_request", "lose_majority" and "lag_follower".
@@ -283,7 +285,10 @@ class Player:
             raise ValueError(f"{text!r}: the time needs a unit, as in 50ms")
         ids, sites = self._cluster.ids, self._cluster.sites
         for node in _nodes_of(bound):
-            if node == "all" or node in sites:
+            if self._cluster._names_front(node):
+                if parse(text)[0] not in _OF_THE_FRONT:
+                    raise ValueError(f"{text!r}: the front takes only {', '.join(_OF_THE_FRONT)}")
+            elif node == "all" or node in sites:
                 if parse(text)[0] in _OF_ONE_NODE:
                     raise ValueError(f"{text!r}: this action takes one node, and not {node}")
             elif node is not None and node not in _ROLES and node not in ids:

@@ -28,6 +28,7 @@ from paxledger.sim.past import Past, RewindingPlayer
 from paxledger.sim.plan import Clients, Network, Timing, make_plan, sites_of
 from paxledger.sim.planted import planted_simulation
 from paxledger.sim.records import Event, Request
+from paxledger.transport.arguments import encode_value, key_bytes
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
@@ -370,8 +371,8 @@ class World(BaseCluster):
         node = self._id(node)
         if self._states()[node] == "stopped":
             raise BadRequest(f"node {node} is stopped")
-        key = key.encode("utf-8", "surrogateescape") if isinstance(key, str) else key
-        value = value.encode() if isinstance(value, str) else value
+        value = encode_value(find_codec("bytes"), key, value)
+        key = key_bytes(key)
         place = self._simulation.request(node, kind, key, value, timeout)
         self.requests.append(Request(self._simulation, node, kind, key, place))
         return self.requests[-1]

@@ -11,8 +11,15 @@ from typing import Any
 
 from paxledger import _core
 from paxledger._paths import typed_path
-from paxledger.codecs import Codec, name_of
+from paxledger.codecs import Codec, least_encoded_bytes, name_of
 from paxledger.errors import BadRequest, CodecError, Error, NotFound, UnsupportedType
+from paxledger.sizes import (
+    COPIED_BYTES_MAX,
+    COPIED_KEY_BYTES_MAX,
+    KEY_BYTES_MAX,
+    least_bytes,
+    too_large,
+)
 from paxledger.transport.connection import seconds, whole
 
 Key = str | bytes
@@ -27,6 +34,8 @@ _SHOWN_MAX = 64  # A message shows this many characters of a key.
 
 def key_bytes(key: Key) -> bytes:
     """Return a key as it is stored. Lone surrogates stand for bytes, as in os.fsencode."""
+    if (size := len(key) if type(key) is str else least_bytes(key)) > COPIED_KEY_BYTES_MAX:
+        raise too_large(f"the key {named(key)}", size, KEY_BYTES_MAX)
     if isinstance(key, str):
         try:
             return str.encode(key, "utf-8", "surrogateescape")
@@ -75,7 +84,10 @@ def missing(key: Key) -> NotFound:
 
 
 def encode_value(codec: Codec, key: Key, value: Any) -> bytes:
-    """Return what the codec makes of a value. Raises CodecError."""
+    """Return what the codec makes of a value. Raises CodecError, TooLarge."""
+    is_small = type(value) in (bytes, str) and len(value) <= COPIED_BYTES_MAX  # the fast path
+    if not is_small and (size := least_encoded_bytes(codec, value)) > COPIED_BYTES_MAX:
+        raise too_large(f"the value of {named(key)}", size)
     try:
         data = codec.encode(value)
     except (Error, MemoryError):
@@ -89,6 +101,8 @@ def encode_value(codec: Codec, key: Key, value: Any) -> bytes:
         raise UnsupportedType(
             f"encode() of codec {name_of(codec)!r} returned {type(data).__qualname__}, not bytes"
         )
+    if len(data) > COPIED_BYTES_MAX:
+        raise too_large(f"the value of {named(key)}", len(data))
     return data
 
 

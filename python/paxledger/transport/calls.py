@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections.abc import Callable, Container
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, ClassVar, Generic, NamedTuple, ParamSpec, TypeVar
+from typing import Any, ClassVar, Generic, NamedTuple, NoReturn, ParamSpec, TypeVar
 
 from paxledger import _core
 from paxledger.codecs import Codec, find_codec
@@ -28,6 +28,7 @@ P = ParamSpec("P")
 T = TypeVar("T")
 
 NOT_FOUND = _core.ErrorCode.not_found.value
+ALL_CODES = range(256)
 
 
 class Outcome(NamedTuple):
@@ -195,6 +196,15 @@ class Caller:
     ) -> Call[T]:
         """Return a request that may change keys, leases or topics."""
         return WriteCall(self._core, what, key, send, finish, timeout_of(timeout), handles=handles)
+
+    def _refused_call(self, error: Error) -> Call[Any]:
+        """Return a call that sends nothing, and raises `error` where its result is expected."""
+
+        def finish(_: Outcome) -> NoReturn:
+            raise error
+
+        send = partial(self._core.put, b"", b"")  # The C++ client refuses an empty key at once.
+        return Call(self._core, "", None, send, finish, handles=ALL_CODES)
 
     def _run(self, call: Call[Any]) -> Any:
         """Block until a call and its successors have ended. Other kinds of client override it."""

@@ -20,6 +20,8 @@ from paxledger._paths import names_file, typed_path
 from paxledger.audit import cluster_id, genesis
 from paxledger.errors import BadRequest
 from paxledger.transport.greenlets import run_aside
+from paxledger.transport.open_subscribers import OpenSubscribers
+from paxledger.transport.starts import Starts
 
 
 class Connection:
@@ -31,6 +33,9 @@ class Connection:
         genesis: What the first block links to; None if the cluster's name is unknown.
         pending_max: Requests that may be pending at once.
         spools: The page buffers of the scans that are still in use.
+        starts: The watches and subscriptions of asyncio that are starting.
+        subscribers: The named subscribers, which store their places before it closes.
+        replies: What waits for the replies of each topic, by the process and the name.
         cluster: The `Cluster` that made the client, if any. This reference keeps its nodes running.
     """
 
@@ -63,6 +68,11 @@ class Connection:
             names = range(len(self.endpoints))
         self.cluster: Any = None
         self.spools: weakref.WeakSet[_core.Spool] = weakref.WeakSet()
+        self.starts = Starts()
+        self.subscribers = OpenSubscribers()
+        self.replies: weakref.WeakValueDictionary[tuple[int, bytes], _core.Replies] = (
+            weakref.WeakValueDictionary()
+        )
         self._nodes = {node: index for index, node in enumerate(names)}
         if cluster is not None and not isinstance(cluster, str):
             raise TypeError(f"cluster must be a name, not {type(cluster).__qualname__}")
@@ -109,12 +119,13 @@ class Connection:
         """End pending calls, and wait at most 250 ms for the cluster to close the session.
 
         Scans that are still in use fetch their remaining pages first, so that they can be read
-        afterwards.
+        afterwards. Named subscribers get up to a second to store their places.
         """
         run_aside(self._close)
 
     def _close(self) -> None:
         try:
+            self.subscribers.close()
             for spool in list(self.spools):
                 if not spool.forked:
                     spool.when_ready(True, (None, -1, -1, False)).result()
@@ -195,9 +206,11 @@ def hint_without_quorum(core: _core.Client) -> str:
 
 def close_all(connections: weakref.WeakValueDictionary[int, Connection]) -> None:
     """Close connections at the same time, which takes no longer than one. Ctrl-C ends the wait."""
-    known = [reference() for reference in connections.valuerefs()]
-    cores = [connection.core for connection in known if connection is not None]
+    known = [each for reference in connections.valuerefs() if (each := reference()) is not None]
+    cores = [connection.core for connection in known]
     try:
+        for connection in known:
+            connection.subscribers.close()
         for core in cores:
             core.begin_close()
         for core in cores:

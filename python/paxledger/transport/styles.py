@@ -26,6 +26,7 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
 from concurrent.futures import Future
 from typing import Any, Concatenate, Protocol, TypeVar, cast, overload
 
+from paxledger.errors import TooLarge
 from paxledger.transport.calls import Call, Caller, P, T
 from paxledger.transport.waits import Steps, Stream, run_async, run_blocking
 
@@ -102,7 +103,11 @@ def operation(build: Callable[Concatenate[Any, P], Call[T]]) -> _Operation[P, T]
     """Decorate a method that builds one `Call`. The client's `_run` then runs the call."""
 
     def method(self: Caller, /, *args: P.args, **kwargs: P.kwargs) -> Any:
-        return self._run(build(self, *args, **kwargs))
+        try:
+            call = build(self, *args, **kwargs)
+        except TooLarge as error:  # A future or a coroutine raises it, as for a smaller excess.
+            call = self._refused_call(error)
+        return self._run(call)
 
     return cast("_Operation[P, T]", _copy_signature(method, build))
 

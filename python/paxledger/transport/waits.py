@@ -34,11 +34,13 @@ class Wait(NamedTuple):
         send: A method of `_core`, as in `Call`.
         seconds: How long Python waits; None for no limit. The C++ client continues after that.
         timeout: The C++ client's time limit for each request; -1 for its default.
+        writes: Whether it changes keys that a watch of this client may expect; see `starts`.
     """
 
     send: Callable[..., Any]
     seconds: float | None = None
     timeout: float = -1
+    writes: bool = False
 
     def start(self, queue: _core.CompletionQueue | None = None, blocks: bool = False) -> Any:
         """Start the step, as `Call.start` does."""

@@ -168,3 +168,26 @@ def test_a_client_is_like_a_dictionary(db: paxledger.Client) -> None:
             LikeADictionary,
             settings=hypothesis.settings(max_examples=25, stateful_step_count=20, deadline=None),
         )
+
+
+@pytest.mark.parametrize(
+    ("frames", "stored"),
+    [
+        ([b"one"], b"one"),
+        ([b""], b""),
+        ([b"a", b""], b"\xc1\x92\xc4\x01a\xc4\x00"),
+        ([b"\xc1"], b"\xc1\x91\xc4\x01\xc1"),
+    ],
+)
+def test_frames_are_stored_as_the_front_stores_them(frames: list[bytes], stored: bytes) -> None:
+    codec = find_codec("frames")
+    assert (codec.encode(frames), codec.decode(stored)) == (stored, frames)
+
+
+def test_frames_take_texts_and_read_any_value(db: paxledger.Client) -> None:
+    db.put("k", ("ä", bytearray(b"b")), codec="frames")
+    assert db.get("k", codec="frames") == ["ä".encode(), b"b"]
+    assert find_codec("frames").decode(b"\xc1junk") == [b"\xc1junk"]
+    for value, message in ([], "not 0"), ([b""] * 1001, "not 1001"), ([b"a", 5], "frame: int"):
+        with pytest.raises(paxledger.CodecError, match=message):
+            db.put("k", value, codec="frames")

@@ -16,6 +16,7 @@ LAYERS = [
     "audit",
     "_core",
     "errors",
+    "sizes",
     "_paths programs codecs display",
     "chain",
     "transport",

@@ -191,7 +191,7 @@ class Recorder:
         while not self._stopped.wait(max(0.0, number * self._interval - self._now())):
             time = self._now()
             try:
-                statuses = self._cluster.status()
+                statuses = self._cluster._status_of_nodes()
                 # This records the faults of the console and the command line.
                 self._cluster.faults()
             except ClosedError:

@@ -1,0 +1,314 @@
+"""Replay, prefixes of topics, and named subscribers."""
+
+from __future__ import annotations
+
+import asyncio
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from client_fixtures import finish_script
+from coordination_fixtures import (
+    SHORT,
+    SNAPSHOTS,
+    SOON,
+    as_user,
+    connect,
+    program,
+    with_async,
+    write_until,
+)
+
+import paxledger
+from waiting import wait_until
+
+
+def take(subscription, count):
+    return [subscription.next(SOON) for _ in range(count)]
+
+
+def values(subscription, count):
+    return [each.value for each in take(subscription, count)]
+
+
+@pytest.mark.quick
+def test_a_replay_reaches_beyond_the_retention(db):
+    scans = db.topic("replayed", codec="json")
+    scans.retain(count=2)
+    numbers = [scans.publish(each) for each in range(6)]
+    assert scans.count() == 2
+    assert values(scans.subscribe(since=numbers[0]), 5) == [1, 2, 3, 4, 5]
+    assert values(scans.subscribe(since="1h ago"), 6) == list(range(6))
+    assert values(scans.subscribe(), 2) == [4, 5]
+
+
+def test_a_prefix_gives_all_its_topics_in_one_order(db):
+    db.topic("sensors/roof").publish("kept")
+    with db.subscribe("sensors/") as everything, db.subscribe(b"sensors/", new=True) as new:
+        for name in ("sensors/cellar", "sensorsless", "sensors/roof"):
+            db.topic(name).publish(name)
+        db.put("sensors/key", "no message")
+        names = [each.topic for each in take(everything, 3)]
+        assert names == ["sensors/roof", "sensors/cellar", "sensors/roof"]
+        assert [each.topic for each in take(new, 2)] == [b"sensors/cellar", b"sensors/roof"]
+        assert everything.next(0) is None
+
+
+@pytest.mark.quick
+def test_a_subscriber_continues_after_its_last_acknowledgement(db):
+    scans = db.topic("scans", codec="json")
+    scans.retain(count=2)
+    assert scans.add_subscriber("archive") and not scans.add_subscriber("archive")
+    for value in range(6):
+        scans.publish(value)
+    with scans.subscribe(subscriber="archive") as archive:
+        _, second, third = take(archive, 3)
+        second.ack()
+    with pytest.raises(paxledger.ClosedError):
+        third.ack()
+    status = db.topics()["scans"].subscribers["archive"]
+    assert (status.place, status.lag, status.reader) == (second.revision, 2, "")
+    with scans.subscribe(subscriber="archive") as archive:
+        rest = take(archive, 4)
+        archive.ack(rest)
+    assert [each.value for each in rest] == [2, 3, 4, 5]
+    assert scans.subscribers()["archive"].lag == 0
+
+
+def test_a_rewind_wins_over_the_reader_and_a_deletion_ends_it(db):
+    topic = db.topic("rewound", codec="json")
+    numbers = [topic.publish(each) for each in range(3)]
+    with topic.subscribe(subscriber="s") as reader:
+        old = take(reader, 3)
+        topic.rewind_subscriber("s", numbers[1])
+        assert values(reader, 2) == [1, 2]
+        old[-1].ack()
+        topic.rewind_subscriber("s")
+        assert values(reader, 3) == [0, 1, 2]
+        topic.rewind_subscriber("s", since=numbers[1])
+        assert values(reader, 1) == [2]
+        assert topic.delete_subscriber("s") and not topic.delete_subscriber("s")
+        with pytest.raises(paxledger.NotFound):
+            reader.next(SOON)
+    with pytest.raises(paxledger.NotFound):
+        topic.rewind_subscriber("s")
+    topic.add_subscriber("other")
+    topic.delete()
+    assert db.count("rewound#") == 0
+
+
+def test_a_second_reader_gets_the_name_when_the_first_is_dropped(db):
+    topic = db.topic("shared", codec="json")
+    topic.publish_many([1, 2])
+    first = topic.subscribe(subscriber="s")
+    message = first.next(SOON)
+    with topic.subscribe(subscriber="s") as second:
+        wait_until("it waits", lambda: topic.subscribers()["s"].waiting == 1)
+        assert second.next(0) is None
+        message.ack()
+        del first
+        assert values(second, 1) == [2]
+
+
+@pytest.mark.parametrize("ending", ["db.close()", "del reader; db.close()", "pass"])
+def test_the_end_of_a_program_stores_the_place(db, tmp_path, ending):
+    numbers = [db.topic("ending").publish(each) for each in "ab"]
+    source = f"""
+reader = db.topic("ending").subscribe(subscriber="s")
+reader.next().ack()
+if os.fork() == 0:
+    try:
+        reader.next(0)
+    except paxledger.ForkedError:
+        print("refused")
+    sys.exit()
+os.wait()
+reader.next().ack()
+{ending}
+"""
+    with program(db, tmp_path, source) as process:
+        assert finish_script(process) == "refused\n"
+    assert db.topic("ending").subscribers()["s"].place >= numbers[-1]
+
+
+def test_closing_ends_a_loop_in_another_thread(db):
+    with ThreadPoolExecutor() as pool:
+        for reader in (db.topic("calm").subscribe(subscriber="s"), db.subscribe("calm")):
+            loop = pool.submit(list, reader)
+            reader.close()
+            assert loop.result(SOON) == []
+
+
+def test_an_inbox_reads_subscribers_and_prefixes(db):
+    named = db.topic("in/a").subscribe(subscriber="s")
+    with named, db.subscribe("in/") as prefix, db.inbox() as inbox:
+        inbox.add(named)
+        inbox.add(prefix)
+        assert inbox.fetch(timeout=0) == []
+        number = db.topic("in/a").publish("one")
+        arrived = {}
+        while len(arrived) < 2:
+            arrived.update(pairs := inbox.fetch(timeout=SOON))
+            assert pairs
+        arrived[named].ack_nowait()
+        assert arrived[prefix].topic == "in/a"
+    assert db.topic("in/a").subscribers()["s"].place >= number
+
+
+@pytest.mark.parametrize(
+    ("call", "kind", "message"),
+    [
+        (lambda t: t.subscribe("g", subscriber="s"), paxledger.BadRequest, "group= or subscriber="),
+        (lambda t: t.subscribe("g", since=1), paxledger.BadRequest, "takes no since="),
+        (lambda t: t.subscribe(since=1, new=True), paxledger.BadRequest, "only one of them"),
+        (lambda t: t.subscribe(subscriber="s", backoff=1), paxledger.BadRequest, "need a group"),
+        (lambda t: t.subscribe(subscriber="a#b"), paxledger.BadRequest, "name of a subscriber"),
+        (lambda t: t.subscribe(since="soon"), paxledger.BadRequest, "invalid since"),
+        (lambda t: t.subscribe(since=1.5), TypeError, "since must be a revision"),
+        (lambda t: t.subscribe(since=1 << 40).next(SOON), paxledger.BadRequest, "future"),
+        (lambda t: t.rewind_subscriber("s", 5, since=3), paxledger.BadRequest, "only one of them"),
+        (lambda t: t.subscribe(subscriber="s").next().release(), paxledger.BadRequest, "a group"),
+        (lambda t: t.subscribe().next().reply("no"), paxledger.BadRequest, "group="),
+    ],
+)
+def test_a_contradiction_is_named(db, call, kind, message):
+    db.topic("t").publish("one")
+    with pytest.raises(kind, match=message):
+        call(db.topic("t"))
+
+
+def test_a_notebook_shows_names_as_text(db):
+    topic = db.topic("<i>")
+    topic.add_subscriber("<b>")
+    topic.add_group("<u>")
+    pages = [each._repr_html_() for each in (topic.subscribers(), topic.groups(), db.topics())]
+    assert "&lt;b&gt;" in pages[0] and "&lt;u&gt;" in pages[1]
+    assert all(f"&lt;{letter}&gt;" in pages[2] for letter in "biu")
+
+
+@pytest.mark.quick
+def test_readers_of_asyncio_count_from_their_call(db):
+    async def main(adb):
+        topic = adb.topic("early")
+        await topic.publish("before")
+        readers = [
+            topic.subscribe(new=True),
+            topic.subscribe("g", new=True),
+            topic.subscribe(subscriber="s", new=True),
+            adb.subscribe("early", new=True),
+        ]
+        watch = adb.watch("early/")
+        await asyncio.gather(topic.publish("after"), adb.put("early/key", "after"))
+        return [(await each.next(SOON)).value for each in (*readers, watch)]
+
+    assert with_async(db, main) == [b"after"] * 5
+
+
+def test_a_cancelled_read_loses_no_message(db):
+    async def main(adb):
+        topic = adb.topic("cancelled")
+        async with topic.subscribe(subscriber="s") as reader:
+            with pytest.raises(asyncio.TimeoutError):
+                await asyncio.wait_for(reader.next(), 0.02)
+            number = await topic.publish("one")
+            await (await anext(reader)).ack()
+        assert (await topic.subscribers())["s"].place >= number
+
+    with_async(db, main)
+
+
+def test_a_reader_of_asyncio_that_was_made_in_an_outage_begins_later(make_cluster, caplog):
+    cluster = make_cluster(1)
+
+    async def main():
+        async with paxledger.AsyncClient(cluster.endpoints, timeout=0.3 * SHORT) as adb:
+            watch, reader = adb.watch("k", initial=True), adb.topic("t").subscribe()
+            with pytest.raises((paxledger.Timeout, paxledger.NoQuorum)):
+                await adb.put("k", "lost")
+            cluster.start()
+            await adb.put("k", "v", timeout=SOON)
+            await adb.topic("t").publish("v", timeout=SOON)
+            return [(await each.next(SOON)).value for each in (watch, reader)]
+
+    assert asyncio.run(main()) == [b"v", b"v"]
+    assert caplog.text.count("counts from its first read") == 2
+
+
+def test_a_user_reads_as_a_subscriber_only_within_its_prefix(make_cluster):
+    cluster = make_cluster(1, with_keys=True).start()
+    with as_user(cluster, "a", "--role", "write", "--prefix", "app/") as db:
+        db.topic("app/t").publish("m")
+        with db.topic("app/t").subscribe(subscriber="s") as reader:
+            reader.next(SOON).ack()
+        assert db.topics("app/")["app/t"].subscribers["s"].lag == 0
+        assert values(db.subscribe("app/", since=0), 1) == [b"m"]
+        with pytest.raises(paxledger.Unauthorized):
+            db.topic("t").subscribe(subscriber="s")
+        with pytest.raises(paxledger.Unauthorized):
+            db.subscribe("ap").next(SOON)
+
+
+@pytest.mark.long
+def test_a_subscriber_that_the_pruning_has_overtaken_says_so(make_cluster):
+    cluster = make_cluster(1, settings=SNAPSHOTS + "history: 1MiB\n").start()
+    node = cluster.node(1)
+    with connect(cluster) as db, paxledger.Client(cluster.config, timeout=SHORT) as reader:
+        topic = db.topic("t", codec="json")
+        topic.retain(count=1)
+        topic.add_subscriber("s")
+        first, *_ = [topic.publish(each) for each in range(3)]
+        height = node.status()["height"]
+        write_until(db, "blocks are pruned", lambda: node.status()["first_block"] > height)
+        cluster.stop()
+        cluster.start()
+        assert topic.subscribers()["s"].pruning == "overtaken"
+        for options in ({"subscriber": "s"}, {"since": first}):
+            with pytest.raises(paxledger.Pruned):
+                reader.topic("t").subscribe(**options).next(SOON)
+        topic.rewind_subscriber("s")
+        assert values(topic.subscribe(subscriber="s"), 1) == [2]
+
+
+@pytest.mark.long
+def test_a_restore_ends_a_reader_and_keeps_the_place(make_cluster):
+    cluster = make_cluster(1).start()
+    with paxledger.Client(cluster.endpoints, timeout=SOON) as db:
+        topic = db.topic("t", codec="json")
+        topic.publish_many([1, 2])
+        with topic.subscribe(subscriber="s") as reader:
+            reader.next(SOON).ack()
+        replay = topic.subscribe(new=True)
+        cluster.json("backup", cluster.root / "saved.backup")
+        topic.publish(3)
+        assert values(replay, 1) == [3]
+        cluster.stop()
+        cluster.node(1).wipe()
+        cluster.json("restore", cluster.root / "saved.backup")
+        with pytest.raises(paxledger.Pruned):
+            replay.next(SOON)
+        assert values(topic.subscribe(subscriber="s"), 1) == [2]
+
+
+@pytest.mark.long
+def test_a_subscriber_misses_nothing_when_its_program_and_the_leader_die(make_cluster, tmp_path):
+    cluster = make_cluster().start()
+    source = f"""
+for message in db.topic("t").subscribe(subscriber="s", ttl={SHORT}):
+    print(int(message.value))
+    message.ack()
+"""
+    with connect(cluster) as db:
+        topic = db.topic("t", codec="json")
+        topic.retain(count=10)
+        topic.add_subscriber("s")
+        topic.publish_many(range(100))
+        with program(db, tmp_path, source) as process:
+            assert [int(process.stdout.readline()) for _ in range(100)] == list(range(100))
+            cluster.leader().kill()
+            topic.publish_many(range(100, 200))
+            seen = set()
+            while len(seen) < 100:  # A lost lock may repeat earlier ones.
+                seen |= {int(process.stdout.readline())} - set(range(100))
+        topic.publish_many(range(200, 300))
+        with topic.subscribe(subscriber="s") as reader:
+            (first,) = values(reader, 1)
+            assert first <= 200 and values(reader, 299 - first) == list(range(first + 1, 300))
