@@ -18,6 +18,7 @@ from types import FrameType
 from typing import Any
 
 from paxledger import errors
+from paxledger.check_runner import sockets
 from paxledger.check_runner.tracing import PACKAGE, wrap
 from paxledger.coordination.messages import BaseMessage, Verdict
 from paxledger.transport.arguments import key_like
@@ -62,6 +63,7 @@ class Failures:
         wrap(asyncio.BaseEventLoop, "default_exception_handler", self._around_task)
         wrap(BaseMessage, "_adopt", self._around_adopt)
         wrap(BaseMessage, "_settle_step", self._around_settle)
+        wrap(BaseMessage, "_reply_step", self._around_reply)
 
     def _around_thread(self, log: Callable[..., None], crash: threading.ExceptHookArgs) -> None:
         self._report("a thread", crash.exc_value)
@@ -80,6 +82,10 @@ class Failures:
     def _around_adopt(self, adopt: Callable[..., None], message: BaseMessage, *args: Any) -> None:
         vars(message)["_taken_at"] = time.monotonic()
         adopt(message, *args)
+
+    def _around_reply(self, reply: Callable[..., Any], message: BaseMessage, data: bytes) -> Any:
+        self._tell("job_done")
+        return reply(message, data)
 
     def _around_settle(
         self,
@@ -112,6 +118,8 @@ def excuse_of(failure: BaseException | None, depth: int = 0) -> Excuse:
     if isinstance(failure, errors.LockLost) or vars(failure).get("_lacks_lease"):
         return Excuse.EARLIER
     if isinstance(failure, (*_EXCUSABLE, CommandFailed)) or vars(failure).get("_lacks_node"):
+        return Excuse.RECENT
+    if sockets.is_timeout(failure):
         return Excuse.RECENT
     # An exception group needs an excuse for all of its members.
     causes = getattr(failure, "exceptions", None) or [failure.__cause__]

@@ -11,6 +11,7 @@ inner layer to which call a request belongs.
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import functools
 import inspect
@@ -27,6 +28,7 @@ from typing import Any
 
 from paxledger import _core, op
 from paxledger.aio import AsyncClient
+from paxledger.check_runner import sockets
 from paxledger.check_runner.conditions import Conditions
 from paxledger.check_runner.strikes import LOSE_REQUEST, SHORT_TTL_S, Strikes, Traced
 from paxledger.client import transactions
@@ -59,6 +61,7 @@ _NO_REQUEST = {"lock", "topic", "election", "election.lead", "watch.close", "mes
 _NO_REQUEST |= {"inbox", "inbox.fileno"}
 _PRIVATE = {"_enter": "acquire", "_leave": "release", "__next__": "next"}
 _WAITS = {"next", "next_batch", "fetch", "work", "wait_lost", "observe", "batches"}
+_WAITS |= {"serve", "request", "reply_to", *sockets.WAITS}
 _LOST = Outcome(_core.ErrorCode.timeout.value, message="the check lost the reply", unknown=True)
 _ENTRIES_SHOWN = 3
 _OUTAGE_TIMEOUT_S = 0.15
@@ -127,6 +130,12 @@ class Tracer:
         wrap(Held, "_take", self._around_take)
         wrap(messages.BaseMessage, "_adopt", self._around_take)
 
+    def install_for_sockets(self) -> None:
+        """Wrap the sockets of pyzmq too."""
+        methods = [(*each, getattr(each[0], each[1])) for each in sockets.traced_methods()]
+        for owner, name, shown, method in methods:
+            setattr(owner, name, self._traced(method, shown, False))
+
     # --- calls of the program
 
     def _traced(self, method: Callable[..., Any], name: str, is_async: bool) -> Callable[..., Any]:
@@ -153,7 +162,7 @@ class Tracer:
                 return self._await(call, functools.partial(method, this, *args, **kwargs))
             with self._running(call):
                 result = method(this, *args, **kwargs)
-            if isinstance(result, Future):
+            if isinstance(result, (Future, asyncio.Future)):
                 result.add_done_callback(lambda done: self._end_future(call, done))
             else:
                 self._end(call, result)
@@ -232,8 +241,10 @@ class Tracer:
         outcome = "unknown" if unknown else "error"
         self._tell("end", call.number, outcome, type(failure).__name__, call.revision)
 
-    def _end_future(self, call: Traced, done: Future[Any]) -> None:
-        if (failure := done.exception()) is not None:
+    def _end_future(self, call: Traced, done: Future[Any] | asyncio.Future[Any]) -> None:
+        if done.cancelled():
+            self._fail(call, asyncio.CancelledError())
+        elif (failure := done.exception()) is not None:
             self._fail(call, failure)
         else:
             self._end(call, done.result())
@@ -332,7 +343,7 @@ def _caller(frame: FrameType | None) -> FrameType | None:
     """Return the frame of the program; None if this call is a part of one that is traced."""
     while frame is not None:
         file = frame.f_code.co_filename
-        if file == __file__:
+        if file == __file__ or sockets.is_of_pyzmq(file):
             return None
         if not file.startswith(PACKAGE) and file != contextlib.__file__:
             return frame

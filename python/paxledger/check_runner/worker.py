@@ -30,6 +30,7 @@ from paxledger.check_runner.lock_waits import LockWaits
 from paxledger.check_runner.strikes import Strikes
 from paxledger.check_runner.tracing import Tracer
 from paxledger.client.blocking import Client
+from paxledger.cluster.zeromq import VARIABLE_PREFIX
 from paxledger.codecs import Codec
 from paxledger.transport import connection
 
@@ -76,12 +77,14 @@ class _Worker:
 
     def run(self) -> NoReturn:
         self._tracer.install()
+        if self._settings["has_front"]:
+            self._tracer.install_for_sockets()
         Failures(self._tell).install()
         LockWaits(self._tell).install()
         threading.Thread(target=self._read_orders, name="paxledger worker", daemon=True).start()
         self._tell("ready")
         if isinstance(self._program, list):
-            self._repeat(_run_command, self._program)
+            self._repeat(_run_command, [_with_address(word) for word in self._program])
         elif is_coroutine_function(self._program):
             asyncio.run(self._repeat_async(self._program))
         else:
@@ -190,6 +193,11 @@ class _Worker:
             suspended.append((frame, frame.f_lineno))
             awaited = getattr(awaited, "cr_await", None)
         return frames_of(suspended)
+
+
+def _with_address(word: str) -> str:
+    """Replace a word such as "$PAXLEDGER_ZEROMQ_SCANS" by the address of that entry."""
+    return os.environ.get(word[1:], word) if word.startswith(f"${VARIABLE_PREFIX}") else word
 
 
 def _run_command(command: list[str]) -> None:

@@ -37,7 +37,7 @@ class Command(NamedTuple):
 
 def is_internal(key: str) -> bool:
     """Return whether a key belongs to a lock, an election or a topic."""
-    return "#lock/" in key or "#topic/" in key
+    return any(part in key for part in ("#lock/", "#topic/", "#subscriber/", "#reply/"))
 
 
 def command_of(db: Client, revision: int) -> Command:

@@ -14,6 +14,8 @@ from paxledger.lab.schedule import CLIENT_FAULTS, Action, at, parse
 # The names of faults of nodes, with their actions.
 NODE_FAULTS = {"kill_node": "kill", "pause_node": "pause", "partition": "isolate"}
 KINDS = (*CLIENT_FAULTS, *NODE_FAULTS)
+# The names of faults of the ZeroMQ front, with their actions. Only a cluster with one has them.
+FRONT_FAULTS = {"kill_zeromq": "kill zeromq", "pause_zeromq": "pause zeromq"}
 # The names of faults of the whole cluster, with their seconds.
 CLUSTER_FAULTS = {"lag_follower": 0.4, "lose_majority": 0.8}
 # By default these are tried too, but a check can be ok without them.
@@ -23,6 +25,7 @@ _DURATION_S = 0.3
 _WORKER_FAULTS_PER_S = 2.5  # This rate applies to each worker.
 _LOST_REQUESTS_PER_S = 1.0  # This one does too.
 _NODE_FAULT_EVERY_S = 2.5
+_FRONT_FAULT_EVERY_S = 4.0  # The locks of a killed front keep its successor waiting for 3 s.
 _CLUSTER_FAULT_EVERY_S = {"lag_follower": 5.0, "lose_majority": 10.0}
 _SHORT_CHECK_S = 5.0  # A shorter check has shorter faults of the cluster, so that it stays short.
 _CALLS_MAX = 12
@@ -110,7 +113,7 @@ def split(faults: Any, possible: Sequence[str]) -> tuple[list[str], list[Action]
         raise TypeError(f"faults must be names or a schedule, not {faults!r:.60}; [] is none")
     listed = list(faults)
     names = [each for each in listed if not isinstance(each, Action)]
-    known = (*KINDS, *OPTIONAL_KINDS)
+    known = (*KINDS, *OPTIONAL_KINDS, *FRONT_FAULTS)
     actions = [each for each in listed if isinstance(each, Action)]
     for name in (*names, *filter(None, map(cluster_fault_of, actions))):
         if name not in known:
@@ -127,6 +130,7 @@ def plan(
     planned = [
         *_draw_client_faults([n for n in names if n in CLIENT_FAULTS], workers, duration, seed),
         *_draw_node_faults([n for n in names if n in NODE_FAULTS], duration, seed),
+        *_draw_front_faults([n for n in names if n in FRONT_FAULTS], duration, seed),
         *_draw_cluster_faults([n for n in names if n in CLUSTER_FAULTS], duration, seed),
         *(_draw_lost_requests(len(workers), duration, seed) if LOSE_REQUEST in names else ()),
     ]
@@ -180,6 +184,16 @@ def _draw_node_faults(kinds: list[str], duration: float, seed: int) -> Iterator[
         time = round((number + random.uniform(0.3, 0.6)) * share, 3)
         text = f"{NODE_FAULTS[kind]} {random.choice(['leader', 'leader', 'follower'])}"
         yield Planned(at(time, text, duration=max(0.001, round(min(0.7, share * 0.4), 3))), kind)
+
+
+def _draw_front_faults(kinds: list[str], duration: float, seed: int) -> Iterator[Planned]:
+    """Yield each kind at least once."""
+    random = Random(f"{seed}/front")
+    count = max(len(kinds), int(duration / _FRONT_FAULT_EVERY_S))
+    for number, kind in zip(range(count), _shuffled_rounds(kinds, random), strict=False):
+        time = round((number + random.uniform(0.1, 0.8)) * duration / count, 3)
+        seconds = round(random.uniform(0.05, 0.3), 3)
+        yield Planned(at(time, FRONT_FAULTS[kind], duration=seconds), kind)
 
 
 def _draw_cluster_faults(kinds: list[str], duration: float, seed: int) -> Iterator[Planned]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import secrets
 import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -20,6 +20,7 @@ from paxledger.lab.checks.setup import Setup
 from paxledger.lab.checks.shrinking import shrink
 from paxledger.lab.checks.trial import Trial
 from paxledger.lab.checks.verdict import report_of
+from paxledger.lab.checks.zeromq import entries_like
 from paxledger.lab.schedule import Action
 from paxledger.transport.arguments import encode_value
 from paxledger.transport.connection import seconds
@@ -38,6 +39,7 @@ def check(
     faults: str | Action | Iterable[str | Action] | None = None,
     cluster: Cluster | None = None,
     nodes: int = 3,
+    zeromq: Sequence[Mapping[str, Any]] = (),
     timeout: float = 5.0,
     patience: float = 10.0,
 ) -> Report:
@@ -60,9 +62,12 @@ def check(
         faults: Names, or actions of `at` and `every`; by default all kinds. The names are
             "kill_client", "pause_client", "stall_client", "cut_client", "lose_request",
             "lose_reply", "kill_node", "pause_node", "partition", "lose_majority" and
-            "lag_follower".
+            "lag_follower"; with a ZeroMQ front also "kill_zeromq" and "pause_zeromq".
         cluster: Use this one, and heal it at the end. By default a temporary one.
         nodes: The number of nodes of the temporary cluster.
+        zeromq: The entries of its ZeroMQ front, as for `Cluster`. Programs find the addresses in
+            the variables of `ZeromqEntries.environment`, such as PAXLEDGER_ZEROMQ_SCANS. A word of
+            a command that is "$PAXLEDGER_ZEROMQ_SCANS" is replaced by that address.
         timeout: The timeout of the clients, in seconds.
         patience: Seconds that it waits beyond `duration` for a first write and for each fault to
             strike, and then for the last calls to return.
@@ -87,6 +92,8 @@ def check(
     check_invariant(at_end, "at_end", (2,), "(state, calls)")
     if cluster is not None and not isinstance(cluster, Cluster):
         raise TypeError(f"cluster must be a paxledger.Cluster, not {type(cluster).__name__}")
+    if cluster is not None and zeromq:
+        raise ValueError("zeromq= is for the temporary cluster; pass it to your Cluster instead")
     if data is not None and not isinstance(data, Mapping):
         raise TypeError(f"data must be a mapping of keys to values, not {type(data).__name__}")
     for name, value in ("duration", duration), ("timeout", timeout), ("patience", patience):
@@ -108,6 +115,7 @@ def check(
         faults=faults,
         cluster=cluster,
         nodes=nodes,
+        zeromq=zeromq,
         timeout=timeout,
         patience=patience,
     )
@@ -123,7 +131,11 @@ def _run(setup: Setup, invariants: SavedInvariants) -> Report:
             report = report_of(trial, begun)
             # A given cluster has changed by now, so further runs take new ones.
             again = replace(
-                setup, data=trial.oracle.initial, cluster=None, nodes=len(trial.cluster.ids)
+                setup,
+                data=trial.oracle.initial,
+                cluster=None,
+                nodes=len(trial.cluster.ids),
+                zeromq=setup.zeromq or entries_like(trial.cluster),
             )
     except KeyboardInterrupt:
         raise KeyboardInterrupt("the check was interrupted; its processes have ended") from None

@@ -23,6 +23,7 @@ from paxledger.lab.gate import Gate
 
 _LATE_S = 1.0  # After this time, a fault also strikes a command that has stopped making requests.
 _REPLY_LATE_S = 0.5
+_SILENT_S = 0.5  # A command that makes no request gets this much time to start.
 
 
 class Hit(NamedTuple):
@@ -39,7 +40,10 @@ class CommandStrikes:
         last_request_at: When the command last made a request; 0 before its first.
     """
 
-    def __init__(self, gate: Gate, note_ttl: Callable[[float, float], None]) -> None:
+    def __init__(
+        self, gate: Gate, note_ttl: Callable[[float, float], None], *, may_be_silent: bool = False
+    ) -> None:
+        self._may_be_silent = may_be_silent  # The command may use only the ZeroMQ front.
         self._gate = gate
         self._note_ttl = note_ttl
         self.last_request_at = 0.0
@@ -49,8 +53,9 @@ class CommandStrikes:
         self._hit: Hit | None = None
         self._hit_at = 0.0
         self._recent: deque[float] = deque(maxlen=64)
-        self._count = 0  # This and the next are about the requests of the present round.
+        self._count = 0  # This and the next two are about the present round.
         self._first_at = 0.0
+        self._round_at = 0.0
         self._round_count: int | None = None  # This and the next are about the last whole round.
         self._round_seconds = 0.0
         self._since_ttl: int | None = None
@@ -84,6 +89,7 @@ class CommandStrikes:
         """Count anew. The round's first requests may have arrived before this news."""
         with self._lock:
             times = [each for each in self._recent if each >= now]
+            self._round_at = now
             self._count = len(times)
             self._first_at = min(times, default=0.0)
 
@@ -117,6 +123,8 @@ class CommandStrikes:
         return (number - 1) % self._round_count + 1 if self._round_count else number
 
     def _is_late(self, now: float) -> bool:
+        if self._may_be_silent and not self.last_request_at:
+            return self._round_count == 0 or now > self._round_at + _SILENT_S
         if self._count == 0:  # The command is starting, unless it never uses the gate.
             return self._round_count == 0 and not self.last_request_at
         return now > max(self._armed_at, self._first_at) + self._round_seconds + _LATE_S

@@ -16,7 +16,7 @@ from random import Random
 from typing import NamedTuple
 
 from paxledger import _core
-from paxledger.check_runner.strikes import LOSE_REQUEST, SHORT_TTL_S, STALL
+from paxledger.check_runner.strikes import LOSE_REQUEST, LOSSES, SHORT_TTL_S, STALL
 from paxledger.cluster.local import Cluster
 from paxledger.lab import client_faults
 from paxledger.lab.checks.node_faults import NodeFaults
@@ -24,6 +24,7 @@ from paxledger.lab.checks.setup import Setup
 from paxledger.lab.checks.workers import Worker
 from paxledger.lab.client_faults import (
     CLUSTER_FAULTS,
+    FRONT_FAULTS,
     KINDS,
     NODE_FAULTS,
     OPTIONAL_KINDS,
@@ -79,6 +80,7 @@ class Injector:
         self._random = Random(f"{setup.seed}/workers")
         self._impossible = _impossible_kinds(cluster)
         possible = [kind for kind in (*KINDS, *OPTIONAL_KINDS) if kind not in self._impossible]
+        possible += FRONT_FAULTS if cluster.zeromq else ()
         names, actions = client_faults.split(setup.faults, possible)
         targets = [each.name for each in workers]
         faults = [ClientFault.of(each, {*targets, *setup.roles}) for each in actions]
@@ -96,7 +98,9 @@ class Injector:
             if fault.kind == LOSE_REQUEST and not _targets_of(fault, workers):
                 raise ValueError(f"{LOSE_REQUEST} needs a function: {_NOT_FOR_COMMANDS}")
         self._requests = list(dict.fromkeys([*names, *map(str, actions)]))
-        self._optional = OPTIONAL_KINDS if setup.faults is None else ()
+        # A ZeroMQ program need not write with a client, and then has no reply to lose.
+        optional = (*OPTIONAL_KINDS, "lose_reply") if cluster.zeromq else OPTIONAL_KINDS
+        self._optional = optional if setup.faults is None else ()
         planned = client_faults.plan(names, actions, targets, setup.duration, setup.seed)
         of_nodes = [each for each in planned if not ClientFault.of(each.action)]
         self.nodes = NodeFaults(cluster, of_nodes, setup.seed, now)
@@ -140,7 +144,7 @@ class Injector:
         for worker in self._workers:
             if worker.name in spared:
                 worker.disarm()
-        has_started = any(each.last_call_at for each in self._workers)
+        has_started = any(each.last_call_at or each.may_use_front for each in self._workers)
         self.nodes.may_draw = has_started or self._now() > self._setup.duration
         # No lease can be revoked in an outage, so a worker that is struck would miss all of it.
         is_outage = self.nodes.conditions.is_outage and self.nodes.is_busy
@@ -152,8 +156,9 @@ class Injector:
             return False
         missing = self._not_struck()
         retries = {each: fault for each in missing if (fault := self._retries.get(each))}
-        if LOSE_REQUEST in self._optional and self._now() > self._setup.duration + _OVERDUE_S:
-            retries.pop(LOSE_REQUEST, None)  # A program that only waits has no such request.
+        if self._now() > self._setup.duration + _OVERDUE_S:
+            for kind in set(LOSSES).intersection(self._optional):
+                retries.pop(kind, None)  # A program that only waits has no such request.
         self._retry(retries, targets)
         nodes_are_due = self.nodes.is_busy or any(p.request in missing for p in self.nodes.planned)
         return not retries and not nodes_are_due and not self._awaits_stall(STALL in missing)

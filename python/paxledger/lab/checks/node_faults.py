@@ -1,4 +1,4 @@
-"""Breaks the nodes of a check, in a thread of its own, because that can block for seconds.
+"""Breaks the nodes and the ZeroMQ front of a check, in a thread, for that can block for seconds.
 
 Two faults need the help of the workers, which learn of them through `conditions`:
 
@@ -20,7 +20,13 @@ from random import Random
 from paxledger.check_runner.conditions import Conditions
 from paxledger.cluster.faults import Fault
 from paxledger.cluster.local import Cluster
-from paxledger.lab.client_faults import CLUSTER_FAULTS, NODE_FAULTS, Planned, cluster_fault_of
+from paxledger.lab.client_faults import (
+    CLUSTER_FAULTS,
+    FRONT_FAULTS,
+    NODE_FAULTS,
+    Planned,
+    cluster_fault_of,
+)
 from paxledger.lab.schedule import Action, Player
 
 _TICK_S = 0.005
@@ -45,7 +51,8 @@ class NodeFaults:
         self._cluster = cluster
         self._now = now
         self.planned = planned
-        self._drawn = deque(p for p in planned if p.request in (*NODE_FAULTS, *CLUSTER_FAULTS))
+        drawn = (*NODE_FAULTS, *FRONT_FAULTS, *CLUSTER_FAULTS)
+        self._drawn = deque(each for each in planned if each.request in drawn)
         self.player = Player(cluster, Random(f"{seed}/schedule"), now, self)
         self.player.add(each.action for each in planned if each not in self._drawn)
         self.conditions = Conditions()

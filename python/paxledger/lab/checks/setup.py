@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -26,5 +26,6 @@ class Setup:
     faults: Any
     cluster: Cluster | None
     nodes: int
+    zeromq: Sequence[Mapping[str, Any]]
     timeout: float
     patience: float

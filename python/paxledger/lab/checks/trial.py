@@ -66,10 +66,11 @@ class Trial:
         self._fork_server = stack.enter_context(contextlib.closing(ForkServer(setup.programs)))
         self.cluster = setup.cluster or self._new_cluster()
         self.db = stack.enter_context(self.cluster.client(timeout=max(setup.timeout, 10.0)))
+        has_front = bool(self.cluster.zeromq)
         self.workers = [
             stack.enter_context(
                 contextlib.closing(
-                    Worker(f"{name}-{number}", name, role, self._fork_server, self.db)
+                    Worker(f"{name}-{number}", name, role, self._fork_server, self.db, has_front)
                 )
             )
             for name, role in setup.roles.items()
@@ -141,7 +142,8 @@ class Trial:
     # --- before the run
 
     def _new_cluster(self) -> Cluster:
-        cluster = Cluster(nodes=self.setup.nodes, directory=self._fork_server.folder / "cluster")
+        directory = self._fork_server.folder / "cluster"
+        cluster = Cluster(nodes=self.setup.nodes, directory=directory, zeromq=self.setup.zeromq)
         self._stack.callback(cluster._close, kill=True)
         return cluster
 
@@ -167,6 +169,7 @@ class Trial:
             if worker in commands:
                 addresses = rotated(addresses, commands.index(worker))
             names = {"PAXLEDGER_ENDPOINT": ",".join(addresses), "PAXLEDGER_WORKER": worker.name}
+            names.update(self.cluster.zeromq.environment())
             if worker in fronts:
                 names.update(ETCD_ENDPOINTS=fronts[worker], ETCDCTL_ENDPOINTS=fronts[worker])
             limits = {"timeout": self.setup.timeout, "patience": self.setup.patience}

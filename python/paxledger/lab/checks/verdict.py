@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import Any, TypeVar
 
 from paxledger.check_runner.tracing import short
+from paxledger.cluster.zeromq import FRONT
 from paxledger.errors import Error
 from paxledger.keys.entries import Change
 from paxledger.lab.authors import command_of
@@ -17,10 +18,11 @@ from paxledger.lab.checks.oracle import complaint_of
 from paxledger.lab.checks.report import Report
 from paxledger.lab.checks.trial import Trial
 from paxledger.lab.checks.workers import Worker
-from paxledger.lab.client_faults import NODE_FAULTS
+from paxledger.lab.client_faults import FRONT_FAULTS, NODE_FAULTS
 from paxledger.lab.schedule import at
 
 _RECENT_CALLS_PER_WORKER = 6
+_FRONT_LANE = "zeromq front"
 _CHANGES_SHOWN = 10
 
 S = TypeVar("S", Span, Strike, Call)
@@ -216,6 +218,8 @@ def _add_nodes(trial: Trial, report: Report, moment: float) -> None:
     for node in trial.cluster.ids:
         led = [_shifted(span, trial.zero) for leader, span in trial.leaders if leader == node]
         report.lanes[f"node {node}"] = led
+    if trial.cluster.zeromq:
+        report.lanes[_FRONT_LANE] = []
     for fault in list(trial.cluster._fault_history):
         if fault.start >= trial.zero:
             end = (fault.end or time.monotonic()) - trial.zero
@@ -225,15 +229,16 @@ def _add_nodes(trial: Trial, report: Report, moment: float) -> None:
             if follower := trial.injector.nodes.lagging.get(fault):
                 nodes = [follower]
                 kind = "lag_follower"
-            for node in nodes:
-                span = Span(fault.start - trial.zero, end, kind or "partition")
-                report.lanes[f"node {node}"].append(span)
+            lanes = [_FRONT_LANE] if fault._is_of_front else [f"node {node}" for node in nodes]
+            for lane in lanes:
+                report.lanes[lane].append(Span(fault.start - trial.zero, end, kind or "partition"))
     for action, request in trial.injector.nodes.performed():
         if (start := trial.injector.nodes.player.performed[id(action)]) <= moment - trial.zero:
             text = action.model_dump()["action"]
             end = start + (action.duration or 0)
-            kind = request if request in NODE_FAULTS else text.split()[0]
-            report.faults.append(Strike(start, end, kind, "nodes", text, action, request))
+            kind = request if request in (*NODE_FAULTS, *FRONT_FAULTS) else text.split()[0]
+            target = FRONT if FRONT in text.split() and trial.cluster.zeromq else "nodes"
+            report.faults.append(Strike(start, end, kind, target, text, action, request))
 
 
 def _shifted(each: S, zero: float) -> S:

@@ -68,7 +68,7 @@ class Worker:
     """
 
     def __init__(
-        self, name: str, role_name: str, role: Role, parent: ForkServer, db: Client
+        self, name: str, role_name: str, role: Role, parent: ForkServer, db: Client, has_front: bool
     ) -> None:
         self.name = name
         self.role_name = role_name
@@ -76,7 +76,11 @@ class Worker:
         self._fork_server = parent
         self._db = db
         self.gate = Gate()
-        self.settings: dict[str, Any] = {"role": role_name, "conditions": Conditions()}
+        self.settings: dict[str, Any] = {
+            "role": role_name,
+            "conditions": Conditions(),
+            "has_front": has_front,
+        }
         self.calls: deque[Call] = deque(maxlen=_CALLS_MAX)
         self.activity: list[Span] = []
         self.strikes: list[Strike] = []
@@ -84,7 +88,12 @@ class Worker:
         self.attempts: list[Attempt] = []
         self.lock_waits: dict[int, LockWait] = {}
         self.ttl = self.ttl_at = self._started_at = 0.0
-        self._command = CommandStrikes(self.gate, self._on_ttl) if role.is_command else None
+        self._has_front = has_front
+        self._command = (
+            CommandStrikes(self.gate, self._on_ttl, may_be_silent=has_front)
+            if role.is_command
+            else None
+        )
         self._kinds_at_work: set[str] = set()
         self.output = b""
         self.stack: str | None = None
@@ -126,6 +135,11 @@ class Worker:
         """The kinds of faults that struck it, but not just before the first call of a process."""
         is_invisible = self._done > 0 and not self.last_call_at
         return {each.kind for each in self.strikes} if is_invisible else self._kinds_at_work
+
+    @property
+    def may_use_front(self) -> bool:
+        """Whether it is a running command beside a ZeroMQ front, whose calls no gate can see."""
+        return self._has_front and self.role.is_command and self.is_ready
 
     @property
     def last_call_at(self) -> float:
@@ -370,7 +384,7 @@ class Worker:
         strike = Strike(now, now, fault.kind, self.name, detail, action, self.armed.request)
         self.armed = None
         self.strikes.append(strike)
-        if detail or self.last_call_at > self._started_at:
+        if detail or self.last_call_at > self._started_at or self.may_use_front:
             self._kinds_at_work.add(fault.kind)
         if fault.kind in LOSSES:
             if self.role.is_command:
