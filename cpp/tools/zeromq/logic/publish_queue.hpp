@@ -1,19 +1,20 @@
 // Decides which commands store the messages of one entry, each exactly once and in their order.
 //
 // A session makes a command take effect at most once, but it expires in a long outage. A change of
-// the leader can also reorder the commands that are under way. So the queue numbers its batches,
-// and each batch writes a *counter* key on the condition that its version is the number before.
-// A copy of a stored batch, and a batch that comes too early, then have no effect and return the
-// counter. After any failure, the queue simply sends its batches again.
+// the leader can also reorder the commands that are under way. So the cluster has a *counter* key
+// with the number of messages that this queue has stored. Each batch raises it, on the condition
+// that it counts exactly the messages before the batch. A copy of a stored batch, and a batch that
+// comes too early, then have no effect and return the counter. After any failure, the queue simply
+// sends its batches again.
 //
-// The counter also has the revision of the last stored batch, which gives the numbers of that
-// batch's messages. So a batch whose numbers somebody waits for is never followed by another one
+// The counter also has the revision of the last stored command, which gives the numbers of that
+// command's messages. So a batch whose numbers somebody waits for is never followed by another one
 // until it is confirmed.
 //
 // Invariants:
-//  1. The batches have the numbers from `confirmed_` + 1 on.
-//  2. A batch does not change once it has been sent.
-//  3. Of the batches that were ever sent and are not confirmed, only the last has callbacks.
+//  1. The batches have the messages after the first `confirmed_`.
+//  2. A batch that was sent may be split, but never grows. So the counter stops between batches.
+//  3. No command that was ever sent begins after an unconfirmed message with a callback.
 #pragma once
 
 #include <deque>
@@ -34,18 +35,18 @@ class PublishQueue {
 
   static constexpr std::size_t kBatchesUnderWayMax = 4;
 
-  // Names one sending of a batch.
+  // Names one sending of a batch. Both are counts of messages.
   struct Attempt {
-    std::uint64_t batch = 0;
-    std::uint64_t confirmed = 0;  // the last batch that was confirmed when this one was sent
+    std::uint64_t end = 0;        // the counter after the batch
+    std::uint64_t confirmed = 0;  // when it was sent
   };
   struct Command {
     Attempt attempt;
     kv::Publish publish;  // valid until the next call
   };
-  // The counter as a command has left or found it. A missing key has the version 0.
+  // The counter as a command has left or found it. A missing key counts 0.
   struct Counter {
-    std::uint64_t version = 0;
+    std::uint64_t count = 0;
     Revision revision;
   };
 
@@ -65,6 +66,9 @@ class PublishQueue {
   // Every command must end here, without a counter if it has failed. Returns the number of messages
   // that are now known to be stored.
   std::size_t on_answer(const Attempt& attempt, const std::optional<Counter>& counter);
+  // Halves the first batch, for a cluster that lacks room for all of it. Returns false if it has
+  // only one message, or if a command is under way.
+  bool split_first();
 
   [[nodiscard]] bool empty() const { return batches_.empty(); }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
@@ -84,21 +88,22 @@ class PublishQueue {
     bool is_closed = false;  // It is full, or was sent.
   };
 
-  [[nodiscard]] std::string transaction_of(std::uint64_t batch) const;
+  [[nodiscard]] std::string transaction_of(std::uint64_t begin, std::uint64_t end) const;
   [[nodiscard]] bool may_send_next() const;
   void open_batch(Instant now);
-  std::size_t confirm(const Counter& counter);
+  [[nodiscard]] bool is_between_batches(std::uint64_t count) const;
+  void confirm(const Counter& counter);
 
   const std::string topic_;
   const std::string topic_prefix_;
   std::uint64_t id_;
-  const std::size_t transaction_bytes_;
+  const std::size_t transaction_bytes_max_;
 
   std::deque<Batch> batches_;
   std::vector<std::string> spare_bodies_;  // Reusing them saves the page faults of new memory.
   std::size_t bytes_ = 0;
-  std::uint64_t confirmed_ = 0;  // the number of the last confirmed batch
-  std::uint64_t sent_ = 0;       // the number of the last batch that was sent in this round
+  std::uint64_t confirmed_ = 0;  // messages
+  std::size_t sent_ = 0;         // the first batches, which were sent in this round
   std::size_t under_way_ = 0;
   bool must_resend_ = false;      // A new round begins when no command is under way.
   bool is_retrying_ = false;      // It sends one batch at a time, until one is confirmed.

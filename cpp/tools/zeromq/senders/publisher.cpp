@@ -56,8 +56,8 @@ void Publisher::on_answer(const PublishQueue::Attempt& attempt, const client::Ou
   tally_.counters.stored += stored;
 
   if (counter || queue_.empty()) {
-    problem_.clear();
-  } else {
+    if (stored > 0 || queue_.empty()) problem_.clear();
+  } else if (outcome.reason != Reason::data_limit || !queue_.split_first()) {
     problem_ = outcome.cause.empty() ? outcome.error().message : outcome.cause;
     tally_.warn("publish", "messages wait for the cluster: " + problem_);
     pause_ = services_.loop.after(kPauseAfterFailure, [this] { send(); });
