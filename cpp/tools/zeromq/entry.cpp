@@ -14,6 +14,8 @@ using zmtp::SocketType;
 
 // A REP socket can fail on a request, as the command of `paxledger work` can. A PULL socket cannot.
 constexpr std::uint32_t kRepAttemptsMax = 5;
+// A group gives out at most 50,000 messages at a time. `resend` may keep this many of them held.
+constexpr std::uint64_t kHeldForResendMax = 40'000;
 
 bool is_on(Side side, const Connection& connection) {
   if (connection.role() == nullptr) return false;
@@ -101,6 +103,12 @@ std::unique_ptr<Role> Entry::make_role(Connection& connection) {
     connection.refuse(PeerRefusal::socket_type, misfit);
     return nullptr;
   }
+  if (type == SocketType::pull &&
+      (pull_workers_.size() + 1) * settings_.resend > kHeldForResendMax) {
+    connection.refuse(PeerRefusal::too_many_connections,
+                      "the PULL sockets times `resend` may be at most 40000; lower `resend`");
+    return nullptr;
+  }
   const Subscription::Parts parts{connection, services_, tally_, settings_, feed_};
   switch (type) {
     case SocketType::req:
@@ -153,6 +161,12 @@ void Entry::drain(Side side) {
 void Entry::shut(Side side) {
   for (const auto& [id, connection] : connections_) {
     if (is_on(side, *connection)) connection->shut();
+  }
+}
+
+void Entry::reset_senders() {
+  for (const auto& [id, connection] : connections_) {
+    if (is_on(Side::senders, *connection)) connection->reset();
   }
 }
 

@@ -37,6 +37,7 @@ class Entry {
   // These are the steps of a stop. The first drain also ends the accepting of connections.
   void drain(Side side);
   void shut(Side side);
+  void reset_senders();
   [[nodiscard]] bool has_connections(Side side) const;
   // Lets another front connect to the program, once this one has stored all that it has read.
   void hand_over_if_done();

@@ -208,6 +208,7 @@ Result<void> Front::stop() {
   services_.backlog.double_limit();
   for (Entry& entry : entries_) entry.resume_senders();
   stop_side(Side::senders, began + 4s, began + 5s);
+  for (Entry& entry : entries_) entry.reset_senders();
   // The subscribers get the last messages that were stored.
   run_until([] { return false; }, services_.loop.now() + 20ms);
   const Instant readers_began = services_.loop.now();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <optional>
 #include <vector>
 
 #include "base/ids.hpp"
@@ -12,6 +13,7 @@ namespace paxledger::zeromq {
 class Timeline {
  public:
   void note(Revision revision, Instant now) {
+    if (!first_) first_ = revision;
     if (revision <= newest_) return;
     newest_ = revision;
     if (!samples_.empty() && now - samples_.back().time < kSampleInterval) {
@@ -25,8 +27,11 @@ class Timeline {
     samples_.push_back({revision, now});
   }
 
-  // Returns 0 if it has seen none.
-  [[nodiscard]] Revision newest() const { return newest_; }
+  // Both return nothing if it has seen none.
+  [[nodiscard]] std::optional<Revision> first() const { return first_; }
+  [[nodiscard]] std::optional<Revision> newest() const {
+    return first_ ? std::optional(newest_) : std::nullopt;
+  }
   // Returns for about how long it has known of a revision after this place.
   [[nodiscard]] Duration age_after(Revision place, Instant now) const {
     const auto first = std::ranges::upper_bound(samples_, place, {}, &Sample::revision);
@@ -42,6 +47,7 @@ class Timeline {
     Instant time;
   };
 
+  std::optional<Revision> first_;
   Revision newest_;
   std::vector<Sample> samples_;
 };

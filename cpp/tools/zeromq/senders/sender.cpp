@@ -35,4 +35,9 @@ void Sender::on_event(zmtp::Event event, const zmtp::Decoder& decoder) {
   if (value) publisher_.add(*value);
 }
 
+void Sender::tick(Instant /*now*/) {
+  std::string().swap(buffer_);
+  if (connection_.has_ignored_shut()) connection_.reset();
+}
+
 }  // namespace paxledger::zeromq

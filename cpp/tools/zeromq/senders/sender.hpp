@@ -17,7 +17,7 @@ class Sender final : public Role {
   Sender(Connection& connection, const Backlog& backlog, Tally& tally, Publisher& publisher);
 
   void on_event(zmtp::Event event, const zmtp::Decoder& decoder) override;
-  void tick(Instant /*now*/) override { std::string().swap(buffer_); }
+  void tick(Instant now) override;
   void drain() override { connection_.shut(); }
   [[nodiscard]] bool accepts_input() const override { return !backlog_.is_full(); }
 

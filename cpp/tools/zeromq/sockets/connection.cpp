@@ -14,6 +14,8 @@ namespace paxledger::zeromq {
 namespace {
 
 constexpr Duration kHandshakeTimeMax = std::chrono::seconds(10);
+constexpr Duration kSilenceAfterShut = std::chrono::milliseconds(300);
+constexpr Duration kTimeAfterShutMax = std::chrono::seconds(2);
 constexpr std::size_t kReadBytes = std::size_t{256} << 10;
 // Behind more output than this, a PING gets no PONG. Any bytes satisfy a heartbeat.
 constexpr std::size_t kPongBacklogMax = std::size_t{64} << 10;
@@ -21,6 +23,16 @@ constexpr std::size_t kPongBacklogMax = std::size_t{64} << 10;
 // These leave room for an envelope. The role checks the rest of a message exactly.
 constexpr zmtp::Limits kDecoderLimits{.message_bytes = kv::kValueBytesMax,
                                       .frames = recipes::kFramesMax + 32};
+
+// A peer with CURVE or PLAIN hangs up when it sees NULL, before it has named its own mechanism. So
+// the front sends only its signature and version until it has the peer's whole greeting.
+constexpr std::size_t kGreetingVersionBytes = 11;
+
+std::string own_greeting() {
+  std::string greeting;
+  zmtp::append_greeting(greeting);
+  return greeting;
+}
 
 }  // namespace
 
@@ -34,7 +46,7 @@ Connection::Connection(net::Loop& loop, Tally& tally, Descriptor socket, MakeRol
       opened_at_(loop.now()),
       decoder_(kDecoderLimits) {
   tune_connection(socket_);
-  zmtp::append_greeting(out());
+  out() += own_greeting().substr(0, kGreetingVersionBytes);
 }
 
 Connection::~Connection() {
@@ -54,25 +66,33 @@ void Connection::on_ready(net::Selector::Events events) {
 
 // --- input --------------------------------------------------------------------------------------
 
-void Connection::read() {
+bool Connection::read() {
   if (role_ && !role_->accepts_input()) {
     is_paused_ = true;
-    return wake();
+    wake();
+    return false;
   }
   std::array<char, kReadBytes> buffer;
   const ssize_t count = ::read(socket_.get(), buffer.data(), buffer.size());
-  if (count < 0 && (errno == EAGAIN || errno == EINTR)) return;
+  if (count < 0 && (errno == EAGAIN || errno == EINTR)) return false;
   if (count <= 0) {
     if (decoder_.is_inside_message()) tally_.refuse(MessageRefusal::incomplete);
-    return close();
+    close();
+    return false;
   }
+  read_at_ = loop_.now();
   std::string_view bytes(buffer.data(), static_cast<std::size_t>(count));
   while (is_open()) {
     const zmtp::Event event = decoder_.next(bytes);
+    if (!has_greeted_ && decoder_.has_greeting()) {
+      has_greeted_ = true;
+      out() += own_greeting().substr(kGreetingVersionBytes);
+    }
     if (event == zmtp::Event::none) break;
     handle(event);
   }
   if (wants_shut_) wake();
+  return is_open();
 }
 
 void Connection::handle(zmtp::Event event) {
@@ -156,8 +176,11 @@ void Connection::flush() {
   update_watch();
 }
 
+// A REQ socket that got its reply before the FIN would send its next request into this connection.
 void Connection::shut() {
-  if (!std::exchange(wants_shut_, true)) wake();
+  if (std::exchange(wants_shut_, true) || !is_open()) return;
+  hold_output_for_fin(socket_);
+  wake();
 }
 
 // libzmq discards the bytes that it has encoded and not yet written when it sees the end. It has
@@ -167,6 +190,7 @@ void Connection::shut_if_quiet() {
   ::ioctl(socket_.get(), FIONREAD, &waiting_bytes);
   if (waiting_bytes > 0 && !is_paused_) return;
   ::shutdown(socket_.get(), SHUT_WR);
+  shut_at_ = loop_.now();
   can_write_ = false;
 }
 
@@ -202,6 +226,21 @@ void Connection::tick() {
 
 void Connection::refuse(PeerRefusal reason, const std::string& why) {
   if (is_open()) tally_.refuse(reason, why);
+  close();
+}
+
+bool Connection::has_ignored_shut() const {
+  if (!shut_at_ || is_paused_) return false;
+  const Instant now = loop_.now();
+  return now - std::max(*shut_at_, read_at_) >= kSilenceAfterShut ||
+         now - *shut_at_ >= kTimeAfterShutMax;
+}
+
+void Connection::reset() {
+  constexpr int kLastReadsMax = 64;
+  for (int i = 0; i < kLastReadsMax && is_open() && read(); ++i) {
+  }
+  if (is_open()) reset_at_close(socket_);
   close();
 }
 

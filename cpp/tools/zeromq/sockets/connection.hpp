@@ -40,6 +40,11 @@ class Connection final : private net::Loop::Watcher {
   // Ends the writing side once the output is written and no input waits. The peer then closes the
   // connection, and until it does, its messages are still read.
   void shut();
+  // Returns whether the peer has had the time to close after shut(). Some libraries never read.
+  [[nodiscard]] bool has_ignored_shut() const;
+  // Reads what has arrived, and ends the connection so that the peer's next write fails. After a
+  // plain close, that write would succeed, and be lost.
+  void reset();
   void close();
   void refuse(PeerRefusal reason, const std::string& why);
   void tick();
@@ -55,7 +60,8 @@ class Connection final : private net::Loop::Watcher {
 
  private:
   void on_ready(net::Selector::Events events) override;
-  void read();
+  // Returns whether another read may find more.
+  bool read();
   void handle(zmtp::Event event);
   void complete_handshake();
   void answer_ping(std::string_view context);
@@ -75,6 +81,9 @@ class Connection final : private net::Loop::Watcher {
   zmtp::Decoder decoder_;
   OutputQueue output_;
   net::Selector::Events watched_ = 0;
+  Instant read_at_;
+  std::optional<Instant> shut_at_;
+  bool has_greeted_ = false;
   bool is_paused_ = false;
   bool is_flush_due_ = false;
   bool can_write_ = true;

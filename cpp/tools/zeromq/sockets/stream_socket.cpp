@@ -42,13 +42,21 @@ Descriptor begin_connect(const net::SocketAddress& address) {
   if (::connect(socket.get(), address.raw(), address.length) != 0 && errno != EINPROGRESS)
     return {};
   if (!is_connected_to_itself(socket, address)) return socket;
-  const linger at_once{.l_onoff = 1, .l_linger = 0};  // TIME_WAIT would block the program's bind.
-  ::setsockopt(socket.get(), SOL_SOCKET, SO_LINGER, &at_once, sizeof(at_once));
+  reset_at_close(socket);  // TIME_WAIT would block the program's bind.
   return {};
 }
 
 void set_option(const Descriptor& socket, int level, int name, int value) {
   ::setsockopt(socket.get(), level, name, &value, sizeof(value));
+}
+
+void hold_output_for_fin(const Descriptor& socket) {
+  set_option(socket, IPPROTO_TCP, TCP_CORK, 1);
+}
+
+void reset_at_close(const Descriptor& socket) {
+  const linger at_once{.l_onoff = 1, .l_linger = 0};
+  ::setsockopt(socket.get(), SOL_SOCKET, SO_LINGER, &at_once, sizeof(at_once));
 }
 
 // An ipc socket refuses the options of TCP, which does no harm.

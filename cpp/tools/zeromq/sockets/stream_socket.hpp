@@ -17,6 +17,10 @@ namespace paxledger::zeromq {
 [[nodiscard]] Descriptor begin_connect(const net::SocketAddress& address);
 
 void set_option(const Descriptor& socket, int level, int name, int value);
+// Lets the last bytes of a TCP connection share a segment with its FIN. They wait up to 200 ms.
+void hold_output_for_fin(const Descriptor& socket);
+// Lets the close send RST instead of FIN.
+void reset_at_close(const Descriptor& socket);
 // Sends small messages at once, and notices a machine that has gone within a minute.
 void tune_connection(const Descriptor& socket);
 

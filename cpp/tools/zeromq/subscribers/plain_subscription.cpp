@@ -33,7 +33,12 @@ void PlainSubscription::on_start_found(const client::Outcome& outcome) {
   }
   place_ = outcome.revision;
   const bool is_late = parts_.services.loop.now() - asked_at_ > kFreshAnswerTimeMax;
-  if (is_late && known_when_asked_ != Revision()) place_ = std::min(*place_, known_when_asked_);
+  if (!known_when_asked_) {
+    // The front stores nothing before it has seen its first revision.
+    place_ = std::min(*place_, parts_.services.timeline.first().value_or(*place_));
+  } else if (is_late) {
+    place_ = std::min(*place_, *known_when_asked_);
+  }
   parts_.connection.wake();
 }
 

@@ -19,10 +19,10 @@ class PlainSubscription final : public Subscription {
   void find_start();
   void on_start_found(const client::Outcome& outcome);
 
-  std::optional<kv::Moment> start_;       // set by the first prefix
-  Instant asked_at_;                      // at that time
-  Revision known_when_asked_;             // the newest revision that the front knew then
-  std::shared_ptr<client::Feed> finder_;  // It turns `start_` into a place.
+  std::optional<kv::Moment> start_;           // set by the first prefix
+  Instant asked_at_;                          // at that time
+  std::optional<Revision> known_when_asked_;  // the newest revision that the front knew then
+  std::shared_ptr<client::Feed> finder_;      // It turns `start_` into a place.
   bool is_running_ = false;
   bool is_draining_ = false;
 };

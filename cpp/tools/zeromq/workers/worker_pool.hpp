@@ -42,6 +42,7 @@ class WorkerPool {
   // Gives back all that the member still holds. Precondition: there is no worker.
   void close();
 
+  [[nodiscard]] std::size_t size() const { return workers_.size(); }
   // Returns why workers get no messages, or an empty text.
   [[nodiscard]] std::string problem() const;
 

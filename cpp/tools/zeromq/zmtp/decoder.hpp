@@ -61,6 +61,7 @@ class Decoder {
   [[nodiscard]] Frames frames() const { return frames_; }
   [[nodiscard]] std::string_view data() const { return data_; }
 
+  [[nodiscard]] bool has_greeting() const { return state_ != State::greeting; }
   [[nodiscard]] const Peer& peer() const { return peer_; }
   [[nodiscard]] Failure failure() const { return failure_; }
   // Returns whether a message has begun and not ended. Call it after Event::none.
