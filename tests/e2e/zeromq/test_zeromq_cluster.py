@@ -1,0 +1,299 @@
+"""The ZeroMQ front beside a cluster that fails, fills up, forgets, or has other clients."""
+
+import shutil
+import socket
+import struct
+import threading
+import time
+
+import pytest
+import zmq
+
+import paxledger
+from cluster import COMMAND
+from mirrors import Mirror
+from waiting import wait_until
+from zeromq_front import SETTINGS, numbered, receive, send_all
+
+pytestmark = pytest.mark.long
+
+
+def attention(front):
+    return front.command("status").stdout
+
+
+def test_each_message_is_stored_once_and_in_order_through_failures_of_nodes(own_bus, make_cluster):
+    cluster = make_cluster(settings=SETTINGS).start()
+    front = own_bus.front(cluster=cluster).start()
+    subscriber = own_bus.subscribe(front, rcvhwm=0)
+    pusher = own_bus.connect(zmq.PUSH, front.address)
+    dealer = own_bus.connect(zmq.DEALER, front.address, rcvhwm=0)
+    messages = numbered(60_000, size=100)
+    for step, start in enumerate(range(0, len(messages), 10_000)):
+        leader = cluster.leader()
+        send_all(pusher, messages[start : start + 10_000])
+        dealer.send(b"request %d" % step)
+        victims = cluster.nodes if step % 3 == 2 else [leader]
+        cluster.kill(victims)
+        for node in victims:
+            node.start()
+
+    got = receive(subscriber, len(messages) + 6)
+    assert [each for each in got if not each.startswith(b"request")] == messages
+    check_numbers(cluster, front, dealer, [b"request %d" % step for step in range(6)])
+
+
+def check_numbers(cluster, front, dealer, values):
+    with paxledger.Client(cluster.config) as db:
+        for value in values:
+            number = int(dealer.recv())
+            key = f"{front.topic}#topic/message/{number:020}"
+            assert [each.value for each in db.history(key) if not each.deleted] == [value]
+
+
+def test_a_batch_with_an_unknown_outcome_is_stored_once_after_its_session(own_bus, make_cluster):
+    cluster = make_cluster(1, settings=SETTINGS).start()
+    front = own_bus.front(cluster=cluster).start()
+    subscriber = own_bus.subscribe(front)
+    dealer = own_bus.connect(zmq.DEALER, front.address)
+    dealer.send(b"first")
+    check_numbers(cluster, front, dealer, [b"first"])
+
+    # The node takes the command when it resumes, and the front has given it up by then.
+    cluster.node(1).pause()
+    send_all(dealer, numbered(5))
+    wait_until("the publish has failed", lambda: "wait for the cluster" in front.log_text(), 30)
+    front.pause()
+    cluster.node(1).resume()
+    time.sleep(35)  # The session expires.
+    front.resume()
+    dealer.send(b"last")
+    check_numbers(cluster, front, dealer, [*numbered(5), b"last"])
+    assert receive(subscriber, 7) == [b"first", *numbered(5), b"last"]
+
+
+def test_without_a_majority_it_buffers_stops_reading_and_keeps_heartbeats(own_bus, make_cluster):
+    cluster = make_cluster(settings=SETTINGS).start()
+    front = own_bus.front(
+        {"subscriber": "archive"}, {}, {"topic": "other"}, cluster=cluster
+    ).start()
+    pusher = own_bus.socket(zmq.PUSH, heartbeat_ivl=50, heartbeat_timeout=2000, sndhwm=0)
+    hang_ups = pusher.get_monitor_socket(zmq.EVENT_DISCONNECTED)
+    pusher.connect(front.address)
+    named = own_bus.subscribe(front)
+    pusher.send(b"first")
+    assert named.recv() == b"first"
+
+    cluster.kill(cluster.nodes[:2])
+    late = own_bus.subscribe(front, 1)  # It cannot ask where the topic ends.
+    messages = numbered(5000, size=10_000)
+    send_all(pusher, messages)
+    entry = front.wait_entry("it stops reading", lambda entry: entry["paused"])
+    assert 32 <= entry["buffered_bytes"] / 2**20 < 33
+    # These two go while the front does not read.
+    for name, resets in ((b"closed", False), (b"reset", True)):
+        gone = own_bus.raw(front.addresses[2]).handshake(b"PUSH")
+        gone.send(name)
+        gone.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", resets, 0))
+        gone.close()
+    front.wait_entry("a heartbeat has timed out", lambda entry: entry["buffered_s"] > 7)
+    assert front.status()["cluster_problem"] and front.address in attention(front)
+
+    for node in cluster.nodes[:2]:
+        node.start()
+    assert receive(named, len(messages)) == messages
+    assert receive(late, len(messages)) == messages
+    assert not hang_ups.poll(0)
+    hang_ups.close()
+    front.wait_stored(2, 2)
+    front.wait_entry("it reads again", lambda entry: not entry["paused"] and entry["pauses"] > 0)
+
+
+def test_it_starts_in_an_outage_and_a_stop_admits_what_is_not_stored(own_bus, make_cluster):
+    cluster = make_cluster(1, settings=SETTINGS).start()
+    cluster.stop()
+    front = own_bus.front({"group": "workers"}, {}, cluster=cluster).start()
+    subscriber = own_bus.subscribe(front, 1)
+    pusher = own_bus.connect(zmq.PUSH, front.address)
+    worker = own_bus.connect(zmq.PULL, front.address)
+    send_all(pusher, numbered(10))
+    cluster.start()
+    assert receive(worker, 10) == receive(subscriber, 10) == numbered(10)
+    assert cluster.client().get(f"{front.topic}#topic/until_acked".encode()).value == b"true"
+
+    cluster.stop()
+    send_all(pusher, numbered(3))
+    front.wait_entry("it has read them", lambda entry: entry["buffered_bytes"] > 0)
+    assert front.stop() == 5
+    assert "3 messages that the cluster has not confirmed" in front.log_text()
+
+
+def test_a_connect_entry_stays_connected_through_an_outage(own_bus, make_cluster):
+    cluster = make_cluster(1, settings=SETTINGS).start()
+    address = f"tcp://127.0.0.1:{own_bus.ports.take()}"
+    publisher = own_bus.socket(zmq.XPUB)
+    publisher.bind(address)
+    front = own_bus.front({"connect": address}, cluster=cluster).start()
+    assert publisher.recv() == b"\x01"
+    cluster.kill()
+    publisher.send(b"early")
+    front.wait_entry("its lock has expired", lambda entry: entry["buffered_s"] > 4)
+    publisher.send(b"late")
+    cluster.start()
+    front.wait_stored(2)
+
+    other = own_bus.front(*front.entries, cluster=cluster).start()
+    front.pause()
+    other.wait_entry("it takes over", lambda entry: entry["state"] == "connected")
+    front.resume()
+    front.wait_entry("it gives way", lambda entry: entry["state"] == "standby")
+
+
+def test_at_the_data_limit_it_buffers_until_workers_make_room(own_bus, make_cluster):
+    settings = "history: keep\nlimits: {data_bytes: 1MiB, checkpoint_bytes: 256KiB}\n"
+    cluster = make_cluster(1, settings=settings).start()
+    front = own_bus.front({"group": "workers"}, cluster=cluster).start()
+    messages = numbered(3000, size=1000)
+    send_all(own_bus.connect(zmq.PUSH, front.address), messages)
+    wait_until("it says why", lambda: "limit" in front.status()["cluster_problem"])
+    assert front.topic in attention(front)
+    assert receive(own_bus.connect(zmq.PULL, front.address), len(messages)) == messages
+    wait_until("the problem is over", lambda: not front.status()["cluster_problem"])
+
+
+def test_after_a_prune_a_subscriber_counts_the_gap_and_continues(own_bus, make_cluster):
+    cluster = make_cluster(1, settings=SETTINGS).start()
+    front = own_bus.front({"subscriber": "archive"}, cluster=cluster).start()
+    pusher = own_bus.connect(zmq.PUSH, front.address)
+    send_all(pusher, numbered(5000))
+    front.wait_stored(5000)
+    cluster.json("prune", "--before", "now", "--yes")
+    cluster.stop()
+    cluster.start()  # The node forgets the recent changes that it has in memory.
+    pusher.send(b"5000")
+    check_gap(own_bus, front)
+
+
+def check_gap(bus, front):
+    subscriber = bus.subscribe(front)
+    first = int(subscriber.recv())
+    assert 0 < first <= 4001  # The topic has kept 1,000.
+    assert receive(subscriber, 5000 - first) == numbered(5000 - first, start=first + 1)
+    front.wait_entry("the gap is counted", lambda entry: entry["gaps"] == 1)
+    assert "the history no longer has" in front.log_text()
+
+
+def test_after_a_restore_a_subscriber_counts_the_gap_and_continues(own_bus, make_cluster):
+    cluster = make_cluster(1, settings=SETTINGS).start()
+    front = own_bus.front({"subscriber": "archive"}, cluster=cluster).start()
+    send_all(own_bus.connect(zmq.PUSH, front.address), numbered(5000))
+    front.wait_stored(5000)
+    cluster.json("backup", cluster.root / "saved.backup")
+    front.stop()
+    cluster.stop()
+    shutil.rmtree(cluster.node(1).directory)
+    cluster.json("restore", cluster.root / "saved.backup")
+
+    front = own_bus.front(*front.entries, cluster=cluster).start()
+    own_bus.connect(zmq.PUSH, front.address).send(b"5000")
+    check_gap(own_bus, front)
+
+
+def test_a_running_front_continues_with_a_cluster_that_was_wiped(own_bus, make_cluster):
+    cluster = make_cluster(1, settings=SETTINGS).start()
+    entries = {"subscriber": "archive"}, {}, {"group": "workers"}
+    front = own_bus.front(*entries, cluster=cluster).start()
+    readers = [own_bus.subscribe(front, 0), own_bus.subscribe(front, 1)]
+    readers.append(own_bus.connect(zmq.PULL, front.addresses[2]))
+    requester = own_bus.connect(zmq.REQ, front.address)
+
+    def publish(value):
+        requester.send(value)
+        assert requester.recv().isdigit()
+
+    def is_received(value, reader):
+        publish(value)
+        return reader.poll(200) and reader.recv() == value
+
+    publish(b"old")
+    assert [reader.recv() for reader in readers] == [b"old"] * 3
+    cluster.stop()
+    shutil.rmtree(cluster.node(1).directory)
+    cluster.json("up", "--new")
+    for reader in readers:
+        wait_until("it delivers again", lambda reader=reader: is_received(b"new", reader), 40)
+
+
+def test_only_a_new_topic_gets_a_retention(bus):
+    with paxledger.Client(bus.cluster.config) as db:
+        db.topic("old").publish(b"message")
+        db.topic("limited").retain(count=5)
+        topics = {"new": {}, "queue": {"group": "workers"}, "old": {}, "limited": {"group": "g"}}
+        front = bus.front(*({"topic": name, **more} for name, more in topics.items())).start()
+
+        def stored(key):
+            return bus.cluster.client().get(key.encode()).value
+
+        assert stored("new#topic/retention") == b'{"keep":1000,"keep_for_ms":0}'
+        assert stored("queue#topic/until_acked") and stored("queue#topic/group/workers#cursor")
+        assert not stored("old#topic/retention") and not stored("limited#topic/until_acked")
+    assert front.log_text().count("grows without a limit") == 1
+    assert "topic old grows" in front.log_text()
+
+
+def test_python_and_zeromq_answer_each_other(bus):
+    front = bus.front({"group": "workers"}).start()
+    with paxledger.Client(bus.cluster.config) as db:
+        topic = db.topic(front.topic, codec="frames")
+        worker = bus.connect(zmq.REP, front.address)
+        number = topic.publish([b"two", b"frames"])
+        worker.send_multipart(worker.recv_multipart()[::-1])
+        assert topic.reply_to(number) == [b"frames", b"two"]
+        worker.close()
+        front.wait_connections(REP=0)
+
+        def handle(message):
+            if message.value == [b"bad"]:
+                raise ValueError("no good")
+            return [frame.upper() for frame in message.value]
+
+        options = {"group": "workers", "max_attempts": 1, "idle": 2}
+        thread = threading.Thread(target=topic.serve, args=[handle], kwargs=options)
+        thread.start()
+        requester = bus.connect(zmq.REQ, front.address)
+        requester.send_multipart([b"a", b"b"])
+        assert requester.recv_multipart() == [b"A", b"B"]
+        requester.send(b"bad")
+        (error,) = requester.recv_multipart()
+        assert error.startswith(b"error: ") and b"no good" in error
+        thread.join()
+
+
+def test_a_user_needs_only_the_right_to_write_its_topic(own_bus, make_cluster):
+    cluster = make_cluster(1, settings=SETTINGS, with_keys=True).start()
+    credentials = cluster.add_user("app", "--role", "write", "--prefix", "scans#")
+
+    def begin(topic):
+        front = own_bus.front(cluster=cluster)
+        entry = [topic, "--bind", front.address, "--subscriber", "archive"]
+        http = f"127.0.0.1:{front.port}"
+        front.launch([str(COMMAND), "zeromq", "-f", str(credentials), *entry, "--http", http])
+        return front
+
+    refused = begin("others")
+    assert refused.wait_exit() == 6
+    assert refused.address in refused.log_text()
+
+    front = begin("scans")
+    wait_until("it serves", front.status)
+    own_bus.connect(zmq.PUSH, front.address).send(b"message")
+    assert own_bus.subscribe(front).recv() == b"message"
+
+
+def test_a_mirror_is_refused(front, tmp_path):
+    with Mirror(tmp_path / "mirror") as mirror:
+        mirror.prepare(front.url)
+        mirror.run("up")
+        address = f"tcp://127.0.0.1:{mirror.ports.take()}"
+        said = mirror.run("zeromq", "scans", "--bind", address, code=6)
+        assert address in said and "mirror" in said

@@ -1,0 +1,198 @@
+"""What programs see when the ZeroMQ front, or one of their readers, stops or crashes."""
+
+import contextlib
+import itertools
+import signal
+import threading
+import time
+
+import pytest
+import zmq
+
+from waiting import wait_until
+from zeromq_front import numbered, receive, send_all
+
+pytestmark = pytest.mark.long
+
+
+@contextlib.contextmanager
+def repeating(step):
+    """Calls `step` with 0, 1, … on a thread, and gives the list of its results."""
+    results, stop = [], threading.Event()
+
+    def run():
+        for number in itertools.takewhile(lambda _: not stop.is_set(), itertools.count()):
+            results.append(step(number))
+
+    thread = threading.Thread(target=run)
+    thread.start()
+    try:
+        yield results
+    finally:
+        stop.set()
+        thread.join()
+
+
+def replace(bus, old):
+    """Starts a second front for the same entries, and then stops the first."""
+    new = bus.front(*old.entries).start()
+    assert old.stop() == 0
+    return new
+
+
+def wait_more(results, count):
+    wanted = len(results) + count
+    wait_until("the program continues", lambda: len(results) >= wanted, 30)
+
+
+@pytest.mark.parametrize("kind", ["tcp", "ipc", "abstract"])
+def test_an_overlapping_restart_loses_and_doubles_nothing(bus, tmp_path_factory, kind):
+    addresses = {
+        "tcp": f"tcp://127.0.0.1:{bus.ports.take()}",
+        "ipc": f"ipc://{tmp_path_factory.mktemp('ipc')}/bus",
+        "abstract": f"ipc://@paxledger-{bus.ports.take()}",
+    }
+    front = bus.front({"bind": addresses[kind], "subscriber": "archive"}).start()
+    subscriber = bus.subscribe(front, rcvhwm=0)
+    pusher = bus.connect(zmq.PUSH, front.address)
+
+    def push(number):
+        pusher.send(b"%100d" % number)
+        if number % 50 == 0:
+            time.sleep(0.002)
+
+    got = []
+    with repeating(push) as sent:
+        for _ in range(3):
+            got += receive(subscriber, len(sent) + 1000 - len(got))
+            front = replace(bus, front)
+        wait_more(sent, 3000)
+    got += receive(subscriber, len(sent) - len(got))
+    assert [int(each) for each in got] == list(range(len(sent)))
+
+
+def test_a_stop_answers_the_requests_that_wait(bus):
+    front = bus.front({"group": "workers"}).start()
+    requester, worker = bus.connect(zmq.REQ, front.address), bus.connect(zmq.REP, front.address)
+    requester.send(b"call")
+    assert worker.recv() == b"call"
+    front.process.send_signal(signal.SIGTERM)
+    wait_until("it stops", lambda: "stopping" in front.log_text())
+    worker.send(b"reply")
+    assert requester.recv() == b"reply"
+    assert front.wait_exit() == 0
+
+
+def test_a_sender_that_never_reads_learns_of_a_stop_by_its_next_write(bus):
+    front = bus.front().start()
+    pusher = bus.raw(front.address).handshake(b"PUSH", minor=0)
+    pusher.send(b"stored")
+    front.wait_stored(1)
+    assert front.stop() == 0
+    with pytest.raises(ConnectionError):
+        pusher.send(b"it would be lost")
+
+
+def test_a_busy_requester_comes_through_restarts(bus):
+    front = bus.front().start()
+    requester = bus.connect(zmq.REQ, front.address)
+
+    def publish(number):
+        requester.send(b"%d" % number)
+        return int(requester.recv())
+
+    with repeating(publish) as numbers:
+        for _ in range(5):
+            wait_more(numbers, 50)
+            front = replace(bus, front)
+        wait_more(numbers, 50)
+    assert numbers == sorted(set(numbers))
+    assert front.stop() == 0
+    assert "#front/" not in front.command("scan", f"{front.topic}#front/").stdout
+
+
+def test_one_front_at_a_time_serves_a_connect_entry(bus):
+    address = f"tcp://127.0.0.1:{bus.ports.take()}"
+    publisher = bus.socket(zmq.XPUB, xpub_verbose=True)
+    publisher.bind(address)
+    fronts = [bus.front({"connect": address}).start()]
+    assert publisher.recv() == b"\x01"
+    for end in ("stop", "kill"):
+        fronts.append(bus.front(*fronts[0].entries).start())
+        send_all(publisher, numbered(10))
+        fronts[-2].wait_stored(10)
+        entry = fronts[-1].status()["entries"][0]
+        assert (entry["state"], entry["stored"]) == ("standby", 0)
+        getattr(fronts[-2], end)()
+        while publisher.recv() != b"\x01":
+            pass
+
+
+def test_after_a_crash_a_subscriber_continues_behind_its_last_receipt(bus):
+    front = bus.front({"subscriber": "archive"}).start()
+    pusher = bus.connect(zmq.PUSH, front.address)
+    reader = bus.raw(front.address).handshake(b"SUB")
+    reader.command(b"SUBSCRIBE")
+    pusher.send(b"confirmed")
+    assert reader.receive() == [b"confirmed"]
+    key = f"{front.topic}#subscriber/archive".encode()
+    before = bus.cluster.client().get(key).value
+    reader.command(b"PONG", reader.next_frame()[1].removeprefix(b"\x04PING\0\0"))
+    client = bus.cluster.client()
+    wait_until("the place is stored", lambda: client.get(key).value != before)
+    pusher.send(b"unconfirmed")
+    assert reader.receive() == [b"unconfirmed"]
+    reader.command(b"PONG", b"\xff" * 8)  # It answers no PING.
+
+    front.kill()
+    assert bus.subscribe(front.start()).recv() == b"unconfirmed"
+
+
+@pytest.mark.parametrize("minor", [0, 1])
+@pytest.mark.parametrize("entry", [{"subscriber": "archive"}, {"group": "workers"}])
+def test_resend_repeats_what_a_reader_may_have_had_in_its_queue(bus, entry, minor):
+    front = bus.front({**entry, "resend": 10}).start()
+    kind, options = (zmq.PULL, {}) if "group" in entry else (zmq.SUB, {"subscribe": b""})
+    send_all(bus.connect(zmq.PUSH, front.address), numbered(100))
+    reader = bus.raw(front.address).handshake(kind.name.encode(), minor)
+    if kind == zmq.SUB:
+        reader.send(b"\x01")
+    assert [reader.receive()[0] for _ in range(100)] == numbered(100)
+    if minor == 1:
+        reader.command(b"PONG", reader.next_frame()[1].removeprefix(b"\x04PING\0\0"))
+    reader.close()
+    assert receive(bus.connect(kind, front.address, **options), 11) == numbered(11, start=89)
+
+
+def test_the_messages_of_a_killed_front_return_to_the_group(bus):
+    front = bus.front({"group": "workers"}).start()
+    silent = bus.raw(front.address).handshake(b"PULL")
+    send_all(bus.connect(zmq.PUSH, front.address), numbered(50))
+    assert [silent.receive()[0] for _ in range(50)] == numbered(50)
+    front.kill()
+    assert receive(bus.connect(zmq.PULL, front.start().address), 50) == numbered(50)
+
+
+def test_a_hundred_subscribers_that_stall_at_different_places_take_bounded_memory(bus):
+    front = bus.front().start()
+    pusher = bus.connect(zmq.PUSH, front.address)
+    messages, readers = numbered(2000, size=8000), []
+    for start in range(0, 1000, 10):
+        reader = bus.raw(front.address, receive_buffer=65536).handshake(b"SUB")
+        reader.command(b"SUBSCRIBE")
+        reader.command(b"PING", b"\0\0")
+        reader.next_frame()
+        readers.append(reader)
+        send_all(pusher, messages[start : start + 10])
+        assert reader.receive()[0] in messages[: start + 1]
+    send_all(pusher, messages[1000:])
+    front.wait_stored(len(messages))
+
+    last = [None] * len(readers)
+    while any(number != len(messages) - 1 for number in last):
+        for index, reader in enumerate(readers):
+            if last[index] != len(messages) - 1:
+                number = int(reader.receive()[0])
+                assert last[index] in (None, number - 1)
+                last[index] = number
+    assert front.peak_memory_mib() < 100
