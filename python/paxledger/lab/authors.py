@@ -17,6 +17,7 @@ from paxledger.coordination.leases import LeaseStatus
 from paxledger.errors import Error, NotFound
 from paxledger.lab.gate import Gate
 
+_INTERNAL_PARTS = ("#lock/", "#topic/", "#subscriber/", "#reply/", "#front/")
 _COMMAND_BYTES = 96  # This much of a command identifies it by session and sequence number.
 _HEADER_BYTES = 40
 _EXPIRY_LATE_S = 3.0
@@ -37,7 +38,7 @@ class Command(NamedTuple):
 
 def is_internal(key: str) -> bool:
     """Return whether a key belongs to a lock, an election or a topic."""
-    return any(part in key for part in ("#lock/", "#topic/", "#subscriber/", "#reply/"))
+    return "#" in key and any(part in key for part in _INTERNAL_PARTS)
 
 
 def command_of(db: Client, revision: int) -> Command:

@@ -9,6 +9,7 @@ import uuid
 
 import pytest
 import zmq
+import zmq.asyncio
 from small_checks import check, count
 
 from paxledger import lab
@@ -59,7 +60,7 @@ def test_correct_programs_survive_all_faults():
         workers=2,
         patience=60,
     )
-    assert report.ok, report
+    assert report.ok, str(report)
     assert {"kill_zeromq", "pause_zeromq", "kill_client"} <= {each.kind for each in report.faults}
     assert {span.kind for span in report.lanes["zeromq front"]} == {"kill_node", "pause_node"}
 
@@ -85,10 +86,35 @@ def test_a_command_that_only_speaks_zeromq_gets_its_address_and_its_faults():
         faults=None,
         duration=3,
     )
-    assert report.ok, report
+    assert report.ok, str(report)
     assert {"kill_client", "kill_zeromq"} <= {each.kind for each in report.faults}
 
 
-def test_a_fault_of_the_front_needs_one():
+@pytest.mark.long
+def test_a_subscriber_of_asyncio_drains_after_the_front_was_killed_at_the_end():
+    async def archive(db):
+        with zmq.asyncio.Context.instance().socket(zmq.SUB) as socket:
+            socket.connect(os.environ["PAXLEDGER_ZEROMQ_SCANS_ARCHIVE"])
+            socket.subscribe("")
+            while True:
+                await db.put(f"got/{await socket.recv_string()}", True)
+
+    def publish(db):
+        db.topic("scans", codec="str").publish(uuid.uuid4().hex)
+        time.sleep(0.01)
+
+    report = check(
+        [publish, lab.Role(archive, drain=True)],
+        zeromq=[{"topic": "scans", "subscriber": "archive", "resend": 1000}],
+        faults=lab.at(1.8, "kill zeromq", duration=0.1),
+        at_end=lambda state, calls: len(state) >= calls["publish"].done,
+        duration=2,
+    )
+    assert report.ok, str(report)
+
+
+def test_a_fault_of_the_front_needs_one_and_a_command_a_known_address():
+    with pytest.raises(ValueError, match="only PAXLEDGER_ZEROMQ_ORDERS_WORKERS"):
+        check(["true", "$PAXLEDGER_ZEROMQ_ODERS"], zeromq=ENTRIES)
     with pytest.raises(ValueError, match="cannot have 'kill_zeromq'"):
         check(count, faults="kill_zeromq")

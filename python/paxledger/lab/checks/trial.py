@@ -36,12 +36,14 @@ from paxledger.lab.checks.injector import Injector
 from paxledger.lab.checks.oracle import Oracle
 from paxledger.lab.checks.setup import Setup
 from paxledger.lab.checks.workers import Worker
+from paxledger.lab.checks.zeromq import check_addresses
 from paxledger.lab.threads import in_thread
 
 _TICK_S = 0.005
 _START_S = 60.0
 _AFTERMATH_S = 2.0  # A fault still excuses errors for this long after its end.
 _QUIET_S = 2.0  # This is longer than a member of a group may take to fetch a waiting message.
+_QUIET_WITH_FRONT_S = 4.5  # The locks of a killed front last 3 s, and a backlog begins 1 s later.
 _DRAIN_S = 30.0
 _SETTLE_S = 1.0  # Commands get this much time without faults to run into a deadlock.
 _LOCKS_MAX = 256
@@ -66,6 +68,7 @@ class Trial:
         self._fork_server = stack.enter_context(contextlib.closing(ForkServer(setup.programs)))
         self.cluster = setup.cluster or self._new_cluster()
         self.db = stack.enter_context(self.cluster.client(timeout=max(setup.timeout, 10.0)))
+        check_addresses(setup.roles.values(), self.cluster)
         has_front = bool(self.cluster.zeromq)
         self.workers = [
             stack.enter_context(
@@ -330,6 +333,7 @@ class Trial:
     def _await_quiet(self, draining: list[Worker], limit: float) -> bool:
         quiet_ticks = 0
         count = 0
+        seconds = _QUIET_WITH_FRONT_S if self.cluster.zeromq else _QUIET_S
 
         def is_quiet() -> bool:  # It counts ticks, which get longer on a busy machine.
             nonlocal quiet_ticks, count
@@ -337,7 +341,7 @@ class Trial:
             is_idle &= all(each.is_healthy for each in draining)
             quiet_ticks = quiet_ticks + 1 if is_idle else 0
             count = self.oracle.count
-            return quiet_ticks * _TICK_S >= _QUIET_S
+            return quiet_ticks * _TICK_S >= seconds
 
         return self._poll_until(is_quiet, limit)
 

@@ -157,6 +157,7 @@ def _unfinished(trial: Trial, report: Report) -> list[str]:
 
 def _has_worked(worker: Worker) -> bool:
     has_asked = bool(worker.gate.is_used if worker.role.is_command else worker.activity)
+    has_asked = has_asked or worker.may_use_front
     return worker.counts.done > 0 or (worker.was_cut_short and has_asked and worker.stack is None)
 
 

@@ -64,6 +64,7 @@ class Worker:
         attempts: The failed and rejected attempts at jobs that the trial has not judged yet.
         lock_waits: Where it waits for a lock while it holds others.
         ttl: The seconds of the last short time to live that it has set, at the time `ttl_at`.
+        may_use_front: Whether it is a command beside a ZeroMQ front, whose calls no gate can see.
         stack: Where it hung at the end, if it did.
     """
 
@@ -88,7 +89,7 @@ class Worker:
         self.attempts: list[Attempt] = []
         self.lock_waits: dict[int, LockWait] = {}
         self.ttl = self.ttl_at = self._started_at = 0.0
-        self._has_front = has_front
+        self.may_use_front = has_front and role.is_command
         self._command = (
             CommandStrikes(self.gate, self._on_ttl, may_be_silent=has_front)
             if role.is_command
@@ -135,11 +136,6 @@ class Worker:
         """The kinds of faults that struck it, but not just before the first call of a process."""
         is_invisible = self._done > 0 and not self.last_call_at
         return {each.kind for each in self.strikes} if is_invisible else self._kinds_at_work
-
-    @property
-    def may_use_front(self) -> bool:
-        """Whether it is a running command beside a ZeroMQ front, whose calls no gate can see."""
-        return self._has_front and self.role.is_command and self.is_ready
 
     @property
     def last_call_at(self) -> float:
