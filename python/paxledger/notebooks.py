@@ -30,7 +30,9 @@ NEEDED = (
     "pydantic",
     "cloudpickle",
     "tqdm",
+    "pyzmq",
 )
+_MODULE_OF = {"pyzmq": "zmq"}
 
 # Code is matched too, so that nothing in it is taken for a link.
 _LINK = re.compile(r"```.*?```|`[^`\n]*`|\[([^\[\]]*)\]\(([^)\s#:]+)(#[^)\s]*)?\)", re.DOTALL)
@@ -124,7 +126,7 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
 
 
 def _become_jupyter(options: argparse.Namespace, first: str) -> None:
-    missing = [name for name in NEEDED if importlib.util.find_spec(name) is None]
+    missing = [name for name in NEEDED if not importlib.util.find_spec(_MODULE_OF.get(name, name))]
     if missing:
         install = shlex.join([sys.executable, "-m", "pip", "install", *missing])
         sys.exit(f"error: the notebooks need packages that are missing; run:\n  {install}")
