@@ -182,9 +182,10 @@ Result<ZeromqEntry> ZeromqEntryText::parse(Source source, const std::filesystem:
 
 std::vector<ZeromqEntry> zeromq_entries_here(const Configuration& configuration) {
   std::vector<ZeromqEntry> entries = configuration.zeromq.entries;
-  if (entries.empty() || configuration.nodes_here().size() == configuration.nodes.size()) {
-    return entries;
-  }
+  // Machines share a cluster.yaml, but not the entries in the credentials of a user.
+  const bool may_be_shared = configuration.secret_key.empty() &&
+                             configuration.nodes_here().size() < configuration.nodes.size();
+  if (!may_be_shared) return entries;
   std::erase_if(entries, [](const ZeromqEntry& entry) {
     const net::Address& tcp = entry.address.tcp;
     if (entry.connects || entry.address.is_private() || tcp.is_wildcard()) return false;

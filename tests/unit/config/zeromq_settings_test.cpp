@@ -102,6 +102,16 @@ TEST(ZeromqSettings, EntriesNeedAHistory) {
   EXPECT_TRUE(parse_configuration("nodes: 3\nzeromq: []\n", "/c").ok());
 }
 
+TEST(ZeromqSettings, AMachineLeavesOutOnlyTheEntriesThatBindAnotherOne) {
+  auto read =
+      with_entries(std::string("  - {topic: t, bind: tcp://192.0.2.1:1, insecure: true}\n") +
+                   kAllKindsOfEntries);
+  EXPECT_EQ(zeromq_entries_here(*read).size(), 5U) << "on one machine, that is a mistake";
+  for (NodeEntry& node : read->nodes) node.key = "whose secret key is elsewhere";
+  EXPECT_EQ(zeromq_entries_here(*read).size(), 4U);
+  EXPECT_EQ(zeromq_entries_here(*read).front().topic, "scans");
+}
+
 TEST(ZeromqSettings, TheErrorsOfOptionsNameOptions) {
   const ZeromqEntryText text{.topic = "t", .bind = "tcp://10.0.0.1:1"};
   EXPECT_THAT(text.parse(ZeromqEntryText::Source::options, "/").error().message,

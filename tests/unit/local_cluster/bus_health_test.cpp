@@ -31,7 +31,7 @@ class BusHealthTest : public testing::Test {
 TEST_F(BusHealthTest, AWorkingEntryHasARowAndNeedsNoAttention) {
   EXPECT_EQ(kinds(), "");
   EXPECT_THAT(health().bus.entries.at(1),
-              testing::ElementsAre("ipc:///bus", "scans", "-", "2 PUB", "0", "0", "0.0 s", "0", "0",
+              testing::ElementsAre("ipc:///bus", "scans", "-", "2 PUB", "0", "0", "-", "0", "0",
                                    "listening"));
 }
 

@@ -16,6 +16,12 @@ std::string reader_text(const FrontReport::Entry& entry) {
   return entry.subscriber.empty() ? "-" : "subscriber " + config::as_typed(entry.subscriber);
 }
 
+// The lag is that of connected readers, so a 0 without any would look like a promise.
+std::string reader_lag_text(const FrontReport::Entry& entry) {
+  const auto has = [&entry](const char* type) { return entry.connections.contains(type); };
+  return has("SUB") || has("XSUB") || has("PULL") || has("REP") ? span_text(entry.lag_s) : "-";
+}
+
 std::string entry_state_text(const FrontReport& front, const FrontReport::Entry& entry) {
   if (front.state != FrontReport::State::running) return "unknown";
   std::string text = entry.is_paused ? "NOT reading" : config::as_typed(entry.state);
@@ -76,12 +82,11 @@ Health::Table entry_table(const BusReport& report) {
       std::uint64_t refused = 0;
       for (const auto& [reason, count] : entry.refused_messages) refused += count;
       const std::string where = front.http.empty() ? "" : " of " + front.http;
-      table.push_back({config::address_as_typed(entry.address) + where, config::as_typed(entry.topic),
-                       reader_text(entry),
-                       entry.connections.empty() ? "-" : counts_text(entry.connections),
-                       std::to_string(entry.stored), std::to_string(entry.delivered),
-                       span_text(entry.lag_s), std::to_string(entry.pauses),
-                       std::to_string(refused), entry_state_text(front, entry)});
+      table.push_back(
+          {config::address_as_typed(entry.address) + where, config::as_typed(entry.topic),
+           reader_text(entry), entry.connections.empty() ? "-" : counts_text(entry.connections),
+           std::to_string(entry.stored), std::to_string(entry.delivered), reader_lag_text(entry),
+           std::to_string(entry.pauses), std::to_string(refused), entry_state_text(front, entry)});
     }
   }
   return table.size() > 1 ? table : Health::Table();

@@ -118,14 +118,14 @@ export class Cluster {
 
   // The rows of the table in `paxledger status`, without its titles.
   get zeromqEntries() { return this.#health.entries?.slice(1) ?? []; }
+  get zeromqNotes() { return (this.#health.upkeep ?? []).filter(({topic}) => topic === "zeromq").map(({text}) => text); }
 
   // The lines of `paxledger status` on history, scrub and backup. Lost ranges are in the warning.
   describeUpkeep() {
-    const lines = (this.#health.upkeep ?? []).filter(({topic}) => topic !== "lost");
+    const lines = (this.#health.upkeep ?? []).filter(({topic}) => topic !== "lost" && topic !== "zeromq");
     const entries = this.zeromqEntries.length;
-    if (entries) lines.unshift({topic: "zeromq", text: entries === 1 ? "1 entry" : `${entries} entries`});
-    const title = topic => topic === "zeromq" ? "ZeroMQ" : topic[0].toUpperCase() + topic.slice(1);
-    return lines.map(({topic, text}) => `${title(topic)}: ${text}`).join(" · ");
+    if (entries) lines.unshift({topic: "ZeroMQ", text: entries === 1 ? "1 entry" : `${entries} entries`});
+    return lines.map(({topic, text}) => `${topic[0].toUpperCase()}${topic.slice(1)}: ${text}`).join(" · ");
   }
 
   // What is going on, in two plain sentences.

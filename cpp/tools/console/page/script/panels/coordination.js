@@ -6,7 +6,7 @@ import {format, formatSpan} from "../words.js";
 const OVERVIEW_MS = 1000;    // how often the open sheet asks: a renewal changes no key, so no watch tells of it
 const COUNTDOWN_MS = 100;
 const ENTRY_COLUMNS = ["entry", "topic", "reader", "connections", "stored", "delivered", "lag", "pauses", "refused", "state"];
-const PRUNING_TEXTS = {safe: "", near: "about to reach it", overtaken: "has passed it"};
+const PRUNING_TEXTS = {safe: "", near: "is near", overtaken: "has passed"};
 
 export class CoordinationPanel {
   #prefix = h("input", {placeholder: "prefix", "aria-label": "Prefix", spellcheck: "false", autocomplete: "off",
@@ -19,6 +19,7 @@ export class CoordinationPanel {
                         "There are no topics.");
   #subscribers = new Listing("Subscribers", ["topic", "subscriber", "behind", "oldest", "reader", "pruning"], "");
   #entries = new Listing("ZeroMQ", ENTRY_COLUMNS, "");
+  #entryNotes = h("p", {class: "notes"});
   #leases = new Listing("Leases", ["lease", "keys", "owner", "time left", ""], "There are no leases.");
   #leaseRows = new Map();    // id → LeaseRow
   #isReading = false;
@@ -31,6 +32,7 @@ export class CoordinationPanel {
   constructor(cluster, send) {
     this.cluster = cluster;
     this.send = send;
+    this.#entries.view.append(this.#entryNotes);
   }
 
   get #isOpen() { return this.view.matches(":popover-open"); }
@@ -40,6 +42,7 @@ export class CoordinationPanel {
     const rows = this.cluster.zeromqEntries;
     this.#entries.view.hidden = !rows.length;
     this.#entries.showTexts(rows);
+    setText(this.#entryNotes, this.cluster.zeromqNotes.join("\n"));
   }
 
   // Also ends the timers of a sheet that was taken out of the page, which has no event.
