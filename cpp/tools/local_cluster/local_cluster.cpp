@@ -240,6 +240,7 @@ Result<std::size_t> LocalCluster::down() {
     RETURN_IF_ERROR(check_identity(node));
     running.insert(node);
   }
+  warn_of_unstored_messages();
   // Fronts first, so that they can close their sessions. One that stays must not keep the nodes up.
   const auto fronts_ended = companions().stop(false);
   RETURN_IF_ERROR(end(running, false));

@@ -250,6 +250,8 @@ class LocalCluster {
   [[nodiscard]] Supervisor companions() const;
   [[nodiscard]] Supervisor companions(std::vector<CompanionKind> kinds) const;
   Result<void> heal_zeromq(Duration timeout);
+  // Call it before the ZeroMQ front is told to end.
+  void warn_of_unstored_messages() const;
   // Waits for a node that was told to end, e.g. by a stop() that was interrupted.
   Result<void> finish_stop(NodeId node);
   // Which processes of this object have ended since the last call, how, and what they wrote last.

@@ -62,6 +62,7 @@ Result<bool> LocalCluster::restart_all(Duration timeout) {
   if (const auto restarted = restart_nodes(reports, left, timeout); !restarted) {
     return explain_failure(restarted.error(), reports, left);
   }
+  warn_of_unstored_messages();
   RETURN_IF_ERROR(companions().restart(timeout));
   warn_of_unapplied_edits(survey);
   return true;

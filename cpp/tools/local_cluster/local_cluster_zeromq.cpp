@@ -7,6 +7,7 @@
 #include <cstring>
 
 #include "base/try.hpp"
+#include "tools/local_cluster/bus/bus_words.hpp"
 #include "tools/local_cluster/companions/supervisor.hpp"
 #include "tools/local_cluster/companions/zeromq_front.hpp"
 #include "tools/local_cluster/edits/survey.hpp"
@@ -34,6 +35,20 @@ pid_t LocalCluster::zeromq_pid() const {
   return process && process->state() != ProcessState::stopped ? process->pid : 0;
 }
 
+void LocalCluster::warn_of_unstored_messages() const {
+  if (zeromq_state() != ProcessState::running) return;
+  const FrontReport front = ask_front(configuration_.zeromq_socket());
+  std::uint64_t bytes = 0;
+  for (const FrontReport::Entry& entry : front.entries) {
+    if (entry.buffered_s > 1 || !front.cluster_problem.empty()) bytes += entry.buffered_bytes;
+  }
+  if (bytes == 0) return;
+  tell(
+      fmt::format("warning: the ZeroMQ front holds {} of messages that the cluster has not taken. "
+                  "They are lost unless it takes them now; the front's log will tell",
+                  volume_text(bytes)));
+}
+
 Result<void> LocalCluster::signal_zeromq(int number) {
   const auto pid_file = zeromq_pid_file(configuration_);
   auto process = read_pid_file(pid_file);
@@ -48,6 +63,7 @@ Result<void> LocalCluster::signal_zeromq(int number) {
     if (number == SIGTERM) return {};
     return Error{ErrorCode::bad_request, "the ZeroMQ front is not running"};
   }
+  if (number == SIGTERM) warn_of_unstored_messages();
   if (number == SIGTERM || number == SIGKILL) {
     process->stopping = true;
     (void)write_pid_file(pid_file, *process);  // A full disk must not prevent a stop.
@@ -75,6 +91,7 @@ Result<void> LocalCluster::restart_zeromq(Duration timeout) {
   Survey survey;
   ASSIGN_OR_RETURN(control, take_control(survey));
   RETURN_IF_ERROR(check_has_zeromq(configuration_));
+  warn_of_unstored_messages();
   return companions({zeromq_front_kind()}).restart(timeout);
 }
 

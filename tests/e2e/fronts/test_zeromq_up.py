@@ -1,5 +1,6 @@
 """How `up`, `restart` and `down` run the ZeroMQ front, and what `status` and its metrics show."""
 
+import errno
 import itertools
 import json
 import re
@@ -25,7 +26,8 @@ class Bus:
     def __init__(self, cluster, settings):
         self.cluster = cluster
         self.plain = cluster.config.read_text() + settings
-        self.addresses = [f"tcp://127.0.0.1:{cluster.take_port()}" for _ in range(2)]
+        self.ports = [cluster.take_port() for _ in range(2)]
+        self.addresses = [f"tcp://127.0.0.1:{port}" for port in self.ports]
         self.http = f"127.0.0.1:{cluster.take_port()}"
 
     def write(self, *entries):
@@ -49,6 +51,11 @@ class Bus:
 
     def users(self):
         return self.cluster.json("user", "list")["users"]
+
+    def rights(self):
+        """Return those of all users, once the front has shown that it may write."""
+        assert publish(self.addresses[0], b"hello")
+        return [(each["name"], each["role"], each["prefix"]) for each in self.users()]
 
 
 @pytest.fixture
@@ -112,7 +119,7 @@ def test_the_reference_names_each_field_and_metric_of_the_front(make_bus):
 def test_a_restart_loses_nothing_of_a_pub_socket(make_bus):
     bus = make_bus({"topic": "scans"}, size=3)
     bus.cluster.json("up")
-    sent, is_done, pids = [], threading.Event(), {bus.front()["pid"]}
+    sent, refused, is_done, pids = [], [], threading.Event(), {bus.front()["pid"]}
     with zmq.Context() as context, context.socket(zmq.XPUB) as publisher:
         publisher.connect(bus.addresses[0])
         assert publisher.poll(60_000), "the front subscribes"
@@ -121,6 +128,9 @@ def test_a_restart_loses_nothing_of_a_pub_socket(make_bus):
             for number in itertools.count():
                 publisher.send(b"%d" % number)
                 sent.append(b"%d" % number)
+                with socket.socket() as probe:
+                    if probe.connect_ex(("127.0.0.1", bus.ports[0])) == errno.ECONNREFUSED:
+                        refused.append(number)
                 if is_done.wait(0.002):
                     return
 
@@ -137,16 +147,18 @@ def test_a_restart_loses_nothing_of_a_pub_socket(make_bus):
 
             def stored():
                 changes = db.history(prefix="scans#topic/message/")
-                return [each.value for each in reversed(list(changes)) if each.kind == "put"]
+                return [
+                    each.value for each in sorted(changes, key=lambda each: each.key) if each.value
+                ]
 
             wait_until("the last one is stored", lambda: sent[-1] in stored(), 60, 0.2)
             assert stored() == sent
-    assert len(pids) == 3
+    assert len(pids) == 3 and not refused, "a front listens at all times"
 
 
 def test_a_taken_port_fails_up_and_restart_and_all_else_keeps_running(make_bus):
     bus = make_bus({"topic": "scans"}, {"topic": "jobs"})
-    with socket.create_server(("127.0.0.1", int(bus.addresses[1].rpartition(":")[2]))):
+    with socket.create_server(("127.0.0.1", bus.ports[1])):
         refused = bus.cluster.command("up")
         assert refused.returncode == OTHER and f"{bus.addresses[1]} (topic jobs)" in refused.stderr
         bus.cluster.json("put", "a", "1")
@@ -169,21 +181,20 @@ def test_a_wrong_entry_starts_nothing(make_bus):
     assert not bus.cluster.data_dir.exists()
 
 
-def test_the_user_of_the_front_follows_edits_a_removal_and_a_restore(make_bus):
-    bus = make_bus({"topic": "lab/scans"}, with_keys=True)
+def test_the_user_of_the_front_has_the_least_rights_for_its_entries(make_bus):
+    bus = make_bus({"topic": "lab/scans"}, {"topic": "lab/jobs"}, with_keys=True)
+    bus.cluster.json("up", "--new")
+    assert bus.rights() == [("zeromq@node-1", "write", "lab/")]
+    bus.write({"topic": "other"})
+    bus.cluster.json("fault", "restart", "zeromq")
+    assert bus.rights() == [("zeromq@node-1", "write", "other#")]
+
+
+@pytest.mark.long
+def test_a_restore_does_not_bring_back_a_removed_user_of_the_front(make_bus):
+    bus = make_bus({"topic": "scans"}, with_keys=True)
     cluster = bus.cluster
-
-    def rights():
-        assert publish(bus.addresses[0], b"hello")
-        return [(each["name"], each["role"], each["prefix"]) for each in bus.users()]
-
     cluster.json("up", "--new")
-    assert rights() == [("zeromq@node-1", "write", "lab/scans#")]
-    for topics, prefix in ((["lab/scans", "lab/jobs"], "lab/"), (["other"], "other#")):
-        bus.write(*({"topic": each} for each in topics))
-        cluster.json("fault", "restart", "zeromq")
-        assert rights() == [("zeromq@node-1", "write", prefix)]
-
     (leaked,) = bus.users()
     cluster.json("backup", cluster.root / "backup")
     cluster.json("user", "remove", leaked["name"])
@@ -191,7 +202,7 @@ def test_the_user_of_the_front_follows_edits_a_removal_and_a_restore(make_bus):
     cluster.json("down")
     shutil.rmtree(cluster.data_dir / "node-1")
     cluster.json("restore", cluster.root / "backup")
-    assert rights() == [("zeromq@node-1", "write", "other#")]
+    assert bus.rights() == [("zeromq@node-1", "write", "scans#")]
     assert bus.users()[0]["key"] != leaked["key"]
 
 
@@ -243,7 +254,7 @@ def test_status_names_the_topic_whose_group_fills_the_data(make_bus):
         assert "group idle without workers" in bus.await_problem("topic_fills_data")
         wait_until("it stops reading", lambda: bus.front()["entries"][0]["paused"], 60)
         assert "NOT reading" in bus.cluster.command("status").stdout
-    bus.cluster.json("fault", "kill", "zeromq")
+    assert "that the cluster has not taken" in bus.cluster.command("down").stderr
 
 
 @pytest.mark.long

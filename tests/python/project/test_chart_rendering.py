@@ -86,12 +86,17 @@ def test_only_the_named_peers_reach_the_ports_of_the_zeromq_front():
 def test_the_container_of_the_zeromq_front_serves(make_cluster, tmp_path):
     """It runs the container's command, with other folders and ports."""
     topic = "a: $(b) 'c\" %s"
-    objects = render(f"--set-literal=zeromq.entries[0].topic={topic}", parts=ZEROMQ)
+    objects = render(
+        f"--set-literal=zeromq.entries[0].topic={topic}",
+        parts=f"{ZEROMQ},zeromq.entries[0].subscriber=archive",
+    )
     (front,) = objects["Deployment", "ledger-zeromq"]["spec"]["template"]["spec"]["containers"]
     cluster = make_cluster(1, with_keys=True).start()
     secrets, token = tmp_path / "secrets", "0123456789abcdef"
     secrets.mkdir()
-    (secrets / "credentials").write_bytes(cluster.add_user("zeromq", "--role=write").read_bytes())
+    (secrets / "credentials").write_bytes(
+        cluster.add_user("zeromq", "--role=write", "--prefix=a").read_bytes()
+    )
     (secrets / "http.token").write_text(token)
     entry, http = (f"127.0.0.1:{cluster.take_port()}" for _ in range(2))
     settings = front["env"][0]["value"].replace("$$", "$")
@@ -106,7 +111,7 @@ def test_the_container_of_the_zeromq_front_serves(make_cluster, tmp_path):
             (served,) = json.loads(fetch(http, "/status", token)[1])["entries"]
             assert served["topic"] == topic
             status = subprocess.check_output([COMMAND, "status"], cwd=secrets, text=True)
-            assert f"tcp://{entry}" in status
+            assert f"tcp://{entry}" in status and "\narchive " in status
         finally:
             process.terminate()
 

@@ -29,7 +29,8 @@ Result<std::string> read_front_token(const std::string& file) {
 }  // namespace
 
 void add_bus_options(Command& command, BusArguments& arguments) {
-  command.option("--zeromq", arguments.fronts, "Also show the ZeroMQ front with this --http address")
+  command
+      .option("--zeromq", arguments.fronts, "Also show the ZeroMQ front with this --http address")
       .shown_as("HOST:PORT");
   command.option("--zeromq-token-file", arguments.token_file, "The token of those fronts")
       .shown_as("FILE")
@@ -42,8 +43,8 @@ Result<local_cluster::BusReport> read_bus(const Connection& connection,
                                           const BusArguments& arguments,
                                           const local_cluster::Health& health) {
   ASSIGN_OR_RETURN(token, read_front_token(arguments.token_file));
-  auto report = local_cluster::read_topics(*connection.client, health, history_age(connection));
-  if (connection.configuration) report.fronts = local_cluster::ask_fronts(*connection.configuration);
+  std::vector<local_cluster::FrontReport> fronts;
+  if (connection.configuration) fronts = local_cluster::ask_fronts(*connection.configuration);
   for (const std::string& text : arguments.fronts) {
     const auto address = net::parse_address(text.substr(text.starts_with("http://") ? 7 : 0));
     if (!address) {
@@ -51,9 +52,10 @@ Result<local_cluster::BusReport> read_bus(const Connection& connection,
                    fmt::format("--zeromq: expected an address such as 127.0.0.1:7190, but {}",
                                address.error().message)};
     }
-    report.fronts.push_back(local_cluster::ask_front(*address, token));
+    fronts.push_back(local_cluster::ask_front(*address, token));
   }
-  return report;
+  return local_cluster::read_topics(*connection.client, health, history_age(connection),
+                                    std::move(fronts));
 }
 
 bool all_fronts_run(const local_cluster::BusReport& report) {

@@ -1,7 +1,10 @@
 #include "tools/local_cluster/bus/bus_report.hpp"
 
 #include <algorithm>
+#include <set>
+#include <utility>
 
+#include "base/try.hpp"
 #include "client/coordination/topics.hpp"
 #include "client/keys/scan.hpp"
 #include "tools/local_cluster/companions/zeromq_front.hpp"
@@ -49,10 +52,37 @@ void measure_topics(client::Client& client, BusReport& report) {
   }
 }
 
-// A node of an old release has no topics, and a user with a prefix may not list them all.
-std::string reason_to_report(const Error& error) {
-  const bool is_expected = error.code == ErrorCode::unauthorized || client::is_too_old(error);
-  return is_expected ? "" : error.message;
+// Adds the topics whose keys begin with the prefix of the query, and their subscribers.
+Result<void> add_topics_of(client::Client& client, const client::SubscriberQuery& query,
+                           BusReport& report) {
+  ASSIGN_OR_RETURN(page, client::await<Result<kv::TopicPage>>([&](const auto& done) {
+                     client::list_topics(client, query.prefix, bus_call(), done, kTopicPagesMax);
+                   }));
+  report.topics.insert(report.topics.end(), page.topics.begin(), page.topics.end());
+  if (page.topics.empty()) return {};
+  if (!page.next.empty())
+    return Error{ErrorCode::too_large, "there are too many; see `paxledger topic`"};
+  using Listing = Result<std::vector<client::SubscriberStatus>>;
+  ASSIGN_OR_RETURN(listed, client::await<Listing>([&](const auto& done) {
+                     client::list_subscribers(client, query, bus_call(), done);
+                   }));
+  report.subscribers.insert(report.subscribers.end(), listed.begin(), listed.end());
+  return {};
+}
+
+Result<void> add_visible_topics(client::Client& client, std::optional<Duration> history,
+                                BusReport& report) {
+  auto all = add_topics_of(client, {"", history}, report);
+  if (all || client::is_too_old(all.error())) return {};
+  if (all.error().code != ErrorCode::unauthorized) return all;
+  std::set<std::string> prefixes;
+  for (const FrontReport& front : report.fronts) {
+    for (const auto& entry : front.entries) prefixes.insert(kv::TopicKeys(entry.topic).prefix);
+  }
+  for (const std::string& prefix : prefixes) {
+    RETURN_IF_ERROR(add_topics_of(client, {prefix, history}, report));
+  }
+  return {};
 }
 
 }  // namespace
@@ -66,40 +96,22 @@ std::vector<FrontReport> ask_fronts(const config::Configuration& configuration) 
   return {ask_front(address, token ? *token : "")};
 }
 
-BusReport read_topics(client::Client& client, const Health& health,
-                      std::optional<Duration> history) {
-  BusReport report;
+BusReport read_topics(client::Client& client, const Health& health, std::optional<Duration> history,
+                      std::vector<FrontReport> fronts) {
+  BusReport report{.fronts = std::move(fronts)};
   const bool is_full = has_problem(health, "data_full");
-  if (health.takes_writes != true && !(is_full && health.working.size() > health.voters.size() / 2)) {
-    return report;
+  const bool has_majority = health.working.size() > health.voters.size() / 2;
+  if (health.takes_writes != true && !(is_full && has_majority)) return report;
+  if (const auto added = add_visible_topics(client, history, report); !added) {
+    report.error = added.error().message;
   }
-  auto page = client::await<Result<kv::TopicPage>>(
-      [&](const auto& done) { client::list_topics(client, "", bus_call(), done, kTopicPagesMax); });
-  if (!page) return {.error = reason_to_report(page.error())};
-  report.topics = std::move(page->topics);
-  if (report.topics.empty()) return report;
   if (is_full || has_problem(health, "data_near_limit")) measure_topics(client, report);
-  if (!page->next.empty()) {
-    report.error = "there are too many; see `paxledger topic`";
-    return report;
-  }
-  auto subscribers =
-      client::await<Result<std::vector<client::SubscriberStatus>>>([&](const auto& done) {
-        client::list_subscribers(client, {.history = history}, bus_call(), done);
-      });
-  if (subscribers) {
-    report.subscribers = std::move(*subscribers);
-  } else {
-    report.error = reason_to_report(subscribers.error());
-  }
   return report;
 }
 
 BusReport read_bus(const config::Configuration& configuration, client::Client& client,
                    const Health& health) {
-  BusReport report = read_topics(client, health, configuration.history.age_max);
-  report.fronts = ask_fronts(configuration);
-  return report;
+  return read_topics(client, health, configuration.history.age_max, ask_fronts(configuration));
 }
 
 }  // namespace paxledger::local_cluster

@@ -29,10 +29,12 @@ struct BusReport {
 // Asks the front of this machine, or the one at the `zeromq_http` of a user's credentials.
 [[nodiscard]] std::vector<FrontReport> ask_fronts(const config::Configuration& configuration);
 
-// Reads all but the fronts, unless `health` shows that the cluster would not answer. `history` is
-// that setting, if it is a known duration. Each request waits for two seconds at most.
+// Reads the rest, unless `health` shows that the cluster would not answer. A user who may not list
+// all topics gets those of the `fronts`. `history` is that setting, if it is a known duration. Each
+// request waits for two seconds at most.
 [[nodiscard]] BusReport read_topics(client::Client& client, const Health& health,
-                                    std::optional<Duration> history);
+                                    std::optional<Duration> history,
+                                    std::vector<FrontReport> fronts = {});
 
 // Does both.
 [[nodiscard]] BusReport read_bus(const config::Configuration& configuration, client::Client& client,
