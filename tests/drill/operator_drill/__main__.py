@@ -16,6 +16,7 @@ from .shell import ISOLATE, Setup
 from .steps import STEPS
 
 ROOT = Path(__file__).resolve().parents[3]
+PYTHON = ROOT / ".venv/bin/python"
 LAST_RELEASE = "ed69d5f"
 
 
@@ -73,7 +74,10 @@ def _prepare(options: argparse.Namespace, upgrades: bool) -> Setup:
         last = Path(built.stdout.strip())
     if upgrades and not os.access(last / "paxledgerd", os.X_OK):
         raise OSError(f"{last} lacks paxledgerd")
-    return Setup(options.programs.resolve(), (last or options.programs).resolve(), options.patience)
+    if not PYTHON.exists():
+        raise OSError(f"there is no {PYTHON}, which needs pyzmq; run scripts/internal/venv")
+    programs = options.programs.resolve()
+    return Setup(programs, (last or programs).resolve(), options.patience, PYTHON)
 
 
 def main() -> int:

@@ -153,6 +153,11 @@ def check_jobs(drill: Drill) -> None:
         job.finished = now.revision
 
 
+def check_bus(drill: Drill) -> None:
+    """Each message of the ZeroMQ programs has arrived once, unless a documented cause applies."""
+    drill.bus.check(drill.model, drill.name("check"))
+
+
 CHECKS = (
     check_data,
     check_history,
@@ -160,5 +165,6 @@ CHECKS = (
     check_access,
     check_front,
     check_erased,
+    check_bus,
     check_jobs,
 )

@@ -9,11 +9,12 @@ import json
 import random
 from collections.abc import Iterator
 
+from .bus import Bus
 from .cluster import Cluster
 from .model import Backup, Change, Job, Model, Moment
 from .shell import Shell
 
-USERS = ("app", "front")
+USERS = ("app", "front", "bus")
 AS_ROOT = "etcd_as root example"
 
 
@@ -28,6 +29,7 @@ class Drill:
     def __init__(self, shell: Shell, is_old: bool, front_has_prefix: bool) -> None:
         self.shell = shell
         self.cluster = Cluster(shell, is_old)
+        self.bus = Bus(shell)
         self.front_has_prefix = front_has_prefix
         self.model = Model()
         self.random = random.Random()
@@ -45,11 +47,12 @@ class Drill:
         return f"{stem}-{next(self._numbers)}"
 
     def set_up(self, history: str) -> None:
-        """Start the cluster, with its users, topics, front and worker."""
+        """Start the cluster, with its users, topics, fronts, worker and ZeroMQ programs."""
         self.cluster.found(history)
         for user in USERS:
             self.add_user(user)
         self.shell.run("eventually app topic jobs --add-group workers --until-acked")
+        self.bus.set_up()
         self.connect("m1")
         for user, role in ("root", "root"), ("alice", "clerk"):
             self.shell.run(f"etcd auth/user/add {etcd_request(name=user, password='example')}")
@@ -66,7 +69,8 @@ class Drill:
     def add_user(self, user: str) -> None:
         """Add a user of Paxledger. Its clients get the credentials from connect()."""
         file = f"{self.name(user)}.credentials"
-        prefix = " --prefix app/" if user == "front" and self.front_has_prefix else ""
+        prefixes = {"bus": "bus/", "front": "app/" if self.front_has_prefix else ""}
+        prefix = f" --prefix {prefixes[user]}" if prefixes.get(user) else ""
         self.shell.run(f"on m1 user add {user} --role write{prefix} >{file}")
         self.shell.run(f"cp {file} {user}.credentials")
         self.model.facts.credentials[user] = file
@@ -96,13 +100,15 @@ class Drill:
         self.old_tokens.append(file)
 
     def connect(self, machine: str) -> None:
-        """Start the front and the worker, with the list of nodes that a machine has."""
+        """Start the fronts and the worker, with the list of nodes that a machine has."""
         self.shell.run(f"update_credentials {machine}")
         self.shell.run("start_worker && start_front")
+        self.bus.start_fronts()
 
     def disconnect(self) -> None:
-        """Stop the front and the worker."""
+        """Stop the fronts and the worker."""
         self.shell.run("stop front && stop worker")
+        self.bus.end_fronts("stop")
 
     def mark(self) -> Moment:
         """Make the present a moment."""
@@ -148,7 +154,7 @@ class Drill:
 
     @contextlib.contextmanager
     def traffic(self) -> Iterator[None]:
-        """Let clients write, publish and use the front meanwhile. No request may fail."""
+        """Let clients write, publish and use the fronts meanwhile. No request may fail."""
         self.shell.run(f"start_writer {self.name('live')} {self.model.facts.password}")
         yield
         self.shell.run("stop_writer")

@@ -5,6 +5,8 @@ from __future__ import annotations
 import copy
 from dataclasses import dataclass, field
 
+from accounting.record import Stored
+
 
 @dataclass(frozen=True, order=True)
 class Change:
@@ -62,6 +64,7 @@ class Model:
     moments: list[Moment] = field(default_factory=list)  # The history reaches back to the first.
     pruned: Moment | None = None  # the newest that is gone
     first_block: int = 1
+    bus_messages: dict[str, list[Stored]] = field(default_factory=dict)  # as last accounted for
 
     def data(self, revision: int | None = None) -> dict[str, str]:
         """Return the keys and values at a revision, or the present ones."""
@@ -96,6 +99,8 @@ class Model:
             is_finished = job.finished is not None and job.finished <= at.revision
             if job.published <= at.revision and not is_finished:
                 model.jobs[name] = Job(0, job.due_us, must_run=False)
+        for topic, messages in self.bus_messages.items():
+            model.bus_messages[topic] = [each for each in messages if each.number <= at.revision]
         return model
 
 

@@ -2,7 +2,8 @@
 # What an operator and the clients type. The drill sources this file, and so does the script of a failure.
 #
 # The shell has its own network, mounts and processes. Machine N is the folder mN with a file system of its own, and the
-# address 10.0.0.N on loopback. The caller sets PROGRAMS, LAST_RELEASE and PATIENCE. No function relies on `set -e`.
+# address 10.0.0.N on loopback. The caller sets PROGRAMS, LAST_RELEASE, PATIENCE and ZEROMQ_PROGRAM.
+# No function relies on `set -e`.
 
 export PATH=$PROGRAMS:$PATH:/usr/sbin:/sbin XDG_STATE_HOME=$PWD/state TMPDIR=$PWD LC_ALL=C
 umask 077
@@ -55,7 +56,7 @@ crash() {
 # ---- machines
 
 make_machines() {
-  mkdir logs m1 m2 m3 && ip link set lo up || return
+  mkdir logs zeromq m1 m2 m3 && ip link set lo up || return
   local machine
   for machine in m1 m2 m3; do
     ip address add "10.0.0.${machine#m}/32" dev lo || return
@@ -309,6 +310,8 @@ keep_writing() {
     reply=$(etcd_as alice "$2" kv/put "{\"key\":\"$(printf %s "$key" | base64)\",\"value\":\"$(printf %s "$1-$i" | base64)\"}") || return
     echo "etcd $key $1-$i $reply" >>acknowledged
 
+    send_zeromq "$1-$i" || return
+
     before=${EPOCHREALTIME/./}
     if ((i % 2)); then
       reply=$(app publish jobs "$1-$i") || fail "publish: $reply" || return
@@ -344,6 +347,58 @@ jobs_are_done() {
   local topic
   topic=$(app topic jobs)
   [[ $topic == *'"messages":0,"delayed":0,'* ]] || fail "jobs are left: $topic"
+}
+
+# ---- ZeroMQ
+
+# start_zeromq TOPIC PORT OPTION…: runs a front with one entry, and waits until it listens.
+start_zeromq() {
+  launch "zeromq-$1" paxledger zeromq -f bus.credentials "bus/$1" --bind "tcp://127.0.0.1:$2" "${@:3}"
+  eventually is_listening "$2"
+}
+
+is_listening() {
+  [[ $(ss -Hltn "sport = :$1") ]] || fail "nothing listens at port $1"
+}
+
+# start_program TOPIC TYPE PORT: runs a plain pyzmq program. Its input is a named pipe that it keeps open itself.
+start_program() {
+  [[ -p zeromq/$1-$2.in ]] || mkfifo "zeromq/$1-$2.in" && launch "$1-$2" run_program "$@"
+}
+
+run_program() {
+  exec "${ZEROMQ_PROGRAM[@]}" "$2" "tcp://127.0.0.1:$3" <>"zeromq/$1-$2.in" >>"zeromq/$1-$2.out"
+}
+
+hex() {
+  printf %s "$1" | od -An -v -tx1 | tr -d ' \n'
+}
+
+# send_zeromq LABEL: each PUSH sends the label and the frame 01, and each REQ the label and 02.
+send_zeromq() {
+  local label pipe
+  label=$(hex "$1")
+  for pipe in zeromq/*.in; do
+    case $pipe in
+      *-push.in) echo "$label,01" >"$pipe" ;;
+      *-req.in) echo "$label,02" >"$pipe" ;;
+    esac
+  done
+}
+
+# zeromq_has_passed LABEL: succeeds if each program has sent or received a message with this label.
+zeromq_has_passed() {
+  local label output
+  label=$(hex "$1")
+  for output in zeromq/*.out; do
+    [[ ! -e $output ]] || grep -q " $label," "$output" || fail "$output lacks the message $1" || return
+  done
+}
+
+zeromq_gaps_are() {
+  local report
+  report=$(curl -sS http://127.0.0.1:7400/status)
+  [[ $report == *"\"gaps\":$1"[!0-9]* ]] || fail "the front does not count $1 gaps: $report"
 }
 
 # ---- a full queue

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 FUNCTIONS = Path(__file__).resolve().with_name("operator.sh")
+ZEROMQ_PROGRAM = FUNCTIONS.parents[2] / "zeromq/programs/python/peer.py"
 # The shell is the first process of its namespace, so all others end with it.
 ISOLATE = "unshare --map-root-user --net --mount --pid --fork --kill-child --mount-proc"
 
@@ -28,6 +29,7 @@ class Setup:
     programs: Path
     last_release: Path
     patience_s: int
+    python: Path  # has pyzmq
 
 
 @dataclass(frozen=True)
@@ -53,6 +55,7 @@ class Shell:
             bufsize=0,
         )
         self._journal = folder / "commands.log"
+        self.patience_s = setup.patience_s
         self._limit_s = 3 * setup.patience_s + 120
         self._lines: list[str] = []
         self._question = ""
@@ -61,6 +64,7 @@ class Shell:
         self.run(f"PROGRAMS={shlex.quote(str(setup.programs))}")
         self.run(f"LAST_RELEASE={shlex.quote(str(setup.last_release))}")
         self.run(f"PATIENCE={setup.patience_s}")
+        self.run(f"ZEROMQ_PROGRAM=({shlex.join([str(setup.python), str(ZEROMQ_PROGRAM)])})")
         self.run(f"source {shlex.quote(str(FUNCTIONS))}")
 
     def run(self, line: str) -> str:

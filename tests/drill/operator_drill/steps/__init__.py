@@ -1,4 +1,4 @@
-"""All steps. Each begins and ends with three nodes, the front and the worker running."""
+"""All steps. Each begins and ends with three nodes, the fronts and the worker running."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from ..drill import Drill
-from . import absence, damage, disasters, full_queue, hangs, leaders, machines, routine
+from . import absence, damage, disasters, full_queue, hangs, leaders, machines, routine, zeromq
 
 
 @dataclass(frozen=True)
@@ -44,4 +44,5 @@ STEPS = {
     "undo": Step(routine.undo, 2, suits_last_release=True),
     "upgrade": Step(machines.upgrade, 0),  # A plan that has it begins with the last release.
     "verify": Step(routine.verify, 1, suits_last_release=True),
+    "zeromq": Step(zeromq.zeromq, 2, suits_last_release=True),
 }

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 
-from ..checks import check_jobs, expect
+from ..checks import check_bus, check_jobs, expect
 from ..cluster import MACHINES, others
 from ..drill import Drill
 from ..model import Backup, Moment
@@ -106,16 +106,19 @@ def _change_accounts_around_a_write(drill: Drill) -> Moment:
     """Return the revision before the write. It has the first change, which takes no revision."""
     check_jobs(drill)
     drill.shell.run("stop worker")
+    drill.bus.end_fronts("stop")
     marked = drill.mark()
     drill.change_accounts()
     drill.model.moments[-1] = drill.model.moment(marked.name, marked.revision)
     drill.deploy()
     drill.change_accounts()
     drill.shell.run("start_worker")
+    drill.bus.start_fronts()
     return drill.model.moments[-1]
 
 
 def _restore(drill: Drill, chosen: Backup, at: Moment | None) -> None:
+    check_bus(drill)
     check_jobs(drill)
     drill.keep_token("root", "example")
     drill.disconnect()
@@ -137,6 +140,7 @@ def recover(drill: Drill) -> None:
     """Lose two machines and an old block of the third, and recover all data from that."""
     survivor = drill.random.choice(MACHINES)
     drill.pass_time(2)
+    check_bus(drill)
     drill.keep_token("root", "example")
     drill.disconnect()
     end = drill.mark()
@@ -154,6 +158,7 @@ def recover(drill: Drill) -> None:
     drill.cluster.grow_from(survivor)
     drill.model = drill.model.successor(end)
     drill.add_user("app")
+    drill.add_user("bus")
     # A user with accounts of its own is kept.
     if not drill.front_has_prefix:
         drill.add_user("front")
@@ -170,6 +175,8 @@ def _check_delays(drill: Drill, machine: str) -> None:
 
 
 def _resume(drill: Drill, machine: str) -> None:
+    drill.shell.run(f"update_credentials {machine}")
+    drill.bus.inherit(drill.model)
     drill.connect(machine)
     drill.mark()
     with drill.traffic():

@@ -25,6 +25,7 @@ def full_queue(drill: Drill) -> None:
     drill.cluster.await_status("m1", '"kind":"data_near_limit"')
     drill.deploy()  # The reserve refuses no other write.
     shell.run("until_full put_ballast")
+    shell.run(f"send_zeromq {drill.name('full')}")  # The front must keep these until there is room.
 
     failing = count // 2
     they_die = drill.random.random() < 0.5

@@ -52,6 +52,7 @@ def lose_all_large(drill: Drill) -> None:
     shell = drill.shell
     shell.run(f"on m1 fault drop all {LOSS}")
     shell.run("launch stuck grow 1")
+    shell.run(f"send_zeromq {drill.name('stuck')}")
     drill.cluster.await_status("m1", '"takes_writes":false', '"kind":"loses_data"')
     shell.run("on m1 fault reconnect all all")
     shell.run("finish stuck")

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 
+from accounting.record import Kind
+
 from ..checks import expect, files_with
 from ..cluster import MACHINES, others
 from ..drill import AS_ROOT, USERS, Drill, etcd_request
@@ -56,6 +58,12 @@ def erase(drill: Drill) -> None:
     drill.erased.append(secret)
 
 
+def prune_everything(drill: Drill) -> None:
+    """Prune the history up to now."""
+    first_block = _prune(drill, "now")
+    note_pruning(drill, drill.mark(), first_block)
+
+
 def _prune(drill: Drill, before: str) -> int:
     """Prune, at times while a node is down. Return the first block that is kept."""
     absent = drill.random.choice(MACHINES)
@@ -72,6 +80,7 @@ def _prune(drill: Drill, before: str) -> int:
 def note_pruning(drill: Drill, oldest: Moment, first_block: int) -> None:
     """Tell the model and the backups that the history before a moment is gone."""
     drill.model.prune(oldest, first_block)
+    drill.bus.note(Kind.PRUNE)
     for backup in drill.backups:
         backup.can_continue &= backup.end.revision > oldest.revision
 

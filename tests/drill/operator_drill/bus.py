@@ -1,0 +1,111 @@
+"""ZeroMQ programs behind the front, and the account of their messages (tests/zeromq/README.md)."""
+
+from __future__ import annotations
+
+import time
+
+from accounting import audit
+from accounting.record import Fault, Frames, Kind, Program, Stored, Topic, parse_event
+from accounting.store import messages_of, replies_of
+
+from .model import Model
+from .shell import Failure, Shell
+
+# Each topic has a front of its own, with this port and these options, and these programs.
+ENTRIES = {
+    "news": (5577, "--subscriber archive --http 127.0.0.1:7400", ("push", "req", "sub")),
+    "tasks": (5578, "--group workers", ("push", "pull")),
+    "calls": (5579, "--group workers", ("req", "rep")),
+}
+# The topics keep all messages, so that a pruned cluster still shows what it has stored.
+KEEP = 1_000_000
+
+
+class Bus:
+    """The programs run for the whole seed. Its account begins again with each new cluster."""
+
+    def __init__(self, shell: Shell) -> None:
+        self._shell = shell
+        # `--programs` may name a release without the front.
+        self._entries = ENTRIES if "zeromq" in shell.probe("paxledger --help").output else {}
+        self._faults: list[Fault] = []
+        self._settled_at = 0.0  # All earlier messages are accounted for.
+        self._began_at = 0.0  # when the present cluster began
+        self._inherited: dict[str, set[Frames]] = {name: set() for name in ENTRIES}
+
+    def set_up(self) -> None:
+        """Create the topics, and start the programs, which wait for their fronts."""
+        for name, (port, _, types) in self._entries.items():
+            self._shell.run(f"app topic bus/{name} --keep {KEEP}")
+            for kind in types:
+                self._shell.run(f"start_program {name} {kind} {port}")
+
+    def start_fronts(self) -> None:
+        """Start the fronts as on a machine without a node."""
+        for name, (port, options, _) in self._entries.items():
+            self._shell.run(f"start_zeromq {name} {port} {options}")
+
+    def end_fronts(self, how: str) -> None:
+        """End the fronts with `stop` or `crash`."""
+        self.note(Kind.FRONT_STOP if how == "stop" else Kind.FRONT_KILL)
+        for name in self._entries:
+            self._shell.run(f"{how} zeromq-{name}")
+
+    def note(self, kind: Kind, program: str = "") -> None:
+        """Record a fault. Its window is the present step."""
+        self._faults.append(Fault(kind, self._settled_at, time.time(), program=program))
+
+    def inherit(self, model: Model) -> None:
+        """Check that a new cluster has the messages of its moment, and leave them out from now."""
+        self._began_at = time.time()
+        for name in self._entries:
+            found, promised = self._scan(name), model.bus_messages.get(name, [])
+            if found != promised:
+                raise Failure(f"bus/{name} has {len(found)} messages, not these {len(promised)}")
+            self._inherited[name] = {message.frames for message in found}
+
+    def check(self, model: Model, label: str) -> None:
+        """Send one more message with each sender, and wait until the account has no violation."""
+        self._faults.append(Fault(Kind.NODES, self._settled_at, self._settled_at))
+        self._shell.run(f"send_zeromq {label} && eventually zeromq_has_passed {label}")
+        deadline = time.monotonic() + self._shell.patience_s
+        while True:
+            topics = [self._read_topic(name, model) for name in self._entries]
+            findings = audit(topics, self._faults)
+            if not findings.violations:
+                break
+            if time.monotonic() > deadline:
+                raise Failure(f"the account of the ZeroMQ messages:\n{findings}")
+            time.sleep(0.25)
+        self._settled_at = time.time()
+        for fault in self._faults:
+            fault.until = min(fault.until, self._settled_at)
+
+    def _scan(self, name: str) -> list[Stored]:
+        return messages_of(self._shell.ask(f"app scan 'bus/{name}#topic/message/'")["items"])
+
+    def _read_topic(self, name: str, model: Model) -> Topic:
+        inherited, oldest = self._inherited[name], model.moments[0]
+        model.bus_messages[name] = self._scan(name)
+        topic = Topic(name, pruned_through=oldest.revision)
+        topic.stored = [each for each in model.bus_messages[name] if each.frames not in inherited]
+        topic.programs = [self._read_program(name, kind) for kind in ENTRIES[name][2]]
+        if topic.of_type("rep"):
+            history = f"app history --prefix 'bus/{name}#reply/' --after {oldest.word}"
+            topic.replies = {
+                number: replies
+                for number, replies in replies_of(self._shell.ask(history)["changes"]).items()
+                if replies[0][1:] not in inherited
+            }
+        return topic
+
+    def _read_program(self, topic: str, kind: str) -> Program:
+        name = f"{topic}-{kind}"
+        lines = (self._shell.view / f"zeromq/{name}.out").read_text().split("\n")[:-1]
+        # A restored cluster may deliver again what had been delivered after its moment.
+        events = [
+            event
+            for event in map(parse_event, lines)
+            if event.time > self._began_at and event.frames not in self._inherited[topic]
+        ]
+        return Program(name, kind, is_named=kind == "sub", events=events)
