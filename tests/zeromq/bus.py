@@ -84,7 +84,7 @@ class Bus:
         self._add("calls", "pyzmq", "dealer", calls)
 
     def _add_others(self) -> None:
-        self._add("blocks", "pyzmq", "pub", "@" + self._entry("blocks", way="connect"), binds=True)
+        self._add("blocks", "pyzmq", "pub", "@" + self._entry("blocks", way="connect"))
         self._add_named("blocks", "node", address=f"ipc://{self.cluster.root}/blocks")
 
         self._add("scans", "bluesky", "pub", self._add_named("scans", "bluesky"))

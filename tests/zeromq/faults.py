@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import json
 import random
 import signal
@@ -126,9 +127,9 @@ def _await_end(bus: Bus, front: Server, stop: Fault) -> None:
         return
     has_reason = any(each.kind is Kind.NODES and each.since == stop.since for each in bus.faults)
     assert code > 0 and has_reason, f"{front.name} ends with {code}: {front.log_file.read_text()}"
-    # It has hung up on its senders at the signal, and has given up now.
-    crash = Fault(Kind.FRONT_KILL, stop.since, stop.struck, text=f"the front exits with {code}")
-    bus.faults.append(crash)
+    # It has hung up on some senders at the signal, and on the others now.
+    crash = bus.note(Kind.FRONT_KILL, f"the front exits with {code}")
+    bus.faults.append(dataclasses.replace(crash, struck=stop.struck))
 
 
 # ---- programs
@@ -234,8 +235,8 @@ def play_long_outage(bus: Bus, seconds: float) -> None:
 
 def _is_paused(bus: Bus) -> bool:
     status = json.loads(bus.cluster.command("status", "-o", "json").stdout)
-    kinds = [each["kind"] for each in status["attention"]]
-    assert "zeromq_paused" in kinds, kinds
+    texts = [each["text"] for each in status["attention"] if each["kind"] == "zeromq_blocked"]
+    assert any("stopped reading" in text for text in texts), status["attention"]
     return True
 
 

@@ -44,7 +44,6 @@ LEASE_ENDS = (Kind.FRONT_PAUSE, Kind.NODES)
 ON_ITS_WAY = Cause("lost: on its way when the front crashed", (Kind.FRONT_KILL,), Reach.NOTICED)
 NEVER_LEFT = Cause("lost: in the queue of a sender that ended", PROGRAM_ENDS, Reach.STRUCK)
 UNCONNECTED = Cause("lost: PUB was not connected", ABSENCES, Reach.OVER)
-NO_FRONT = Cause("lost: no front held the `connect` entry", LEASE_ENDS, Reach.OVER)
 
 # ---- stored, and not received
 NOT_SUBSCRIBED = Cause("missed: a SUB without a name was not connected", ABSENCES, Reach.OVER)

@@ -43,7 +43,6 @@ class Program:
     name: str
     type: str  # of its socket, such as "sub"
     gives_receipts: bool = True  # It speaks ZMTP 3.1.
-    binds: bool = False  # Its entry has `connect`.
     prefix: bytes = b""
     is_named: bool = False  # Its entry has `subscriber`.
     resend: int = 0  # of its entry

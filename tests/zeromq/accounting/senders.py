@@ -31,8 +31,6 @@ def _causes_of_loss(sender: Program) -> list[Cause]:
     found = [causes.ON_ITS_WAY, causes.NEVER_LEFT]
     if sender.type != "push":
         found.append(causes.UNCONNECTED)
-    if sender.binds:
-        found.append(causes.NO_FRONT)
     return found
 
 

@@ -15,6 +15,9 @@ import org.zeromq.ZMQ;
 
 public final class Peer {
   private static final int REPLY_TIMEOUT_MS = 5000;
+  // JeroMQ 0.6 never begins the handshake on a few of its connections, whoever the peer is. It
+  // connects again after this time, which is 30 s by default.
+  private static final int HANDSHAKE_TIMEOUT_MS = 2000;
   private static final HexFormat HEX = HexFormat.of();
 
   private static void report(String event, List<byte[]> frames) {
@@ -44,6 +47,7 @@ public final class Peer {
 
   private static ZMQ.Socket open(ZContext context, SocketType type, String address) {
     ZMQ.Socket socket = context.createSocket(type);
+    socket.setHandshakeIvl(HANDSHAKE_TIMEOUT_MS);
     if (type == SocketType.REQ) {
       socket.setReceiveTimeOut(REPLY_TIMEOUT_MS);
     }
