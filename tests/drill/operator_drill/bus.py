@@ -17,7 +17,8 @@ ENTRIES = {
     "tasks": (5578, "--group workers", ("push", "pull")),
     "calls": (5579, "--group workers", ("req", "rep")),
 }
-# The topics keep all messages, so that a pruned cluster still shows what it has stored.
+# The topics keep all messages. So a pruned cluster still shows what it has stored, and a prune
+# alone costs the subscriber nothing.
 KEEP = 1_000_000
 
 
@@ -32,6 +33,7 @@ class Bus:
         self._settled_at = 0.0  # All earlier messages are accounted for.
         self._began_at = 0.0  # when the present cluster began
         self._inherited: dict[str, set[Frames]] = {name: set() for name in ENTRIES}
+        self._trimmed: set[Frames] = set()  # A topic need not keep these.
 
     def set_up(self) -> None:
         """Create the topics, and start the programs, which wait for their fronts."""
@@ -60,9 +62,23 @@ class Bus:
         self._began_at = time.time()
         for name in self._entries:
             found, promised = self._scan(name), model.bus_messages.get(name, [])
-            if found != promised:
-                raise Failure(f"bus/{name} has {len(found)} messages, not these {len(promised)}")
-            self._inherited[name] = {message.frames for message in found}
+            wrong = [each for each in {*found} ^ {*promised} if not self._is_trimmed(name, each)]
+            if wrong:
+                raise Failure(f"the new cluster differs from its moment in bus/{name}: {wrong[:3]}")
+            self._inherited[name] = {message.frames for message in promised}
+
+    def trim_news(self, model: Model, label: str) -> None:
+        """Delete the kept messages of `news`, so that only the history has them."""
+        self._shell.run(f"send_zeromq {label} && eventually news_has_stored {label}")
+        self._trimmed |= {message.frames for message in self._read_stored("news", model)}
+        self._shell.run("app topic bus/news --keep 1")
+
+    def keep_news(self) -> None:
+        """Undo the retention of trim_news()."""
+        self._shell.run(f"app topic bus/news --keep {KEEP}")
+
+    def _is_trimmed(self, name: str, message: Stored) -> bool:
+        return name == "news" and message.frames in self._trimmed
 
     def check(self, model: Model, label: str) -> None:
         """Send one more message with each sender, and wait until the account has no violation."""
@@ -84,11 +100,19 @@ class Bus:
     def _scan(self, name: str) -> list[Stored]:
         return messages_of(self._shell.ask(f"app scan 'bus/{name}#topic/message/'")["items"])
 
+    def _read_stored(self, name: str, model: Model) -> list[Stored]:
+        """Return all messages that a topic has or had, and tell the model."""
+        known = model.bus_messages.get(name, [])
+        stored = {*self._scan(name), *(each for each in known if self._is_trimmed(name, each))}
+        model.bus_messages[name] = sorted(stored, key=lambda message: message.number)
+        return model.bus_messages[name]
+
     def _read_topic(self, name: str, model: Model) -> Topic:
         inherited, oldest = self._inherited[name], model.moments[0]
-        model.bus_messages[name] = self._scan(name)
         topic = Topic(name, pruned_through=oldest.revision)
-        topic.stored = [each for each in model.bus_messages[name] if each.frames not in inherited]
+        topic.stored = [
+            each for each in self._read_stored(name, model) if each.frames not in inherited
+        ]
         topic.programs = [self._read_program(name, kind) for kind in ENTRIES[name][2]]
         if topic.of_type("rep"):
             history = f"app history --prefix 'bus/{name}#reply/' --after {oldest.word}"

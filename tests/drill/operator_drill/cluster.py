@@ -50,7 +50,11 @@ class Cluster:
             self.join(machine, f"on {first} member add")
         joined = " ".join(str(self.nodes[machine]) for machine in others(first))
         self._shell.run(f"on {first} member add {joined}")
-        self.settle()
+        if self.old:
+            self.settle()
+        else:
+            # A restored cluster lacks the history after a subscriber's place, until it reads again.
+            self._shell.run("eventually is_content_but_for subscriber_overtaken")
 
     def join(self, machine: str, invitation: str) -> None:
         """Start a node on an empty machine, with what the command `invitation` prints."""

@@ -110,6 +110,12 @@ settle() {
   eventually status_has m1 '"takes_writes":true' '"survives":1' '"attention":[]'
 }
 
+# is_content_but_for KIND: as `settle` asks, but `status` may have one warning of this kind.
+is_content_but_for() {
+  local pattern='"attention":\[(\{"kind":"'$1'"[^}]*\})?\]'
+  status_has m1 '"takes_writes":true' '"survives":1' && [[ $(paxledger status -f m1/cluster.yaml -o json) =~ $pattern ]]
+}
+
 # all_agree_on MEMBER: succeeds if this number is the same in the status of all three nodes.
 all_agree_on() {
   local counts
@@ -393,6 +399,11 @@ zeromq_has_passed() {
   for output in zeromq/*.out; do
     [[ ! -e $output ]] || grep -q " $label," "$output" || fail "$output lacks the message $1" || return
   done
+}
+
+# news_has_stored LABEL: succeeds if the two newest messages of that topic are those of send_zeromq.
+news_has_stored() {
+  (($(paxledger scan 'bus/news#topic/message/' --reverse --limit 2 --full -f app.credentials | grep -cF "$1") == 2))
 }
 
 zeromq_gaps_are() {

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import json
 
-from accounting.record import Kind
-
 from ..checks import expect, files_with
 from ..cluster import MACHINES, others
 from ..drill import AS_ROOT, USERS, Drill, etcd_request
@@ -80,7 +78,6 @@ def _prune(drill: Drill, before: str) -> int:
 def note_pruning(drill: Drill, oldest: Moment, first_block: int) -> None:
     """Tell the model and the backups that the history before a moment is gone."""
     drill.model.prune(oldest, first_block)
-    drill.bus.note(Kind.PRUNE)
     for backup in drill.backups:
         backup.can_continue &= backup.end.revision > oldest.revision
 

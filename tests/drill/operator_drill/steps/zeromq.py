@@ -16,7 +16,7 @@ SUBSCRIBER = "news-sub"
 def zeromq(drill: Drill) -> None:
     """Kill the ZeroMQ fronts and a node while the subscriber is away. A prune may overtake it."""
     shell, bus, machine = drill.shell, drill.bus, drill.random.choice(MACHINES)
-    prunes = drill.random.random() < 0.5
+    prunes, overtakes = drill.random.choice([(False, False), (True, False), (True, True)])
     shell.run(f"crash {SUBSCRIBER}")
     bus.note(Kind.PROGRAM_KILL, SUBSCRIBER)
     with drill.traffic():
@@ -27,9 +27,22 @@ def zeromq(drill: Drill) -> None:
         bus.start_fronts()
         drill.pass_time()
         drill.cluster.settle()
-    if prunes:
+    if overtakes:
+        _overtake(drill)
+    elif prunes:
         prune_everything(drill)
-        drill.cluster.await_status("m1", '"kind":"subscriber_overtaken"')
+        drill.cluster.settle()
     shell.run(f"start_program news sub {ENTRIES['news'][0]}")
+    if overtakes:
+        shell.run("eventually zeromq_gaps_are 1")
+        bus.keep_news()
     check_bus(drill)
-    shell.run(f"eventually zeromq_gaps_are {int(prunes)}")
+    shell.run(f"zeromq_gaps_are {int(overtakes)}")
+
+
+def _overtake(drill: Drill) -> None:
+    """Leave the messages that the subscriber lacks neither in the topic nor in the history."""
+    drill.bus.trim_news(drill.model, drill.name("trim"))
+    prune_everything(drill)
+    drill.bus.note(Kind.PRUNE)
+    drill.cluster.await_status("m1", '"kind":"subscriber_overtaken"')
