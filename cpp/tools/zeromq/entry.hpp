@@ -29,7 +29,7 @@ class Entry {
 
   // As Listener::open(). The message of an error names the entry.
   [[nodiscard]] Result<void> open(const std::filesystem::path& lock_folder);
-  // Begins to store and to take messages. Precondition: prepare_topics() has succeeded.
+  // Begins to store and to take messages. Idempotent. Precondition: its topic is prepared.
   void start();
   void tick();
   void resume_senders();

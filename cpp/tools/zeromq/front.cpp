@@ -1,15 +1,13 @@
 #include "tools/zeromq/front.hpp"
 
 #include <algorithm>
-#include <condition_variable>
 #include <list>
-#include <thread>
 
 #include "base/logging/log.hpp"
 #include "base/try.hpp"
 #include "network/net/polling/descriptors.hpp"
+#include "tools/zeromq/cluster_watch.hpp"
 #include "tools/zeromq/entry.hpp"
-#include "tools/zeromq/preparation.hpp"
 
 namespace paxledger::zeromq {
 namespace {
@@ -21,34 +19,6 @@ constexpr std::size_t kCacheBytes = std::size_t{16} << 20;  // for the pages of 
 // All connections together hold at most this much of unfinished messages, prefixes and replies.
 constexpr std::size_t kConnectionBytesMax = std::size_t{256} << 20;
 
-// A thread that prepares the topics, and then asks the cluster for its revision each second.
-class ClusterWatch {
- public:
-  // `heard` gets each result. The first success means that the topics are prepared.
-  ClusterWatch(client::Client& client, const std::vector<config::ZeromqEntry>& entries,
-               std::function<void(Result<Revision>)> heard)
-      : thread_([&client, &entries, heard = std::move(heard)](const std::stop_token& stop) {
-          run(client, entries, heard, stop);
-        }) {}
-
- private:
-  static void run(client::Client& client, const std::vector<config::ZeromqEntry>& entries,
-                  const std::function<void(Result<Revision>)>& heard, const std::stop_token& stop) {
-    std::mutex mutex;
-    std::condition_variable_any stopped;
-    std::unique_lock lock(mutex);
-    Result<void> prepared = prepare_topics(client, entries);
-    for (;;) {
-      heard(prepared ? read_revision(client, entries.front().topic) : prepared.error());
-      stopped.wait_for(lock, stop, 1s, [] { return false; });
-      if (stop.stop_requested()) return;
-      if (!prepared) prepared = prepare_topics(client, entries);
-    }
-  }
-
-  std::jthread thread_;
-};
-
 class Front {
  public:
   Front(const FrontOptions& options, net::Loop& loop, client::Client& client);
@@ -56,7 +26,7 @@ class Front {
   [[nodiscard]] Result<void> open();
   void run_until(const std::function<bool()>& is_done, Instant deadline = Instant::never());
   [[nodiscard]] Result<void> stop();
-  void on_cluster_heard(const Result<Revision>& revision);
+  void on_cluster_heard(const ClusterNews& news);
 
  private:
   void tick();
@@ -75,7 +45,7 @@ class Front {
   std::unique_ptr<Monitor> monitor_;
 
   std::optional<Error> cluster_error_;  // the last word of the ClusterWatch
-  bool is_prepared_ = false;
+  std::optional<Revision> heard_revision_;
   bool was_backlog_full_ = false;
   net::Timer tick_timer_;
   std::uint64_t ticks_ = 0;
@@ -100,7 +70,7 @@ Front::Front(const FrontOptions& options, net::Loop& loop, client::Client& clien
 // A cluster that refuses the front ends the start. One that is down or full does not: the front
 // then buffers, and programs lose less than if nothing listened.
 Result<void> Front::open() {
-  run_until([this] { return is_prepared_ || cluster_error_; }, services_.loop.now() + 3s);
+  run_until([this] { return heard_revision_ || cluster_error_; }, services_.loop.now() + 3s);
   if (cluster_error_ && !client::is_retryable(cluster_error_->code) &&
       cluster_error_->reason != Reason::data_limit) {
     return *cluster_error_;
@@ -114,16 +84,22 @@ Result<void> Front::open() {
   return {};
 }
 
-void Front::on_cluster_heard(const Result<Revision>& revision) {
-  if (!revision) {
-    if (!cluster_error_ && monitor_) logging::warn("{}", revision.error().message);
-    cluster_error_ = revision.error();
-    return;
+void Front::on_cluster_heard(const ClusterNews& news) {
+  if (news.error && !cluster_error_ && monitor_) logging::warn("{}", news.error->message);
+  if (!news.error && cluster_error_) logging::info("the cluster answers again");
+  cluster_error_ = news.error;
+  if (!news.revision) return;
+
+  // A cluster that was wiped gives the same revisions to other messages.
+  if (news.revision < std::exchange(heard_revision_, news.revision)) {
+    services_.timeline = {};
+    for (auto& [topic, feed] : feeds_) feed.forget_pages();
   }
-  if (std::exchange(cluster_error_, std::nullopt)) logging::info("the cluster answers again");
-  services_.timeline.note(*revision, services_.loop.now());
-  if (std::exchange(is_prepared_, true)) return;
-  for (Entry& entry : entries_) entry.start();
+  services_.heard_at = services_.loop.now();
+  services_.timeline.note(*news.revision, services_.heard_at);
+  for (Entry& entry : entries_) {
+    if (news.prepared.contains(entry.settings().topic)) entry.start();
+  }
 }
 
 // Errands end on other threads, which do not wake the loop. So a wait with a deadline looks often.
@@ -229,7 +205,7 @@ Result<void> serve(const FrontOptions& options, client::Client& client,
   net::Loop loop;
   Front front(options, loop, client);
   const Callbacks callbacks(loop);
-  const auto heard = [&front](const Result<Revision>& result) { front.on_cluster_heard(result); };
+  const auto heard = [&front](const ClusterNews& news) { front.on_cluster_heard(news); };
   const ClusterWatch watch(client, options.entries, callbacks.posted(heard));
 
   Result<void> served = front.open();

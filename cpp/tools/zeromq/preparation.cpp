@@ -1,9 +1,9 @@
 #include "tools/zeromq/preparation.hpp"
 
 #include <algorithm>
-#include <set>
 
 #include "base/logging/log.hpp"
+#include "base/text.hpp"
 #include "base/try.hpp"
 #include "client/coordination/subscribers.hpp"
 #include "client/coordination/topics.hpp"
@@ -18,6 +18,11 @@ constexpr std::uint64_t kMessagesKept = 1000;
 Result<void> result_of(const client::Outcome& outcome) {
   if (outcome.ok()) return {};
   return outcome.error();
+}
+
+Error error_of(const config::ZeromqEntry& entry, Error error) {
+  error.message = entry.label() + ": " + error.message;
+  return error;
 }
 
 // The delete changes nothing, but it needs the right to write, and a mirror refuses it.
@@ -53,8 +58,9 @@ Result<void> choose_retention(client::Client& client, const std::string& topic, 
     has_limit = has_limit || (retention && (retention->keep > 0 || retention->keep_for_ms > 0));
   }
   if (!has_limit) {
-    logging::warn("the topic {} grows without a limit; give it one with `paxledger topic retain`",
-                  printable(topic));
+    logging::warn("the topic {} grows without a limit; `paxledger topic {} {}` gives it one",
+                  printable(topic), shell_word(printable(topic, topic.size())),
+                  has_group ? "--until-acked" : "--keep 1000");
   }
   return {};
 }
@@ -73,29 +79,24 @@ Result<void> create_reader(client::Client& client, const config::ZeromqEntry& en
 
 }  // namespace
 
-Result<void> prepare_topics(client::Client& client,
-                            const std::vector<config::ZeromqEntry>& entries) {
-  std::set<std::string> topics;
+Result<void> prepare_topic(client::Client& client, const std::string& topic,
+                           const std::vector<config::ZeromqEntry>& entries) {
+  const bool has_group = std::ranges::any_of(entries, [&](const config::ZeromqEntry& entry) {
+    return entry.topic == topic && !entry.group.empty();
+  });
+  bool has_retention = false;
   for (const config::ZeromqEntry& entry : entries) {
-    const bool has_group = std::ranges::any_of(entries, [&](const config::ZeromqEntry& other) {
-      return other.topic == entry.topic && !other.group.empty();
-    });
-    Result<void> done;
-    if (topics.insert(entry.topic).second) done = choose_retention(client, entry.topic, has_group);
-    if (done) done = create_reader(client, entry);
-    if (done) continue;
-    Error error = done.error();
-    error.message = entry.label() + ": " + error.message;
-    return error;
+    if (entry.topic != topic) continue;
+    if (!std::exchange(has_retention, true)) {
+      const Result<void> chosen = choose_retention(client, topic, has_group);
+      if (!chosen) return error_of(entry, chosen.error());
+    }
+    // A full cluster must not keep the workers from making room. The first reader tries again.
+    const Result<void> created = create_reader(client, entry);
+    if (!created && created.error().reason != Reason::data_limit)
+      return error_of(entry, created.error());
   }
   return {};
-}
-
-Result<Revision> read_revision(client::Client& client, std::string_view topic) {
-  const kv::ChangeQuery query{.range = kv::TopicKeys(topic).messages()};
-  const auto ask = [&](const auto& done) { client.changes(query, Duration::zero(), {}, done); };
-  ASSIGN_OR_RETURN(reply, client::await<Result<wire::ChangesReply>>(ask));
-  return Revision(reply.page.next.revision.value() - 1);
 }
 
 }  // namespace paxledger::zeromq

@@ -8,13 +8,10 @@
 
 namespace paxledger::zeromq {
 
-// Gives each new topic a retention, and creates the groups and subscribers of the entries. That
-// also shows whether the front may write. It blocks, and may be repeated. Errors: those of the
-// cluster; the message names the entry.
-[[nodiscard]] Result<void> prepare_topics(client::Client& client,
-                                          const std::vector<config::ZeromqEntry>& entries);
-
-// Returns the cluster's revision, by a linearizable read of the topic. It blocks.
-[[nodiscard]] Result<Revision> read_revision(client::Client& client, std::string_view topic);
+// Gives the topic a retention if it is new, and creates the groups and subscribers that the entries
+// name for it. That also shows whether the front may write. It blocks, and may be repeated.
+// Errors: those of the cluster; the message names an entry.
+[[nodiscard]] Result<void> prepare_topic(client::Client& client, const std::string& topic,
+                                         const std::vector<config::ZeromqEntry>& entries);
 
 }  // namespace paxledger::zeromq

@@ -43,6 +43,7 @@ struct Services {
   Backlog backlog;
   Timeline timeline;
   Errands errands;
+  Instant heard_at;  // when the cluster last showed that it has a majority
 };
 
 }  // namespace paxledger::zeromq

@@ -1,5 +1,6 @@
 """The ZeroMQ front beside a cluster that fails, fills up, forgets, or has other clients."""
 
+import contextlib
 import shutil
 import socket
 import struct
@@ -16,6 +17,7 @@ from waiting import wait_until
 from zeromq_front import SETTINGS, numbered, receive, send_all
 
 pytestmark = pytest.mark.long
+SMALL = "history: keep\nlimits: {data_bytes: 1MiB, checkpoint_bytes: 256KiB}\n"
 
 
 def attention(front):
@@ -97,6 +99,7 @@ def test_without_a_majority_it_buffers_stops_reading_and_keeps_heartbeats(own_bu
         gone.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", resets, 0))
         gone.close()
     front.wait_entry("a heartbeat has timed out", lambda entry: entry["buffered_s"] > 7)
+    assert front.status()["entries"][0]["waiting_readers"] == 0
     assert front.status()["cluster_problem"] and front.address in attention(front)
 
     for node in cluster.nodes[:2]:
@@ -150,8 +153,7 @@ def test_a_connect_entry_stays_connected_through_an_outage(own_bus, make_cluster
 
 
 def test_at_the_data_limit_it_buffers_until_workers_make_room(own_bus, make_cluster):
-    settings = "history: keep\nlimits: {data_bytes: 1MiB, checkpoint_bytes: 256KiB}\n"
-    cluster = make_cluster(1, settings=settings).start()
+    cluster = make_cluster(1, settings=SMALL).start()
     front = own_bus.front({"group": "workers"}, cluster=cluster).start()
     messages = numbered(3000, size=1000)
     send_all(own_bus.connect(zmq.PUSH, front.address), messages)
@@ -159,6 +161,23 @@ def test_at_the_data_limit_it_buffers_until_workers_make_room(own_bus, make_clus
     assert front.topic in attention(front)
     assert receive(own_bus.connect(zmq.PULL, front.address), len(messages)) == messages
     wait_until("the problem is over", lambda: not front.status()["cluster_problem"])
+
+
+def test_a_front_that_starts_at_the_data_limit_lets_workers_make_room(own_bus, make_cluster):
+    cluster = make_cluster(1, settings=SMALL).start()
+    with paxledger.Client(cluster.config) as db:
+        jobs, count = db.topic("jobs"), 0
+        jobs.retain(until_acked=True)
+        for size in (50_000, 1000, 1):
+            with contextlib.suppress(paxledger.TooLarge):
+                while jobs.publish(bytes(size)):
+                    count += 1
+    news = {"topic": "news", "subscriber": "archive"}
+    front = own_bus.front(news, {"topic": "jobs", "group": "workers"}, cluster=cluster).start()
+    subscriber = own_bus.subscribe(front)
+    own_bus.connect(zmq.PUSH, front.address).send(b"it waits for room")
+    receive(own_bus.connect(zmq.PULL, front.addresses[1]), count)
+    assert subscriber.recv() == b"it waits for room"
 
 
 def test_after_a_prune_a_subscriber_counts_the_gap_and_continues(own_bus, make_cluster):
@@ -239,6 +258,16 @@ def test_only_a_new_topic_gets_a_retention(bus):
         assert not stored("old#topic/retention") and not stored("limited#topic/until_acked")
     assert front.log_text().count("grows without a limit") == 1
     assert "topic old grows" in front.log_text()
+
+
+def test_a_rewind_reaches_a_connected_subscriber(bus):
+    front = bus.front({"subscriber": "archive"}).start()
+    subscriber = bus.subscribe(front)
+    send_all(bus.connect(zmq.PUSH, front.address), numbered(10))
+    assert receive(subscriber, 10) == numbered(10)
+    with paxledger.Client(bus.cluster.config) as db:
+        db.topic(front.topic).rewind_subscriber("archive")
+    assert receive(subscriber, 10) == numbered(10)
 
 
 def test_python_and_zeromq_answer_each_other(bus):

@@ -162,3 +162,47 @@ def test_the_front_connects_to_programs_that_bind(bus, tmp_path):
     assert publisher.recv() == b"\x01"
     send_all(publisher, numbered(100))
     assert receive(puller, 100) == numbered(100)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("transport", ["tcp", "ipc"])
+@pytest.mark.parametrize(
+    ("sends", "reads"),
+    [("PUB", "XSUB"), ("XPUB", "SUB"), ("PUSH", "PULL"), ("REQ", "REP"), ("DEALER", "REP")],
+)
+def test_every_socket_type_may_bind(bus, transport, sends, reads):
+    form = "tcp://127.0.0.1:{}" if transport == "tcp" else f"ipc://{bus.cluster.root}/{{}}"
+    source, sink = form.format(bus.ports.take()), form.format(bus.ports.take())
+    sender, reader = bus.socket(getattr(zmq, sends)), bus.socket(getattr(zmq, reads))
+    sender.bind(source)
+    reader.bind(sink)
+    group = {} if "SUB" in reads else {"group": "workers"}
+    front = bus.front({"connect": source, **group}, {"connect": sink, **group}).start()
+    front.wait_connections(0, **{sends: 1})
+    front.wait_connections(1, **{reads: 1})
+    if reads == "SUB":
+        reader.subscribe(b"")
+    elif reads == "XSUB":
+        reader.send(b"\x01")
+
+    def arrives():
+        sender.send_multipart([b"two", b"frames"])
+        return reader.poll(100 if "PUB" in sends else 20_000)  # PUB drops until it is connected.
+
+    wait_until("a message arrives", arrives)
+    assert reader.recv_multipart() == [b"two", b"frames"]
+    if reads == "REP":
+        reader.send_multipart([b"the", b"reply"])
+        assert sender.recv_multipart() == [b"the", b"reply"]
+
+
+@pytest.mark.long
+def test_a_publisher_with_two_addresses_stores_each_message_twice(bus):
+    front = bus.front({}, {}).start()
+    subscriber = bus.subscribe(front)
+    publisher = bus.socket(zmq.XPUB, xpub_verbose=True)
+    for address in front.addresses:
+        publisher.connect(address)
+    receive(publisher, 2)
+    publisher.send(b"message")
+    assert receive(subscriber, 2) == [b"message"] * 2

@@ -20,6 +20,7 @@ void NamedSubscription::on_subscribe() {
 
 void NamedSubscription::open() {
   const config::ZeromqEntry& entry = parts_.entry;
+  waiting_since_ = parts_.services.loop.now();
   subscriber_ = client::Subscriber::open(parts_.services.client, entry.topic, entry.subscriber,
                                          {.ttl_ms = kLeaseTtlMs, .start = since_of(entry)});
   subscriber_->start(callbacks_.posted([this](const client::Outcome& outcome) {
@@ -32,6 +33,7 @@ void NamedSubscription::follow_position() {
   const Result<client::Subscriber::Position> position = subscriber_->position();
   if (!position) return fail(position.error());
   if (position->round != position_.round) begin_round(position->place);
+  if (position_.is_held) waiting_since_ = parts_.services.loop.now();
   position_ = *position;
   subscriber_->when_changed(position_, callbacks_.posted([this] { follow_position(); }));
   parts_.connection.wake();
@@ -106,8 +108,9 @@ void NamedSubscription::drain() {
 }
 
 void NamedSubscription::add_to(EntryReport& report) const {
-  if (has_subscribed_ && !position_.is_held) ++report.waiting_readers;
-  if (position_.is_held) Subscription::add_to(report);
+  if (position_.is_held) return Subscription::add_to(report);
+  // In an outage, it waits for the cluster and not for another reader.
+  if (has_subscribed_ && parts_.services.heard_at > waiting_since_) ++report.waiting_readers;
 }
 
 }  // namespace paxledger::zeromq

@@ -45,6 +45,7 @@ class NamedSubscription final : public Subscription {
   std::deque<Revision> unsettled_;    // the numbers of the messages of this round
   std::size_t unsettled_before_ = 0;  // messages of earlier rounds, which come before those
   Revision last_message_;             // the last one of this round that it has sent or skipped
+  Instant waiting_since_;             // for the lock
   bool has_subscribed_ = false;
   bool is_running_ = false;
   bool is_draining_ = false;

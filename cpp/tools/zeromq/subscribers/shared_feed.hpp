@@ -33,6 +33,7 @@ class SharedFeed {
   [[nodiscard]] Result<std::shared_ptr<const Page>> page_after(Revision place, const void* reader,
                                                                std::function<void()> waiter);
   void forget(const void* reader) { waiters_.erase(reader); }
+  void forget_pages() { cache_.clear(); }
   void tick();
 
  private:

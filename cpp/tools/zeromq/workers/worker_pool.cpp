@@ -81,10 +81,12 @@ void WorkerPool::deal(const client::Messages& messages) {
     workers_.back()->give(message);
     ++tally_.counters.delivered;
   }
-  settle(left, {.kind = client::Verdict::Kind::unseen});
+  settle(std::move(left), {.kind = client::Verdict::Kind::unseen});
 }
 
-void WorkerPool::settle(const client::Messages& messages, client::Verdict verdict) {
+void WorkerPool::settle(client::Messages messages, client::Verdict verdict) {
+  // These are lost, perhaps with an earlier member, and the group has them back.
+  std::erase_if(messages, [](const auto& message) { return message->ending().has_value(); });
   if (messages.empty() || !member_) return;
   verdict.is_final = true;
   member_->settle(messages, verdict, services_.errands.begin());

@@ -37,7 +37,7 @@ class WorkerPool {
   // Takes messages, if a worker has room. Call it whenever one may have got some.
   void fill();
   // The client repeats the verdict until a node confirms it.
-  void settle(const client::Messages& messages, client::Verdict verdict);
+  void settle(client::Messages messages, client::Verdict verdict);
   void tick();
   // Gives back all that the member still holds. Precondition: there is no worker.
   void close();
