@@ -301,6 +301,9 @@ tests:
       - {series: 'paxledger_subscriber_pruning{job="zeromq-paxledger", instance="bad", subscriber="near"}', values: 1x70}
       - {series: 'paxledger_subscriber_pruning{job="zeromq-paxledger", instance="good", subscriber="near"}', values: 1x70}
       - {series: 'paxledger_subscriber_pruning{job="zeromq-paxledger", instance="bad", subscriber="late"}', values: 2x70}
+      - {series: 'paxledger_zeromq_caught_up{job="zeromq-paxledger", instance="bad", subscriber="late"}', values: 0x70}
+      - {series: 'paxledger_subscriber_pruning{job="zeromq-paxledger", instance="bad", subscriber="resends"}', values: 2x70}
+      - {series: 'paxledger_zeromq_caught_up{job="zeromq-paxledger", instance="good", subscriber="resends"}', values: 1x70}
       - {series: 'up{job="zeromq-paxledger", instance="good"}', values: 1x70}
       - {series: 'paxledger_zeromq_stalled{job="zeromq-paxledger", instance="good"}', values: 0x70}
       - {series: 'paxledger_zeromq_buffered_seconds{job="zeromq-paxledger", instance="good"}', values: 0.1x70}

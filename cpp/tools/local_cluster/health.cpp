@@ -312,6 +312,9 @@ class Assessment {
     const std::size_t voters = health_.voters.size();
     const std::size_t quorum = voters / 2 + 1;
     const bool has_leader = leader_ != 0 || has_hidden_leader(witness_);
+    health_.serves_reads = has_leader && std::ranges::any_of(answers_, [](const auto& each) {
+                             return each.second.is_ready();
+                           });
     if (voting_ < quorum && (!has_leader || leader_ == witness_)) {
       return refuse(
           fmt::format("{} of {} voters can vote, and it needs {}", voting_, voters, quorum));

@@ -18,7 +18,7 @@ using WallTime = std::chrono::system_clock::time_point;
 
 struct Health {
   struct Problem {
-    std::string kind;  // one of tools/local_cluster/problem_kinds.hpp
+    std::string kind;        // one of tools/local_cluster/problem_kinds.hpp
     std::uint32_t node = 0;  // 0 for a problem of the message bus
     std::string text;
   };
@@ -50,6 +50,7 @@ struct Health {
   };
 
   std::optional<bool> takes_writes;  // nothing: the reports do not tell
+  bool serves_reads = false;         // It has a leader, and a node that answered is ready.
   std::size_t survives = 0;          // further failures of voters
   std::vector<std::uint32_t> voters;
   std::vector<std::uint32_t> working;  // the voters that could be part of a majority at once

@@ -197,6 +197,7 @@ bool Entry::is_paused() const {
 
 EntryReport Entry::report() const {
   EntryReport report = tally_.counters;
+  report.resend = settings_.resend;
   for (const auto& [id, connection] : connections_) {
     if (connection->role() == nullptr) continue;
     ++report.connections[std::string(to_string(connection->peer().type))];

@@ -51,6 +51,7 @@ struct EntryReport {
   std::string topic;
   std::string group;
   std::string subscriber;
+  std::uint64_t resend = 0;
   EntryState state = EntryState::listening;
 
   std::map<std::string, std::uint64_t> connections;  // by the peer's socket type, such as "PUB"

@@ -251,7 +251,7 @@ def test_status_names_the_topic_whose_group_fills_the_data(make_bus):
         for _ in range(600):
             sender.send(bytes(64 << 10))
         sender.send(b"last")
-        assert "group idle without workers" in bus.await_problem("topic_fills_data")
+        assert "group idle, on which nobody works" in bus.await_problem("topic_fills_data")
         wait_until("it stops reading", lambda: bus.front()["entries"][0]["paused"], 60)
         assert "NOT reading" in bus.cluster.command("status").stdout
     assert "that the cluster has not taken" in bus.cluster.command("down").stderr
@@ -272,3 +272,18 @@ def test_status_and_metrics_warn_before_and_after_the_pruning_reaches_a_subscrib
     wait_until("it is exported", lambda: f"{sample}1" in fetch(bus.http, "/metrics")[1], 60, 0.2)
     bus.cluster.json("prune", "--before", "now", "--yes")
     bus.await_problem("subscriber_overtaken")
+
+
+@pytest.mark.long
+def test_a_place_that_only_resend_holds_back_needs_attention_once_its_reader_has_gone(make_bus):
+    bus = make_bus({"topic": "scans", "subscriber": "archive", "resend": 100}, history="1s")
+    bus.cluster.json("up")
+    with zmq.Context() as context, context.socket(zmq.SUB) as reader:
+        reader.subscribe("")
+        reader.connect(bus.addresses[0])
+        publish(bus.addresses[0], b"hello")
+        assert reader.poll(60_000)
+        wait_until("it is old", lambda: bus.status()["subscribers"][0]["pruning"] == "near")
+        assert bus.status()["attention"] == []
+        assert 'subscriber="archive"} 1' in fetch(bus.http, "/metrics")[1].split("caught_up{")[1]
+    bus.await_problem("subscriber_near_pruning")

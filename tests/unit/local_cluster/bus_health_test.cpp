@@ -91,7 +91,18 @@ TEST_F(BusHealthTest, OnlyALargeTopicIsBlamedForFullData) {
   report_.topic_bytes["scans"] = 70 << 20;
   EXPECT_EQ(health().attention.at(0).text,
             "topic scans fills the data with about 70 MiB in 70 messages, of which 70 wait for its "
-            "group idle without workers");
+            "group idle, on which nobody works");
+}
+
+TEST_F(BusHealthTest, AnOldPlaceIsNoProblemWhileOnlyResendHoldsItBack) {
+  report_.subscribers = {
+      {.topic = "scans", .name = "s", .pruning = client::SubscriberStatus::Pruning::overtaken}};
+  entry().subscriber = "s";
+  entry().resend = 1000;
+  EXPECT_EQ(kinds(), "subscriber_overtaken");
+  entry().is_caught_up = true;
+  EXPECT_EQ(kinds(), "");
+  EXPECT_EQ(health().upkeep.lines.size(), 1U);
 }
 
 TEST_F(BusHealthTest, ManySubscribersKeepTheVerdictShortAndOnOneLine) {

@@ -62,8 +62,10 @@ class BusAssessment {
                                             is_stopped ? ", run `paxledger up`" : ""));
     }
     if (!front.cluster_problem.empty()) {
-      add("zeromq_blocked",
-          fmt::format("{} cannot store messages ({})", label, front.cluster_problem));
+      // A verdict against writes has named the cause.
+      const std::string cause =
+          health_.takes_writes == false ? "" : " (" + front.cluster_problem + ")";
+      add("zeromq_blocked", label + " cannot store messages" + cause);
     }
     for (const FrontReport::Entry& entry : front.entries) {
       served_topics_.insert(entry.topic);
@@ -106,8 +108,9 @@ class BusAssessment {
       }
     }
     if (!entry.refused_peers.empty()) {
-      note("zeromq", fmt::format("{}: refused peers: {}{}{}", name, counts_text(entry.refused_peers),
-                                 entry.last_refusal.empty() ? "" : "; the last: ", entry.last_refusal));
+      note("zeromq",
+           fmt::format("{}: refused peers: {}{}{}", name, counts_text(entry.refused_peers),
+                       entry.last_refusal.empty() ? "" : "; the last: ", entry.last_refusal));
     }
     if (entry.gaps == 0) return;
     const std::string text =
@@ -124,7 +127,11 @@ class BusAssessment {
     using Pruning = client::SubscriberStatus::Pruning;
     const std::string name = fmt::format("subscriber {} of topic {}", as_typed(subscriber.name),
                                          as_typed(subscriber.topic));
-    if (subscriber.pruning == Pruning::overtaken) {
+    if (subscriber.pruning != Pruning::safe && report_.is_behind_only_for_resend(subscriber)) {
+      note("zeromq", name +
+                         ": its reader has had all messages, but the pruning reaches those that "
+                         "`resend` would repeat");
+    } else if (subscriber.pruning == Pruning::overtaken) {
       add("subscriber_overtaken", name + ": the pruning has passed its place");
     } else if (subscriber.pruning == Pruning::near) {
       const auto& age = subscriber.age_s;
@@ -158,12 +165,14 @@ class BusAssessment {
         bytes->second < health_.data_bytes_max / kLargeTopicDivisor) {
       return;
     }
-    std::string text = fmt::format("topic {} fills the data with about {} in {} messages",
-                                   as_typed(topic.name), volume_text(bytes->second), topic.messages);
+    std::string text =
+        fmt::format("topic {} fills the data with about {} in {} messages", as_typed(topic.name),
+                    volume_text(bytes->second), topic.messages);
     const auto slowest = std::ranges::max_element(topic.groups, {}, &kv::GroupStatus::waiting);
     if (slowest != topic.groups.end() && slowest->waiting() > 0) {
-      text += fmt::format(", of which {} wait for its group {}{}", slowest->waiting(),
-                          as_typed(slowest->name), slowest->held == 0 ? " without workers" : "");
+      text +=
+          fmt::format(", of which {} wait for its group {}{}", slowest->waiting(),
+                      as_typed(slowest->name), slowest->held == 0 ? ", on which nobody works" : "");
     }
     add("topic_fills_data", std::move(text));
   }

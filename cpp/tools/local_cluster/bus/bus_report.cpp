@@ -87,6 +87,17 @@ Result<void> add_visible_topics(client::Client& client, std::optional<Duration> 
 
 }  // namespace
 
+bool BusReport::is_behind_only_for_resend(const client::SubscriberStatus& subscriber) const {
+  const auto serves_it = [&subscriber](const FrontReport::Entry& entry) {
+    return entry.resend > 0 && entry.is_caught_up && entry.topic == subscriber.topic &&
+           entry.subscriber == subscriber.name;
+  };
+  return std::ranges::any_of(fronts, [&serves_it](const FrontReport& front) {
+    return front.state == FrontReport::State::running &&
+           std::ranges::any_of(front.entries, serves_it);
+  });
+}
+
 std::vector<FrontReport> ask_fronts(const config::Configuration& configuration) {
   if (auto own = ask_own_front(configuration)) return {std::move(*own)};
   if (configuration.secret_key.empty() || !configuration.zeromq.http) return {};
@@ -100,8 +111,8 @@ BusReport read_topics(client::Client& client, const Health& health, std::optiona
                       std::vector<FrontReport> fronts) {
   BusReport report{.fronts = std::move(fronts)};
   const bool is_full = has_problem(health, "data_full");
-  const bool has_majority = health.working.size() > health.voters.size() / 2;
-  if (health.takes_writes != true && !(is_full && has_majority)) return report;
+  const bool lacks_room = is_full || has_problem(health, "disk_full");
+  if (health.takes_writes != true && !(lacks_room && health.serves_reads)) return report;
   if (const auto added = add_visible_topics(client, history, report); !added) {
     report.error = added.error().message;
   }

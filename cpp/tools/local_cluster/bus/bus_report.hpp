@@ -24,6 +24,9 @@ struct BusReport {
   // Estimates for the topics with the most messages, if the data is near its limit.
   std::map<std::string, std::uint64_t> topic_bytes;
   std::string error;  // why the topics or the subscribers are incomplete
+
+  // Whether a front has delivered all to its reader, and keeps the place back on purpose.
+  [[nodiscard]] bool is_behind_only_for_resend(const client::SubscriberStatus& subscriber) const;
 };
 
 // Asks the front of this machine, or the one at the `zeromq_http` of a user's credentials.

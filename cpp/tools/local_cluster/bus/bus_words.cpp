@@ -12,8 +12,10 @@ namespace paxledger::local_cluster {
 namespace {
 
 std::string reader_text(const FrontReport::Entry& entry) {
-  if (!entry.group.empty()) return "group " + config::as_typed(entry.group);
-  return entry.subscriber.empty() ? "-" : "subscriber " + config::as_typed(entry.subscriber);
+  const std::string resend = entry.resend == 0 ? "" : fmt::format(", resend {}", entry.resend);
+  if (!entry.group.empty()) return "group " + config::as_typed(entry.group) + resend;
+  return entry.subscriber.empty() ? "-"
+                                  : "subscriber " + config::as_typed(entry.subscriber) + resend;
 }
 
 // The lag is that of connected readers, so a 0 without any would look like a promise.
@@ -35,11 +37,13 @@ std::string entry_state_text(const FrontReport& front, const FrontReport::Entry&
   return text;
 }
 
-std::string subscriber_state_text(const client::SubscriberStatus& subscriber) {
+std::string subscriber_state_text(const BusReport& report,
+                                  const client::SubscriberStatus& subscriber) {
   using Pruning = client::SubscriberStatus::Pruning;
   std::string text =
       subscriber.holder.empty() ? "away" : "read by " + config::as_typed(subscriber.holder);
   if (subscriber.waiting > 0) text += fmt::format(", {} waiting", subscriber.waiting);
+  if (report.is_behind_only_for_resend(subscriber)) return text + ", behind only for resend";
   if (subscriber.pruning == Pruning::near) text += ", NEAR the pruning";
   if (subscriber.pruning == Pruning::overtaken) text += ", OVERTAKEN by the pruning";
   return text;
@@ -97,7 +101,8 @@ Health::Table subscriber_table(const BusReport& report) {
   for (const client::SubscriberStatus& each : report.subscribers) {
     table.push_back({config::as_typed(each.name), config::as_typed(each.topic),
                      fmt::format("{}{}", each.lag, each.is_lag_exact ? "" : "+"),
-                     each.age_s ? span_text(*each.age_s) : "-", subscriber_state_text(each)});
+                     each.age_s ? span_text(*each.age_s) : "-",
+                     subscriber_state_text(report, each)});
   }
   return table.size() > 1 ? table : Health::Table();
 }

@@ -34,6 +34,8 @@ struct FrontReport {
     std::string topic;
     std::string group;
     std::string subscriber;
+    std::uint64_t resend = 0;
+    bool is_caught_up = false;  // The subscriber's reader has had all messages.
     std::string state;
     Counts connections;
     std::uint64_t waiting_readers = 0;

@@ -24,6 +24,16 @@ std::string_view state_name(EntryState state) {
   return kEntryStateNames.at(static_cast<std::size_t>(state));
 }
 
+// Whether the reader of a subscriber is here, and has had all messages. With `resend`, its stored
+// place stays behind all the same, and grows old on a quiet topic.
+bool is_caught_up(const EntryReport& entry) {
+  constexpr double kLagSecondsMax = 10;
+  std::uint64_t readers = 0;
+  for (const auto& [type, count] : entry.connections) readers += type.ends_with("SUB") ? count : 0;
+  return !entry.subscriber.empty() && readers > entry.waiting_readers && entry.delivered > 0 &&
+         entry.lag_s < kLagSecondsMax;
+}
+
 // --- /status ------------------------------------------------------------------------------------
 
 // The members of a JSON object, or the items of an array.
@@ -67,6 +77,8 @@ std::string entry_json(const EntryReport& entry, const DatedReport::EntryAges& a
       .text("topic", entry.topic)
       .text("group", entry.group)
       .text("subscriber", entry.subscriber)
+      .count("resend", entry.resend)
+      .flag("caught_up", is_caught_up(entry))
       .text("state", state_name(entry.state))
       .counts("connections", entry.connections)
       .count("waiting_readers", entry.waiting_readers)
@@ -191,6 +203,12 @@ std::string metrics_page(const DatedReport& dated) {
                      connections_of_all_types);
   page.of_entries("waiting_readers", "Readers that wait until another one has left the subscriber.",
                   number<&Entry::waiting_readers>);
+  page.of_entries_by(
+      "subscriber", "caught_up", "Whether its reader is here, and has had all messages.",
+      [](const Entry& entry) {
+        return entry.subscriber.empty() ? Counts()
+                                        : Counts{{entry.subscriber, is_caught_up(entry) ? 1 : 0}};
+      });
   page.of_entries("stored_messages_total", "Messages that the cluster has confirmed.",
                   number<&Entry::stored>);
   page.of_entries("delivered_messages_total", "Messages sent to readers, once for each reader.",
@@ -235,7 +253,9 @@ std::string subscriber_metrics(const std::vector<client::SubscriberStatus>& all)
   gauge("subscriber_age_seconds", "Age of its next message; 0 if it has none, or that is pruned.",
         [](const Status& each) { return each.age_s.value_or(0); });
   gauge("subscriber_readers", "Its reader, and those that wait for the name.",
-        [](const Status& each) { return (each.holder.empty() ? 0 : 1) + static_cast<double>(each.waiting); });
+        [](const Status& each) {
+          return (each.holder.empty() ? 0 : 1) + static_cast<double>(each.waiting);
+        });
   gauge("subscriber_pruning", "1 if the pruning is about to reach its place, and 2 if it has.",
         [](const Status& each) { return static_cast<double>(each.pruning); });
   return text;

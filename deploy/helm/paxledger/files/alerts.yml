@@ -389,14 +389,18 @@ groups:
           description: Its /status and `paxledger status` have the text.
 
       - alert: PaxledgerSubscriberNearPruning
-        expr: max by (job, topic, subscriber) (paxledger_subscriber_pruning) == 1
+        expr: |
+          max by (job, topic, subscriber) (paxledger_subscriber_pruning) == 1
+            unless on (job, topic, subscriber) paxledger_zeromq_caught_up == 1
         labels: {severity: warning}
         annotations:
           summary: "The pruning is about to reach the subscriber {{ $labels.subscriber }} of {{ $labels.topic }}"
           description: Start its reader, keep a longer history, or remove the subscriber.
 
       - alert: PaxledgerSubscriberOvertaken
-        expr: max by (job, topic, subscriber) (paxledger_subscriber_pruning) == 2
+        expr: |
+          max by (job, topic, subscriber) (paxledger_subscriber_pruning) == 2
+            unless on (job, topic, subscriber) paxledger_zeromq_caught_up == 1
         labels: {severity: critical}
         annotations:
           summary: "The pruning has passed the subscriber {{ $labels.subscriber }} of {{ $labels.topic }}"
