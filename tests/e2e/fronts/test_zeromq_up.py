@@ -281,8 +281,11 @@ def test_a_place_that_only_resend_holds_back_needs_attention_once_its_reader_has
     with zmq.Context() as context, context.socket(zmq.SUB) as reader:
         reader.subscribe("")
         reader.connect(bus.addresses[0])
-        publish(bus.addresses[0], b"hello")
+        bus.cluster.json("topic", "scans", "--keep", 1)
+        for _ in range(5):
+            publish(bus.addresses[0], b"hello")
         assert reader.poll(60_000)
+        wait_until("the front reports it", lambda: bus.front()["entries"][0]["caught_up"])
         wait_until("it is old", lambda: bus.status()["subscribers"][0]["pruning"] == "near")
         assert bus.status()["attention"] == []
         assert 'subscriber="archive"} 1' in fetch(bus.http, "/metrics")[1].split("caught_up{")[1]
