@@ -27,6 +27,11 @@ constexpr Activity kActivities[] = {
     {"reads the past", &ProgramProfile::undo, 3, read_the_past},
     {"undoes", &ProgramProfile::undo, 3, change_or_undo},
     {"administers", &ProgramProfile::administration, 3, administer},
+    {"publishes news", &ProgramProfile::bus, 3, publish_news},
+    {"replays", &ProgramProfile::bus, 3, replay_news},
+    {"reads as a subscriber", &ProgramProfile::bus, 3, read_as_subscriber, catch_up_as_subscriber},
+    {"waits for a reply", &ProgramProfile::bus, 3, send_requests, request_until_it_is_answered},
+    {"serves requests", &ProgramProfile::bus, 3, nullptr, serve_requests},
 };
 
 Async<void> carry_out(Program& program, const Activity& activity) {

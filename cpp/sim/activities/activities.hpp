@@ -39,6 +39,10 @@ Async<void> follow_a_watch(Program& program);
 Async<void> keep_a_quiet_watch(Program& program);
 Async<void> hold_the_lock(Program& program);
 Async<void> publish_jobs(Program& program);
+Async<void> publish_news(Program& program);
+Async<void> replay_news(Program& program);
+Async<void> read_as_subscriber(Program& program);
+Async<void> send_requests(Program& program);
 Async<void> change_or_undo(Program& program);
 Async<void> administer(Program& program);
 
@@ -47,6 +51,12 @@ Async<void> write_until_it_succeeds(Program& program);
 Async<void> outlive_a_lease(Program& program);
 Async<void> work_in_shared_group(Program& program);
 Async<void> work_in_single_group(Program& program);
+Async<void> catch_up_as_subscriber(Program& program);
+Async<void> request_until_it_is_answered(Program& program);
+Async<void> serve_requests(Program& program);
+
+// Returns the check, after it has followed the model and reported what it has found.
+BusCheck& updated_bus_check(Program& program);
 
 // Keeps a lease, a lock or a message for a while, and checks that it is as certain as it says.
 Async<void> keep_holding(Program& program, const client::Hold& hold, std::uint64_t ms);

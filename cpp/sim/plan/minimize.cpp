@@ -133,7 +133,8 @@ class Minimizer {
     if (attempt([](Plan& plan) { plan.profile.programs.count = 0; })) return;
     for (const auto activity :
          {&ProgramProfile::keys, &ProgramProfile::watches, &ProgramProfile::locks,
-          &ProgramProfile::jobs, &ProgramProfile::undo, &ProgramProfile::administration}) {
+          &ProgramProfile::jobs, &ProgramProfile::undo, &ProgramProfile::administration,
+          &ProgramProfile::bus}) {
       if (best_.profile.programs.*activity) {
         attempt([activity](Plan& plan) { plan.profile.programs.*activity = false; });
       }

@@ -77,6 +77,7 @@ void visit(In& in, ProgramProfile& programs) {
   in.flag("jobs", programs.jobs);
   in.flag("undo", programs.undo);
   in.flag("administration", programs.administration);
+  in.flag("bus", programs.bus);
 }
 
 template <class In>

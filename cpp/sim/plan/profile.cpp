@@ -320,6 +320,12 @@ void Profile::use_programs(std::uint64_t count) {
   network.duplicate_permille = 0;  // See Programs::judge().
 }
 
+void Profile::use_bus() {
+  programs.bus = true;
+  options.limits.data_bytes_max = 0;
+  use_programs(programs.count == 0 ? 2 : programs.count);
+}
+
 Profile Profile::usual() {
   Profile profile;
   profile.options.nodes = 3;

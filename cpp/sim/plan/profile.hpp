@@ -98,6 +98,7 @@ struct ProgramProfile {
   bool jobs = true;
   bool undo = true;
   bool administration = true;
+  bool bus = false;  // replay, a named subscriber, and requests
 };
 
 struct Profile {
@@ -118,6 +119,8 @@ struct Profile {
   void set_nodes(std::uint32_t count);
   // Puts programs in the place of the further clients of `work`, in a cluster that suits them.
   void use_programs(std::uint64_t count);
+  // Adds the activities of the bus, and two programs if it has none.
+  void use_bus();
   [[nodiscard]] std::string describe() const;
 };
 

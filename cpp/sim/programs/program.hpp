@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "client/transport/pending.hpp"
+#include "sim/checks/bus_check.hpp"
 #include "sim/checks/queue_check.hpp"
 #include "sim/checks/write_check.hpp"
 #include "sim/programs/simulated_driver.hpp"
@@ -26,6 +27,10 @@ struct Observations {
   QueueCheck jobs{kProgramsTopic};
   bool is_topic_prepared = false;
   bool is_topic_drained = false;
+  BusCheck bus;
+  bool is_news_prepared = false;
+  bool are_requests_prepared = false;
+  std::set<std::size_t> answered_programs;         // Each has got an answer after the faults.
   std::map<std::string, std::uint64_t> successes;  // by the name of the operation
 };
 

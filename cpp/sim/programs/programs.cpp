@@ -146,6 +146,7 @@ std::string Programs::finish() {
   }
   // The clients are still open, so this finds a lease that one of them renews by mistake.
   if (!environment_.world.history().model().leases().empty()) return "a lease has not ended";
+  observations_.bus.check_no_reply_is_left(environment_.world.history().model());
 
   while (!running_.empty()) {
     ended_.push_back(std::move(running_.back()));
@@ -164,6 +165,8 @@ void Programs::follow_model() {
   environment_.report(observations_.writes.follow(model));
   observations_.jobs.follow(model);
   environment_.report(observations_.jobs.take_violation());
+  observations_.bus.follow(model);
+  environment_.report(observations_.bus.take_violation());
 }
 
 void Programs::judge(bool duplicated) {

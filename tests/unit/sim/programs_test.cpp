@@ -54,6 +54,22 @@ TEST(SimulatedPrograms, SendEveryCommandAndCompleteEveryOperation) {
   EXPECT_GT(pulses, 40U);
 }
 
+TEST(SimulatedPrograms, CompleteEveryOperationOfTheBus) {
+  std::set<std::string> missing{"replay", "purge news", "subscriber",    "store a place",
+                                "rewind", "reply",      "failed request"};
+  for (std::uint64_t seed = 1; seed <= 10 || (!missing.empty() && seed <= 100); ++seed) {
+    Plan plan = Plan::draw(seed);
+    plan.profile.use_bus();
+    Simulation simulation(plan);
+    simulation.run_until(plan.profile.safety_phase);
+    ASSERT_EQ(simulation.finish().failure, "") << "seed " << seed;
+    for (const auto& [name, count] : simulation.programs()->observations().successes) {
+      missing.erase(name);
+    }
+  }
+  EXPECT_EQ(missing, std::set<std::string>());
+}
+
 TEST(SimulatedPrograms, GiveTheSameTraceAgainFromTheStoredPlan) {
   const auto trace_of = [](const Plan& plan) {
     std::vector<std::string> trace;
@@ -61,7 +77,8 @@ TEST(SimulatedPrograms, GiveTheSameTraceAgainFromTheStoredPlan) {
     return trace;
   };
   for (std::uint64_t seed = 1; seed <= 5; ++seed) {
-    const Plan plan = plan_with_programs(seed);
+    Plan plan = plan_with_programs(seed);
+    if (seed == 1) plan.profile.use_bus();
     EXPECT_TRUE(trace_of(plan) == trace_of(*parse_plan(to_json(plan)))) << "seed " << seed;
   }
 }

@@ -46,6 +46,7 @@ struct SimArguments {
   std::optional<std::uint64_t> workers;
   std::optional<std::uint64_t> members;
   std::optional<std::uint64_t> programs;
+  bool bus = false;
   std::optional<double> minutes;  // of the safety phase
   // "all", "none", or a list; as the seed draws them if left out
   std::optional<std::string> faults;
@@ -110,6 +111,7 @@ Result<void> apply_options(const SimArguments& arguments, sim::Plan& plan) {
   sim::Profile& profile = plan.profile;
   if (arguments.nodes) profile.set_nodes(*arguments.nodes);
   if (arguments.programs) profile.use_programs(*arguments.programs);
+  if (arguments.bus) profile.use_bus();
   if (arguments.watchers) profile.work.watchers = *arguments.watchers;
   if (arguments.workers) profile.work.workers = *arguments.workers;
   if (arguments.members) profile.work.members = *arguments.members;
@@ -132,6 +134,7 @@ std::string replay_command(const SimArguments& arguments, std::uint64_t seed) {
   if (arguments.nodes) text += " --nodes " + std::to_string(*arguments.nodes);
   if (arguments.minutes) text += fmt::format(" --minutes {}", *arguments.minutes);
   if (arguments.programs) text += fmt::format(" --programs {}", *arguments.programs);
+  if (arguments.bus) text += " --bus";
   if (arguments.watchers) text += fmt::format(" --watchers {}", *arguments.watchers);
   if (arguments.workers) text += fmt::format(" --workers {}", *arguments.workers);
   if (arguments.members) text += fmt::format(" --members {}", *arguments.members);
@@ -462,6 +465,7 @@ void add_sim_command(CommandLine& line) {
       .between(0, 8);
   command.option("--programs", arguments->programs, "Programs that use the real client library")
       .between(0, sim::ProgramProfile::kCountMax);
+  command.option("--bus", arguments->bus, "Programs also replay, subscribe by name, and request");
   command.option("--minutes", arguments->minutes, "Simulated time under faults")
       .between(0.001, 1440);
   command.option(
