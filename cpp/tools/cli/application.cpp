@@ -43,7 +43,8 @@ void group_commands(Command& program) {
                             "export", "verify", "prune"});
   program.group("Run a cluster", {"up", "status", "down", "restart", "console", "queue", "etcd"});
   program.group("Coordination", {"watch", "lease", "lock", "elect", "leader"});
-  program.group("Jobs and messages", {"publish", "subscribe", "work", "topic", "zeromq"});
+  program.group("Jobs and messages",
+                {"publish", "subscribe", "request", "work", "topic", "zeromq"});
   program.group("Machines and users", {"init", "join", "member", "user", "keygen"});
   program.group("Backup and recovery", {"backup", "restore", "recover", "lost", "upgrade"});
   program.group("Test and learn", {"fault", "trace", "bench", "sim", "explore", "notebooks"});
@@ -117,6 +118,7 @@ void add_all_commands(CommandLine& line) {
   add_lease_commands(line);
   add_lock_commands(line);
   add_message_commands(line);
+  add_request_command(line);
   add_work_command(line);
   add_topic_command(line);
   add_log_commands(line);

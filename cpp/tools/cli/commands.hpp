@@ -95,6 +95,7 @@ void add_watch_command(CommandLine& line);
 void add_lease_commands(CommandLine& line);    // lease grant, renew, revoke and list
 void add_lock_commands(CommandLine& line);     // lock, elect and leader
 void add_message_commands(CommandLine& line);  // publish and subscribe
+void add_request_command(CommandLine& line);
 void add_work_command(CommandLine& line);
 void add_zeromq_command(CommandLine& line);
 void add_topic_command(CommandLine& line);

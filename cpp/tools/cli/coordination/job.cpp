@@ -5,6 +5,7 @@
 #include <poll.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -53,9 +54,43 @@ std::vector<char*> job_pointers(std::vector<std::string>& texts) {
   return pointers;
 }
 
+// Collects the standard output of a command. Unlike a pipe, a file never makes the command wait.
+struct ReplyFile {
+  explicit ReplyFile(bool is_wanted)
+      : descriptor(is_wanted ? ::memfd_create("reply", MFD_CLOEXEC) : -1) {}
+  ReplyFile(const ReplyFile&) = delete;
+  ReplyFile& operator=(const ReplyFile&) = delete;
+  ~ReplyFile() {
+    if (descriptor >= 0) ::close(descriptor);
+  }
+
+  [[nodiscard]] std::size_t size() const {
+    struct stat status {};
+    if (descriptor < 0 || ::fstat(descriptor, &status) != 0) return 0;
+    return static_cast<std::size_t>(status.st_size);
+  }
+  [[nodiscard]] std::optional<std::string> read() const {
+    std::string bytes(std::min(size(), client::kReplyBytesMax + 1), '\0');
+    const bool is_whole =
+        std::cmp_equal(::pread(descriptor, bytes.data(), bytes.size(), 0), bytes.size());
+    return is_whole ? std::optional(std::move(bytes)) : std::nullopt;
+  }
+
+  const int descriptor;
+};
+
+// Another attempt would write as much, so the message becomes a dead letter at once.
+std::string reject_large_reply(client::Message& message) {
+  std::string error =
+      fmt::format("the reply has more than the {} bytes that are allowed", client::kReplyBytesMax);
+  message.settle({.kind = client::Verdict::Kind::dead, .error = error}, client::ignore_outcome);
+  return error;
+}
+
 // Starts the command, and returns its process id. After a failure it returns -1 and sets errno.
-pid_t start_job(std::vector<std::string>& command, const recipes::Claim& claim, int errors,
-                int extensions) {
+// Without a descriptor for `output`, the command shares that of this process.
+pid_t start_job(std::vector<std::string>& command, const recipes::Claim& claim, int output,
+                int errors, int extensions) {
   std::vector<std::string> settings{fmt::format("PAXLEDGER_MESSAGE={}", claim.message.value()),
                                     fmt::format("PAXLEDGER_ATTEMPT={}", claim.attempt)};
   for (char** each = environ; *each != nullptr; ++each) {
@@ -83,6 +118,7 @@ pid_t start_job(std::vector<std::string>& command, const recipes::Claim& claim, 
   std::ignore = std::signal(SIGPIPE, SIG_DFL);
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
   ::dup2(input, STDIN_FILENO);
+  if (output >= 0) ::dup2(output, STDOUT_FILENO);
   ::dup2(errors, STDERR_FILENO);
   ::dup2(extensions, kExtendDescriptor);
   if (::getppid() == parent) ::execvpe(arguments[0], arguments.data(), environment.data());
@@ -106,11 +142,16 @@ Result<std::string> find_command(const std::string& name) {
                                              ": there is no such program, or it is not executable"};
 }
 
-std::optional<std::string> run_job(std::vector<std::string> command, client::Message& message) {
+std::optional<std::string> run_job(std::vector<std::string> command, client::Message& message,
+                                   bool replies) {
   constexpr std::size_t kTailBytes = 250;
   JobPipe errors;
   JobPipe extensions;
-  const pid_t pid = start_job(command, message.claim(), errors.ends[1], extensions.ends[1]);
+  const ReplyFile output(replies);
+  const pid_t pid = replies && output.descriptor < 0
+                        ? -1
+                        : start_job(command, message.claim(), output.descriptor, errors.ends[1],
+                                    extensions.ends[1]);
   if (pid < 0) return "cannot start the command: " + std::generic_category().message(errno);
   errors.close(1);
   extensions.close(1);
@@ -121,7 +162,7 @@ std::optional<std::string> run_job(std::vector<std::string> command, client::Mes
     std::array<pollfd, 2> pipes{{{errors.ends[0], POLLIN, 0}, {extensions.ends[0], POLLIN, 0}}};
     ::poll(pipes.data(), pipes.size(), errors.ends[0] < 0 && extensions.ends[0] < 0 ? 1 : 50);
     lost = message.ending();
-    if (lost) ::kill(-pid, SIGKILL);
+    if (lost || output.size() > client::kReplyBytesMax) ::kill(-pid, SIGKILL);
     runs = ::waitpid(pid, &status, WNOHANG) == 0;
     if (!extensions.read().empty()) std::ignore = message.extend(0);
     const std::string said = errors.read();
@@ -130,6 +171,12 @@ std::optional<std::string> run_job(std::vector<std::string> command, client::Mes
     tail.erase(0, tail.size() - std::min(tail.size(), kTailBytes));
   }
   if (lost) return "the command was stopped: " + *lost;
+  if (output.size() > client::kReplyBytesMax) return reject_large_reply(message);
+  if (status == 0 && replies) {
+    const auto reply = output.read();
+    if (!reply) return "cannot read the output of the command";
+    message.reply(*reply, client::ignore_outcome);
+  }
   if (status == 0) return std::nullopt;
   const std::string_view said = trimmed(tail);
   return fmt::format("{} {}{}{}", WIFSIGNALED(status) ? "signal" : "exit code",

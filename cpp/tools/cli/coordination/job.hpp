@@ -15,7 +15,8 @@ namespace paxledger::cli {
 // The command gets the message on its standard input, and a process group of its own, which is
 // killed once the message is settled or lost. Returns nothing after a success, and otherwise the
 // reason, with the last line of the command's standard error. Any number of threads may call it.
+// With `replies`, a success acknowledges the message with the command's standard output.
 [[nodiscard]] std::optional<std::string> run_job(std::vector<std::string> command,
-                                                 client::Message& message);
+                                                 client::Message& message, bool replies);
 
 }  // namespace paxledger::cli

@@ -6,20 +6,30 @@
 #include <iostream>
 
 #include "base/try.hpp"
+#include "client/coordination/subscription.hpp"
+#include "tools/cli/coordination/frame_options.hpp"
 #include "tools/cli/coordination/topic_arguments.hpp"
 #include "tools/cli/coordination/waiting.hpp"
-#include "tools/cli/keys/key_options.hpp"
+#include "tools/cli/history/past_options.hpp"
 
 namespace paxledger::cli {
 namespace {
 
 struct MessageArguments : TopicArguments {
-  std::optional<std::string> value;
+  MessageInput message;
   bool has_lines = false;
   Duration delay{0};
   std::string id;
   std::uint64_t id_ms = 120'000;
+};
+
+struct SubscribeArguments : TopicArguments {
+  std::optional<std::string> prefix;
+  std::optional<std::string> since;
+  std::optional<std::string> subscriber;
   std::optional<std::size_t> limit;
+  bool has_frames = false;
+  bool has_ttl = false;
 };
 
 // Publishes what has arrived before it reads more, so that it can follow a pipe.
@@ -57,10 +67,10 @@ client::Outcome publish_lines(client::Client& client, kv::Publication message,
 }
 
 Result<ExitCode> publish(const CommonOptions& options, const MessageArguments& arguments) {
-  if (!arguments.value && !arguments.has_lines)
-    return Error{ErrorCode::configuration, "value is required, or --lines"};
+  if (!arguments.message.is_given() && !arguments.has_lines)
+    return Error{ErrorCode::configuration, "value is required, or --lines, or --frame"};
   ASSIGN_OR_RETURN(connection, connect_to_topic(options, arguments));
-  ASSIGN_OR_RETURN(value, value_or_input(arguments.value.value_or("")));
+  ASSIGN_OR_RETURN(value, arguments.message.read());
   const client::Topic topic(arguments.name);
   const auto delay_ms = std::chrono::ceil<std::chrono::milliseconds>(arguments.delay).count();
   const kv::Publication message{topic.prefix(), value, static_cast<std::uint64_t>(delay_ms),
@@ -83,18 +93,24 @@ Result<ExitCode> publish(const CommonOptions& options, const MessageArguments& a
 }
 
 // `attempt` is 0 without a group.
-void print_message(const CommonOptions& options, Revision revision, std::string_view value,
-                   std::uint64_t attempt) {
-  Json json{{"revision", revision.value()}};
-  set_bytes(json, "value", value);
+void print_message(const CommonOptions& options, const SubscribeArguments& arguments,
+                   const client::FeedMessage& message, std::uint64_t attempt = 0) {
+  if (!options.json()) {
+    if (arguments.prefix) std::cout << escape(message.topic) << '\t';
+    std::cout << message_text(message.value, arguments.has_frames) << '\n';
+    return;
+  }
+  Json json{{"revision", message.number.value()}};
+  if (arguments.prefix) set_bytes(json, "topic", message.topic);
+  set_message(json, message.value, arguments.has_frames);
   if (attempt != 0) json["attempt"] = attempt;
-  std::cout << (options.json() ? dump(json) : escape(value)) << '\n';
+  std::cout << dump(json) << '\n';
 }
 
 // A message is acknowledged once it is written out.
-Result<void> read_in_group(const CommonOptions& options, std::size_t count, client::Member& member,
-                           EndSignals& signals) {
-  for (; count > 0; --count) {
+Result<void> read_in_group(const CommonOptions& options, const SubscribeArguments& arguments,
+                           client::Member& member, EndSignals& signals) {
+  for (std::size_t left = arguments.limit.value_or(SIZE_MAX); left > 0; --left) {
     const auto fetch = std::make_shared<client::Fetch>(client::Fetch{1});
     auto fetched = client::as_future<client::Outcome>(
         [&](const auto& done) { member.fetch(fetch, {}, done); });
@@ -106,7 +122,7 @@ Result<void> read_in_group(const CommonOptions& options, std::size_t count, clie
     client::Message& message = *fetch->messages.front();
     const recipes::Claim claim = message.claim();
     RETURN_IF_ERROR(flush_output());
-    print_message(options, claim.message, claim.value, claim.attempt);
+    print_message(options, arguments, {claim.message, arguments.name, claim.value}, claim.attempt);
     RETURN_IF_ERROR(flush_output());
     const auto acked = client::await([&](const auto& done) { message.settle({}, done); });
     if (!acked.ok()) release_hold(message);  // the message comes again
@@ -114,26 +130,97 @@ Result<void> read_in_group(const CommonOptions& options, std::size_t count, clie
   return {};
 }
 
-Result<ExitCode> subscribe(const CommonOptions& options, const MessageArguments& arguments) {
-  // A member of a group may have a message to give back.
-  auto signals =
-      arguments.group ? EndSignals{SIGINT, SIGTERM, SIGHUP} : EndSignals{SIGINT, SIGTERM};
-  ASSIGN_OR_RETURN(connection, connect_to_topic(options, arguments));
+// The place of a subscriber passes a message once that is written out.
+Result<void> print_subscription(const CommonOptions& options, const SubscribeArguments& arguments,
+                                client::Subscription& subscription, EndSignals& signals) {
+  auto started =
+      client::as_future<client::Outcome>([&](const auto& done) { subscription.start(done); });
+  if (!await_unless_signalled(started, signals)) return {};
+  if (const client::Outcome outcome = started.get(); !outcome.ok()) return outcome.error();
+  for (std::size_t left = arguments.limit.value_or(SIZE_MAX); left > 0 && signals.arrived() == 0;) {
+    std::optional<client::Subscription::Delivery> last;
+    auto next = subscription.wait(std::chrono::milliseconds(50));
+    for (; next && *next; next = subscription.take()) {
+      last = std::move(*next);
+      print_message(options, arguments, *last);
+      if (--left % 1024 == 0) break;
+    }
+    RETURN_IF_ERROR(flush_output());
+    if (last) RETURN_IF_ERROR(subscription.ack(last->number, last->round));
+    if (!next) return next.error();
+  }
+  return {};
+}
+
+Result<void> read_without_group(const CommonOptions& options, const SubscribeArguments& arguments,
+                                client::Client& client, EndSignals& signals) {
+  client::SubscriptionQuery query{.topic = arguments.prefix.value_or(arguments.name),
+                                  .is_prefix = arguments.prefix.has_value(),
+                                  .subscriber = arguments.subscriber,
+                                  .ttl_ms = arguments.member.ttl_ms};
+  if (arguments.since || arguments.member.skips_old) {
+    ASSIGN_OR_RETURN(since, moment_of("--since", arguments.since));
+    query.since = since;
+  }
+  ASSIGN_OR_RETURN(subscription, client::Subscription::open(client, std::move(query)));
+  const Result<void> printed = print_subscription(options, arguments, *subscription, signals);
+  const auto closed = client::await([&](const auto& done) { subscription->close(done); });
+  if (!printed || closed.ok()) return printed;
+  return Error{closed.code, "the last messages may come again, because the place is not stored: " +
+                                closed.error().message};
+}
+
+Result<ExitCode> subscribe(const CommonOptions& options, const SubscribeArguments& arguments) {
+  if (arguments.name.empty() && !arguments.prefix) {
+    return Error{ErrorCode::configuration, "topic is required, or --prefix"};
+  }
+  const bool has_place = arguments.group || arguments.subscriber;
+  if (arguments.has_ttl && !has_place) {
+    return Error{ErrorCode::configuration, "--ttl requires --group or --subscriber"};
+  }
+  // It may have a message to give back, or a place to store.
+  auto signals = has_place ? EndSignals{SIGINT, SIGTERM, SIGHUP} : EndSignals{SIGINT, SIGTERM};
+  ASSIGN_OR_RETURN(connection,
+                   arguments.prefix ? connect(options) : connect_to_topic(options, arguments));
   if (!arguments.group) {
-    const auto print_change = [&](const client::Change& message) {
-      print_message(options, message.entry.revision, message.entry.value, 0);
-    };
-    const auto messages = client::Topic(arguments.name).messages(arguments.member.skips_old);
-    return follow_watch(*connection.client, {messages, print_change, arguments.limit}, signals);
+    RETURN_IF_ERROR(read_without_group(options, arguments, *connection.client, signals));
+    return exit_code_after(signals);
   }
   const auto member =
       client::Member::open(*connection.client, arguments.name, *arguments.group, arguments.member);
-  const auto read = read_in_group(options, arguments.limit.value_or(SIZE_MAX), *member, signals);
+  const auto read = read_in_group(options, arguments, *member, signals);
   client::as_future<client::Outcome>([&](const auto& done) {
     member->close(done);
   }).wait_for(std::chrono::seconds(1));
   if (!read) return read.error();
   return exit_code_after(signals);
+}
+
+void add_subscribe_command(CommandLine& line) {
+  const auto reader = std::make_shared<SubscribeArguments>();
+  Command& command =
+      line.add("subscribe", "Print the messages of a topic, one per line", subscribe, reader);
+  command.option("topic", reader->name, "The name of the topic");
+  add_member_options(command, *reader);
+  command.option_named("--ttl").check([reader](const std::string& /*value*/) {
+    reader->has_ttl = true;
+    return std::string();
+  });
+  add_moment(command, "--since", reader->since,
+             "Begin after this moment, also with messages that are no longer kept")
+      .excludes({"--group", "--new"});
+  command
+      .option("--subscriber", reader->subscriber,
+              "Continue at the stored place of this name; --since and --new apply if it is new")
+      .excludes({"--group"});
+  command.option("--prefix", reader->prefix, "All topics whose names start with this, in one order")
+      .may_be_empty()
+      .excludes({"topic", "--group", "--subscriber"});
+  add_frames_option(command, reader->has_frames);
+  add_limit(command, reader->limit, "messages");
+  command.example("Take the next message of a consumer group",
+                  "paxledger subscribe jobs --group audit --limit 1");
+  command.example("Replay the last hour", "paxledger subscribe jobs --since 1h --limit 1");
 }
 
 }  // namespace
@@ -142,26 +229,17 @@ void add_message_commands(CommandLine& line) {
   const auto topic = std::make_shared<MessageArguments>();
   Command& sending = line.add("publish", "Add a message to a topic", publish, topic);
   sending.option("topic", topic->name, "The name of the topic").required();
-  Option& value =
-      sending.option("value", topic->value, "The message; - reads standard input").may_be_empty();
-  value.stream = Option::Stream::input;
+  add_message_input(sending, topic->message);
   sending.option("--delay", topic->delay, "Deliver it only after this time");
   sending.option("--id", topic->id, "Drop it if a message with this id was published lately");
   add_ttl(sending, "--id-ttl", topic->id_ms, "How long the id is remembered").needs("--id");
   sending
       .option("--lines", topic->has_lines,
               "A message for each line of standard input that is not empty")
-      .excludes({"value", "--id"});
+      .excludes({"value", "--frame", "--id"});
   sending.example("Add a job", "paxledger publish jobs 'resize 17.jpg'");
   sending.example("Add one for each line", "seq 3 | paxledger publish jobs --lines");
-
-  Command& reading =
-      line.add("subscribe", "Print the messages of a topic, one per line", subscribe, topic);
-  reading.option("topic", topic->name, "The name of the topic").required();
-  add_member_options(reading, *topic);
-  add_limit(reading, topic->limit, "messages");
-  reading.example("Take the next message of a consumer group",
-                  "paxledger subscribe jobs --group audit --limit 1");
+  add_subscribe_command(line);
 }
 
 }  // namespace paxledger::cli

@@ -47,8 +47,7 @@ inline Option& add_member_options(Command& command, TopicArguments& arguments) {
   command.option("--new", arguments.member.skips_old,
                  "Leave out the present messages; for a group, only when it is new");
   add_ttl(command, "--ttl", arguments.member.ttl_ms,
-          "How long after a crash another member gets the message")
-      .needs("--group");
+          "How long after a crash another reader gets the message");
   return group;
 }
 

@@ -1,4 +1,4 @@
-// topic: shows topics and their groups, and changes them.
+// topic: shows topics with their groups and subscribers, and changes them.
 #include <fmt/format.h>
 
 #include <iostream>
@@ -6,6 +6,7 @@
 #include "base/try.hpp"
 #include "network/config/quantities.hpp"
 #include "tools/cli/coordination/topic_arguments.hpp"
+#include "tools/cli/coordination/topic_subscribers.hpp"
 #include "tools/cli/history/past_options.hpp"
 
 namespace paxledger::cli {
@@ -24,6 +25,7 @@ struct TopicEdits : TopicArguments {
   bool yes = false;
   bool dry_run = false;
   std::optional<std::uint64_t> cancelled;
+  SubscriberEdit subscriber;
 };
 
 void note_on_topic(const CommonOptions& options, const std::string& text) {
@@ -34,7 +36,7 @@ std::string topic_count_text(std::uint64_t count, std::string_view noun) {
   return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
 
-Json topic_json(const kv::TopicStatus& topic) {
+Json topic_json(const kv::TopicStatus& topic, const Subscribers& subscribers) {
   Json json;
   set_bytes(json, "name", topic.name);
   json.update({{"messages", topic.messages},
@@ -42,7 +44,8 @@ Json topic_json(const kv::TopicStatus& topic) {
                {"keep", topic.retention.keep},
                {"keep_for_ms", topic.retention.keep_for_ms},
                {"until_acked", topic.retention.until_acked},
-               {"groups", Json::array()}});
+               {"groups", Json::array()},
+               {"subscribers", subscribers_json(subscribers, topic.name)}});
   for (const kv::GroupStatus& each : topic.groups) {
     const auto age = client::oldest_age_of(each);
     Json& group = json["groups"].emplace_back();
@@ -58,11 +61,6 @@ Json topic_json(const kv::TopicStatus& topic) {
   return json;
 }
 
-std::string seconds_cell(std::uint64_t seconds) {
-  if (seconds < 120) return fmt::format("{}s", seconds);
-  return seconds < 7200 ? fmt::format("{}m", seconds / 60) : fmt::format("{}h", seconds / 3600);
-}
-
 std::string age_cell(const kv::GroupStatus& group) {
   const auto age = client::oldest_age_of(group);
   return age ? seconds_cell(static_cast<std::uint64_t>(*age)) : "-";
@@ -76,7 +74,8 @@ std::vector<std::string> with_counts(std::vector<std::string> row, const kv::Gro
   return row;
 }
 
-ExitCode print_topic(const CommonOptions& options, const kv::TopicStatus& topic) {
+ExitCode print_topic(const CommonOptions& options, const kv::TopicStatus& topic,
+                     const Subscribers& subscribers) {
   const auto [keep, keep_for_ms, until_acked] = topic.retention;
   std::string text =
       fmt::format("{} message{}{}; keeps {}", topic.messages, topic.messages == 1 ? "" : "s",
@@ -89,15 +88,17 @@ ExitCode print_topic(const CommonOptions& options, const kv::TopicStatus& topic)
   for (const kv::GroupStatus& group : topic.groups)
     rows.push_back(with_counts(
         {shorten(group.name), std::to_string(group.backlog), std::to_string(group.open())}, group));
-  return print(options, topic_json(topic),
-               rows.size() == 1 ? text : text + "\n" + format_table(rows));
+  if (rows.size() > 1) text += "\n" + format_table(rows);
+  return print(options, topic_json(topic, subscribers),
+               text + subscribers_text(subscribers, false));
 }
 
-ExitCode print_topics(const CommonOptions& options, const std::vector<kv::TopicStatus>& topics) {
+ExitCode print_topics(const CommonOptions& options, const std::vector<kv::TopicStatus>& topics,
+                      const Subscribers& subscribers) {
   Json json{{"topics", Json::array()}};
   Rows rows{{"TOPIC", "MESSAGES", "GROUP", "WAITING", "HELD", "DELAYED", "DEAD", "OLDEST"}};
   for (const kv::TopicStatus& topic : topics) {
-    json["topics"].push_back(topic_json(topic));
+    json["topics"].push_back(topic_json(topic, subscribers));
     const std::string count =
         std::to_string(topic.messages) +
         (topic.delayed == 0 ? "" : fmt::format(" + {} delayed", topic.delayed));
@@ -106,7 +107,8 @@ ExitCode print_topics(const CommonOptions& options, const std::vector<kv::TopicS
     for (const kv::GroupStatus& group : topic.groups)
       rows.push_back(with_counts({shorten(topic.name), count, shorten(group.name)}, group));
   }
-  return print(options, json, topics.empty() ? "no topics" : format_table(rows));
+  if (topics.empty()) return print(options, json, "no topics");
+  return print(options, json, format_table(rows) + subscribers_text(subscribers, true));
 }
 
 Result<ExitCode> print_dead(const CommonOptions& options, client::Client& client,
@@ -209,7 +211,8 @@ Result<ExitCode> purge_topic(const CommonOptions& options, client::Client& clien
 client::Outcome edit_topic(const CommonOptions& options, client::Client& client,
                            const TopicEdits& arguments) {
   const client::Topic topic(arguments.name);
-  client::Outcome outcome;
+  client::Outcome outcome = edit_subscriber(client, arguments.name, arguments.subscriber,
+                                            arguments.message, arguments.member.skips_old);
   if (arguments.action) {
     const std::uint64_t first =
         arguments.message.value_or(arguments.member.skips_old ? UINT64_MAX : 0);
@@ -229,7 +232,23 @@ client::Outcome edit_topic(const CommonOptions& options, client::Client& client,
   return client::await([&](const auto& done) { topic.retain(client, arguments.retention, done); });
 }
 
+// The parser cannot say that an option needs one of several others.
+Result<void> check_starts(const TopicEdits& arguments) {
+  const bool moves_subscriber = arguments.subscriber.added || arguments.subscriber.rewound;
+  if (arguments.subscriber.since && !moves_subscriber) {
+    return Error{ErrorCode::configuration,
+                 "--since requires --add-subscriber or --rewind-subscriber"};
+  }
+  if (arguments.member.skips_old && !moves_subscriber &&
+      arguments.action != client::Topic::Action::add_group) {
+    return Error{ErrorCode::configuration,
+                 "--new requires --add-group, --add-subscriber or --rewind-subscriber"};
+  }
+  return {};
+}
+
 Result<ExitCode> show_topic(const CommonOptions& options, const TopicEdits& arguments) {
+  RETURN_IF_ERROR(check_starts(arguments));
   const bool lists = arguments.name.empty();
   ASSIGN_OR_RETURN(connection, lists ? connect(options) : connect_to_topic(options, arguments));
   client::Client& client = *connection.client;
@@ -239,18 +258,20 @@ Result<ExitCode> show_topic(const CommonOptions& options, const TopicEdits& argu
   if (arguments.lists_delayed) return print_delayed(options, client, arguments);
   if (arguments.cancelled) return cancel_message(options, client, arguments);
   if (arguments.purges) return purge_topic(options, client, arguments);
+  const std::string prefix = lists ? arguments.prefix : kv::TopicKeys(arguments.name).prefix;
   ASSIGN_OR_RETURN(page, client::await<Result<kv::TopicPage>>([&](const auto& done) {
-                     client::list_topics(
-                         client, lists ? arguments.prefix : kv::TopicKeys(arguments.name).prefix,
-                         {}, done);
+                     client::list_topics(client, prefix, {}, done);
                    }));
   if (arguments.limit && page.topics.size() > *arguments.limit)
     page.topics.resize(*arguments.limit);
-  if (lists) return print_topics(options, page.topics);
-  if (page.topics.empty() && !arguments.action && !arguments.keeps_all)
+  ASSIGN_OR_RETURN(subscribers, find_subscribers(connection, prefix, page.topics));
+  if (lists) return print_topics(options, page.topics, subscribers);
+  const bool has_edited = arguments.action || arguments.keeps_all || arguments.subscriber.deleted;
+  if (page.topics.empty() && !has_edited)
     note_on_topic(options, missing_topic_text(arguments.name));
   return print_topic(options,
-                     page.topics.empty() ? kv::TopicStatus{arguments.name} : page.topics.front());
+                     page.topics.empty() ? kv::TopicStatus{arguments.name} : page.topics.front(),
+                     subscribers);
 }
 
 // Each excludes the other two, and the options in `others`.
@@ -279,8 +300,8 @@ void add_delay_and_purge_options(Command& command, TopicEdits& topic, arguments:
 void add_topic_command(CommandLine& line) {
   using enum client::Topic::Action;
   const auto topic = std::make_shared<TopicEdits>();
-  Command& command =
-      line.add("topic", "Show topics and their groups, or change them", show_topic, topic);
+  Command& command = line.add("topic", "Show topics, their groups and subscribers, or change them",
+                              show_topic, topic);
   command.option("topic", topic->name, "Without one, show all");
   command.option("--prefix", topic->prefix, "Only topics whose names start with this")
       .may_be_empty()
@@ -318,12 +339,13 @@ void add_topic_command(CommandLine& line) {
   add("--dead", std::nullopt, "List the dead messages of a group");
   add("--retry-dead", retry_dead, "Deliver its dead messages again");
   add("--drop-dead", drop_dead, "Forget its dead messages");
+  add_subscriber_options(command, topic->subscriber, earlier);
   command
       .option("--message", topic->message,
               "The number of the one dead message, or of the first to rewind to")
-      .excludes({"--add-group", "--delete-group", "--dead"});
+      .excludes({"--add-group", "--delete-group", "--dead", "--delete-subscriber", "--since"});
   command.option("--new", topic->member.skips_old, "Leave out the present messages")
-      .needs("--add-group");
+      .excludes({"--message", "--since"});
   add_delay_and_purge_options(command, *topic, earlier);
   command.example("Show the backlog of all topics", "paxledger topic");
   command.example("List the jobs that failed too often", "paxledger topic jobs --dead workers");

@@ -16,6 +16,7 @@ namespace {
 struct WorkArguments : TopicArguments {
   std::vector<std::string> command;
   Duration idle{0};
+  bool replies = false;
 };
 
 // One write for each line keeps the lines of several threads apart.
@@ -57,7 +58,7 @@ Result<ExitCode> work_on_topic(const CommonOptions& options, const WorkArguments
   std::atomic<int> received = 0;  // signals
   using Failure = std::optional<client::JobFailure>;
   work.handle = [&](const std::shared_ptr<client::Message>& message) -> Failure {
-    const auto error = run_job(arguments.command, *message);
+    const auto error = run_job(arguments.command, *message, arguments.replies);
     if (!error) return std::nullopt;
     const recipes::Claim claim = message->claim();
     print_worker_warning(fmt::format("message {} failed in attempt {}: {}", claim.message.value(),
@@ -95,6 +96,7 @@ void add_work_command(CommandLine& line) {
       .required()
       .may_be_empty();
   add_member_options(command, *work).required();
+  command.option("--reply", work->replies, "The output of the command is the reply to `request`");
   command.option("--concurrency", member.concurrency, "Commands at a time")
       .between(1, client::kConcurrencyMax);
   command.option("--max-attempts", member.attempts_max,
