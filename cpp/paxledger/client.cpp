@@ -61,7 +61,12 @@ void Client::close() {
   std::call_once(open.closed, [&open] {
     std::unique_lock lock(open.mutex);
     const auto scans = std::exchange(open.scans, {});
+    const auto subscribers = std::exchange(open.subscribers, {});
     lock.unlock();
+    for (const auto& each : subscribers) {
+      const auto subscription = each.lock();
+      if (subscription) client::await([&](const auto& done) { subscription->close(done); });
+    }
     for (const auto& scan : scans) {
       const auto spool = scan.lock();
       if (!spool) continue;

@@ -348,6 +348,10 @@ class Client {
   [[nodiscard]] std::optional<Lock> try_lock(std::string_view name, LockOptions options = {});
   Election election(std::string_view name);
   Topic topic(std::string_view name);
+  // Reads all topics whose names begin with the prefix, in one order. It takes neither a group nor
+  // a subscriber.
+  [[nodiscard]] Subscription subscribe(std::string_view prefix,
+                                       const SubscribeOptions& options = {});
   // Lists the topics whose names begin with the prefix.
   std::map<std::string, TopicStatus> topics(std::string_view prefix = {});
 

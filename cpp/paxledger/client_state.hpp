@@ -4,6 +4,7 @@
 #include <mutex>
 
 #include "client/coordination/holdings.hpp"
+#include "client/coordination/subscription.hpp"
 #include "client/transport/own_process.hpp"
 #include "paxledger/client.hpp"
 
@@ -23,6 +24,7 @@ struct OpenClient {
   std::once_flag closed{};
   std::mutex mutex{};
   std::vector<std::weak_ptr<client::Spool>> scans{};  // under mutex; those that may still fetch
+  std::vector<std::weak_ptr<client::Subscription>> subscribers{};  // under mutex; the named ones
 
   [[nodiscard]] bool is_forked() const { return generation != client::fork_generation(); }
 };
@@ -46,6 +48,8 @@ struct ClientState : std::enable_shared_from_this<ClientState> {
   // These may look into the types of coordination.hpp.
   [[nodiscard]] Watch watch(client::WatchQuery query, const client::CallOptions& call,
                             bool whole = false);
+  [[nodiscard]] Subscription subscribe(std::string_view topic, bool is_prefix,
+                                       const SubscribeOptions& options);
   // hold() waits for the lease or lock that `start` asks for. It returns nothing after a timeout.
   using StartHold = std::function<void(client::Hold&, const client::Client::Callback&)>;
   [[nodiscard]] std::optional<Lock> hold(const std::string& context, const StartHold& start);
@@ -66,6 +70,10 @@ struct Topic::State {
                      const kv::EditTopic::Edit& wanted) const;
 };
 
+// Returns the subscribers by topic and name.
+[[nodiscard]] std::map<std::string, std::map<std::string, SubscriberStatus>> subscribers_with(
+    ClientState& owner, const std::string& prefix);
+
 // --- errors -------------------------------------------------------------------------------------
 
 // Returns what a message begins with, such as "put 'alice': ".
@@ -75,6 +83,9 @@ void check(const client::Outcome& outcome, const std::string& context,
            const client::Verifier* verifier = nullptr);
 void check(const client::ReceiptOutcome& write, const std::string& context,
            const client::Verifier* verifier = nullptr);
+
+// Throws TooLarge if no request could hold these bytes. Call it before they are copied.
+void refuse_oversized(std::string_view what, std::size_t bytes);
 
 template <class T>
 T value_or_throw(Result<T> result, const std::string& context = {}) {
@@ -108,6 +119,7 @@ Value fetch(const std::string& context, const Start& start) {
 void check_name(std::string_view what, std::string_view name);
 [[nodiscard]] kv::Moment moment_of(std::optional<std::uint64_t> revision,
                                    std::optional<std::chrono::system_clock::time_point> time);
+[[nodiscard]] client::SubscriberStart start_of(const std::optional<Moment>& since, bool only_new);
 [[nodiscard]] kv::KeyRange range_of(const op::Keys& keys);
 [[nodiscard]] kv::Step step_of(op::Operation::Kind kind, kv::Keys keys, std::string_view value,
                                const op::Options& options);

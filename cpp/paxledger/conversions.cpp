@@ -23,9 +23,26 @@ void warn_if_unbounded(const kv::Keys& removed) {
       stderr);
 }
 
+std::size_t bytes_of(const op::Keys& keys) {
+  return keys.start.size() + (keys.stop ? keys.stop->size() : 0);
+}
+
+// Counts only keys and values, so the encoded transaction is larger.
+std::size_t bytes_of(const op::Branches& branches) {
+  std::size_t bytes = 0;
+  for (const op::Condition& each : branches.when) bytes += bytes_of(each.keys) + each.value.size();
+  for (const auto* const steps : {&branches.then, &branches.otherwise}) {
+    for (const auto& [kind, keys, value, options, nested] : *steps) {
+      bytes += bytes_of(keys) + value.size() + bytes_of(nested);
+    }
+  }
+  return bytes;
+}
+
 }  // namespace
 
 op::Keys op::prefix(const std::string& prefix) {
+  refuse_oversized("the prefix", prefix.size());
   return {prefix, kv::KeyRange::of_prefix(prefix).to};
 }
 
@@ -78,6 +95,7 @@ kv::Moment moment_of(std::optional<std::uint64_t> revision,
 
 kv::KeyRange range_of(const op::Keys& keys) {
   if (!keys.stop && keys.start.empty()) throw BadRequest("invalid key: must not be empty");
+  refuse_oversized("the range", bytes_of(keys));
   return keys_of(keys).range();
 }
 
@@ -102,6 +120,7 @@ kv::Step step_of(op::Operation::Kind kind, kv::Keys keys, std::string_view value
 }
 
 std::string encode(const op::Branches& branches) {
+  refuse_oversized("commit: the transaction", bytes_of(branches));
   kv::TransactionWriter writer;
   for (const auto& [target, relation, keys, number, value] : branches.when) {
     writer.when({static_cast<kv::Condition::Target>(target),

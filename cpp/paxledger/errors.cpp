@@ -63,6 +63,12 @@ void refuse_in_fork() {
   throw ForkedError("this belongs to the process before the fork");
 }
 
+void refuse_oversized(std::string_view what, std::size_t bytes) {
+  if (bytes <= kv::kValueBytesMax) return;
+  throw TooLarge(std::string(what) + " has " + std::to_string(bytes) + " bytes; at most " +
+                 std::to_string(kv::kValueBytesMax) + " are allowed in a request");
+}
+
 std::string context_of(std::string_view call, std::string_view key) {
   return std::string(call) + " " + client::in_quotes(key) + ": ";
 }

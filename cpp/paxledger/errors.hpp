@@ -6,8 +6,10 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <stdexcept>
 #include <string>
+#include <utility>
 #include <vector>
 
 #pragma GCC visibility push(default)
@@ -34,6 +36,34 @@ class Timeout : public Exception {
 
  private:
   bool outcome_unknown_;
+};
+
+// A request has no reply yet. It stays in its topic, and Topic::reply_to() waits again.
+class ReplyTimeout : public Timeout {
+ public:
+  ReplyTimeout(const std::string& message, std::uint64_t request, std::optional<bool> taken)
+      : Timeout(message, true), request_(request), taken_(taken) {}
+  [[nodiscard]] std::uint64_t request() const { return request_; }
+  // Whether a worker has taken it; nothing if the cluster did not tell in time.
+  [[nodiscard]] std::optional<bool> taken() const { return taken_; }
+
+ private:
+  std::uint64_t request_;
+  std::optional<bool> taken_;
+};
+
+// A request is a dead letter: its handler has rejected it, or has failed in every attempt.
+class RequestFailed : public Exception {
+ public:
+  RequestFailed(const std::string& message, std::uint64_t request, std::string error)
+      : Exception(message), request_(request), error_(std::move(error)) {}
+  [[nodiscard]] std::uint64_t request() const { return request_; }
+  // The last error of the handler.
+  [[nodiscard]] const std::string& error() const { return error_; }
+
+ private:
+  std::uint64_t request_;
+  std::string error_;
 };
 
 // The key has another revision than `if_revision`.
@@ -66,6 +96,8 @@ struct Conflict : CompareFailed { using CompareFailed::CompareFailed; };
 struct LockLost : Exception { using Exception::Exception; };
 // The key does not exist.
 struct NotFound : Exception { using Exception::Exception; };
+// No reply will come: the request was purged or deleted, or acknowledged without a reply.
+struct RequestDropped : NotFound { using NotFound::NotFound; };
 // No node can be reached, or none can reach a majority.
 struct NoQuorum : Exception { using Exception::Exception; };
 // A queue is full. Ask again later.

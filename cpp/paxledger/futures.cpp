@@ -80,7 +80,9 @@ std::future<std::optional<std::string>> Futures::get(std::string_view key,
 }
 
 std::future<Entry> Futures::entry(std::string_view key, const ReadOptions& options) {
-  return promise_read(*state_, key, options, true, [name = std::string(key)](const auto& read) {
+  // A longer key is refused, so its name is not needed.
+  const std::string_view shown = key.substr(0, kv::kKeyBytesMax);
+  return promise_read(*state_, key, options, true, [name = std::string(shown)](const auto& read) {
     const kv::Entry found{name,          read.value.view(), read.created,
                           read.revision, read.version,      read.lease};
     return entry_of(found, read.height);

@@ -50,6 +50,8 @@ Scan::Iterator Scan::begin() const {
 Scan Client::scan(std::string_view prefix, const ScanOptions& options) {
   OpenClient& open = state()->usable();
   const std::string context = context_of("scan", prefix);
+  refuse_oversized(context + "the range",
+                   prefix.size() + options.start.size() + options.stop.size());
   if (options.limit == 0U) throw BadRequest(context + "limit must be at least 1");
   client::Query query{.prefix = std::string(prefix),
                       .mode = mode_of(options.consistency, options.verify),
@@ -73,6 +75,7 @@ Scan Client::scan(std::string_view prefix, const ScanOptions& options) {
 }
 
 std::uint64_t Client::remove_prefix(std::string_view prefix, const CallOptions& options) {
+  refuse_oversized("the prefix", prefix.size());
   return commit({.then = {op::remove(op::prefix(std::string(prefix)))}}, options)
       .results.front()
       .count;
@@ -103,6 +106,7 @@ void Client::put_many(const std::vector<std::pair<std::string, std::string>>& it
 std::vector<std::optional<std::string>> Client::get_many(const std::vector<std::string>& keys,
                                                          const ReadOptions& options) {
   if (options.verify || options.at) throw BadRequest("get_many takes neither verify nor at");
+  for (const std::string& key : keys) refuse_oversized("get_many: a key", key.size());
   return values_of(fetch<client::Entries>("get_many: ", [&](const auto& done) {
     client::get_many(state()->core(), keys, mode_of(options.consistency, false),
                      std::optional<Revision>(options.revision),
@@ -112,6 +116,7 @@ std::vector<std::optional<std::string>> Client::get_many(const std::vector<std::
 
 std::uint64_t Client::count(std::string_view prefix, const ScanOptions& options) {
   if (options.verify) throw BadRequest("a count has no proof");
+  refuse_oversized("count: the range", prefix.size() + options.start.size() + options.stop.size());
   const auto range = kv::KeyRange::of_prefix(prefix).intersection({options.start, options.stop});
   const auto outcome = run(context_of("count", prefix), [&](const auto& done) {
     client::count(state()->core(), range, mode_of(options.consistency, false),

@@ -11,6 +11,8 @@ client::MemberSettings settings_of(const SubscribeOptions& options, std::uint32_
   if (options.max_attempts == 0U) throw BadRequest("max_attempts must be at least 1");
   if (options.backoff.longest < options.backoff.first)
     throw BadRequest("the longest backoff is below the first");
+  if (options.since || options.subscriber)
+    throw BadRequest("a group takes neither since nor a subscriber");
   check_name("group", options.group.value_or(""));
   return {milliseconds_of(options.ttl),
           options.only_new,
@@ -27,7 +29,7 @@ Message public_message(ClientState& owner, const std::shared_ptr<client::Message
   held->see();
   recipes::Claim claim = held->claim();
   return {std::move(claim.value), claim.message.value(), claim.attempt,
-          owner.lock_of(held, releases)};
+          owner.lock_of(held, releases), std::string(kv::topic_of(claim.key))};
 }
 
 void settle_message(const Message& message, const client::Verdict& verdict, const char* context) {
@@ -36,6 +38,21 @@ void settle_message(const Message& message, const client::Verdict& verdict, cons
 }
 
 }  // namespace
+
+struct Message::Place {
+  std::weak_ptr<client::Subscription> subscription;
+  Revision number;
+  std::uint64_t round = 0;
+  unsigned generation = client::fork_generation();
+
+  void acknowledge() const {
+    if (generation != client::fork_generation()) refuse_in_fork();
+    const auto open = subscription.lock();
+    if (!open) throw ClosedError("ack: the subscription is closed");
+    const auto moved = open->ack(number, round);
+    if (!moved) check(client::Outcome::of(moved.error()), "ack: ");
+  }
+};
 
 std::shared_ptr<client::Message> core_of(const Message& message) {
   auto core = message.claim ? std::dynamic_pointer_cast<client::Message>(
@@ -50,6 +67,7 @@ bool Message::in_doubt() const {
 }
 
 void Message::ack() {
+  if (place) return place->acknowledge();
   if (claim) std::ignore = ClientState::owner_of(*claim).usable();
   settle_message(*this, {}, "ack: ");
 }
@@ -70,11 +88,38 @@ void Message::extend(std::optional<Seconds> time) {
   if (!extended) check(client::Outcome::of(extended.error()), "extend: ");
 }
 
-// A subscription reads through a watch, or as the member of a group.
+// A subscription reads as the member of a group, or without one.
 struct Subscription::State {
   std::shared_ptr<ClientState> owner;
-  std::optional<Watch> watch;
+  std::optional<Own<client::Subscription>> reader;
+  bool is_named = false;
   std::optional<Own<client::Member>> member;
+
+  explicit State(std::shared_ptr<ClientState> its_owner) : owner(std::move(its_owner)) {}
+  State(const State&) = delete;
+  State& operator=(const State&) = delete;
+  // The program may end next, so this waits until the place is stored.
+  ~State() {
+    if (is_named) std::ignore = close_reader();
+  }
+
+  [[nodiscard]] client::Outcome close_reader() const {
+    if (reader->is_forked()) return {};
+    return client::await([&](const auto& done) { (*reader)->close(done); });
+  }
+
+  [[nodiscard]] std::optional<Message> read(std::optional<Duration> timeout) const {
+    const auto next = value_or_throw((*reader)->wait(timeout), "subscribe: ");
+    if (!next) return std::nullopt;
+    Message message{.value = std::string(next->value),
+                    .revision = next->number.value(),
+                    .topic = std::string(next->topic)};
+    if (is_named) {
+      message.place = std::make_shared<Message::Place>(
+          Message::Place{reader->shared(), next->number, next->round});
+    }
+    return message;
+  }
 
   void settle(const std::vector<Message>& messages, client::Verdict::Kind verdict,
               const char* context) const {
@@ -88,12 +133,12 @@ struct Subscription::State {
 std::vector<Message> Subscription::fetch(std::size_t count, std::optional<Seconds> timeout) {
   if (count == 0) throw BadRequest("count must be at least 1");
   std::vector<Message> messages;
-  while (state_->watch && messages.size() < count) {
-    auto change = state_->watch->next(messages.empty() ? timeout : Seconds(0));
-    if (!change) break;
-    messages.push_back({std::move(change->value), change->revision});
+  while (state_->reader && messages.size() < count) {
+    auto message = state_->read(messages.empty() ? duration_of(timeout) : Duration::zero());
+    if (!message) break;
+    messages.push_back(std::move(*message));
   }
-  if (state_->watch) return messages;
+  if (state_->reader) return messages;
   for (const auto& held :
        value_or_throw((*state_->member)->fetch(count, duration_of(timeout)), "subscribe: "))
     messages.push_back(public_message(*state_->owner, held, true));
@@ -107,6 +152,9 @@ std::optional<Message> Subscription::next(std::optional<Seconds> timeout) {
 }
 
 void Subscription::ack(const std::vector<Message>& messages) {
+  for (const Message& message : messages) {
+    if (message.place) message.place->acknowledge();
+  }
   state_->settle(messages, client::Verdict::Kind::done, "ack: ");
 }
 
@@ -115,24 +163,49 @@ void Subscription::give_back(const std::vector<Message>& messages) {
 }
 
 void Subscription::close() {
-  if (state_->watch) return state_->watch->close();
+  if (state_->reader) return check(state_->close_reader(), "close: the place is not stored: ");
   const Own<client::Member>& member = *state_->member;
   if (!member.is_forked()) client::await([&](const auto& done) { member->close(done); });
 }
 
-Subscription Topic::subscribe(const SubscribeOptions& options) const {
-  const auto state = std::make_shared<Subscription::State>(Subscription::State{state_->owner});
-  if (options.group) {
-    state->member.emplace(client::Member::open(state->owner->core(), state_->name, *options.group,
-                                               settings_of(options)));
-    value_or_throw((*state->member)->fetch(0, std::nullopt), "subscribe: ");
-  } else if (options.max_attempts || options.ack_within || options.backoff.longest != Seconds(0)) {
+Subscription ClientState::subscribe(std::string_view topic, bool is_prefix,
+                                    const SubscribeOptions& options) {
+  if (options.max_attempts || options.ack_within || options.backoff.longest != Seconds(0))
     throw BadRequest("max_attempts, backoff and ack_within need a group");
-  } else if (options.keep_in_outage) {
-    throw BadRequest("keep_in_outage needs a group");
-  } else {
-    state->watch = state->owner->watch(state_->core.messages(options.only_new), {});
+  if (options.keep_in_outage) throw BadRequest("keep_in_outage needs a group");
+  if (options.subscriber) check_name("subscriber", *options.subscriber);
+  client::SubscriptionQuery query{std::string(topic), is_prefix,
+                                  start_of(options.since, options.only_new), options.subscriber};
+  if (options.subscriber) query.ttl_ms = milliseconds_of(options.ttl);
+
+  OpenClient& connection = usable();
+  const std::string context = context_of("subscribe", topic);
+  const auto reader =
+      value_or_throw(client::Subscription::open(*connection.client, std::move(query)), context);
+  run(context, [&](const auto& done) { reader->start(done); });
+  const auto state = std::make_shared<Subscription::State>(shared_from_this());
+  state->reader.emplace(reader);
+  state->is_named = options.subscriber.has_value();
+  if (state->is_named) {
+    const std::lock_guard lock(connection.mutex);
+    std::erase_if(connection.subscribers, [](const auto& each) { return each.expired(); });
+    connection.subscribers.push_back(reader);
   }
+  return Subscription(state);
+}
+
+Subscription Client::subscribe(std::string_view prefix, const SubscribeOptions& options) {
+  if (options.group) throw BadRequest("a group reads one topic, and not a prefix");
+  if (!prefix.empty()) check_name("prefix of topics", prefix);
+  return state()->subscribe(prefix, true, options);
+}
+
+Subscription Topic::subscribe(const SubscribeOptions& options) const {
+  if (!options.group) return state_->owner->subscribe(state_->name, false, options);
+  const auto state = std::make_shared<Subscription::State>(state_->owner);
+  state->member.emplace(client::Member::open(state->owner->core(), state_->name, *options.group,
+                                             settings_of(options)));
+  value_or_throw((*state->member)->fetch(0, std::nullopt), "subscribe: ");
   return Subscription(state);
 }
 

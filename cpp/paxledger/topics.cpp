@@ -42,7 +42,13 @@ std::map<std::string, TopicStatus> topics_with(ClientState& owner, const std::st
 }  // namespace
 
 std::map<std::string, TopicStatus> Client::topics(std::string_view prefix) {
-  return topics_with(*state(), std::string(prefix));
+  refuse_oversized("topics: the prefix", prefix.size());
+  std::map<std::string, TopicStatus> all = topics_with(*state(), std::string(prefix));
+  if (all.empty()) return all;
+  for (auto& [topic, subscribers] : subscribers_with(*state(), std::string(prefix))) {
+    all[topic].subscribers = std::move(subscribers);
+  }
+  return all;
 }
 
 Topic Client::topic(std::string_view name) {
@@ -67,14 +73,18 @@ void Topic::publish_many(const std::vector<std::string>& values,
   if (!options.id.empty()) throw BadRequest("an id is for one message");
   client::MessageBatch batch;
   for (std::size_t written = 0, end = 0; written < values.size(); written = end) {
-    while (end < values.size() &&
-           batch.add(publication_of(state_->core.prefix(), values[end], options)))
-      ++end;
+    const std::string context =
+        "publish_many, after " + std::to_string(written) + " messages were written: ";
     try {
-      run("publish_many, after " + std::to_string(written) + " messages were written: ",
-          [&](const auto& done) {
-            batch.send(state_->owner->core(), {duration_of(options.timeout)}, done);
-          });
+      for (; end < values.size(); ++end) {
+        const kv::Publication message = publication_of(state_->core.prefix(), values[end], options);
+        const auto fits = client::check_message(message);
+        if (!fits && end == written) check(client::Outcome::of(fits.error()), context);
+        if (!fits || !batch.add(message)) break;
+      }
+      run(context, [&](const auto& done) {
+        batch.send(state_->owner->core(), {duration_of(options.timeout)}, done);
+      });
     } catch (Exception& error) {
       error.written = written;
       throw;
@@ -187,9 +197,8 @@ std::uint64_t Topic::count() const {
 }
 
 void Topic::remove() const {
-  run<client::ReceiptOutcome>(context_of("remove", state_->name), [this](const auto& done) {
-    client::remove_range(state_->owner->core(), state_->core.all_keys(), {}, {}, done);
-  });
+  run(context_of("remove", state_->name),
+      [this](const auto& done) { state_->core.remove(state_->owner->core(), {}, done); });
 }
 
 }  // namespace paxledger

@@ -1,26 +1,34 @@
-// Topics, their groups and workers. They may outlive their client, and then throw ClosedError.
+// Topics, their groups, subscribers and workers. They may outlive their client, and then throw
+// ClosedError.
 #pragma once
 
 #include <functional>
 
 #include "paxledger/coordination.hpp"
+#include "paxledger/history.hpp"
 
 #pragma GCC visibility push(default)
 namespace paxledger {
 
-// In a group it is this member's until it is acknowledged, released, rejected or destroyed. Without
-// a group, its functions do nothing.
+// In a group it is this member's until it is acknowledged, released, rejected or destroyed. For a
+// named subscriber, ack() moves the place behind it. Otherwise its functions do nothing.
 struct Message {
   std::string value;
   std::uint64_t revision = 0;   // its number, which rises along the topic
   std::uint64_t attempt = 1;    // how often its group has given it out
   std::optional<Lock> claim{};  // in a group; it serves as a guard
+  std::string topic{};          // its name
+  struct Place;
+  std::shared_ptr<const Place> place{};  // of a named subscriber
 
   // With `keep_in_outage`: whether the claim is not held now, but may be again after the outage.
   [[nodiscard]] bool in_doubt() const;
 
-  // These three throw LockLost.
+  // These four throw LockLost.
   void ack();
+  // Acknowledges it, and answers Topic::request(). It needs a group. A reply above 2,016 KiB throws
+  // TooLarge, and makes the message dead.
+  void reply(std::string_view answer);
   // Sets it aside as dead.
   void reject(std::string_view error);
   // Starts the time limit again; by default with SubscribeOptions::ack_within.
@@ -30,7 +38,8 @@ struct Message {
                std::string_view error = {});
 };
 
-// One thread reads it; any may close it. Closing or destroying it gives its messages back.
+// One thread reads it; any may close it. Closing or destroying it gives its messages back, or
+// stores the place of its subscriber.
 class Subscription {
  public:
   // The next message; nothing if none comes in time.
@@ -45,6 +54,7 @@ class Subscription {
   void close();
 
  private:
+  friend ClientState;
   friend class Topic;
   struct State;
   explicit Subscription(std::shared_ptr<State> state) : state_(std::move(state)) {}
@@ -70,6 +80,23 @@ struct SubscribeOptions {
   std::optional<std::chrono::duration<double>> ack_within{};  // else the attempt has failed
   // Keep messages while no node answers. They are held again if their lease has not expired.
   bool keep_in_outage = false;
+  // These two exclude a group. Begin after this moment, also with messages that are no longer kept.
+  std::optional<Moment> since{};
+  // Continue at the stored place of this name, which one reader has at a time. `since` and
+  // `only_new` apply if it does not exist yet.
+  std::optional<std::string> subscriber{};
+};
+
+// Where a subscriber begins; by default with the messages that are kept.
+struct Start {
+  std::optional<Moment> since{};
+  bool only_new = false;
+};
+
+struct RequestOptions {
+  std::optional<std::chrono::duration<double>> timeout = std::chrono::seconds(30);  // or for ever
+  // The group that replies. With it, a failure is reported although other groups are not done.
+  std::optional<std::string> group{};
 };
 
 // These options mean the same as SubscribeOptions, but have safe defaults.
@@ -129,12 +156,30 @@ struct GroupStatus {
   std::optional<std::chrono::duration<double>> oldest_age{};  // of those that are not dead
 };
 
+struct SubscriberStatus {
+  // Whether the pruning of the history is about to reach its next message, or has passed it.
+  enum class Pruning : std::uint8_t { safe, near, overtaken };
+
+  std::uint64_t place = 0;   // It gets the messages with a higher revision.
+  std::uint64_t lag = 0;     // those of them that the topic keeps
+  bool is_lag_exact = true;  // If not, further ones are only in the history.
+  std::optional<std::chrono::duration<double>> age{};  // of its next message
+  std::string holder;                                  // "host:pid" of its reader, if it has one
+  std::uint64_t waiting = 0;                           // further readers
+  Pruning pruning = Pruning::safe;
+};
+
 struct TopicStatus {
   std::uint64_t messages = 0;
   std::uint64_t delayed = 0;  // not due yet
   Retention retention;
   std::map<std::string, GroupStatus> groups;
+  std::map<std::string, SubscriberStatus> subscribers{};
 };
+
+// These convert between a value and the 1 to 1,000 frames that a ZeroMQ program sends or receives.
+[[nodiscard]] std::string encode_frames(const std::vector<std::string>& frames);
+[[nodiscard]] std::vector<std::string> decode_frames(std::string_view value);
 
 class Topic {
  public:
@@ -148,6 +193,21 @@ class Topic {
   // A return acknowledges the message, and an exception retries it; DataLimit uses up no attempt.
   // Once it must stop, it waits for the handlers that run.
   void work(const std::function<void(Message&)>& handler, const WorkOptions& options) const;
+
+  // As work(), and the result of the handler is the reply.
+  void serve(const std::function<std::string(Message&)>& handler, const WorkOptions& options) const;
+  // Publishes a message, and returns its reply. Throws ReplyTimeout, RequestFailed, RequestDropped.
+  std::string request(std::string_view value, const RequestOptions& options = {}) const;
+  // The same for a message that was published earlier, while the history has its reply.
+  [[nodiscard]] std::string reply_to(std::uint64_t request,
+                                     const RequestOptions& options = {}) const;
+
+  // Both return whether they have changed anything.
+  bool add_subscriber(std::string_view subscriber, const Start& start = {}) const;
+  bool remove_subscriber(std::string_view subscriber) const;
+  // Moves its place in either direction, also while it reads. Throws NotFound.
+  void rewind_subscriber(std::string_view subscriber, const Start& start = {}) const;
+  [[nodiscard]] std::map<std::string, SubscriberStatus> subscribers() const;
 
   // Both return whether they have changed anything.
   bool add_group(std::string_view group, bool only_new = false) const;
@@ -172,7 +232,7 @@ class Topic {
 
   void retain(const Retention& retention) const;
   [[nodiscard]] std::uint64_t count() const;
-  // Deletes its messages, its groups and its retention.
+  // Deletes its messages, its groups, its subscribers and its retention.
   void remove() const;
 
  private:

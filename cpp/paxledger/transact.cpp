@@ -22,11 +22,13 @@ struct Transaction::Attempt {
 };
 
 std::optional<std::string> Transaction::get(std::string_view key) {
+  refuse_oversized("transact: the key", key.size());
   return get_many({std::string(key)}).front();
 }
 
 std::vector<std::optional<std::string>> Transaction::get_many(
     const std::vector<std::string>& keys) {
+  for (const std::string& key : keys) refuse_oversized("transact: a key", key.size());
   return values_of(attempt_->read(
       [&](const auto& done) { attempt_->core->get_many(attempt_->owner.core(), keys, done); }));
 }
@@ -51,6 +53,7 @@ void Transaction::put(std::string_view key, std::string_view value, const op::Op
 }
 
 void Transaction::increment(std::string_view key, std::int64_t amount, const op::Options& options) {
+  refuse_oversized("transact: the key", key.size());
   const kv::Step step = step_of(op::Operation::Kind::increment, {key}, {}, options);
   const auto added = attempt_->core->increment(std::string(key), amount, step.ttl_ms);
   if (!added) throw BadRequest(added.error().message);
@@ -61,6 +64,7 @@ void Transaction::remove(std::string_view key) {
 }
 
 void Transaction::remove_prefix(std::string_view prefix) {
+  refuse_oversized("transact: the prefix", prefix.size());
   const auto range = kv::KeyRange::of_prefix(prefix);
   attempt_->core->write(step_of(op::Operation::Kind::remove, kv::Keys::of(range), {}, {}));
 }

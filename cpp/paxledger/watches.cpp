@@ -93,6 +93,7 @@ bool Cache::wait(std::uint64_t wanted, std::optional<Seconds> timeout) const {
 }
 
 Cache Client::cache(std::string_view prefix, const CallOptions& options) {
+  refuse_oversized("cache: the prefix", prefix.size());
   Own<client::Cache> cache(std::make_shared<client::Cache>(
       state()->core(), kv::KeyRange::of_prefix(prefix), call_of(options)));
   run(context_of("cache", prefix), [&](const auto& done) { cache->load(done); });

@@ -2,6 +2,7 @@
 // builds this file as a project of its own, and runs it in their folder.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -455,6 +456,103 @@ TEST(InstalledClient, WorksOnJobsAndSetsBadOnesAside) {
   EXPECT_EQ(mail.drop_dead("senders"), 1U);
   EXPECT_TRUE(mail.remove_group("senders"));
   EXPECT_THROW(mail.rewind("senders"), paxledger::NotFound);
+}
+
+TEST(InstalledClient, ReplaysTopicsBeyondTheirRetention) {
+  Client db("cluster.yaml");
+  const auto north = db.topic("wind/north");
+  north.retain({.count = 1});
+  const auto first = north.publish("1");
+  db.transact([](auto& txn) {
+    txn.publish("wind/south", "2");
+    txn.publish("wind/north", paxledger::encode_frames({"3", ""}));
+  });
+  EXPECT_EQ(north.subscribe({.since = first - 1}).next(20s).value().value, "1");
+  auto all = db.subscribe("wind/", {.since = first});
+  EXPECT_EQ(all.next(20s).value().topic, "wind/south");
+  EXPECT_THAT(paxledger::decode_frames(all.next(20s).value().value), testing::ElementsAre("3", ""));
+  EXPECT_EQ(db.subscribe("wind/").next(20s).value().value, "2");
+  EXPECT_THROW(std::ignore = north.subscribe({.group = "g", .since = 0}), BadRequest);
+  EXPECT_THROW(std::ignore = db.subscribe("wind/", {.subscriber = "s"}), BadRequest);
+}
+
+TEST(InstalledClient, ContinuesAsANamedSubscriber) {
+  Client db("cluster.yaml");
+  const auto scans = db.topic("scans");
+  EXPECT_TRUE(scans.add_subscriber("archive"));
+  scans.publish_many({"a", "b", "c", "d"});
+  {
+    Client other("cluster.yaml");
+    auto reader = other.topic("scans").subscribe({.subscriber = "archive"});
+    reader.next(20s).value().ack();
+    reader.next(20s).value().ack();
+    EXPECT_NE(scans.subscribers().at("archive").holder, "");
+    other.close();
+  }
+  EXPECT_EQ(db.topics("scans").at("scans").subscribers.at("archive").lag, 2U);
+  auto reader = scans.subscribe({.subscriber = "archive"});
+  auto third = reader.next(20s).value();
+  EXPECT_EQ(third.value, "c");
+
+  scans.rewind_subscriber("archive");
+  third.ack();  // It comes too late to count.
+  while (reader.next(20s).value().value != "a") {
+  }
+  EXPECT_EQ(scans.subscribers().at("archive").lag, 4U);
+  scans.remove();
+  EXPECT_THROW(while (reader.next(20s)){}, paxledger::NotFound);
+  EXPECT_THROW(scans.rewind_subscriber("archive"), paxledger::NotFound);
+  EXPECT_FALSE(scans.remove_subscriber("archive"));
+}
+
+TEST(InstalledClient, RepliesToRequests) {
+  Client db("cluster.yaml");
+  const auto resize = db.topic("resize");
+  std::uint64_t early = 0;
+  try {
+    resize.request("dog", {.timeout = 0s});
+  } catch (const paxledger::ReplyTimeout& timeout) {
+    EXPECT_NE(timeout.taken(), true);
+    early = timeout.request();
+  }
+  const auto answer = [](paxledger::Message& message) {
+    if (message.value == "bad") throw std::runtime_error("no image");
+    return message.value == "huge" ? std::string(3 << 20, 'x') : message.value + ".png";
+  };
+  const std::jthread server([&](const std::stop_token& token) {
+    const auto stop = [&token] { return token.stop_requested(); };
+    resize.serve(answer, {.group = "workers", .max_attempts = 1, .stop = stop});
+  });
+  EXPECT_EQ(resize.request("cat"), "cat.png");
+  EXPECT_EQ(resize.reply_to(early), "dog.png");
+  using paxledger::RequestFailed;
+  EXPECT_THAT([&] { resize.request("bad"); },
+              Throws<RequestFailed>(Property(&RequestFailed::error, "no image")));
+  EXPECT_THAT([&] { resize.request("huge"); }, ThrowsMessage<RequestFailed>(HasSubstr("bytes")));
+  EXPECT_THROW(std::ignore = resize.reply_to(early - 1), paxledger::RequestDropped);
+}
+
+// A copy would read the bytes, and so crash.
+TEST(InstalledClient, RefusesOversizedInputBeforeItCopiesIt) {
+  constexpr std::size_t kBytes = std::size_t{64} << 20;
+  void* const memory = ::mmap(nullptr, kBytes, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  ASSERT_EQ(::mprotect(static_cast<char*>(memory) + kBytes / 2, kBytes / 2, PROT_NONE), 0);
+  const std::string_view huge(static_cast<const char*>(memory), kBytes);
+  Client db("cluster.yaml");
+  using paxledger::TooLarge;
+  EXPECT_THROW(db.topic("t").publish(huge), TooLarge);
+  EXPECT_THROW(db.topic("t").request(huge), TooLarge);
+  EXPECT_THROW(db.transact([&](auto& txn) { txn.put("k", huge); }), TooLarge);
+  EXPECT_THROW(db.transact([&](auto& txn) { txn.publish("t", huge); }), TooLarge);
+  EXPECT_THROW(db.transact([&](auto& txn) { txn.get(huge); }), TooLarge);
+  EXPECT_THROW(db.scan(huge), TooLarge);
+  EXPECT_THROW(db.count(huge), TooLarge);
+  EXPECT_THROW(db.remove_prefix(huge), TooLarge);
+  EXPECT_THROW(db.entry(huge), TooLarge);
+  EXPECT_THROW(db.topics(huge), TooLarge);
+  EXPECT_THROW(std::ignore = db.election("e").lead(huge), TooLarge);
+  EXPECT_THROW(std::ignore = db.subscribe(huge), BadRequest);
+  ::munmap(memory, kBytes);
 }
 
 TEST(InstalledClient, WorksOnAtTheDataLimitAndSaysSo) {

@@ -2,12 +2,16 @@
 
 #include "client/coordination/overview.hpp"
 #include "client/keys/scan.hpp"
+#include "client/transport/request.hpp"
 #include "core/recipes/lock.hpp"
 
 namespace paxledger::client {
 
 void acquire(Hold& hold, std::string_view name, std::optional<std::string_view> value,
              std::uint64_t ttl_ms, std::optional<Duration> max_wait, Client::Callback done) {
+  if (const auto fits = check_sizes(name, value.value_or("")); !fits) {
+    return done(Outcome::of(fits.error()));
+  }
   std::string shown = value ? std::string(*value) : own_name(hold.host());
   hold.run(std::make_unique<recipes::LockWaiter>(std::string(name), std::move(shown), ttl_ms),
            max_wait, {}, std::move(done));

@@ -227,16 +227,6 @@ void Topic::dead(Client& client, std::string_view group, Revision from,
   spawn(read_dead_letters(client, kv::GroupKeys(keys_, group), from), done);
 }
 
-WatchQuery Topic::messages(bool skips_old) const {
-  const auto filter = [](Changes& changes) {
-    for (Change& change : changes) change.entry.revision = kv::number_in(change.entry.key);
-    std::erase_if(changes, [](const Change& change) {
-      return change.deleted || change.entry.revision == Revision(0);
-    });
-  };
-  return {.range = keys_.messages(), .initial = !skips_old, .filter = filter};
-}
-
 void list_topics(Client& client, const std::string& prefix, const CallOptions& call,
                  const Done<kv::TopicPage>& done, std::size_t pages_max) {
   spawn(read_topics(client, prefix, call, pages_max), done);

@@ -80,8 +80,6 @@ class Topic {
   // Deletes the topic with its groups, subscribers and replies. Outcome::count is the number of
   // keys.
   void remove(Client& client, const CallOptions& call, const Client::Callback& done) const;
-  // Returns the query of a watch whose changes are the messages, with their numbers as revisions.
-  [[nodiscard]] WatchQuery messages(bool skips_old) const;
 
   [[nodiscard]] const std::string& prefix() const { return keys_.prefix; }
   // Subscribers and replies are outside of these ranges.

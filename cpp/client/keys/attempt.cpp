@@ -149,8 +149,26 @@ Result<Entries> Attempt::merge(const Query& query, const Scanned& scanned) {
   return merged;
 }
 
+// The limit is generous, because a later write may replace or delete an earlier one.
+bool Attempt::has_room(std::size_t bytes) {
+  constexpr std::size_t kBufferedBytesMax = 8 * kv::kValueBytesMax;
+  if (is_oversized_) return false;
+  if (buffered_bytes_ + bytes > kBufferedBytesMax) {
+    buffered_bytes_ = publications_.size();
+    for (const auto& [key, put] : written_)
+      buffered_bytes_ += key.size() + (put ? put->value.size() : 0);
+    for (const kv::KeyRange& range : removed_)
+      buffered_bytes_ += range.from.size() + range.to.size();
+  }
+  buffered_bytes_ += bytes;
+  is_oversized_ = buffered_bytes_ > kBufferedBytesMax;
+  return !is_oversized_;
+}
+
 void Attempt::write(const kv::Step& step) {
   const std::lock_guard lock(mutex_);
+  if (!has_room(step.keys.from.size() + step.keys.to.value_or("").size() + step.value.size()))
+    return;
   const kv::KeyRange range = step.keys.range();
   if (!step.keys.to) added_.erase(range.from);
   if (step.keys.to) {
@@ -183,7 +201,7 @@ Result<void> Attempt::increment(const std::string& key, std::int64_t amount, std
 
 void Attempt::publish(const kv::Publication& message) {
   const std::lock_guard lock(mutex_);
-  message.append_to(publications_);
+  if (has_room(message.value.size() + message.id.size())) message.append_to(publications_);
 }
 
 void Attempt::include(const Part& part) {
@@ -245,6 +263,12 @@ void Attempt::commit(Client& client, const Client::Callback& done) {
 
 Async<Outcome> Attempt::commit_or_back_off(Client& client) {
   const auto self = shared_from_this();
+  if (is_oversized_) {
+    co_return Outcome::of(
+        {ErrorCode::too_large, "the transaction has more than the " +
+                                   std::to_string(kv::kValueBytesMax) +
+                                   " bytes that are allowed; nothing was written"});
+  }
   if (is_outdated_) co_return co_await back_off(client);
   std::optional<Commit> prepared = prepare_commit();
   if (!prepared) co_return Outcome();

@@ -30,7 +30,8 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   // Uses only the fields bounds, limit, keys_only and reverse of the query.
   void scan(Client& client, const Query& query, const Done<Entries>& done);
 
-  // Buffers a put, or a delete of a key or a range.
+  // Buffers a put, or a delete of a key or a range. This and publish() do not copy what is far too
+  // large for a transaction, and commit() then fails with too_large.
   void write(const kv::Step& step);
   // Buffers an increment, which reads nothing and so causes no conflict. Errors: bad_request, if
   // the attempt has put something else than a number, or if its own sum overflows.
@@ -96,6 +97,8 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   [[nodiscard]] std::optional<Commit> prepare_commit();
 
   // The caller of these holds the mutex.
+  // Returns whether the attempt may buffer these further bytes.
+  [[nodiscard]] bool has_room(std::size_t bytes);
   // Returns whether the attempt has written or deleted the key.
   [[nodiscard]] bool is_own(const std::string& key) const;
   // Applies the attempt's increment of this key, if there is one, to what the cluster has.
@@ -123,6 +126,8 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   std::map<std::string, Addition> added_;  // No key of these is_own().
   std::map<std::string, Part> parts_;
   std::string publications_;
+  std::size_t buffered_bytes_ = 0;  // at least those of its writes and publications
+  std::atomic<bool> is_oversized_ = false;
 };
 
 }  // namespace paxledger::client

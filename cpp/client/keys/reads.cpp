@@ -132,7 +132,9 @@ void read_key(Client& client, const KeyRead& read, const CallOptions& call, Clie
   if (verifier) {
     return verifier->get(key, call, [done](const auto& proven) { done(outcome_of(proven)); });
   }
-  if (is_entry) return read_entry(client, std::string(key), mode, call, std::move(done));
+  // Client::get() refuses a key that is too long, without a copy.
+  if (is_entry && key.size() <= kv::kKeyBytesMax)
+    return read_entry(client, std::string(key), mode, call, std::move(done));
   client.get(key, mode, call, std::move(done));
 }
 
