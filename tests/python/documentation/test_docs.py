@@ -27,6 +27,8 @@ PAGES = sorted(
 )
 REFERENCE = ROOT / "docs/reference"
 SPECIFICATIONS = ROOT / "docs/spec"
+# The programs and commands of the guide to the ZeroMQ front need one: see test_zeromq_guide.py.
+RUN_PAGES = [page for page in PAGES if page != ROOT / "docs/guide/zeromq.md"]
 
 
 def page_name(page: Path) -> str:
@@ -118,7 +120,7 @@ def test_the_commands_of_the_readme_work_in_their_order(demo: Cluster) -> None:
 
 
 @pytest.mark.parametrize(
-    "page", [page for page in PAGES if page.parent != ROOT and commands(page)], ids=page_name
+    "page", [page for page in RUN_PAGES if page.parent != ROOT and commands(page)], ids=page_name
 )
 def test_the_commands_of_a_page_work(demo: Cluster, page: Path) -> None:
     """Other than in the README, the lines stand for themselves; what one broke is mended."""
@@ -175,7 +177,7 @@ def program(page: Path) -> str:
 # The example of the client protocol is for those without this package; it has a test of its own.
 PYTHON_PAGES = [
     page
-    for page in PAGES
+    for page in RUN_PAGES
     if page.parent not in (REFERENCE, SPECIFICATIONS) and program(page).strip()
 ]
 PLANTED_BUG = "bug="  # Planted bugs need a build of their own.
