@@ -1,8 +1,7 @@
 """The interface that live and simulated clusters share.
 
-`BaseCluster` keeps the list of the faults in effect. The cluster itself knows only one effect for
-each link. So every change of the list sets the links to the sum of their faults, which lets faults
-overlap and be undone in any order.
+`BaseCluster` keeps the list of the faults in effect, and has those of processes. `link_faults` has
+those of links, and `names` says which nodes an argument stands for.
 
 The console and the command line can inject and heal faults too. `faults()` therefore compares the
 list with the real state of nodes and links, and corrects it.
@@ -11,29 +10,27 @@ list with the real state of nodes and links, and corrects it.
 from __future__ import annotations
 
 import contextlib
-import itertools
 import sys
 import threading
-from abc import ABC, abstractmethod
-from collections.abc import Iterable, Mapping
+from abc import abstractmethod
+from collections.abc import Mapping
 from typing import Any
 
 from paxledger import display
 from paxledger.chain import Chain
-from paxledger.cluster.faults import Fault, Link, LinkEffect, parse_amount, parse_size
-from paxledger.cluster.sites import Sites
+from paxledger.cluster.faults import Fault, Link, LinkEffect
+from paxledger.cluster.link_faults import LinkFaults
+from paxledger.cluster.names import NodeName as NodeName
 from paxledger.cluster.status import ClusterStatus, NodeStatus
-from paxledger.cluster.zeromq import FRONT
+from paxledger.cluster.zeromq import FRONT, FRONT_NAMES
 from paxledger.codecs import Codec
-from paxledger.errors import BadRequest, Error, NoQuorum
-
-NodeName = int | str  # It is an id, or "leader".
+from paxledger.errors import BadRequest, NoQuorum
 
 _POLL_S = 0.01
 _STATE_AFTER = {"kill": "stopped", "stop": "stopped", "crash": "stopped", "pause": "paused"}
 
 
-class BaseCluster(ABC):
+class BaseCluster(LinkFaults):
     """What `Cluster` and `sim.World` have in common.
 
     A node is named by its id, or as "leader". Methods that inject a fault return a `Fault`: a
@@ -45,9 +42,6 @@ class BaseCluster(ABC):
         ids: The ids of the nodes.
         sites: For each site its "nodes", and the "round_trip" to each other site in seconds.
     """
-
-    ids: tuple[int, ...]
-    sites: Sites
 
     def __init__(self) -> None:
         self._changing = threading.RLock()  # It allows one change of the faults at a time.
@@ -246,7 +240,7 @@ class BaseCluster(ABC):
 
     def _names_front(self, name: NodeName) -> bool:
         """Return whether a name stands for the front. Raises BadRequest if there is none."""
-        if name != FRONT or name in self.sites:
+        if name not in FRONT_NAMES or name in self.sites:
             return False
         if self._front_state() is None:
             raise BadRequest("this cluster has no ZeroMQ front; use Cluster(zeromq=[…])")
@@ -274,222 +268,6 @@ class BaseCluster(ABC):
     def _order_front(self, action: str, timeout: float = 30.0) -> None:
         """Do to the front what the method of this name says. A cluster with one overrides this."""
         raise NotImplementedError
-
-    # ---- faults of links
-
-    def cut(self, a: NodeName, b: NodeName, *, one_way: bool = False) -> Fault:
-        """Cut the link between two nodes.
-
-        Args:
-            a: A node.
-            b: Another node.
-            one_way: Only what `a` sends to `b` is lost.
-
-        Raises:
-            Unauthorized: cluster.yaml lacks `fault_injection: true`.
-
-        Example:
-            >>> with cluster.cut(1, 2):
-            ...     cluster.link_faults()
-            {(1, 2): cut, (2, 1): cut}
-        """
-        return self._disturb("cut", a, b, "", LinkEffect(block=True), one_way)
-
-    def partition(self, *groups: Iterable[NodeName], one_way: bool = False) -> Fault:
-        """Cut all links between nodes of different groups.
-
-        A single group is cut off from all other nodes. Nodes without a group keep all their links.
-
-        Args:
-            *groups: Sites, or lists of nodes. A node in several groups connects to each group.
-            one_way: Only what earlier groups send to later ones is lost.
-
-        Example:
-            >>> with cluster.partition([1], [2, 3]):
-            ...     sorted(cluster.link_faults())
-            [(1, 2), (1, 3), (2, 1), (3, 1)]
-        """
-        listed = [self._group(group) for group in groups]
-        if len(listed) == 1:
-            listed.append([node for node in self.ids if node not in listed[0]])
-        links = [
-            (a, b)
-            for earlier, later in itertools.combinations(listed, 2)
-            for a, b in itertools.product(earlier, later)
-            if not any({a, b} <= set(group) for group in listed)
-        ]
-        if not links:
-            raise BadRequest(f"no links between these groups: {listed}; name disjoint groups")
-        text = " | ".join(" ".join(map(str, group)) for group in listed)
-        return self._inject(f"partition {text}", links, LinkEffect(block=True), one_way)
-
-    def isolate(self, node: NodeName, one_way: str | None = None) -> Fault:
-        """Cut all links of a node, or those between a site and the others.
-
-        Args:
-            node: The node or the site.
-            one_way: "in": it receives nothing, but can send. "out": the reverse.
-
-        Example:
-            >>> with cluster.isolate(3, one_way="in"):
-            ...     sorted(cluster.link_faults())
-            [(1, 3), (2, 3)]
-        """
-        if one_way not in (None, "in", "out"):
-            raise BadRequest(f'one_way must be "in", "out" or None, not {one_way!r}')
-        name, links = self._links_between(node, None)
-        if one_way == "in":
-            links = [(b, a) for a, b in links]
-        text = f"isolate {name}" + (f" --one-way={one_way}" if one_way else "")
-        return self._inject(text, links, LinkEffect(block=True), one_way is not None)
-
-    def drop(
-        self,
-        a: NodeName,
-        b: NodeName | float | None = None,
-        probability: float | str | None = None,
-        *,
-        one_way: bool = False,
-        above: int | str | None = None,
-    ) -> Fault:
-        """Lose messages between two nodes at random.
-
-        Args:
-            a: A node.
-            b: Another node. If it is left out, as in `drop("all", 0.1)`, all others.
-            probability: The share of messages that are lost: 0 to 1, or a text such as "10%".
-            one_way: Only what `a` sends to `b`.
-            above: Only messages of more than this size, as with a wrong MTU: a number of bytes, or
-                a text such as "1400B". A link can have one such size at a time.
-
-        Example:
-            >>> with cluster.drop(2, "100%", above="1400B"):
-            ...     cluster.link_faults()[2, 1]
-            drop 1 above 1400 B
-        """
-        b, probability = self._end_and_amount(b, probability, "probability")
-        share = _within(probability, 1, "probability")
-        if above is None:
-            return self._disturb("drop", a, b, f" {share:g}", LinkEffect(drop=share), one_way)
-        size = parse_size(above)
-        effect = LinkEffect(drop_large=share, above_bytes=size if share else 0)
-        return self._disturb("drop", a, b, f" {share * 100:g}% --above={size}B", effect, one_way)
-
-    def delay(
-        self,
-        a: NodeName,
-        b: NodeName | float | None = None,
-        seconds: float | str | None = None,
-        *,
-        jitter: float = 0.0,
-        one_way: bool = False,
-    ) -> Fault:
-        """Delay the messages between two nodes.
-
-        Args:
-            a: A node.
-            b: Another node. If it is left out, as in `delay("leader", 0.05)`, all others.
-            seconds: The delay: at most 60, or a text such as "50ms".
-            jitter: An additional random delay of up to so many seconds.
-            one_way: Only what `a` sends to `b`.
-
-        Example:
-            >>> with cluster.delay(1, 2, 0.05, jitter=0.01, one_way=True):
-            ...     cluster.link_faults()
-            {(1, 2): delay 50 ms, jitter 10 ms}
-        """
-        b, seconds = self._end_and_amount(b, seconds, "seconds")
-        delay_ms = _within(seconds, 60, "delay") * 1000
-        jitter_ms = _within(jitter, 60, "jitter") * 1000
-        text = f" {delay_ms:g}ms" + (f" --jitter={jitter_ms:g}ms" if jitter else "")
-        effect = LinkEffect(delay_ms=delay_ms, jitter_ms=jitter_ms)
-        return self._disturb("delay", a, b, text, effect, one_way)
-
-    def duplicate(
-        self,
-        a: NodeName,
-        b: NodeName | float | None = None,
-        probability: float | str | None = None,
-        *,
-        one_way: bool = False,
-    ) -> Fault:
-        """Deliver messages between two nodes twice at random. See `drop` for the arguments."""
-        b, probability = self._end_and_amount(b, probability, "probability")
-        effect = LinkEffect(duplicate=_within(probability, 1, "probability"))
-        return self._disturb("duplicate", a, b, f" {probability:g}", effect, one_way)
-
-    def reorder(
-        self,
-        a: NodeName,
-        b: NodeName | float | None = None,
-        probability: float | str | None = None,
-        *,
-        one_way: bool = False,
-    ) -> Fault:
-        """Reorder messages between two nodes at random. See `drop` for the arguments."""
-        b, probability = self._end_and_amount(b, probability, "probability")
-        effect = LinkEffect(reorder=_within(probability, 1, "probability"))
-        return self._disturb("reorder", a, b, f" {probability:g}", effect, one_way)
-
-    def reconnect(self, a: NodeName, b: NodeName, *, one_way: bool = False) -> None:
-        """Clear all faults of a link.
-
-        Args:
-            a: A node.
-            b: Another node.
-            one_way: Only what `a` sends to `b`.
-        """
-        ends, links = self._links_between(a, b)
-        if not one_way:
-            links += [(to, source) for source, to in links]
-        with self._changing:
-            for fault in self._faults:
-                for link in links:
-                    fault._links.pop(link, None)
-            self._apply_link_faults(links, f"reconnect {ends}")
-            self.faults()
-
-    def _disturb(
-        self,
-        kind: str,
-        a: NodeName,
-        b: NodeName | None,
-        detail: str,
-        effect: LinkEffect,
-        one_way: bool,
-    ) -> Fault:
-        ends, links = self._links_between(a, b)
-        if not links:
-            raise BadRequest(f"a link needs two different nodes, not {ends.replace(' ', ' and ')}")
-        text = f"{kind} {ends}{detail}" + (" --one-way" if one_way else "")
-        return self._inject(text, links, effect, one_way)
-
-    def _inject(self, text: str, links: list[Link], effect: LinkEffect, one_way: bool) -> Fault:
-        if not one_way:
-            links = [*links, *((b, a) for a, b in links)]
-        nodes = tuple(sorted({node for link in links for node in link}))
-        with self._changing:
-            fault = Fault(self, text, nodes, dict.fromkeys(links, effect), self._now())
-            self._faults.append(fault)
-            try:
-                self._apply_link_faults(links, text)
-            except BaseException:
-                self._faults.remove(fault)
-                with contextlib.suppress(Error):
-                    self._apply_link_faults(links, f"undo {text}")
-                raise
-            self._faults.remove(fault)
-            fault.start = self._now()
-            return self._begin(fault)
-
-    def _apply_link_faults(self, links: Iterable[Link], reason: str) -> None:
-        """Give links the sum of all faults in effect."""
-        effects = {}
-        for link in links:
-            effects[link] = LinkEffect()
-            for fault in self._faults:
-                effects[link] += fault._links.get(link, LinkEffect())
-        self._set_links(effects, reason)
 
     # ---- all faults
 
@@ -559,14 +337,6 @@ class BaseCluster(ABC):
                 self._faults.remove(fault)
             fault._note_end(self._now())
 
-    def _mend_links(self, fault: Fault) -> None:
-        self._faults.remove(fault)
-        try:
-            self._apply_link_faults(fault._links, f"undo {fault.text}")
-        except BaseException:
-            self._faults.append(fault)  # The caller can try again.
-            raise
-
     def _revive_nodes(self, fault: Fault) -> None:
         """Start or resume the nodes of a fault, but not those that another one keeps paused."""
         states = self._states()
@@ -606,52 +376,6 @@ class BaseCluster(ABC):
         picture = display.ring(status, cut)
         return display.page(title, picture, status.to_html(), *map(display.warning, warnings))
 
-    # ---- the names of nodes and links
-
-    def _end_and_amount(self, b: Any, amount: Any, name: str) -> tuple[NodeName | None, float]:
-        """Sort the arguments of a fault whose second node may be left out."""
-        b, amount = (parse_amount(each) if isinstance(each, str) else each for each in (b, amount))
-        if isinstance(amount, str):
-            raise TypeError(f"invalid {name} {amount!r}: expected a number")
-        if amount is not None:
-            return b, amount
-        # Otherwise `drop(2, 1)` would lose all messages of node 2.
-        if b is None or isinstance(b, str) or (isinstance(b, int) and b in self.ids):
-            raise TypeError(f"missing a required argument: {name!r}, such as 0.1 or 1.0")
-        return None, b
-
-    def _named(self, name: NodeName) -> tuple[str, list[int]]:
-        """Return how the text of a fault calls a node, a site or "all", and its nodes."""
-        if not isinstance(name, str) or name == "leader" or (name != "all" and not self.sites):
-            node = self._id(name)
-            return str(node), [node]
-        if name != "all" and name not in self.sites:
-            raise BadRequest(f"unknown site: {name!r}; the sites are {', '.join(self.sites)}")
-        return name, list(self.ids if name == "all" else self.sites[name]["nodes"])
-
-    def _group(self, group: Iterable[NodeName]) -> list[int]:
-        names = [group] if isinstance(group, str) else group
-        return [node for name in names for node in self._named(name)[1]]
-
-    def _links_between(self, a: NodeName, b: NodeName | None) -> tuple[str, list[Link]]:
-        """Return the text for two ends, and the links from `a` to `b`, or to all other nodes."""
-        text, sources = self._named(a)
-        if b is None:
-            targets = [node for node in self.ids if text == "all" or node not in sources]
-        else:
-            second, targets = self._named(b)
-            text += f" {second}"
-        return text, [(source, to) for source in sources for to in targets if source != to]
-
-    def _id(self, node: NodeName) -> int:
-        if node == "leader":
-            return self.wait_for_leader()
-        if isinstance(node, bool) or not isinstance(node, int):
-            raise TypeError(f'a node must be an id or "leader", not {node!r}')
-        if node not in self.ids:
-            raise BadRequest(f"unknown node: {node}; the nodes are {', '.join(map(str, self.ids))}")
-        return node
-
     # ---- what each kind of cluster provides
 
     @abstractmethod
@@ -667,19 +391,5 @@ class BaseCluster(ABC):
         """Change whether a node votes."""
 
     @abstractmethod
-    def _set_links(self, effects: Mapping[Link, LinkEffect], reason: str) -> None:
-        """Replace the effects of links."""
-
-    @abstractmethod
-    def _now(self) -> float:
-        """Return the time in seconds."""
-
-    @abstractmethod
     def _sleep(self, seconds: float) -> None:
         """Let time pass."""
-
-
-def _within(value: float, most: float, what: str) -> float:
-    if not 0 <= value <= most:
-        raise BadRequest(f"{what} must be from 0 to {most:g}, not {value!r}")
-    return float(value)

@@ -6,7 +6,7 @@ import math
 import operator
 import re
 import weakref
-from collections.abc import Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -176,3 +176,24 @@ class Fault:
 
     def __repr__(self) -> str:
         return f"<paxledger.Fault: {self.text}{'' if self.end is None else ' (undone)'}>"
+
+
+def unlisted_faults(
+    listed: Sequence[Fault],
+    states: Mapping[int, str],
+    killed: Collection[int],
+    links: Mapping[Link, LinkEffect],
+) -> Iterator[tuple[str, tuple[int, ...], dict[Link, LinkEffect]]]:
+    """Yield the text, the nodes and the links of each fault that is in effect, but not `listed`."""
+    stopped = {(fault.kind, node) for fault in listed for node in fault.nodes}
+    for node, state in states.items():
+        kind = "pause" if state == "paused" else "kill"
+        is_fault = state == "paused" or (state == "stopped" and node in killed)
+        if is_fault and (kind, node) not in stopped:
+            yield f"{kind} {node}", (node,), {}
+    known = {link for fault in listed for link in fault._links}
+    others = {link: effect for link, effect in links.items() if link not in known}
+    for effect in set(others.values()):
+        same = {link: effect for link, other in others.items() if other == effect}
+        nodes = tuple(sorted({node for link in same for node in link}))
+        yield f"{str(effect).partition(' ')[0]} {' '.join(map(str, nodes))}", nodes, same

@@ -28,7 +28,7 @@ from paxledger.chain import Chain
 from paxledger.client.blocking import Client
 from paxledger.cluster import arguments, cells
 from paxledger.cluster.base import BaseCluster, NodeName
-from paxledger.cluster.faults import Fault, Link, LinkEffect
+from paxledger.cluster.faults import Fault, Link, LinkEffect, unlisted_faults
 from paxledger.cluster.ports import PortBlock
 from paxledger.cluster.reports import ask_nodes
 from paxledger.cluster.sites import Sites
@@ -633,26 +633,12 @@ class Cluster(BaseCluster):
 
     def _note_others(self, states: Mapping[int, str], links: dict[Link, LinkEffect]) -> None:
         killed = self._usable.faults()["killed"]  # A node stays in this list while it starts again.
-        stopped = {(fault.kind, node) for fault in self._faults for node in fault.nodes}
-        for node, state in states.items():
-            kind = "pause" if state == "paused" else "kill"
-            is_fault = state == "paused" or (state == "stopped" and node in killed)
-            if is_fault and (kind, node) not in stopped:
-                self._note(f"{kind} {node}", (node,), {})
-        self._note_fault_of_front(states)
-        known = {link for fault in self._faults for link in fault._links}
-        others = {link: effect for link, effect in links.items() if link not in known}
-        for effect in set(others.values()):
-            same = {link: effect for link, other in others.items() if other == effect}
-            nodes = tuple(sorted({node for link in same for node in link}))
-            text = f"{str(effect).partition(' ')[0]} {' '.join(map(str, nodes))}"
-            self._note(text, nodes, same)
-
-    def _note_fault_of_front(self, states: Mapping[int, str]) -> None:
-        state = self._front_state()
-        if state in (None, "running") or any(map(self._halts_front, self._faults)):
+        for text, nodes, effects in unlisted_faults(self._faults, states, killed, links):
+            self._note(text, nodes, effects)
+        front = self._front_state()
+        if front in (None, "running") or any(map(self._halts_front, self._faults)):
             return
-        if state == "paused":
+        if front == "paused":
             self._note(f"pause {FRONT}", (), {})
         elif "running" in states.values() and self._usable.zeromq_has_run():
             self._note(f"kill {FRONT}", (), {})
