@@ -10,7 +10,7 @@ from functools import partial
 
 from paxledger import _core
 from paxledger.errors import Error, ReplyTimeout, RequestDropped, RequestFailed
-from paxledger.transport.arguments import Key, key_bytes, named
+from paxledger.transport.arguments import Key, key_bytes
 from paxledger.transport.calls import Caller, error_from
 from paxledger.transport.waits import Steps, Wait, outcome_of
 
@@ -33,14 +33,13 @@ def await_reply(client: Caller, topic: Key, request: int, timeout: float | None)
     kind, value, is_taken = wait.answer()
     if kind == _Kind.REPLIED:
         return bytes(value)
-    text = f"request {named(topic)}: {outcome.message}"
     error: Error
     if kind == _Kind.FAILED:
-        error = RequestFailed(text, error=value.decode(errors="replace"))
+        error = RequestFailed(outcome.message, error=value.decode(errors="replace"))
     elif kind == _Kind.DROPPED:
-        error = RequestDropped(text)
+        error = RequestDropped(outcome.message)
     elif kind == _Kind.TIMED_OUT:
-        error = ReplyTimeout(text, taken=is_taken)
+        error = ReplyTimeout(outcome.message, taken=is_taken)
     else:
         error = error_from(outcome, "request", topic)
     error.request = request

@@ -83,7 +83,7 @@ def source_of(
     if group is None:
         if any(retries):
             raise BadRequest(
-                "keep_in_outage, ordered=False, max_attempts, backoff, ack_within and work "
+                "keep_in_outage, ordered=False, max_attempts, backoff, ack_within, work and serve "
                 "need a group; pass group="
             )
         return Reader(

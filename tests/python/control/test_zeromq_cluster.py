@@ -92,7 +92,7 @@ def test_faults_of_the_front_undo_themselves(bus):
         assert [each.text for each in bus.faults()] == ["kill zeromq"]
         assert bus.status().attention
         bus.heal()
-    bus.restart("zeromq")
+    bus.restart("front")  # as in `paxledger fault`
     assert bus.faults() == [] and bus.status().zeromq.pid not in (pid, None)
     assert bus.logs("zeromq")
 

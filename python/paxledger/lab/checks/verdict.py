@@ -238,7 +238,8 @@ def _add_nodes(trial: Trial, report: Report, moment: float) -> None:
             text = action.model_dump()["action"]
             end = start + (action.duration or 0)
             kind = request if request in (*NODE_FAULTS, *FRONT_FAULTS) else text.split()[0]
-            target = FRONT if FRONT in text.split() and trial.cluster.zeromq else "nodes"
+            is_of_front = trial.cluster.zeromq and trial.cluster._names_front(text.split()[-1])
+            target = FRONT if is_of_front else "nodes"
             report.faults.append(Strike(start, end, kind, target, text, action, request))
 
 
