@@ -21,7 +21,7 @@ class Callbacks {
   // Returns a function for the loop's own thread, which does nothing once this object is gone.
   template <class Function>
   [[nodiscard]] auto guarded(Function function) const {
-    return [alive = std::weak_ptr(alive_), function](const auto&... values) {
+    return [alive = std::weak_ptr(alive_), function = std::move(function)](const auto&... values) {
       if (!alive.expired()) function(values...);
     };
   }

@@ -70,11 +70,13 @@ def test_a_message_that_is_too_large_or_cut_is_dropped_whole(bus):
     for frames in ([TOO_LARGE], [b"a", TOO_LARGE, b"b"], [b""] * 1001, [b"x"] * 5000):
         requester.send_multipart(frames)
         assert requester.recv() == b"error: too large"
-    largest = TOO_LARGE[:-512]
+    largest = TOO_LARGE[: -212 - 4 * len(front.topic)]
+    requester.send(largest + b"x")
+    assert requester.recv() == b"error: too large"
     requester.send(largest)
     assert requester.recv().isdigit()
     assert subscriber.recv() == largest
-    wait_refused(front, "refused_messages", too_large=2, too_many_frames=2, incomplete=1)
+    wait_refused(front, "refused_messages", too_large=3, too_many_frames=2, incomplete=1)
 
 
 @pytest.mark.long
