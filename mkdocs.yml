@@ -66,6 +66,7 @@ nav:
       - guide/transactions.md
       - guide/coordination.md
       - guide/queues.md
+      - guide/zeromq.md
       - guide/celery.md
       - guide/tamper-evidence.md
       - Python API:
@@ -99,6 +100,7 @@ nav:
           - reference/clients.md
           - reference/delivery.md
           - reference/topics.md
+          - reference/zeromq.md
           - reference/celery.md
       - Experiment:
           - reference/result-format.md
