@@ -78,7 +78,7 @@ ROWS = {
     "zeromq": f"base json logging {NET} ledger kv recipes client config",
     "zeromq/logic": "base kv recipes client/coordination/feed_batch.hpp zeromq/zmtp",
     "zeromq/zmtp": "base",
-    "paxledger": "base kv client ledger config membership",
+    "paxledger": "base kv client ledger config membership recipes/frames.hpp",
     "console": "base json client local_cluster ledger kv kubernetes recipes net/addresses config "
     "membership value_diff kube undo terminal/shell_command.hpp arguments/words.hpp",
     "sim": "base json ledger paxos kv recipes engine trace wire storage history upkeep client "
