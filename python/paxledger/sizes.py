@@ -33,13 +33,9 @@ class Budget:
 
     def __init__(self) -> None:
         self._total = 0
-        self._by_key: dict[bytes, int] = {}
 
-    def spend(self, size: int, key: bytes | None = None) -> None:
-        """Count a part, which replaces an earlier one with the same `key`. Raises TooLarge."""
-        total = self._total + size - (0 if key is None else self._by_key.get(key, 0))
-        if total > COPIED_BYTES_MAX:
-            raise too_large("the transaction", total)
-        self._total = total
-        if key is not None:
-            self._by_key[key] = size
+    def spend(self, size: int) -> None:
+        """Count a further part. Raises TooLarge."""
+        self._total += size
+        if self._total > COPIED_BYTES_MAX:
+            raise too_large("the transaction", self._total)

@@ -24,7 +24,6 @@ from paxledger.errors import BadRequest, CompareFailed, Conflict, Pruned
 from paxledger.keys.commits import check_reads_digits
 from paxledger.keys.entries import Entry
 from paxledger.keys.pages import entries_of, values_of
-from paxledger.sizes import Budget
 from paxledger.transport.arguments import Key, encode_value, key_bytes, limit_of, timeout_of
 from paxledger.transport.calls import Caller, Outcome, T, succeeded
 from paxledger.transport.connection import seconds
@@ -48,7 +47,6 @@ class Workspace:
         self._core = core
         self._has_ended = self._is_outdated = False
         self._writes = 0
-        self._budget = Budget()
 
     @waits
     def get(self, key: Key, default: Any = None, *, codec: str | Codec | None = None) -> Steps[Any]:
@@ -89,9 +87,7 @@ class Workspace:
     ) -> None:
         """Store a value when the transaction commits. Later reads of it see the value."""
         data = encode_value(self._choose(codec), key, value)
-        stored = key_bytes(key)
-        self._budget.spend(len(stored) + len(data), stored)
-        self._for_write().write(stored, data, *lease_and_ttl(lease, ttl))
+        self._for_write().write(key_bytes(key), data, *lease_and_ttl(lease, ttl))
 
     def increment(self, key: Key, amount: int = 1, *, ttl: Ttl | None = None) -> None:
         """Add to a number when the transaction commits; see `Client.increment`.
@@ -127,15 +123,11 @@ class Workspace:
         """Add a message to the topic of this name with the writes; see `Topic.publish`."""
         name = name_bytes("topic", topic)
         terms = publish_terms(delay, id, id_ttl)
-        data = encode_value(self._choose(codec), topic, value)
-        self._budget.spend(len(data))
-        self._open_attempt.publish(name, data, *terms)
+        self._open_attempt.publish(name, encode_value(self._choose(codec), topic, value), *terms)
 
     def delete(self, key: Key) -> None:
         """Delete a key when the transaction commits."""
-        stored = key_bytes(key)
-        self._budget.spend(len(stored), stored)
-        self._for_write().write(stored, None, 0, 0)
+        self._for_write().write(key_bytes(key), None, 0, 0)
 
     def delete_prefix(self, prefix: Key) -> None:
         """Delete all keys that begin with `prefix` when the transaction commits; warn if empty."""
