@@ -44,6 +44,7 @@ markdown_extensions:
   - toc: {permalink: true}
 validation:
   anchors: warn
+  omitted_files: warn
 # These pages only lead on to others. Files of earlier releases name them.
 not_in_nav: |
   guide/alerts.md
@@ -150,6 +151,7 @@ nav:
           - decisions/disk.md
           - decisions/network.md
           - decisions/clients.md
+          - decisions/bus.md
           - decisions/etcd.md
           - decisions/old-releases.md
           - decisions/code.md
