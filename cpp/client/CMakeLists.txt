@@ -1,4 +1,5 @@
 
-paxledger_module(client FOLDERS transport keys coordination proofs compat coordination/compat
-                 UNITS transport+compat keys+proofs coordination+coordination/compat
+paxledger_module(client FOLDERS transport transport/dispatch keys coordination proofs compat
+                                coordination/compat
+                 UNITS transport+transport/dispatch+compat keys+proofs coordination+coordination/compat
                  DEPS base kv kubernetes recipes ledger wire_client net LIBS Threads::Threads PRIVATE_LIBS paxledger::json)

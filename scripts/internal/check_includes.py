@@ -112,7 +112,7 @@ COMPAT_HOOKS = {
     "client/coordination/member.cpp": "client/coordination/compat/old_topics.hpp",
     "client/coordination/topics.cpp": "client/coordination/compat/old_topics.hpp",
     "client/keys/scan.cpp": "client/compat/old_scan.hpp",
-    "client/transport/dispatcher_replies.cpp": "client/compat/old_reasons.hpp",
+    "client/transport/dispatch/reply_meaning.cpp": "client/compat/old_reasons.hpp",
     "config/configuration_yaml.cpp": "config/compat/old_keys.hpp",
     "cli/application.cpp": "cli/compat/old_names.hpp",
     "cli/history/export_file.cpp": "compat/old_export.hpp",

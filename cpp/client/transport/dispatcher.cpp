@@ -1,63 +1,37 @@
-// Sending: which node gets a request, and when the next one does.
 #include "client/transport/dispatcher.hpp"
 
 #include <algorithm>
-#include <type_traits>
 #include <utility>
 
 #include "base/invariant.hpp"
+#include "client/transport/dispatch/errors.hpp"
+#include "client/transport/dispatch/reply_meaning.hpp"
 
 namespace paxledger::client {
 namespace {
 
-using std::chrono::duration_cast;
-using std::chrono::milliseconds;
-
-constexpr auto kSuspectTime = std::chrono::seconds(1);
-constexpr auto kUnreachableBackoff = milliseconds(50);
-constexpr auto kBackoffMin = milliseconds(20);
-constexpr auto kBackoffMax = milliseconds(500);
+constexpr auto kUnreachableBackoff = std::chrono::milliseconds(50);
 constexpr auto kHandshakeGrace = std::chrono::seconds(1);
-// A handshake takes two to six round trips, so this stands for a few milliseconds of distance.
-constexpr auto kHeadStart = milliseconds(10);
-constexpr auto kOldNewsAfter = std::chrono::seconds(5);
-
-// Either the machine answers, so that another try to connect ends quickly, or the last try is old.
-bool is_worth_another_try(const std::optional<net::DialEvent>& obstacle, Clock::time_point now) {
-  using Kind = net::DialEvent::Kind;
-  if (!obstacle) return false;
-  return obstacle->kind == Kind::closed || obstacle->kind == Kind::refused ||
-         obstacle->kind == Kind::accepted || obstacle->began < now - kOldNewsAfter;
-}
-
-// Adds one of the client's own requests, if there is one. Returns false if the packet is full.
-bool add_own(auto& request, wire::RequestWriter& packet) {
-  if (request && !packet.add(*request)) return false;
-  request.reset();
-  return true;
-}
+// These backoffs take about a second together.
+constexpr std::uint32_t kBackoffsAtOverloadedNode = 6;
+// With more requests under way, next_tick() does not look at each.
+constexpr std::size_t kRequestsToLookAt = 16;
 
 }  // namespace
 
 Dispatcher::Dispatcher(const Options& options, std::string public_key, Seed seed, Host& host)
     : options_(options),
-      public_key_(std::move(public_key)),
-      host_(&host),
       prng_(seed),
-      links_(options.endpoints.size()) {
-  invariant(!links_.empty(), "a dispatcher has somewhere to send to");
-  const auto at = [&](std::size_t place) {
-    return options.order.empty() ? place : options.order[place];
-  };
-  for (std::size_t place = 0; place < links_.size(); ++place)
-    links_[at(place)].next = at((place + 1) % links_.size());
-  preferred_ = options.balance ? prng_.below(links_.size()) : at(0);
-  if (preferred_ != at(0)) race_ = Race{.drawn = preferred_, .rival = at(0)};
-}
+      links_(options, !public_key.empty()),
+      choice_(options, links_, prng_, ids_),
+      resends_(options),
+      session_(options, std::move(public_key), host) {}
+
+// --- The way to a node
 
 void Dispatcher::submit(Request request, Clock::time_point now) {
-  const std::uint64_t id = add(std::move(request), now);
-  const Request& added = requests_.at(id);
+  const std::uint64_t id = ids_.next();
+  const Request& added = add(id, std::move(request), now);
   if (now >= added.deadline) {
     // Else it would depend on the moment of the next tick whether it is sent.
     fail(id, {ErrorCode::timeout, "the time was up before it was sent"}, now);
@@ -68,20 +42,35 @@ void Dispatcher::submit(Request request, Clock::time_point now) {
   }
 }
 
-std::uint64_t Dispatcher::add(Request request, Clock::time_point now) {
+Request& Dispatcher::add(std::uint64_t id, Request request, Clock::time_point now) {
   request.since = now;
   request.submitted_deadline = request.deadline;
-  request.next_endpoint = request.only_endpoint.value_or(preferred_);
+  request.next_endpoint = request.only_endpoint.value_or(choice_.preferred());
   // A short deadline, too, leaves time to ask every node.
   const auto share = (request.deadline - now) / static_cast<std::int64_t>(links_.size() + 1);
   request.attempt_timeout = std::min<Clock::duration>(options_.attempt_timeout, share);
-  if (std::ranges::all_of(links_, [](const Link& link) { return link.state == LinkState::down; })) {
-    for (Link& link : links_) link.is_wanted |= !request.only_endpoint;
+  if (!request.only_endpoint) {
+    if (links_.are_all_down()) links_.redial_lost();
+    choice_.start_race(now);
   }
-  if (race_ && !request.only_endpoint)
-    race_->rival_starts_at = std::min(race_->rival_starts_at, now + kHeadStart);
-  requests_.emplace(++last_id_, std::move(request));
-  return last_id_;
+  return requests_.add(id, std::move(request));
+}
+
+void Dispatcher::need_session(std::uint64_t id, Clock::time_point now) {
+  if (session_.admit(id, requests_.at(id), now)) return dispatch(id, now);
+  open_session(now);
+  release_writes(now);
+}
+
+void Dispatcher::open_session(Clock::time_point now) {
+  std::optional<Request> opening = session_.open(requests_, ids_, now);
+  if (!opening) return;
+  add(session_.opening_id(), std::move(*opening), now);
+  dispatch(session_.opening_id(), now);
+}
+
+void Dispatcher::release_writes(Clock::time_point now) {
+  while (const auto id = session_.release_next(requests_, now)) dispatch(*id, now);
 }
 
 void Dispatcher::dispatch(std::uint64_t id, Clock::time_point now) {
@@ -90,31 +79,27 @@ void Dispatcher::dispatch(std::uint64_t id, Clock::time_point now) {
   request.since = now;
   if (request.stop.stop_requested() && !request.is_write())
     return fail(id, {ErrorCode::timeout, "the call was cancelled"}, now);
-  for (std::size_t endpoint = 0; request.needs_release_0_2() && endpoint < links_.size();
-       ++endpoint) {
-    if (!links_[endpoint].is_old || request.only_endpoint.value_or(endpoint) != endpoint) continue;
-    request.unable.set(endpoint);
-    if (!request.inability) request.inability = too_old(endpoint, Version(2));
-  }
-  if (const auto endpoint = choose_endpoint(request, now)) {
-    links_[*endpoint].is_wanted |= links_[*endpoint].state == LinkState::down;
-    request.endpoint = *endpoint;
-    links_[*endpoint].queue.push_back(id);
-    return limit_drain(request, now);
-  }
+  exclude_old_nodes(request, links_);
+  const std::optional<std::size_t> endpoint = links_.choose(request, now);
+  if (!endpoint) return found_no_node(id, now);
+  request.endpoint = *endpoint;
+  links_[*endpoint].redial_if_down();
+  links_[*endpoint].queue.push_back(id);
+  choice_.limit_drain(request, now);
+}
+
+void Dispatcher::found_no_node(std::uint64_t id, Clock::time_point now) {
+  Request& request = requests_.at(id);
   note_trouble(now);
-  const auto other = std::find_if(links_.begin(), links_.end(),
-                                  [](const Link& link) { return !link.other_cluster.empty(); });
+  const Link* const foreign = links_.find_other_cluster();
   const bool is_worth_waiting = request.may_answer_later.any() && !request.is_cluster_replaced;
   // A call that fails at once must not leave the next one without a node that has returned.
-  if (!request.only_endpoint && (request.inability || other != links_.end())) {
-    for (Link& link : links_) link.is_wanted |= link.state == LinkState::down;
-  }
+  if (!request.only_endpoint && (request.inability || foreign != nullptr)) links_.redial_lost();
   if (request.inability && !is_worth_waiting) {
-    fail_as_unable(id, *request.inability, now);
-  } else if (other != links_.end() && !request.is_unknown()) {
-    fail(id, {ErrorCode::bad_request, other->other_cluster}, now);
-  } else if (closing_) {
+    fail(id, explain_inability(request, answers_to(request), links_), now);
+  } else if (foreign != nullptr && !request.is_unknown()) {
+    fail(id, {ErrorCode::bad_request, foreign->other_cluster}, now);
+  } else if (is_closing_) {
     fail(id, {ErrorCode::shutting_down, "no node can be reached"}, now);
   } else {
     request.phase = Phase::backing_off;
@@ -122,172 +107,260 @@ void Dispatcher::dispatch(std::uint64_t id, Clock::time_point now) {
   }
 }
 
-// Returns the first node from `next_endpoint` on that may answer. Suspect nodes come last.
-std::optional<std::size_t> Dispatcher::choose_endpoint(const Request& request,
-                                                       Clock::time_point now) const {
-  if (request.only_endpoint) return request.unable.any() ? std::nullopt : request.only_endpoint;
-  for (const bool suspects_too : {false, true}) {
-    std::size_t endpoint = request.next_endpoint;
-    for (std::size_t i = 0; i < links_.size(); ++i, endpoint = after(endpoint)) {
-      const Link& link = links_[endpoint];
-      if (link.state == LinkState::down || !link.other_cluster.empty() || request.unable[endpoint])
-        continue;
-      if (suspects_too || now >= link.suspect_until) return endpoint;
-    }
-  }
-  if (!request.inability || request.is_write()) return std::nullopt;
-  // Before the read fails: a node that was down may be back, and able to answer.
-  for (std::size_t endpoint = 0; endpoint < links_.size(); ++endpoint) {
-    const Link& link = links_[endpoint];
-    if (request.unable[endpoint] || request.redialled[endpoint]) continue;
-    if (is_worth_another_try(link.obstacle, now) && now >= link.suspect_until) return endpoint;
-  }
-  return std::nullopt;
-}
-
 void Dispatcher::fill_packet(std::size_t endpoint, wire::RequestWriter& packet,
                              Clock::time_point now) {
   Link& link = links_[endpoint];
   std::uint64_t count = 0;
   while (has_queued(endpoint)) {
-    const bool has_room = add_own(link.probe, packet) && add_own(link.question, packet) &&
-                          add_own(link.leader_question, packet) &&
-                          add_own(link.pulse_request, packet);
+    const bool has_room = link.transfer.add_unsent(packet) && link.cluster.add_unsent(packet) &&
+                          choice_.add_unsent(endpoint, packet) && link.polls.add_unsent(packet);
     if (!has_room || !has_queued(endpoint)) break;
     const std::uint64_t id = link.queue.front();
-    const auto found = requests_.find(id);
-    const bool is_here = found != requests_.end() && found->second.phase == Phase::queued &&
-                         found->second.endpoint == endpoint;
-    if (const auto* wanted = is_here ? obstructing_cluster(found->second, link) : nullptr) {
+    Request* const request = requests_.find(id);
+    if (request == nullptr || !is_queued_at(*request, endpoint)) {
+      link.queue.pop_front();
+    } else if (const KnownCluster* const wanted = link.cluster.obstacle_to(*request)) {
       link.queue.pop_front();
       divert(id, *wanted, now);
-      continue;
+    } else {
+      if (!link.send(id, *request, packet, now)) break;
+      link.queue.pop_front();
+      if (request->attempts > 0) ++counters_.retries;
+      resends_.note_sent(*request, now);
+      if (request->is_poll()) link.park(requests_, id, now);
+      ++count;
     }
-    if (is_here && !packet.add(message_of(id, found->second, link, now))) break;
-    link.queue.pop_front();
-    if (!is_here) continue;
-    Request& request = found->second;
-    request.phase = Phase::sent;
-    request.since = request.advanced_at = now;
-    request.serial = ++last_serial_;
-    if (request.attempts > 0) ++counters_.retries;
-    if (request.attempts++ == 0) request.first_sent = now;
-    ++request.unanswered;
-    request.answers.asked.set(endpoint);
-    if (link.sent++ == 0) {
-      link.last_reply = now;
-      link.tcp.reset();
-    }
-    link.sent_bytes += request.command_bytes();
-    if (request.is_poll()) park(endpoint, id, now);
-    ++count;
   }
   counters_.requests_sent += count;
   if (count > 0) ++counters_.packets_sent;
 }
 
-wire::ClientRequest Dispatcher::message_of(std::uint64_t id, const Request& request,
-                                           const Link& link, Clock::time_point now) const {
-  // The node is told to give up a little earlier, so that its reason still arrives in time.
-  const auto left = duration_cast<milliseconds>(request.deadline - now).count();
-  const auto budget =
-      static_cast<std::uint32_t>(std::clamp<std::int64_t>(left * 9 / 10, 1, 86'400'000));
-  return std::visit(
-      [&](const auto& body) -> wire::ClientRequest {
-        if constexpr (std::is_same_v<std::decay_t<decltype(body)>, Write>) {
-          return wire::ExecuteRequest{id, budget, body.bytes};
-        } else {
-          auto message = body;
-          message.id = id;
-          message.budget_ms = budget;
-          if constexpr (requires { message.with_outcomes; }) message.with_outcomes &= !link.is_old;
-          return message;
-        }
-      },
-      request.body);
+// Handles a request that may not go to its node. It waits until the node has named its cluster, or
+// gets a session of that cluster, or goes to another node.
+void Dispatcher::divert(std::uint64_t id, const KnownCluster& wanted, Clock::time_point now) {
+  Request& request = requests_.at(id);
+  const std::size_t endpoint = request.endpoint;
+  Link& link = links_[endpoint];
+  if (link.cluster.hold(id, wanted, now)) {
+    request.answers.asked.set(endpoint);
+    return;
+  }
+  if (!link.other_cluster.empty() && !request.only_endpoint) return dispatch(id, now);
+  auto* const write = std::get_if<Write>(&request.body);
+  const bool is_tied = request.tie && request.tie->cluster;
+  // A write moves only once, for nodes of both clusters may answer.
+  if (write != nullptr && !is_tied && !request.is_unknown() && !is_closing_ &&
+      !std::exchange(write->has_moved, true)) {
+    request.next_endpoint = endpoint;
+    choice_.prefer(endpoint);
+    session_.leave_session(*write);
+    return need_session(id, now);
+  }
+  request.unable.set(endpoint);
+  request.is_cluster_replaced = true;
+  request.inability = replaced_cluster_error(link);
+  dispatch(id, now);
 }
 
-// Stops waiting for the node. If its reply still comes, it counts as one to an earlier attempt.
-void Dispatcher::end_attempt(Request& request) {
-  if (request.phase != Phase::sent) return;
-  --links_[request.endpoint].sent;
-  links_[request.endpoint].sent_bytes -= request.command_bytes();
-  request.phase = Phase::backing_off;
+// --- Replies
+
+void Dispatcher::received(std::size_t endpoint, const SharedBytes& frame, Clock::time_point now) {
+  auto packet = wire::decode_replies(frame);
+  if (!packet) {
+    ++counters_.malformed_replies;
+    return;
+  }
+  heard_from(endpoint, packet->cluster);
+  links_[endpoint].node = packet->node;
+  if (options_.cluster && packet->cluster != *options_.cluster) {
+    for (const auto& reply : packet->replies) {
+      const std::string message = describe_other_cluster(options_, links_[endpoint], reply);
+      found_other_cluster(endpoint, wire::id_of(reply), message, now);
+    }
+    return;
+  }
+  for (auto& reply : packet->replies) replied(endpoint, std::move(reply), now);
+  carry_out(choice_.tick_move(now), now);
+}
+
+void Dispatcher::replied(std::size_t endpoint, wire::ClientReply reply, Clock::time_point now) {
+  Link& link = links_[endpoint];
+  const std::uint64_t id = wire::id_of(reply);
+  if (link.transfer.take_reply(id, now)) return;
+  auto* const value = std::get_if<wire::ValueReply>(&reply);
+  if (value != nullptr && take_own_reply(endpoint, *value, now)) return;
+  link.backlog.last_reply = now;
+  const auto* const changes = std::get_if<wire::ChangesReply>(&reply);
+  if (changes != nullptr && link.polls.take_changes(*changes, now)) link.unpark_all(requests_, now);
+  link.unpark(requests_, id);
+
+  Request* const request = requests_.find(id);
+  if (request == nullptr) return;  // The request was answered before, or its deadline has passed.
+  // One node must not answer in the name of another.
+  if (request->only_endpoint.value_or(endpoint) != endpoint) return;
+  request->answers.endpoint = endpoint;
+  resends_.note_answer(*request, endpoint, now);
+  const bool has_succeeded = value == nullptr || value->code == ErrorCode::ok;
+  if (has_succeeded && id == session_.opening_id()) session_.tie_to(link.cluster.tie_session(now));
+  if (has_succeeded && request->tie) link.cluster.tie(*request->tie, now);
+  if (value != nullptr) return take_value(endpoint, id, std::move(*value), now);
+  note_result(*request, endpoint, now);
+  finish(id, std::move(reply), now);
+}
+
+bool Dispatcher::take_own_reply(std::size_t endpoint, const wire::ValueReply& reply,
+                                Clock::time_point now) {
+  Link& link = links_[endpoint];
+  if (ClusterCheck::is_question(reply.id)) {
+    take_cluster(endpoint, reply, now);
+  } else if (WatchPolls::is_pulse(reply.id)) {
+    if (link.polls.take_pulse(reply.code, now)) link.unpark_all(requests_, now);
+  } else if (choice_.is_question(reply.id)) {
+    carry_out(choice_.take_answer(reply, now), now);
+  } else {
+    return false;
+  }
+  return true;
+}
+
+void Dispatcher::take_cluster(std::size_t endpoint, const wire::ValueReply& reply,
+                              Clock::time_point now) {
+  Link& link = links_[endpoint];
+  const ClusterCheck::Answer answer = link.cluster.take_answer(reply);
+  link.requeue(answer.released);
+  if (!answer.is_failure) return;
+  // What the node says to the question, it would have said to the requests that wait for it.
+  for (const std::uint64_t id : answer.released) {
+    Request* const request = requests_.find(id);
+    if (request == nullptr || !is_queued_at(*request, endpoint)) continue;
+    if (link.cluster.obstacle_to(*request) == nullptr) continue;
+    request->answers.answered.set(endpoint);
+    request->answers.last = Error{reply.code, reply.message + " (" + link.address + ")"};
+    if (is_refusal(reply.code) || reply.code == ErrorCode::timeout) {
+      refused(id, reply.code, now);
+    } else {
+      fail(id, {reply.code, reply.message}, now);
+    }
+  }
+}
+
+void Dispatcher::take_value(std::size_t endpoint, std::uint64_t id, wire::ValueReply reply,
+                            Clock::time_point now) {
+  using Kind = ReplyMeaning::Kind;
+  Request& request = requests_.at(id);
+  ReplyMeaning meaning = interpret_reply(reply, request, endpoint, links_[endpoint]);
+  links_[endpoint].is_old |= meaning.is_node_old;
+  switch (meaning.kind) {
+    case Kind::outdated:
+      return;
+    case Kind::result:
+      note_result(request, endpoint, now);
+      session_.note_result(request, reply.code);
+      carry_out(choice_.note_result(request, endpoint, now), now);
+      return finish(id, std::move(reply), now);
+    case Kind::end:
+      return finish(id, std::move(reply), now, std::move(meaning.cause));
+    case Kind::failure:
+      return fail(id, std::move(meaning.error), now);
+    case Kind::refusal:
+      return refused(id, reply.code, now);
+    case Kind::inability:
+      end_attempt(request);
+      return dispatch(id, now);
+    case Kind::expired_session:
+      if (auto error = session_.take_expiry(request)) return fail(id, std::move(*error), now);
+      end_attempt(request);
+      return need_session(id, now);
+  }
+}
+
+// If the node has given the result in place of another, the client may leave that other node.
+void Dispatcher::note_result(const Request& request, std::size_t endpoint, Clock::time_point now) {
+  const Resends::Blame blame = resends_.note_result(request, endpoint, links_, now);
+  if (blame == Resends::Blame::none) return;
+  const std::size_t failed = *request.silent_endpoint;
+  links_[failed].avoid(now);
+  if (blame == Resends::Blame::suspect) links_[failed].suspect(now);
+  choice_.leave(failed, now);
+}
+
+void Dispatcher::found_other_cluster(std::size_t endpoint, std::uint64_t id,
+                                     const std::string& message, Clock::time_point now) {
+  Link& link = links_[endpoint];
+  link.backlog.last_reply = now;
+  link.other_cluster = message;
+  choice_.leave(endpoint, now);
+  link.requeue(link.cluster.release());
+  link.unpark(requests_, id);
+  Request* const request = requests_.find(id);
+  if (request == nullptr) return;
+  if (request->unanswered > 0) --request->unanswered;
+  request->answers.answered.set(endpoint);
+  request->answers.last = Error{ErrorCode::bad_request, message};
+  if (!is_sent_to(*request, endpoint)) return;
+  if (request->only_endpoint) return fail(id, {ErrorCode::bad_request, message}, now);
+  request->next_endpoint = links_.after(endpoint);
+  end_attempt(*request);
+  dispatch(id, now);
+}
+
+// --- Further attempts
+
+void Dispatcher::refused(std::uint64_t id, ErrorCode code, Clock::time_point now) {
+  Request& request = requests_.at(id);
+  const std::size_t endpoint = request.endpoint;
+  const bool is_unfit = code == ErrorCode::shutting_down || code == ErrorCode::repairing;
+  if (request.only_endpoint && is_unfit)
+    return fail(id, explain_failure(code, request, answers_to(request), links_), now);
+  ++request.refusals;
+  // Every node forwards to the leader, so an overloaded cluster is no faster at another one. But a
+  // node that stays overloaded may be the only one, because it cannot pass its requests on.
+  const bool is_overloaded = code == ErrorCode::overloaded;
+  const bool has_lasted = is_overloaded && request.backoffs >= kBackoffsAtOverloadedNode;
+  if (has_lasted) request.silent_endpoint = endpoint;
+  request.next_endpoint = is_overloaded && !has_lasted ? endpoint : links_.after(endpoint);
+  if (is_refusal(code) && !is_overloaded) choice_.leave(endpoint, now);
+  if (!is_overloaded && !request.only_endpoint) note_trouble(now);
+  end_attempt(request);
+  const bool asked_all = request.only_endpoint || request.refusals >= links_.size();
+  if (asked_all || is_overloaded || code == ErrorCode::timeout) {
+    Resends::back_off(request, prng_, now);
+  } else {
+    dispatch(id, now);
+  }
 }
 
 void Dispatcher::try_next_node(std::uint64_t id, Clock::time_point now) {
   Request& request = requests_.at(id);
+  const bool is_down = links_[request.endpoint].is_down();
   // The loss of a node alone is no trouble, or thousands of clients might dial it again at once.
-  if (!request.only_endpoint && links_[request.endpoint].state != LinkState::down)
-    note_trouble(now);
-  request.next_endpoint = after(request.endpoint);
+  if (!request.only_endpoint && !is_down) note_trouble(now);
+  request.next_endpoint = links_.after(request.endpoint);
   if (request.inability && !request.is_write()) {
     // A slow node may have what another has pruned. But a replaced cluster does not come back.
     if (request.is_cluster_replaced) request.unable.set(request.endpoint);
-    if (request.phase == Phase::queued && links_[request.endpoint].state == LinkState::down)
-      request.redialled.set(request.endpoint);
+    if (request.phase == Phase::queued && is_down) request.redialled.set(request.endpoint);
   }
   if (request.phase == Phase::sent) request.silent_endpoint = request.endpoint;
   end_attempt(request);
   dispatch(id, now);
 }
 
-void Dispatcher::back_off(Request& request, Clock::time_point now) {
-  const auto longest =
-      std::min<milliseconds>(kBackoffMin * (1 << std::min(request.backoffs, 5u)), kBackoffMax);
-  const auto half = static_cast<std::uint64_t>(longest.count() / 2);
-  ++request.backoffs;
-  request.refusals = 0;
+// Stops waiting for the node. If its reply still comes, it counts as one to an earlier attempt.
+void Dispatcher::end_attempt(Request& request) {
+  if (request.phase != Phase::sent) return;
+  links_[request.endpoint].give_up(request);
   request.phase = Phase::backing_off;
-  request.resume_at = now + milliseconds(static_cast<std::int64_t>(prng_.between(half, 2 * half)));
 }
 
-void Dispatcher::prefer_another(std::size_t endpoint, Clock::time_point now) {
-  if (preferred_ != endpoint) return;
-  preferred_ = after(endpoint);
-  plan_survey(now);
-}
-
-void Dispatcher::note_trouble(Clock::time_point now) {
-  troubled_until_ = now + kSuspectTime;
-  end_move(now);
-
-  // If the trouble outlasts an election, perhaps only a node that was lost can serve.
-  const auto is_down = [](const Link& link) { return link.state == LinkState::down; };
-  if (std::ranges::none_of(links_, is_down) || (redial_at_ && now < *redial_at_)) return;
-  const bool has_lasted = redial_at_ && now - *redial_at_ < kOldNewsAfter;
-  for (Link& link : links_) link.is_wanted |= has_lasted && is_down(link);
-  redial_at_ = now + milliseconds(static_cast<std::int64_t>(prng_.between(1000, 2000)));
-}
-
-bool Dispatcher::needs_more_nodes(Clock::time_point now) const {
-  const auto is_down = [](const Link& link) { return link.state == LinkState::down; };
-  const auto down = static_cast<std::size_t>(std::ranges::count_if(links_, is_down));
-  // If a majority is left, a node that returns seldom serves more. note_trouble() covers that case.
-  if (2 * down < links_.size()) return false;
-  return down == links_.size() || (now < troubled_until_ && (!idle() || has_polls()));
-}
-
-void Dispatcher::suspect(std::size_t endpoint, Clock::time_point now) {
-  links_[endpoint].suspect_until = now + kSuspectTime;
-  prefer_another(endpoint, now);
-}
+// --- Nodes
 
 void Dispatcher::dialled(std::size_t endpoint, const net::DialEvent& event, Clock::time_point now) {
-  using Kind = net::DialEvent::Kind;
-  if (event.kind == Kind::up || event.is_progress) counters_.set_up_at = now;
-  if (event.kind == Kind::up) return connected(endpoint, now);
+  const bool is_up = event.kind == net::DialEvent::Kind::up;
+  if (is_up || event.is_progress) counters_.set_up_at = now;
+  if (is_up) return connected(endpoint, now);
   if (event.is_progress) return wait_for_handshake(endpoint, now);
-  Link& link = links_[endpoint];
-  link.accepted = event.kind != Kind::resolving && event.kind != Kind::unresolved &&
-                  event.kind != Kind::refused && event.kind != Kind::timed_out &&
-                  event.kind != Kind::local_failure;
-  // While a handshake is under way, how the one before it failed says more.
-  const bool repeats_handshake = link.obstacle && (link.obstacle->kind == Kind::not_zeromq ||
-                                                   link.obstacle->kind == Kind::handshake_closed);
-  if (event.kind != Kind::accepted || !repeats_handshake) link.obstacle = event;
-  if (event.kind == Kind::key_refused) link.refused = true;
-  if (event.kind == Kind::not_zeromq) link.refused = false;
+  links_[endpoint].note_obstacle(event);
   if (event.is_down()) disconnected(endpoint, now);
 }
 
@@ -302,138 +375,242 @@ void Dispatcher::wait_for_handshake(std::size_t endpoint, Clock::time_point now)
 }
 
 void Dispatcher::connected(std::size_t endpoint, Clock::time_point now) {
-  Link& link = links_[endpoint];
-  if (race_ && (endpoint == race_->drawn || (endpoint == race_->rival && race_->has_rival_started)))
-    end_race(endpoint);
-  if (endpoint == preferred_ || link.state == LinkState::down) plan_survey(now);
-  link.state = LinkState::up;
-  link.refused = false;
-  link.obstacle.reset();
-  link.other_cluster.clear();
-  link.suspect_until = now;
+  carry_out(choice_.connecting(endpoint, now), now);
+  links_[endpoint].connected(now);
   for (auto& [id, request] : requests_) {
     if (request.phase == Phase::backing_off && request.backoffs == 0) request.resume_at = now;
   }
-  // Polls return to a node that has failed its check if no other one is connected.
-  for (Link& other : links_)
-    other.check_failed |= now < other.suspect_until && !other.polls.empty();
-}
-
-void Dispatcher::forget_connection(Link& link) {
-  link.is_old = false;
-  link.other_cluster.clear();
-  link.queue.clear();
-  link.tcp.reset();
-  link.probe.reset();
-  link.probe_id = 0;
-  link.cluster = std::make_shared<KnownCluster>();
-  link.question.reset();
-  link.inquiry = {};
-  link.leader_question.reset();
-  link.pulse_request.reset();
-  link.renews_pulses_at = {};
+  // Polls have returned to a node that failed its check if no other one was connected.
+  for (Link& link : links_) {
+    if (link.is_suspect(now)) link.polls.leave_node();
+  }
 }
 
 void Dispatcher::disconnected(std::size_t endpoint, Clock::time_point now) {
   Link& link = links_[endpoint];
-  if (race_ && endpoint == race_->drawn) end_race(race_->rival);
-  if (race_ && endpoint == race_->rival) end_race(race_->drawn);
-  link.state = LinkState::down;
-  forget_connection(link);
-  drop_from_move(endpoint, now);
-  prefer_another(endpoint, now);
-  unpark_all(endpoint);
-  std::vector<std::uint64_t> affected;
-  for (const auto& [id, request] : requests_) {
-    const bool is_here = request.phase == Phase::sent || request.phase == Phase::queued;
-    if (is_here && request.endpoint == endpoint) affected.push_back(id);
-  }
+  carry_out(choice_.disconnecting(endpoint), now);
+  link.disconnected();
+  carry_out(choice_.disconnected(endpoint, now), now);
+  link.unpark_all(requests_);
+  const auto is_here = [endpoint](const Request& request) {
+    return is_sent_to(request, endpoint) || is_queued_at(request, endpoint);
+  };
   // Retry in the order of the calls, so that pipelined writes arrive in that order too.
-  std::sort(affected.begin(), affected.end());
-  for (const std::uint64_t id : affected) {
-    const auto found = requests_.find(id);
-    if (found == requests_.end()) continue;
-    const Request& request = found->second;
-    if (request.phase == Phase::sent && (request.only_endpoint || request.is_admin())) {
-      fail(id,
-           {ErrorCode::timeout,
-            "the connection to " + options_.endpoints[endpoint] + " broke before the answer"},
-           now);
-    } else if (request.only_endpoint && link.obstacle && request.since <= link.obstacle->began) {
+  for (const std::uint64_t id : requests_.ids_where(is_here)) {
+    const Request* const request = requests_.find(id);
+    if (request == nullptr) continue;
+    if (request->phase == Phase::sent && (request->only_endpoint || request->is_admin())) {
+      const std::string message = "the connection to " + link.address + " broke before the answer";
+      fail(id, {ErrorCode::timeout, message}, now);
+    } else if (request->only_endpoint && link.obstacle() &&
+               request->since <= link.obstacle()->began) {
       // Only a try that began after the call shows that its node cannot be reached.
-      fail(id, explain(request, link.refused ? ErrorCode::unauthorized : ErrorCode::io), now);
+      const ErrorCode code = link.is_key_refused() ? ErrorCode::unauthorized : ErrorCode::io;
+      fail(id, explain_failure(code, *request, answers_to(*request), links_), now);
     } else {
       try_next_node(id, now);
     }
   }
 }
 
+bool Dispatcher::take_hang_up_wish(std::size_t endpoint) {
+  if (!choice_.take_spare(endpoint)) return false;
+  links_[endpoint].hang_up();
+  return true;
+}
+
+bool Dispatcher::needs_more_nodes(Clock::time_point now) const {
+  const std::size_t down = links_.count_down();
+  // If a majority is left, a node that returns seldom serves more. note_trouble() covers that case.
+  if (2 * down < links_.size()) return false;
+  return down == links_.size() || (links_.is_troubled(now) && (!idle() || has_polls()));
+}
+
+void Dispatcher::measured(std::size_t endpoint, const net::TcpState& tcp, Clock::time_point now) {
+  Link& link = links_[endpoint];
+  if (link.transfer.measured(tcp, now)) link.polls.note_bytes();
+}
+
+void Dispatcher::note_trouble(Clock::time_point now) {
+  choice_.cancel_move(now);
+  links_.note_trouble(prng_, now);
+}
+
+void Dispatcher::suspect(std::size_t endpoint, Clock::time_point now) {
+  links_[endpoint].suspect(now);
+  choice_.leave(endpoint, now);
+}
+
+void Dispatcher::carry_out(const NodeChoice::Decision& decision, Clock::time_point now) {
+  if (const auto* const reach = std::get_if<NodeChoice::Reach>(&decision)) {
+    links_[reach->endpoint].redial_if_down();
+    if (reach->needs_cluster) links_[reach->endpoint].cluster.ask_for_instance(now);
+  } else if (std::holds_alternative<NodeChoice::Drain>(decision)) {
+    for (const auto& [id, request] : requests_) {
+      if (request.phase == Phase::queued) choice_.limit_drain(request, now);
+    }
+  } else if (const auto* const change = std::get_if<NodeChoice::HandOver>(&decision)) {
+    links_.hand_over(change->from, change->to, requests_);
+    if (change->is_move) ++counters_.moves;
+  }
+}
+
+// --- Time
+
 void Dispatcher::tick(Clock::time_point now) {
   ticked_at_ = now;
-  tend_race(now);
-  tend_move(now);
-  tend_survey(now);
-  for (std::size_t endpoint = 0; endpoint < links_.size(); ++endpoint) tend_polls(endpoint, now);
-  for (Link& link : links_) tend_inquiry(link, now);
+  carry_out(choice_.tick_race(now), now);
+  carry_out(choice_.tick_move(now), now);
+  carry_out(choice_.tick_survey(now), now);
+  for (std::size_t endpoint = 0; endpoint < links_.size(); ++endpoint) tick_polls(endpoint, now);
+  for (Link& link : links_) link.requeue(link.cluster.tick(requests_, now));
+  tick_requests(now);
+  if (session_.tick(requests_)) open_session(now);
+  release_writes(now);
+}
+
+void Dispatcher::tick_polls(std::size_t endpoint, Clock::time_point now) {
+  Link& link = links_[endpoint];
+  if (link.polls.take_failure()) {
+    suspect(endpoint, now);
+    link.avoid(now);
+    for (const std::uint64_t id : link.unpark_all(requests_)) {
+      if (requests_.contains(id)) try_next_node(id, now);
+    }
+  }
+  if (std::optional<Request> check = link.polls.tick(endpoint, now)) {
+    link.unpark_all(requests_, now);  // tick_requests() then ends these overdue polls.
+    submit(std::move(*check), now);
+  }
+}
+
+void Dispatcher::tick_requests(Clock::time_point now) {
   std::vector<std::uint64_t> expired, slow, ready;
   for (auto& [id, request] : requests_) {
-    advance(request);
+    Link& link = links_[request.endpoint];
+    resends_.advance(request);
     if (now >= request.deadline) {
       expired.push_back(id);
     } else if (request.phase == Phase::backing_off) {
       if (now >= request.resume_at) ready.push_back(id);
-    } else if (takes_too_long(request, now)) {
+    } else if (resends_.takes_too_long(request, link, now)) {
       slow.push_back(id);
     } else {
-      probe_if_silent(request, now);
+      link.transfer.probe_if_silent(request, link.backlog, ids_, now);
     }
   }
-  for (Link& link : links_) link.oldest_answered.reset();
+  resends_.end_tick();
   // Keep the order of the calls. A write that waits for its session then ends before the request
   // that opens the session, and its error can quote the answers to that request.
   std::sort(expired.begin(), expired.end());
   std::sort(slow.begin(), slow.end());
   std::sort(ready.begin(), ready.end());
   for (const std::uint64_t id : expired) {
-    if (requests_.contains(id)) expire(id, now);
+    const Request* const request = requests_.find(id);
+    if (request == nullptr) continue;
+    fail(id, explain_expiry(*request, answers_to(*request), links_, options_.attempt_timeout), now);
   }
   for (const std::uint64_t id : slow) {
-    const auto found = requests_.find(id);
-    if (found == requests_.end() || !may_copy(found->second, now)) continue;
-    const std::size_t endpoint = found->second.endpoint;
-    if (links_[endpoint].state != LinkState::up || links_[endpoint].inquiry.held.contains(id))
-      suspect(endpoint, now);
+    const Request* const request = requests_.find(id);
+    if (request == nullptr) continue;
+    const Link& link = links_[request->endpoint];
+    if (!resends_.may_copy(*request, link, now)) continue;
+    if (!link.is_up() || link.cluster.holds(id)) suspect(request->endpoint, now);
     try_next_node(id, now);
   }
   for (const std::uint64_t id : ready) {
     if (requests_.contains(id)) dispatch(id, now);
   }
-  while (!waiting_.empty() && !requests_.contains(waiting_.front())) waiting_.pop_front();
-  if (!waiting_.empty()) open_session(now);
-  release_waiting(now);
+}
+
+// A process can have thousands of clients, which all wait when a node stalls. If waiting took much
+// processor time, they would read their answers late, and so keep each other waiting.
+Clock::time_point Dispatcher::next_tick() const {
+  const Clock::time_point soon = ticked_at_ + kTickInterval;
+  if (requests_.size() > kRequestsToLookAt) return soon;
+  Clock::time_point due = choice_.next_tick();
+  for (const auto& [id, request] : requests_) {
+    due = std::min(due, request.deadline);
+    if (request.phase != Phase::needs_session) {
+      due = std::min(due, Resends::next_tick_for(request, ticked_at_));
+    } else if (!session_.is_opening()) {
+      return soon;
+    }
+  }
+  for (const Link& link : links_) due = std::min(due, link.polls.next_tick());
+  return std::max(due, soon);
+}
+
+// --- Ends
+
+// Ends a request without a result.
+void Dispatcher::fail(std::uint64_t id, Error error, Clock::time_point now) {
+  const Request& request = requests_.at(id);
+  if (error.message.empty()) error.message = to_string(error.code);
+  std::string cause;
+  // The writes that wait for a session get the message of its request, and add their own outcome.
+  if (id != session_.opening_id()) cause = add_outcome(error, request);
+  auto reply = wire::ValueReply::of(error);
+  reply.leader = answers_to(request).leader;
+  finish(id, std::move(reply), now, std::move(cause));
+}
+
+void Dispatcher::finish(std::uint64_t id, wire::ClientReply reply, Clock::time_point now,
+                        std::string cause) {
+  const RequestTable::Entry entry = requests_.extract(id);
+  invariant(!entry.empty(), "a request ends once");
+  Request& request = entry.mapped();
+  end_attempt(request);
+  session_.settle(request);
+  if (id == session_.opening_id()) {
+    end_opening(std::move(request.answers), reply, now);
+  } else {
+    const auto* value = std::get_if<wire::ValueReply>(&reply);
+    const bool is_unknown =
+        value != nullptr && value->code == ErrorCode::timeout && request.is_unknown();
+    request.done({std::move(reply), is_unknown, request.answers.endpoint, std::move(cause)});
+  }
+  release_writes(now);
+}
+
+void Dispatcher::end_opening(Answers answers, const wire::ClientReply& reply,
+                             Clock::time_point now) {
+  if (const auto denial = session_.end_opening(std::move(answers), reply)) {
+    for (const std::uint64_t id : denial->writes) {
+      if (requests_.contains(id)) fail(id, denial->error, now);
+    }
+  } else if (session_.is_open()) {
+    ++counters_.sessions_opened;
+    counters_.set_up_at = now;
+  }
+}
+
+void Dispatcher::close(Clock::time_point now, const std::vector<LeaseId>& leases) {
+  is_closing_ = true;
+  choice_.close(now);
+  session_.close();
+  for (Link& link : links_) link.unpark_all(requests_);
+  for (const std::uint64_t id : requests_.ids_where([](const Request&) { return true; })) {
+    if (requests_.contains(id)) fail(id, {ErrorCode::shutting_down, "the client was closed"}, now);
+  }
+  if (!session_.has_room(now)) return;
+  const auto send = [&](const kv::Operation& operation) {
+    Request request;
+    request.body = Write(operation);
+    request.deadline = now + kCloseSessionTimeout;
+    request.done = [](const Ended&) {};
+    submit(std::move(request), now);
+  };
+  for (const LeaseId lease : leases) send(kv::RevokeLease(lease));
+  send(kv::CloseSession{});
 }
 
 void Dispatcher::check_invariants() const {
-  std::vector<std::size_t> sent(links_.size());
-  std::vector<std::size_t> sent_bytes(links_.size());
-  for (const auto& [id, request] : requests_) {
+  for (const auto& [id, request] : requests_)
     invariant(request.unanswered <= request.attempts, "only an attempt can lack an answer");
-    if (request.phase != Phase::sent) continue;
-    invariant(request.only_endpoint.value_or(request.endpoint) == request.endpoint,
-              "a request for one node is sent to no other");
-    ++sent[request.endpoint];
-    sent_bytes[request.endpoint] += request.command_bytes();
-  }
-  for (std::size_t endpoint = 0; endpoint < links_.size(); ++endpoint) {
-    const Link& link = links_[endpoint];
-    invariant(link.sent == sent[endpoint] && link.sent_bytes == sent_bytes[endpoint],
-              "a link counts exactly the requests that wait for its node");
-    invariant(link.state != LinkState::down || link.polls.empty(),
-              "no poll waits on a broken connection");
-  }
-  invariant(!move_ || !move_->is_draining || links_[*move_->to].state == LinkState::up,
-            "requests wait for a move only while its target is connected");
-  invariant((session_state_ == SessionState::opening) == requests_.contains(opening_),
+  links_.check_invariants(requests_);
+  choice_.check_invariants();
+  invariant(session_.is_opening() == requests_.contains(session_.opening_id()),
             "a session is opening exactly while its request is under way");
 }
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "client/transport/background.hpp"
-#include "client/transport/move.hpp"
+#include "client/transport/dispatch/distance.hpp"
 #include "client/transport/node_status.hpp"
 #include "core/ledger/block.hpp"
 #include "servers/etcd/auth/registration.hpp"

@@ -1,0 +1,139 @@
+#include "client/transport/dispatch/reply_meaning.hpp"
+
+#include <utility>
+
+#include "client/compat/old_reasons.hpp"
+#include "client/transport/dispatch/errors.hpp"
+
+namespace paxledger::client {
+namespace {
+
+// What a node said instead of a result, e.g. "no quorum: hears nobody".
+std::string text_of(const wire::ValueReply& reply) {
+  // Its own message would be about the command, which may be one that opens a session.
+  if (reply.code == ErrorCode::timeout) return "no result in time";
+  std::string word(to_string(reply.code));
+  if (reply.message.empty()) return word;
+  return reply.message.starts_with(word) ? reply.message : word + ": " + reply.message;
+}
+
+// Returns the cluster version that introduced this kind of request.
+Version version_for(const Request& request) {
+  if (std::holds_alternative<wire::DiffRequest>(request.body)) return Version(3);
+  const auto* const leases = std::get_if<wire::LeasesRequest>(&request.body);
+  if (leases != nullptr && !leases->query.keys_from.empty()) return Version(4);
+  if (!request.is_write()) return Version(2);
+  const auto command = kv::parse_command(std::get<Write>(request.body).bytes.view());
+  return command ? kv::need_of(*command).version : Version(2);
+}
+
+// Returns whether another node may have the answer if one says `pruned`.
+bool reads_the_past(const Request& request) {
+  return request.needs_release_0_2() ||
+         (std::holds_alternative<wire::ChainRequest>(request.body) && !request.only_endpoint);
+}
+
+// Remembers a refusal or a timeout, for the error of a request that gets no result.
+void note_failed_attempt(Request& request, std::size_t endpoint, Error error) {
+  const ErrorCode code = error.code;
+  const bool is_delay =
+      code == ErrorCode::repairing || code == ErrorCode::overloaded || code == ErrorCode::timeout;
+  if (is_delay && reads_the_past(request)) request.may_answer_later.set(endpoint);
+  // The last attempt of a read has hardly any time, so its failure must not hide the real reason.
+  const bool is_hurried = request.deadline - request.since < request.attempt_timeout;
+  std::optional<Error>& last = request.answers.last;
+  const bool is_repairing = last && last->code == ErrorCode::repairing;
+  if (is_repairing && is_hurried && !request.is_write()) return;
+  last = std::move(error);
+}
+
+// Whether the node has pruned what the request needs, or is what is left of a replaced cluster.
+bool lacks_history(const wire::ValueReply& reply, const Request& request) {
+  const bool is_left_over = request.is_cluster_replaced && reply.code == ErrorCode::no_quorum;
+  return reads_the_past(request) && (reply.code == ErrorCode::pruned || is_left_over);
+}
+
+bool is_inability(const wire::ValueReply& reply, const Request& request) {
+  // The caller of this request has another way, which needs no node that may be down.
+  if (std::holds_alternative<wire::TopicsRequest>(request.body)) return false;
+  return reply.reason == Reason::node_too_old || lacks_history(reply, request);
+}
+
+ReplyMeaning interpret_inability(const wire::ValueReply& reply, Request& request,
+                                 std::size_t endpoint, const Link& link) {
+  using Kind = ReplyMeaning::Kind;
+  if (request.unanswered > 0) --request.unanswered;
+  const Version needed = version_for(request);
+  // An old node gets a request for blocks again, without their outcomes.
+  if (lacks_history(reply, request) || !std::holds_alternative<wire::ChainRequest>(request.body)) {
+    request.unable.set(endpoint);
+    request.may_answer_later.reset(endpoint);
+    if (reply.code == ErrorCode::pruned) {
+      request.inability = {reply.code, reply.message, reply.reason};
+    }
+    if (!request.inability) request.inability = too_old_error(link, needed);
+  }
+  return {.kind = is_sent_to(request, endpoint) ? Kind::inability : Kind::outdated,
+          .is_node_old = reply.reason == Reason::node_too_old && needed == Version(2)};
+}
+
+// Interprets every other code than `ok`, from a node that is able to serve the request.
+ReplyMeaning interpret_error(wire::ValueReply& reply, Request& request, std::size_t endpoint,
+                             const Link& link) {
+  using Kind = ReplyMeaning::Kind;
+  const ErrorCode code = reply.code;
+  if (request.is_write() && code == ErrorCode::pruned) {
+    request.is_result_lost = true;
+    return {Kind::failure, {ErrorCode::timeout, reply.message, Reason::results_lost}};
+  }
+  // A refusal of the state machine has a value. That is the result of all its copies.
+  if (request.is_write() && !reply.value.empty()) {
+    ReplyMeaning meaning{.kind = Kind::end, .cause = reply.message};
+    reply.message += "; nothing was written";
+    return meaning;
+  }
+  const bool is_newest = is_sent_to(request, endpoint);
+  const bool is_denied = code == ErrorCode::unauthorized || code == ErrorCode::too_large;
+  const bool had_no_effect = is_refusal(code) || is_denied || code == ErrorCode::session_expired;
+  if (had_no_effect && request.unanswered > 0) --request.unanswered;
+  if (is_refusal(code) || code == ErrorCode::timeout)
+    note_failed_attempt(request, endpoint, {code, text_of(reply) + " (" + link.address + ")"});
+
+  if (code == ErrorCode::session_expired) {
+    // A write that waits for a session has heard this from another node before.
+    if (request.phase == Phase::needs_session) return {Kind::outdated};
+    return {is_newest || !request.may_have_effect() ? Kind::expired_session : Kind::outdated};
+  }
+  if (is_refusal(code)) return {is_newest ? Kind::refusal : Kind::outdated};
+  if (code == ErrorCode::timeout) {
+    request.is_result_lost = true;
+    if (request.only_endpoint || request.is_admin()) return {Kind::end};
+    return {is_newest ? Kind::refusal : Kind::outdated};
+  }
+  // A denial is final, but another copy may have been applied.
+  if (is_denied && request.is_unknown()) return {Kind::failure, {code, text_of(reply)}};
+  return {Kind::result};
+}
+
+}  // namespace
+
+ReplyMeaning interpret_reply(wire::ValueReply& reply, Request& request, std::size_t endpoint,
+                             const Link& link) {
+  request.answers.answered.set(endpoint);
+  request.answers.leader = reply.leader;
+  if (reply.code == ErrorCode::ok) return {ReplyMeaning::Kind::result};
+  add_old_reason(reply, request.is_write());
+  if (is_inability(reply, request)) return interpret_inability(reply, request, endpoint, link);
+  return interpret_error(reply, request, endpoint, link);
+}
+
+void exclude_old_nodes(Request& request, const Links& links) {
+  if (!request.needs_release_0_2()) return;
+  for (std::size_t endpoint = 0; endpoint < links.size(); ++endpoint) {
+    if (!links[endpoint].is_old || request.only_endpoint.value_or(endpoint) != endpoint) continue;
+    request.unable.set(endpoint);
+    if (!request.inability) request.inability = too_old_error(links[endpoint], Version(2));
+  }
+}
+
+}  // namespace paxledger::client
