@@ -22,7 +22,7 @@ void send_history_command(Program& program, const SendCommand& send) {
   }
 }
 
-// A cluster with writes must refuse these. One without gets them in simulation_successor.cpp.
+// A cluster with writes must refuse these. One without gets them in phases/successor.hpp.
 void send_adoption(Program& program, const SendCommand& send) {
   if (program.prng().chance(1, 2)) {
     constexpr std::uint64_t kAdoptedLeases = std::uint64_t{1} << 63;

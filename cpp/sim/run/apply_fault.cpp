@@ -9,6 +9,9 @@ namespace paxledger::sim {
 
 namespace {
 
+// Each takes a megabyte of memory until the end of the run.
+constexpr std::uint64_t kLargeWritesMax = 4;
+
 // Where a sync or a write fails.
 const char* random_directory(Prng& random, const NodeDisk& disk) {
   static constexpr const char* kDirectories[] = {"/log/", "/blocks/", "/", "/snapshots/"};
@@ -246,6 +249,28 @@ void Simulation::move_message(const Fault& fault) {
 }
 
 // --- healing --------------------------------------------------------------------------------
+
+void Simulation::install(NodeId node, Version program, Prng* chaos) {
+  hosts_[node].held.clear();
+  world_->kill(node, chaos);
+  world_->set_paused(node, false);
+  world_->install(node, program);
+  start_node(node);
+}
+
+bool Simulation::write_large(NodeId node) {
+  // On a slow link it would take longer than any run.
+  const bool fits = !plan_.profile.faults.slow_links &&
+                    plan_.profile.network.bytes_per_second == 0 &&
+                    plan_.profile.options.limits.data_bytes_max == 0;
+  if (!fits || !world_->running(node) || world_->history().versions().contains(kLargeKey)) {
+    return false;
+  }
+  if (!calm_ && ++large_writes_ > kLargeWritesMax) return false;
+  (void)request(node, Operation::Kind::put, kLargeKey,
+                std::string(kv::kFirstVersionValueBytesMax + 1, 'x'), kWriteTimeout);
+  return true;
+}
 
 void Simulation::heal() {
   world_->mend_all();

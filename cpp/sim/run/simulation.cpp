@@ -57,6 +57,7 @@ Simulation::Simulation(Plan plan, Watcher watcher, bool texts)
   plan_.profile.options.seed = Seed{plan_.seed};
   world_ = std::make_unique<World>(plan_.profile.options, listeners());
   began_ = world_->now();
+  probes_.emplace(*world_);
   faults_ = std::make_unique<RandomFaults>(
       *world_, stream(plan_.seed, 5), plan_.profile,
       [this](Duration delay, std::function<void()> what) { after(delay, std::move(what)); },
@@ -176,7 +177,7 @@ void Simulation::transmit(InFlight& flight) {
     after(Duration::zero(), [this, id] { world_->drop(id); });
     return;
   }
-  if (writes_large_value_) check_not_resent(flight);
+  if (on_transmit_) on_transmit_(flight);
   flight.due = world_->now() + *fate.arrives_after;
   flight.delayed = fate.is_queued;
   at_time(flight.due, [this, id] { arrive(id); });
@@ -333,6 +334,10 @@ std::size_t Simulation::request(NodeId node, Operation::Kind kind, std::string k
   return clients_.request(node, kind, std::move(key), std::move(value), timeout, *world_);
 }
 
+void Simulation::wake_operator() {
+  if (!calm_) after(operator_.wake(*world_), [this] { wake_operator(); });
+}
+
 void Simulation::tick_timed_requests() {
   if (timed_->is_stopped()) return;
   timed_->tick();
@@ -347,17 +352,10 @@ void Simulation::answered(const Answered& answered) {
   if (on_answer_ && on_answer_(answered)) return;
   if (programs_ && programs_->answered(answered)) return;
   if (operator_.answered(answered)) return;
-  const auto probe = probes_.extract(answered.request.key);
-  if (probe.empty()) {
-    clients_.answered(answered, *world_);
-    // Not now: the node is still busy with the step that brought this answer.
-    if (clients_.has_waiting()) after(Duration::zero(), [this] { clients_.send_waiting(*world_); });
-    return;
-  }
-  const auto* result = std::get_if<kv::CommandResult>(&answered.reply.what);
-  const bool serves =
-      result == nullptr || result->code == ErrorCode::ok || result->code == ErrorCode::not_found;
-  if (!serves) probed_.erase(probe.mapped());
+  if (probes_->answered(answered)) return;
+  clients_.answered(answered, *world_);
+  // Not now: the node is still busy with the step that brought this answer.
+  if (clients_.has_waiting()) after(Duration::zero(), [this] { clients_.send_waiting(*world_); });
 }
 
 // --- running --------------------------------------------------------------------------------

@@ -22,6 +22,7 @@
 #include "sim/run/event_queue.hpp"
 #include "sim/run/network.hpp"
 #include "sim/run/operator.hpp"
+#include "sim/run/probes.hpp"
 #include "sim/world/world.hpp"
 
 namespace paxledger::sim {
@@ -94,6 +95,29 @@ class Simulation {
   [[nodiscard]] const Plan& plan() const { return plan_; }
 
  private:
+  // The phases at the end of a run, each in its file in cpp/sim/phases. The first ones use the
+  // run's own cluster.
+  class EndPhase;
+  class LastingFaults;
+  class Recovery;
+  class Upgrade;
+  class Healing;
+  class DirectoryRestore;
+  class SlowLinks;
+  class CheckpointTrial;
+  class Forgery;
+  // The others each start a new cluster.
+  class ScriptedCluster;
+  class Successor;
+  class Mirroring;
+  class FullQueue;
+  class Distance;
+  class LeaderTrial;
+
+  static constexpr Duration kClientsSettle = std::chrono::seconds(20);
+  static constexpr Duration kWriteTimeout = std::chrono::milliseconds(1500);
+  static constexpr const char* kLargeKey = "huge";  // the key that write_large() writes
+
   // The machine that a node runs on.
   struct Host {
     Duration timer_lag{0};  // of the event loop
@@ -129,6 +153,7 @@ class Simulation {
   void serve_sync(NodeId node);
   void run_task(NodeId node, std::uint64_t task, bool is_job);
   void wake_client(std::size_t client);
+  void wake_operator();
   void answered(const Answered& answered);
   void tick_timed_requests();
   [[nodiscard]] Duration disk_time(NodeId node);
@@ -154,72 +179,27 @@ class Simulation {
   void fail_reads(NodeId node, Duration duration);
   void fill_disk(NodeId node, std::uint64_t bytes_left, Duration duration);
   void make_room(NodeId node);
+  void install(NodeId node, Version program, Prng* chaos = nullptr);
+  // Returns whether it has sent the write.
+  bool write_large(NodeId node);
   void heal();
   void heal_node(NodeId node);
   void move_message(const Fault& fault);
   [[nodiscard]] Instant end_of(Duration duration) const;
 
-  [[nodiscard]] bool serves(std::string* why) const;
-  void probe_all(bool with_proof = false);
-  // Makes all nodes voters again.
-  void restore_voters();
+  // --- the end of a run (simulation_end.cpp)
+  void run_own_phases();
+  void run_new_clusters();
+  void end_random_faults();
   Duration wait_for(const std::string& when, Duration limit,
                     const std::function<bool(std::string*)>& goal);
-  [[nodiscard]] Duration recovery_limit(std::uint64_t missing_blocks) const;
-  void end_random_faults();
-  void await_recovery();
-  void await_clients();
-  void await_checkpoint();
-  void verify_files();
-  void await_rest();
-  void await_rebuild();
-  NodeId leave_one_behind();
-  void await_exposure(NodeId behind);
-  void read_often(NodeId forged);
-  void crash_honest_node(NodeId forged, NodeId behind, Duration within);
-  [[nodiscard]] bool is_outvoted(NodeId forged, Height height) const;
-  // --- healing and pruning (simulation_history.cpp)
-  void wake_operator();
-  void await_history();
-  void await_prune(Height first);
-  void await_nodes(const std::string& rule, const std::function<std::string(NodeId)>& lack);
-  // Returns what the node lacks of the history that it should keep; empty if nothing.
-  std::string lack_of(NodeId node);
-
-  // --- upgrades and restored directories (simulation_versions.cpp)
-  void install(NodeId node, Version program, Prng* chaos = nullptr);
   void upgrade_left_behind();
-  // Returns whether it has sent one.
-  bool write_large(NodeId node);
-  void await_upgrade();
-  void await_peer_log_position(NodeId seen);
-  void await_restore();
-
-  // --- a new cluster, and the clients of the old one (simulation_successor.cpp)
-  class ScriptedCluster;
-  class Successor;
-  void await_successor();
-
-  // --- a mirror of the old cluster (simulation_mirror.cpp)
-  void await_mirror();
-  std::set<kv::CommandKind> mirror_commands_;
-
-  // --- a queue at the data limit, and its restore (simulation_full_queue.cpp)
-  class FullQueue;
-  void await_full_queue();
-
-  // --- nodes that are far apart (simulation_distance.cpp)
-  class Distance;
-  void await_distance();
-
-  class LastingFaults;
-  class LeaderTrial;
-
-  // --- a large value on slow links (simulation_slow_links.cpp)
-  void await_slow_links();
+  // Makes all nodes voters again.
+  void restore_voters();
+  [[nodiscard]] Duration recovery_limit(std::uint64_t missing_blocks) const;
+  // These two stop the clients.
   paxos::Ballot await_steady_leader();
-  void slow_down_links();
-  void check_not_resent(const InFlight& flight);
+  void await_rest();
 
   Plan plan_;
   Watcher watcher_;
@@ -233,26 +213,26 @@ class Simulation {
   EventQueue events_;
   std::uint64_t events_done_ = 0;
   std::map<NodeId, Host> hosts_;
-  std::map<NodeId, Height> confirmed_;   // of its history, by the newest heartbeat of each node
-  std::map<RequestKey, NodeId> probes_;  // reads that show whether a node serves
-  std::set<NodeId> probed_;
+  std::map<NodeId, Height> confirmed_;  // of its history, by the newest heartbeat of each node
   Instant restores_from_ = Instant::never();  // when restore_voters() may begin
   // A node that lost its disk gets no vote while its earlier messages still arrive.
   Instant old_incarnation_heard_at_;
-  bool calm_ = false;                // no faults any more, and a fast network
-  bool clients_stopped_ = false;     // they do not even open or close sessions
-  bool clients_held_ = false;        // the same, for a while
-  bool writes_large_value_ = false;  // in await_slow_links()
-  bool duplicated_ = false;          // the network duplicated a message
+  bool calm_ = false;             // no faults any more, and a fast network
+  bool clients_stopped_ = false;  // they do not even open or close sessions
+  bool clients_held_ = false;     // the same, for a while
+  bool duplicated_ = false;       // the network duplicated a message
   std::uint64_t large_writes_ = 0;
   std::vector<TimedFault> done_;
   bool beyond_limits_ = false;
   RequestKey lead_request_;
   std::optional<Error> lead_reply_;
+  std::set<kv::CommandKind> mirror_commands_;
   RunResult result_;
   std::function<void()> poll_;
-  std::function<bool(const Answered&)> on_answer_;  // returns whether it has taken the answer
+  std::function<bool(const Answered&)> on_answer_;    // returns whether it has taken the answer
+  std::function<void(const InFlight&)> on_transmit_;  // sees each message that will arrive
   std::unique_ptr<World> world_;
+  std::optional<Probes> probes_;  // set as soon as the world is
   std::unique_ptr<RandomFaults> faults_;
   std::unique_ptr<TimedRequests> timed_;
   std::unique_ptr<Programs> programs_;  // Its destructor uses the world and the events.

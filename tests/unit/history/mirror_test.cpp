@@ -1,5 +1,5 @@
 // The history of a mirror, with gaps and revisions in parts, against the model.
-#include "sim/run/mirror_script.hpp"
+#include "sim/phases/mirror_script.hpp"
 #include "unit/history/history_node.hpp"
 
 namespace paxledger::history {

@@ -1,10 +1,10 @@
-#include "sim/run/leader_trial.hpp"
+#include "sim/phases/leader_trial.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <utility>
 
-#include "sim/run/lasting_faults.hpp"
+#include "sim/phases/lasting_faults.hpp"
 #include "sim/run/timed_requests.hpp"
 #include "sim/world/describe.hpp"
 

@@ -1,4 +1,4 @@
-#include "sim/run/mirror_script.hpp"
+#include "sim/phases/mirror_script.hpp"
 
 #include <algorithm>
 

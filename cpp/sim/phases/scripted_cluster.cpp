@@ -1,4 +1,4 @@
-#include "sim/run/scripted_cluster.hpp"
+#include "sim/phases/scripted_cluster.hpp"
 
 namespace paxledger::sim {
 namespace {

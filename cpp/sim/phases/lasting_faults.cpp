@@ -1,4 +1,4 @@
-#include "sim/run/lasting_faults.hpp"
+#include "sim/phases/lasting_faults.hpp"
 
 #include <algorithm>
 #include <utility>
