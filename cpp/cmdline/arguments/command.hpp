@@ -21,6 +21,11 @@ struct Command {
     std::string purpose;
     std::string line;  // A shell can run it.
   };
+  // A word from another tool, which is refused with a suggestion.
+  struct Habit {
+    std::string typed;  // an option, or a command below this one
+    std::string meant;
+  };
   struct Group {
     std::string title;
     std::vector<const Command*> commands;
@@ -67,6 +72,7 @@ struct Command {
   std::string notes;    // Help ends with this paragraph.
   std::string version;  // A program prints it for --version.
   Words synonyms;       // These names from other tools are refused with a hint at this command.
+  std::vector<Habit> habits;  // Options among them also count for the commands below.
   const Command* parent = nullptr;
   std::list<Option> options;
   std::list<Command> commands;

@@ -8,7 +8,13 @@
 namespace paxledger::arguments {
 namespace {
 
+const Command::Habit* find_habit(const Command& command, const std::string& word) {
+  const auto found = std::ranges::find(command.habits, word, &Command::Habit::typed);
+  return found == command.habits.end() ? nullptr : &*found;
+}
+
 Words similar_commands(const Command& command, const std::string& word) {
+  if (const auto* const habit = find_habit(command, word)) return {habit->meant};
   Words names;
   Words one_level_down;
   for (const Command& each : command.commands) {
@@ -20,11 +26,15 @@ Words similar_commands(const Command& command, const std::string& word) {
 }
 
 Words similar_options(const Command& command, const std::string& word) {
+  const std::string typed = word.substr(0, word.find('='));
+  for (const Command* each = &command; each != nullptr; each = each->parent) {
+    if (const auto* const habit = find_habit(*each, typed)) return {habit->meant};
+  }
   Words names{"--help"};
   for (const Option* const option : command.visible_options()) {
     if (option->has_dashes()) names.push_back(option->name());
   }
-  return closest(word.substr(0, word.find('=')), names);
+  return closest(typed, names);
 }
 
 }  // namespace

@@ -117,6 +117,36 @@ Words unparsed_words(const CLI::App& app) {
   return words;
 }
 
+// CLI11 finds the name of a command in any position, as `leader` in `kill leader`. Returns the
+// command that was named before the unknown word, or `chosen` if the word does not come too early.
+const Command& command_before(const std::string& unknown, const Command& chosen,
+                              const Words& arguments) {
+  if (unknown.starts_with('-')) return chosen;
+  const Command* command = &chosen.program();
+  bool is_value = false;
+  for (const std::string& word : arguments) {
+    if (std::exchange(is_value, false)) continue;
+    if (command == &chosen) break;
+    if (const Command* const below = command->find_command(word)) {
+      command = below;
+    } else if (word == unknown) {
+      return *command;
+    } else if (const Option* const option = command->find_option(word)) {
+      is_value = option->has_dashes() && !option->is_flag();
+    }
+  }
+  return chosen;
+}
+
+// In other tools `--prefix` is a flag, so it comes last, as in `delete config/ --prefix`.
+std::string explain_mismatch(const Command& command, const Words& arguments,
+                             const std::string& problem) {
+  const Option* const last = arguments.empty() ? nullptr : command.find_option(arguments.back());
+  if (last == nullptr || !problem.starts_with(last->name() + ":") || !problem.ends_with("missing"))
+    return problem;
+  return last->name() + " needs a value after it: " + last->name() + " " + last->type;
+}
+
 }  // namespace
 
 Result<Parsed> parse(Command& program, const Words& arguments) {
@@ -140,9 +170,11 @@ Result<Parsed> parse(Command& program, const Words& arguments) {
     if (error.get_exit_code() == 0) return Parsed{&command, help_text(command)};
     Words unknown = unparsed_words(app);
     std::erase(unknown, "--");
-    if (!unknown.empty()) return unknown_word(command, unknown.front());
+    if (!unknown.empty())
+      return unknown_word(command_before(unknown.front(), command, arguments), unknown.front());
     const bool lacks_command = !command.commands.empty() && error.get_name() == "RequiredError";
-    return lacks_command ? missing_command(command) : wrong_usage(command, error.what());
+    if (lacks_command) return missing_command(command);
+    return wrong_usage(command, explain_mismatch(command, arguments, error.what()));
   }
   Command& command = chosen_command(app, program);
   command.rest = unparsed_words(app);

@@ -29,6 +29,10 @@ void describe_program(Command& program, CommonOptions& common) {
                   ledger::kFormatVersion, client::protocol_version());
   add_connection_options(program, common);
   program.option("-o,--output", common.output, "Output format").one_of({"table", "json", "jsonl"});
+  program.habits = {{"version", "--version"},
+                    {"endpoint", "status"},
+                    {"-w", "--output"},
+                    {"--write-out", "--output"}};
   program.example("Show the options and examples of a command", "paxledger help undo");
   program.notes =
       "Exit codes: 0 ok, 1 not found, 2 wrong usage or configuration, 3 compare failed or lock "

@@ -55,6 +55,13 @@ def test_a_mistake_gets_a_suggestion(tmp_path):
         "lease grnat 1m": "grant",
         "diff --snice 1h": "--since",
         "status -o jsno": "json",
+        "kill leader": "fault kill",
+        "-o json kill status": "fault kill",
+        "endpoint status": "status",
+        "version": "--version",
+        "get config/ --prefix": "scan PREFIX",
+        "get config/ --keys-only": "scan --keys-only",
+        "member list -w json": "--output",
     }.items():
         assert f"Did you mean '{meant}'?" in shell(tmp_path, f"paxledger {typed}", 2).stderr
 

@@ -284,7 +284,7 @@ def test_an_old_value_outlives_its_block_until_its_replacement_is_pruned(make_cl
         ({"since": 0}, "name what to undo"),
         ({"prefix": "a"}, "undo needs `since`"),
         ({"revision": 0}, "first revision is 1"),
-        ({"revision": 2**60}, "in the future"),
+        ({"revision": 2**60}, f"revision {2**60} is in the future"),
         ({"revision": 1, "since": 0}, "either `revision`, or `since`"),
         ({"prefix": "a", "since": "tuesday week"}, "invalid since"),
         ({"prefix": "a", "since": 1, "until": 0}, "is after the second"),

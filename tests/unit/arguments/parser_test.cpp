@@ -23,6 +23,7 @@ struct Tool {
     run.option("--no-start", starts, "Only prepare").negated();
     run.option("--save", "File").output().needs("--yes");
     run.flag("--secret", "").hidden();
+    program.habits = {{"go", "run --yes"}, {"--format", "--output"}};
   }
 
   std::string problem_of(const Words& arguments) {
@@ -88,6 +89,11 @@ TEST(Parser, RefusesWithTheOptionAndTheCause) {
            {"run --yes --no-start", "excludes"},
            {"run --save x", "requires --yes"},
            {"run --prot=1", "Did you mean '--port'?\nSee 'tool run --help'."},
+           {"run a --prefix", "--prefix needs a value after it: --prefix TEXT"},
+           {"run --format=json", "Did you mean '--output'?"},
+           {"go", "Did you mean 'run --yes'?"},
+           {"walk run", "unknown command 'walk'\nSee 'tool --help'."},
+           {"-o json json run", "unknown command 'json'"},
            {"rnu", "Did you mean 'run'?"},
            {"walk", "unknown command 'walk'\n"}}) {
     EXPECT_THAT(Tool().problem_of(split(line, ' ')), HasSubstr(cause));

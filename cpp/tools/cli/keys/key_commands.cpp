@@ -201,6 +201,9 @@ void add_key_commands(CommandLine& line) {
   add_delete_command(line, keys);
 
   Command& command = line.add("get", "Read a value", get, keys);
+  command.habits = {{"--prefix", "scan PREFIX"},         {"--from-key", "scan --start KEY"},
+                    {"--keys-only", "scan --keys-only"}, {"--count-only", "scan --count"},
+                    {"--limit", "scan --limit"},         {"--print-value-only", "--raw"}};
   add_key(command, *keys).required();
   command.option("--consistency", keys->read.consistency, "How fresh the value must be")
       .one_of({"linearizable", "local", "ledger"});
