@@ -21,6 +21,7 @@ from waiting import wait_until
 TICK_S = 0.4  # between two messages of a sender
 TICKS_PER_SCAN = 4
 PATIENCE_S = 90
+STANDSTILL_S = 3  # A tick that takes longer shows that the whole machine was paused.
 RESEND = {"libzmq": 200, "jeromq": 200, "bluesky": 1000}  # The others run without.
 
 
@@ -109,9 +110,17 @@ class Bus:
 
     def _feed(self) -> None:
         for tick in itertools.count():
+            began = time.monotonic()
             if self._is_over.wait(TICK_S):
                 return
+            if (waited := time.monotonic() - began) > STANDSTILL_S:
+                self._note_standstill(waited)
             self._send_to(SENDERS, with_scan=tick % TICKS_PER_SCAN == 0)
+
+    def _note_standstill(self, seconds: float) -> None:
+        """A virtual machine may stand still. That pauses all processes, as a planned fault does."""
+        for kind in Kind.NODES, Kind.FRONT_PAUSE, Kind.PROGRAM_STALL:
+            self.note(kind, f"the machine stands still for {seconds:.0f} s").struck -= seconds
 
     def _send_to(self, types: tuple[str, ...], with_scan: bool = False) -> None:
         for topic in self.steady_topics():

@@ -230,6 +230,11 @@ def play_long_outage(bus: Bus, seconds: float) -> None:
         PATIENCE_S,
     )
     stalled.resume()
+    wait_until(
+        "the stalled subscriber gets everything too",
+        lambda: len(stalled.record.events) >= BULK_COUNT,
+        PATIENCE_S,
+    )
     bus.settle()
 
 
