@@ -169,23 +169,19 @@ def test_a_named_subscriber_gets_what_was_confirmed_before_it_came(
     assert await_samples(len(samples), start_peer(library, "sub", address)) == samples
 
 
-def await_last_scan(publisher: Peer, dispatcher: Peer) -> None:
-    """Run one more scan, and wait until the dispatcher has its five documents."""
-    before = len(publisher.record.sent())
-    publisher.send(())
-
-    def has_arrived() -> bool:
-        documents = [event.frames for event in publisher.record.sent()[before:]]
-        return len(documents) >= 5 and received_by(dispatcher)[-len(documents) :] == documents
-
-    wait_until("the documents of the scan arrive", has_arrived, timeout=60)
-
-
 def test_bluesky_dispatches_the_documents_of_a_scan(open_middle, start_peer):
     ends = open_middle("news")
     publisher = start_peer("bluesky", "pub", ends.near)
     dispatcher = start_peer("bluesky", "sub", ends.far)
-    await_connected(publisher, dispatcher)
-    await_last_scan(publisher, dispatcher)
-    names = [name for name, _ in received_by(dispatcher)[-5:]]
-    assert names == [b"start", b"descriptor", b"event", b"event", b"stop"]
+    names = [b"start", b"descriptor", b"event", b"event", b"stop"]
+
+    def scan() -> list[Frames]:
+        before = len(publisher.record.events)
+        publisher.send(())
+        wait_until("a scan ends", lambda: len(publisher.record.events) == before + len(names), 60)
+        return [event.frames for event in publisher.record.sent(before)]
+
+    wait_until("both are connected", lambda: scan() and received_by(dispatcher), 60, interval=0.2)
+    documents = scan()
+    assert [name for name, _ in documents] == names
+    wait_until("they arrive", lambda: received_by(dispatcher)[-len(names) :] == documents, 60)
