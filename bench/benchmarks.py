@@ -403,6 +403,31 @@ BUS = Benchmark(
     needs="python",
 )
 
+ZEROMQ = Benchmark(
+    "zeromq",
+    "the ZeroMQ front, with programs in C++",
+    (
+        Part("flood", "zeromq.flood", "PUSH to a subscriber, against NATS and zmq_proxy", "nats"),
+        Part("requests", "zeromq.requests", "a publish by REQ; a request and its reply", "library"),
+        Part("subscribers", "zeromq.subscribers", "what many subscribers cost the nodes"),
+        Part("backlog", "zeromq.backlog", "a node's memory with a long backlog"),
+        Part("stalled", "zeromq.stalled", "the front's memory with stalled subscribers"),
+    ),
+    (
+        ROUNDS,
+        Option("--messages", positive, 200_000, "of a flood; many subscribers get half", tiny=2000),
+        Option("--requests", positive, 2000, "calls in turn, and steady messages", tiny=20),
+        Option("--readers", positive, 100, "subscribers of `subscribers` and `stalled`", tiny=3),
+        Option("--backlog", positive, 1_000_000, "messages of the longer backlog", tiny=5000),
+    ),
+    needs="programs zeromq",
+    objection=lambda options: (
+        "--messages and --backlog must be at least 10"
+        if min(options.messages, options.backlog) < 10
+        else None
+    ),
+)
+
 CELERY = Benchmark(
     "celery",
     "Celery on Paxledger",
@@ -579,7 +604,7 @@ BENCHMARKS = {
     for each in (
         *(SPEED, COMPARE, CLIENTS, LEADER, FAULTS, SECURED, VALUES, LARGE, LARGE_NODE),
         *(FEATURES, COORDINATION, LOSS, SLIDER, TRACE),
-        *(ETCD_FRONT, KUBERNETES, ETCD_MOVE, MIRROR, PAST, KUBE, BUS, CELERY),
+        *(ETCD_FRONT, KUBERNETES, ETCD_MOVE, MIRROR, PAST, KUBE, BUS, ZEROMQ, CELERY),
         *(CURVES, HISTORY, OPERATIONS, UPKEEP, NEW_NODE, IDLE, RETENTION, BACKUP, CHECKS, BUILD),
     )
 }

@@ -52,6 +52,8 @@ PLACES = (
 UPKEEP = "600 s with upkeep"
 ELSEWHERE = "ms, with 1,000,000 changes elsewhere"
 WRONG_MTU = "wrong MTU, values of 256 bytes"
+FLOOD = "a flood of 200,000"
+SUBSCRIBERS = "the nodes' µs for a message with 100 subscribers"
 WRITERS = ("longest write at the leader, ms", "longest write at a follower, ms")
 
 TABLES = (
@@ -321,6 +323,46 @@ TABLES = (
             Row("the same in batches of 100", "NATS"),
             Row("99th percentile from publish to handler, ms", "NATS"),
         ),
+    ),
+    Table(
+        "zeromq-flood",
+        "zeromq",
+        (
+            *rows_of(FLOOD, "NATS", "messages per second from PUSH to a named subscriber"),
+            *rows_of(FLOOD, "NATS, no place", "the same against a consumer that stores no place"),
+            *rows_of(FLOOD, "zmq_proxy", "the same against a proxy that stores nothing"),
+            *rows_of(FLOOD, "zmq_proxy", "the front's processor time for a message, µs"),
+        ),
+    ),
+    Table(
+        "zeromq-requests",
+        "zeromq",
+        (
+            Row("a publish by REQ, ms", "in C++"),
+            Row("a request and its reply, ms", "a put"),
+            Row("the same against a proxy that stores nothing, ms", "zmq_proxy"),
+        ),
+    ),
+    Table(
+        "zeromq-subscribers",
+        "zeromq",
+        (
+            Row(f"{SUBSCRIBERS}, in a flood of 100,000", "one"),
+            Row(f"{SUBSCRIBERS}, at 1,000 a second", "one", "the same at 1,000 a second"),
+        ),
+    ),
+    Table(
+        "zeromq-backlog",
+        "zeromq",
+        (
+            Row("peak memory of a node with a backlog of 1,000,000, MiB", "a tenth"),
+            Row("the same once the subscriber has caught up, MiB", "a tenth"),
+        ),
+    ),
+    Table(
+        "zeromq-stalled",
+        "zeromq",
+        (Row("peak memory of the front with 100 stalled subscribers in a flood of 100,000, MiB"),),
     ),
     Table(
         "celery",

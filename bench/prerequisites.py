@@ -20,6 +20,8 @@ COMMANDS = {
     "module": ["scripts/build release paxledger_core"],
     "echo": ["scripts/build release paxledger_echo"],
     "coordination": ["scripts/build release paxledger_coordination"],
+    "zeromq": ["scripts/build release paxledger_zeromq_load"],
+    "library": ["scripts/build release paxledger_client_load"],
     "python": ["scripts/build release all", "scripts/install-python"],
     "etcd": ["go build -C bench/etcd -buildvcs=false -o ../../build/bench/ ./..."],
     "etcd-tools": [
@@ -27,7 +29,10 @@ COMMANDS = {
         f"go.etcd.io/etcd/{tool}/v3"
         for tool in ("etcdctl", "etcdutl")
     ],
-    "nats": ["go install github.com/nats-io/nats-server/v2@v2.15.3"],
+    "nats": [
+        "go install github.com/nats-io/nats-server/v2@v2.15.3",
+        "go build -C bench/jetstream -buildvcs=false -o ../../build/bench/ ./...",
+    ],
     "redis": ["scripts/internal/step 'Install packages' scripts/install-deps celery"],
     "kubernetes": ["scripts/install-kubernetes"],
     "a7a69db": ["scripts/build-release a7a69db python"],

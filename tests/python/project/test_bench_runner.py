@@ -41,6 +41,10 @@ OFFERED = {
     "--past": ("etcd growth undo activity disk", COMMON),
     "--kube": ("apply growth", "--rounds 5 --objects 100000 --deleted 1000 --writes 1000000"),
     "--bus": ("nats idle backlog memory", COMMON),
+    "--zeromq": (
+        "flood requests subscribers backlog stalled",
+        "--rounds 5 --messages 200000 --requests 2000 --readers 100 --backlog 1000000",
+    ),
     "--celery": ("speed crash memory", COMMON),
     "--curves": (
         "outstanding value-bytes keys nodes percent-of-gets connections",

@@ -1,0 +1,119 @@
+// What the loads in C++ share: options, numbered messages, and the steps of bench/native_load.py.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <cstdlib>
+#include <exception>
+#include <functional>
+#include <iostream>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace paxledger::bench {
+
+using Clock = std::chrono::steady_clock;
+using Seconds = std::chrono::duration<double>;
+
+constexpr std::size_t kMessageBytes = 256;
+constexpr std::size_t kNumberBytes = 8;
+constexpr std::chrono::seconds kPatience(60);  // A load fails if nothing arrives for this long.
+
+// Ends the process from any thread, while the others may still wait for a message.
+[[noreturn]] inline void fail(const std::string& problem) {
+  std::cerr << "the load has failed: " << problem << "\n";
+  std::_Exit(1);
+}
+
+// The words of the form --name=value.
+class Options {
+ public:
+  explicit Options(std::vector<std::string> words) : words_(std::move(words)) {}
+
+  [[nodiscard]] std::string text(const std::string& name) const {
+    const std::string prefix = "--" + name + "=";
+    for (const std::string& word : words_) {
+      if (word.starts_with(prefix)) return word.substr(prefix.size());
+    }
+    fail("expected " + prefix + "VALUE");
+  }
+
+  [[nodiscard]] std::uint64_t number(const std::string& name) const {
+    return std::stoull(text(name));
+  }
+
+ private:
+  std::vector<std::string> words_;
+};
+
+// A message that begins with its number, most significant byte first.
+inline std::string numbered(std::uint64_t number) {
+  std::string message(kMessageBytes, 'v');
+  for (std::size_t i = kNumberBytes; i > 0; --i, number >>= 8U)
+    message[i - 1] = static_cast<char>(number & 0xFFU);
+  return message;
+}
+
+inline std::uint64_t number_of(std::string_view message) {
+  if (message.size() != kMessageBytes) fail("an unknown message: " + std::string(message));
+  std::uint64_t number = 0;
+  for (const char byte : message.substr(0, kNumberBytes))
+    number = (number << 8U) | static_cast<unsigned char>(byte);
+  return number;
+}
+
+// Checks that the messages 1, 2, 3, … arrive once each, and in their order.
+class Sequence {
+ public:
+  void add(std::string_view message) {
+    const std::uint64_t number = number_of(message);
+    if (number != last_ + 1)
+      fail("message " + std::to_string(number) + " came after " + std::to_string(last_));
+    last_ = number;
+  }
+
+  [[nodiscard]] std::uint64_t last() const { return last_; }
+
+ private:
+  std::uint64_t last_ = 0;
+};
+
+// Waits for its turn, does the work, and prints the seconds that it took.
+inline void step(const std::function<void()>& work) {
+  std::cout << "ready\n" << std::flush;
+  std::string line;
+  if (!std::getline(std::cin, line)) fail("the input has ended");
+  const auto began = Clock::now();
+  work();
+  std::cout << Seconds(Clock::now() - began).count() << "\n" << std::flush;
+}
+
+// Passes the messages 1, 2, 3, … to a blocking call: --warm-up of them, and in a step --messages.
+inline void one_by_one(const Options& options,
+                       const std::function<void(const std::string&)>& call) {
+  std::uint64_t number = 0;
+  const auto repeat = [&](std::uint64_t count) {
+    for (std::uint64_t i = 0; i < count; ++i) call(numbered(++number));
+  };
+  repeat(options.number("warm-up"));
+  step([&] { repeat(options.number("messages")); });
+}
+
+using Loads = std::map<std::string, void (*)(const Options&)>;
+
+// Runs the load that the first word names.
+inline void run(const Loads& loads, const std::vector<std::string>& words) {
+  const auto load = words.empty() ? loads.end() : loads.find(words.front());
+  if (load == loads.end()) fail("expected the name of a load");
+  try {
+    load->second(Options(words));
+  } catch (const std::exception& error) {
+    fail(error.what());
+  }
+}
+
+}  // namespace paxledger::bench
