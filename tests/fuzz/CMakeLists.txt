@@ -50,8 +50,8 @@ fuzz_unit(files network/wire/log/* disk/storage/* disk/storage/disk/* disk/stora
 fuzz_unit(proofs tools/backup/files/* client/proofs/answer client/proofs/receipt client/proofs/trust
           client/transport/files)
 fuzz_unit(configuration network/config/* network/config/compat/* network/net/* network/net/addresses/address
-          network/net/polling/descriptors network/net/polling/selector network/net/polling/wakeup
-          network/net/peers/link_filter network/net/sockets/curve
+          network/net/polling/descriptors network/net/polling/loop network/net/polling/selector
+          network/net/polling/wakeup network/net/peers/link_filter network/net/sockets/curve
           network/net/sockets/frame_meter servers/etcd/program/option_file servers/etcd/program/option_table
           servers/etcd/program/option_values)
 fuzz_unit(text base/json/* cmdline/terminal/* tools/importer/* tools/value_diff/*)
