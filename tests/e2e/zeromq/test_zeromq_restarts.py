@@ -2,6 +2,7 @@
 
 import contextlib
 import itertools
+import select
 import signal
 import threading
 import time
@@ -91,6 +92,20 @@ def test_a_sender_that_never_reads_learns_of_a_stop_by_its_next_write(bus):
     assert front.stop() == 0
     with pytest.raises(ConnectionError):
         pusher.send(b"it would be lost")
+
+
+def test_a_stop_waits_for_the_end_of_a_message(bus):
+    front = bus.front().start()
+    pusher, idle = (bus.raw(front.address).handshake(b"PUSH") for _ in range(2))
+    message = pusher.frame(b"two halves")
+    pusher.socket.sendall(message[:5])
+    front.process.send_signal(signal.SIGTERM)
+    idle.wait_closed()
+    assert not select.select([pusher.socket], [], [], 0)[0]
+    pusher.socket.sendall(message[5:])
+    pusher.wait_closed()
+    assert front.wait_exit() == 0
+    assert "two halves" in front.command("scan", f"{front.topic}#topic/message/").stdout
 
 
 def test_a_busy_requester_comes_through_restarts(bus):

@@ -18,7 +18,7 @@ class Sender final : public Role {
 
   void on_event(zmtp::Event event, const zmtp::Decoder& decoder) override;
   void tick(Instant now) override;
-  void drain() override { connection_.shut(); }
+  void drain() override { connection_.shut_in_gap(); }
   [[nodiscard]] bool accepts_input() const override { return !backlog_.is_full(); }
 
  private:

@@ -14,6 +14,7 @@ namespace paxledger::zeromq {
 namespace {
 
 constexpr Duration kHandshakeTimeMax = std::chrono::seconds(10);
+constexpr Duration kIdleAfter = std::chrono::milliseconds(300);
 constexpr Duration kSilenceAfterShut = std::chrono::milliseconds(300);
 constexpr Duration kTimeAfterShutMax = std::chrono::seconds(2);
 constexpr std::size_t kReadBytes = std::size_t{256} << 10;
@@ -178,17 +179,30 @@ void Connection::flush() {
 
 // A REQ socket that got its reply before the FIN would send its next request into this connection.
 void Connection::shut() {
+  waits_for_gap_ = false;
   if (std::exchange(wants_shut_, true) || !is_open()) return;
   hold_output_for_fin(socket_);
   wake();
 }
 
-// libzmq discards the bytes that it has encoded and not yet written when it sees the end. It has
-// such bytes only while the socket is full.
+void Connection::shut_in_gap() {
+  shut();
+  waits_for_gap_ = true;
+}
+
+// libzmq writes its queue in pieces of 8 KiB, and discards a message that it has begun when it sees
+// the FIN. Its queue is empty if it has just written up to the end of a message, or has been
+// silent.
+bool Connection::is_in_gap() const {
+  const Duration silence = loop_.now() - read_at_;
+  return !decoder_.is_inside_message() && (silence == Duration::zero() || silence >= kIdleAfter);
+}
+
 void Connection::shut_if_quiet() {
   int waiting_bytes = 0;
   ::ioctl(socket_.get(), FIONREAD, &waiting_bytes);
-  if (waiting_bytes > 0 && !is_paused_) return;
+  const bool is_quiet = waiting_bytes == 0 && (!waits_for_gap_ || is_in_gap());
+  if (!is_quiet && !is_paused_) return;
   ::shutdown(socket_.get(), SHUT_WR);
   shut_at_ = loop_.now();
   can_write_ = false;
@@ -220,6 +234,7 @@ void Connection::tick() {
   }
   // The PINGs of a paused sender are not read. It would hang up if it heard nothing.
   if (is_paused_ && has_heartbeats_ && output_.empty()) zmtp::append_pong(out(), {});
+  if (wants_shut_ && can_write_) wake();
   resume();
   role_->tick(loop_.now());
 }

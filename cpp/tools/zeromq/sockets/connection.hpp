@@ -40,6 +40,8 @@ class Connection final : private net::Loop::Watcher {
   // Ends the writing side once the output is written and no input waits. The peer then closes the
   // connection, and until it does, its messages are still read.
   void shut();
+  // The same at a moment when the peer has no message half written. A later shut() ends the wait.
+  void shut_in_gap();
   // Returns whether the peer has had the time to close after shut(). Some libraries never read.
   [[nodiscard]] bool has_ignored_shut() const;
   // Reads what has arrived, and ends the connection so that the peer's next write fails. After a
@@ -67,6 +69,7 @@ class Connection final : private net::Loop::Watcher {
   void answer_ping(std::string_view context);
   void refuse_bytes();
   void flush();
+  [[nodiscard]] bool is_in_gap() const;
   void shut_if_quiet();
   void update_watch();
 
@@ -88,6 +91,7 @@ class Connection final : private net::Loop::Watcher {
   bool is_flush_due_ = false;
   bool can_write_ = true;
   bool wants_shut_ = false;
+  bool waits_for_gap_ = false;
   bool has_heartbeats_ = false;  // The peer has sent a PING.
   std::unique_ptr<Role> role_;   // This comes last, because it uses the connection.
 };
