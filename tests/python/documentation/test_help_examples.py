@@ -82,7 +82,8 @@ def test_the_examples_for_one_machine_work(tmp_path: Path, ports: PortBlock) -> 
                 run(["paxledger", "put", *each], folder)
         if name in ("fault lead", "fault delay"):  # The faults before them remove the leader.
             shell(folder, "paxledger fault heal")
-        for line in [] if name in ON_MACHINES or name.startswith("mirror ") else lines:
+        has_own_test = name in ON_MACHINES or name == "zeromq" or name.startswith("mirror ")
+        for line in [] if has_own_test else lines:
             if name in ENDLESS:
                 run_until_it_prints(folder, line.replace(":2379", f":{ports.take()}"))
             elif name == "notebooks":
@@ -91,6 +92,15 @@ def test_the_examples_for_one_machine_work(tmp_path: Path, ports: PortBlock) -> 
                 # One variable lives on, and each question gets a yes.
                 before = "set -e; touch lease; LEASE=$(<lease); exec <<<y"
                 shell(folder, f'{before}; {line}; echo "$LEASE" >lease')
+
+
+def test_the_examples_for_the_zeromq_front_work(make_cluster) -> None:
+    cluster = make_cluster(1, settings="history: keep\n", with_keys=True).start()
+    cluster.add_user("app", "--role", "write", "--prefix", "scans#")
+    with cluster.config.open("a") as file:
+        file.write(f"zeromq: [{{topic: scans, bind: 'tcp://127.0.0.1:{cluster.take_port()}'}}]\n")
+    for line in examples()["zeromq"]:
+        run_until_it_prints(cluster.root, line.replace(":5577", f":{cluster.take_port()}"))
 
 
 def test_the_examples_for_a_mirror_work(tmp_path: Path, make_cluster, make_front) -> None:
