@@ -30,8 +30,15 @@ Seeds cluster_yaml_seeds() {
   const std::string one_node =
       "cluster: c\nnodes:\n"
       "  - {id: 1, peer: 127.0.0.1:1, client: 127.0.0.1:2, http: 127.0.0.1:3}\n";
-  return {one_node + settings, sample("85e0529/etcd/cluster.yaml"),
-          sample("85e0529/users/cluster.yaml"), sample("85e0529/users/reader.credentials"),
+  const std::string zeromq =
+      "history: keep\nzeromq:\n"
+      "  - {topic: a, bind: tcp://127.0.0.1:4, subscriber: s, resend: 10, since: 1h}\n"
+      "  - {topic: b, connect: ipc://b, group: g}\n";
+  return {one_node + settings,
+          one_node + zeromq,
+          sample("85e0529/etcd/cluster.yaml"),
+          sample("85e0529/users/cluster.yaml"),
+          sample("85e0529/users/reader.credentials"),
           sample("6ae62e5/export/cluster.yaml")};
 }
 
