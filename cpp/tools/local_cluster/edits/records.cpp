@@ -84,6 +84,20 @@ std::optional<fs::path> find_data_dir_in_use(const fs::path& file) {
   return std::nullopt;
 }
 
+// Does the same for the folders beside the file, by their records alone. So it also finds nodes
+// that find_spawned() cannot see: those of another user, or in another mount namespace.
+std::optional<fs::path> find_data_dir_beside(const fs::path& file) {
+  std::error_code error;
+  for (fs::directory_iterator entry(file.parent_path(), error), end; entry != end;
+       entry.increment(error)) {
+    const auto runs_for_file = [&](NodeId node) {
+      return is_record_for(node_pid_file(entry->path(), node), file);
+    };
+    if (std::ranges::any_of(started_nodes(entry->path()), runs_for_file)) return entry->path();
+  }
+  return std::nullopt;
+}
+
 // Without a record, only the folder is known to differ, with what `nodes: N` has chosen there.
 config::Configuration in_data_dir(config::Configuration file, const fs::path& data_dir) {
   const auto drawn = config::read_local_choices(file);
@@ -146,7 +160,9 @@ std::optional<config::Configuration> running_configuration(const config::Configu
 std::optional<config::Configuration> running_configuration_of(const fs::path& file) {
   std::error_code missing;
   const fs::path resolved = fs::canonical(file, missing);
-  const auto data_dir = missing ? std::nullopt : find_data_dir_in_use(resolved);
+  if (missing) return std::nullopt;
+  auto data_dir = find_data_dir_in_use(resolved);
+  if (!data_dir) data_dir = find_data_dir_beside(resolved);
   if (!data_dir) return std::nullopt;
   auto running = read_oldest_record(*data_dir, resolved);
   // A file that may name a user must not fall back to the key of a node.
