@@ -13,6 +13,7 @@
 #include "core/kv/state_keys.hpp"
 #include "core/ledger/sha256.hpp"
 #include "network/net/sockets/curve.hpp"
+#include "tools/local_cluster/companions/etcd_front.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -173,7 +174,8 @@ Result<std::uint64_t> move_leases(client::Client& client, std::string_view owner
   return moved;
 }
 
-void mention_accounts(const config::Configuration& configuration, Json& json, std::string& text) {
+void mention_accounts(const config::Configuration& configuration, Json& json, std::string& text,
+                      bool is_of_etcd) {
   const auto owners = connect_and_read_owners(configuration);
   if (!owners) {
     say(fmt::format(
@@ -196,10 +198,11 @@ void mention_accounts(const config::Configuration& configuration, Json& json, st
     if (!matters) continue;
     json["etcd"].push_back(owner.json());
     if (owner.key == caller && owner.authentication == Authentication::off) {
+      if (!is_of_etcd && !owner.has_front && local_cluster::etcd_urls(configuration).empty())
+        continue;
       text +=
-          "\nThis matters only if you serve etcd's clients, now or later: an etcd front whose user "
-          "has no prefix has authentication off, so it asks for no password. docs/guide/etcd.md "
-          "says how to turn it on";
+          "\nAn etcd front whose user has no prefix has authentication off, so it asks for no "
+          "password. docs/guide/etcd.md says how to turn it on";
     } else {
       text += "\n" + owner.text();
     }
