@@ -295,6 +295,8 @@ tests:
       - {series: 'paxledger_zeromq_cluster_problem{job="zeromq-paxledger", instance="idle"}', values: 1x70}
       - {series: 'paxledger_zeromq_connecting{job="zeromq-paxledger", instance="bad"}', values: 1x70}
       - {series: 'paxledger_zeromq_refused_messages_total{job="zeromq-paxledger", instance="bad"}', values: 0x50 1x19}
+      - {series: 'paxledger_zeromq_refused_peers_total{job="zeromq-paxledger", instance="bad"}', values: 0+600x70}
+      - {series: 'paxledger_zeromq_refused_peers_total{job="zeromq-paxledger", instance="good"}', values: 0x58 1x11}
       - {series: 'paxledger_zeromq_gaps_total{job="zeromq-paxledger", instance="bad"}', values: 0x50 1x19}
       - {series: 'paxledger_zeromq_lag_seconds{job="zeromq-paxledger", instance="bad"}', values: 0+60x70}
       - {series: 'paxledger_zeromq_warnings{job="zeromq-paxledger", instance="bad"}', values: 1x70}
@@ -322,6 +324,7 @@ tests:
           - {labels: '{alertname="PaxledgerZeromqBlocked"}', value: 2}
           - {labels: '{alertname="PaxledgerZeromqUnconnected"}', value: 1}
           - {labels: '{alertname="PaxledgerZeromqRefuses"}', value: 1}
+          - {labels: '{alertname="PaxledgerZeromqRefusesPeers"}', value: 1}
           - {labels: '{alertname="PaxledgerZeromqGap"}', value: 1}
           - {labels: '{alertname="PaxledgerZeromqLag"}', value: 1}
           - {labels: '{alertname="PaxledgerZeromqWarning"}', value: 1}
@@ -349,10 +352,14 @@ tests:
       - {series: 'paxledger_topic_unlimited{job="paxledger", topic="scans"}', values: 1x14}
       - {series: 'paxledger_topic_unlimited{job="paxledger", topic="log"}', values: 1x14}
       - {series: 'paxledger_zeromq_stored_messages_total{job="zeromq-paxledger", topic="scans"}', values: 5x14}
+      - {series: 'paxledger_group_messages{job="paxledger", topic="scans", group="typo", state="waiting"}', values: 5x14}
+      - {series: 'paxledger_group_messages{job="paxledger", topic="scans", group="busy", state="waiting"}', values: 5x14}
+      - {series: 'paxledger_group_messages{job="paxledger", topic="scans", group="busy", state="held"}', values: 1x14}
     promql_expr_test:
       - expr: 'count by (alertname, topic) (ALERTS{alertstate="firing", topic!=""})'
         eval_time: 70m
         exp_samples:
           - {labels: '{alertname="PaxledgerBacklogAtRisk", topic="counted"}', value: 1}
+          - {labels: '{alertname="PaxledgerGroupUnserved", topic="scans"}', value: 1}
           - {labels: '{alertname="PaxledgerTopicFillsData", topic="jobs"}', value: 1}
           - {labels: '{alertname="PaxledgerTopicUnlimited", topic="scans"}', value: 1}

@@ -15,4 +15,8 @@ namespace paxledger::local_cluster {
 // Sorts `health.attention`, the worst first, and writes `health.advice`.
 void advise(Health& health, bool has_answers);
 
+// Returns `health.summary()`. The problems of the message bus are long, so if it has one among
+// several, each problem gets a line of its own.
+[[nodiscard]] std::string summary_lines(const Health& health);
+
 }  // namespace paxledger::local_cluster

@@ -15,6 +15,7 @@
 #include "base/try.hpp"
 #include "disk/storage/directory.hpp"
 #include "tools/local_cluster/companions/supervisor.hpp"
+#include "tools/local_cluster/companions/zeromq_front.hpp"
 #include "tools/local_cluster/edits/records.hpp"
 #include "tools/local_cluster/edits/survey.hpp"
 #include "tools/local_cluster/voters.hpp"
@@ -111,6 +112,12 @@ Supervisor LocalCluster::companions() const {
   return companions(companion_kinds());
 }
 
+Supervisor LocalCluster::companions_but_zeromq() const {
+  std::vector<CompanionKind> kinds = companion_kinds();
+  std::erase_if(kinds, [](const auto& kind) { return kind.label == zeromq_front_kind().label; });
+  return companions(std::move(kinds));
+}
+
 Supervisor LocalCluster::companions(std::vector<CompanionKind> kinds) const {
   return Supervisor({configuration_, daemon_.parent_path(), die_with_parent_,
                      [this](const std::string& line) { tell(line); }, [this] { return sleep(); }},
@@ -199,7 +206,13 @@ Result<void> LocalCluster::end(const std::set<NodeId>& nodes, bool kill) {
 }
 
 Result<void> LocalCluster::end_all(bool kill) {
-  auto fronts_ended = companions().stop(kill);
+  Result<void> fronts_ended;
+  if (kill) {
+    fronts_ended = companions().stop(true);
+  } else {
+    const std::string loss = count_losses_of([&] { fronts_ended = companions().stop(false); });
+    if (!loss.empty()) warn(loss);
+  }
   const auto nodes = own_nodes();
   RETURN_IF_ERROR(end({nodes.begin(), nodes.end()}, kill));
   return fronts_ended;
@@ -240,9 +253,11 @@ Result<std::size_t> LocalCluster::down() {
     RETURN_IF_ERROR(check_identity(node));
     running.insert(node);
   }
-  warn_of_unstored_messages();
+  if (protects_messages_) RETURN_IF_ERROR(check_zeromq_can_end());
   // Fronts first, so that they can close their sessions. One that stays must not keep the nodes up.
-  const auto fronts_ended = companions().stop(false);
+  Result<void> fronts_ended;
+  const std::string loss = count_losses_of([&] { fronts_ended = companions().stop(false); });
+  if (!loss.empty()) warn(loss);
   RETURN_IF_ERROR(end(running, false));
   if (!fronts_ended) return fronts_ended.error();
   RETURN_IF_ERROR(write_fault_record(fault_file(), {}));
@@ -383,7 +398,9 @@ Result<void> LocalCluster::bring_up(Survey& survey, Duration timeout, bool is_ne
   // Each front tells its clients the addresses of all fronts.
   const bool has_new_fronts =
       was_to_grow && joining_.empty() && find_outdated(configuration_).keys.contains("nodes.etcd");
-  const auto started = has_new_fronts ? companions().restart(timeout) : companions().start(timeout);
+  const Supervisor others = companions_but_zeromq();
+  auto started = has_new_fronts ? others.restart(timeout) : others.start(timeout);
+  if (started) started = companions({zeromq_front_kind()}).start(timeout);
   if (started) return served;
   return error_of(
       {started.error().message, served ? "the nodes are ready" : served.error().message},

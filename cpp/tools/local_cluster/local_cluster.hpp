@@ -75,6 +75,9 @@ class LocalCluster {
   void leave_out_fronts() { has_fronts_ = false; }
   // Whether up() may restart running nodes in order to add new ones.
   void allow_restarts(bool allowed) { may_restart_ = allowed; }
+  // Makes down(), restart_all() and restart_zeromq() fail with `io` rather than end a ZeroMQ front
+  // that holds messages which the cluster does not take. apply() never ends such a front.
+  void protect_held_messages() { protects_messages_ = true; }
   // Called, in place of `progress`, for each edit or override that does not take effect.
   void on_warning(Progress warned) { warned_ = std::move(warned); }
   // These count instead of the file's own, which is never written.
@@ -128,6 +131,8 @@ class LocalCluster {
   [[nodiscard]] Result<void> restart_zeromq(Duration timeout);
   [[nodiscard]] ProcessState zeromq_state() const;
   [[nodiscard]] pid_t zeromq_pid() const;  // 0 if it is stopped
+  // Returns how many messages have ended with the fronts that this object has stopped or replaced.
+  [[nodiscard]] std::uint64_t lost_messages() const { return lost_messages_; }
 
   // Lets a node vote, or ends that. Errors: no_quorum, with the reason, once `timeout` ends.
   [[nodiscard]] Result<void> set_vote(NodeId node, bool votes, Duration timeout);
@@ -248,10 +253,15 @@ class LocalCluster {
   // As end_all(), for these nodes and no fronts.
   Result<void> end(const std::set<NodeId>& nodes, bool kill);
   [[nodiscard]] Supervisor companions() const;
+  [[nodiscard]] Supervisor companions_but_zeromq() const;
   [[nodiscard]] Supervisor companions(std::vector<CompanionKind> kinds) const;
   Result<void> heal_zeromq(Duration timeout);
-  // Call it before the ZeroMQ front is told to end.
-  void warn_of_unstored_messages() const;
+  // Waits until the ZeroMQ front has stored what it holds. Errors: io, if it cannot.
+  Result<void> check_zeromq_can_end();
+  // Runs a step that ends the ZeroMQ front, and returns a warning if messages have ended with it.
+  [[nodiscard]] std::string count_losses_of(const std::function<void()>& step);
+  // Precondition: lock() is held.
+  Result<void> replace_zeromq(Duration timeout);
   // Waits for a node that was told to end, e.g. by a stop() that was interrupted.
   Result<void> finish_stop(NodeId node);
   // Which processes of this object have ended since the last call, how, and what they wrote last.
@@ -283,6 +293,8 @@ class LocalCluster {
   bool die_with_parent_ = false;
   bool has_fronts_ = true;
   bool may_restart_ = true;
+  bool protects_messages_ = false;
+  std::uint64_t lost_messages_ = 0;
   std::vector<NodeId> joining_;  // new in the file, and no voters yet
   std::vector<Started> started_;
   // Signalled without a pid file. An ending process has no environment, but still holds its lock.

@@ -156,6 +156,7 @@ Result<void> LocalCluster::apply(Duration timeout) {
   Survey survey;
   ASSIGN_OR_RETURN(control, take_control(survey));
   if (!is_running()) RETURN_IF_ERROR(write_fault_record(fault_file(), {}));
+  if (!survey.needs_stop.empty()) RETURN_IF_ERROR(check_zeromq_can_end());
   RETURN_IF_ERROR(stop_outdated(survey));
   RETURN_IF_ERROR(bring_up(survey, timeout, false));
   if (!surplus_nodes(survey).empty()) {
@@ -167,7 +168,8 @@ Result<void> LocalCluster::apply(Duration timeout) {
   const CompanionKind zeromq = zeromq_front_kind();
   if (survey.obstacle.empty() &&
       std::ranges::count(find_outdated(configuration_).companions, zeromq.label) > 0) {
-    RETURN_IF_ERROR(companions({zeromq}).restart(timeout));
+    RETURN_IF_ERROR(check_zeromq_can_end());
+    RETURN_IF_ERROR(replace_zeromq(timeout));
   }
   warn_of_unapplied_edits(survey);
   return {};
@@ -180,9 +182,7 @@ Result<void> LocalCluster::stop_outdated(Survey& survey) {
   if (survey.needs_stop.empty()) {
     tell(outdated.text(configuration_) + "; restarting");
     // The ZeroMQ front buffers meanwhile, and apply() replaces it without a pause.
-    std::vector<CompanionKind> kinds = companion_kinds();
-    std::erase_if(kinds, [](const auto& kind) { return kind.label == zeromq_front_kind().label; });
-    RETURN_IF_ERROR(companions(std::move(kinds)).stop(false));
+    RETURN_IF_ERROR(companions_but_zeromq().stop(false));
     return end({outdated.nodes.begin(), outdated.nodes.end()}, false);
   }
   tell("writes stop for a moment, because all nodes must get the new " +
@@ -193,6 +193,7 @@ Result<void> LocalCluster::stop_outdated(Survey& survey) {
 
 Result<bool> LocalCluster::change_nodes(Survey& survey, Duration timeout) {
   const bool needs_stop = !survey.needs_stop.empty();
+  if (needs_stop && protects_messages_) RETURN_IF_ERROR(check_zeromq_can_end());
   if (needs_stop) RETURN_IF_ERROR(stop_outdated(survey));
   announce(survey);
   if (!needs_stop && joining_.empty() && surplus_nodes(survey).empty()) return true;

@@ -62,8 +62,12 @@ Result<bool> LocalCluster::restart_all(Duration timeout) {
   if (const auto restarted = restart_nodes(reports, left, timeout); !restarted) {
     return explain_failure(restarted.error(), reports, left);
   }
-  warn_of_unstored_messages();
-  RETURN_IF_ERROR(companions().restart(timeout));
+  RETURN_IF_ERROR(companions_but_zeromq().restart(timeout));
+  // It comes last, because the restarted nodes may take what it holds, as with a higher data limit.
+  if (auto replaced = replace_zeromq(timeout); !replaced) {
+    if (replaced.error().code != ErrorCode::shutting_down) tell("the nodes have restarted");
+    return replaced.error();
+  }
   warn_of_unapplied_edits(survey);
   return true;
 }

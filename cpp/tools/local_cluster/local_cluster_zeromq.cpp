@@ -1,5 +1,5 @@
-// The ZeroMQ front by itself, for faults and experiments. A front that was ended here keeps its pid
-// file, by which heal() knows that it is missing.
+// The ZeroMQ front by itself: its faults, and the care for the messages that it holds. A front that
+// a fault has ended keeps its pid file, by which heal() knows that it is missing.
 #include <fmt/format.h>
 
 #include <cerrno>
@@ -8,6 +8,7 @@
 
 #include "base/try.hpp"
 #include "tools/local_cluster/bus/bus_words.hpp"
+#include "tools/local_cluster/bus/held_messages.hpp"
 #include "tools/local_cluster/companions/supervisor.hpp"
 #include "tools/local_cluster/companions/zeromq_front.hpp"
 #include "tools/local_cluster/edits/survey.hpp"
@@ -35,18 +36,41 @@ pid_t LocalCluster::zeromq_pid() const {
   return process && process->state() != ProcessState::stopped ? process->pid : 0;
 }
 
-void LocalCluster::warn_of_unstored_messages() const {
-  if (zeromq_state() != ProcessState::running) return;
-  const FrontReport front = ask_front(configuration_.zeromq_socket());
-  std::uint64_t bytes = 0;
-  for (const FrontReport::Entry& entry : front.entries) {
-    if (entry.buffered_s > 1 || !front.cluster_problem.empty()) bytes += entry.buffered_bytes;
-  }
-  if (bytes == 0) return;
-  tell(
-      fmt::format("warning: the ZeroMQ front holds {} of messages that the cluster has not taken. "
-                  "They are lost unless it takes them now; the front's log will tell",
-                  volume_text(bytes)));
+Result<void> LocalCluster::check_zeromq_can_end() {
+  if (zeromq_state() == ProcessState::stopped) return {};
+  // It would be resumed for its stop anyway, and only then can it tell what it holds.
+  if (zeromq_state() == ProcessState::paused) RETURN_IF_ERROR(signal_zeromq(SIGCONT));
+  ASSIGN_OR_RETURN(held, await_stored(configuration_, [this] { return sleep(); }));
+  if (held.messages == 0) return {};
+  return Error{
+      ErrorCode::io,
+      fmt::format(
+          "the ZeroMQ front keeps running, because it has the only copy of {} that the "
+          "cluster does not take.\n`paxledger status` shows why. Start the nodes with "
+          "`paxledger up`, or make room for the messages, and then try again.{}",
+          held_text(held),
+          protects_messages_ ? "\nTo give these messages up, add --accept-data-loss." : "")};
+}
+
+std::string LocalCluster::count_losses_of(const std::function<void()>& step) {
+  const auto process = read_pid_file(zeromq_pid_file(configuration_));
+  std::optional<LossCount> count;
+  if (process && process->state() != ProcessState::stopped) count.emplace(configuration_);
+  step();
+  const std::uint64_t lost = count && process->state() == ProcessState::stopped ? count->read() : 0;
+  if (lost == 0) return {};
+  lost_messages_ += lost;
+  return fmt::format("the ZeroMQ front has LOST {} that the cluster had not confirmed",
+                     messages_text(lost));
+}
+
+Result<void> LocalCluster::replace_zeromq(Duration timeout) {
+  if (protects_messages_) RETURN_IF_ERROR(check_zeromq_can_end());
+  Result<void> replaced;
+  const std::string loss =
+      count_losses_of([&] { replaced = companions({zeromq_front_kind()}).restart(timeout); });
+  if (!loss.empty()) tell("warning: " + loss);
+  return replaced;
 }
 
 Result<void> LocalCluster::signal_zeromq(int number) {
@@ -63,12 +87,17 @@ Result<void> LocalCluster::signal_zeromq(int number) {
     if (number == SIGTERM) return {};
     return Error{ErrorCode::bad_request, "the ZeroMQ front is not running"};
   }
-  if (number == SIGTERM) warn_of_unstored_messages();
   if (number == SIGTERM || number == SIGKILL) {
     process->stopping = true;
     (void)write_pid_file(pid_file, *process);  // A full disk must not prevent a stop.
-    return signal_until_ended({*process}, "the ZeroMQ front", number == SIGKILL,
-                              [this] { return sleep(); });
+    const auto end_it = [&](bool kill) {
+      return signal_until_ended({*process}, "the ZeroMQ front", kill, [this] { return sleep(); });
+    };
+    if (number == SIGKILL) return end_it(true);  // A crash gives no notice.
+    Result<void> ended;
+    const std::string loss = count_losses_of([&] { ended = end_it(false); });
+    if (!loss.empty()) tell("warning: " + loss);
+    return ended;
   }
   if (::kill(process->pid, number) != 0) {
     return Error{ErrorCode::io, fmt::format("cannot signal the ZeroMQ front (process {}): {}",
@@ -91,8 +120,9 @@ Result<void> LocalCluster::restart_zeromq(Duration timeout) {
   Survey survey;
   ASSIGN_OR_RETURN(control, take_control(survey));
   RETURN_IF_ERROR(check_has_zeromq(configuration_));
-  warn_of_unstored_messages();
-  return companions({zeromq_front_kind()}).restart(timeout);
+  RETURN_IF_ERROR(replace_zeromq(timeout));
+  warn_of_unapplied_edits(survey);
+  return {};
 }
 
 Result<void> LocalCluster::heal_zeromq(Duration timeout) {

@@ -45,6 +45,7 @@ inline constexpr auto kProblemKinds = std::to_array<std::string_view>({
     "disk_fills",
     "subscriber_near_pruning",
     "backlog_at_risk",
+    "group_unserved",
     "zeromq_warning",
     "zeromq_lag",
     "topic_unlimited",

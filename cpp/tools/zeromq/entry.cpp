@@ -208,6 +208,7 @@ EntryReport Entry::report() const {
     if (!report.connections.empty()) report.state = EntryState::connected;
   }
   const PublishQueue& queue = publisher_.queue();
+  report.buffered_messages = queue.count();
   report.buffered_bytes = queue.bytes();
   if (!queue.empty()) report.buffered_s = seconds_of(services_.loop.now() - queue.oldest());
   report.is_paused = was_paused_;

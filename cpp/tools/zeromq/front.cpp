@@ -193,7 +193,11 @@ Result<void> Front::stop() {
   std::size_t unconfirmed = 0;
   for (Entry& entry : entries_) unconfirmed += entry.finish();
   run_until([this] { return services_.errands.empty(); }, services_.loop.now() + 1s);
-  if (unconfirmed == 0) return {};
+  // `down` and `restart` read both texts in the log (tools/local_cluster/bus/held_messages.cpp).
+  if (unconfirmed == 0) {
+    logging::info("stopped with all messages stored");
+    return {};
+  }
   return Error{ErrorCode::timeout, "stopped with " + std::to_string(unconfirmed) +
                                        " messages that the cluster has not confirmed"};
 }

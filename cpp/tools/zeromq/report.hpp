@@ -62,10 +62,11 @@ struct EntryReport {
   // The age of the oldest stored message that a connected reader still waits for; 0 if none does.
   double lag_s = 0;
 
-  std::uint64_t buffered_bytes = 0;  // read, and not yet confirmed by the cluster
-  double buffered_s = 0;             // how long the oldest of these bytes has waited
-  bool is_paused = false;            // The front does not read, because its buffer is full.
-  std::uint64_t pauses = 0;          // how often is_paused became true
+  std::uint64_t buffered_messages = 0;  // read, and not yet confirmed by the cluster
+  std::uint64_t buffered_bytes = 0;     // of these messages
+  double buffered_s = 0;                // how long the oldest of these bytes has waited
+  bool is_paused = false;               // The front does not read, because its buffer is full.
+  std::uint64_t pauses = 0;             // how often is_paused became true
 
   std::array<std::uint64_t, kMessageRefusalNames.size()> refused_messages{};
   std::array<std::uint64_t, kPeerRefusalNames.size()> refused_peers{};

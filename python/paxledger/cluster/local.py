@@ -303,6 +303,9 @@ class Cluster(BaseCluster):
     def stop(self, node: NodeName | None = None) -> None:
         """Stop all nodes, or one. Their data stays.
 
+        The ZeroMQ front stops with all nodes. If it holds messages that the cluster does not take,
+        they are lost, and a warning says how many.
+
         Example:
             >>> cluster.stop()
             >>> _ = cluster.start()
@@ -310,6 +313,7 @@ class Cluster(BaseCluster):
         if node is None:
             self._usable.down()
             self.faults()
+            self._warn_of_losses()
         else:
             super().stop(node)
 
@@ -387,6 +391,14 @@ class Cluster(BaseCluster):
         """
         if not self._forked:
             self._close(kill=False)
+            if Path(self.file).exists():  # Otherwise it was temporary, and all its data is gone.
+                self._warn_of_losses()
+
+    def _warn_of_losses(self) -> None:
+        """The other warnings concern edits, which the next start reports again."""
+        for text in self._core.take_warnings():
+            if text.startswith("the ZeroMQ front has LOST"):
+                warn_caller(text)
 
     def _close(self, *, kill: bool) -> None:
         self._closed = True

@@ -49,6 +49,19 @@ class Bus:
 
         return wait_until(f"status reports {kind}", texts, 60, 0.2)[0]
 
+    def push(self, count, size):
+        """Return once the front has read these messages."""
+
+        def read():
+            entry = self.front()["entries"][0]
+            return entry["stored"] + entry["buffered_messages"]
+
+        with zmq.Context() as context, context.socket(zmq.PUSH) as sender:
+            sender.connect(self.addresses[0])
+            for _ in range(count):
+                sender.send(bytes(size))
+        wait_until("the front has read them", lambda: read() == count, 60, 0.2)
+
     def users(self):
         return self.cluster.json("user", "list")["users"]
 
@@ -70,7 +83,7 @@ def make_bus(make_cluster):
 
     yield make
     for cluster in clusters:
-        cluster.command("down")
+        cluster.command("down", "--accept-data-loss")
 
 
 @pytest.mark.quick
@@ -174,6 +187,105 @@ def test_a_taken_port_fails_up_and_restart_and_all_else_keeps_running(make_bus):
     assert publish(bus.addresses[1], b"new")
 
 
+def test_an_edit_of_an_entry_needs_no_restart_of_the_nodes(make_bus):
+    bus = make_bus({"topic": "scans"})
+    nodes = bus.cluster.json("up")["nodes"]
+    bus.write({"topic": "scans"}, {"topic": "jobs"})
+    bus.cluster.json("restart", "--only-zeromq")
+    assert publish(bus.addresses[1], b"new")
+    assert bus.cluster.json("up")["nodes"] == nodes
+
+
+def test_a_mistake_in_the_file_leaves_the_running_cluster_in_reach(make_bus):
+    bus = make_bus({"topic": "scans"})
+    bus.cluster.json("up")
+    bus.cluster.json("put", "a", "1")
+    bus.write({"topic": "scans", "subcriber": "archive"})
+    for command in (["status"], ["get", "a"], ["topic"]):
+        done = bus.cluster.command(*command)
+        assert done.returncode == 0 and "subcriber" in done.stderr
+    # There, the processes of the nodes tell nothing, as if they belonged to another user.
+    elsewhere = ["unshare", "--user", "--map-root-user", "--mount"]
+    if subprocess.run([*elsewhere, "true"], check=False).returncode != 0:
+        pytest.skip("this user cannot make a mount namespace")
+    subprocess.run([*elsewhere, COMMAND, "-f", bus.cluster.config, "down"], check=True)
+    assert not list(bus.cluster.data_dir.glob("*.pid"))
+
+
+@pytest.mark.long
+def test_restart_keeps_a_front_that_holds_messages_until_the_nodes_have_room(make_bus):
+    bus = make_bus({"topic": "jobs", "group": "idle"}, settings="limits: {data_bytes: 8MiB}\n")
+    bus.cluster.json("up")
+    bus.push(110, 100_000)
+    assert "leave it running" in bus.await_problem("zeromq_blocked")
+    pid = bus.front()["pid"]
+    for command in (["restart"], ["restart", "--only-zeromq"]):
+        refused = bus.cluster.command(*command)
+        assert refused.returncode == OTHER and "--accept-data-loss" in refused.stderr
+        assert bus.front()["pid"] == pid
+    bus.cluster.config.write_text(bus.cluster.config.read_text().replace("8MiB", "64MiB"))
+    bus.cluster.json("restart")
+    assert bus.front()["pid"] != pid and bus.status()["groups"][0]["waiting"] == 110
+
+
+@pytest.mark.long
+def test_down_refuses_to_lose_messages_also_those_of_a_paused_front(make_bus):
+    bus = make_bus({"topic": "scans"}, size=3)
+    bus.cluster.json("up")
+    for node in (1, 2):
+        bus.cluster.json("fault", "kill", node)
+    bus.push(7, 10)
+    bus.cluster.json("fault", "pause", "zeromq")
+    refused = bus.cluster.command("down")
+    assert refused.returncode == OTHER and "only copy of 7 messages" in refused.stderr
+    assert bus.status()["nodes"][2]["reachable"]
+    bus.cluster.json("up")
+    assert bus.cluster.json("down") == {"stopped": 3}
+    bus.cluster.json("up")
+    assert bus.cluster.json("topic", "scans")["messages"] == 7
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "command",
+    ["down --accept-data-loss", "restart --only-zeromq --accept-data-loss", "fault stop zeromq"],
+)
+def test_a_command_that_loses_messages_counts_them_and_fails(make_bus, command):
+    bus = make_bus({"topic": "scans"})
+    bus.cluster.json("up")
+    bus.cluster.json("fault", "kill", 1)
+    bus.push(7, 10)
+    pid = bus.front()["pid"]
+    done = bus.cluster.command(*command.split())
+    assert done.returncode == OTHER and "LOST 7 messages" in done.stderr
+    assert bus.front().get("pid") != pid
+
+
+@pytest.mark.long
+def test_python_stops_a_front_that_holds_messages_and_warns():
+    with paxledger.Cluster(nodes=1, zeromq=[{"topic": "scans"}]) as cluster:
+        cluster.kill(1)
+        with zmq.Context() as context, context.socket(zmq.PUSH) as sender:
+            sender.connect(cluster.zeromq[0].address)
+            sender.send(b"waits")
+        with pytest.warns(UserWarning, match="LOST 1 message "):
+            cluster.stop()
+
+
+@pytest.mark.long
+def test_status_names_a_group_without_workers_and_a_program_that_does_not_fit(make_bus):
+    bus = make_bus({"topic": "jobs", "group": "worker"})
+    bus.cluster.json("up")
+    bus.write({"topic": "jobs", "group": "workers"})
+    bus.cluster.json("restart", "--only-zeromq")
+    bus.push(3, 10)
+    with zmq.Context() as context, context.socket(zmq.SUB) as misfit:
+        misfit.connect(bus.addresses[0])
+        assert "use PULL or REP" in bus.await_problem("zeromq_refused")
+    assert "--delete-group worker`" in bus.await_problem("group_unserved")
+    assert "3 messages waiting" in bus.cluster.command("status").stdout
+
+
 def test_a_wrong_entry_starts_nothing(make_bus):
     bus = make_bus({"topic": "a#b"})
     refused = bus.cluster.command("up")
@@ -201,7 +313,7 @@ def test_a_restore_does_not_bring_back_a_removed_user_of_the_front(make_bus):
     cluster.json("fault", "restart", "zeromq")
     cluster.json("down")
     shutil.rmtree(cluster.data_dir / "node-1")
-    cluster.json("restore", cluster.root / "backup")
+    assert "etcd" not in cluster.command("restore", cluster.root / "backup").stdout
     assert bus.rights() == [("zeromq@node-1", "write", "scans#")]
     assert bus.users()[0]["key"] != leaked["key"]
 
@@ -254,7 +366,7 @@ def test_status_names_the_topic_whose_group_fills_the_data(make_bus):
         assert "group idle, on which nobody works" in bus.await_problem("topic_fills_data")
         wait_until("it stops reading", lambda: bus.front()["entries"][0]["paused"], 60)
         assert "NOT reading" in bus.cluster.command("status").stdout
-    assert "that the cluster has not taken" in bus.cluster.command("down").stderr
+    assert "the only copy" in bus.cluster.command("down").stderr
 
 
 @pytest.mark.long

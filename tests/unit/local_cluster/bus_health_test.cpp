@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "tools/local_cluster/advice.hpp"
+
 namespace paxledger::local_cluster {
 namespace {
 
@@ -106,11 +108,77 @@ TEST_F(BusHealthTest, AnOldPlaceIsNoProblemWhileOnlyResendHoldsItBack) {
 }
 
 TEST_F(BusHealthTest, ManySubscribersKeepTheVerdictShortAndOnOneLine) {
-  report_.subscribers.assign(
-      50, {.topic = "t", .name = "a\nb", .pruning = client::SubscriberStatus::Pruning::near});
-  EXPECT_EQ(health().advice,
-            "Needs attention: subscriber a\\x0ab of topic t: the pruning is about to reach its "
-            "place; 47 more of the kind subscriber_near_pruning.");
+  for (int i = 0; i < 50; ++i) {
+    report_.subscribers.push_back({.topic = "t",
+                                   .name = "a\n" + std::to_string(i),
+                                   .pruning = client::SubscriberStatus::Pruning::near});
+  }
+  EXPECT_EQ(health().attention.size(), 3U);
+  EXPECT_THAT(
+      health().advice,
+      testing::EndsWith("; subscriber a\\x0a2 of topic t: the pruning is about to reach its "
+                        "place (and 47 more like it)."));
+}
+
+TEST_F(BusHealthTest, AFrontThatHoldsMessagesIsOneProblemOnALineOfItsOwn) {
+  entry().buffered_messages = 2;
+  entry().buffered_bytes = 1 << 20;
+  entry().buffered_s = 9;
+  entry().is_paused = true;
+  report_.fronts[0].entries.resize(5, FrontReport::Entry(entry()));
+  topic().retention = {};
+  EXPECT_EQ(
+      summary_lines(health()),
+      " Needs attention:\n"
+      "  - the ZeroMQ front waits for the cluster, and has stopped reading: leave it running, "
+      "because it has the only copy of 10 messages (5 MiB), up to 9.0 s old\n"
+      "  - topic scans has no retention, so it grows without a limit");
+}
+
+TEST_F(BusHealthTest, RefusedPeersAreCountedAndNeedAttentionWhileTheyKeepComing) {
+  entry().refused_peers = {{"not_zmtp", 1}};
+  entry().refused_peer_age_s = 1;
+  EXPECT_EQ(kinds(), "");
+  entry().refused_peers["socket_type"] = 11;
+  EXPECT_EQ(kinds(), "zeromq_refused");
+  entry().refused_peer_age_s = 16;
+  EXPECT_EQ(kinds(), "");
+  EXPECT_EQ(health().bus.entries.at(1).at(8), "12");
+}
+
+TEST_F(BusHealthTest, AGroupWithOldMessagesNeedsAWorker) {
+  entry().group = "g";
+  topic().groups = {{.name = "g", .backlog = 3, .dead = 1, .oldest_ms = 1000}};
+  report_.read_at_ms = 30'000;
+  EXPECT_EQ(kinds(), "");
+  EXPECT_EQ(health().bus.entries.at(1).back(), "listening, 3 messages waiting, 1 dead letter");
+  report_.read_at_ms = 41'000;
+  EXPECT_EQ(
+      health().advice,
+      "Needs attention: group g of topic scans has no worker for 3 messages, up to 40.0 s old.");
+  topic().groups[0].held = 1;
+  EXPECT_EQ(kinds(), "") << "a worker elsewhere";
+  topic().groups[0].held = 0;
+  entry().connections["REP"] = 1;
+  EXPECT_EQ(kinds(), "");
+}
+
+TEST_F(BusHealthTest, AGroupThatATypoHasLeftIsNamedWithItsRemedy) {
+  entry().group = "workers";
+  entry().connections["PULL"] = 1;
+  topic().retention = {.until_acked = true};
+  topic().groups = {{.name = "worker", .backlog = 3, .oldest_ms = 1000}, {.name = "workers"}};
+  report_.read_at_ms = 41'000;
+  EXPECT_THAT(health().advice,
+              testing::EndsWith("keeps every later message in memory: if nobody needs it, run "
+                                "`paxledger topic scans --delete-group worker`."));
+}
+
+TEST_F(BusHealthTest, ATopicThatNobodyReadsGetsARemark) {
+  EXPECT_THAT(health().upkeep.lines.at(0).text,
+              testing::StartsWith("topic scans has senders, but"));
+  entry().connections["SUB"] = 1;
+  EXPECT_TRUE(health().upkeep.lines.empty());
 }
 
 }  // namespace

@@ -98,24 +98,52 @@ Result<ExitCode> up(const CommonOptions& options, const UpArguments& arguments) 
                            fronts, wrote ? what_to_try(options) : ""));
 }
 
-Result<ExitCode> down(const CommonOptions& options) {
-  ASSIGN_OR_RETURN(cluster, cluster_in_use(options));
-  ASSIGN_OR_RETURN(stopped, cluster->down());
-  return print(options, {{"stopped", stopped}},
-               fmt::format("stopped {} node{}", stopped, stopped == 1 ? "" : "s"));
+// Prints the result of a command that has ended the ZeroMQ front. After a loss, that is a failure.
+ExitCode print_with_losses(const CommonOptions& options, const local_cluster::LocalCluster& cluster,
+                           Json json, const std::string& text) {
+  if (cluster.lost_messages() == 0) return print(options, json, text);
+  json["lost_messages"] = cluster.lost_messages();
+  print(options, json, text);
+  return ExitCode::other;
 }
 
-Result<ExitCode> restart(const CommonOptions& options, Duration wait) {
+void add_loss_option(Command& command, bool& accepts_loss) {
+  command.option("--accept-data-loss", accepts_loss,
+                 "End the ZeroMQ front even if it holds messages that the cluster does not take");
+}
+
+Result<ExitCode> down(const CommonOptions& options, bool accepts_loss) {
+  ASSIGN_OR_RETURN(cluster, cluster_in_use(options));
+  if (!accepts_loss) cluster->protect_held_messages();
+  ASSIGN_OR_RETURN(stopped, cluster->down());
+  return print_with_losses(options, *cluster, {{"stopped", stopped}},
+                           fmt::format("stopped {} node{}", stopped, stopped == 1 ? "" : "s"));
+}
+
+struct RestartArguments {
+  Duration wait = std::chrono::seconds(60);
+  bool is_only_zeromq = false;
+  bool accepts_loss = false;
+};
+
+Result<ExitCode> restart(const CommonOptions& options, const RestartArguments& arguments) {
   ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  if (!arguments.accepts_loss) cluster->protect_held_messages();
   for (const auto& warning : cluster->configuration().warnings) {
     std::cerr << "warning: " << warning << "\n";
   }
   RETURN_IF_ERROR(check_upgraded(cluster->configuration()));
-  ASSIGN_OR_RETURN(is_applied, cluster->restart_all(wait));
+  if (arguments.is_only_zeromq) {
+    RETURN_IF_ERROR(cluster->restart_zeromq(arguments.wait));
+    return print_with_losses(options, *cluster, {{"restarted", 0}},
+                             "restarted no node" + entry_lines(cluster->configuration()));
+  }
+  ASSIGN_OR_RETURN(is_applied, cluster->restart_all(arguments.wait));
   const std::size_t nodes = is_applied ? cluster->processes().size() : 0;
   const std::string fronts = report_front_access(cluster->configuration());
-  return print(options, {{"restarted", nodes}},
-               fmt::format("restarted {} node{}{}", nodes, nodes == 1 ? "" : "s", fronts));
+  return print_with_losses(
+      options, *cluster, {{"restarted", nodes}},
+      fmt::format("restarted {} node{}{}", nodes, nodes == 1 ? "" : "s", fronts));
 }
 
 Result<ExitCode> queue(const CommonOptions& options, Connection& connection,
@@ -181,16 +209,21 @@ void add_cluster_commands(CommandLine& line) {
   starting.synonyms = {"start"};
   refuse_log_level(starting);
 
-  Command& stopping = line.add("down", "Stop the nodes of cluster.yaml; the data stays", down);
+  const auto accepts_loss = std::make_shared<bool>(false);
+  Command& stopping =
+      line.add("down", "Stop the nodes of cluster.yaml; the data stays", down, accepts_loss);
+  add_loss_option(stopping, *accepts_loss);
   stopping.example("Stop the cluster of this folder", "paxledger down");
   stopping.synonyms = {"stop"};
 
-  const auto wait = std::make_shared<Duration>(std::chrono::seconds(60));
-  Command& restarting =
-      line.add("restart", "Restart the nodes one after another; the cluster serves meanwhile",
-               restart, wait);
+  const auto how = std::make_shared<RestartArguments>();
+  Command& restarting = line.add(
+      "restart", "Restart the nodes one after another; the cluster serves meanwhile", restart, how);
   restarting.flag("--rolling", "One after another, which is the default");
-  restarting.option("--wait", *wait, "How long to wait for each node");
+  restarting.option("--wait", how->wait, "How long to wait for each node");
+  restarting.option("--only-zeromq", how->is_only_zeromq,
+                    "Replace only the ZeroMQ front, as after an edit of its entries");
+  add_loss_option(restarting, how->accepts_loss);
   restarting.example("Apply a change of cluster.yaml", "paxledger restart");
   refuse_log_level(restarting);
 

@@ -53,7 +53,9 @@ Result<ExitCode> fault_nodes(const CommonOptions& options, const std::string& na
   if (names_front(cluster->configuration(), name)) {
     RETURN_IF_ERROR(action.call_front(*cluster));
     const auto state = local_cluster::to_string(cluster->zeromq_state());
-    return print(options, {{"zeromq", state}}, fmt::format("the ZeroMQ front is {}", state));
+    const ExitCode printed =
+        print(options, {{"zeromq", state}}, fmt::format("the ZeroMQ front is {}", state));
+    return cluster->lost_messages() > 0 ? ExitCode::other : printed;
   }
   ASSIGN_OR_RETURN(named, find_named_nodes(options, cluster->configuration(), {name}));
   std::set<NodeId> nodes = named.front();

@@ -15,6 +15,7 @@
 #include "tools/cli/cluster/injected_faults.hpp"
 #include "tools/cli/cluster/small_answers.hpp"
 #include "tools/cli/terminal.hpp"
+#include "tools/local_cluster/advice.hpp"
 #include "tools/local_cluster/bus/bus_health.hpp"
 #include "tools/local_cluster/edits/survey.hpp"
 #include "tools/local_cluster/health.hpp"
@@ -252,9 +253,9 @@ Result<ExitCode> show_status(const CommonOptions& options, Connection& connectio
   json["faults"] = faults;
   const std::string version = health.version_text.empty() ? "" : health.version_text + "\n";
   print(options, json,
-        status_table(connection, nodes, health) + "\n" + bus_text(health) + experiment_text(connection, faults) +
-            upkeep_text(health.upkeep) + disk_text(nodes) + version +
-            escape_message(health.summary()));
+        status_table(connection, nodes, health) + "\n" + bus_text(health) +
+            experiment_text(connection, faults) + upkeep_text(health.upkeep) + disk_text(nodes) +
+            version + escape_message(local_cluster::summary_lines(health)));
   if (!options.json()) {
     std::cout.flush();
     hint_at_halted_nodes(nodes);

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
 
+#include "base/text.hpp"
 #include "network/config/letters.hpp"
 #include "tools/local_cluster/advice.hpp"
 #include "tools/local_cluster/bus/bus_words.hpp"
@@ -20,7 +20,11 @@ using config::as_typed;
 constexpr double kBufferedSecondsMax = 5;
 constexpr double kReaderLagSecondsMax = 60;
 constexpr double kRecentLossSeconds = 3600;
-// The verdict is one line.
+constexpr double kUnservedSecondsMax = 30;
+// A socket that is refused connects again several times a second. A stray request does not.
+constexpr double kRecentRefusalSeconds = 15;
+constexpr std::uint64_t kRepeatedRefusalsMin = 3;
+// The verdict stays short.
 constexpr std::size_t kProblemsOfOneKindMax = 3;
 // A topic is to blame for full data if it has a tenth of the limit.
 constexpr std::uint64_t kLargeTopicDivisor = 10;
@@ -35,16 +39,20 @@ class BusAssessment {
     for (const kv::TopicStatus& topic : report_.topics) {
       check_retention(topic);
       check_size(topic);
+      check_readers(topic);
     }
     if (!report_.error.empty()) note("topics", "NOT all checked: " + report_.error);
     for (const auto& [kind, count] : counts_) {
       if (count <= kProblemsOfOneKindMax) continue;
-      health_.attention.push_back(
-          {kind, 0, fmt::format("{} more of the kind {}", count - kProblemsOfOneKindMax, kind)});
+      const auto last = std::ranges::find(health_.attention.rbegin(), health_.attention.rend(),
+                                          kind, &Health::Problem::kind);
+      last->text += fmt::format(" (and {} more like it)", count - kProblemsOfOneKindMax);
     }
   }
 
  private:
+  using Entries = std::vector<const FrontReport::Entry*>;
+
   void add(const std::string& kind, std::string text) {
     if (++counts_[kind] > kProblemsOfOneKindMax) return;
     health_.attention.push_back({kind, 0, std::move(text)});
@@ -61,31 +69,36 @@ class BusAssessment {
                                             front.error.empty() ? "" : " (" + front.error + ")",
                                             is_stopped ? ", run `paxledger up`" : ""));
     }
-    if (!front.cluster_problem.empty()) {
-      // A verdict against writes has named the cause.
-      const std::string cause =
-          health_.takes_writes == false ? "" : " (" + front.cluster_problem + ")";
-      add("zeromq_blocked", label + " cannot store messages" + cause);
-    }
+    check_storing(front);
     for (const FrontReport::Entry& entry : front.entries) {
-      served_topics_.insert(entry.topic);
+      entries_[entry.topic].push_back(&entry);
       const std::string where = front.http.empty() ? "" : " of " + front.http;
       const std::string name = "entry " + address_as_typed(entry.address) + where;
       check_flow(name, entry);
+      check_peers(name, entry);
       check_losses(name, entry);
     }
   }
 
-  void check_flow(const std::string& name, const FrontReport::Entry& entry) {
-    // A flood fills the buffer too, but then nothing waits for long.
-    if (entry.buffered_s > kBufferedSecondsMax) {
-      add("zeromq_blocked",
-          fmt::format("{}: {} have waited {} for the cluster{}", name,
-                      volume_text(entry.buffered_bytes), span_text(entry.buffered_s),
-                      entry.is_paused ? ", and the front has stopped reading" : ""));
-    } else if (entry.is_paused) {
-      add("zeromq_blocked", name + ": the front has stopped reading, because its buffer is full");
+  // All entries share the buffer and the cluster, so a front has this problem once.
+  void check_storing(const FrontReport& front) {
+    const FrontReport::Held held = front.held();
+    const bool is_paused = std::ranges::any_of(front.entries, &FrontReport::Entry::is_paused);
+    const bool is_refused = !front.cluster_problem.empty();
+    if (!is_refused && !is_paused && held.oldest_s <= kBufferedSecondsMax) return;
+    std::string text = front_label(front);
+    text += is_refused ? " cannot store messages" : " waits for the cluster";
+    // A verdict against writes has named the cause.
+    if (is_refused && health_.takes_writes != false) text += " (" + front.cluster_problem + ")";
+    if (is_paused) text += ", and has stopped reading";
+    if (held.messages > 0) {
+      text += fmt::format(": leave it running, because it has the only copy of {}, up to {} old",
+                          held_text(held), span_text(held.oldest_s));
     }
+    add("zeromq_blocked", std::move(text));
+  }
+
+  void check_flow(const std::string& name, const FrontReport::Entry& entry) {
     if (entry.state == "connecting") {
       add("zeromq_unconnected", name + ": no program answers, so nothing is recorded");
     }
@@ -93,6 +106,17 @@ class BusAssessment {
       add("zeromq_lag", fmt::format("{}: a reader is {} behind", name, span_text(entry.lag_s)));
     }
     for (const std::string& warning : entry.warnings) add("zeromq_warning", name + ": " + warning);
+  }
+
+  void check_peers(const std::string& name, const FrontReport::Entry& entry) {
+    if (entry.refused_peers.empty()) return;
+    const std::string last = entry.last_refusal.empty() ? "" : "; the last: " + entry.last_refusal;
+    note("zeromq", name + ": refused peers: " + counts_text(entry.refused_peers) + last);
+    const bool is_recent =
+        entry.refused_peer_age_s.value_or(kRecentRefusalSeconds) < kRecentRefusalSeconds;
+    if (!is_recent || sum_of(entry.refused_peers) < kRepeatedRefusalsMin) return;
+    add("zeromq_refused",
+        fmt::format("{} keeps refusing a program ({})", name, entry.last_refusal));
   }
 
   void check_losses(const std::string& name, const FrontReport::Entry& entry) {
@@ -106,11 +130,6 @@ class BusAssessment {
       } else {
         note("zeromq", text);
       }
-    }
-    if (!entry.refused_peers.empty()) {
-      note("zeromq",
-           fmt::format("{}: refused peers: {}{}{}", name, counts_text(entry.refused_peers),
-                       entry.last_refusal.empty() ? "" : "; the last: ", entry.last_refusal));
     }
     if (entry.gaps == 0) return;
     const std::string text =
@@ -153,10 +172,57 @@ class BusAssessment {
     const bool is_unlimited = keep == 0 && topic.retention.keep_for_ms == 0 &&
                               (!topic.retention.until_acked || topic.groups.empty());
     // Other topics may be logs that somebody keeps on purpose.
-    if (is_unlimited && served_topics_.contains(topic.name)) {
+    if (is_unlimited && entries_.contains(topic.name)) {
       add("topic_unlimited", fmt::format("topic {} has no retention, so it grows without a limit",
                                          as_typed(topic.name)));
     }
+  }
+
+  void check_readers(const kv::TopicStatus& topic) {
+    const auto found = entries_.find(topic.name);
+    if (found == entries_.end()) return;
+    const Entries& entries = found->second;
+    for (const kv::GroupStatus& group : topic.groups) check_group(topic, group, entries);
+    const bool has_place =
+        std::ranges::count(report_.subscribers, topic.name, &client::SubscriberStatus::topic) > 0;
+    const auto has_reader = [](const auto* entry) { return entry->has_socket({"SUB", "XSUB"}); };
+    const auto has_sender = [](const auto* entry) {
+      return entry->has_socket({"PUB", "XPUB", "PUSH", "REQ", "DEALER"});
+    };
+    if (!topic.groups.empty() || has_place || std::ranges::any_of(entries, has_reader)) return;
+    if (std::ranges::none_of(entries, has_sender)) return;
+    note("zeromq", fmt::format("topic {} has senders, but no group, no named subscriber, and no "
+                               "reader at this front",
+                               as_typed(topic.name)));
+  }
+
+  void check_group(const kv::TopicStatus& topic, const kv::GroupStatus& group, Entries entries) {
+    const std::string name =
+        fmt::format("group {} of topic {}", as_typed(group.name), as_typed(topic.name));
+    const auto command = [&](const char* option) {
+      const std::string line = fmt::format("`paxledger topic {} {} {}`", shell_word(topic.name),
+                                           option, shell_word(group.name));
+      return as_typed(line, line.size());
+    };
+    if (group.dead > 0) {
+      note("zeromq", fmt::format("{} has {}, see {}", name, dead_letters_text(group.dead),
+                                 command("--dead")));
+    }
+    std::erase_if(entries, [&group](const auto* entry) { return entry->group != group.name; });
+    const auto has_worker = [](const auto* entry) { return entry->has_socket({"PULL", "REP"}); };
+    // A worker that no front knows would hold a message, or have failed on one just now.
+    if (group.held + group.delayed > 0 || std::ranges::any_of(entries, has_worker)) return;
+    const double age_s = group.oldest_age_s(report_.read_at_ms).value_or(0);
+    if (group.waiting() == 0 || age_s <= kUnservedSecondsMax) return;
+    std::string text = fmt::format("{} has no worker for {}, up to {} old", name,
+                                   messages_text(group.waiting()), span_text(age_s));
+    if (entries.empty()) {
+      text += fmt::format(
+          ", and no entry names it{}: if nobody needs it, run {}",
+          topic.retention.until_acked ? ", but it keeps every later message in memory" : "",
+          command("--delete-group"));
+    }
+    add("group_unserved", std::move(text));
   }
 
   void check_size(const kv::TopicStatus& topic) {
@@ -180,7 +246,8 @@ class BusAssessment {
   const BusReport& report_;
   Health& health_;
   std::map<std::string, std::size_t> counts_;  // of the problems, by kind
-  std::set<std::string> served_topics_;        // by a front
+  // Those of the running fronts, by topic.
+  std::map<std::string, Entries> entries_;
 };
 
 }  // namespace

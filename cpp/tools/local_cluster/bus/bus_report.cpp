@@ -87,6 +87,16 @@ Result<void> add_visible_topics(client::Client& client, std::optional<Duration> 
 
 }  // namespace
 
+const kv::GroupStatus* BusReport::group_of(const FrontReport::Entry& entry) const {
+  // A topic with many groups can come in several parts.
+  for (const kv::TopicStatus& topic : topics) {
+    if (topic.name != entry.topic) continue;
+    const auto group = std::ranges::find(topic.groups, entry.group, &kv::GroupStatus::name);
+    if (group != topic.groups.end()) return &*group;
+  }
+  return nullptr;
+}
+
 bool BusReport::is_behind_only_for_resend(const client::SubscriberStatus& subscriber) const {
   const auto serves_it = [&subscriber](const FrontReport::Entry& entry) {
     return entry.resend > 0 && entry.is_caught_up && entry.topic == subscriber.topic &&
@@ -116,6 +126,8 @@ BusReport read_topics(client::Client& client, const Health& health, std::optiona
   if (const auto added = add_visible_topics(client, history, report); !added) {
     report.error = added.error().message;
   }
+  report.read_at_ms = static_cast<std::uint64_t>(
+      std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1));
   if (is_full || has_problem(health, "data_near_limit")) measure_topics(client, report);
   return report;
 }

@@ -23,8 +23,11 @@ struct BusReport {
   std::vector<client::SubscriberStatus> subscribers;
   // Estimates for the topics with the most messages, if the data is near its limit.
   std::map<std::string, std::uint64_t> topic_bytes;
-  std::string error;  // why the topics or the subscribers are incomplete
+  std::string error;             // why the topics or the subscribers are incomplete
+  std::uint64_t read_at_ms = 0;  // the Unix time at which the topics were read
 
+  // Returns the group of an entry, or null if it has none, or that is unknown.
+  [[nodiscard]] const kv::GroupStatus* group_of(const FrontReport::Entry& entry) const;
   // Whether a front has delivered all to its reader, and keeps the place back on purpose.
   [[nodiscard]] bool is_behind_only_for_resend(const client::SubscriberStatus& subscriber) const;
 };

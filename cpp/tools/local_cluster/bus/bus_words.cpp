@@ -20,11 +20,11 @@ std::string reader_text(const FrontReport::Entry& entry) {
 
 // The lag is that of connected readers, so a 0 without any would look like a promise.
 std::string reader_lag_text(const FrontReport::Entry& entry) {
-  const auto has = [&entry](const char* type) { return entry.connections.contains(type); };
-  return has("SUB") || has("XSUB") || has("PULL") || has("REP") ? span_text(entry.lag_s) : "-";
+  return entry.has_socket({"SUB", "XSUB", "PULL", "REP"}) ? span_text(entry.lag_s) : "-";
 }
 
-std::string entry_state_text(const FrontReport& front, const FrontReport::Entry& entry) {
+std::string entry_state_text(const BusReport& report, const FrontReport& front,
+                             const FrontReport::Entry& entry) {
   if (front.state != FrontReport::State::running) return "unknown";
   std::string text = entry.is_paused ? "NOT reading" : config::as_typed(entry.state);
   if (entry.is_paused || entry.buffered_s >= 1) {
@@ -33,6 +33,11 @@ std::string entry_state_text(const FrontReport& front, const FrontReport::Entry&
   if (entry.waiting_readers > 0) {
     text += fmt::format(", {} reader{} waiting", entry.waiting_readers,
                         entry.waiting_readers == 1 ? "" : "s");
+  }
+  if (const kv::GroupStatus* const group = report.group_of(entry)) {
+    const std::uint64_t waiting = group->waiting() + group->delayed;
+    if (waiting > 0) text += fmt::format(", {} waiting", messages_text(waiting));
+    if (group->dead > 0) text += ", " + dead_letters_text(group->dead);
   }
   return text;
 }
@@ -49,6 +54,30 @@ std::string subscriber_state_text(const BusReport& report,
   return text;
 }
 
+// Lists all groups of the topics that have an entry.
+nlohmann::ordered_json groups_json(const BusReport& report) {
+  using Value = nlohmann::ordered_json;
+  Value groups = Value::array();
+  for (const kv::TopicStatus& topic : report.topics) {
+    const auto serves_it = [&topic](const FrontReport& front) {
+      return std::ranges::count(front.entries, topic.name, &FrontReport::Entry::topic) > 0;
+    };
+    if (std::ranges::none_of(report.fronts, serves_it)) continue;
+    for (const kv::GroupStatus& group : topic.groups) {
+      const auto age_s = group.oldest_age_s(report.read_at_ms);
+      Value& each = groups.emplace_back(Value::object());
+      each["topic"] = topic.name;
+      each["name"] = group.name;
+      each["waiting"] = group.waiting();
+      each["held"] = group.held;
+      each["delayed"] = group.delayed;
+      each["dead"] = group.dead;
+      each["oldest_age_s"] = age_s ? Value(*age_s) : Value(nullptr);
+    }
+  }
+  return groups;
+}
+
 }  // namespace
 
 std::string span_text(double seconds) {
@@ -63,6 +92,18 @@ std::string volume_text(std::uint64_t bytes) {
   const bool is_small = bytes < 1 << 20;
   return fmt::format("{:.0f} {}", static_cast<double>(bytes) / (is_small ? 1 << 10 : 1 << 20),
                      is_small ? "KiB" : "MiB");
+}
+
+std::string messages_text(std::uint64_t count) {
+  return fmt::format("{} message{}", count, count == 1 ? "" : "s");
+}
+
+std::string dead_letters_text(std::uint64_t count) {
+  return fmt::format("{} dead letter{}", count, count == 1 ? "" : "s");
+}
+
+std::string held_text(const FrontReport::Held& held) {
+  return fmt::format("{} ({})", messages_text(held.messages), volume_text(held.bytes));
 }
 
 std::string counts_text(const FrontReport::Counts& counts) {
@@ -83,14 +124,14 @@ Health::Table entry_table(const BusReport& report) {
                        "PAUSES", "REFUSED", "STATE"}};
   for (const FrontReport& front : report.fronts) {
     for (const FrontReport::Entry& entry : front.entries) {
-      std::uint64_t refused = 0;
-      for (const auto& [reason, count] : entry.refused_messages) refused += count;
+      const std::uint64_t refused = sum_of(entry.refused_messages) + sum_of(entry.refused_peers);
       const std::string where = front.http.empty() ? "" : " of " + front.http;
-      table.push_back(
-          {config::address_as_typed(entry.address) + where, config::as_typed(entry.topic),
-           reader_text(entry), entry.connections.empty() ? "-" : counts_text(entry.connections),
-           std::to_string(entry.stored), std::to_string(entry.delivered), reader_lag_text(entry),
-           std::to_string(entry.pauses), std::to_string(refused), entry_state_text(front, entry)});
+      table.push_back({config::address_as_typed(entry.address) + where,
+                       config::as_typed(entry.topic), reader_text(entry),
+                       entry.connections.empty() ? "-" : counts_text(entry.connections),
+                       std::to_string(entry.stored), std::to_string(entry.delivered),
+                       reader_lag_text(entry), std::to_string(entry.pauses),
+                       std::to_string(refused), entry_state_text(report, front, entry)});
     }
   }
   return table.size() > 1 ? table : Health::Table();
@@ -131,10 +172,11 @@ std::string bus_json(const BusReport& report) {
     each["waiting"] = subscriber.waiting;
     each["pruning"] = client::to_string(subscriber.pruning);
   }
-  Value both = Value::object();
-  both["zeromq"] = std::move(fronts);
-  both["subscribers"] = std::move(subscribers);
-  return json::to_text(both);
+  Value all = Value::object();
+  all["zeromq"] = std::move(fronts);
+  all["groups"] = groups_json(report);
+  all["subscribers"] = std::move(subscribers);
+  return json::to_text(all);
 }
 
 }  // namespace paxledger::local_cluster

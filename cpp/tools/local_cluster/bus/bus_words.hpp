@@ -9,8 +9,11 @@
 
 namespace paxledger::local_cluster {
 
-[[nodiscard]] std::string span_text(double seconds);        // such as "0.4 s" or "3 days"
-[[nodiscard]] std::string volume_text(std::uint64_t bytes);  // such as "32 MiB"
+[[nodiscard]] std::string span_text(double seconds);           // such as "0.4 s" or "3 days"
+[[nodiscard]] std::string volume_text(std::uint64_t bytes);    // such as "32 MiB"
+[[nodiscard]] std::string messages_text(std::uint64_t count);  // such as "1 message"
+[[nodiscard]] std::string dead_letters_text(std::uint64_t count);
+[[nodiscard]] std::string held_text(const FrontReport::Held& held);  // such as "3 messages (2 KiB)"
 // Such as "2 too large, 1 incomplete".
 [[nodiscard]] std::string counts_text(const FrontReport::Counts& counts);
 // "the ZeroMQ front", with its HTTP address if it is not that of this machine.
@@ -20,7 +23,7 @@ namespace paxledger::local_cluster {
 [[nodiscard]] Health::Table entry_table(const BusReport& report);
 [[nodiscard]] Health::Table subscriber_table(const BusReport& report);
 
-// Returns an object with `zeromq` and `subscribers`, as `status -o json` has them.
+// Returns an object with `zeromq`, `groups` and `subscribers`, as `status -o json` has them.
 [[nodiscard]] std::string bus_json(const BusReport& report);
 
 }  // namespace paxledger::local_cluster

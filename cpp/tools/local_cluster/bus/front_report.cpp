@@ -4,6 +4,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <chrono>
@@ -72,6 +73,7 @@ FrontReport::Entry parse_front_entry(const FrontFields& fields) {
                            .stored = fields.count("stored"),
                            .delivered = fields.count("delivered"),
                            .lag_s = fields.seconds("lag_s").value_or(0),
+                           .buffered_messages = fields.count("buffered_messages"),
                            .buffered_bytes = fields.count("buffered_bytes"),
                            .buffered_s = fields.seconds("buffered_s").value_or(0),
                            .is_paused = fields.flag("paused"),
@@ -79,6 +81,7 @@ FrontReport::Entry parse_front_entry(const FrontFields& fields) {
                            .refused_messages = fields.counts("refused_messages"),
                            .refused_message_age_s = fields.seconds("refused_message_age_s"),
                            .refused_peers = fields.counts("refused_peers"),
+                           .refused_peer_age_s = fields.seconds("refused_peer_age_s"),
                            .last_refusal = fields.text("last_refusal"),
                            .gaps = fields.count("gaps"),
                            .gap_age_s = fields.seconds("gap_age_s")};
@@ -177,11 +180,33 @@ FrontReport FrontReport::parse(std::string_view text) {
   FrontReport report{.state = fields.flag("stalled") ? State::hung : State::running,
                      .answer = std::string(text),
                      .pid = static_cast<pid_t>(fields.count("pid")),
+                     .age_s = fields.seconds("report_age_s").value_or(0),
                      .cluster_problem = fields.text("cluster_problem")};
   for (const auto& entry : fields.at("entries")) {
     report.entries.push_back(parse_front_entry(FrontFields(entry)));
   }
   return report;
+}
+
+FrontReport::Held FrontReport::held() const {
+  Held all;
+  for (const Entry& entry : entries) {
+    all.messages += entry.buffered_messages;
+    all.bytes += entry.buffered_bytes;
+    all.oldest_s = std::max(all.oldest_s, entry.buffered_s);
+  }
+  return all;
+}
+
+bool FrontReport::Entry::has_socket(std::initializer_list<const char*> types) const {
+  return std::ranges::any_of(types,
+                             [this](const char* type) { return connections.contains(type); });
+}
+
+std::uint64_t sum_of(const FrontReport::Counts& counts) {
+  std::uint64_t sum = 0;
+  for (const auto& [name, count] : counts) sum += count;
+  return sum;
 }
 
 std::string_view to_string(FrontReport::State state) {

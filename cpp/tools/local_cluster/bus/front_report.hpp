@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <initializer_list>
 #include <map>
 #include <optional>
 #include <string>
@@ -42,6 +43,7 @@ struct FrontReport {
     std::uint64_t stored = 0;
     std::uint64_t delivered = 0;
     double lag_s = 0;
+    std::uint64_t buffered_messages = 0;
     std::uint64_t buffered_bytes = 0;
     double buffered_s = 0;
     bool is_paused = false;
@@ -49,24 +51,39 @@ struct FrontReport {
     Counts refused_messages;
     std::optional<double> refused_message_age_s;
     Counts refused_peers;
+    std::optional<double> refused_peer_age_s;
     std::string last_refusal;
     std::uint64_t gaps = 0;
     std::optional<double> gap_age_s;
     std::vector<std::string> warnings;
+
+    // Whether a program with one of these socket types is connected.
+    [[nodiscard]] bool has_socket(std::initializer_list<const char*> types) const;
+  };
+
+  // What all entries together have read, and the cluster has not confirmed.
+  struct Held {
+    std::uint64_t messages = 0;
+    std::uint64_t bytes = 0;
+    double oldest_s = 0;
   };
 
   // Never fails. A text that is not the status of a front gives the state `unreachable`.
   [[nodiscard]] static FrontReport parse(std::string_view text);
+
+  [[nodiscard]] Held held() const;
 
   State state = State::stopped;
   std::string http;    // where it was asked; empty for the front of this machine
   std::string error;   // why it is unreachable
   std::string answer;  // the JSON as the front sent it, or empty
   pid_t pid = 0;
+  double age_s = 0;  // of the numbers
   std::string cluster_problem;
   std::vector<Entry> entries;
 };
 
+[[nodiscard]] std::uint64_t sum_of(const FrontReport::Counts& counts);
 [[nodiscard]] std::string_view to_string(FrontReport::State state);
 
 // Both wait for two seconds at most.

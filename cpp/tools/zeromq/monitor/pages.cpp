@@ -85,6 +85,7 @@ std::string entry_json(const EntryReport& entry, const DatedReport::EntryAges& a
       .count("stored", entry.stored)
       .count("delivered", entry.delivered)
       .seconds("lag_s", entry.lag_s)
+      .count("buffered_messages", entry.buffered_messages)
       .count("buffered_bytes", entry.buffered_bytes)
       .seconds("buffered_s", entry.buffered_s)
       .flag("paused", entry.is_paused)

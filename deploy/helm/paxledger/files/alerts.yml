@@ -365,6 +365,14 @@ groups:
           summary: "The entry {{ $labels.entry }} has not stored messages ({{ $labels.reason }})"
           description: A PUB or PUSH socket does not learn of that. Correct the program that sends them.
 
+      - alert: PaxledgerZeromqRefusesPeers
+        expr: increase(paxledger_zeromq_refused_peers_total[5m]) >= 3
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The entry {{ $labels.entry }} keeps refusing a program ({{ $labels.reason }})"
+          description: The program neither sends nor gets messages. The front's log says what would fit.
+
       - alert: PaxledgerZeromqGap
         expr: increase(paxledger_zeromq_gaps_total[1h]) > 0
         labels: {severity: warning}
@@ -415,6 +423,17 @@ groups:
         annotations:
           summary: "The retention of {{ $labels.topic }} may soon delete messages that its group {{ $labels.group }} has not done"
           description: Add workers, or keep the messages until they are acknowledged.
+
+      - alert: PaxledgerGroupUnserved
+        expr: |
+          (max by (job, topic, group) (paxledger_group_messages{state="waiting"}) > 0
+            unless max by (job, topic, group) (paxledger_group_messages{state=~"held|delayed"}) > 0)
+            and on (topic) paxledger_zeromq_stored_messages_total
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Messages of {{ $labels.topic }} wait for its group {{ $labels.group }}, which has no worker"
+          description: Start a worker, or delete the group if nobody needs it.
 
       - alert: PaxledgerTopicUnlimited
         expr: |
