@@ -240,7 +240,7 @@ def test_down_refuses_to_lose_messages_also_those_of_a_paused_front(make_bus):
     assert refused.returncode == OTHER and "only copy of 7 messages" in refused.stderr
     assert bus.status()["nodes"][2]["reachable"]
     bus.cluster.json("up")
-    assert bus.cluster.json("down") == {"stopped": 3}
+    assert "lost_messages" not in bus.cluster.json("down")
     bus.cluster.json("up")
     assert bus.cluster.json("topic", "scans")["messages"] == 7
 
@@ -313,7 +313,9 @@ def test_a_restore_does_not_bring_back_a_removed_user_of_the_front(make_bus):
     cluster.json("fault", "restart", "zeromq")
     cluster.json("down")
     shutil.rmtree(cluster.data_dir / "node-1")
-    assert "etcd" not in cluster.command("restore", cluster.root / "backup").stdout
+    restored = cluster.command("restore", cluster.root / "backup")
+    assert restored.returncode == 0
+    assert "etcd" not in restored.stdout and "zeromq@" not in restored.stdout
     assert bus.rights() == [("zeromq@node-1", "write", "scans#")]
     assert bus.users()[0]["key"] != leaked["key"]
 

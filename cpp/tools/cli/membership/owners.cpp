@@ -14,6 +14,7 @@
 #include "core/ledger/sha256.hpp"
 #include "network/net/sockets/curve.hpp"
 #include "tools/local_cluster/companions/etcd_front.hpp"
+#include "tools/local_cluster/companions/zeromq_user.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -38,6 +39,16 @@ std::string etcd_users_text(const etcd::Settings& settings) {
 Result<Owners> connect_and_read_owners(const config::Configuration& configuration) {
   ASSIGN_OR_RETURN(connection, connect({.file = configuration.file}));
   return Owners::read(connection);
+}
+
+// A front that runs as a service is not in the file, but in a secured cluster it needs a user.
+bool may_have_etcd_front(const config::Configuration& configuration, const Owners& owners) {
+  const auto may_be_front = [&configuration](const Owner& owner) {
+    const bool is_user = !owner.key.empty() && configuration.find_key(owner.key) == nullptr;
+    return owner.has_front || (is_user && !owner.is_removed && owner.prefix().empty());
+  };
+  return !local_cluster::etcd_urls(configuration).empty() ||
+         std::ranges::any_of(owners.all(), may_be_front);
 }
 
 }  // namespace
@@ -190,7 +201,9 @@ void mention_accounts(const config::Configuration& configuration, Json& json, st
   bool has_passwords = false;
   for (const Owner& owner : owners->all()) {
     const bool is_node = owner.key == caller || configuration.find_key(owner.key) != nullptr;
-    if (!owner.is_removed && !is_node) users.push_back(owner.name());
+    // The ZeroMQ front renews its user at each start.
+    const bool is_own_front = owner.name() == local_cluster::zeromq_user_name(configuration);
+    if (!owner.is_removed && !is_node && !is_own_front) users.push_back(owner.name());
     if (owner.authentication == Authentication::on) has_passwords = true;
     const bool matters = owner.is_removed ? owner.has_own_settings && owner.has_accounts()
                                           : owner.has_front || owner.key == caller ||
@@ -198,11 +211,11 @@ void mention_accounts(const config::Configuration& configuration, Json& json, st
     if (!matters) continue;
     json["etcd"].push_back(owner.json());
     if (owner.key == caller && owner.authentication == Authentication::off) {
-      if (!is_of_etcd && !owner.has_front && local_cluster::etcd_urls(configuration).empty())
-        continue;
+      if (!is_of_etcd && !may_have_etcd_front(configuration, *owners)) continue;
       text +=
-          "\nAn etcd front whose user has no prefix has authentication off, so it asks for no "
-          "password. docs/guide/etcd.md says how to turn it on";
+          "\nThis matters only if you serve etcd's clients, now or later: an etcd front whose user "
+          "has no prefix has authentication off, so it asks for no password. docs/guide/etcd.md "
+          "says how to turn it on";
     } else {
       text += "\n" + owner.text();
     }

@@ -32,7 +32,7 @@ std::filesystem::path zeromq_key_file(const config::Configuration& cluster) {
 // `paxledger user add` takes no '@', so a user of this name was made here.
 kv::User wanted_zeromq_user(const config::Configuration& cluster) {
   const auto entries = config::zeromq_entries_here(cluster);
-  kv::User user{.name = fmt::format("zeromq@node-{}", cluster.nodes_here().front().value()),
+  kv::User user{.name = zeromq_user_name(cluster),
                 .role = kv::Role::write,
                 .prefix = entries.front().topic + "#"};
   for (const auto& entry : entries) user.prefix = common_prefix(user.prefix, entry.topic + "#");
@@ -83,6 +83,11 @@ Result<void> settle_zeromq_user(const config::Configuration& cluster, bool keeps
 }
 
 }  // namespace
+
+std::string zeromq_user_name(const config::Configuration& cluster) {
+  if (cluster.nodes_here().empty() || config::zeromq_entries_here(cluster).empty()) return {};
+  return fmt::format("zeromq@node-{}", cluster.nodes_here().front().value());
+}
 
 Result<config::Configuration> zeromq_credentials(const config::Configuration& cluster) {
   if (!needs_zeromq_user(cluster)) return cluster;

@@ -4,10 +4,15 @@
 // role `write`, and the longest prefix that the keys of the machine's topics share.
 #pragma once
 
+#include <string>
+
 #include "base/result.hpp"
 #include "network/config/configuration.hpp"
 
 namespace paxledger::local_cluster {
+
+// Returns an empty text if this machine has no front.
+[[nodiscard]] std::string zeromq_user_name(const config::Configuration& cluster);
 
 // Returns the configuration that the front's client connects with: `cluster` itself unless that is
 // a secured cluster.yaml. Creates the user, or gives it the rights that the entries need. A front
