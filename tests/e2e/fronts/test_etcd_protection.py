@@ -324,7 +324,8 @@ def test_require_auth_serves_only_while_authentication_is_on(make_cluster, make_
     assert "EVERY program" in cluster.command("restore", protected).stderr
     cluster.json("down")
     shutil.rmtree(cluster.data_dir)
-    assert [each["authentication"] for each in cluster.json("restore", unprotected)["etcd"]] == ["off"]
+    (front,) = cluster.json("restore", unprotected)["etcd"]
+    assert front["authentication"] == "off"
     strict.start(wait=False)
     assert_locked(listening(strict), "--require-auth")
 
