@@ -262,6 +262,21 @@ def test_a_command_that_loses_messages_counts_them_and_fails(make_bus, command):
 
 
 @pytest.mark.long
+def test_down_ends_a_front_that_does_not_answer(make_bus, monkeypatch):
+    bus = make_bus({"topic": "scans"})
+    bus.cluster.json("up")
+    bus.cluster.json("fault", "kill", 1)
+    bus.push(7, 10)
+    monkeypatch.chdir(bus.cluster.data_dir)  # The path of a socket must be short.
+    with socket.socket(socket.AF_UNIX) as silent:
+        silent.bind("silent.sock")
+        silent.listen()
+        shutil.move("silent.sock", "zeromq.sock")
+        assert bus.front()["state"] == "hung"
+        assert bus.cluster.json("down", code=OTHER)["lost_messages"] == 7
+
+
+@pytest.mark.long
 def test_python_stops_a_front_that_holds_messages_and_warns():
     with paxledger.Cluster(nodes=1, zeromq=[{"topic": "scans"}]) as cluster:
         cluster.kill(1)
