@@ -11,10 +11,11 @@ import sys
 
 import pytest
 
-from cluster import COMMAND, ROOT
+from cluster import COMMAND, ROOT, http_request
 from etcd_front import require_front
 from kube_objects import stored
 from typed_input import all_options, environment, shell
+from waiting import wait_until
 
 AUDIT = f"PYTHONPATH={ROOT}/python/paxledger python -c 'import audit, sys; sys.exit(audit.main())'"
 SAVED_AS = {
@@ -120,7 +121,8 @@ def kept(make_cluster):
 
 @pytest.mark.quick
 def test_every_file_can_be_a_pipe(kept):
-    files = {str(each) for each in all_options() if each.kind == "FILE"} - {"etcd --file"}
+    tested_below = {"etcd --file", "status --zeromq-token-file"}
+    files = {str(each) for each in all_options() if each.kind == "FILE"} - tested_below
     tested = {"restore backup", "restore --keys"}.union(*(each[0] for each in PIPES))
     assert files == tested
     for _, line, text in PIPES:
@@ -138,6 +140,20 @@ def test_the_credentials_of_a_front_can_be_a_pipe(kept):
     # It reads the certificate after the credentials.
     line = "cat app | paxledger etcd -f - --cert-file none.crt --key-file none.key 2>&1 | cat; true"
     assert "none.crt" in shell(kept.root, line).stdout
+
+
+def test_the_token_of_a_zeromq_front_can_be_a_pipe(own_bus, make_cluster):
+    cluster = make_cluster(1, settings="history: keep\n").start()
+    (cluster.root / "token").write_text("0123456789abcdef\n")
+    (cluster.root / "token").chmod(0o600)
+    front = own_bus.front(cluster=cluster).begin("--http-token-file", str(cluster.root / "token"))
+    wait_until("it serves", lambda: http_request(front.port, "/readyz")[0] == 200)
+    assert http_request(front.port, "/status")[0] == 401
+    status = f"paxledger status --zeromq 127.0.0.1:{front.port}"
+    assert front.address in shell(cluster.root, f"cat token | {status} --zeromq-token-file -").stdout
+    assert "token" in shell(cluster.root, status, 8).stdout
+    alone = shell(cluster.root, "paxledger status --zeromq-token-file token", 2)
+    assert "requires --zeromq" in alone.stderr
 
 
 def test_a_restore_from_a_pipe_checks_all_before_it_changes_anything(kept, make_cluster):

@@ -33,7 +33,7 @@ void add_bus_options(Command& command, BusArguments& arguments) {
       .option("--zeromq", arguments.fronts, "Also show the ZeroMQ front with this --http address")
       .shown_as("HOST:PORT");
   command.option("--zeromq-token-file", arguments.token_file, "The token of those fronts")
-      .shown_as("FILE")
+      .input()
       .needs("--zeromq");
   command.option("--subscriber-metrics", arguments.wants_metrics,
                  "Print only the metrics of named subscribers, for Prometheus");
