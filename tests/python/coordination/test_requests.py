@@ -113,6 +113,23 @@ def test_many_tasks_get_their_own_replies_and_a_cancelled_one_keeps_its_request(
     with_async(db, main, codec="json", pending_max=16)
 
 
+def test_a_wait_finds_a_reply_that_the_watch_of_other_waits_has_passed(db):
+    topic = db.topic("passed")
+    first, answered, last = (topic.publish(value) for value in "abc")
+    with topic.subscribe("workers") as worker, ThreadPoolExecutor() as pool:
+        messages = [worker.next(SOON) for _ in range(3)]
+        messages[1].reply("B")
+        marker = topic.publish("d")
+        waits = [pool.submit(topic.reply_to, number, timeout=SOON) for number in (first, last)]
+        wait_until("both wait", lambda: all(wait.running() for wait in waits))
+        worker.next(SOON).reply("D")
+        assert topic.reply_to(marker, timeout=SOON) == b"D"  # The watch is now past the reply "B".
+        assert topic.reply_to(answered, timeout=SOON) == b"B"
+        messages[0].reply("A")
+        messages[2].reply("C")
+        assert [wait.result() for wait in waits] == [b"A", b"C"]
+
+
 def test_closing_the_client_ends_a_wait(db):
     other = paxledger.Client(db.endpoints)
     with ThreadPoolExecutor() as pool:
