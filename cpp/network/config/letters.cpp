@@ -9,7 +9,6 @@
 namespace paxledger::config {
 namespace {
 
-
 // The first and the last character, which have equally many bytes. UTF-8 sorts as its code points
 // do.
 struct Range {

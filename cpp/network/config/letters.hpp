@@ -18,6 +18,8 @@ namespace paxledger::config {
 [[nodiscard]] std::string as_typed(std::string_view text, std::size_t characters_max = 64);
 
 // The same for an address of ZeroMQ, which is never cut: paths differ at their ends.
-[[nodiscard]] inline std::string address_as_typed(std::string_view text) { return as_typed(text, text.size()); }
+[[nodiscard]] inline std::string address_as_typed(std::string_view text) {
+  return as_typed(text, text.size());
+}
 
 }  // namespace paxledger::config

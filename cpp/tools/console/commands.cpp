@@ -306,7 +306,8 @@ Result<Json> changes(const Context& context) {
 }
 
 Result<Json> coordination(const Context& context) {
-  return coordination_json(context.db, bytes_of(context.command, "prefix"), context.configuration.history.age_max);
+  return coordination_json(context.db, bytes_of(context.command, "prefix"),
+                           context.configuration.history.age_max);
 }
 
 Result<Json> revoke(const Context& context) {

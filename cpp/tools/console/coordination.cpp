@@ -69,7 +69,8 @@ Result<void> add_topics(client::Client& db, const std::string& prefix, Json& ans
   return {};
 }
 
-Result<void> add_subscribers(client::Client& db, const client::SubscriberQuery& query, Json& answer) {
+Result<void> add_subscribers(client::Client& db, const client::SubscriberQuery& query,
+                             Json& answer) {
   using Listing = Result<std::vector<client::SubscriberStatus>>;
   ASSIGN_OR_RETURN(all, client::await<Listing>([&](const auto& done) {
                      client::list_subscribers(db, query, {}, done);
@@ -90,7 +91,8 @@ Result<void> add_subscribers(client::Client& db, const client::SubscriberQuery& 
 
 }  // namespace
 
-Result<Json> coordination_json(client::Client& db, const std::string& prefix, std::optional<Duration> history) {
+Result<Json> coordination_json(client::Client& db, const std::string& prefix,
+                               std::optional<Duration> history) {
   ASSIGN_OR_RETURN(page, client::await<Result<kv::LeasePage>>([&](const auto& done) {
                      db.leases({kNoLease, kLeasesSearched, 3}, {}, done);
                    }));

@@ -172,7 +172,8 @@ void write_topics(MetricsText& text, const std::vector<kv::TopicStatus>& topics)
     text.sample("topic_messages", label("topic", topic.name) + ",state=\"kept\"", topic.messages);
     text.sample("topic_messages", label("topic", topic.name) + ",state=\"delayed\"", topic.delayed);
   }
-  text.family("topic_keep_messages", "The count of a topic's retention; 0 if it has none.", "gauge");
+  text.family("topic_keep_messages", "The count of a topic's retention; 0 if it has none.",
+              "gauge");
   for (const auto& topic : topics) {
     text.sample("topic_keep_messages", label("topic", topic.name), topic.retention.keep);
   }

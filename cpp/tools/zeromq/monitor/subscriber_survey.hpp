@@ -14,8 +14,9 @@
 
 namespace paxledger::zeromq {
 
-// It lists all subscribers, also those of other programs. If its user may not, it lists those of the
-// front's topics. A listing that fails leaves no subscribers, so that old numbers never look new.
+// It lists all subscribers, also those of other programs. If its user may not, it lists those of
+// the front's topics. A listing that fails leaves no subscribers, so that old numbers never look
+// new.
 //
 // Threads: one calls begin() and refresh(), and any latest().
 class SubscriberSurvey : public std::enable_shared_from_this<SubscriberSurvey> {
