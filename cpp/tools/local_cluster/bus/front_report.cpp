@@ -115,6 +115,9 @@ class StatusRequest {
     if (body != std::string::npos && first_line.find(" 200 ") != std::string::npos) {
       return answer.substr(body + 4);
     }
+    if (first_line.find(" 401 ") != std::string::npos) {
+      return Error{ErrorCode::io, "it needs its token; name that with --zeromq-token-file"};
+    }
     return Error{ErrorCode::io, "it answers \"" + printable(first_line) + "\""};
   }
 
