@@ -324,8 +324,7 @@ def test_require_auth_serves_only_while_authentication_is_on(make_cluster, make_
     assert "EVERY program" in cluster.command("restore", protected).stderr
     cluster.json("down")
     shutil.rmtree(cluster.data_dir)
-    (front,) = cluster.json("restore", unprotected)["etcd"]
-    assert front["authentication"] == "off"
+    assert "has authentication off" in cluster.command("restore", unprotected).stdout
     strict.start(wait=False)
     assert_locked(listening(strict), "--require-auth")
 

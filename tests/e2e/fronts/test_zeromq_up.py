@@ -330,7 +330,7 @@ def test_a_restore_does_not_bring_back_a_removed_user_of_the_front(make_bus):
     shutil.rmtree(cluster.data_dir / "node-1")
     restored = cluster.command("restore", cluster.root / "backup")
     assert restored.returncode == 0
-    assert "etcd" not in restored.stdout and "zeromq@" not in restored.stdout
+    assert "zeromq@" not in restored.stdout
     assert bus.rights() == [("zeromq@node-1", "write", "scans#")]
     assert bus.users()[0]["key"] != leaked["key"]
 

@@ -13,7 +13,6 @@
 #include "core/kv/state_keys.hpp"
 #include "core/ledger/sha256.hpp"
 #include "network/net/sockets/curve.hpp"
-#include "tools/local_cluster/companions/etcd_front.hpp"
 #include "tools/local_cluster/companions/zeromq_user.hpp"
 
 namespace paxledger::cli {
@@ -39,16 +38,6 @@ std::string etcd_users_text(const etcd::Settings& settings) {
 Result<Owners> connect_and_read_owners(const config::Configuration& configuration) {
   ASSIGN_OR_RETURN(connection, connect({.file = configuration.file}));
   return Owners::read(connection);
-}
-
-// A front that runs as a service is not in the file, but in a secured cluster it needs a user.
-bool may_have_etcd_front(const config::Configuration& configuration, const Owners& owners) {
-  const auto may_be_front = [&configuration](const Owner& owner) {
-    const bool is_user = !owner.key.empty() && configuration.find_key(owner.key) == nullptr;
-    return owner.has_front || (is_user && !owner.is_removed && owner.prefix().empty());
-  };
-  return !local_cluster::etcd_urls(configuration).empty() ||
-         std::ranges::any_of(owners.all(), may_be_front);
 }
 
 }  // namespace
@@ -185,8 +174,7 @@ Result<std::uint64_t> move_leases(client::Client& client, std::string_view owner
   return moved;
 }
 
-void mention_accounts(const config::Configuration& configuration, Json& json, std::string& text,
-                      bool is_of_etcd) {
+void mention_accounts(const config::Configuration& configuration, Json& json, std::string& text) {
   const auto owners = connect_and_read_owners(configuration);
   if (!owners) {
     say(fmt::format(
@@ -211,7 +199,6 @@ void mention_accounts(const config::Configuration& configuration, Json& json, st
     if (!matters) continue;
     json["etcd"].push_back(owner.json());
     if (owner.key == caller && owner.authentication == Authentication::off) {
-      if (!is_of_etcd && !may_have_etcd_front(configuration, *owners)) continue;
       text +=
           "\nThis matters only if you serve etcd's clients, now or later: an etcd front whose user "
           "has no prefix has authentication off, so it asks for no password. docs/guide/etcd.md "

@@ -68,8 +68,6 @@ class Owners {
                                                 std::string_view new_owner);
 
 // Adds to the result of a restore whom the fronts of the new cluster let in.
-// `is_of_etcd`: the data is a snapshot of etcd, so its clients are to come.
-void mention_accounts(const config::Configuration& configuration, Json& json, std::string& text,
-                      bool is_of_etcd = false);
+void mention_accounts(const config::Configuration& configuration, Json& json, std::string& text);
 
 }  // namespace paxledger::cli

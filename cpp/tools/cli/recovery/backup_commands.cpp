@@ -149,7 +149,7 @@ Result<ExitCode> restore_from_snapshot(const CommonOptions& options,
         restored.revision.value());
   }
   mention_leased_keys(restored.leased_keys_left_out, json, text);
-  mention_accounts(configuration, json, text, /*is_of_etcd=*/true);
+  mention_accounts(configuration, json, text);
   return print(options, json, text);
 }
 
