@@ -272,6 +272,7 @@ Detached Replies::run_timer() {
       std::ranges::sort(due);
       due.resize(std::min(due.size(), kCheckedAtOnce));
       std::vector<Ticket> tickets;
+      tickets.reserve(due.size());
       for (const auto& [time, ticket] : due) tickets.push_back(ticket);
       check(std::move(tickets));
     }

@@ -17,6 +17,7 @@ Async<Result<std::vector<StateReader::Found>>> StateReader::read(
   if (page.results.empty()) co_return Error{ErrorCode::bad_request, "the node gave an empty page"};
   if (!revision_) revision_ = outcome.revision;
   std::vector<Found> found;
+  found.reserve(page.results.size());
   for (const kv::StepResult& each : page.results) {
     found.push_back({items_of(each.entries, outcome.value), each.count, each.more});
   }

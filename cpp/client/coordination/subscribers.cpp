@@ -41,7 +41,8 @@ Async<Result<bool>> write_place(std::shared_ptr<Background> background, Subscrib
           .encode();
   const Outcome outcome = co_await calls.commit(write, call);
   if (!outcome.ok()) co_return outcome.error();
-  co_return kv::choices_of(outcome.value.view()).empty();
+  const bool has_condition_held = kv::choices_of(outcome.value.view()).empty();
+  co_return has_condition_held;
 }
 
 }  // namespace

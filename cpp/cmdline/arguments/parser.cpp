@@ -118,10 +118,10 @@ Words unparsed_words(const CLI::App& app) {
 }
 
 // CLI11 finds the name of a command in any position, as `leader` in `kill leader`. Returns the
-// command that was named before the unknown word, or `chosen` if the word does not come too early.
-const Command& command_before(const std::string& unknown, const Command& chosen,
+// command that was named before the unknown word, or null if the word does not come too early.
+const Command* command_before(const std::string& unknown, const Command& chosen,
                               const Words& arguments) {
-  if (unknown.starts_with('-')) return chosen;
+  if (unknown.starts_with('-')) return nullptr;
   const Command* command = &chosen.program();
   bool is_value = false;
   for (const std::string& word : arguments) {
@@ -130,12 +130,12 @@ const Command& command_before(const std::string& unknown, const Command& chosen,
     if (const Command* const below = command->find_command(word)) {
       command = below;
     } else if (word == unknown) {
-      return *command;
+      return command;
     } else if (const Option* const option = command->find_option(word)) {
       is_value = option->has_dashes() && !option->is_flag();
     }
   }
-  return chosen;
+  return nullptr;
 }
 
 // In other tools `--prefix` is a flag, so it comes last, as in `delete config/ --prefix`.
@@ -170,8 +170,10 @@ Result<Parsed> parse(Command& program, const Words& arguments) {
     if (error.get_exit_code() == 0) return Parsed{&command, help_text(command)};
     Words unknown = unparsed_words(app);
     std::erase(unknown, "--");
-    if (!unknown.empty())
-      return unknown_word(command_before(unknown.front(), command, arguments), unknown.front());
+    if (!unknown.empty()) {
+      const Command* const earlier = command_before(unknown.front(), command, arguments);
+      return unknown_word(earlier != nullptr ? *earlier : command, unknown.front());
+    }
     const bool lacks_command = !command.commands.empty() && error.get_name() == "RequiredError";
     if (lacks_command) return missing_command(command);
     return wrong_usage(command, explain_mismatch(command, arguments, error.what()));

@@ -163,7 +163,7 @@ Result<void> read_without_group(const CommonOptions& options, const SubscribeArg
     query.since = since;
   }
   ASSIGN_OR_RETURN(subscription, client::Subscription::open(client, std::move(query)));
-  const Result<void> printed = print_subscription(options, arguments, *subscription, signals);
+  Result<void> printed = print_subscription(options, arguments, *subscription, signals);
   const auto closed = client::await([&](const auto& done) { subscription->close(done); });
   if (!printed || closed.ok()) return printed;
   return Error{closed.code, "the last messages may come again, because the place is not stored: " +

@@ -105,7 +105,8 @@ class BusAssessment {
     if (entry.lag_s > kReaderLagSecondsMax) {
       add("zeromq_lag", fmt::format("{}: a reader is {} behind", name, span_text(entry.lag_s)));
     }
-    for (const std::string& warning : entry.warnings) add("zeromq_warning", name + ": " + warning);
+    for (const std::string& warning : entry.warnings)
+      add("zeromq_warning", fmt::format("{}: {}", name, warning));
   }
 
   void check_peers(const std::string& name, const FrontReport::Entry& entry) {
