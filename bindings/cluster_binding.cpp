@@ -24,6 +24,7 @@
 #include "network/config/moments.hpp"
 #include "network/config/quantities.hpp"
 #include "network/config/sites.hpp"
+#include "network/config/zeromq_since.hpp"
 #include "tools/local_cluster/bus/bus_health.hpp"
 #include "tools/local_cluster/companions/zeromq_front.hpp"
 #include "tools/local_cluster/edits/records.hpp"
@@ -94,6 +95,7 @@ py::dict to_python(const config::ZeromqEntry& entry) {
   all["subscriber"] = name_or_none(entry.subscriber);
   all["since"] = py::none();
   if (entry.since) all["since"] = std::chrono::duration<double>(*entry.since).count();
+  if (entry.since == config::kZeromqSinceAll) all["since"] = "all";
   all["resend"] = entry.resend;
   return all;
 }

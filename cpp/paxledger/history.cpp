@@ -1,5 +1,6 @@
 // The calls for the past.
 #include "client/keys/history.hpp"
+#include "client/coordination/all_messages.hpp"
 
 #include <algorithm>
 #include <iostream>
@@ -37,7 +38,9 @@ Difference difference_of(const kv::Difference& found) {
 }
 
 kv::Moment core_moment(const std::optional<Moment>& moment) {
-  return moment ? moment_of(moment->revision, moment->time) : kv::Moment();
+  const kv::Moment core = moment ? moment_of(moment->revision, moment->time) : kv::Moment();
+  if (core == client::kSinceAll) throw BadRequest(R"(invalid moment: "all" is only for topics)");
+  return core;
 }
 
 std::vector<kv::Difference> verified_rows(ClientState& state, const kv::DiffQuery& question,
@@ -66,7 +69,8 @@ Options at_revision(Options options, std::uint64_t revision) {
 }  // namespace
 
 Moment::Moment(const std::string& text) {
-  const auto moment = config::parse_moment(text);
+  const Result<kv::Moment> moment =
+      text == client::kSinceAllText ? client::kSinceAll : config::parse_moment(text);
   if (!moment) throw BadRequest("invalid moment: " + moment.error().message);
   if (moment->revision) revision = moment->revision->value();
   if (moment->time) time = time_of(*moment->time);

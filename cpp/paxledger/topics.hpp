@@ -81,6 +81,7 @@ struct SubscribeOptions {
   // Keep messages while no node answers. They are held again if their lease has not expired.
   bool keep_in_outage = false;
   // These two exclude a group. Begin after this moment, also with messages that are no longer kept.
+  // "all" gives all messages that the history or the topic still has.
   std::optional<Moment> since{};
   // Continue at the stored place of this name, which one reader has at a time. `since` and
   // `only_new` apply if it does not exist yet.
@@ -158,7 +159,8 @@ struct GroupStatus {
 
 struct SubscriberStatus {
   // Whether the pruning of the history is about to reach its next message, or has passed it.
-  enum class Pruning : std::uint8_t { safe, near, overtaken };
+  // That is unknown while the nodes cannot read their history, as on full disks.
+  enum class Pruning : std::uint8_t { safe, near, overtaken, unknown };
 
   std::uint64_t place = 0;   // It gets the messages with a higher revision.
   std::uint64_t lag = 0;     // those of them that the topic keeps

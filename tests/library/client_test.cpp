@@ -499,6 +499,7 @@ TEST(InstalledClient, ContinuesAsANamedSubscriber) {
   while (reader.next(20s).value().value != "a") {
   }
   EXPECT_EQ(scans.subscribers().at("archive").lag, 4U);
+  EXPECT_EQ(scans.subscribe({.since = "all"}).next(20s).value().value, "a");
   scans.remove();
   EXPECT_THROW(while (reader.next(20s)){}, paxledger::NotFound);
   EXPECT_THROW(scans.rewind_subscriber("archive"), paxledger::NotFound);

@@ -25,12 +25,15 @@ inline constexpr Revision kAllKept(UINT64_MAX);
 struct FeedQuery {
   std::string topic;  // a name that recipes::check_name() accepts, unless it is a prefix
   bool is_prefix = false;
-  kv::Moment since;  // The feed begins after this moment, by default now. A place is a revision.
+  // The feed begins after this moment, by default now. A place is a revision. See also kSinceAll.
+  kv::Moment since;
   // Up to this number, it delivers only the messages that the topics still keep, and so needs no
   // history. `since` revision 0 with kAllKept gives all kept messages, and then the new ones.
   Revision kept_through;
   // After a prune or a restore, it reports a gap and continues, instead of failing with `pruned`.
   bool skips_gaps = false;
+  // The reader has had the messages up to this number. If those are gone, that is no error.
+  Revision received;
 };
 
 class FeedReader;

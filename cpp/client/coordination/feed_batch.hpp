@@ -22,6 +22,12 @@ struct FeedMessage {
 struct FeedGap {
   Revision after;
   Revision through;
+  // A restore has ended the history, and not a prune. What came after its backup is gone.
+  bool is_restore = false;
+  // The topic still keeps all messages after the place that the backup had.
+  bool has_all_of_backup = false;
+  // Only messages up to FeedQuery::received may be missing.
+  bool lacks_only_repeats = false;
 };
 
 struct FeedBatch {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/try.hpp"
+#include "client/coordination/all_messages.hpp"
 #include "client/coordination/history_start.hpp"
 #include "client/coordination/watch.hpp"
 #include "core/kv/topics/keys.hpp"
@@ -12,6 +13,7 @@ namespace paxledger::client {
 namespace {
 
 constexpr Duration kFeedRetryPause = std::chrono::milliseconds(200);
+constexpr Duration kNodeAnswerTimeMax = std::chrono::seconds(1);
 
 // Returns the message that a change has published, or nothing.
 std::optional<FeedMessage> message_of(const kv::WatchedChange& change) {
@@ -43,6 +45,7 @@ FeedReader::FeedReader(std::shared_ptr<Background> background, FeedQuery query,
 
 Async<Result<Revision>> FeedReader::find_place() {
   const kv::Moment& since = query_.since;
+  if (since == kSinceAll) co_return Revision(0);
   if (since.revision && !since.time) {
     if (since.revision->value() < wire::kPositionMax) co_return *since.revision;
     co_return Error{ErrorCode::bad_request,
@@ -57,17 +60,21 @@ Async<Result<Revision>> FeedReader::find_place() {
   const kv::DiffQuery query{.since = since, .until = since, .limit = 0};
   const Result<kv::DiffPage> page = co_await calls_.diff(query, call_);
   if (page) co_return page->until;
-  if (page.error().code != ErrorCode::pruned || !query_.skips_gaps) co_return page.error();
+  if (page.error().code != ErrorCode::pruned || !query_.skips_gaps)
+    co_return with_way_to_the_rest(page.error());
   const Revision beginning(0);
   CO_ASSIGN_OR_RETURN(history, co_await find_history_start(*background_, beginning, call_));
-  first_gap_ = {beginning, history.revision};
+  first_gap_ = {beginning, history.revision, history.is_restore};
   co_return history.revision;
 }
 
 Async<Result<Revision>> FeedReader::start() {
   CO_ASSIGN_OR_RETURN(place, co_await find_place());
   follow_after(place);
-  if (query_.kept_through == kAllKept) {
+  if (query_.since == kSinceAll) {
+    CO_ASSIGN_OR_RETURN(history, co_await find_history_start(*background_, place, call_));
+    read_kept(history.revision, history.present);
+  } else if (query_.kept_through == kAllKept) {
     StateReader state(*background_, call_);
     const StateReader::Wanted nothing{range_, 0};
     CO_RETURN_IF_ERROR(co_await state.first(nothing));
@@ -106,9 +113,14 @@ Async<Result<FeedBatch>> FeedReader::next() {
   if (!batch && (batch.error().code == ErrorCode::pruned || is_too_old(batch.error()))) {
     if (!missing_since_) missing_since_ = background_->now();
     is_patient = background_->now() - *missing_since_ <= background_->client()->options().deadline;
+    if (is_patient && !is_too_old(batch.error())) {
+      const bool is_certain = co_await is_gone_everywhere();
+      is_patient = !is_certain;
+    }
     if (!is_patient && !is_too_old(batch.error())) {
       const Error cause = batch.error();
       batch = co_await bridge_gap(cause);
+      if (!batch) batch = with_way_to_the_rest(batch.error());
     }
   }
   if (batch || batch.error().code == ErrorCode::repairing) missing_since_.reset();
@@ -128,6 +140,7 @@ Async<Result<FeedBatch>> FeedReader::read() {
   if (place_ == Revision(0) && !has_checked_origin_) {
     CO_ASSIGN_OR_RETURN(history, co_await find_history_start(*background_, place_, call_));
     if (history.is_restore) {
+      is_origin_missing_ = true;
       co_return Error{ErrorCode::pruned,
                       "the history of this restored cluster begins after revision " +
                           std::to_string(history.revision.value())};
@@ -176,6 +189,19 @@ Result<FeedBatch> FeedReader::accept(const kv::ChangePage& page) {
 
 // --- gaps ---------------------------------------------------------------------------------------
 
+Async<bool> FeedReader::is_gone_everywhere() {
+  if (std::exchange(is_origin_missing_, false)) co_return true;
+  const kv::ChangeQuery query{range_, next_};
+  const Duration no_wait = Duration::zero();
+  const std::size_t count = background_->client()->options().endpoints.size();
+  for (std::size_t endpoint = 0; endpoint < count; ++endpoint) {
+    const CallOptions call{kNodeAnswerTimeMax, endpoint, call_.tie};
+    const Result<wire::ChangesReply> reply = co_await calls_.changes(query, no_wait, call);
+    if (reply || reply.error().code != ErrorCode::pruned) co_return false;
+  }
+  co_return true;
+}
+
 Async<Result<FeedBatch>> FeedReader::bridge_gap(const Error& cause) {
   CO_ASSIGN_OR_RETURN(history, co_await find_history_start(*background_, place_, call_));
   if (history.revision <= place_) co_return cause;
@@ -184,17 +210,22 @@ Async<Result<FeedBatch>> FeedReader::bridge_gap(const Error& cause) {
   // that state may be the one that could not be read.
   const bool uses_present = history.is_restore || bridged_from_ == place_;
   const Revision revision = uses_present ? history.present : history.revision;
-  bool is_complete = false;
-  if (!history.is_restore && !query_.is_prefix) {
+  const Revision needed = std::max(place_, query_.received);
+  bool keeps_all = needed >= history.revision;
+  if (!keeps_all && !query_.is_prefix) {
     StateReader state(*background_, call_, revision);
-    const Result<bool> keeps_all = co_await keeps_all_after(state, query_.topic, place_);
-    if (!keeps_all && keeps_all.error().code != ErrorCode::pruned) co_return keeps_all.error();
-    is_complete = keeps_all && *keeps_all;
+    const Result<bool> kept = co_await keeps_all_after(state, query_.topic, needed);
+    if (!kept && kept.error().code != ErrorCode::pruned) co_return kept.error();
+    keeps_all = kept && *kept;
   }
+  const bool is_restore = history.is_restore && needed < history.origin;
+  const bool is_complete = keeps_all && !is_restore;
   if (!is_complete && !query_.skips_gaps) co_return cause;
 
   FeedBatch batch{.through = place_};
-  if (!is_complete) batch.gap = {place_, history.revision};
+  if (!is_complete) batch.gap = {needed, history.revision, is_restore, keeps_all};
+  if (is_complete && needed > place_ && query_.skips_gaps)
+    batch.gap = {.after = place_, .through = history.revision, .lacks_only_repeats = true};
   bridged_from_ = place_;
   follow_after(place_);
   read_kept(history.revision, revision);

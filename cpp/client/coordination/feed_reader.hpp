@@ -29,6 +29,8 @@ class FeedReader {
   Async<Result<Revision>> find_place();
   Async<Result<FeedBatch>> read();
   [[nodiscard]] Result<FeedBatch> accept(const kv::ChangePage& page);
+  // Returns whether each node says that it lacks the next changes. One that is away may have them.
+  Async<bool> is_gone_everywhere();
   // Continues where the history begins. Gives `cause` if it may not, or cannot.
   Async<Result<FeedBatch>> bridge_gap(const Error& cause);
   void read_kept(Revision through, std::optional<Revision> state);
@@ -46,6 +48,7 @@ class FeedReader {
   FeedBatch unfinished_;              // The last page has ended within the revision of these.
   std::optional<FeedGap> first_gap_;  // The start has found this.
   bool has_checked_origin_ = false;
+  bool is_origin_missing_ = false;  // The last read has failed, because of a restore.
   std::optional<Clock::time_point> missing_since_;  // Since then, no node has had its place.
   std::optional<Revision> bridged_from_;            // the place at the last gap
 };

@@ -134,13 +134,16 @@ void Subscriber::observe_write(Revision revision, std::optional<std::string_view
   const auto found = value ? StoredPlace::parse(*value) : std::nullopt;
   if (!found) {
     advanced_ = place_.after = stored_;  // Nothing is left to store.
+    received_message_ = place_.received = stored_received_;
     return end(value ? keys_.invalid() : keys_.missing());
   }
   stored_ = found->after;
+  stored_received_ = found->received;
   if (round_ > 0 && found->token == token_) return;
   ++round_;
   place_ = *found;
   advanced_ = found->after;
+  received_message_ = found->received;
   waiters_.wake();
 }
 
@@ -169,17 +172,30 @@ void Subscriber::pass(std::uint64_t round, Revision place) {
   store_soon();
 }
 
+void Subscriber::note_received(std::uint64_t round, Revision place, Revision last_message) {
+  const auto held = background_->lock();
+  if (round != round_ || round == 0 || error_) return;
+  place_.received = std::max(place_.received, place);
+  received_message_ = std::max(received_message_, std::min(place, last_message));
+  store_soon();
+}
+
 // --- storing it ---------------------------------------------------------------------------------
+
+bool Subscriber::has_advanced() const {
+  return advanced_ > stored_ || received_message_ > stored_received_;
+}
 
 // Passing only its own last write is no progress.
 bool Subscriber::has_passed() const {
-  return place_.after > std::max(stored_, key_revision_);
+  return place_.after > std::max(stored_, key_revision_) ||
+         place_.received > std::max(stored_received_, key_revision_);
 }
 
 void Subscriber::store_soon() {
   if (is_storing_ || is_timer_set_ || error_ || background_->client() == nullptr) return;
   const Duration since = stored_at_ ? background_->now() - *stored_at_ : kPassPause;
-  const bool is_needed = advanced_ > stored_ || (has_passed() && since >= kPassPause);
+  const bool is_needed = has_advanced() || (has_passed() && since >= kPassPause);
   if (!is_needed || !is_held()) return;
   if (since >= kStorePause) {
     spawn(store(), [self = shared_from_this()](const Result<void>& stored) {
@@ -197,7 +213,8 @@ void Subscriber::store_soon() {
 }
 
 Async<Result<void>> Subscriber::store() {
-  const std::string value = StoredPlace{place_.after, place_.kept_through, token_}.encode();
+  const std::string value =
+      StoredPlace{place_.after, place_.kept_through, token_, place_.received}.encode();
   const std::string write =
       kv::TransactionWriter()
           .when({.keys = {keys_.place}, .number = key_revision_.value()})
@@ -251,7 +268,7 @@ Detached Subscriber::run_close() {
   // The revision guards the write, so it is safe even if the lock is lost. The first try may only
   // find an earlier write of its own, whose answer was lost.
   Result<void> stored;
-  while (stored && (advanced_ > stored_ || has_passed())) stored = co_await store();
+  while (stored && (has_advanced() || has_passed())) stored = co_await store();
   const auto release = [this](const Client::Callback& done) { lock_->release(done); };
   if (lock_ && stored) co_await result_of<Outcome>(release);
   if (lock_ && !stored) release(ignore_outcome);

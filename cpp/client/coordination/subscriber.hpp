@@ -52,6 +52,9 @@ class Subscriber : public std::enable_shared_from_this<Subscriber> {
   // The same for a place that only skips revisions without messages, such as FeedBatch::through.
   // It is stored within a minute, which keeps the subscriber of a quiet topic ahead of the pruning.
   void pass(std::uint64_t round, Revision place);
+  // Reports StoredPlace::received. It is stored as with advance() up to `last_message`, and beyond
+  // that as with pass().
+  void note_received(std::uint64_t round, Revision place, Revision last_message);
   // Stores the last place, and releases the lock. The outcome says whether an advance() is lost.
   void close(const Client::Callback& done);
 
@@ -68,6 +71,7 @@ class Subscriber : public std::enable_shared_from_this<Subscriber> {
   void observe(const std::optional<kv::ScanItem>& entry, Revision read_at);
   void observe_write(Revision revision, std::optional<std::string_view> value);
 
+  [[nodiscard]] bool has_advanced() const;
   [[nodiscard]] bool has_passed() const;
   void store_soon();
   Async<Result<void>> store();
@@ -86,10 +90,12 @@ class Subscriber : public std::enable_shared_from_this<Subscriber> {
   Revision token_;               // the token of its first lock, which marks its own writes
 
   std::uint64_t round_ = 0;
-  StoredPlace place_;      // what the reader has reported
-  Revision advanced_;      // the highest place of an advance()
-  Revision stored_;        // the place in the key
-  Revision key_revision_;  // of the newest write of the key that is known
+  StoredPlace place_;          // what the reader has reported
+  Revision advanced_;          // the highest place of an advance()
+  Revision stored_;            // the place in the key
+  Revision received_message_;  // the highest `last_message` that note_received() has covered
+  Revision stored_received_;   // StoredPlace::received in the key
+  Revision key_revision_;      // of the newest write of the key that is known
 
   bool is_storing_ = false;
   bool is_timer_set_ = false;

@@ -1,7 +1,8 @@
 #include "client/coordination/subscribers.hpp"
 
 #include "base/try.hpp"
-#include "client/coordination/state_reader.hpp"
+#include "client/coordination/all_messages.hpp"
+#include "client/coordination/history_start.hpp"
 #include "client/coordination/topics.hpp"
 
 namespace paxledger::client {
@@ -9,13 +10,19 @@ namespace {
 
 // Returns the place at which a subscriber begins. `present` is the revision of a recent read.
 Async<Result<StoredPlace>> place_at(Background& background, const SubscriberStart& start,
-                                    Revision present, const CallOptions& call) {
+                                    Revision present, CallOptions call) {
   if (!start) co_return StoredPlace{.kept_through = present};
   if (start->is_present()) co_return StoredPlace{.after = present};
+  if (*start == kSinceAll) {
+    const Revision beginning(0);
+    CO_ASSIGN_OR_RETURN(history, co_await find_history_start(background, beginning, call));
+    co_return StoredPlace{.kept_through = history.revision};
+  }
   const AsyncCalls calls(background);
   const kv::DiffQuery query{.since = *start, .until = *start, .limit = 0};
-  CO_ASSIGN_OR_RETURN(page, co_await calls.diff(query, call));
-  co_return StoredPlace{.after = page.until};
+  const Result<kv::DiffPage> page = co_await calls.diff(query, call);
+  if (!page) co_return with_way_to_the_rest(page.error());
+  co_return StoredPlace{.after = page->until};
 }
 
 // Writes the place if the subscriber exists, or else if it does not. Returns whether it has.
@@ -75,7 +82,8 @@ Error SubscriberKeys::invalid() const {
 std::string StoredPlace::encode() const {
   return kv::with_number(R"({"after":")", after) +
          kv::with_number(R"(","kept_through":")", kept_through) +
-         kv::with_number(R"(","token":")", token) + R"("})";
+         kv::with_number(R"(","token":")", token) + kv::with_number(R"(","received":")", received) +
+         R"("})";
 }
 
 std::optional<StoredPlace> StoredPlace::parse(std::string_view value) {
@@ -86,7 +94,7 @@ std::optional<StoredPlace> StoredPlace::parse(std::string_view value) {
     rest.remove_prefix(digits.size());
     return kv::number_in(digits);
   };
-  const StoredPlace read{next_number(), next_number(), next_number()};
+  const StoredPlace read{next_number(), next_number(), next_number(), next_number()};
   return read.encode() == value ? std::optional(read) : std::nullopt;
 }
 

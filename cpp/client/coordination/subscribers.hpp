@@ -33,6 +33,9 @@ struct StoredPlace {
   Revision after;
   Revision kept_through;
   Revision token;  // tells which reader wrote it; 0 after a creation or a rewind
+  // If this is above `after`, the reader's socket has had the messages up to here. They come again
+  // as long as they exist, because its program may have ended before it took them.
+  Revision received;
 
   // The text always has the same size, so that a place can move at the data limit.
   [[nodiscard]] std::string encode() const;
@@ -40,7 +43,7 @@ struct StoredPlace {
 };
 
 // A subscriber begins after this moment; kv::Moment() is now. Without one, it begins with the
-// messages that the topic keeps, as a group does.
+// messages that the topic keeps, as a group does. See also kSinceAll (all_messages.hpp).
 using SubscriberStart = std::optional<kv::Moment>;
 
 // Outcome::count is 1 if it was created, and 0 if it existed.
@@ -56,8 +59,9 @@ void remove_subscriber(Client& client, const SubscriberKeys& keys, const Client:
 struct SubscriberStatus {
   enum class Pruning : std::uint8_t {
     safe,
-    near,       // Only the history has its next message, in the oldest quarter of what it keeps.
+    near,  // Only the oldest quarter of the history, or the nodes' memory, has its next message.
     overtaken,  // Messages that it has not had may be gone. Its reader gets `pruned`, or a gap.
+    unknown,    // The nodes cannot read their history at present, as on full disks.
   };
 
   std::string topic;
@@ -71,8 +75,11 @@ struct SubscriberStatus {
   std::string holder;         // "host:pid" of its reader; empty if it has none
   std::uint64_t waiting = 0;  // further readers that wait for the name
   Pruning pruning = Pruning::safe;
+  bool is_only_in_memory = false;  // It is `near`, because the disks no longer have its place.
+  // It is `overtaken` by a restore. With an exact lag, the topic keeps all that the backup had.
+  bool is_before_restore = false;
 };
-// Returns "safe", "near" or "overtaken".
+// Returns "safe", "near", "overtaken" or "unknown".
 [[nodiscard]] std::string_view to_string(SubscriberStatus::Pruning pruning);
 
 struct SubscriberQuery {
@@ -80,6 +87,8 @@ struct SubscriberQuery {
   // The setting `history`, if it is a duration and the caller knows it. Without it, `near` is
   // reported only once the cluster has begun to prune.
   std::optional<Duration> history;
+  // Asks only whom a prune up to this revision would overtake. One in the future means now.
+  std::optional<Revision> planned_prune;
 };
 // Lists the subscribers by topic and name. The deadline applies to each request.
 void list_subscribers(Client& client, const SubscriberQuery& query, const CallOptions& call,

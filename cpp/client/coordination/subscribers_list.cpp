@@ -30,8 +30,10 @@ class SubscriberSurvey {
   Async<Result<void>> add_topic(const std::string& topic);
   Async<Result<void>> add(const SubscriberKeys& keys, const StoredPlace& place);
   Async<Result<void>> read_holder(const SubscriberKeys& keys, SubscriberStatus& status);
-  Async<Result<void>> judge(SubscriberStatus& status, const StoredPlace& place,
+  Async<Result<void>> judge(SubscriberStatus& status, Revision needed,
                             std::optional<NextMessage> first_kept);
+  Async<Result<void>> judge_pruned_place(SubscriberStatus& status, Revision needed);
+  Async<Result<void>> judge_without_history(SubscriberStatus& status, Revision needed);
   Async<Result<std::optional<NextMessage>>> search_history(const std::string& topic,
                                                            Revision after);
   Async<Result<std::optional<double>>> read_age(const std::string& topic, const NextMessage& next);
@@ -41,6 +43,7 @@ class SubscriberSurvey {
   const SubscriberQuery query_;
   CallOptions call_;
   std::optional<HistoryStart> history_;
+  bool is_history_unreadable_ = false;  // Each further try would wait for its deadline.
   std::vector<SubscriberStatus> found_;
 };
 
@@ -64,11 +67,6 @@ Async<Result<std::vector<SubscriberStatus>>> SubscriberSurvey::list() {
 }
 
 Async<Result<void>> SubscriberSurvey::add_topic(const std::string& topic) {
-  if (!history_) {
-    const Revision beginning(0);
-    CO_ASSIGN_OR_RETURN(history, co_await find_history_start(*background_, beginning, call_));
-    history_ = history;
-  }
   const std::string prefix = SubscriberKeys::prefix_of(topic);
   StateReader::Wanted wanted{kv::KeyRange::of_prefix(prefix), 256, false};
   for (;;) {
@@ -88,14 +86,21 @@ Async<Result<void>> SubscriberSurvey::add(const SubscriberKeys& keys, const Stor
   SubscriberStatus status{keys.topic, keys.name, place.after};
   CO_RETURN_IF_ERROR(co_await read_holder(keys, status));
   StateReader state(*background_, call_);
-  const StateReader::Wanted unread{.range = kv::TopicKeys(keys.topic).messages_after(place.after),
+  const Revision had = std::max(place.after, place.received);
+  const StateReader::Wanted unread{.range = kv::TopicKeys(keys.topic).messages_after(had),
                                    .count = true};
   CO_ASSIGN_OR_RETURN(kept, co_await state.first(unread));
   status.lag = kept.count;
   std::optional<NextMessage> first;
   for (const kv::ScanItem& item : kept.items)
     first = {kv::number_in(item.key.view()), item.revision};
-  CO_RETURN_IF_ERROR(co_await judge(status, place, first));
+  const Revision needed = std::max(had, place.kept_through);
+  if (!is_history_unreadable_) {
+    const Result<void> judged = co_await judge(status, needed, first);
+    if (!judged && judged.error().code != ErrorCode::repairing) co_return judged.error();
+    is_history_unreadable_ = !judged;
+  }
+  if (is_history_unreadable_) CO_RETURN_IF_ERROR(co_await judge_without_history(status, needed));
   found_.push_back(std::move(status));
   co_return Result<void>();
 }
@@ -115,23 +120,19 @@ Async<Result<void>> SubscriberSurvey::read_holder(const SubscriberKeys& keys,
 }
 
 // Fills in the age, whether the lag is exact, and the state of the pruning.
-Async<Result<void>> SubscriberSurvey::judge(SubscriberStatus& status, const StoredPlace& place,
+Async<Result<void>> SubscriberSurvey::judge(SubscriberStatus& status, Revision needed,
                                             std::optional<NextMessage> first_kept) {
   using enum SubscriberStatus::Pruning;
-  const Revision start = history_->revision;
-  const Revision needed = std::max(place.after, place.kept_through);
-  if (needed < start) {
-    StateReader oldest(*background_, call_, start);
-    Result<bool> keeps_all = false;
-    if (needed >= history_->origin)
-      keeps_all = co_await keeps_all_after(oldest, status.topic, needed);
-    if (!keeps_all && keeps_all.error().code != ErrorCode::pruned) co_return keeps_all.error();
-    if (!keeps_all || !*keeps_all) {
-      status.pruning = overtaken;
-      status.is_lag_exact = false;
-      co_return Result<void>();
-    }
+  if (!history_) {
+    const Revision beginning(0);
+    CO_ASSIGN_OR_RETURN(history, co_await find_history_start(*background_, beginning, call_));
+    history_ = history;
+    const Revision planned = std::min(query_.planned_prune.value_or(beginning), history.present);
+    history_->revision = std::max(history.revision, planned);
   }
+  const Revision start = history_->revision;
+  if (needed < start) CO_RETURN_IF_ERROR(co_await judge_pruned_place(status, needed));
+  if (status.pruning != safe || query_.planned_prune) co_return Result<void>();
 
   const Revision after = std::max(needed, start);
   CO_ASSIGN_OR_RETURN(replayed, co_await search_history(status.topic, after));
@@ -145,12 +146,47 @@ Async<Result<void>> SubscriberSurvey::judge(SubscriberStatus& status, const Stor
   status.age_s = age_s;
   if (!is_only_in_history) co_return Result<void>();
 
+  // A duration says when the pruning comes. Otherwise, only the message's position can tell.
   const bool has_pruned = start > history_->origin;
   const std::uint64_t span = std::max(history_->present, start).value() - start.value();
   const bool is_low = has_pruned && next->revision.value() - start.value() <= span / 4;
   const bool is_old = query_.history && age_s &&
                       *age_s >= 0.75 * std::chrono::duration<double>(*query_.history).count();
-  if (is_low || is_old) status.pruning = near;
+  if (query_.history ? is_old : is_low) status.pruning = near;
+  co_return Result<void>();
+}
+
+// Judges a place before the start of the history, in the way in which its feed would.
+Async<Result<void>> SubscriberSurvey::judge_pruned_place(SubscriberStatus& status,
+                                                         Revision needed) {
+  using enum SubscriberStatus::Pruning;
+  status.is_before_restore = history_->is_restore && needed < history_->origin;
+  StateReader state(*background_, call_,
+                    status.is_before_restore ? history_->present : history_->revision);
+  const Result<bool> keeps_all = co_await keeps_all_after(state, status.topic, needed);
+  if (!keeps_all && keeps_all.error().code != ErrorCode::pruned) co_return keeps_all.error();
+  status.is_lag_exact = keeps_all && *keeps_all;
+  if (status.is_lag_exact && !status.is_before_restore) co_return Result<void>();
+  status.pruning = overtaken;
+  if (status.is_before_restore || query_.planned_prune) co_return Result<void>();
+
+  // A node serves a watch from the recent changes in its memory, even if they are pruned.
+  const kv::ChangeQuery query{kv::TopicKeys(status.topic).messages(),
+                              kv::PastPlace{needed.next(), {}}};
+  const Duration no_wait = Duration::zero();
+  const Result<wire::ChangesReply> reply = co_await calls_.changes(query, no_wait, call_);
+  if (!reply && reply.error().code != ErrorCode::pruned) co_return reply.error();
+  status.is_only_in_memory = static_cast<bool>(reply);
+  if (reply) status.pruning = near;
+  co_return Result<void>();
+}
+
+Async<Result<void>> SubscriberSurvey::judge_without_history(SubscriberStatus& status,
+                                                            Revision needed) {
+  StateReader state(*background_, call_);
+  CO_ASSIGN_OR_RETURN(keeps_all, co_await keeps_all_after(state, status.topic, needed));
+  status.is_lag_exact = keeps_all;
+  status.pruning = SubscriberStatus::Pruning::unknown;
   co_return Result<void>();
 }
 
@@ -205,6 +241,7 @@ Async<Result<std::vector<SubscriberStatus>>> survey_subscribers(
 
 std::string_view to_string(SubscriberStatus::Pruning pruning) {
   using enum SubscriberStatus::Pruning;
+  if (pruning == unknown) return "unknown";
   return pruning == safe ? "safe" : pruning == near ? "near" : "overtaken";
 }
 

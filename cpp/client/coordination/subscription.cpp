@@ -20,6 +20,12 @@ Result<void> check_subscription(const SubscriptionQuery& query) {
   return kv::check_ttl(query.ttl_ms);
 }
 
+// The feed has named `since`, which moves a subscriber only in a rewind.
+Error with_rewind(Error error) {
+  if (error.code == ErrorCode::pruned) error.message += ", if you rewind the subscriber with it";
+  return error;
+}
+
 }  // namespace
 
 Result<std::shared_ptr<Subscription>> Subscription::open(Client& client, SubscriptionQuery query,
@@ -64,7 +70,8 @@ Result<bool> Subscription::follow_subscriber() {
   delivered_ = acknowledged_ = {};
   const FeedQuery query{.topic = query_.topic,
                         .since = {position.place.after, {}},
-                        .kept_through = position.place.kept_through};
+                        .kept_through = position.place.kept_through,
+                        .received = position.place.received};
   const auto old =
       std::exchange(feed_, std::make_shared<Feed>(*background_->client(), query, call_));
   feed_->start(ignore_outcome);
@@ -78,9 +85,10 @@ Result<std::optional<Subscription::Delivery>> Subscription::take() {
   if (!may_deliver) return std::optional<Delivery>();
   while (!has_message()) {
     pass_if_acknowledged();
-    ASSIGN_OR_RETURN(batch, feed_->take());
-    if (!batch) return std::optional<Delivery>();
-    batch_ = std::move(batch);
+    auto batch = feed_->take();
+    if (!batch) return subscriber_ ? with_rewind(batch.error()) : batch.error();
+    if (!*batch) return std::optional<Delivery>();
+    batch_ = std::move(*batch);
     next_ = 0;
   }
   const FeedMessage& message = batch_->messages[next_++];

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "network/config/quantities.hpp"
+#include "network/config/zeromq_since.hpp"
 
 namespace paxledger::config {
 namespace {
@@ -65,7 +66,9 @@ std::string yaml_zeromq_entry(const ZeromqEntry& entry) {
                      yaml_text(entry.address.text());
   if (!entry.group.empty()) text += ", group: " + yaml_text(entry.group);
   if (!entry.subscriber.empty()) text += ", subscriber: " + yaml_text(entry.subscriber);
-  if (entry.since) text += ", since: " + format_duration(*entry.since);
+  if (entry.since) {
+    text += ", since: " + (entry.since == kZeromqSinceAll ? "all" : format_duration(*entry.since));
+  }
   if (entry.resend > 0) text += ", resend: " + std::to_string(entry.resend);
   return text + (entry.insecure ? ", insecure: true}" : "}");
 }

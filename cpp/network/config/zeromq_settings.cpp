@@ -11,6 +11,7 @@
 #include "network/config/letters.hpp"
 #include "network/config/quantities.hpp"
 #include "network/config/yaml_section.hpp"
+#include "network/config/zeromq_since.hpp"
 
 namespace paxledger::config {
 namespace {
@@ -134,11 +135,15 @@ class EntryParser {
     if (text_.group) {
       return refuse_pair("since", "group", "a group gets all that it has not acknowledged");
     }
+    if (*text_.since == "all") {
+      entry_.since = kZeromqSinceAll;
+      return {};
+    }
     std::string_view duration = *text_.since;
     if (duration.ends_with(" ago")) duration.remove_suffix(4);
     const auto since = parse_duration(duration);
     if (!since || *since <= Duration::zero()) {
-      return refuse_value("since", *text_.since, "a duration such as 30s, 10min or 2h");
+      return refuse_value("since", *text_.since, "a duration such as 30s, 10min or 2h, or all");
     }
     entry_.since = *since;
     return {};

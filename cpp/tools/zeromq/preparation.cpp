@@ -67,14 +67,20 @@ Result<void> choose_retention(client::Client& client, const std::string& topic, 
 
 Result<void> create_reader(client::Client& client, const config::ZeromqEntry& entry) {
   if (entry.group.empty() && entry.subscriber.empty()) return {};
-  return result_of(client::await([&](const auto& done) {
-    if (entry.group.empty()) {
-      client::create_subscriber(client, {entry.topic, entry.subscriber}, since_of(entry), done);
-    } else {
-      client::Topic(entry.topic)
-          .edit_group(client, entry.group, {client::Topic::Action::add_group}, done);
-    }
-  }));
+  const auto create = [&](const client::SubscriberStart& start) {
+    return result_of(client::await([&](const auto& done) {
+      if (entry.group.empty()) {
+        client::create_subscriber(client, {entry.topic, entry.subscriber}, start, done);
+      } else {
+        client::Topic(entry.topic)
+            .edit_group(client, entry.group, {client::Topic::Action::add_group}, done);
+      }
+    }));
+  };
+  Result<void> created = create(since_of(entry));
+  // The history may be shorter than `since`.
+  if (!created && created.error().code == ErrorCode::pruned) return create(client::kSinceAll);
+  return created;
 }
 
 }  // namespace

@@ -73,7 +73,7 @@ struct EntryReport {
   // What the last refused peer was, and what would fit: "a PULL socket needs an entry with group".
   std::string last_refusal;
 
-  std::uint64_t gaps = 0;  // how often a reader skipped messages that the history no longer had
+  std::uint64_t gaps = 0;             // how often a reader may have missed messages
   std::vector<std::string> warnings;  // what is wrong now, each as a sentence without a full stop
 
   void refuse(MessageRefusal reason) { ++refused_messages.at(static_cast<std::size_t>(reason)); }

@@ -23,6 +23,7 @@ from paxledger.transport.waits import Deadline, Steps, Wait
 # A moment as the C++ client takes it: a revision or a time, and with neither it is now.
 CoreMoment = tuple[int | None, int | None]
 
+_SINCE_ALL = (0, 0)  # kSinceAll of cpp/client/coordination/all_messages.hpp
 _READS_PER_TURN = 256  # After so many reads, other tasks of the event loop may run.
 _START_WAIT_MIN_S = 0.5  # This lets a first `next(timeout=0)` see the existing messages.
 
@@ -58,7 +59,7 @@ def beginning_of(new: bool, since: Moment | None) -> CoreMoment | None:
         return (None, None) if new else None
     if new:
         raise BadRequest("new=True begins now, and since= in the past; pass only one of them")
-    return moment_of(since, "since")
+    return _SINCE_ALL if since == "all" else moment_of(since, "since")
 
 
 class Reader:

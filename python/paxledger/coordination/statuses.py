@@ -78,7 +78,8 @@ class SubscriberStatus:
         reader: The "host:pid" of the program that reads as this subscriber; empty if none does.
         waiting: The number of further programs that wait for the name.
         pruning: "safe"; "near" if the pruning of the history is about to reach its next message;
-            or "overtaken" if messages may be gone, so that its reader gets Pruned.
+            "overtaken" if messages may be gone, so that its reader gets Pruned; or "unknown" while
+            the nodes cannot read their history, as on full disks.
 
     Example:
         >>> _ = db.topic("scans").add_subscriber("archive"), db.topic("scans").publish("one")

@@ -49,7 +49,7 @@ class SubscriberCalls:
         Args:
             subscriber: Its name.
             to: The number of the message that it gets next, also beyond the retention.
-            since: Instead of `to`: it gets the messages after this moment.
+            since: Instead of `to`: it gets the messages after this moment, or "all" that are left.
 
         Raises:
             NotFound: There is no such subscriber.

@@ -78,7 +78,8 @@ class Topic(BaseTopic):
                 retention; `Message.ack` moves it. While another program has the name, this one
                 gets nothing. It excludes `group`.
             since: Begin after this moment, also beyond the retention: a revision, a `datetime`, or
-                a text such as `"1h ago"`. For a subscriber, if it does not exist yet.
+                a text such as `"1h ago"`. `"all"` gives all messages that are left. For a
+                subscriber, it applies if that does not exist yet.
             new: Leave out the present messages; for a group or a subscriber, only if it is new.
             ttl: Seconds after which the messages or the name of a crashed reader go to another.
             max_attempts: After so many failures a message is dead.

@@ -202,6 +202,9 @@ def test_a_prune_overtakes_only_a_subscriber_that_has_missed_something(one):
         shell(one.root, f"for n in 4 5 6; do paxledger publish {topic} $n; done")
     assert subscriber(one, "lost")["lag_exact"] is False
     answered = subscriber(one, "acked")["place"]
+    (warning,) = shell(one.root, "paxledger prune --before now --dry-run").stderr.splitlines()
+    assert "subscriber s of the topic lost" in warning
+    assert "subscriber" not in shell(one.root, "paxledger prune --before 5 --dry-run").stderr
     prune(one)
 
     states = {topic: subscriber(one, topic)["pruning"] for topic in retentions}
@@ -211,9 +214,22 @@ def test_a_prune_overtakes_only_a_subscriber_that_has_missed_something(one):
         one.json("publish", topic, "new")
         assert lines(one, f"{read} {topic} --limit 1") == ["new"]
     assert lines(one, f"{read} kept --limit 3") == ["4", "5", "6"]
-    assert "pruned" in shell(one.root, f"{read} lost", REFUSED).stderr
+    for refused in (
+        "subscribe lost --subscriber s --timeout 1h",  # It does not wait, since all nodes answer.
+        "subscribe lost --since 0",
+        "subscribe lost --since 2h",
+        "topic lost --rewind-subscriber s --since 0",
+    ):
+        assert "--since all" in shell(one.root, f"paxledger {refused}", REFUSED).stderr
     one.json("topic", "lost", "--rewind-subscriber", "s")
     assert lines(one, f"{read} lost --limit 2") == ["5", "6"]
+    one.json("publish", "lost", 7)
+    one.json("publish", "lost", 8)
+    one.json("publish", "lost", 9)
+    one.json("topic", "lost", "--rewind-subscriber", "s", "--since", "all")
+    for reader in ("lost --subscriber s", "lost --since all", "--prefix lo --since all"):
+        found = lines(one, f"paxledger subscribe {reader} --limit 3")
+        assert [line[-1] for line in found] == ["7", "8", "9"]
     assert one.json("request", "acked", "--reply-to", answered, code=REFUSED)["error"] == "pruned"
 
 
@@ -231,6 +247,7 @@ def test_after_a_restore_a_subscriber_is_told_and_a_request_still_gets_its_reply
     read = f"paxledger subscribe t --timeout {scaled(1)}s"
     shell(one.root, f"{read} --subscriber s", REFUSED)
     shell(one.root, f"{read} --since 0", REFUSED)
+    assert lines(one, f"{read} --since all --limit 3") == ["1", "2", "3"]
     one.json("topic", "t", "--rewind-subscriber", "s")
     assert lines(one, f"{read} --subscriber s --limit 3") == ["1", "2", "3"]
     waiting = start(one, "request", "r", "--reply-to", request)

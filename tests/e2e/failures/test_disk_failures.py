@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+import paxledger
 from cluster import COMMAND, Cluster, Node, strace, wait_log
 from cluster_fixtures import MakeCluster
 from load import Load, check_kept
@@ -196,6 +197,28 @@ def on_small_disk(make_cluster: MakeCluster, small_disk: SmallDisk) -> Iterator[
         yield cluster
     finally:
         assert small_disk.command(cluster, "down").returncode == 0
+
+
+@pytest.mark.long
+def test_status_and_prune_name_a_subscriber_on_a_full_disk(
+    on_small_disk: Cluster, small_disk: SmallDisk
+) -> None:
+    def run(command: str) -> subprocess.CompletedProcess[str]:
+        return small_disk.command(on_small_disk, *command.split())
+
+    with paxledger.Client(on_small_disk.endpoints) as db:
+        topic = db.topic("t")
+        topic.retain(count=1)
+        topic.add_subscriber("late")
+        topic.publish_many([b"1", b"2"])
+        small_disk.fill()
+        with pytest.raises(paxledger.Error):
+            for _ in range(1000):
+                topic.publish(os.urandom(500_000))
+    (late,) = json.loads(run("status -o json").stdout)["subscribers"]
+    assert (late["lag"], late["lag_exact"], late["pruning"]) == (1, False, "unknown")
+    plan = run("prune --before now --dry-run")
+    assert plan.returncode == 0 and "subscriber late of the topic t" in plan.stderr
 
 
 def test_up_restart_and_down_manage_a_node_on_a_full_disk(

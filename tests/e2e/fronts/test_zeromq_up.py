@@ -404,18 +404,19 @@ def test_status_and_metrics_warn_before_and_after_the_pruning_reaches_a_subscrib
 
 
 @pytest.mark.long
-def test_a_place_that_only_resend_holds_back_needs_attention_once_its_reader_has_gone(make_bus):
-    bus = make_bus({"topic": "scans", "subscriber": "archive", "resend": 100}, history="1s")
+def test_status_after_a_prune_says_what_a_reader_would_get(make_bus):
+    bus = make_bus({"topic": "scans"})
     bus.cluster.json("up")
-    with zmq.Context() as context, context.socket(zmq.SUB) as reader:
-        reader.subscribe("")
-        reader.connect(bus.addresses[0])
-        bus.cluster.json("topic", "scans", "--keep", 1)
-        for _ in range(5):
-            publish(bus.addresses[0], b"hello")
-        assert reader.poll(60_000)
-        wait_until("the front reports it", lambda: bus.front()["entries"][0]["caught_up"])
-        wait_until("it is old", lambda: bus.status()["subscribers"][0]["pruning"] == "near")
-        assert bus.status()["attention"] == []
-        assert 'subscriber="archive"} 1' in fetch(bus.http, "/metrics")[1].split("caught_up{")[1]
-    bus.await_problem("subscriber_near_pruning")
+    with paxledger.Client(bus.cluster.config) as db:
+        topic = db.topic("t", codec="json")
+        topic.retain(count=1)
+        topic.add_subscriber("before")
+        topic.publish_many([1, 2])
+        bus.cluster.json("prune", "--before", "now", "--yes")
+        topic.add_subscriber("after", new=True)
+        for number in range(3, 30):
+            topic.publish(number)
+        (problem,) = bus.status()["attention"]
+        assert "subscriber before" in problem["text"] and "may miss" in problem["text"]
+        with pytest.raises(paxledger.Pruned), topic.subscribe(subscriber="before") as reader:
+            reader.next(60)

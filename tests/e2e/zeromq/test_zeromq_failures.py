@@ -190,16 +190,16 @@ def test_after_a_prune_a_subscriber_counts_the_gap_and_continues(own_bus, make_c
     cluster.stop()
     cluster.start()  # The node forgets the recent changes that it has in memory.
     pusher.send(b"5000")
-    check_gap(own_bus, front)
+    check_gap(own_bus, front, "after a prune")
 
 
-def check_gap(bus, front):
+def check_gap(bus, front, cause):
     subscriber = bus.subscribe(front)
     first = int(subscriber.recv())
     assert 0 < first <= 4001  # The topic has kept 1,000.
     assert receive(subscriber, 5000 - first) == numbered(5000 - first, start=first + 1)
     front.wait_entry("the gap is counted", lambda entry: entry["gaps"] == 1)
-    assert "the history no longer has" in front.log_text()
+    assert "may have missed" in front.log_text() and cause in front.log_text()
 
 
 def test_after_a_restore_a_subscriber_counts_the_gap_and_continues(own_bus, make_cluster):
@@ -215,7 +215,44 @@ def test_after_a_restore_a_subscriber_counts_the_gap_and_continues(own_bus, make
 
     front = own_bus.front(*front.entries, cluster=cluster).start()
     own_bus.connect(zmq.PUSH, front.address).send(b"5000")
-    check_gap(own_bus, front)
+    check_gap(own_bus, front, "was restored")
+
+
+@pytest.mark.parametrize("cause", ["prune", "restore"])
+def test_messages_that_only_resend_would_repeat_are_no_gap(own_bus, make_cluster, cause):
+    cluster = make_cluster(1, settings=SETTINGS).start()
+    entries = [{"topic": "t", "subscriber": "archive", "resend": 1000}]
+    front = own_bus.front(*entries, cluster=cluster).start()
+    reader = own_bus.subscribe(front)
+    send_all(own_bus.connect(zmq.PUSH, front.address), numbered(2000))
+    receive(reader, 2000)
+    wait_until("all is confirmed", lambda: cluster.json("topic", "t")["subscribers"][0]["lag"] == 0)
+    reader.close()
+    front.stop()
+    if cause == "prune":
+        assert "subscriber" not in cluster.command("prune", "--before", "now", "--yes").stderr
+        cluster.stop()
+        cluster.start()
+    else:
+        cluster.json("backup", cluster.root / "saved.backup")
+        cluster.stop()
+        shutil.rmtree(cluster.node(1).directory)
+        cluster.json("restore", cluster.root / "saved.backup")
+
+    entries += [{"topic": "t", "since": "all"}, {"topic": "t", "subscriber": "new", "since": "2h"}]
+    front = own_bus.front(*entries, cluster=cluster).start()
+    readers = [own_bus.subscribe(front, index) for index in range(3)]
+    for each in readers:
+        assert receive(each, 1000) == numbered(1000, start=1000)
+    own_bus.connect(zmq.PUSH, front.address).send(b"next")
+    assert [each.recv() for each in readers] == [b"next"] * 3
+    assert [entry["gaps"] for entry in front.status()["entries"]] == [0, 0, 0]
+    assert ("was restored" if cause == "restore" else "`resend` repeats") in front.log_text()
+
+    def states():
+        return {each["pruning"] for each in cluster.json("topic", "t")["subscribers"]}
+
+    wait_until("both are safe", lambda: states() == {"safe"})
 
 
 def test_a_running_front_continues_with_a_cluster_that_was_wiped(own_bus, make_cluster):

@@ -258,6 +258,8 @@ def test_a_subscriber_that_the_pruning_has_overtaken_says_so(make_cluster):
         first, *_ = [topic.publish(each) for each in range(3)]
         height = node.status()["height"]
         write_until(db, "blocks are pruned", lambda: node.status()["first_block"] > height)
+        assert topic.subscribers()["s"].pruning == "near", "the node's memory still has them"
+        assert values(topic.subscribe(since=first), 1) == [1]
         cluster.stop()
         cluster.start()
         assert topic.subscribers()["s"].pruning == "overtaken"
@@ -266,6 +268,14 @@ def test_a_subscriber_that_the_pruning_has_overtaken_says_so(make_cluster):
                 reader.topic("t").subscribe(**options).next(SOON)
         topic.rewind_subscriber("s")
         assert values(topic.subscribe(subscriber="s"), 1) == [2]
+        with (
+            paxledger.Client(cluster.config, timeout=3600) as patient,
+            pytest.raises(paxledger.Pruned, match='since="all"'),
+        ):
+            patient.topic("t").subscribe(since=0).next(SOON)
+        assert values(topic.subscribe(since="all"), 1) == [2]
+        topic.add_subscriber("other", since="all")
+        assert values(topic.subscribe(subscriber="other"), 1) == [2]
 
 
 @pytest.mark.long

@@ -119,7 +119,7 @@ def test_the_programs_come_through_all_commands_of_the_guide(folder: Folder) -> 
             printed = folder.run(line)
             if "request resize" in line:
                 assert printed == "BIRD.PNG\n"
-            if "--rewind-subscriber archive --since 0" in line:
+            if "--rewind-subscriber archive --since all" in line:
                 wait_for_output(output, scans("one", "four", "five", "six") * 2)
 
         folder.run("python3 sender.py last")

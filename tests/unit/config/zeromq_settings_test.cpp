@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "network/config/settings.hpp"
+#include "network/config/zeromq_since.hpp"
 
 namespace paxledger::config {
 namespace {
@@ -21,7 +22,7 @@ constexpr const char* kAllKindsOfEntries =
     "  - {topic: scans, bind: tcp://localhost:5577, since: 10m}\n"
     "  - {topic: scans, bind: ipc://run/../bus, subscriber: archive, resend: 1_000}\n"
     "  - {topic: 'größe: \"x\"', bind: 'tcp://*:5560', group: workers, insecure: true}\n"
-    "  - {topic: blocks, connect: 'tcp://[::1]:28332'}\n"
+    "  - {topic: blocks, connect: 'tcp://[::1]:28332', since: all}\n"
     "zeromq_http: http://localhost:7190\n";
 
 TEST(ZeromqSettings, EachAddressHasOneSpelling) {
@@ -37,7 +38,7 @@ TEST(ZeromqSettings, EachAddressHasOneSpelling) {
        .address = {{"0.0.0.0", 5560}},
        .group = "workers",
        .insecure = true},
-      {.topic = "blocks", .address = {{"::1", 28332}}, .connects = true}};
+      {.topic = "blocks", .address = {{"::1", 28332}}, .connects = true, .since = kZeromqSinceAll}};
   EXPECT_TRUE(read->zeromq.entries == expected);
   EXPECT_EQ(read->zeromq.http, (Address{"127.0.0.1", 7190}));
 }

@@ -96,15 +96,17 @@ TEST_F(BusHealthTest, OnlyALargeTopicIsBlamedForFullData) {
             "group idle, on which nobody works");
 }
 
-TEST_F(BusHealthTest, AnOldPlaceIsNoProblemWhileOnlyResendHoldsItBack) {
-  report_.subscribers = {
-      {.topic = "scans", .name = "s", .pruning = client::SubscriberStatus::Pruning::overtaken}};
-  entry().subscriber = "s";
-  entry().resend = 1000;
+TEST_F(BusHealthTest, APlaceBeforeARestoreIsNoProblemIfAFrontContinuesWithoutALoss) {
+  report_.subscribers = {{.topic = "scans",
+                          .name = "s",
+                          .pruning = client::SubscriberStatus::Pruning::overtaken,
+                          .is_before_restore = true}};
   EXPECT_EQ(kinds(), "subscriber_overtaken");
-  entry().is_caught_up = true;
+  entry().subscriber = "s";
   EXPECT_EQ(kinds(), "");
   EXPECT_EQ(health().upkeep.lines.size(), 1U);
+  report_.subscribers.front().is_lag_exact = false;
+  EXPECT_EQ(kinds(), "subscriber_overtaken");
 }
 
 TEST_F(BusHealthTest, ManySubscribersKeepTheVerdictShortAndOnOneLine) {
@@ -116,8 +118,8 @@ TEST_F(BusHealthTest, ManySubscribersKeepTheVerdictShortAndOnOneLine) {
   EXPECT_EQ(health().attention.size(), 3U);
   EXPECT_THAT(
       health().advice,
-      testing::EndsWith("; subscriber a\\x0a2 of topic t: the pruning is about to reach its "
-                        "place (and 47 more like it)."));
+      testing::EndsWith("; subscriber a\\x0a2 of topic t: its next message is in the oldest "
+                        "quarter of the history, which is pruned first (and 47 more like it)."));
 }
 
 TEST_F(BusHealthTest, AFrontThatHoldsMessagesIsOneProblemOnALineOfItsOwn) {

@@ -9,6 +9,7 @@
 #include "client/coordination/subscription.hpp"
 #include "tools/cli/coordination/frame_options.hpp"
 #include "tools/cli/coordination/topic_arguments.hpp"
+#include "tools/cli/coordination/topic_subscribers.hpp"
 #include "tools/cli/coordination/waiting.hpp"
 #include "tools/cli/history/past_options.hpp"
 
@@ -159,7 +160,7 @@ Result<void> read_without_group(const CommonOptions& options, const SubscribeArg
                                   .subscriber = arguments.subscriber,
                                   .ttl_ms = arguments.member.ttl_ms};
   if (arguments.since || arguments.member.skips_old) {
-    ASSIGN_OR_RETURN(since, moment_of("--since", arguments.since));
+    ASSIGN_OR_RETURN(since, reader_start_of(arguments.since));
     query.since = since;
   }
   ASSIGN_OR_RETURN(subscription, client::Subscription::open(client, std::move(query)));
@@ -207,7 +208,7 @@ void add_subscribe_command(CommandLine& line) {
     return std::string();
   });
   add_moment(command, "--since", reader->since,
-             "Begin after this moment, also with messages that are no longer kept")
+             "Begin after this moment, also beyond the retention; `all` for all that is left")
       .excludes({"--group", "--new"});
   command
       .option("--subscriber", reader->subscriber,

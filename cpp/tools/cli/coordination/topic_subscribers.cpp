@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include "base/try.hpp"
+#include "client/coordination/all_messages.hpp"
+#include "client/keys/diff.hpp"
 #include "core/recipes/recipe.hpp"
 #include "tools/cli/history/past_options.hpp"
 
@@ -14,7 +16,7 @@ Result<client::SubscriberStart> subscriber_start(const SubscriberEdit& edit,
                                                  bool skips_old) {
   if (first.value_or(0) > 0) return client::SubscriberStart(kv::Moment{Revision(*first - 1), {}});
   if (!edit.since && !skips_old) return client::SubscriberStart();
-  ASSIGN_OR_RETURN(since, moment_of("--since", edit.since));
+  ASSIGN_OR_RETURN(since, reader_start_of(edit.since));
   return client::SubscriberStart(since);
 }
 
@@ -27,6 +29,11 @@ std::string reader_cell(const client::SubscriberStatus& subscriber) {
 
 }  // namespace
 
+Result<kv::Moment> reader_start_of(const std::optional<std::string>& since) {
+  if (since == client::kSinceAllText) return client::kSinceAll;
+  return moment_of("--since", since);
+}
+
 void add_subscriber_options(Command& command, SubscriberEdit& edit, arguments::Words& earlier) {
   const auto add = [&](const char* name, std::optional<std::string>& target, const char* help) {
     command.option(name, target, help).shown_as("NAME").needs("topic").excluded = earlier;
@@ -37,7 +44,8 @@ void add_subscriber_options(Command& command, SubscriberEdit& edit, arguments::W
   add("--delete-subscriber", edit.deleted, "Delete a named subscriber");
   add("--rewind-subscriber", edit.rewound,
       "Move a subscriber to the kept messages, or as --message, --since or --new says");
-  add_moment(command, "--since", edit.since, "The subscriber gets the messages after this moment");
+  add_moment(command, "--since", edit.since,
+             "The subscriber gets the messages after this moment, or `all` that are left");
 }
 
 client::Outcome edit_subscriber(client::Client& client, const std::string& topic,
@@ -106,6 +114,37 @@ std::string subscribers_text(const Subscribers& subscribers, bool names_topic) {
     for (auto& row : rows) row.erase(row.begin());
   }
   return "\n" + format_table(rows);
+}
+
+void warn_of_passed_subscribers(client::Client& client, const kv::Moment& before) {
+  using Pruning = client::SubscriberStatus::Pruning;
+  constexpr std::size_t kNamesMax = 20;
+  // A prune must not wait long for this, since it may have to free a full disk.
+  const client::CallOptions call{.deadline = std::chrono::seconds(2)};
+  client::SubscriberQuery query{.planned_prune = before.revision.value_or(Revision(UINT64_MAX))};
+  if (before.time) {
+    const auto revision = client::await<Result<Revision>>(
+        [&](const auto& done) { client::find_revision(client, before, call, done); });
+    if (revision) query.planned_prune = *revision;
+  }
+  auto all = client::await<Result<Subscribers>>(
+      [&](const auto& done) { client::list_subscribers(client, query, call, done); });
+  if (!all) {
+    if (client::is_too_old(all.error())) return;
+    return say("warning: could not check whether named subscribers would miss messages: " +
+               all.error().message);
+  }
+  std::erase_if(*all, [](const client::SubscriberStatus& each) {
+    return each.pruning == Pruning::safe || each.is_lag_exact;
+  });
+  for (std::size_t i = 0; i < std::min(all->size(), kNamesMax); ++i) {
+    say(
+        fmt::format("warning: the subscriber {} of the topic {} is behind, and may miss messages "
+                    "that the topic no longer keeps",
+                    escape((*all)[i].name), escape((*all)[i].topic)));
+  }
+  if (all->size() > kNamesMax)
+    say(fmt::format("warning: so may {} more subscribers", all->size() - kNamesMax));
 }
 
 std::string seconds_cell(std::uint64_t seconds) {

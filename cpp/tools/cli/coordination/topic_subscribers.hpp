@@ -8,6 +8,9 @@ namespace paxledger::cli {
 
 using Subscribers = std::vector<client::SubscriberStatus>;
 
+// Reads the --since of a reader: a moment, or "all". Without a text, it is now.
+[[nodiscard]] Result<kv::Moment> reader_start_of(const std::optional<std::string>& since);
+
 struct SubscriberEdit {
   std::optional<std::string> added;
   std::optional<std::string> deleted;
@@ -30,6 +33,10 @@ void add_subscriber_options(Command& command, SubscriberEdit& edit, arguments::W
 [[nodiscard]] Json subscribers_json(const Subscribers& subscribers, const std::string& topic);
 // Returns a newline and a table, or nothing without subscribers.
 [[nodiscard]] std::string subscribers_text(const Subscribers& subscribers, bool names_topic);
+
+// Warns of each subscriber that may miss messages after a prune of the history before this moment.
+// If it cannot find out, it says that.
+void warn_of_passed_subscribers(client::Client& client, const kv::Moment& before);
 
 // Returns "90s", "15m" or "3h".
 [[nodiscard]] std::string seconds_cell(std::uint64_t seconds);

@@ -91,7 +91,7 @@ void add_entry_options(Command& command, config::ZeromqEntryText& entry) {
   add("--connect", entry.connect, "Connect to a program that binds").shown_as("ADDRESS");
   add("--group", entry.group, "PULL and REP sockets share the messages as this group");
   add("--subscriber", entry.subscriber, "A SUB socket continues at this name's stored place");
-  add("--since", entry.since, "A SUB socket without a place begins so far back, such as 10m")
+  add("--since", entry.since, "A SUB socket without a place begins so far back: 10m, or all")
       .shown_as("DURATION");
   add("--resend", entry.resend, "After a reader has gone, send so many of its messages again")
       .shown_as("COUNT");

@@ -17,6 +17,7 @@
 #include "core/kv/commands/prune.hpp"
 #include "network/config/moments.hpp"
 #include "tools/cli/cluster/status_command.hpp"
+#include "tools/cli/coordination/topic_subscribers.hpp"
 #include "tools/cli/history/block_search.hpp"
 #include "tools/cli/history/longest_chain.hpp"
 #include "tools/cli/history/mirror_notes.hpp"
@@ -315,6 +316,7 @@ Result<ExitCode> prune(const CommonOptions& options, const PruneArguments& argum
                     moment.revision ? fmt::format("revision {} or ", moment.revision->value()) : "",
                     moment_text({{}, horizon.end}, {})));
   }
+  warn_of_passed_subscribers(*connection.client, moment);
   if (arguments.dry_run) {
     return print(options, {{"ok", true}, {"first_block", horizon.first.value()}}, summary);
   }

@@ -133,9 +133,9 @@ class BusAssessment {
       }
     }
     if (entry.gaps == 0) return;
-    const std::string text =
-        fmt::format("{}: {} gap{}, where a reader missed messages that the history no longer had",
-                    name, entry.gaps, entry.gaps == 1 ? "" : "s");
+    const std::string text = fmt::format(
+        "{}: {} gap{}, where a reader may have missed messages after a prune or a restore", name,
+        entry.gaps, entry.gaps == 1 ? "" : "s");
     if (is_recent(entry.gap_age_s)) {
       add("zeromq_gap", text);
     } else {
@@ -147,17 +147,33 @@ class BusAssessment {
     using Pruning = client::SubscriberStatus::Pruning;
     const std::string name = fmt::format("subscriber {} of topic {}", as_typed(subscriber.name),
                                          as_typed(subscriber.topic));
-    if (subscriber.pruning != Pruning::safe && report_.is_behind_only_for_resend(subscriber)) {
-      note("zeromq", name +
-                         ": its reader has had all messages, but the pruning reaches those that "
-                         "`resend` would repeat");
+    if (subscriber.is_before_restore) {
+      check_restored(name, subscriber);
     } else if (subscriber.pruning == Pruning::overtaken) {
-      add("subscriber_overtaken", name + ": the pruning has passed its place");
+      add("subscriber_overtaken",
+          name + ": the pruning has passed its place, so it may miss messages");
+    } else if (subscriber.is_only_in_memory) {
+      add("subscriber_near_pruning",
+          name +
+              ": the pruning has passed its place, and only the nodes' memory still has its "
+              "next messages, so start its reader now");
     } else if (subscriber.pruning == Pruning::near) {
       const auto& age = subscriber.age_s;
       add("subscriber_near_pruning",
-          fmt::format("{}: the pruning is about to reach its place{}", name,
-                      age ? ", which is " + span_text(*age) + " old" : ""));
+          fmt::format("{}: its next message{} is in the oldest quarter of the history, which is "
+                      "pruned first",
+                      name, age ? ", " + span_text(*age) + " old," : ""));
+    }
+  }
+
+  void check_restored(const std::string& name, const client::SubscriberStatus& subscriber) {
+    const std::string text = name + ": its place is from before a restore";
+    if (!subscriber.is_lag_exact) {
+      add("subscriber_overtaken", text + ", so it may miss messages");
+    } else if (report_.has_entry_for(subscriber)) {
+      note("zeromq", text + ", and it will get all later messages that the backup had");
+    } else {
+      add("subscriber_overtaken", text + ", so a client must rewind it");
     }
   }
 

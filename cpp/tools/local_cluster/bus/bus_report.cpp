@@ -97,10 +97,9 @@ const kv::GroupStatus* BusReport::group_of(const FrontReport::Entry& entry) cons
   return nullptr;
 }
 
-bool BusReport::is_behind_only_for_resend(const client::SubscriberStatus& subscriber) const {
+bool BusReport::has_entry_for(const client::SubscriberStatus& subscriber) const {
   const auto serves_it = [&subscriber](const FrontReport::Entry& entry) {
-    return entry.resend > 0 && entry.is_caught_up && entry.topic == subscriber.topic &&
-           entry.subscriber == subscriber.name;
+    return entry.topic == subscriber.topic && entry.subscriber == subscriber.name;
   };
   return std::ranges::any_of(fronts, [&serves_it](const FrontReport& front) {
     return front.state == FrontReport::State::running &&

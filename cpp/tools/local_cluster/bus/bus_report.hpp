@@ -28,8 +28,8 @@ struct BusReport {
 
   // Returns the group of an entry, or null if it has none, or that is unknown.
   [[nodiscard]] const kv::GroupStatus* group_of(const FrontReport::Entry& entry) const;
-  // Whether a front has delivered all to its reader, and keeps the place back on purpose.
-  [[nodiscard]] bool is_behind_only_for_resend(const client::SubscriberStatus& subscriber) const;
+  // Whether a running front serves this subscriber.
+  [[nodiscard]] bool has_entry_for(const client::SubscriberStatus& subscriber) const;
 };
 
 // Asks the front of this machine, or the one at the `zeromq_http` of a user's credentials.

@@ -42,13 +42,13 @@ std::string entry_state_text(const BusReport& report, const FrontReport& front,
   return text;
 }
 
-std::string subscriber_state_text(const BusReport& report,
-                                  const client::SubscriberStatus& subscriber) {
+std::string subscriber_state_text(const client::SubscriberStatus& subscriber) {
   using Pruning = client::SubscriberStatus::Pruning;
   std::string text =
       subscriber.holder.empty() ? "away" : "read by " + config::as_typed(subscriber.holder);
   if (subscriber.waiting > 0) text += fmt::format(", {} waiting", subscriber.waiting);
-  if (report.is_behind_only_for_resend(subscriber)) return text + ", behind only for resend";
+  if (subscriber.is_before_restore) return text + ", from before a restore";
+  if (subscriber.pruning == Pruning::unknown) text += ", pruning NOT checked";
   if (subscriber.pruning == Pruning::near) text += ", NEAR the pruning";
   if (subscriber.pruning == Pruning::overtaken) text += ", OVERTAKEN by the pruning";
   return text;
@@ -142,8 +142,7 @@ Health::Table subscriber_table(const BusReport& report) {
   for (const client::SubscriberStatus& each : report.subscribers) {
     table.push_back({config::as_typed(each.name), config::as_typed(each.topic),
                      fmt::format("{}{}", each.lag, each.is_lag_exact ? "" : "+"),
-                     each.age_s ? span_text(*each.age_s) : "-",
-                     subscriber_state_text(report, each)});
+                     each.age_s ? span_text(*each.age_s) : "-", subscriber_state_text(each)});
   }
   return table.size() > 1 ? table : Health::Table();
 }

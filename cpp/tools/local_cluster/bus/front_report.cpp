@@ -66,7 +66,6 @@ FrontReport::Entry parse_front_entry(const FrontFields& fields) {
                            .group = fields.text("group"),
                            .subscriber = fields.text("subscriber"),
                            .resend = fields.count("resend"),
-                           .is_caught_up = fields.flag("caught_up"),
                            .state = fields.text("state"),
                            .connections = fields.counts("connections"),
                            .waiting_readers = fields.count("waiting_readers"),

@@ -36,7 +36,6 @@ struct FrontReport {
     std::string group;
     std::string subscriber;
     std::uint64_t resend = 0;
-    bool is_caught_up = false;  // The subscriber's reader has had all messages.
     std::string state;
     Counts connections;
     std::uint64_t waiting_readers = 0;

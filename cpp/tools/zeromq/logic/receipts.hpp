@@ -45,6 +45,7 @@ class Receipts {
     const std::uint64_t settled = confirmed_ - std::min(confirmed_, held_back_);
     return settled - std::exchange(settled_, settled);
   }
+  [[nodiscard]] bool holds_back() const { return held_back_ > 0; }
   [[nodiscard]] std::uint64_t unconfirmed() const { return sent_ - confirmed_; }
 
  private:

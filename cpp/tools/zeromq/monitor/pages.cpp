@@ -257,7 +257,7 @@ std::string subscriber_metrics(const std::vector<client::SubscriberStatus>& all)
         [](const Status& each) {
           return (each.holder.empty() ? 0 : 1) + static_cast<double>(each.waiting);
         });
-  gauge("subscriber_pruning", "1 if the pruning is about to reach its place, and 2 if it has.",
+  gauge("subscriber_pruning", "1 if the pruning is near its place, 2 if past it, and 3 if unknown.",
         [](const Status& each) { return static_cast<double>(each.pruning); });
   return text;
 }

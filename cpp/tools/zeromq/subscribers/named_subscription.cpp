@@ -21,10 +21,13 @@ void NamedSubscription::on_subscribe() {
 void NamedSubscription::open() {
   const config::ZeromqEntry& entry = parts_.entry;
   waiting_since_ = parts_.services.loop.now();
+  const client::SubscriberStart start = is_since_pruned_ ? client::kSinceAll : since_of(entry);
   subscriber_ = client::Subscriber::open(parts_.services.client, entry.topic, entry.subscriber,
-                                         {.ttl_ms = kLeaseTtlMs, .start = since_of(entry)});
+                                         {.ttl_ms = kLeaseTtlMs, .start = start});
   subscriber_->start(callbacks_.posted([this](const client::Outcome& outcome) {
     if (client::is_retryable(outcome.code)) return subscriber_.reset();  // tick() tries again.
+    if (outcome.code == ErrorCode::pruned && !std::exchange(is_since_pruned_, true))
+      return subscriber_.reset();
     follow_position();
   }));
 }
@@ -41,25 +44,27 @@ void NamedSubscription::follow_position() {
 
 void NamedSubscription::begin_round(const client::StoredPlace& place) {
   place_ = place.after;
-  last_message_ = {};
+  last_message_ = gap_through_ = {};
   unsettled_before_ += unsettled_.size();
   unsettled_.clear();
   own_feed_.reset();
-  if (place.after < place.kept_through)
-    own_feed_.emplace(parts_.services, parts_.entry.topic, 0, place.kept_through);
+  own_through_ = std::max(place.kept_through, place.received);
+  if (place.after < own_through_)
+    own_feed_.emplace(parts_.services, parts_.entry.topic, 0, place.kept_through, place.received);
 }
 
 SharedFeed* NamedSubscription::source() {
   is_running_ = has_prefixes() && (is_running_ || has_all_prefixes());
   if (!is_running_ || !position_.is_held || is_draining_) return nullptr;
   if (receipts_.unconfirmed() >= kUnconfirmedMax) return nullptr;
-  if (*place_ >= position_.place.kept_through) own_feed_.reset();
+  if (*place_ >= own_through_) own_feed_.reset();
   return own_feed_ ? &*own_feed_ : &parts_.feed;
 }
 
 void NamedSubscription::on_sent(const Page& page, const std::vector<Revision>& numbers) {
   unsettled_.insert(unsettled_.end(), numbers.begin(), numbers.end());
-  last_message_ = std::max(last_message_, page.last_number());
+  // The end of a gap is stored as soon as a message is, so that `status` sees it passed.
+  last_message_ = std::max({last_message_, page.last_number(), gap_through_});
   receipts_.note_sent(numbers.size());
   const std::string context = receipts_.take_ping();
   if (!context.empty() && parts_.connection.peer().has_commands)
@@ -94,6 +99,13 @@ void NamedSubscription::settle() {
   const Revision done = unsettled_.empty() ? *place_ : Revision(unsettled_.front().value() - 1);
   subscriber_->advance(position_.round, std::min(done, last_message_));
   subscriber_->pass(position_.round, done);
+  if (!receipts_.holds_back()) return;
+
+  // The messages without a receipt are the last ones that it has sent.
+  const std::size_t open = std::min<std::size_t>(receipts_.unconfirmed(), unsettled_.size());
+  const Revision received =
+      open == 0 ? *place_ : Revision(unsettled_[unsettled_.size() - open].value() - 1);
+  subscriber_->note_received(position_.round, received, last_message_);
 }
 
 void NamedSubscription::tick(Instant /*now*/) {

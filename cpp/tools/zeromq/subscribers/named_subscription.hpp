@@ -38,7 +38,8 @@ class NamedSubscription final : public Subscription {
 
   std::shared_ptr<client::Subscriber> subscriber_;  // null until a prefix, and after an outage
   client::Subscriber::Position position_;
-  // The messages up to `position_.place.kept_through` differ from those that others read.
+  // Up to this place, its messages and gaps differ from those that others read.
+  Revision own_through_;
   std::optional<SharedFeed> own_feed_;
 
   Receipts receipts_;
@@ -46,6 +47,7 @@ class NamedSubscription final : public Subscription {
   std::size_t unsettled_before_ = 0;  // messages of earlier rounds, which come before those
   Revision last_message_;             // the last one of this round that it has sent or skipped
   Instant waiting_since_;             // for the lock
+  bool is_since_pruned_ = false;      // The history is shorter than the entry's `since`.
   bool has_subscribed_ = false;
   bool is_running_ = false;
   bool is_draining_ = false;

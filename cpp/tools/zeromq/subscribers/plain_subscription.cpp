@@ -13,6 +13,10 @@ constexpr Duration kFreshAnswerTimeMax = std::chrono::milliseconds(500);
 void PlainSubscription::on_subscribe() {
   if (start_) return;
   start_ = since_of(parts_.entry).value_or(kv::Moment());
+  if (start_ == client::kSinceAll) {
+    place_ = Revision(0);  // The feed skips from there to what is left.
+    return;
+  }
   asked_at_ = parts_.services.loop.now();
   known_when_asked_ = parts_.services.timeline.newest();
   find_start();

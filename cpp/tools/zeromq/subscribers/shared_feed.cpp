@@ -16,10 +16,11 @@ constexpr Duration kUnusedCacheTimeMax = std::chrono::seconds(30);
 }  // namespace
 
 SharedFeed::SharedFeed(Services& services, std::string topic, std::size_t cache_bytes,
-                       Revision kept_through)
+                       Revision kept_through, Revision received)
     : services_(services),
       topic_(std::move(topic)),
       kept_through_(kept_through),
+      received_(received),
       cache_(cache_bytes) {}
 
 SharedFeed::~SharedFeed() {
@@ -90,7 +91,8 @@ void SharedFeed::admit_queued() {
       const client::FeedQuery query{.topic = topic_,
                                     .since = {.revision = place},
                                     .kept_through = kept_through_,
-                                    .skips_gaps = true};
+                                    .skips_gaps = true,
+                                    .received = received_};
       const auto feed = std::make_shared<client::Feed>(services_.client, query);
       feed->start(client::ignore_outcome);  // take() repeats its error.
       cursors_.emplace(place, Cursor{feed});

@@ -22,9 +22,9 @@ namespace paxledger::zeromq {
 
 class SharedFeed {
  public:
-  // `kept_through` is that of a client::FeedQuery.
+  // `kept_through` and `received` are those of a client::FeedQuery.
   SharedFeed(Services& services, std::string topic, std::size_t cache_bytes,
-             Revision kept_through = {});
+             Revision kept_through = {}, Revision received = {});
   ~SharedFeed();
 
   // Returns the page that continues at this place. If that is null, it calls `waiter` when it is
@@ -56,6 +56,7 @@ class SharedFeed {
   Services& services_;
   const std::string topic_;
   const Revision kept_through_;
+  const Revision received_;
   Callbacks callbacks_{services_.loop};
 
   PageCache cache_;

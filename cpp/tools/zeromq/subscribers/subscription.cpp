@@ -1,5 +1,7 @@
 #include "tools/zeromq/subscribers/subscription.hpp"
 
+#include "network/config/zeromq_since.hpp"
+
 namespace paxledger::zeromq {
 namespace {
 
@@ -33,13 +35,37 @@ void Subscription::on_output_empty() {
   if (*page) send(**page);
 }
 
-void Subscription::send(const Page& page) {
-  if (page.gap && *place_ < page.gap->through) {
-    ++parts_.tally.counters.gaps;
-    parts_.tally.warn("gap", "a subscriber skips what the history no longer has, from revision " +
-                                 std::to_string(std::max(*place_, page.gap->after).value() + 1) +
-                                 " to " + std::to_string(page.gap->through.value()));
+void Subscription::report_gap(const client::FeedGap& gap) {
+  // Each feed that begins before the end of a gap reports it.
+  if (*place_ >= gap.through || std::exchange(gap_through_, gap.through) == gap.through) return;
+  const bool is_named = !parts_.entry.subscriber.empty();
+  const bool wants_the_rest =
+      !is_named && parts_.entry.since == config::kZeromqSinceAll && *place_ == Revision(0);
+  if (wants_the_rest) return;
+
+  if (gap.lacks_only_repeats) {
+    return parts_.tally.warn("resend",
+                             "`resend` repeats only the messages that are left. The subscriber's "
+                             "socket has had the others, but its program may not have read them");
   }
+  // Only a stored place is from the time of the backup.
+  if (gap.has_all_of_backup && is_named) {
+    return parts_.tally.warn("restore",
+                             "the cluster was restored. The subscriber misses nothing that the "
+                             "backup had, but what was published after the backup is gone");
+  }
+  ++parts_.tally.counters.gaps;
+  const std::string after = std::to_string(std::max(*place_, gap.after).value());
+  const std::string cause = gap.is_restore
+                                ? ": the cluster was restored, and the history no longer has them"
+                                : " and up to " + std::to_string(gap.through.value()) +
+                                      ": after a prune, the history no longer has them";
+  parts_.tally.warn("gap", "a subscriber may have missed messages after revision " + after + cause +
+                               ". It continues with those that are left");
+}
+
+void Subscription::send(const Page& page) {
+  if (page.gap) report_gap(*page.gap);
   Page::Selection selection = page.select(*place_, prefixes_);
   place_ = page.through;
   if (page.last_number() != Revision()) sent_at_ = parts_.services.loop.now();

@@ -46,8 +46,10 @@ class Subscription : public Role {
   const Parts parts_;
   Callbacks callbacks_{parts_.services.loop};
   std::optional<Revision> place_;
+  Revision gap_through_;  // where the last gap that it has met ends
 
  private:
+  void report_gap(const client::FeedGap& gap);
   void send(const Page& page);
 
   PrefixSet prefixes_;

@@ -377,8 +377,8 @@ groups:
         expr: increase(paxledger_zeromq_gaps_total[1h]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "A reader at {{ $labels.entry }} has missed messages of the topic {{ $labels.topic }}"
-          description: The history no longer had them. The front's log has the range. Keep a longer history.
+          summary: "A reader at {{ $labels.entry }} may have missed messages of the topic {{ $labels.topic }}"
+          description: A prune or a restore had removed them. The front's log says which. Keep a longer history.
 
       - alert: PaxledgerZeromqLag
         expr: paxledger_zeromq_lag_seconds > 60

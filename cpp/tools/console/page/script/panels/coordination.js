@@ -6,7 +6,7 @@ import {format, formatSpan} from "../words.js";
 const OVERVIEW_MS = 1000;    // how often the open sheet asks: a renewal changes no key, so no watch tells of it
 const COUNTDOWN_MS = 100;
 const ENTRY_COLUMNS = ["entry", "topic", "reader", "connections", "stored", "delivered", "lag", "pauses", "refused", "state"];
-const PRUNING_TEXTS = {safe: "", near: "is near", overtaken: "has passed"};
+const PRUNING_TEXTS = {safe: "", near: "is near", overtaken: "has passed", unknown: "is not known"};
 
 export class CoordinationPanel {
   #prefix = h("input", {placeholder: "prefix", "aria-label": "Prefix", spellcheck: "false", autocomplete: "off",
