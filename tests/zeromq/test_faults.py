@@ -6,8 +6,8 @@ import random
 
 import pytest
 
-from bus import Bus
-from faults import play_episode, play_long_outage
+from episodes import play_episode, play_long_outage
+from mixed_bus import Bus
 
 FIRST_SEED, _, LAST_SEED = os.environ.get("PAXLEDGER_ZEROMQ_SEEDS", "1").partition("..")
 FAULTS = int(os.environ.get("PAXLEDGER_ZEROMQ_FAULTS", "100"))

@@ -13,8 +13,8 @@ from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
 
 from accounting.record import Fault, Kind
-from bus import PATIENCE_S, Bus
 from cluster import Node, Server
+from mixed_bus import PATIENCE_S, Bus
 from peers import Peer
 from plain_client import OK
 from waiting import wait_until
