@@ -5,6 +5,7 @@
 #include "base/logging/log.hpp"
 #include "cmdline/terminal/cluster_options.hpp"
 #include "cmdline/terminal/end_signals.hpp"
+#include "network/config/quantities.hpp"
 #include "network/net/polling/descriptors.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/local_cluster/companions/zeromq_user.hpp"
@@ -82,6 +83,13 @@ Result<ExitCode> run_zeromq(const CommonOptions& options, const ZeromqArguments&
   return ExitCode::ok;
 }
 
+std::string problem_of_since(std::string_view text) {
+  if (text == "all") return {};
+  if (text.ends_with(" ago")) text.remove_suffix(4);
+  const Result<Duration> duration = config::parse_duration(text);
+  return duration ? std::string() : duration.error().message;
+}
+
 void add_entry_options(Command& command, config::ZeromqEntryText& entry) {
   command.option("topic", entry.topic, "Serve this topic, instead of the entries of cluster.yaml");
   const auto add = [&](std::string_view name, auto& value, std::string_view help) -> Option& {
@@ -92,7 +100,8 @@ void add_entry_options(Command& command, config::ZeromqEntryText& entry) {
   add("--group", entry.group, "PULL and REP sockets share the messages as this group");
   add("--subscriber", entry.subscriber, "A SUB socket continues at this name's stored place");
   add("--since", entry.since, "A SUB socket without a place begins so far back: 10m, or all")
-      .shown_as("DURATION");
+      .shown_as("DURATION")
+      .check(problem_of_since);
   add("--resend", entry.resend, "After a reader has gone, send so many of its messages again")
       .shown_as("COUNT");
   add("--insecure", entry.insecure, "Allow an address off loopback, which has no authentication");
