@@ -77,7 +77,7 @@ struct Options {
   std::string cluster_name;
   // The deadline of calls that name none.
   Duration deadline = std::chrono::seconds(5);
-  // A request without an answer for this time goes to the next node (dispatcher_resends.cpp).
+  // A request without an answer for this time goes to the next node (dispatch/resends.hpp).
   Duration attempt_timeout = std::chrono::milliseconds(500);
   // The session expires when the cluster has heard nothing of it for so long. Between
   // kv::kSessionMillisecondsMin and kv::kSessionMillisecondsMax.

@@ -77,11 +77,11 @@ struct WorkProfile {
   // These are shares of the turns of the operator (run/operator.hpp). If both are 0, there is none.
   std::uint64_t prunes_permille = 0;
   std::uint64_t audits_permille = 0;
-  bool full_queue = false;  // at the end (run/simulation_full_queue.cpp)
-  bool distance = false;    // at the end (run/simulation_distance.cpp)
+  bool full_queue = false;  // at the end (phases/full_queue.hpp)
+  bool distance = false;    // at the end (phases/distance.hpp)
   bool timed = false;       // further requests are timed while faults last (run/timed_requests.hpp)
-  bool lasting_faults = false;  // with `timed`, before the recovery (run/lasting_faults.hpp)
-  bool leader_trial = false;    // at the end (run/leader_trial.hpp)
+  bool lasting_faults = false;  // with `timed`, before the recovery (phases/lasting_faults.hpp)
+  bool leader_trial = false;    // at the end (phases/leader_trial.hpp)
 };
 
 // The programs that use the real client (sim/programs/programs.hpp).
