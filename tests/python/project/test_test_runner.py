@@ -60,6 +60,21 @@ def tree(tmp_path):
     return Tree(tmp_path)
 
 
+def test_the_help_lists_each_step_with_the_suite_that_runs_it(tree):
+    table = tree.run("--help")[1].partition("TITLE\n")[2]
+    rows = [line.split()[:2] for line in table.splitlines()]
+    functions = re.findall(r"(?m)^step_(\w+)\(\)", (ROOT / "scripts/test").read_text())
+    assert sorted(name for name, _ in rows) == sorted(functions)
+    assert {suite for _, suite in rows} == {"each", "default", "verify", "thorough", "none"}
+    for suite, arguments in ("default", []), ("verify", ["verify"]), ("thorough", ["thorough"]):
+        assert tree.run(*arguments)[2] == [name for name, its in rows if its in ("each", suite)]
+
+
+def test_an_unknown_step_is_refused_before_any_step_runs(tree):
+    assert tree.run("slow", "unit")[2] == ["slow", "unit"]
+    assert tree.run("unit", "units") == (2, "", [])
+
+
 def test_the_last_line_adds_up_all_runners(tree):
     code, output, _ = tree.run()
     assert code == 0
@@ -81,7 +96,7 @@ def test_a_failure_outside_of_any_test_ends_the_run_and_is_counted(tree):
 
 def test_the_long_tests_continue_after_a_failure_and_resume_at_the_same_commit(tree):
     code, output, everything = tree.run("thorough", broken="drill")
-    assert (code, everything[-1]) == (1, "deploy")
+    assert code == 1 and "deploy" in everything[everything.index("drill") :]
     assert re.search(r"(?m)^drill +failed ", output)
 
     code, output, ran = tree.run("thorough")
