@@ -47,7 +47,8 @@ Result<void> write_configuration(const config::Configuration& configuration,
   return net::replace_file(configuration.file, text);
 }
 
-// This file has the key during a join. By that key, a repeated join finds its earlier entry.
+// The file that holds the node's key during a join. A repeated join finds its earlier entry by
+// that key.
 std::filesystem::path joining_key_file(const config::Configuration& configuration) {
   return configuration.data_dir / "joining.key";
 }

@@ -13,7 +13,7 @@ namespace paxledger::admin {
 
 struct OwnAddress {
   std::string host;    // The other machines use this one.
-  std::string listen;  // This becomes `listen` in cluster.yaml, unless it is empty.
+  std::string listen;  // the value of `listen` in cluster.yaml; empty: leave it out
 };
 
 // Finds the address from the options --listen and --advertise. If both are empty, it is the address

@@ -63,7 +63,7 @@ Result<std::vector<Survivor>> find_survivors(const Connect& connect) {
   std::vector<Survivor> survivors;
   for (std::size_t i = 0; i < reports.size(); ++i) {
     const NodeId node = configuration.nodes[i].id;
-    const std::string& process = reports[i].process;  // It is empty on other machines.
+    const std::string& process = reports[i].process;  // empty for a node on another machine
     const bool answers = reports[i].is_reachable;
     if ((answers && process == "stopped") || cluster.is_foreign(node)) {
       return Error{ErrorCode::bad_request,

@@ -19,7 +19,7 @@ struct Survivor {
   NodeId node;
   bool is_here = false;
   bool runs = false;
-  // It votes, or may soon. For a node that does not run, its blocks decide this.
+  // The node votes, or may soon. For a node that does not run, its blocks decide.
   bool votes = false;
   bool repairs = false;
   bool disk_full = false;

@@ -54,7 +54,7 @@ void group_commands(Command& program) {
   program.group("Test and learn", {"fault", "trace", "bench", "sim", "explore", "notebooks"});
 }
 
-// These commands can run for long, so they choose their node as the clients of programs do.
+// Long-running commands, which choose their node as the clients of programs do.
 constexpr std::array<std::string_view, 9> kBalancingCommands = {
     "watch", "lock", "elect", "leader", "subscribe", "work", "publish", "import", "zeromq"};
 

@@ -1,5 +1,5 @@
 // The commands of `paxledger`. Each is a description (cmdline/arguments/command.hpp) and a
-// function, which stand in one file.
+// function, both in one file.
 #pragma once
 
 #include <functional>

@@ -19,7 +19,7 @@ namespace paxledger::console {
 // Decodes a hexadecimal field. A missing field is empty.
 [[nodiscard]] std::string bytes_of(const Json& command, const char* name);
 [[nodiscard]] std::uint64_t number_of(const Json& command, const char* name);
-// These two return nothing if the field is missing.
+// number_in() and revision_in() return nothing if the field is missing.
 [[nodiscard]] std::optional<std::uint64_t> number_in(const Json& command, const char* name);
 [[nodiscard]] std::optional<Revision> revision_in(const Json& command,
                                                   const char* name = "revision");

@@ -200,7 +200,7 @@ void Watcher::add_health() {
   local_cluster::Health health = local_cluster::assess(reports);
   if (is_watched_) bus_.refresh(health);
   local_cluster::assess_bus(bus_.report(), health);
-  // These kinds do not replace the page's own headline.
+  // The kinds of problems that do not replace the page's own headline.
   static constexpr auto kNotShown =
       std::to_array<std::string_view>({"down", "cut_off", "repairing", "non_voting", "behind",
                                        "unreachable", "unheard", "old_version"});

@@ -116,7 +116,7 @@ struct Stream {
 
 }  // namespace
 
-// Its callbacks run in the threads of connections.
+// The server's callbacks run in the threads of connections.
 class WebServer::Impl {
  public:
   Impl(Source& source, config::Address address, Rights rights, std::string token, bool is_published)

@@ -8,7 +8,7 @@ namespace paxledger::importer {
 
 struct ImportPlan {
   ImportFormat format;
-  std::string prefix;  // It is put before each key.
+  std::string prefix;  // prepended to each key
   bool stream = false;
 };
 

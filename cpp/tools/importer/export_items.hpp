@@ -42,7 +42,7 @@ class ExportItems {
   bool has_plain_value_ = false;
   bool has_encoded_value_ = false;
 
-  std::string_view exporter_;  // It is "etcd" or "consul" once an item has resembled theirs.
+  std::string_view exporter_;  // "etcd" or "consul", once an item has matched that format
   std::optional<Error> refusal_;
   Evidence keys_ = Evidence::none;
   Evidence values_ = Evidence::none;

@@ -33,7 +33,7 @@ struct ImportedKey {
 // Gets the keys in the order of the file. Its first error ends the reading.
 using KeySink = std::function<Result<void>(ImportedKey)>;
 
-// This module prints nothing. It passes its sentences to these functions.
+// Receives the warnings and the progress of an import. The importer itself prints nothing.
 struct Observer {
   std::function<void(const std::string&)> warn = [](const std::string&) {};
   std::function<void(const std::string&)> progress = [](const std::string&) {};

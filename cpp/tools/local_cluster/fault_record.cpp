@@ -136,7 +136,7 @@ Result<FaultRecord> read_fault_record(const std::filesystem::path& file) {
   FaultRecord record;
   std::ifstream in(file, std::ios::binary);
   if (!in) return record;
-  // This throws if the file cannot be read, or if a member is missing or wrong.
+  // Parsing throws if the file cannot be read, or if a member is missing or wrong.
   try {
     const Json json =
         json::parse_or_throw<Json>(std::string(std::istreambuf_iterator<char>(in), {}));

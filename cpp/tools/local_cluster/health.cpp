@@ -377,7 +377,8 @@ class Assessment {
   std::map<std::uint32_t, std::string> listed_;  // with the state of the process, if known
   NodeReports answers_;
   std::set<std::uint32_t> joining_;
-  std::set<std::uint32_t> only_small_;  // These answer small requests, but their status is lost.
+  // Nodes that answer small requests, but whose status is lost.
+  std::set<std::uint32_t> only_small_;
   std::map<std::pair<std::uint32_t, std::uint32_t>, PeerView> views_;  // of a node on a peer
   bool all_are_stopped_ = true;
   std::uint32_t witness_ = 0;

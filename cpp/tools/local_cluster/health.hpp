@@ -50,7 +50,7 @@ struct Health {
   };
 
   std::optional<bool> takes_writes;  // nothing: the reports do not tell
-  bool serves_reads = false;         // It has a leader, and a node that answered is ready.
+  bool serves_reads = false;         // The cluster has a leader, and a node that answered is ready.
   std::size_t survives = 0;          // further failures of voters
   std::vector<std::uint32_t> voters;
   std::vector<std::uint32_t> working;  // the voters that could be part of a majority at once

@@ -80,7 +80,7 @@ class LocalCluster {
   void protect_held_messages() { protects_messages_ = true; }
   // Called, in place of `progress`, for each edit or override that does not take effect.
   void on_warning(Progress warned) { warned_ = std::move(warned); }
-  // These count instead of the file's own, which is never written.
+  // Sets values that take precedence over those of the file, which is never written.
   void override_settings(config::Settings settings);
   // Counts until the file is read again.
   void assume(config::Configuration configuration) { configuration_ = std::move(configuration); }
@@ -122,7 +122,7 @@ class LocalCluster {
   // Removes the directory of a stopped node.
   [[nodiscard]] Result<void> wipe(NodeId node);
 
-  // These concern the ZeroMQ front alone. Errors: configuration, if this machine has none.
+  // Methods for the ZeroMQ front alone. Errors: configuration, if this machine has none.
   // Sends SIGKILL, SIGTERM, SIGSTOP or SIGCONT, and waits for the effect. heal() undoes it.
   [[nodiscard]] Result<void> signal_zeromq(int number);
   // Starts or resumes it, and waits until it serves.
@@ -241,7 +241,7 @@ class LocalCluster {
                          bool is_new = false);
   // Stops a node and starts it again. Precondition: lock() is held.
   Result<void> replace(NodeId node);
-  // These two remove each node that they restart from `left`.
+  // restart_nodes() and restart_unhealthy() remove each node that they restart from `left`.
   Result<void> restart_nodes(const std::vector<NodeReport>& reports, std::vector<NodeId>& left,
                              Duration timeout);
   Result<void> restart_unhealthy(const std::vector<NodeReport>& reports, std::vector<NodeId>& left,

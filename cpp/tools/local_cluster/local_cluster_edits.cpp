@@ -103,7 +103,7 @@ void LocalCluster::announce(const Survey& survey) const {
   // A full disk must not prevent a start. The next survey finds the same.
   if (survey.roster) (void)write_roster(configuration_, *survey.roster);
   for (const NodeId node : survey.joining()) {
-    // It may be left from a cluster that never ran, and would let the node found another one.
+    // A marker left by a cluster that never ran would let the node found another cluster.
     std::error_code ignored;
     const storage::DirectoryPaths paths{configuration_.node_directory(node).string()};
     std::filesystem::remove(paths.never_started(), ignored);

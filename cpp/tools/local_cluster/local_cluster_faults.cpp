@@ -79,7 +79,7 @@ Result<void> LocalCluster::resume(NodeId node) {
   while (process(node).state == ProcessState::paused) {
     RETURN_IF_ERROR(sleep());
   }
-  // It missed the faults that were set while it was paused.
+  // The node missed the faults that were set while it was paused.
   ASSIGN_OR_RETURN(record, faults());
   std::vector<LinkFaultSetting> missed;
   std::copy_if(record.links.begin(), record.links.end(), std::back_inserter(missed),

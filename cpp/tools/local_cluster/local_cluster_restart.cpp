@@ -63,7 +63,8 @@ Result<bool> LocalCluster::restart_all(Duration timeout) {
     return explain_failure(restarted.error(), reports, left);
   }
   RETURN_IF_ERROR(companions_but_zeromq().restart(timeout));
-  // It comes last, because the restarted nodes may take what it holds, as with a higher data limit.
+  // The front comes last, because the restarted nodes may take what it holds, as with a higher
+  // data limit.
   if (auto replaced = replace_zeromq(timeout); !replaced) {
     if (replaced.error().code != ErrorCode::shutting_down) tell("the nodes have restarted");
     return replaced.error();

@@ -38,7 +38,7 @@ pid_t LocalCluster::zeromq_pid() const {
 
 Result<void> LocalCluster::check_zeromq_can_end() {
   if (zeromq_state() == ProcessState::stopped) return {};
-  // It would be resumed for its stop anyway, and only then can it tell what it holds.
+  // A paused front cannot tell what it holds, and its stop would resume it anyway.
   if (zeromq_state() == ProcessState::paused) RETURN_IF_ERROR(signal_zeromq(SIGCONT));
   ASSIGN_OR_RETURN(held, await_stored(configuration_, [this] { return sleep(); }));
   if (held.messages == 0) return {};

@@ -13,14 +13,14 @@ namespace paxledger::local_cluster {
 // Without an answer, the status has its defaults, but `node` is set if the caller knows the id.
 struct NodeReport : client::NodeStatus {
   bool is_reachable = false;
-  std::string answer;  // This is the JSON as the node sent it, if the caller prints it.
-  std::string error;   // It says why there is no answer.
-  bool answers_only_small = false;  // Its status is lost on the way, but a smaller answer is not.
-  // These name a ProcessState. They are empty unless the process belongs on this machine.
+  std::string answer;               // the JSON as the node sent it, if the caller prints it
+  std::string error;                // why there is no answer
+  bool answers_only_small = false;  // The status is lost on the way, but a smaller answer is not.
+  // The names of two ProcessStates; empty unless the process belongs on this machine.
   std::string process;
   std::string etcd_front;
   bool is_front_locked = false;  // The front runs, but serves nobody.
-  bool is_joining = false;       // It is new in cluster.yaml, and is to get a vote.
+  bool is_joining = false;       // The node is new in cluster.yaml, and is to get a vote.
 
   // Tells whether nothing runs there, not even as a service.
   [[nodiscard]] bool is_stopped() const { return !is_reachable && process == "stopped"; }

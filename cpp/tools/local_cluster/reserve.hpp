@@ -10,7 +10,7 @@
 
 namespace paxledger::local_cluster {
 
-// Tells whether one of `voters` has working links to so many others that they are `quorum` with it.
+// Tells whether one of `voters` has working links to enough others to form `quorum` with them.
 // A link works unless one of its ends reports the other as unheard, or the loss of large packets.
 [[nodiscard]] bool can_elect(const std::vector<std::uint32_t>& voters, std::size_t quorum,
                              const NodeReports& reports);

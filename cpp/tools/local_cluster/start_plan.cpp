@@ -83,7 +83,7 @@ Result<void> mark_uninitialized(const config::Configuration& configuration) {
 }
 
 Result<void> check_peer_protocol(NodeId node, const client::NodeStatus& status) {
-  if (!status.is_parsed) return {};  // It does not answer.
+  if (!status.is_parsed) return {};  // The node does not answer.
   const std::uint64_t spoken = status.peer_protocol;
   if (wire::is_peer_protocol(spoken)) return {};
   return Error{

@@ -25,7 +25,7 @@ struct Leader {
     bool heard = false;  // by the leader, within the election timeout
     std::uint64_t height = 0;
     bool is_preferred = false;
-    bool is_starved = false;  // It gets the leader's heartbeats, but not its large packets.
+    bool is_starved = false;  // The node gets the leader's heartbeats, but not its large packets.
     auto operator<=>(const Node&) const = default;
   };
   std::size_t endpoint = 0;  // where it answers: an index into the client's list

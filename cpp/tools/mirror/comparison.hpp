@@ -17,7 +17,7 @@ struct Comparison : kv::MirrorComparison {
   };
 
   Revision etcd_revision;
-  std::vector<Example> examples;        // These are the first differences of each kind.
+  std::vector<Example> examples;        // the first differences of each kind
   std::optional<Error> accounts_error;  // The user may not copy the accounts.
 };
 

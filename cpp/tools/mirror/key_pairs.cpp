@@ -11,7 +11,7 @@ namespace {
 
 struct MirrorPage {
   SharedBytes bytes;
-  std::vector<kv::Entry> entries;  // They point into the bytes.
+  std::vector<kv::Entry> entries;  // views into `bytes`
   kv::KeyRange range;              // The mirror has no other keys in it.
 };
 

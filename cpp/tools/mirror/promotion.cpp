@@ -173,7 +173,7 @@ Result<Promoted> promote(etcd::Client& etcd, client::Client& ledger,
   ASSIGN_OR_RETURN(revision, etcd.revision());
   std::this_thread::sleep_for(options.quiet);
   RETURN_IF_ERROR(check_still(etcd, revision));
-  // This also works if no process follows, and checks once more that etcd was not restored.
+  // Catch up here, in case no replicator runs. That also checks again that etcd was not restored.
   Replicator replicator(etcd, ledger, {.reserve = options.reserve}, std::random_device()(),
                         [](const std::string& /*line*/) {});
   RETURN_IF_ERROR(replicator.follow(Replicator::Until::caught_up));

@@ -15,7 +15,7 @@
 namespace paxledger::mirror {
 
 struct PromotionOptions {
-  Duration quiet = std::chrono::seconds(1);  // etcd must stay at one revision for so long.
+  Duration quiet = std::chrono::seconds(1);  // how long etcd must stay at one revision
   bool is_forced = false;                    // etcd need not answer.
   config::DiskReserve reserve;               // for temporary files
 };

@@ -120,7 +120,7 @@ Result<void> RecentRevisions::visit_events(const RevisionSorter::Visitor& visit)
   });
 }
 
-// It raises the floor if a replaced value does not fit, and must then be called again.
+// Raises the floor if a replaced value does not fit, and must then be called again.
 Result<void> RecentRevisions::read_replaced(etcd::Client& etcd) {
   const Revision state = first_;
   ChangedKeys keys;
@@ -142,7 +142,8 @@ Result<void> RecentRevisions::read_replaced(etcd::Client& etcd) {
     changed->second.memory_bytes = memory_in_node(entry);
     return replaced_->add(entry);
   }));
-  // This also proves that no watch began at a compacted revision, where old versions lose deletes.
+  // The check also proves that no watch began at a compacted revision, where old versions of etcd
+  // lose deletes.
   RETURN_IF_ERROR(etcd.check_kept(state));
   return first_ == state ? measure_memory(keys) : Result<void>();
 }

@@ -1,6 +1,6 @@
 // Keeps a cluster equal to an etcd. Start here to understand this module.
 //
-// The replicator keeps nothing but what the cluster has, so each attempt begins anew:
+// The replicator keeps nothing but what the cluster has, so each attempt starts at step 1:
 //
 //  1. It takes the mirror over, after which no earlier command can change it.
 //  2. It connects to one member of etcd, and stays there.

@@ -30,7 +30,7 @@ class Reporter {
   // The mirror has all that etcd had at that time.
   void note_current(SteadyClock::time_point time);
 
-  // These two send a report at once. A contradiction() stays until report_following().
+  // Both methods send a report at once. A contradiction() stays until report_following().
   // Errors: those of the cluster.
   Result<void> report_following();
   void report_problem(const Error& error);
@@ -39,7 +39,7 @@ class Reporter {
   Result<void> send();
 
   client::Client& ledger_;
-  std::mutex send_mutex_;  // It keeps an older report from overtaking a newer one.
+  std::mutex send_mutex_;  // keeps an older report from overtaking a newer one
   mutable std::mutex mutex_;
   std::optional<std::uint64_t> replicator_;
   kv::MirrorProgress progress_;

@@ -36,7 +36,7 @@ Result<RevisionSorter::Place> RevisionSorter::place_at(std::uint64_t index) cons
 Result<void> RevisionSorter::visit(const Visitor& each) {
   if (!std::exchange(is_sealed_, true) && !run_.empty()) RETURN_IF_ERROR(write_run());
   const std::uint64_t count = places_.size() / sizeof(Place);
-  std::map<Place, std::uint64_t> heads;  // It has the next place of each run, with its index.
+  std::map<Place, std::uint64_t> heads;  // the next place of each run, with its index
   for (std::uint64_t index = 0; index < count; index += run_length_) {
     ASSIGN_OR_RETURN(place, place_at(index));
     heads.emplace(place, index);

@@ -75,7 +75,7 @@ void Tracer::stop() {
     }
     changed_.notify_all();
     thread_.join();
-    client_->close();  // It runs the last callbacks, which use this object.
+    client_->close();  // Closing runs the last callbacks, which use this object.
   });
 }
 

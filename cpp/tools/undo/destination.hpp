@@ -39,7 +39,7 @@ class Destination : public std::enable_shared_from_this<Destination> {
   using SharedUndo = std::shared_ptr<const client::Undo>;
 
   struct Setup {
-    client::Client* cluster = nullptr;  // It may be null only with --into-etcd.
+    client::Client* cluster = nullptr;  // may be null only with --into-etcd
     std::optional<config::Configuration> configuration;
     Options options;
     bool is_after_restore = false;  // of etcd, so the mirror need not agree with it
@@ -64,7 +64,7 @@ class Destination : public std::enable_shared_from_this<Destination> {
   // Errors: unauthorized, with Reason::mirrored, for a mirror without --into-etcd.
   [[nodiscard]] Result<void> check_writable() const;
 
-  // Checks that etcd's quota has room for so many stored bytes (quota.hpp), and then watches over
+  // Checks that etcd's quota has room for `stored_bytes` (quota.hpp), and then watches over
   // the writes. Returns a warning if that is unknown. Errors: disk_full.
   Result<std::optional<std::string>> check_room(std::uint64_t stored_bytes);
   // Returns a warning if etcd has raised its alarm, even with a write that it has applied.
@@ -78,7 +78,7 @@ class Destination : public std::enable_shared_from_this<Destination> {
   // Errors: bad_request, if etcd holds another Kubernetes, unless --force accepts that backup.
   Result<void> check_backup(const kube::Backup& backup, const std::string& kubernetes_prefix);
 
-  // These three do the same as those of client/keys/undo.hpp.
+  // plan_undo(), plan_undo_to() and undo() match their namesakes in client/keys/undo.hpp.
   Result<SharedUndo> plan_undo(client::UndoQuery query);
   Result<SharedUndo> plan_undo_to(client::UndoQuery query, const std::vector<kv::ScanItem>& wanted,
                                   Revision since);
@@ -104,7 +104,7 @@ class Destination : public std::enable_shared_from_this<Destination> {
   bool is_after_restore_;
   std::stop_token stop_;
   client::MirrorView mirror_;
-  std::shared_ptr<LiveEtcd> etcd_;  // It is null without --into-etcd.
+  std::shared_ptr<LiveEtcd> etcd_;  // null without --into-etcd
   std::shared_ptr<Quota> quota_;    // the same
 };
 

@@ -61,7 +61,7 @@ Result<void> plan_from_history(client::Client& cluster, Destination& destination
   RETURN_IF_ERROR(destination.catch_up());
   made.has_moved_start = query.since && destination.mirror().gaps.find(*query.since);
   if (wanted.check_size) RETURN_IF_ERROR(leave_objects_out(cluster, destination, wanted, made));
-  // This checks the period by itself, as it does for a program, but cannot tell the bursts.
+  // plan_undo() checks the period too, as it does for a program, but cannot name the bursts.
   const auto planned = destination.plan_undo(query);
   if (!planned && planned.error().reason == Reason::gap && query.since) {
     RETURN_IF_ERROR(check_period(cluster, destination.mirror(), *query.since, query.until,

@@ -191,7 +191,7 @@ kube::Commit LiveEtcd::commit(const std::vector<kube::Write>& writes) {
   if (writes.size() > operations_max_) {
     return refusal_of({ErrorCode::too_large, "a write needs more than --etcd-max-txn-ops"});
   }
-  // This also replaces a connection that has ended while the user read the plan.
+  // Reading the revision also replaces a connection that has ended while the user read the plan.
   if (const auto reached = revision(); !reached) return refusal_of(reached.error());
   const auto sent = send(writes);
   if (sent) return {.revision = *sent};

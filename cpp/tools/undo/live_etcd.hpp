@@ -24,7 +24,7 @@ class LiveEtcd {
  public:
   struct State {
     Revision revision;
-    std::vector<std::optional<kv::ScanItem>> items;  // They are in the order of the keys.
+    std::vector<std::optional<kv::ScanItem>> items;  // in the order of the keys
   };
 
   // The user of etcd must be allowed to read `own_key`, which need not exist.
@@ -42,7 +42,7 @@ class LiveEtcd {
 
   // Errors: unverified, if it is lower than before.
   Result<Revision> revision();
-  // These two read one state, by default the present.
+  // read() and scan() read one state, by default the present.
   Result<State> read(const std::vector<std::string>& keys, std::optional<Revision> at = {});
   Result<Revision> scan(const kv::KeyRange& range, std::optional<Revision> at,
                         const kube::Store::ItemVisitor& visit);

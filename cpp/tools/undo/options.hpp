@@ -13,7 +13,7 @@ namespace paxledger::undo {
 struct Options {
   bool is_on = false;
   config::EtcdAccess access;           // The configuration of the mirror completes it.
-  std::uint32_t operations_max = 128;  // This is etcd's --max-txn-ops.
+  std::uint32_t operations_max = 128;  // etcd's --max-txn-ops
   Duration mirror_wait_max = std::chrono::seconds(30);
   std::uint64_t quota_bytes = 0;  // etcd's --quota-backend-bytes; 0: as etcd reports it
   // With a backup, that may be of another Kubernetes. Without one, etcd may differ from its mirror.

@@ -50,14 +50,14 @@ class Planner {
 
   // Returns why a whole plan cannot be written, so that nobody is asked in vain.
   [[nodiscard]] std::optional<Error> refusal_of(const Remarks& plan) const;
-  // These two take a plan or a part of it. They write nothing unless all of it fits into etcd.
+  // Both methods take a plan or a part of it, and write nothing unless all of it fits into etcd.
   client::Outcome write_keys(const Destination::SharedUndo& undo);
   kube::Applied write_objects(const kube::Plan& plan, const kube::Pace& pace);
   // Takes disks of a plan that was stopped.
   Result<void> keep_disks(std::vector<kube::Disk>& disks);
 
  private:
-  client::Client* cluster_;  // It is null if there is only a backup and an etcd.
+  client::Client* cluster_;  // null if there is only a backup and an etcd
   std::shared_ptr<Destination> destination_;
   std::stop_source end_pauses_;  // of `store_`
   std::stop_callback<std::function<void()>> pass_stop_on_;

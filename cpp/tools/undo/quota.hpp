@@ -44,7 +44,7 @@ class Quota {
   Quota(const config::EtcdAccess& access, std::uint64_t cluster_id, std::uint64_t named_bytes,
         const std::stop_token& stop);
 
-  // Asks all members whether an undo of so many stored bytes fits. Errors: disk_full.
+  // Asks all members whether an undo that stores `bytes` fits. Errors: disk_full.
   Result<void> check_undo(std::uint64_t bytes);
   // Returns a warning if check_undo() could not check a member.
   [[nodiscard]] const std::optional<std::string>& warning() const { return warning_; }

@@ -41,7 +41,7 @@ struct Dialog {
 struct Remarks {
   std::vector<std::string> warnings;
   std::optional<Error> lack_of_room;       // The whole plan does not fit into etcd's quota.
-  bool has_moved_start = false;            // It begins at another state than the named one.
+  bool has_moved_start = false;            // The plan begins at another state than the named one.
   std::optional<Revision> saved_revision;  // of the mirror, if that state serves as a backup
 };
 
@@ -67,7 +67,7 @@ struct ObjectRequest {
 };
 
 struct ObjectPlan : Remarks {
-  kube::Plan plan;                // It has only its request if `is_stopped`.
+  kube::Plan plan;                // only the request, if `is_stopped`
   std::vector<kube::Disk> disks;  // all that were found in danger
   bool is_stopped = false;        // by Dialog::Answer::stop
   client::Outages outages;        // of a mirror, within the period

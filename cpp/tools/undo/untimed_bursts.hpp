@@ -22,7 +22,7 @@ class UntimedBursts {
 
   explicit UntimedBursts(kv::Grouping grouping) : grouping_(grouping) {}
 
-  // These two take the newest change first.
+  // add_key() and add_object() take the newest change first.
   void add_key(const kv::PastChange& change);
   void add_object(const kv::PastChange& change, const kube::Kinds& kinds,
                   const kube::ObjectName& name);

@@ -118,7 +118,7 @@ std::string summary_of(std::string_view key, std::string_view value, std::size_t
   if (!name.empty()) return terminal::shorten(name, width);
   const std::string_view description = reading.has_hidden ? kHiddenValue : reading.description;
   if (description.empty()) return terminal::shorten(value, width);
-  // It is escaped already.
+  // The description is already escaped.
   return terminal::width(description) <= width ? std::string(description)
                                                : terminal::shorten(description, width);
 }

@@ -93,8 +93,8 @@ class HistoryCheck {
     return answers;
   }
 
-  // It is no failure if the blocks were pruned meanwhile, or if the node is of a release without
-  // this check, which refuses the first request.
+  // Adds a note instead of a failure if the blocks were pruned meanwhile, or if the node lacks
+  // this check and so refuses the first request.
   void add_unchecked(std::size_t node, const Error& error) {
     std::string text = "its folder history is NOT checked: " + error.message;
     const bool is_too_old = error.code == ErrorCode::bad_request && !firsts_.contains(node);

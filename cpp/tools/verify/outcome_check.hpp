@@ -22,7 +22,7 @@ namespace paxledger::verify {
   });
 }
 
-// It needs as much memory as the cluster's keys and values.
+// The check needs as much memory as the cluster's keys and values.
 class OutcomeCheck {
  public:
   explicit OutcomeCheck(ClusterId cluster) : state_(cluster) { state_.keep_recent_changes(0); }

@@ -9,7 +9,7 @@
 namespace paxledger::verify {
 
 struct NodeCheck {
-  bool applies_blocks = false;  // It also derives outcomes and histories here, and compares them.
+  bool applies_blocks = false;  // also derive outcomes and histories here, and compare them
   bool asks_first = false;      // A node must answer `status` in time before it is asked to verify.
   admin::Progress progress;
 };

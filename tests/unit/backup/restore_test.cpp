@@ -35,7 +35,7 @@ TEST_F(Restore, RefusesToOverwriteTheDataOfAnEarlierRecovery) {
 TEST_F(Restore, PutsAllFilesBackIfTheNewNodesCannotStart) {
   const config::Configuration old = configure();
   write_file(folder_ / "data/node-1/identity", "old");
-  // This folder is in the way of the last file that is written before the start.
+  // Put a folder in the way of the last file that is written before the start.
   write_file(folder_ / "data/node-1.never-started/obstacle", "");
   const Values before = all_files();
   EXPECT_THAT(message_of(create_cluster(old, {.is_in_place = true}, observer_)),

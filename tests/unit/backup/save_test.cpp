@@ -35,7 +35,7 @@ class Save : public BackupFixture {
     return std::filesystem::path(saved->file).filename();
   }
 
-  // The node ignores so many requests of this type, and the client waits only briefly.
+  // The node ignores `count` requests of this type, and the client waits only briefly.
   template <class Request>
   void ignore(std::size_t count) {
     ignored_left_[wire::ClientRequest(Request{}).index()] = count;

@@ -7,7 +7,7 @@
 namespace paxledger::cli {
 namespace {
 
-// What is printed if an error follows so many items of 1,000 bytes.
+// Returns what is printed if an error follows `items` items of 1,000 bytes.
 Json listed_before_an_error(int items) {
   const CommonOptions options{.output = "json"};
   testing::internal::CaptureStdout();

@@ -210,7 +210,7 @@ TEST_F(KubeBursts, EachOperationOfHelmIsOneBurst) {
     wait(60);
     write(1, "deployed");
     wait(1);
-    remove("configmaps/shop/a");  // This is not Helm's doing.
+    remove("configmaps/shop/a");  // not a write of Helm
     wait(1);
     write(2, "pending-upgrade");
     remove("clusterroles/web");

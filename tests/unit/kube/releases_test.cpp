@@ -11,7 +11,7 @@ std::string record(int number) {
   return "secrets/shop/sh.helm.release.v1.web.v" + std::to_string(number);
 }
 
-// These functions make the writes that Helm makes.
+// A fixture that makes the writes that Helm makes.
 class KubeReleases : public KubePlan {
  protected:
   void put_secret(const std::string& path, const std::string& metadata, const std::string& data) {

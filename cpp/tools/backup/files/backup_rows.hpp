@@ -13,7 +13,7 @@
 
 namespace paxledger::backup {
 
-// It takes the changes by rising revisions, each with the value before it.
+// Collects the rows of a query. add() takes changes by rising revision, each with the value before.
 class BackupRows {
  public:
   explicit BackupRows(const kv::DiffQuery& query) : query_(query) {}

@@ -221,11 +221,11 @@ class HistoryReader {
   const Observer& observer_;
   const HistoryVisitor& visit_;
   PageChecker pages_;
-  HistoryBackup backup_;  // Its `length` is 0 until the first seal.
+  HistoryBackup backup_;  // `length` is 0 until the first seal
   std::uint64_t offset_ = 0;
   std::uint64_t length_ = UINT64_MAX;  // The header gives it, unless that is damaged.
   Timestamp time_;                     // of the last block that was read
-  bool has_visitor_failed_ = false;    // Its error is no damage of the file.
+  bool has_visitor_failed_ = false;    // A visitor's error does not mean that the file is damaged.
   bool has_begun_ = false;             // All pages were read.
   Digest start_head_;
   std::map<NodeId, std::string> first_signers_;  // the keys in the first state

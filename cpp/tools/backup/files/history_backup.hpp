@@ -51,7 +51,7 @@ struct HistoryBackup {
   std::uint64_t length = 0;  // of the file, as far as it counts
   unsigned version = 1;
   bool is_start_logged = false;  // One of its blocks has the checkpoint `start`.
-  // Its ranges have the changes after the first of two revisions, up to the second. The pairs
+  // The backup has the changes after the first revision of each pair, up to the second. The pairs
   // rise, and there is a gap between each two.
   std::vector<std::pair<Revision, Revision>> kept;
   // The first problem of a damaged file. The other members then describe its intact part.
@@ -119,7 +119,7 @@ class HistoryBackupWriter {
   std::uint64_t sealed_length_;
   std::uint64_t length_;
   unsigned version_;
-  std::string blocks_;  // These are not written yet.
+  std::string blocks_;  // blocks that are not written yet
 };
 
 }  // namespace paxledger::backup

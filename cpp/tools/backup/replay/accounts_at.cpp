@@ -98,7 +98,7 @@ void AccountsAt::write_into(kv::Tree& state, const kv::Tree& last, const Observe
     state.put(*last.find(kv::fronts_key(owner)));
     takes_later_ones = true;
   }
-  // This comes last, so that it keeps the settings of each user who has got later ones.
+  // Lock users last, so that each user who took later settings above keeps them.
   for (const std::string& owner : owners_below(last, kv::kFrontsPrefix)) {
     if (!has_protection(last, owner)) continue;
     lock_replaced_users(state, last, kv::find_owner(last, owner).value_or(kv::User()));

@@ -27,9 +27,9 @@ namespace {
 struct BackupMoment {
   kv::Moment asked;
   Height height{UINT64_MAX};         // For a time, this is the last block that is not younger.
-  std::optional<Revision> revision;  // It is set once the replay has reached the moment.
-  KeptTime kept;                     // It finds a time that is before the first block.
-  ClusterTime cluster_time;          // It is set with `revision`.
+  std::optional<Revision> revision;  // set once the replay has reached the moment
+  KeptTime kept;                     // resolves a time before the first block
+  ClusterTime cluster_time;          // set together with `revision`
 };
 
 void apply_change(kv::Tree& tree, const kv::PastChange& change) {
@@ -159,7 +159,7 @@ class BackupReplay {
   HistoryBackup backup;
   BackupMoment since;
   BackupMoment until;
-  kv::Tree tree;      // Its keys are those at `since`.
+  kv::Tree tree;      // the keys at `since`
   Revision restored;  // If the blocks begin with a restore, this is its last revision.
 
  private:

@@ -37,8 +37,8 @@ struct BackupState {
 struct BackupRange {
   Revision since;
   Revision until;
-  kv::Tree tree;                  // Its keys of the range are those at `until`.
-  std::set<std::string> changed;  // These keys of the range were written after `since`.
+  kv::Tree tree;                  // has the keys of the range as they were at `until`
+  std::set<std::string> changed;  // the keys of the range that were written after `since`
 };
 // Uses the range and the moments of the query. A time `since` may be before the backup begins. It
 // fails with pruned if a restore was still copying the keys. The precondition is the same as above.

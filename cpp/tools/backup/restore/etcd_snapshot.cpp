@@ -164,7 +164,7 @@ Result<RestoredSnapshot> restore_front_snapshot(const config::Configuration& con
 
 }  // namespace
 
-// Its pages are read in any order, so a pipe is copied first.
+// The pages of a snapshot are read in any order, so a pipe is copied first.
 Result<etcd::SnapshotReader> open_snapshot(net::InputFile& file,
                                            etcd::SnapshotReader::Purpose purpose) {
   std::string buffer(std::size_t{1} << 20, '\0');

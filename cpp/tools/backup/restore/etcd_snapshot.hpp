@@ -25,11 +25,11 @@ struct RestoredSnapshot {
   std::string cluster;
   // An etcd front of Paxledger wrote the file, so the keys have got new revisions.
   bool is_from_front = false;
-  // This is the revision of the file if a front wrote it, and otherwise that of the new cluster.
+  // The revision of the file if a front wrote it, and otherwise that of the new cluster.
   Revision revision;
   std::uint64_t keys = 0;
   std::uint64_t leased_keys_left_out = 0;
-  // These three are counted only for a file of etcd itself.
+  // Leases, users and roles are counted only for a file of etcd itself.
   std::uint64_t leases = 0;
   std::uint64_t users = 0;
   std::uint64_t roles = 0;

@@ -23,7 +23,7 @@ class FolderChange {
   [[nodiscard]] Result<void> make_folder(const std::filesystem::path& folder);
   // Creates or replaces a small file.
   [[nodiscard]] Result<void> write(const std::filesystem::path& file, std::string_view text);
-  // These two do nothing if `from` does not exist.
+  // copy() and move() do nothing if `from` does not exist.
   [[nodiscard]] Result<void> copy(const std::filesystem::path& from,
                                   const std::filesystem::path& to);
   [[nodiscard]] Result<void> move(const std::filesystem::path& from,

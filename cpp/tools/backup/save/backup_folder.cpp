@@ -216,7 +216,7 @@ class BackupFolder {
   storage::PosixDisk disk_;
   std::vector<RotatedFile> files_;  // the oldest first
   std::uint32_t last_number_ = 0;
-  // It is set if a run has renamed the newest file, and has failed before it could begin the next.
+  // The name of the newest file, if a run marked it as damaged and failed to begin the next one.
   std::string damaged_newest_;
   std::vector<std::string> lacks_;
 };

@@ -108,7 +108,7 @@ Result<void> BackupSource::open_logged(const client::CallOptions& call) {
 }
 
 Result<void> BackupSource::open_unlogged() {
-  RETURN_IF_ERROR(verifier_->remembered_height());  // This reads the file.
+  RETURN_IF_ERROR(verifier_->remembered_height());  // loads the verifier's file
   trust_ = verifier_->trust();
   if (!trust_.keys) {
     ASSIGN_OR_RETURN(keys, client::fetch_keys_without_checkpoint(nodes_->client));

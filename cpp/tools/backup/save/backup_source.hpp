@@ -14,7 +14,7 @@
 
 namespace paxledger::backup {
 
-// A backup waits so long before it asks nodes again that are repairing their files.
+// The pause before a backup asks again those nodes that are repairing their files.
 inline constexpr Duration kBackupRetryPause = std::chrono::milliseconds(200);
 
 // Each state that it gives is signed by a majority, and has every write that was acknowledged

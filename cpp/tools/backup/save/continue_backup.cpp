@@ -72,7 +72,7 @@ class Continuation {
     HistoryBackupWriter writer(*file, backup);
     if (const auto added = add_blocks(writer); !added) {
       invariant(backup.length > 0, "cutting the file keeps all its sealed runs");
-      (void)file->truncate(backup.length);  // This only frees the space.
+      (void)file->truncate(backup.length);  // only to free the space
       return added.error();
     }
     RETURN_IF_ERROR(writer.seal(proof_));

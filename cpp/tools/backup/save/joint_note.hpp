@@ -28,7 +28,7 @@ class JointNote {
   }
 
   [[nodiscard]] bool has_majority() const { return 2 * signers_.size() > keys_.keys.size(); }
-  // It is empty if nobody has signed.
+  // Returns the note with its signatures, or "" if nobody has signed.
   [[nodiscard]] std::string text() const {
     return signers_.empty() ? "" : signed_text_ + "\n" + signatures_;
   }

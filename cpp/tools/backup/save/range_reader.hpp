@@ -32,7 +32,7 @@ class KnownValues {
 
  private:
   struct Known {
-    SharedBytes key;  // It owns the bytes of the key in the map.
+    SharedBytes key;  // owns the bytes of the key in the map
     Revision changed;
     Value value;
   };

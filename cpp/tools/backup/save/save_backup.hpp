@@ -14,7 +14,7 @@ namespace paxledger::backup {
 struct BackupRequest {
   std::string path;
   bool with_history = false;
-  Rotation rotation;  // It needs `with_history`.
+  Rotation rotation;  // requires `with_history`
 };
 
 // A request whose path can take the backup.
@@ -36,7 +36,8 @@ struct SavedBackup {
   std::uint64_t new_blocks = 0;
   std::vector<std::string> lacks;    // Each sentence names a part that could not be saved.
   std::vector<std::string> removed;  // The rotation has removed the files with these names.
-  bool is_history_checked = true;    // It continues the checkpoint that the verifier remembered.
+  // The backup continues the checkpoint that the verifier remembered.
+  bool is_history_checked = true;
 
   [[nodiscard]] bool is_complete() const { return lacks.empty(); }
 };

@@ -40,7 +40,7 @@ auto ask_with_retries(const client::Client& client, const Observer& observer, co
 //     whole series by a bounded time.
 class NodeChoice {
  public:
-  // These endpoints have ended one request, with a result or with an error that is no timeout.
+  // The endpoints that have ended one request, with a result or with an error other than a timeout.
   using Answered = std::set<std::size_t>;
 
   NodeChoice(const std::vector<std::size_t>& endpoints, Duration deadline);

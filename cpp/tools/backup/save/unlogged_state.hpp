@@ -23,7 +23,7 @@ struct UnloggedState {
   std::string note;                    // with the signatures of a majority
   std::string seal;                    // the proof of sealed_range()
   std::vector<std::size_t> endpoints;  // of the nodes that have it
-  bool is_current = true;              // It is known to have every acknowledged write.
+  bool is_current = true;              // known to include every acknowledged write
 };
 
 // Precondition: `trust` has keys. Errors: io, which names what each node said; pruned, if most

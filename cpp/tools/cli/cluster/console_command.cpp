@@ -54,7 +54,7 @@ Result<config::Address> listening_address(std::string_view text) {
                            text, address.error().message)};
 }
 
-// It is part of a link, so it has no character that would need escaping.
+// The token is part of a link, so it must have no character that needs escaping.
 Result<std::string> read_token(const std::string& file) {
   constexpr std::size_t kCharactersMin = 16;
   ASSIGN_OR_RETURN(token, config::read_secret(file));

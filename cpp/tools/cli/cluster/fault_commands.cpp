@@ -29,11 +29,11 @@ struct LinkArguments {
   std::string b;          // empty: every other node
   bool one_way = false;   // only what a sends to b
   std::string direction;  // of `isolate`: "in", "out", or empty for both
-  std::string amount;     // This text gives `delay` or `probability`.
+  std::string amount;     // the unparsed `delay` or `probability`
   Duration delay{0};
   Duration jitter{0};
   double probability = 0;
-  std::string above;  // This text gives `above_bytes`.
+  std::string above;  // the unparsed `above_bytes`
   std::uint64_t above_bytes = 0;
 };
 // Turns the texts of the arguments into numbers.

@@ -16,7 +16,7 @@ namespace paxledger::cli {
 inline constexpr std::string_view kLaboratorySettings =
     "fault_injection: true  # allows `paxledger fault`; remove it where data matters\n";
 
-// Describes a cluster of so many nodes on free ports of this machine, unless the file exists.
+// Describes a cluster of `nodes` nodes on free ports of this machine, unless the file exists.
 // Returns whether it wrote the file. Errors: configuration (the file has another number of nodes,
 // is not secured as asked, or the folder has data), io. A secured cluster also gets its secret
 // keys. `settings` are the last lines of the file.

@@ -57,7 +57,7 @@ class Words {
   }
 
  private:
-  // It knows the flags of the commands that are rewritten.
+  // Knows only the flags of the commands that are rewritten.
   static bool needs_next_word(std::string_view option) {
     for (const std::string_view flag : {"-h", "--help", "--version", "--full", "--pause",
                                         "--minimize", "--stop-at-first", "--play", "--outcomes"}) {

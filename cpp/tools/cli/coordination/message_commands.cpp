@@ -179,7 +179,7 @@ Result<ExitCode> subscribe(const CommonOptions& options, const SubscribeArgument
   if (arguments.has_ttl && !has_place) {
     return Error{ErrorCode::configuration, "--ttl requires --group or --subscriber"};
   }
-  // It may have a message to give back, or a place to store.
+  // A group member may have a message to give back, and a subscriber a position to store.
   auto signals = has_place ? EndSignals{SIGINT, SIGTERM, SIGHUP} : EndSignals{SIGINT, SIGTERM};
   ASSIGN_OR_RETURN(connection,
                    arguments.prefix ? connect(options) : connect_to_topic(options, arguments));

@@ -26,7 +26,7 @@ namespace {
 struct Order {
   int signal = 0;  // to pass on
   bool job_has_it = false;
-  // These three count only if `signal` is 0.
+  // `end`, `token` and `key` apply only if `signal` is 0.
   Duration end{};
   std::uint64_t token = 0;
   std::array<char, kv::kKeyBytesMax + 1> key{};

@@ -53,7 +53,7 @@ class Supervisor {
 
   pid_t pid_;
   int socket_;
-  // This process had these children before exec, so they do not belong to the command.
+  // The children that this process had before exec, which do not belong to the command.
   std::vector<Descendant> inherited_;
 };
 

@@ -184,7 +184,7 @@ Result<ExitCode> purge_topic(const CommonOptions& options, client::Client& clien
   if (options.json() && !arguments.yes && !arguments.dry_run)
     return Error{ErrorCode::configuration, "with JSON output, add --yes or --dry-run"};
   ASSIGN_OR_RETURN(topic, find_topic(client, arguments.name));
-  std::uint64_t kept = 0;  // This is an estimate, because groups may keep different messages.
+  std::uint64_t kept = 0;  // an estimate, because groups may keep different messages
   for (const kv::GroupStatus& group : topic.groups) {
     kept = std::max(kept, group.held + group.dead);
     if (group.dead == 0) continue;

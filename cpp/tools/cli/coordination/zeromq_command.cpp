@@ -61,7 +61,7 @@ Result<zeromq::FrontOptions> front_of_file(const CommonOptions& options,
 Result<ExitCode> run_zeromq(const CommonOptions& options, const ZeromqArguments& arguments) {
   if (arguments.parent != 0) {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (::getppid() != arguments.parent) return ExitCode::ok;  // It has ended already.
+    if (::getppid() != arguments.parent) return ExitCode::ok;  // The parent has already ended.
   }
   EndSignals signals;
   RETURN_IF_ERROR(net::raise_descriptor_limit());

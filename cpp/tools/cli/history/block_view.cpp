@@ -49,7 +49,7 @@ Json outcome_json(const kv::Outcome& outcome, bool is_transaction) {
   return json;
 }
 
-// This cannot fail, because decode_block() has checked the commands.
+// Splitting cannot fail, because decode_block() has checked the commands.
 std::vector<std::string_view> commands_of(const ledger::Block& block) {
   return *ledger::split_ops(block.ops.view(), block.header.op_count);
 }

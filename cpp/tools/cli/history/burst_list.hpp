@@ -30,7 +30,7 @@ class BurstList {
   [[nodiscard]] bool should_print() const;
   void print();
 
-  // These two are about what was printed.
+  // is_empty() and is_full() count the bursts that were printed.
   [[nodiscard]] bool is_empty() const { return count_ == 0; }
   [[nodiscard]] bool is_full() const { return count_ == limit_; }
   // Tells whether it has left out a burst with too few changes.

@@ -37,12 +37,13 @@ Result<ExplainedPeriod> explain_period(client::Client& client, const client::Cal
   return period;
 }
 
-// It compares only durations, since this machine's clock may differ from the leader's.
+// Compares only durations, since this machine's clock may differ from the leader's.
 bool await_current_mirror(client::Client& client) {
   if (!status_in(client.admin("status").get()).mirror) return true;
   const auto began = std::chrono::steady_clock::now();
   auto last = client::read_mirror(client);
-  Duration last_asked{0};  // A report that `last` lacks was made at least so long after the start.
+  // The earliest time, counted from `began`, of a report that `last` lacks.
+  Duration last_asked{0};
   while (last && last->progress.problem.empty() && last_asked < 4 * kv::MirrorProgress::kInterval) {
     std::this_thread::sleep_for(std::chrono::milliseconds(100));
     const Duration asked = std::chrono::steady_clock::now() - began;

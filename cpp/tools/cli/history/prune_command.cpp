@@ -56,7 +56,7 @@ Result<void> check_is_past(Connection& connection, const kv::Moment& moment) {
 }
 
 struct Horizon {
-  Height first;  // This is the first block to keep, or 0 if nothing is old enough.
+  Height first;  // the first block to keep; 0 if nothing is old enough
   bool is_now = false;
   std::string time{};              // as in kv::Prune
   std::optional<Timestamp> end{};  // the same time, for the user

@@ -35,7 +35,7 @@ undo::Dialog DiskRescue::dialog() {
 
 undo::Dialog::Answer DiskRescue::ask(const std::vector<kube::Disk>& own,
                                      const std::vector<kube::Disk>& others) const {
-  // These come first, since the question may wait for a long time.
+  // Print the advice for the other disks first, since the question may wait for a long time.
   for (const kube::Disk& disk : others) say_how_to_keep(disk);
   if (own.empty()) return undo::Dialog::Answer::leave;
   const bool is_late = std::ranges::all_of(own, &kube::Disk::has_lost_claim);

@@ -9,7 +9,7 @@ namespace paxledger::cli {
 struct KubeDeletion {
   Revision revision;
   std::string when;     // its time; for a change from a mirror, its revision
-  Revision last_whole;  // This is the last state before the object began to terminate.
+  Revision last_whole;  // the last revision before the object began to terminate
 };
 // Reads one page of the history. Returns nothing unless the key's last change is a deletion.
 [[nodiscard]] std::optional<KubeDeletion> find_kube_deletion(kube::Store& store,

@@ -14,7 +14,7 @@ using PlanAction = kube::Row::Action;
 
 // More rows than this share one line if they are left alone for the same reason.
 constexpr std::ptrdiff_t kSeparateRowsMax = 3;
-// A note names so many objects, and counts the others by kind.
+// The most objects that a note names. The others are counted by kind.
 constexpr std::size_t kNoteRowsMax = 10;
 
 char mark_of(PlanAction action) {

@@ -103,7 +103,7 @@ Json kube_plan_json(const KubeUndoArguments& arguments, const undo::ObjectPlan& 
   return json;
 }
 
-// It does not name a time whose state the plan does not have.
+// The summary never names a time whose state the plan does not have.
 std::string kube_plan_summary(const undo::ObjectPlan& made, const kv::Moment& since) {
   const kube::Plan& plan = made.plan;
   if (!plan.request.since) return plan.summary();

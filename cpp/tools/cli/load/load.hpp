@@ -46,7 +46,7 @@ struct LoadPlan {
 
 using Clients = std::vector<std::unique_ptr<client::Client>>;
 
-// It is called about once a second, and at the end with the counts of the result.
+// Called about once a second, and at the end with the counts of the result.
 using LoadListener = std::function<void(const LoadProgress&)>;
 
 // Writes every key once, so that reads find something, or one key if there are no reads. Returns

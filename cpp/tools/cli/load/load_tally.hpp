@@ -55,7 +55,7 @@ struct LoadResult {
   LoadCounts counts;
   std::uint64_t completed_late = 0;  // of counts.completed: after the measured time
   LoadCounts warm_up;                // what ended in the warm-up; nothing of it is measured
-  // It covers failed requests too. An unfinished one counts with the time that it has waited.
+  // Covers failed requests too. An unfinished request counts with the time that it has waited.
   Latencies latency;
 
   // Returns the rate of the requests that completed within the measured time.

@@ -267,7 +267,7 @@ Result<ExitCode> renew_key(const CommonOptions& options) {
   std::filesystem::rename(next, file, error);
   if (error) return Error{ErrorCode::io, "cannot write " + file.string() + ": " + error.message()};
   RETURN_IF_ERROR(net::sync_folder_of(file));
-  ASSIGN_OR_RETURN(cluster, local_cluster(options));  // This reads the new key.
+  ASSIGN_OR_RETURN(cluster, local_cluster(options));  // loads the new key
   const bool is_service = cluster->process(node).pid == 0;
   if (!is_service) RETURN_IF_ERROR(cluster->restart(node));
   return print(options, {{"node", node.value()}, {"key", keys.public_key}},

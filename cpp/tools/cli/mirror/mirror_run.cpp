@@ -43,7 +43,7 @@ void stop_at_signal(EndSignals& signals, std::stop_source& stop, client::Client&
 Result<ExitCode> run_mirror(const CommonOptions& options, const MirrorRunArguments& arguments) {
   if (arguments.parent != 0) {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (::getppid() != arguments.parent) return ExitCode::ok;  // It has ended already.
+    if (::getppid() != arguments.parent) return ExitCode::ok;  // The parent has already ended.
   }
   EndSignals signals;
   ASSIGN_OR_RETURN(connection, connect(options));

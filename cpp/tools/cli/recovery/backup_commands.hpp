@@ -20,7 +20,7 @@ inline constexpr const char* kLowerRevisionsHelp =
 // Adds the number of keys whose leases have ended to the result of a restore, unless it is 0.
 void mention_leased_keys(std::uint64_t count, Json& json, std::string& text);
 
-// These run `verify FILE` for the two formats. `keys_file` may be empty.
+// Two functions run `verify FILE` for the two formats. `keys_file` may be empty.
 [[nodiscard]] Result<ExitCode> verify_backup(const CommonOptions& options, net::InputFile& file,
                                              const std::string& keys_file);
 [[nodiscard]] Result<ExitCode> verify_history_backup(const CommonOptions& options,

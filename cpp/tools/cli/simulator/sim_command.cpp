@@ -371,7 +371,7 @@ class Summary {
   std::uint64_t elections_ = 0;
   double slowest_ = 0;
   std::uint64_t hash_ = 0;
-  std::map<std::string, std::uint64_t> excuses_;  // It counts the seeds that have used each.
+  std::map<std::string, std::uint64_t> excuses_;  // the number of seeds that used each excuse
   std::map<std::uint64_t, sim::RunResult> failures_;
 };
 

@@ -105,7 +105,7 @@ Result<Json> OpenPlans::start(const std::string& id, const Rows& rows) {
     if (last_run_ && last_run_->state.contains("running")) {
       return Error{ErrorCode::overloaded, "another undo is running; nothing was written"};
     }
-    // This joins the last thread, which no longer needs the mutex.
+    // The assignment joins the previous thread, which no longer needs the mutex.
     thread_ = std::jthread([this, entry, ticked] { run(*entry, ticked); });
     entry->state = {{"running", true}, {"progress", ""}};
     last_run_ = entry;

@@ -33,7 +33,7 @@ class OpenPlans {
 
   [[nodiscard]] const undo::Destination::Setup& setup() const { return setup_; }
 
-  // These answer "plan", "plan_row", "plan_command", "undo_plan" and "undo_state".
+  // The handlers of "plan", "plan_row", "plan_command", "undo_plan" and "undo_state".
   [[nodiscard]] Result<Json> open(PlanQuery query);
   [[nodiscard]] Result<Json> difference(const std::string& id, std::size_t row);
   [[nodiscard]] Result<Json> describe(const std::string& id, const Rows& rows);

@@ -24,7 +24,7 @@ struct PlanQuery {
   std::optional<Revision> until;    // nothing: now
   std::optional<std::string> user;  // only for plain keys
 
-  // These apply if the prefix belongs to Kubernetes. An empty name selects all.
+  // Filters for a prefix that belongs to Kubernetes. An empty name selects all.
   bool only_undeletes = false;
   std::string namespace_name;
   std::string kind;
@@ -71,7 +71,7 @@ class Plan {
   std::vector<std::string> notes;
   std::set<std::string> kubernetes_prefixes;  // A plan of plain keys leaves these out.
   bool plan_again = false;                    // After this undo, a new plan has more to do.
-  bool needs_into_etcd = false;               // It is of a mirror, so only its command can write.
+  bool needs_into_etcd = false;  // The cluster is a mirror, so only the plan's command can write.
 };
 
 inline constexpr const char* kNeedsIntoEtcd =

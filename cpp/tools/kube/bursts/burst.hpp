@@ -1,6 +1,6 @@
 // A burst of Kubernetes: the changes of one incident. Start here to read the files burst_*.
 //
-// One command changes many kinds, and so many prefixes. Controllers react to it for a while, and
+// One command changes many kinds, and thus many prefixes. Controllers react for a while, and
 // other programs write all the time. So the keys and the pauses alone do not show an incident.
 //
 //   burst_steps.hpp   reads what each change did, and drops the changes of status
@@ -18,7 +18,7 @@
 
 namespace paxledger::kube {
 
-// Its texts come from keys and values, so they must be escaped for printing.
+// The texts of a burst come from keys and values, so they must be escaped for printing.
 struct Burst {
   static constexpr std::size_t kNamesMax = 8;  // of objects, of tools and of users
 
@@ -33,11 +33,11 @@ struct Burst {
   std::set<std::pair<Rank, std::string>> objects;
   std::set<std::string> tools;
   std::set<std::string> users;
-  std::string release;  // It is one operation of Helm on this release.
+  std::string release;  // the release, if the burst is one operation of Helm
   bool has_more_objects = false;
   bool has_namespaced = false;  // Some of its objects are in a namespace.
   bool deletes = false;         // `kube undelete` takes it back, rather than `kube undo`.
-  bool is_routine = false;      // It has steady writes, or work of controllers without a cause.
+  bool is_routine = false;      // steady writes, or work of controllers without a cause
   bool is_unfinished = false;   // An object outside namespaces is still terminating.
 
   // Adds the counts and the names of `other`, and keeps the times and the revisions.

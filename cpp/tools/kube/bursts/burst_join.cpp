@@ -13,7 +13,7 @@ using StepRecord = BurstStep::Record;
 
 // Controllers begin to reply within this time. A deleted Pod has 30 seconds to end.
 constexpr Duration kReplyDelayMax = std::chrono::seconds(45);
-// A rollout, or an operation of Helm that waits for one, may take so long.
+// The longest expected rollout, or operation of Helm that waits for one.
 constexpr Duration kRolloutTimeMax = std::chrono::minutes(10);
 // A writer that comes back every minute is still steady.
 constexpr Duration kSteadyPauseMax = std::chrono::seconds(65);
@@ -110,7 +110,7 @@ class StepJoiner {
   // The last operation of Helm on a release.
   struct Operation {
     Open* open = nullptr;
-    std::string record_key;  // It has begun with this record, and ends with it.
+    std::string record_key;  // the record with which the operation begins and ends
     bool is_running = false;
     bool has_created_record = false;
   };
@@ -286,7 +286,7 @@ class StepJoiner {
   }
 
   const Duration gap_;
-  std::deque<Open> all_;  // Its elements keep their addresses.
+  std::deque<Open> all_;  // a deque, so that the elements keep their addresses
   std::map<std::pair<std::string, std::string>, Place> places_;  // by prefix and namespace
   std::map<std::string, Parent> parents_;                        // by key, and by UID
 };

@@ -12,7 +12,7 @@ namespace paxledger::kube {
 namespace {
 
 constexpr std::uint64_t kBurstChangesReadAtOnce = 4000;
-// One second can have any number of changes. So many of one kind are only counted.
+// One second can have any number of changes. A kind with more than this is only counted.
 constexpr std::uint64_t kBurstChangesOfKindMax = 10'000;
 
 Revision since_of_step(const BurstStep& step) {

@@ -25,7 +25,8 @@ struct BurstQuery {
   std::string namespace_name;               // If set, only the bursts of this namespace are found.
   Duration gap = std::chrono::seconds(15);  // A longer pause ends a burst.
   Duration read_time_max = std::chrono::seconds(30);
-  std::size_t steps_max = 20'000;  // With so many, the newer ones are joined.
+  // The number of buffered steps at which the newer ones are joined.
+  std::size_t steps_max = 20'000;
 };
 
 class BurstSearch {

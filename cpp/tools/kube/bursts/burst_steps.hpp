@@ -19,13 +19,13 @@ struct BurstStep {
   enum class Record : std::uint8_t {
     none,
     created,     // for an operation that is pending
-    pending,     // It was changed, and says that an operation is under way.
-    settled,     // It was changed, and says that none is.
-    unreadable,  // It was changed.
+    pending,     // changed, and says that an operation is under way
+    settled,     // changed, and says that no operation is under way
+    unreadable,  // changed, but its status cannot be read
     deleted,
   };
 
-  // It names at least one object. `deletes` also holds for a write that sets a deletionTimestamp.
+  // Names at least one object. `deletes` also holds for a write that sets a deletionTimestamp.
   Burst part;
   // The key without the numbered or generated end of its name. Steady writers repeat it.
   std::string series;
@@ -34,7 +34,7 @@ struct BurstStep {
   std::vector<std::string> parents;
   // The key and the UID, for an object outside namespaces. Such a step has only one change.
   std::vector<std::string> identities;
-  std::string release;  // to which the object belongs, whoever has changed it
+  std::string release;  // of the object, even if Helm did not make the change
   std::string record_key;
   Record record = Record::none;
   bool is_encrypted = false;

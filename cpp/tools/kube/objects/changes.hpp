@@ -14,9 +14,9 @@ namespace paxledger::kube {
 struct Change {
   enum class Type : std::uint8_t {
     created,
-    changed,   // Its content has changed, or cannot be compared.
+    changed,   // The content has changed, or cannot be compared.
     status,    // Only something beside its content has changed.
-    deleting,  // It has got a deletionTimestamp.
+    deleting,  // The object got a deletionTimestamp.
     deleted,
   };
 
@@ -34,7 +34,7 @@ struct Change {
 
 struct DiffStyle {
   bool show_secrets = false;
-  bool has_status = false;  // It also shows what is not content.
+  bool has_status = false;  // also show the fields that are not content
 };
 // Returns the changed lines as YAML, or a remark on why they cannot be shown.
 [[nodiscard]] std::vector<value_diff::Line> diff_objects(std::string_view key,
@@ -53,7 +53,7 @@ class ChangeList {
 
  private:
   struct Cursor {
-    kv::PastQuery query;  // It has no `from` after the last page.
+    kv::PastQuery query;  // without `from` after the last page
     std::deque<kv::PastChange> page;
   };
 

@@ -47,7 +47,7 @@ inline constexpr std::string_view kUninstalled = "uninstalled";
 // Tells whether its deletion has begun: it is terminating, or a record that is `uninstalling`.
 [[nodiscard]] bool is_going(std::string_view key, std::string_view value);
 
-// Helm makes a hook anew for each run, and may delete it afterwards.
+// Helm creates a hook again for each run, and may delete it afterwards.
 [[nodiscard]] bool is_hook(const Object& object);
 [[nodiscard]] bool is_hook_for_one_run(const Object& object);
 

@@ -48,7 +48,7 @@ struct Kind {
   [[nodiscard]] bool is_noise() const { return folder == "leases" || folder == "events"; }
 };
 
-// Its texts come from a key, so they must be escaped for printing.
+// The parts of a name come from a key, so they must be escaped for printing.
 struct ObjectName {
   Kind kind;
   std::string namespace_name;  // the namespace; empty for an object outside namespaces
@@ -98,7 +98,7 @@ class Kinds {
   std::map<std::string, Kind, std::less<>> kinds_;
 };
 
-// These folders hold kube-apiserver's own records, which are not objects.
+// The folders of kube-apiserver's own records, which are not objects.
 inline constexpr std::string_view kInternalFolders[] = {"masterleases", "peerserverleases",
                                                         "ranges"};
 

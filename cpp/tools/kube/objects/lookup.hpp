@@ -10,7 +10,7 @@
 
 namespace paxledger::kube {
 
-// A walk from an object to its owners ends after so many steps, in case they form a circle.
+// The most steps of a walk from an object to its owners, in case they form a cycle.
 inline constexpr int kOwnerDepthMax = 16;
 
 class Lookup {

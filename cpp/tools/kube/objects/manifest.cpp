@@ -178,7 +178,7 @@ void keep_content(Node& document) {
 bool hide_secret_data(std::string_view key, Node& document) {
   if (!value_diff::is_key_of_secret(key) || document.string_at("kind") == "Secret")
     return value_diff::hide_secrets(document);
-  // It is stored as a Secret, but has another form.
+  // The object has the key of a Secret, but another form.
   for (Node& child : document.children) child.conceal(Node::Kind::hidden);
   return true;
 }

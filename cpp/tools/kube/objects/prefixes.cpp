@@ -11,7 +11,7 @@ constexpr std::size_t kRejectedPrefixesMax = 10'000;
 
 }  // namespace
 
-// This saves a request for most keys of other programs.
+// A local check that saves a request for most keys of other programs.
 bool Prefixes::may_follow_prefix(std::string_view rest) const {
   const std::size_t slash = rest.find('/');
   if (slash == std::string_view::npos) return rest.empty();

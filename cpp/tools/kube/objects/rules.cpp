@@ -7,7 +7,7 @@
 namespace paxledger::kube {
 namespace {
 
-// These fields of `spec` tie an object to something that exists, and so cannot go back.
+// The fields of `spec` that tie an object to something that exists, and so cannot go back.
 constexpr std::pair<std::string_view, std::string_view> kFixedFields[] = {
     {"daemonsets", "selector"}, {"deployments", "selector"}, {"jobs", "selector"},
     {"minions", "podCIDR"},     {"minions", "providerID"},   {"pods", "ephemeralContainers"},

@@ -64,7 +64,7 @@ class Selector {
     Kind kind;
     std::string name;            // empty: all of the kind
     std::string namespace_name;  // of an exclusion; empty: any
-    bool has_content = false;    // It also excludes the objects of a namespace or a definition.
+    bool has_content = false;    // also excludes the objects of a namespace or a definition
   };
 
   explicit Selector(Kinds kinds) : kinds_(std::move(kinds)) {}

@@ -40,13 +40,13 @@ struct Deletion {
   StoredObject last;  // the version that it has removed, which may be terminating
 };
 
-// It has neither a revision nor an error if a key did not have its expected revision.
+// A commit has neither a revision nor an error if a key did not have its expected revision.
 struct Commit {
   std::optional<Revision> revision;
   std::optional<Error> error;
   // The error had no effect. Its message leaves that out, since earlier commits may have had one.
   bool is_refused = false;
-  bool is_too_large = false;  // It was refused, but fewer writes may pass.
+  bool is_too_large = false;  // refused, but fewer writes may pass
 };
 
 // Errors of all calls: those of the client; pruned, for the past.

@@ -28,7 +28,7 @@ using Commands = std::vector<std::string>;
 
 // Returns the `kubectl patch` that sets the reclaim policy of a volume to Retain.
 [[nodiscard]] Commands command_to_retain(const std::string& volume);
-// This one asks kubectl for the name of the claim's volume.
+// The same, with a command that asks kubectl for the name of the claim's volume.
 [[nodiscard]] Commands command_to_retain_volume_of(const ObjectName& claim);
 
 }  // namespace paxledger::kube

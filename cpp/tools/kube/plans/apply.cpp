@@ -160,7 +160,7 @@ class Applier {
       const std::size_t count = std::min(steps.size(), kStepsPerRead);
       RETURN_IF_ERROR(write_steps(steps.first(count)));
       steps = steps.subspan(count);
-      if (!steps.empty()) RETURN_IF_ERROR(store_.pause({}));  // It ends at an interruption.
+      if (!steps.empty()) RETURN_IF_ERROR(store_.pause({}));  // fails after an interruption
     }
     return {};
   }

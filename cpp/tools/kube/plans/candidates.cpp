@@ -208,7 +208,7 @@ class Finder {
       const Row row = std::move(waiting.back());
       waiting.pop_back();
       if (was_lost(row)) rows.emplace(row.key, row);
-      if (row.name.is(kVolumes)) continue;  // Its claim was not deleted with it.
+      if (row.name.is(kVolumes)) continue;  // A claim is not deleted with its volume.
       if (was_lost(row) && may_own_encrypted(row)) namespaces.insert(namespace_of_dependents(row));
       for (const std::string& parent : {row.key, Object(row.old->value.view()).uid()}) {
         for (const std::string& key : children[parent]) {

@@ -11,7 +11,7 @@
 namespace paxledger::kube {
 namespace {
 
-// These keep their Pods or endpoints in existence. A Node stands for its kubelet.
+// The kinds that keep their Pods or endpoints in existence. A Node stands for its kubelet.
 constexpr std::string_view kMakerFolders[] = {"controllers", "daemonsets",   kJobs,    "minions",
                                               "replicasets", "statefulsets", kServices};
 

@@ -19,7 +19,7 @@ struct Disk {
   ObjectName claim;
   std::string policy;  // empty if the volume is encrypted
   StoredObject version;
-  bool is_selected = false;     // Its claim belongs to the selection, or it is selected itself.
+  bool is_selected = false;     // The volume or its claim is in the selection.
   bool has_lost_claim = false;  // The erasing may have begun.
   Revision kept;                // of the write that has set Retain
 

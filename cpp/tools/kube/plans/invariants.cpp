@@ -60,7 +60,7 @@ void check_transaction(const std::vector<Write>& writes, const Request& request,
                        const RowsByKey& rows, const PresentObjects& present) {
   std::set<std::string_view> kinds;
   for (const Write& write : writes) {
-    if (!write.value && !write.removes) continue;  // It is only a condition.
+    if (!write.value && !write.removes) continue;  // a condition without a write
     const auto found = rows.find(write.key);
     if (found == rows.end()) {
       invariant(!write.removes && is_bitmap_key(request.selection.prefix, write.key),

@@ -29,9 +29,9 @@ constexpr std::string_view kEarlyKinds[] = {kNamespaces,   "serviceaccounts", kV
 Place own_place(const Row& row) {
   const auto rank = std::ranges::find(kEarlyKinds, row.name.kind.folder) - std::begin(kEarlyKinds);
   Place place{row.name.is(kDefinitions) ? 0U : 1U, static_cast<std::size_t>(rank), row.key};
-  if (row.name.name == "kube-root-ca.crt")
-    place.rank = 1;                         // It must not wait for other ConfigMaps.
-  if (!row.owners.empty()) place.rank = 0;  // Its owner decides.
+  // The root certificate must not wait for other ConfigMaps.
+  if (row.name.name == "kube-root-ca.crt") place.rank = 1;
+  if (!row.owners.empty()) place.rank = 0;  // The owner decides the place.
   return place;
 }
 

@@ -146,7 +146,7 @@ Result<Draft> plan_at_once(Store& store, Request request) {
   return Draft{std::move(plan), std::move(selector)};
 }
 
-// These steps change no write, so they run only for the last draft.
+// Adds the parts of a plan that change no write, and so are needed only for the last draft.
 Result<Plan> finished(Store& store, Draft draft) {
   const auto plan_other = [&store](const Request& other) -> Result<Plan> {
     ASSIGN_OR_RETURN(request, with_revisions(store, other));

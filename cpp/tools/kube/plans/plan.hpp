@@ -51,7 +51,7 @@ struct Request {
 
   // The commands that a plan recommends end with these words, such as {"-f", "prod.yaml"}.
   std::vector<std::string> connection_words;
-  // They name the backup with these, such as {"--backup", "monday"}.
+  // The words that name the backup in those commands, such as {"--backup", "monday"}.
   std::vector<std::string> backup_words;
 };
 
@@ -66,13 +66,13 @@ struct Pace {
 
 struct Row {
   enum class Action : std::uint8_t {
-    restore,  // It is absent, and returns.
-    revert,   // It gets its old content.
-    remove,   // It is Helm's record of a later revision, and is deleted. `old` equals `present`.
-    blocked,  // It is selected, but cannot go back.
-    left,     // It is left alone.
-    remade,   // It is left to the controllers.
-    back,     // It is back already.
+    restore,  // The object is absent, and returns.
+    revert,   // The object gets its old content.
+    remove,   // Helm's record of a later revision is deleted. `old` equals `present`.
+    blocked,  // The object is selected, but cannot go back.
+    left,     // The object is left alone.
+    remade,   // The object is left to the controllers.
+    back,     // The object is already back.
   };
 
   std::string key;
@@ -88,10 +88,10 @@ struct Row {
   Revision changed;        // of the change that an undo without a moment takes back
   std::string autoscaler;  // If set, this autoscaler decides on its replicas.
   bool is_named = false;
-  bool may_lack_data = false;       // It is a claim or a volume whose disk may be erased.
-  bool is_undone_already = false;   // Its last change was an undo, which this would take back.
+  bool may_lack_data = false;       // a claim or a volume whose disk may be erased
+  bool is_undone_already = false;   // The last change was an undo, which the plan would take back.
   bool was_marked_earlier = false;  // `undelete` has found it terminating at `since`.
-  bool awaits_deletion = false;     // It is blocked by a deletion that is under way.
+  bool awaits_deletion = false;     // blocked by a deletion that is under way
   std::vector<std::string> owners;  // the keys of the rows that own it
   std::vector<std::string> needs;   // the keys of the rows without which it cannot return
   std::size_t layer = 0;            // There is a pause between two layers.
@@ -122,7 +122,7 @@ struct Note {
 };
 
 struct Plan {
-  Request request;        // Its moments are revisions.
+  Request request;        // with its moments resolved to revisions
   Revision since;         // 0 with a backup
   Revision revision;      // of the state for which it was made
   std::vector<Row> rows;  // Each row that writes is behind its owners and its needs.
@@ -140,12 +140,12 @@ struct Plan {
 [[nodiscard]] Result<Plan> make_plan(Store& store, const Request& request, const Pace& pace = {});
 
 struct Applied {
-  std::size_t back = 0;             // So many objects went back, and have stayed.
-  std::size_t removed = 0;          // So many records of Helm were removed.
-  std::size_t remade = 0;           // A controller was faster with so many.
-  std::vector<Row> missing;         // These were blocked, or did not stay. Each has its reason.
+  std::size_t back = 0;             // objects that were written, and still exist
+  std::size_t removed = 0;          // records of Helm that were removed
+  std::size_t remade = 0;           // objects that a controller made again first
+  std::vector<Row> missing;         // rows that were blocked or did not stay, each with its reason
   std::vector<Revision> revisions;  // of the writes
-  std::optional<Error> error;       // It stopped early. A new plan continues.
+  std::optional<Error> error;       // why the run stopped early; a new plan continues
 
   [[nodiscard]] bool is_complete() const { return !error && missing.empty(); }
 };

@@ -66,7 +66,7 @@ class ReleaseJudge {
     }
     ASSIGN_OR_RETURN(then, request_.backup ? records_in(*request_.backup, kinds_, release_)
                                            : read_records(store_, kinds_, release_, period_.since));
-    if (then.empty()) return {};  // It was installed since, and stays.
+    if (then.empty()) return {};  // A release that was installed later stays.
     const Record& newest = then.rbegin()->second;
     if (const std::string obstacle = obstacle_to_undo(then); !obstacle.empty()) {
       stop_changes(Row::Action::blocked, obstacle);
@@ -271,7 +271,7 @@ Result<std::vector<Note>> judge_releases(Store& store, const Request& request,
 
 Result<Revision> find_last_upgrade(Store& store, const Selection& selection) {
   Selection plain = selection;
-  plain.excluded.clear();  // They may name custom kinds, which are not read here.
+  plain.excluded.clear();  // Exclusions may name custom kinds, which are not read here.
   ASSIGN_OR_RETURN(selector, Selector::of(plain, Kinds(selection.prefix)));
   RETURN_IF_ERROR(selector.check_place(store));
   const Release& release = *selector.release();

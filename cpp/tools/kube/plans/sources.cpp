@@ -294,7 +294,7 @@ Result<Row> read_last_change(Store& store, const Selector& selector, const std::
                                       : "only its autoscaler has changed it since it was created");
     return row;
   }
-  // This is only a hint, so a history that ends before it is no error.
+  // The earlier change is only a hint, so a history that ends before it is no error.
   const Result<ContentChange> earlier = find_content_change(store, row, *row.old);
   if (earlier && earlier->before &&
       has_same_own_content(row, earlier->before->value.view(), present->value.view())) {

@@ -10,7 +10,7 @@
 namespace paxledger::kube {
 namespace {
 
-constexpr std::size_t kStepBytesMax = std::size_t{3} << 19;  // It leaves room for the bitmaps.
+constexpr std::size_t kStepBytesMax = std::size_t{3} << 19;  // leaves room for the bitmaps
 
 // Of the dependents of one kind, the greatest is the one that the owner would miss first.
 struct Currency {

@@ -220,7 +220,7 @@ FrontReport ask_front(const std::filesystem::path& socket_file) {
   StatusRequest request(AF_UNIX);
   if (net::connect_to_file(request.socket(), socket_file)) return front_report_of(request.get({}));
   if (errno == ENOENT || errno == ECONNREFUSED) return {.state = FrontReport::State::stopped};
-  // Its queue of connections is full.
+  // The front's queue of connections is full.
   if (errno == EAGAIN) return {.state = FrontReport::State::hung};
   return front_report_of(StatusRequest::failure());
 }

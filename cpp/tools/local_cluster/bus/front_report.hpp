@@ -1,6 +1,6 @@
 // What a program learns by asking a ZeroMQ front for its /status, also if it does not answer.
 //
-// tools/zeromq/monitor/pages.cpp writes the JSON. As for a node, this file has the fields that C++
+// tools/zeromq/monitor/pages.cpp writes the JSON. Like node_report.hpp, this file has what C++
 // code reads, and commands pass the front's own text on.
 #pragma once
 
@@ -26,7 +26,7 @@ struct FrontReport {
     running,
     stopped,
     paused,
-    hung,         // It accepts connections, but does not answer, or its event loop stands still.
+    hung,         // The front accepts connections, but does not answer, or its event loop is stuck.
     unreachable,  // at its HTTP address
   };
 

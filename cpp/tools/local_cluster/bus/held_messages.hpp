@@ -27,7 +27,7 @@ class LossCount {
   [[nodiscard]] std::uint64_t read();
 
  private:
-  std::ifstream log_;  // It stays the log of this front if the next start renames the file.
+  std::ifstream log_;  // kept open, because the next start of a front renames the file
   std::uint64_t held_before_;
 };
 

@@ -27,7 +27,7 @@ std::optional<Process> find_lasting(const std::filesystem::path& pid_file) {
 
 Result<void> move_pid_file(const std::filesystem::path& from, const std::filesystem::path& to) {
   std::error_code error;
-  std::filesystem::rename(record_file(from), record_file(to), error);  // It may have none.
+  std::filesystem::rename(record_file(from), record_file(to), error);  // The record may not exist.
   std::filesystem::rename(from, to, error);
   if (!error) return {};
   return Error{ErrorCode::io, fmt::format("cannot rename {}: {}", from.string(), error.message())};

@@ -54,7 +54,7 @@ Result<std::vector<Companion>> describe_zeromq(const CompanionHost& host, Durati
   tell_of_entries_elsewhere(host, entries);
   if (entries.empty()) return std::vector<Companion>();
   ASSIGN_OR_RETURN(program, host.program("paxledger"));
-  // As for a node, a record has the settings if the file says something else.
+  // Like a node, the front reads its settings from a record if they differ from the file.
   const bool needs_record = !matches_its_file(configuration);
   const auto pid_file = zeromq_pid_file(configuration);
   Companion front{.name = "zeromq", .label = kZeromqLabel, .program = std::move(program)};

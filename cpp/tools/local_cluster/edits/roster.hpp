@@ -25,7 +25,7 @@ namespace paxledger::local_cluster {
 //     file takes its vote until it has left. So no other node ever gets a vote from the file.
 struct Roster {
   std::vector<config::NodeEntry> leaving;  // The cluster has them, and the file does not.
-  std::set<NodeId> owed;                   // These get a vote if the file names them.
+  std::set<NodeId> owed;                   // the nodes that get a vote if the file names them
 
   [[nodiscard]] std::vector<NodeId> leaving_ids() const;
   // Returns the nodes of the file that are to get a vote.

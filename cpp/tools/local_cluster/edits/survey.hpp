@@ -65,7 +65,7 @@ struct Outdated {
 
 // Returns "`a`, `b`".
 [[nodiscard]] std::string key_list(const config::Keys& keys);
-// These three return warnings with advice.
+// Each of the next three functions returns a warning with advice.
 [[nodiscard]] std::string earlier_data_warning(const config::Configuration& file,
                                                const std::filesystem::path& earlier);
 [[nodiscard]] std::string stop_warning(const Survey& survey);

@@ -27,7 +27,7 @@ export function makeButtons(group) {
   });
 }
 
-// Returns a function that calls draw() soon, but at most once in so many milliseconds.
+// Returns a function that calls draw() soon, but at most once every `ms` milliseconds.
 export function atMost(ms, draw) {
   let timer = null, last = 0;
   const run = () => { timer = null; last = performance.now(); draw(); };

@@ -26,7 +26,7 @@ function detailsOf({objects, more_objects, tools, release, routine}) {
 // Names a burst whose times the mirror has not seen.
 export const revisionsText = ({since}) => `after revision ${format(since)}`;
 
-// It stays the same while a burst grows.
+// A burst's identity stays the same while the burst grows.
 const identityOf = burst => JSON.stringify({...questionOf(burst), until: 0});
 
 const BURST_ORDERS = {
