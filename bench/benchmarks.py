@@ -33,7 +33,7 @@ class Part:
     name: str
     function: str
     summary: str
-    needs: str = ""  # These are names of prerequisites.py, beyond those of its benchmark.
+    needs: str = ""  # names from prerequisites.py, beyond those of the benchmark
 
 
 @dataclass(frozen=True)
@@ -45,11 +45,11 @@ class Benchmark:
     parts: tuple[Part, ...]
     options: tuple[Option, ...]
     needs: str = "programs"
-    driver: str = "turns.in_new_folders"  # It runs the chosen parts.
+    driver: str = "turns.in_new_folders"  # the function that runs the chosen parts
     operands: Option | None = None  # Without this, the words of the command line name parts.
     takes_against: bool = False
     in_all: str | None = ""  # `--all` runs it with these options. None leaves it out.
-    # This returns a message if the options do not fit together.
+    # Returns a message if the options do not fit together.
     objection: Callable[[Options], str | None] = lambda _: None
 
 

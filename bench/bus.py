@@ -38,7 +38,7 @@ class OwnQueue:
         self.topic, self.publish = topic, topic.publish
 
     async def fill(self, count: int) -> None:
-        """Publish so many."""
+        """Publish `count` messages."""
         await self.topic.publish_many([VALUE] * count)
 
     async def batches(self, count: int) -> AsyncGenerator[Batch]:
@@ -56,7 +56,7 @@ class NatsQueue:
         self.stream, self.name, self.publish = stream, name, partial(stream.publish, name)
 
     async def fill(self, count: int) -> None:
-        """Publish so many."""
+        """Publish `count` messages."""
         for first in range(0, count, 250):
             await asyncio.gather(*(self.publish(VALUE) for _ in range(min(250, count - first))))
 
@@ -111,7 +111,7 @@ async def working(
     handle: Callable[[bytes], None] = lambda _: None,
     overlaps: bool = False,
 ) -> AsyncIterator[Callable[[int], Awaitable[None]]]:
-    """Run workers. Give a function that waits until they have acknowledged so many.
+    """Run workers. Give a function that waits for a given number of acknowledgements.
 
     With `overlaps`, each asks for its next batch while its last acknowledgement is under way.
     """

@@ -33,7 +33,7 @@ from option_types import Options
 from results import Figure, Figures, GoalMissedError
 from turns import in_turns
 
-THREADS_PER_IDLE_CLIENT = 5  # A client with a lease and a watch can have so many.
+THREADS_PER_IDLE_CLIENT = 5  # the most for a client with a lease and a watch
 PARTS_WITH_PYTHON = {"python", "blocking", "idle", "patient"}
 PATIENT_FAILOVER_SECONDS = 30
 
@@ -175,7 +175,7 @@ def idle_clients(system: System, client: list[str], options: Options) -> Iterato
 
 
 def idle_costs(system: System, groups: list[Generator], seconds: float) -> Values:
-    """Measure servers and idle clients for so long."""
+    """Measure servers and idle clients for `seconds`."""
     before = usage_now(system, groups)
     time.sleep(seconds)
     return usage_now(system, groups).since(before).per_second()
@@ -241,7 +241,7 @@ def idle(candidates: list[Candidate], options: Options) -> Figures:
             yield from idle_round(database, options)
             completed[database] += 1
         except (RuntimeError, AssertionError) as error:  # The second is a wait that ran out.
-            # That a system cannot hold so many clients is a result, and the others continue.
+            # A system that fails with this number of clients is a result; the others continue.
             print(f"  {database.name} FAILED with idle clients: {error}", file=sys.stderr)
             failed.add(database)
     if failed:
@@ -270,7 +270,7 @@ def patient(candidates: list[Candidate], options: Options) -> Figures:
 
 def upkeep(candidates: list[Candidate], options: Options) -> Figures:
     """Measure the latency of the load of `--history soak`, at the same rate for all builds."""
-    import history  # It imports matplotlib, for which the other parts need not wait.
+    import history  # Importing matplotlib is slow, and only this part needs it.
 
     builds = [each for each in candidates if isinstance(each, Build)]
     if not builds:

@@ -13,11 +13,11 @@ import time
 from collections.abc import Callable
 
 LEASE_SECONDS = 60
-Request = Callable[[bytes], object]  # It gets or puts a key, and waits for the answer.
+Request = Callable[[bytes], object]  # gets or puts a key, and waits for the answer
 
 
 def report(began: float, done: int) -> None:
-    """Print a line as `paxledger bench` does: so much was done since the last one."""
+    """Print a line as `paxledger bench` does, with the count since the previous line."""
     print(f"{time.monotonic() - began:6.1f} s  {done:8} done", file=sys.stderr, flush=True)
 
 
@@ -77,7 +77,7 @@ def idle(options: argparse.Namespace) -> None:
     report(began, len(clients))
     sys.stdin.read()
     for key, db, lease, watch in clients:
-        db.put(key, b"last", lease=lease)  # This fails if the lease has expired.
+        db.put(key, b"last", lease=lease)  # fails if the lease has expired
         change = watch.next(timeout=options.timeout)
         if change is None or change.value != b"last":
             sys.exit(f"the watch of {key} missed its change")

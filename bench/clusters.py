@@ -34,7 +34,7 @@ PROGRAMS = ROOT / "build/bin"
 ETCD = ROOT / "build/bench/etcd"
 ETCD_LOAD = ROOT / "build/bench/etcd_load"
 START_SECONDS_MAX = 120.0
-FRONT = 0  # This is the place of the front among the servers of a cluster.
+FRONT = 0  # the index of the front among the servers of a cluster
 
 Value = TypeVar("Value")
 

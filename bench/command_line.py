@@ -23,7 +23,7 @@ class Run:
     benchmark: Benchmark
     parts: list[Part]
     options: Options
-    command: str  # This repeats the measurement.
+    command: str  # the command line that repeats the measurement
 
 
 def commit_named(name: str) -> str | None:

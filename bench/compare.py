@@ -21,7 +21,7 @@ from turns import in_turn, in_turns
 OUTSTANDING = (1, 4, 16, 64, 256, 1000)
 
 Systems = dict[str, System]
-Curves = dict[str, dict[str, Any]]  # These are a generator's results by system and point.
+Curves = dict[str, dict[str, Any]]  # a load generator's results, by system and point
 
 
 @contextmanager
@@ -77,7 +77,7 @@ def other_loads(systems: Systems, round_number: int, seconds: float) -> Figures:
 
 
 def failovers(systems: Systems, count: int) -> Figures:
-    """Kill the leader of each system so many times."""
+    """Kill the leader of each system `count` times."""
     for name, system in in_turns(systems.items(), count):
         yield Figure("longest write while the leader is killed, ms", system.failover_ms(), name)
 

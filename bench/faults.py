@@ -24,7 +24,7 @@ from turns import in_turns
 
 PLACES = ("at the leader", "at a follower")
 TIMEOUT_SECONDS = 60
-CLIENTS = "clients"  # This machine has the load generators.
+CLIENTS = "clients"  # the machine that runs the load generators
 
 
 def run_loads(

@@ -1,7 +1,7 @@
 """Compare three nodes behind the etcd front with three members of etcd, through the same clients.
 
 etcd's Go client sends puts and transactions; kube-apiserver updates ConfigMaps. Both get the
-front, or all members of etcd. Each round starts each system anew and alone.
+front, or all members of etcd. Each round starts a fresh cluster of each system, one at a time.
 """
 
 from __future__ import annotations

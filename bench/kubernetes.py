@@ -1,7 +1,7 @@
 """Compare three nodes behind the etcd front with etcd, under a load shaped like Kubernetes.
 
-Each round starts each system anew and alone. bench/etcd/etcd_kubernetes has the load, and fails if
-an event is lost.
+Each round starts a fresh cluster of each system, one at a time.
+bench/etcd/etcd_kubernetes has the load, and fails if an event is lost.
 """
 
 from __future__ import annotations

@@ -18,7 +18,7 @@ from option_types import Options
 from results import Figure, Figures, size_text
 from turns import in_turns
 
-ETCD_SNAPSHOT_PUTS = 10_000  # This is the default of its option --snapshot-count.
+ETCD_SNAPSHOT_PUTS = 10_000  # the default of etcd's --snapshot-count
 
 Part = Callable[[Systems, Options], Figures]
 

@@ -21,7 +21,7 @@ from results import Figure, Figures, size_text
 
 NODES = 3
 HASHED_BYTES = 1 << 20
-FILE_BYTES = 16 << 20  # This is the default size of a file of the write-ahead log.
+FILE_BYTES = 16 << 20  # the default size of a file of the write-ahead log
 
 Step = Callable[[], object]
 

@@ -37,7 +37,7 @@ def seconds_to_vote(ledger: Ledger) -> float:
     begin = time.perf_counter()
     ledger.wait_until_voting(NEW_NODE)
     seconds = time.perf_counter() - begin
-    # Its copy of the history would disturb the next measurement.
+    # The new node still copies the history, which would disturb the next measurement.
     ledger.processes[NEW_NODE].suspend()
     return seconds
 

@@ -95,7 +95,7 @@ def against_etcd(folder: Path, options: Options) -> Figures:
 
 
 def page_costs(folder: Path, writes: int, options: Options) -> list[dict[str, float]]:
-    """Of a ledger with so many writes, in each round."""
+    """Return each round's costs of reading pages from a ledger with `writes` writes."""
     changes = later_changes(options)
     with Paxledger(folder, nodes=1) as system:
         system.wait_for_transactions()

@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 
 ROOT = Path(__file__).resolve().parents[1]
 FOLDER = ROOT / "build/bench"
-OWN = "Paxledger"  # This names the column of the build in this tree.
+OWN = "Paxledger"  # the name of the column for the build in this tree
 
 
 class Figure(NamedTuple):

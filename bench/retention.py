@@ -18,7 +18,8 @@ from results import Figure, Figures, GoalMissedError
 from upkeep_ledger import EVERY_KEY, Ledger
 
 MIB = 1 << 20
-CHECKPOINT_BYTES = 32 * MIB  # These two are the defaults of the settings.
+# The defaults of two settings of a node.
+CHECKPOINT_BYTES = 32 * MIB
 BLOCK_FILE_BYTES = 64 * MIB
 VALUE_BYTES = 4096
 LOAD_SECONDS = 15

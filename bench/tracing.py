@@ -25,7 +25,7 @@ def traced_run(system: Paxledger, load: Load) -> tuple[float, float, int]:
     command += system.connection_options(list(system.ports))
     with file.open("w") as output, subprocess.Popen(command, stdout=output) as tracer:
         try:
-            # Its first line about each node names the role.
+            # The tracer's first line about each node names the role.
             wait_for(lambda: file.read_text("utf-8").count(" is ") >= len(system.ports), "a trace")
             rate = system.run(load)["per_second"]
             memory = psutil.Process(tracer.pid).memory_info().rss / (1 << 20)

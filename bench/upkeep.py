@@ -15,7 +15,7 @@ from option_types import Options
 from results import ROOT, Figure, Figures, compared, figures_of
 from upkeep_ledger import Ledger
 
-RELEASE = "85e0529"  # This is 0.3.0, which `join` compares with.
+RELEASE = "85e0529"  # version 0.3.0, the baseline of `join`
 NEW_NODE = 3  # Only this node loses its disk, so two others always have the history.
 
 

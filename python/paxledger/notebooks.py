@@ -20,7 +20,7 @@ from pathlib import Path
 
 PACKAGE = Path(__file__).parent
 DOCS = "paxledger-docs"
-# These are the packages of the extra `lab` of pyproject.toml.
+# The packages of the extra `lab` of pyproject.toml.
 NEEDED = (
     "jupyterlab",
     "anywidget",

@@ -15,7 +15,7 @@ import (
 
 const leaseSeconds = 60
 
-// report prints a line as `paxledger bench` does: so much was done since the last one.
+// report prints a line as `paxledger bench` does, with the count since the previous line.
 func report(began time.Time, done int64) {
 	fmt.Fprintf(os.Stderr, "%6.1f s  %8d done\n", time.Since(began).Seconds(), done)
 }

@@ -8,7 +8,7 @@ from .transactions import TTL_MS
 
 _HAS_LEASE = 1 << 63
 _REVISION_HEAD = struct.Struct("<QQHB")
-_DIVERGED_AT = 24  # This byte of a report is a flag.
+_DIVERGED_AT = 24  # the offset of the flag `diverged` in a progress report
 
 
 def _keys_of(entries: bytes, revision: int, *, may_delete: bool) -> list[bytes] | None:

@@ -31,7 +31,7 @@ class Answer:
 
     is_history: bool  # Otherwise the rows are differences.
     start: bytes
-    stop: bytes  # It is empty if the range has no end.
+    stop: bytes  # empty if the range has no end
     user: bytes | None
     limit: int | None
     since: int

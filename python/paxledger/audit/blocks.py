@@ -63,7 +63,7 @@ FIELDS = {
     "report_comparison": ("sequence", "value"),
     "promote_mirror": ("sequence", "argument"),
 }
-# These have the public key of an owner in the place of a key.
+# The commands that have the public key of an owner in the place of a key.
 OWNER_KINDS = ("configure_fronts", "record_owner", "move_leases")
 FRONT_KINDS = (*OWNER_KINDS, "adopt_keys", "adopt_leases", "register_front")
 KINDS = tuple(FIELDS)
@@ -172,7 +172,7 @@ class Head:
 
     height: int
     hash: bytes
-    _timestamp: int = field(default=0, repr=False, compare=False)  # It is the last block's.
+    _timestamp: int = field(default=0, repr=False, compare=False)  # of the last block
 
     def then(self, block: Block) -> Head:
         """Return the head after `block`. Raises Damage if it does not link to this one."""

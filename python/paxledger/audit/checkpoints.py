@@ -16,7 +16,7 @@ SIGNATURES_MAX = 256  # limits the signatures to verify
 
 _ORIGIN = r"paxledger/([0-9a-f]{16})"
 _BODY = re.compile(_ORIGIN + r"\n(0|[1-9][0-9]{0,19})\n(\S+)\nstate (\S+)")
-# This matches any signer. Surrogates stand for bytes that are not UTF-8.
+# Matches any signer. Surrogates stand for bytes that are not UTF-8.
 _SIGNATURE = re.compile(r"— ([^\s+\x00-\x1f\ud800-\udfff]+) (\S+)")
 _KEY = re.compile(r"(node-[1-9][0-9]*)\+([0-9a-f]{8})\+(\S+)")
 

@@ -22,7 +22,7 @@ Meta = dict[str, Any]  # Celery's record of a task, with "status" and "result".
 _TTL_MIN_S = 0.1
 _TTL_MAX_S = 365 * 86400
 _INTERVAL_S = 0.5
-_READ_MIN_S = 1.0  # This lets a `get` with a tiny timeout find a result that exists.
+_READ_MIN_S = 1.0  # lets a `get` with a tiny timeout find a result that exists
 
 
 class Backend(KeyValueStoreBackend):  # type: ignore[misc]
@@ -135,7 +135,7 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
         self._ensure_not_eager()
         ((_, meta),) = self.get_many([task_id], timeout, **options)
         if meta["status"] in states.PROPAGATE_STATES:
-            # This raises the error of a parent, which a ChordError would hide.
+            # The callback raises the error of a parent, which a ChordError would hide.
             _call_despite_outage(options.get("on_interval"))
         return meta
 

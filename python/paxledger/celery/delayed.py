@@ -87,7 +87,7 @@ def _tasks_of_topic(store: Store, topic: str) -> Iterator[_DelayedTask]:
         try:
             yield _DelayedTask(store, topic, message, unpack(message.value))
         except ValueError:
-            continue  # It becomes a dead letter when it is due.
+            continue  # An unreadable message becomes a dead letter when it is due.
 
 
 def _requests(consumer: Any, wanted: Callable[[dict[str, Any]], bool]) -> Iterator[_DelayedRequest]:
@@ -114,7 +114,7 @@ class _Sweeper:
 
     def __init__(self) -> None:
         self._rests_until = 0.0
-        self._waiting: Any = None  # This is the consumer, while a sweep is outstanding.
+        self._waiting: Any = None  # the consumer, while a sweep is outstanding
 
     def request(self, consumer: Any) -> None:
         """Sweep now, or after the rest that the last sweep has earned."""

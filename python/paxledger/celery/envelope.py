@@ -12,7 +12,7 @@ from typing import Any
 
 from kombu.utils import json
 
-Envelope = dict[str, Any]  # It has the fields of the head, and "body".
+Envelope = dict[str, Any]  # the fields of the head, and "body"
 
 _ENCODER = json.JSONEncoder(separators=(",", ":"))
 

@@ -90,7 +90,7 @@ class Gate:
     def _drop(self, request: Any) -> None:
         log.warning("%s is not started here, and goes back to its queue", request.humaninfo())
         self._state.reserved_requests.discard(request)
-        # This worker may have received the same task again by now.
+        # The worker may have received the same task again by now.
         if self._state.requests.get(request.id) is request:
             self._state.requests.pop(request.id, None)
         request.message.requeue()

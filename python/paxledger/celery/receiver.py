@@ -41,10 +41,10 @@ class Receiver:
     def __init__(self, store: Store, ttl: float) -> None:
         self._store = store
         self._ttl = ttl
-        self._subscriptions: dict[str, list[Subscription]] = {}  # These are by queue.
-        self._polled: dict[str, Subscription] = {}  # These serve `take`, and are by topic.
-        self._listeners: dict[str, dict[Binding, Watch]] = {}  # These are by queue.
-        self._queue_of: dict[Subscription | Watch, str] = {}  # These are in the inbox.
+        self._subscriptions: dict[str, list[Subscription]] = {}  # by queue
+        self._polled: dict[str, Subscription] = {}  # for `take`, by topic
+        self._listeners: dict[str, dict[Binding, Watch]] = {}  # by queue
+        self._queue_of: dict[Subscription | Watch, str] = {}  # the sources in the inbox
 
     @functools.cached_property
     def inbox(self) -> Inbox:

@@ -120,6 +120,6 @@ def store_of(url: str) -> Store:
 
 @functools.cache
 def store_with_timeout(url: str, timeout: float) -> Store:
-    """Return a store whose requests take at most so many seconds, and at most the URL's."""
+    """Return a store whose requests take at most `timeout` seconds, and at most the URL's."""
     usual = store_of(url)
     return usual if timeout >= usual.url.timeout else Store(usual.url, timeout)

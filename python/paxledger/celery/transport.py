@@ -17,7 +17,7 @@ from paxledger.celery.store import store_with_timeout
 from paxledger.errors import ConfigurationError, NotFound, Pruned
 from paxledger.transport.waits import Deadline
 
-_DEFAULT_CONNECT_TIMEOUT_S = 4  # This is Celery's `broker_connection_timeout`.
+_DEFAULT_CONNECT_TIMEOUT_S = 4  # the default of Celery's `broker_connection_timeout`
 
 
 class Transport(virtual.Transport):

@@ -61,5 +61,5 @@ class LockWaits:
 def _current_task() -> asyncio.Task[Any] | None:
     try:
         return asyncio.current_task()
-    except RuntimeError:  # This thread has no event loop.
+    except RuntimeError:  # The current thread has no event loop.
         return None

@@ -25,7 +25,7 @@ from paxledger.coordination.holds import Claim, Held
 
 STALL = "stall_client"
 LOSE_REQUEST = "lose_request"
-# These let one call time out. They have no duration, and the worker keeps its leases.
+# The faults that let one call time out. They have no duration, and the worker keeps its leases.
 LOSSES = ("lose_reply", LOSE_REQUEST)
 SHORT_TTL_S = 5.0  # A stall waits in real time, so it does not outlast longer times to live.
 
@@ -45,9 +45,9 @@ class Traced:
     line: int
     waits_for_others: bool
     is_future: bool
-    revision: int = 0  # This is the revision that the call wrote.
+    revision: int = 0  # the revision that the call wrote
     is_cut_off: bool = False
-    ttl: float = 0.0  # This is the short time to live of what the call writes.
+    ttl: float = 0.0  # the short time to live of what the call writes, in seconds
 
 
 class Strikes:
@@ -63,8 +63,8 @@ class Strikes:
         self._go = threading.Event()
         self._holds: dict[int, Held] = {}
         self.granted: deque[int] = deque(maxlen=64)  # The program renews these leases itself.
-        self._calls = 0  # So many calls have begun in this round.
-        self._round_calls: int | None = None  # So many had the last round that returned.
+        self._calls = 0  # the number of calls begun in the present round
+        self._round_calls: int | None = None  # the number of calls in the last completed round
         self._calls_since_ttl = 0
         self._expires_at = 0.0
 

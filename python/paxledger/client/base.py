@@ -107,7 +107,7 @@ class BaseClient(HistoryCalls, BackupCalls):
             start: Only keys from this one on.
             stop: Only keys below this one.
             reverse: The last key first.
-            limit: At most so many entries.
+            limit: The maximum number of entries.
             keys_only: Fetch no values.
             revision: The state at this revision, as far back as the ledger is kept; see `as_of`.
             verify: Demand a proof that the entries are right and that none is missing. Such a

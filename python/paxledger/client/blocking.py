@@ -136,7 +136,7 @@ class Client(BaseClient):
         No change after it returns is missed, whichever nodes fail, and however slowly it is read.
 
         Args:
-            prefix: What the keys begin with, as for `scan`.
+            prefix: What the keys begin with; see `scan`.
             key: Watch only this key, instead of a prefix.
             keys: Watch only these keys. The nodes also send the changes of the keys between them.
             start: Only keys from this one on.
@@ -193,7 +193,7 @@ class Client(BaseClient):
         """Return a lease that is renewed in the background, for `put(lease=)`.
 
         Args:
-            ttl: Its keys are deleted so many seconds after the last renewal; 0.1 to 365 days.
+            ttl: Seconds from the last renewal until its keys are deleted; 0.1 to 365 days.
             timeout: Seconds; by default the client's.
 
         Example:
@@ -206,7 +206,7 @@ class Client(BaseClient):
 
         Args:
             name: Its keys begin with this and "#lock/".
-            ttl: Others get it so many seconds after its holder has died.
+            ttl: Seconds from the death of its holder until others can get it.
             timeout: Seconds after which `with` raises Timeout; by default it waits for ever.
 
         Example:

@@ -33,7 +33,7 @@ from paxledger.transport.turns import NO_TURN, Progress
 
 _log = logging.getLogger("paxledger")
 _POLL_WHEN_FULL_S = 0.0005  # A caller looks this often whether it may send another request.
-_IDLE_S = 1.0  # The thread that completes futures ends after so long without work.
+_IDLE_S = 1.0  # the idle time after which the thread that completes futures ends
 
 
 class _LazyFuture(Future[T]):
@@ -49,8 +49,8 @@ class _LazyFuture(Future[T]):
     watched = False
 
     def __init__(self, lock: threading.RLock, call: Call[T]) -> None:
-        self._lock = lock  # It guards `watched`, and the state while that is false.
-        self.call: Call[T] | None = call  # It is None once the call has ended.
+        self._lock = lock  # guards `watched`, and the state while that is false
+        self.call: Call[T] | None = call  # None once the call has ended
 
     def __getattr__(self, name: str) -> Any:
         if name not in ("_condition", "_waiters", "_done_callbacks"):
@@ -151,15 +151,15 @@ class _Completer:
         self._connection = connection
         self._queue = _core.CompletionQueue()
         self._progress = Progress()
-        self._lock = threading.RLock()  # It guards the following attributes.
+        self._lock = threading.RLock()  # guards the following attributes
         self._pending: dict[int, _LazyFuture[Any]] = {}
         self._thread: threading.Thread | None = None
 
     def run(self, call: Call[T]) -> Future[T]:
         future = _LazyFuture(self._lock, call)
         since = 0.0
-        # This loop polls, because Ctrl-C could leave a condition variable locked. A callback skips
-        # it, because it runs on the thread that makes room.
+        # Poll, because Ctrl-C could leave a condition variable locked. A callback does not wait,
+        # because it runs on the thread that makes room.
         while (
             len(self._pending) >= self._connection.pending_max
             and threading.current_thread() is not self._thread

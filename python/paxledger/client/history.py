@@ -94,7 +94,7 @@ class HistoryCalls(Operations):
             prefix: List the changes of all keys that begin with this, instead of one key.
             revision: Only changes up to this revision.
             after: Only changes above this revision.
-            limit: At most so many.
+            limit: The maximum number of changes.
             verify: Demand an answer that a majority of the voters has signed. It fetches all before
                 it yields, and logs a warning for each node that disagrees.
             proof: With `verify`: save that answer in this file, for `paxledger verify`.
@@ -147,7 +147,7 @@ class HistoryCalls(Operations):
         """Yield the keys that differ between two moments, in the order of their bytes.
 
         Args:
-            prefix: What the keys begin with, as for `scan`.
+            prefix: What the keys begin with; see `scan`.
             since: A revision, a `datetime`, or a text such as `"10m ago"`.
             until: The second moment; by default now.
             key: Instead of a prefix: only this key.
@@ -155,7 +155,7 @@ class HistoryCalls(Operations):
                 last changes in a row.
             only: Only keys that were `"deleted"`, `"changed"` or `"created"`; or a list of these.
             exclude: Leave out the keys that match one of these patterns, such as `"config/tmp/*"`.
-            limit: At most so many.
+            limit: The maximum number of keys.
             verify: See `history`.
             proof: See `history`.
             node: See `get`.

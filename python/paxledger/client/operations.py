@@ -81,7 +81,7 @@ class Operations(Caller):
             key: 1 to 4,096 bytes.
             value: What the codec takes; at most 2 MiB when encoded.
             if_revision: Only if the key has this revision; 0: only if it does not exist.
-            ttl: Delete the key after so many seconds, unless it is written again before.
+            ttl: Seconds until the key is deleted, unless it is written again before.
             lease: Delete the key when this lease ends. It excludes `ttl`.
             guard: Only while this lock is held.
             receipt: Save a proof of the write in this file, which can be checked without a node.
@@ -108,7 +108,7 @@ class Operations(Caller):
         data = encode_value(self._codec if codec is None else find_codec(codec), key, value)
         is_unconditional = if_revision is None and guard is None
         if is_unconditional and ttl is None and lease is None and receipt is None:
-            # This is the fast path. Its outcome is a bare revision.
+            # The fast path, whose outcome is a bare revision.
             send = partial(self._core.put, stored, data)
         else:
             if if_revision is not None:
@@ -160,7 +160,7 @@ class Operations(Caller):
         """Add to a number, atomically and once, and return the sum.
 
         The number is stored in decimal digits, as the codecs `"str"` and `"json"` store it. A
-        missing key counts as 0. With `ttl`, a key that this call creates is deleted after so many
+        missing key counts as 0. With `ttl`, a key that this call creates is deleted after `ttl`
         seconds. A key that exists keeps its lease or its time to live, or stays without one.
 
         Raises:

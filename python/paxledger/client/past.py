@@ -44,7 +44,7 @@ class BasePast:
     def _read(self, name: str, *arguments: Any, **options: Any) -> Steps[Any]:
         """Run the client's operation of this name at the revision."""
         revision = yield from BasePast._resolve_revision(self)
-        build = getattr(Operations, name).__wrapped__  # It returns the call without running it.
+        build = getattr(Operations, name).__wrapped__  # builds the call without running it
         call: Call[Any] = build(self._client, *arguments, revision=revision, **options)
         return (yield call)
 

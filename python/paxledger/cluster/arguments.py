@@ -16,14 +16,14 @@ from paxledger.errors import BadRequest, ConfigurationError, ProcessError
 
 Constructor = TypeVar("Constructor", bound=Callable[..., None])
 
-# These arguments override a key of an existing file.
+# The arguments that override a key of an existing file.
 _KEY_OF = {
     "fault_injection": "fault_injection",
     "heartbeat": "timing.heartbeat",
     "election_timeout": "timing.election_timeout",
     "work_bits": "ledger.work_bits",
 }
-# These warnings of the parser are about settings that count, and that experiments often choose.
+# The parser's warnings about settings that count, and that experiments often choose.
 _ADVICE = ("found an even number of nodes", "is 32768 or above", "this cluster is not secured")
 
 

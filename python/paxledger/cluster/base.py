@@ -44,10 +44,10 @@ class BaseCluster(LinkFaults):
     """
 
     def __init__(self) -> None:
-        self._changing = threading.RLock()  # It allows one change of the faults at a time.
-        self._faults: list[Fault] = []  # These are in effect.
+        self._changing = threading.RLock()  # allows one change of the faults at a time
+        self._faults: list[Fault] = []  # the faults in effect
         self._fault_history: list[Fault] = []
-        self._console: Any = None  # This is the widget, once it was shown.
+        self._console: Any = None  # the widget, once it was shown
 
     # ---- state
 
@@ -320,7 +320,7 @@ class BaseCluster(LinkFaults):
     def _begin(self, fault: Fault) -> Fault:
         self._faults.append(fault)
         self._fault_history.append(fault)
-        self.faults()  # This drops the earlier faults that the new one has ended.
+        self.faults()  # drops the earlier faults that the new one has ended
         return fault
 
     def _undo(self, fault: Fault) -> None:

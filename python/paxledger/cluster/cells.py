@@ -31,7 +31,7 @@ class Activity(Protocol):
 
 @dataclass
 class _Sighting:
-    name: str = ""  # This is the last variable that it had.
+    name: str = ""  # the last variable that referred to the object
     is_lost: bool = False
     is_reported: bool = False
 

@@ -146,7 +146,7 @@ class Fault:
         self.end: float | None = None
         self._links = dict(links)
         self._is_of_front = not nodes and self.kind in ("kill", "pause", "stop")
-        self._cluster = cluster  # It is a BaseCluster, whose module imports this one.
+        self._cluster = cluster  # a BaseCluster, whose module imports this one
 
     @property
     def active(self) -> bool:

@@ -136,7 +136,7 @@ class LinkFaults(NodeNames):
             a: A node.
             b: Another node. If it is left out, as in `delay("leader", 0.05)`, all others.
             seconds: The delay: at most 60, or a text such as "50ms".
-            jitter: An additional random delay of up to so many seconds.
+            jitter: The maximum of an additional random delay, in seconds.
             one_way: Only what `a` sends to `b`.
 
         Example:

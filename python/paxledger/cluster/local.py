@@ -183,7 +183,7 @@ class Cluster(BaseCluster):
         self._connections: weakref.WeakValueDictionary[int, Connection] = (
             weakref.WeakValueDictionary()
         )
-        # These have started nodes for a `Cluster` of the same file that has become garbage.
+        # The handles that started nodes for a `Cluster` of the same file that has become garbage.
         self._inherited: list[_core.LocalCluster] = []
         siblings = self._siblings()
         # The collector would otherwise remove a temporary directory together with its first owner.
@@ -413,7 +413,7 @@ class Cluster(BaseCluster):
                 if not kill:
                     self._end_nodes(kill=False)
             finally:
-                self._end_nodes(kill=True)  # This kills the remaining nodes, also after Ctrl-C.
+                self._end_nodes(kill=True)  # kills the remaining nodes, also after Ctrl-C
                 self._ended = True
                 for fault in self._faults:
                     fault._note_end(self._now())

@@ -10,7 +10,7 @@ from paxledger.cluster.faults import Link, parse_amount
 from paxledger.cluster.sites import Sites
 from paxledger.errors import BadRequest
 
-NodeName = int | str  # It is an id, or "leader".
+NodeName = int | str  # an id, or "leader"
 
 
 class NodeNames(ABC):

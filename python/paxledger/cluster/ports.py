@@ -116,7 +116,7 @@ class PortBlock:
             self._next_block.close()
 
     def __del__(self) -> None:
-        if hasattr(self, "_lock"):  # It is missing if `__init__` has failed.
+        if hasattr(self, "_lock"):  # `_lock` is missing if `__init__` has failed.
             self.close()
 
     @classmethod

@@ -47,7 +47,7 @@ class Trace:
         if not ids:
             raise BadRequest("a trace needs at least one node")
         self.ids = tuple(sorted(set(ids)))
-        self._cluster: BaseCluster | None = cluster  # It is None once the trace is closed.
+        self._cluster: BaseCluster | None = cluster  # None once the trace is closed
         self._heartbeats = heartbeats
         self._halts: list[Row] = []
         self._rows: list[Row] = []

@@ -115,7 +115,7 @@ class ConsoleWidget(_PageWidget):
         self._query: str = "".join(urls.get("token_url", "").partition("?")[1:])
         # The console is on this machine, whatever `http_proxy` says.
         self._http = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        self._events = 0  # It counts the event streams; only the newest one is relayed.
+        self._events = 0  # the number of event streams so far; only the newest is relayed
         # Jupyter keeps every widget, which must not keep the nodes running.
         super().__init__(weakref.proxy(cluster))
 
@@ -147,7 +147,7 @@ class WorldWidget(_PageWidget):
 
     def __init__(self, world: Any) -> None:
         super().__init__(world)
-        self._events = threading.Lock()  # It keeps the events in order.
+        self._events = threading.Lock()  # keeps the events in order
         # A thread that is in C++ when Python ends would abort the process.
         atexit.register(self._events.acquire)
         self._pages = 0

@@ -60,7 +60,7 @@ class Batch(Pipelined):
         self._origin = origin
         self._numbers = itertools.count()
         self._pending: set[asyncio.Task[Any]] = set()
-        # This is the failure of the earliest call.
+        # The number and the error of the earliest call that failed.
         self._failure: tuple[int, BaseException] | None = None
         self._has_ended = False
 

@@ -34,7 +34,7 @@ from paxledger.lab.schedule import Player
 from paxledger.lab.threads import in_thread
 from paxledger.transport.connection import whole
 
-_FILL_S = 10.0  # for so long the first keys are tried again
+_FILL_S = 10.0  # how long the writes of the first keys are retried
 _FINAL = (BadRequest, ClosedError, CodecError, TooLarge)
 _RECORDED = [name for name in COLUMNS["operations"] if name != "latency"]
 

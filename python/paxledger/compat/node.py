@@ -16,7 +16,7 @@ from paxledger.compat.hooks.wrappers import adapter
 from paxledger.compat.renamed import OldNames
 from paxledger.errors import ClosedError
 
-# These are fields of `/status`. They are None for a node that does not answer.
+# The fields of `/status`, which are None for a node that does not answer.
 _REPORTED = (
     "role ballot height head ready not_ready_reason hears_quorum repairing repair_reason damage "
     "revision keys sessions queue uptime_s version"
@@ -42,7 +42,7 @@ def status_of(node: NodeStatus) -> dict[str, Any]:
 
 @dataclass(frozen=True)
 class BaseNode:
-    """A node of a live or simulated cluster. Unlike a `NodeStatus`, it looks anew each time."""
+    """A node of a live or simulated cluster. Unlike a `NodeStatus`, each access asks again."""
 
     _cluster: Any = field(repr=False)
     id: int

@@ -17,7 +17,7 @@ from paxledger.transport.arguments import Key
 from paxledger.transport.calls import Call, Caller, Outcome, succeeded
 from paxledger.transport.styles import operation
 
-# These return the call instead of running it.
+# The undecorated functions, which return the call instead of running it.
 _put, _get = map(inspect.unwrap, (Operations.put, Operations.get))
 
 

@@ -1,6 +1,6 @@
 """Caches: keys in memory that follow their changes.
 
-The C++ client keeps the bytes and updates them from a watch. Each access here decodes them anew.
+The C++ client keeps the bytes and updates them from a watch. Each access here decodes them again.
 """
 
 from __future__ import annotations

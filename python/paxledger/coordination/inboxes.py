@@ -29,7 +29,7 @@ from paxledger.transport.waits import Deadline, Steps, Wait
 Source = BaseWatch | BaseSubscription[Any]
 
 _NO_SOURCE = 0  # A signal with this id only wakes the reader.
-_WAIT_MAX_S = 1.0  # An inbox that takes nothing notices after so long that its client has closed.
+_WAIT_MAX_S = 1.0  # the longest time until a waiting inbox notices that its client has closed
 
 
 class BaseInbox:

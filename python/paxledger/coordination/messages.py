@@ -178,7 +178,7 @@ class BaseMessage(Held):
         self._settle_nowait(Verdict.UNSEEN, None)
 
     def extend(self, seconds: Ttl | None = None) -> None:
-        """Let its time limit end so long from now; by default `ack_within`. Raises LockLost."""
+        """Move the time limit to `seconds` from now; by default `ack_within`. Raises LockLost."""
         milliseconds = 0 if seconds is None else ttl_ms(seconds, "seconds")
         if self._hold is not None:
             self._hold.extend(milliseconds)

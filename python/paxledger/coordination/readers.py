@@ -24,8 +24,8 @@ from paxledger.transport.waits import Deadline, Steps, Wait
 CoreMoment = tuple[int | None, int | None]
 
 _SINCE_ALL = (0, 0)  # kSinceAll of cpp/client/coordination/all_messages.hpp
-_READS_PER_TURN = 256  # After so many reads, other tasks of the event loop may run.
-_START_WAIT_MIN_S = 0.5  # This lets a first `next(timeout=0)` see the existing messages.
+_READS_PER_TURN = 256  # the number of reads after which other tasks of the event loop may run
+_START_WAIT_MIN_S = 0.5  # lets a first `next(timeout=0)` see the existing messages
 
 
 class Query(NamedTuple):

@@ -27,7 +27,8 @@ class _Kind(IntEnum):
 
 def await_reply(client: Caller, topic: Key, request: int, timeout: float | None) -> Steps[bytes]:
     """Return the reply to the message with the number `request`."""
-    replies = _replies_of(client, key_bytes(topic))  # This variable lets other waits share it.
+    # The reference lets other waits share the object.
+    replies = _replies_of(client, key_bytes(topic))
     wait = _core.ReplyWait(replies)
     outcome = yield from outcome_of(Wait(partial(wait.wait, request, timeout)), undo=wait.cancel)
     kind, value, is_taken = wait.answer()

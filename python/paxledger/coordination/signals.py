@@ -79,7 +79,7 @@ class StopSignal:
 
 
 SIGTERM = StopSignal(signal.SIGTERM, calls_former=True)
-CTRL_C = StopSignal(signal.SIGINT, calls_former=False)  # Its count is 0 unless it is put off.
+CTRL_C = StopSignal(signal.SIGINT, calls_former=False)  # counts only while deferred
 
 
 def _is_main_thread() -> bool:
@@ -109,7 +109,7 @@ async def ctrl_c_put_off() -> AsyncIterator[None]:
         if CTRL_C.count:
             CTRL_C.count = 0
             CTRL_C.former(signal.SIGINT, None)
-        await asyncio.sleep(0)  # This is where the cancellation by `asyncio.run` arrives.
+        await asyncio.sleep(0)  # The cancellation by `asyncio.run` arrives here.
     finally:
         if not CTRL_C.users:
             CTRL_C.count = 0

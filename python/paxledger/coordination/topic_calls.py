@@ -221,7 +221,7 @@ class BaseTopic(SubscriberCalls):
                 for revision, attempt, error, data in page.value
             ]
             yield Items(messages)
-            first = page.revision  # It is 0 after the last page.
+            first = page.revision  # 0 after the last page
 
     @waits
     def retry_dead(self, group: Key, revision: int | None = None) -> Steps[int]:

@@ -82,7 +82,7 @@ class Topic(BaseTopic):
                 subscriber, it applies if that does not exist yet.
             new: Leave out the present messages; for a group or a subscriber, only if it is new.
             ttl: Seconds after which the messages or the name of a crashed reader go to another.
-            max_attempts: After so many failures a message is dead.
+            max_attempts: The number of failures after which a message is dead.
             backoff: Seconds until a released message comes again. Or (first, longest): it doubles.
             ack_within: Seconds after which a message counts as failed; see `Message.extend`.
             keep_in_outage: Keep messages while no node answers; see `Message.in_doubt`.
@@ -118,16 +118,16 @@ class Topic(BaseTopic):
 
         Args:
             handler: It may also acknowledge, release or reject the message itself.
-            group: As for `subscribe`.
+            group: See `subscribe`.
             concurrency: Messages at a time.
-            max_attempts: As for `subscribe`; None is no limit.
-            backoff: As for `subscribe`.
-            ack_within: As for `subscribe`. A thread that takes longer runs on, beside a new one.
-            new: As for `subscribe`.
-            ttl: As for `subscribe`.
+            max_attempts: See `subscribe`; None is no limit.
+            backoff: See `subscribe`.
+            ack_within: See `subscribe`. A thread that takes longer runs on, beside a new one.
+            new: See `subscribe`.
+            ttl: See `subscribe`.
             stop: An event that ends it as SIGTERM does.
-            idle: End after so many seconds without a message. An outage does not count.
-            keep_in_outage: As for `subscribe`.
+            idle: Seconds without a message after which it ends. An outage does not count.
+            keep_in_outage: See `subscribe`.
         """
         retries = retries_of(max_attempts, backoff, ack_within, keep_in_outage)
         retries = _for_worker(retries, concurrency, idle)

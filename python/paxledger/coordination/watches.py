@@ -37,8 +37,8 @@ from paxledger.transport.starts import Start, Starts
 from paxledger.transport.styles import Async, Blocking, streams, waits
 from paxledger.transport.waits import Deadline, Items, Steps, Stream, Wait
 
-_CHANGES_PER_TURN = 256  # After so many changes, other tasks of the event loop may run.
-_START_WAIT_MIN_S = 0.5  # This lets a first `next(timeout=0)` see the existing changes.
+_CHANGES_PER_TURN = 256  # the number of changes after which other tasks of the loop may run
+_START_WAIT_MIN_S = 0.5  # lets a first `next(timeout=0)` see the existing changes
 
 
 class WatchArguments(NamedTuple):
@@ -116,7 +116,7 @@ class BaseWatch(Readable):
         self._has_begun = self._is_closed = False
         self._start_wait = _START_WAIT_MIN_S
         self._reads = itertools.count(1)
-        # These changes were not returned yet. They are raw tuples, or decoded after a CodecError.
+        # The changes that were not returned yet: raw tuples, or decoded ones after a CodecError.
         self._buffer: deque[Any] = deque()
         self._revision_before_buffer = after
 
@@ -305,7 +305,7 @@ class Watch(BaseWatch):
             return (
                 self._pop_changes(1)[0] if self._fill_buffer(False) else cast(Change, self.next())
             )
-        except ClosedError:  # This is faster than until_closed().
+        except ClosedError:  # faster than until_closed()
             if self._is_closed:
                 raise StopIteration from None
             raise

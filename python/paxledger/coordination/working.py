@@ -352,7 +352,7 @@ class Worker:
             if result is not None:
                 raise
             runner.reply = b""
-        except TooLarge as error:  # As for a smaller excess, another attempt would not help.
+        except TooLarge as error:  # Another attempt would not make the reply smaller.
             message.reject_nowait(error)
 
     def _verdict_on_failure(

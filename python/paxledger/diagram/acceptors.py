@@ -51,7 +51,7 @@ class Acceptor:
                 self._store(record.ballot, record.slot, record.commands)
             self.writing = [each for each in self.writing if each.id > row.id]
         elif row.event == "message" and row.name == "Promise":
-            # It also tells of values that were accepted before the trace began.
+            # A promise also reports values that were accepted before the trace began.
             for slot, ballot, commands in row.reported:
                 self._store(ballot, slot, commands)
             self._store(row.ballot, 0, "")
@@ -69,7 +69,7 @@ class Acceptor:
         held = self.slots.get(slot)
         if slot and not (held and held.is_applied):
             self.slots[slot] = Held(ballot, commands)
-        elif held and held.commands == commands:  # It was applied before its record was durable.
+        elif held and held.commands == commands:  # applied before its record was durable
             self.slots[slot] = held._replace(ballot=ballot)
 
 

@@ -136,7 +136,7 @@ def _spots(arrow: Arrow) -> list[Spot]:
 def _texts(event: Row) -> list[str]:
     """Return the labels of a message, from long to short."""
     name = literal.line(event.name, _COMMANDS_MAX)
-    has_slot = event.slot and event.name not in ("Prepare", "Promise")  # They cover many slots.
+    has_slot = event.slot and event.name not in ("Prepare", "Promise")  # Both cover many slots.
     parts = (event.name, event.ballot, f"[{event.slot}]" if has_slot else "")
     head = literal.line(" ".join(filter(None, parts)), 2 * _COMMANDS_MAX)
     if values := _values(event):

@@ -28,7 +28,7 @@ Point = tuple[float, float]
 
 _GAP = 1.5  # around each label
 _FONT_SLACK = 1.03  # the width of a text differs a little between PNG, SVG and resolutions
-_FAILURES_MAX = 300  # After so many labels without room, the picture is full.
+_FAILURES_MAX = 300  # the number of labels without room after which the picture counts as full
 _SAMPLE_STEP = 4.0  # between the points that stand for a line
 _SAMPLES_MAX = 50_000
 _LEADER_FROM = 16.0  # a label that is further from its mark gets a line to it
@@ -216,7 +216,7 @@ def two_lines(text: str, length: int) -> list[str]:
 
 
 def beside(point: Point, *, above: bool, lines: int = 1) -> list[Spot]:
-    """Return the spots around a mark on the line of a node, for a label of so many lines."""
+    """Return the spots around a mark on the line of a node, for a label of `lines` lines."""
     nearest = 7.5 + 0.62 * FONT * lines
     spots = []
     for side, side_cost in ((above, 0), (not above, 14)):

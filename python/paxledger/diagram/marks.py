@@ -21,7 +21,7 @@ from paxledger.figures import literal
 
 LANE_POINTS = 13.5  # the height of a line of words about faults, at the top
 _LANES_MAX = 9
-# These faults get no dashed line: they have a mark at their node or message, or change a clock.
+# Faults without a dashed line: they have a mark at their node or message, or change a clock.
 _NO_LINE = (*DOWN, "lose disk", "start", "pause", "resume", "drop", "clock_jump", "clock_rate")
 _WORDS_MAX = 110
 _KEY_MAX = 32
@@ -177,7 +177,7 @@ class Marks:
         *,
         lift: float = 0.0,
     ) -> None:
-        """Draw marks on the lines of the nodes, or so many points above them."""
+        """Draw marks on the lines of the nodes, or `lift` points above them."""
         ax = self.labels.ax
         lifted = offset_copy(ax.transData, ax.figure.figure, y=lift, units="points")
         if lift:

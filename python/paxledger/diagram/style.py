@@ -32,7 +32,7 @@ COLOURS = {
     "Heartbeat": "#9AA0A6",
 }
 KINDS = tuple(COLOURS)
-QUIET = "Heartbeat"  # It is drawn only on request, thinly and without a label.
+QUIET = "Heartbeat"  # the kind that is drawn only on request, thinly and without a label
 
 INK = "#2B2B2B"
 MUTED = "#56707A"

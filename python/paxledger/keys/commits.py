@@ -14,7 +14,7 @@ from paxledger.sizes import Budget
 from paxledger.transport.arguments import encode_value
 from paxledger.transport.calls import Outcome
 
-# These numbers and limits must match cpp/core/kv/transactions/transaction.hpp.
+# The numbers and limits below must match cpp/core/kv/transactions/transaction.hpp.
 _TARGETS = {"value": 1, "revision": 2, "created": 3, "version": 4, "count": 5, "lease": 6}
 _RELATIONS = {"==": 1, "!=": 2, "<": 3, "<=": 4, ">": 5, ">=": 6}
 _KINDS = {"put": 1, "increment": 1, "delete": 2, "get": 3, "count": 3, "commit": 4}
@@ -60,7 +60,7 @@ def encode(
     if depth > _DEPTH_MAX:
         raise TooLarge(f"the transaction has more than {_DEPTH_MAX} levels; nothing was written")
 
-    # These two return `PythonCondition` and `PythonStep` of bindings/transaction_binding.cpp.
+    # The tuples below match `PythonCondition` and `PythonStep` of bindings/transaction_binding.cpp.
     def condition(each: op.Condition) -> Any:
         keys = each.keys
         is_value = each.target == "value"

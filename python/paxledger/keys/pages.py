@@ -22,7 +22,7 @@ from paxledger.transport.arguments import (
 from paxledger.transport.calls import Outcome
 from paxledger.transport.connection import whole
 
-# It has the fields of `EntryRow`. Loops over many keys unpack it directly, which is faster.
+# The fields of `EntryRow` as a plain tuple, which loops over many keys unpack faster.
 RawEntry = tuple[bytes, bytes, int, int, int, int]
 
 
@@ -75,7 +75,7 @@ class Pages(NamedTuple):
     revision: int
     height: int
     named: Key  # The keys are returned with the type of this one.
-    codec: Codec | None  # It is None if the scan fetches only keys.
+    codec: Codec | None  # None if the scan fetches only keys
 
     def entries(self, page: list[RawEntry]) -> Iterator[Entry]:
         """Decode a page."""

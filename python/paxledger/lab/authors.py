@@ -18,7 +18,7 @@ from paxledger.errors import Error, NotFound
 from paxledger.lab.gate import Gate
 
 _INTERNAL_PARTS = ("#lock/", "#topic/", "#subscriber/", "#reply/", "#front/")
-_COMMAND_BYTES = 96  # This much of a command identifies it by session and sequence number.
+_COMMAND_BYTES = 96  # the start of a command, which has its session and sequence number
 _HEADER_BYTES = 40
 _EXPIRY_LATE_S = 3.0
 _POLL_S = 0.1
@@ -64,7 +64,7 @@ def end_leases(db: Client, gate: Gate, known: Iterable[int] | None, *, searches:
     with contextlib.suppress(Error):  # After an error, the leases expire by themselves.
         ended += sum(each.result() for each in [db.futures.revoke(n) for n in known or ()])
         for lease in db.leases() if searches else ():
-            with contextlib.suppress(NotFound):  # Its key is gone.
+            with contextlib.suppress(NotFound):  # The lease's key is gone.
                 if _is_renewed_by(db, gate, lease, by_name=known is None) and db.revoke(lease.id):
                     ended += 1
     return ended

@@ -22,8 +22,8 @@ CLUSTER_FAULTS = {"lag_follower": 0.4, "lose_majority": 0.8}
 OPTIONAL_KINDS = (STALL, LOSE_REQUEST, *CLUSTER_FAULTS)
 
 _DURATION_S = 0.3
-_WORKER_FAULTS_PER_S = 2.5  # This rate applies to each worker.
-_LOST_REQUESTS_PER_S = 1.0  # This one does too.
+_WORKER_FAULTS_PER_S = 2.5  # for each worker
+_LOST_REQUESTS_PER_S = 1.0  # for each worker
 _NODE_FAULT_EVERY_S = 2.5
 _FRONT_FAULT_EVERY_S = 4.0  # The locks of a killed front keep its successor waiting for 3 s.
 _CLUSTER_FAULT_EVERY_S = {"lag_follower": 5.0, "lose_majority": 10.0}

@@ -26,7 +26,7 @@ class Gate:
         sent: The last megabytes that the client has sent. They tell which commands and leases are
             its own, in whichever language it is written.
         is_used: Whether it has sent any on a route that is `faulty`.
-        replies_to_pass: One reply is lost after so many; None once that has happened.
+        replies_to_pass: The number of replies that pass before one is lost; None after the loss.
         holds_reply: Whether a cut holds back bytes of a server.
         observer: Makes a function for each connection of a `faulty` route. That function sees the
             client's bytes before they pass, so it can `cut` in time.
@@ -41,7 +41,7 @@ class Gate:
         self._passes_requests = threading.Event()
         self._passes_replies = threading.Event()
         self.mend()
-        self._lock = threading.Lock()  # It guards the next two, and `replies_to_pass`.
+        self._lock = threading.Lock()  # guards `_sockets`, `_is_closed` and `replies_to_pass`
         self._sockets: dict[socket.socket, bool] = {}  # The value tells whether faults affect it.
         self._is_closed = False
 

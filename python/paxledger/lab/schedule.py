@@ -150,7 +150,7 @@ class Player:
         self._random = random
         self._now = now
         self._agenda: list[_Entry] = []
-        self._lasting: list[tuple[Action, Fault]] = []  # These faults have no duration.
+        self._lasting: list[tuple[Action, Fault]] = []  # the faults without a duration
         self._numbers = itertools.count()
         self._gave_up: dict[int, float] = {}  # When each action has last found no leader, by `id`.
         self.failures: list[str] = []

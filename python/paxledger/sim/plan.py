@@ -122,7 +122,7 @@ class Network:
 def _upkeep_plan() -> dict[str, Any]:
     """Return the settings under which a short run has many files, and nodes repair them."""
     return {
-        "program_version": 5,  # This is the newest cluster version.
+        "program_version": 5,  # the newest cluster version
         "limits": {"checkpoint_bytes": 20_000},
         "block_file_bytes": 20_000,
         "index_changes": 200,

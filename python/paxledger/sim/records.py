@@ -263,7 +263,7 @@ def _cleared(
 ) -> float | None:
     """Return when a fault was undone; None if it was not."""
     if fault["kind"] == "lead":
-        return time  # Its duration is only how long the operator would wait.
+        return time  # The duration of `lead` is only how long the operator would wait.
     if fault.get("duration_us"):
         return float(time + fault["duration_us"] / 1e6)
     kind, node = fault["kind"], fault.get("node")

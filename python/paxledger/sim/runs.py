@@ -153,7 +153,7 @@ def _map_on(
     if getattr(executor, "asynchronous", False):
         raise wrong
     if isinstance(executor, DaskClient):
-        # Its own `map` returns futures. Not pure: `measure` may do more than return columns.
+        # Dask's own `map` returns futures. Not pure: `measure` may do more than return columns.
         executor = executor.get_executor(pure=False)
     if not hasattr(executor, "map"):
         raise wrong

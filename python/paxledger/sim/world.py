@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from matplotlib.axes import Axes
 
 _TIME_MAX = 80_000.0
-_PIECE_S = 0.05  # C++ runs for about so long at once; Ctrl-C is noticed between two pieces
+_PIECE_S = 0.05  # the length of one run of C++; Ctrl-C is noticed between two pieces
 
 
 class World(BaseCluster):
@@ -91,7 +91,7 @@ class World(BaseCluster):
             clients: Clients that send random requests; by default there are none.
             timing: The timeouts of the nodes.
             network: The delays and losses of messages.
-            sites: Regions with round trips between them, as for `Cluster`.
+            sites: Regions with round trips between them; see `Cluster`.
             prefer_leader: Ids or sites. The lead returns to one of these nodes once that has been
                 healthy for a while.
             disk: Seconds that a write takes, at most.

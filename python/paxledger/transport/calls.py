@@ -69,7 +69,7 @@ class Outcome(NamedTuple):
 # the revision if that is the whole result, as after a successful put.
 RawOutcome = int | tuple[Any, ...]
 
-# This is `Outcome(*fields)` without the cost of calling a Python function.
+# The same as `Outcome(*fields)`, without the cost of calling a Python function.
 _name_fields: Callable[[tuple[Any, ...]], Outcome] = partial(tuple.__new__, Outcome)
 
 

@@ -2,7 +2,7 @@
 
 A thread normally waits for the C++ client on a condition variable, which would stop all of its
 greenlets. Once gevent has patched the standard library, a call instead leaves its outcome in a
-`CompletionQueue`, as for asyncio (`loop_bridge`). The hub watches the descriptor of that queue, and
+`CompletionQueue`, as with asyncio (`loop_bridge`). The hub watches the queue's descriptor, and
 wakes the greenlet that waits for each token.
 
 gevent is used only if the program has loaded it.

@@ -35,13 +35,13 @@ class LoopBridge:
         self._loop = loop
         self._connection = connection
         self._queue = _core.CompletionQueue()
-        # These two replace an asyncio.Semaphore, which would take a tenth of the time of a put.
+        # A semaphore made by hand: asyncio.Semaphore would take a tenth of the time of a put.
         self._free_slots = connection.pending_max
         self._slot_waiters: deque[asyncio.Future[None]] = deque()
         self._pending: dict[int, asyncio.Future[RawOutcome]] = {}
-        # These outcomes have left the queue, but their futures are not completed yet.
+        # Outcomes that have left the queue, but whose futures are not completed yet.
         self._ended: deque[tuple[int, RawOutcome]] = deque()
-        self._wait_tokens: set[int] = set()  # These pending calls occupy no slot.
+        self._wait_tokens: set[int] = set()  # the pending calls that occupy no slot
         self._is_reading = True
         self._progress = Progress()
         self._ticker = ticker_of(loop)

@@ -105,7 +105,7 @@ def operation(build: Callable[Concatenate[Any, P], Call[T]]) -> _Operation[P, T]
     def method(self: Caller, /, *args: P.args, **kwargs: P.kwargs) -> Any:
         try:
             call = build(self, *args, **kwargs)
-        except TooLarge as error:  # A future or a coroutine raises it, as for a smaller excess.
+        except TooLarge as error:  # A future or a coroutine raises it, like a node's refusal.
             call = self._refused_call(error)
         return self._run(call)
 

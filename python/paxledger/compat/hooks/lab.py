@@ -118,7 +118,7 @@ def wrap_workload(module: Any) -> None:
 
 
 def wrap_result(module: Any) -> None:
-    """Wrap `Result` and its tables. The class is made anew, to give it a metaclass."""
+    """Wrap `Result` and its tables. The class is created again, to give it a metaclass."""
     members = dict(vars(module.Result))
     del members["__dict__"], members["__weakref__"]
     cls = module.Result = OldClassMembers("Result", module.Result.__bases__, members)

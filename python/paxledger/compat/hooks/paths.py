@@ -14,7 +14,7 @@ from typing import Any
 #     "module:Name Other": "module"    these names
 #     "module:Name": "module:NewName"
 MOVED = {
-    # These are paths of the first release.
+    # Paths of the first release.
     "chain:Comparison": "",
     "client:connect": "",
     "entry:Entry": "",
@@ -31,7 +31,7 @@ MOVED = {
     "sim.plan:Workload": "sim",
     "sim.run:run run_world": "sim",
     "sim.sweep:measure_run sweep": "sim",
-    # These are paths of releases up to 0.2.
+    # Paths of releases up to 0.2.
     "lab._old": "compat.hooks.lab",
     "sim._old": "compat.hooks.sim",
     "_calls": "transport.calls",
@@ -68,7 +68,7 @@ MOVED = {
     "transactions": "client.transactions",
     "watches": "coordination.watches",
     "widget": "cluster.widget",
-    # These are paths of releases up to 0.3.
+    # Paths of releases up to 0.3.
     "lab.checking": "lab.checks.checking",
     "lab.coordination": "lab.experiments.coordination",
     "lab.crew": "lab.checks.workers",
@@ -97,14 +97,14 @@ MOVED = {
     "workers.strikes": "check_runner.strikes",
     "workers.tracing": "check_runner.tracing",
     "workers.worker": "check_runner.worker",
-    # These are paths of releases up to 0.6.
+    # Paths of releases up to 0.6.
     "lab.experiments.literal": "figures.literal",
     "sim.diagram:KINDS": "diagram.style",
     "sim.diagram:Message": "diagram.story",
     "sim.time_axis": "diagram.time_axis",
 }
 
-# This is `MOVED` by the full name of the old module, and then by name; "" is for all other names.
+# `MOVED`, indexed by the full name of the old module, and then by name; "" is for all other names.
 PLACES: dict[str, dict[str, str]] = {}
 for _old, _new in MOVED.items():
     _module, _, _names = _old.partition(":")

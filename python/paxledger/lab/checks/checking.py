@@ -65,7 +65,7 @@ def check(
             "lag_follower"; with a ZeroMQ front also "kill_zeromq" and "pause_zeromq".
         cluster: Use this one, and heal it at the end. By default a temporary one.
         nodes: The number of nodes of the temporary cluster.
-        zeromq: The entries of its ZeroMQ front, as for `Cluster`. Programs find the addresses in
+        zeromq: The entries of its ZeroMQ front; see `Cluster`. Programs find the addresses in
             the variables of `ZeromqEntries.environment`, such as PAXLEDGER_ZEROMQ_SCANS. A word of
             a command that is "$PAXLEDGER_ZEROMQ_SCANS" is replaced by that address.
         timeout: The timeout of the clients, in seconds.

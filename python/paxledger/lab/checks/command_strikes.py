@@ -53,10 +53,12 @@ class CommandStrikes:
         self._hit: Hit | None = None
         self._hit_at = 0.0
         self._recent: deque[float] = deque(maxlen=64)
-        self._count = 0  # This and the next two are about the present round.
+        # The present round: its number of requests, the time of the first one, and its start.
+        self._count = 0
         self._first_at = 0.0
         self._round_at = 0.0
-        self._round_count: int | None = None  # This and the next are about the last whole round.
+        # The last whole round: its number of requests, and the time that they spanned.
+        self._round_count: int | None = None
         self._round_seconds = 0.0
         self._since_ttl: int | None = None
         gate.observer = self._new_observer
@@ -86,7 +88,7 @@ class CommandStrikes:
             return self._fault is not None or self._hit is not None
 
     def begin_round(self, now: float) -> None:
-        """Count anew. The round's first requests may have arrived before this news."""
+        """Restart the count. The round's first requests may have arrived before this call."""
         with self._lock:
             times = [each for each in self._recent if each >= now]
             self._round_at = now

@@ -35,7 +35,7 @@ from paxledger.lab.schedule import CLIENT_FAULTS
 _DRAWN = (*CLIENT_FAULTS, LOSE_REQUEST)  # A request with such a name may strike any worker.
 _OVERDUE_S = 1.0
 _STALE_S = 1.0  # A fault is dropped if no worker is free for it within this time.
-# Stalls strike so many calls after the write, in turn. The first lets the program read once.
+# The number of calls from the write to a stall, used in turn. The first lets the program read once.
 _STALL_CALLS = (2, 3, 1, 5)
 _NOT_FOR_COMMANDS = "a command has its own client, which sends the request again"
 _STALL_AFTER_S = 0.5  # Other workers get this much time after the key has expired.

@@ -45,7 +45,7 @@ class Jobs:
 
     def __init__(self) -> None:
         self.dead = 0
-        self._tokens: dict[Job, int] = {}  # It has the last attempt of each job that has not ended.
+        self._tokens: dict[Job, int] = {}  # the last attempt of each job that has not ended
         self._attempts: dict[Job, Attempt] = {}
         self._endings: list[tuple[Job, int, bool]] = []
         self._failing_groups: set[tuple[str, str]] = set()

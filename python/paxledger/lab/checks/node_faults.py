@@ -30,7 +30,7 @@ from paxledger.lab.client_faults import (
 from paxledger.lab.schedule import Action, Player
 
 _TICK_S = 0.005
-_LAG_S = 0.2  # This is below the election timeout, so the follower keeps its leader.
+_LAG_S = 0.2  # below the election timeout, so that the follower keeps its leader
 _NOTICE_S = 0.05  # The workers learn of an outage this long before it begins.
 _TRIES_MAX = 3
 

@@ -121,7 +121,7 @@ class Oracle:
         self._watch = db.watch(after=self.revision, previous=True, codec=reader)
 
     def judge(self, seconds: float) -> bool:
-        """Judge the revisions that have arrived, for so long. Return whether there were any."""
+        """Judge the revisions that have arrived, for up to `seconds`. Return whether any had."""
         before = self.count
         end = time.monotonic() + seconds
         while self._judge_next(0) and time.monotonic() < end:

@@ -52,7 +52,7 @@ class RequestReader:
         return list(self._read())
 
     def _take(self, size: int) -> bytes:
-        """Take so many bytes, or nothing if they have not all arrived."""
+        """Take `size` bytes, or nothing if they have not all arrived."""
         if len(self._unread) < size:
             return b""
         taken = bytes(self._unread[:size])

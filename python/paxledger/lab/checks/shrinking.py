@@ -12,7 +12,7 @@ from paxledger.lab.checks.setup import Setup
 from paxledger.lab.schedule import at
 
 _LEAD_S = 0.2  # A run lasts this long before its first fault.
-_TAIL_S = 1.0  # It continues this long after its last fault.
+_TAIL_S = 1.0  # A run continues this long after its last fault.
 
 Candidate = tuple[list[Strike], dict[str, int]]
 

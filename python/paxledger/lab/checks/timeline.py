@@ -15,7 +15,7 @@ Lanes = Mapping[str, Sequence[Span]]
 
 class _Look(NamedTuple):
     letter: str
-    colour: str  # It is from the palette of Okabe and Ito.
+    colour: str  # from the palette of Okabe and Ito
     label: str
 
 

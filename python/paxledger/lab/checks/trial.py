@@ -42,7 +42,7 @@ from paxledger.lab.threads import in_thread
 _TICK_S = 0.005
 _START_S = 60.0
 _AFTERMATH_S = 2.0  # A fault still excuses errors for this long after its end.
-_QUIET_S = 2.0  # This is longer than a member of a group may take to fetch a waiting message.
+_QUIET_S = 2.0  # longer than a member of a group may take to fetch a waiting message
 _QUIET_WITH_FRONT_S = 4.5  # The locks of a killed front last 3 s, and a backlog begins 1 s later.
 _DRAIN_S = 30.0
 _SETTLE_S = 1.0  # Commands get this much time without faults to run into a deadlock.
@@ -335,7 +335,7 @@ class Trial:
         count = 0
         seconds = _QUIET_WITH_FRONT_S if self.cluster.zeromq else _QUIET_S
 
-        def is_quiet() -> bool:  # It counts ticks, which get longer on a busy machine.
+        def is_quiet() -> bool:  # counts ticks, which get longer on a busy machine
             nonlocal quiet_ticks, count
             is_idle = count == self.oracle.count and not self.oracle.held
             is_idle &= all(each.is_healthy for each in draining)

@@ -40,7 +40,7 @@ from paxledger.lab.client_faults import ClientFault
 from paxledger.lab.gate import Gate
 from paxledger.lab.threads import in_thread
 
-_CALLS_MAX = 50_000  # So many calls of each worker are kept.
+_CALLS_MAX = 50_000  # the number of calls that are kept of each worker
 _OUTPUT_MAX = 2000
 _READ_MAX = 1 << 18  # One poll reads this much; a worker that sends more has to wait.
 _IDLE_S = 0.05  # The timeline shows a longer pause between two calls as a gap.
@@ -99,9 +99,9 @@ class Worker:
         self.output = b""
         self.stack: str | None = None
         self.is_ready = self.is_stopping = self.has_finished = False
-        self.was_cut_short = False  # It is true if the end of the run interrupted a round.
+        self.was_cut_short = False  # whether the end of the run interrupted a round
         self._done = self._unknown = 0
-        self._round: float | None = None  # This is when the present round began.
+        self._round: float | None = None  # when the present round began
         self._open: dict[int, Call] = {}
         self._channel: socket.socket | None = None
         self._output_pipe: int | None = None
@@ -109,7 +109,7 @@ class Worker:
         self.armed: _ArmedFault | None = None
         self._undo: tuple[Strike, Future[int], Callable[[], None]] | None = None
         self._expects_end = self._loses_first_reply = False
-        self._leases: Future[int] | None = None  # It revokes the leases of a finished worker.
+        self._leases: Future[int] | None = None  # the revocation of a finished worker's leases
 
     @property
     def counts(self) -> Calls:
@@ -366,7 +366,7 @@ class Worker:
         fault = self.armed.fault
         place, text, file, line = where or ("", "", "", 0)
         again = fault._replace(call=1, line=line, inside=place == "inside")
-        if place == "during":  # It struck by time, and so must its repetition.
+        if place == "during":  # The fault struck by time, and so must its repetition.
             again = again._replace(line=0)
         elif fault.kind in LOSSES:
             again = again._replace(inside=False)

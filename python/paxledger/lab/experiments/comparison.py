@@ -68,7 +68,7 @@ def compare(*results: Mapping[Any, Result], **named: Result) -> Comparison:
 
 def measures_of(result: Result) -> dict[str, float]:
     """Return the columns of `Comparison.table` for one result."""
-    # A simulation goes on after its duration, with a healed network.
+    # A simulation continues after its duration, with a healed network.
     requests = result.operations[result.operations["start"] <= result.duration]
     answered = requests[requests["outcome"] == "ok"]
     row: dict[str, float] = {

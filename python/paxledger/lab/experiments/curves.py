@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from matplotlib.axes import Axes
     from matplotlib.figure import Figure
 
-_MARKERS = "osD^vP<>X"  # They tell the lines apart without their colours.
+_MARKERS = "osD^vP<>X"  # to tell the lines apart without their colours
 _UNITS = {"throughput": "throughput (answers / s)", "latency": "median latency (ms)"}
 _PANELS_MAX = 4
 _TICKS_MAX = 12

@@ -25,8 +25,8 @@ _REPLACED = "an earlier experiment was stopped, because a newer one has replaced
 _STILL_RUNS = "an experiment without a variable runs until lab.stop_all()"
 _EXIT_WAIT_S = 10.0
 
-_recorders: list[Recorder] = []  # These have not finished.
-_newest: weakref.WeakSet[Recorder] = weakref.WeakSet()  # It has the one that started last.
+_recorders: list[Recorder] = []  # the recorders that have not finished
+_newest: weakref.WeakSet[Recorder] = weakref.WeakSet()  # only the recorder that started last
 
 
 def start(

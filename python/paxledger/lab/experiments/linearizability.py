@@ -33,7 +33,7 @@ class Seen(NamedTuple):
     kind: str
     key: str
     value: str | None
-    revision: int | None  # It is None for a write without an answer, and 0 for a missing key.
+    revision: int | None  # None for a write without an answer; 0 for a missing key
 
     def __str__(self) -> str:
         if self.revision is None:
@@ -134,7 +134,7 @@ def _placed(
             unclaimed[value].append(numbers[revision])
     puts = Counter(each.value for each in requests if each.kind == "put")
     placed = []
-    floor = 0  # This is the newest version that a completed request has seen.
+    floor = 0  # the newest version that a completed request has seen
     running: list[tuple[float, int]] = []
     for each in requests:
         while running and running[0][0] < each.start:

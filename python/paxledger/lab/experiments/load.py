@@ -26,7 +26,7 @@ from paxledger.lab.experiments.linearizability import KINDS, Seen, observe, text
 from paxledger.lab.experiments.load_faults import LoadFaults
 from paxledger.lab.experiments.workload import Operation, Workload
 
-# The records of so many requests take about 300 MB.
+# The records of a million requests take about 300 MB.
 OPERATIONS_MAX = 1_000_000
 PENDING_MAX = 4096
 

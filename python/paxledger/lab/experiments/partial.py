@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from paxledger.lab.experiments.result import Result
 
-_kept: list[Result] = []  # It has only the newest, because a result can be large.
+_kept: list[Result] = []  # only the newest result, because a result can be large
 
 
 def keep_partial(result: Result) -> None:

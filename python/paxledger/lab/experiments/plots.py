@@ -33,10 +33,10 @@ _ROLES = {"leader": ("black", 0.75), "candidate": ("#CC79A7", 0.75), "follower":
 FONT = 12
 _WIDTH_INCHES = 10.0
 _LETTER_INCHES = 0.09
-_LANE_INCHES = 0.25  # This is the height of a line of faults.
+_LANE_INCHES = 0.25  # the height of a line of faults
 _NAME_MAX, _FAULT_MAX = 24, 80  # Longer labels would leave no room for the panels.
 _BESIDE_MAX = 4  # The legend of more groups is too high to stand beside each panel.
-_BINS = 60  # Throughput and latency are drawn for so many intervals.
+_BINS = 60  # the number of intervals for which throughput and latency are drawn
 
 
 class Recording(Protocol):
@@ -281,7 +281,7 @@ def _draw_roles(ax: Axes, result: Recording) -> None:
     nodes = _node_rows(ax, result)
     for role, (colour, height) in _ROLES.items():
         if (roles["role"] == role).any():
-            ax.barh(0, 0, color=colour, label=role)  # This empty bar makes the legend's entry.
+            ax.barh(0, 0, color=colour, label=role)  # an empty bar, for the legend's entry
         for place, node in enumerate(nodes):
             rows = roles[roles["node"] == node].drop_duplicates("time", keep="last")
             rows = rows[rows["role"] != rows["role"].shift()]  # one bar until the role changes

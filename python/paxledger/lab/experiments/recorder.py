@@ -4,8 +4,8 @@ A `Recorder` has three threads: one sends the requests, one samples the status o
 performs the schedule. Each only appends to its own records, so `result()` can copy them at any
 time. One event stops all three.
 
-The third thread also ends the faults and makes the final result. So that happens whoever stops the
-experiment, and no Ctrl-C can leave it half done.
+The third thread also ends the faults and makes the final result. So both happen however the
+experiment is stopped, and no Ctrl-C can leave them half done.
 """
 
 from __future__ import annotations
@@ -192,7 +192,7 @@ class Recorder:
             time = self._now()
             try:
                 statuses = self._cluster._status_of_nodes()
-                # This records the faults of the console and the command line.
+                # Asking for the faults records the faults of the console and the command line.
                 self._cluster.faults()
             except ClosedError:
                 break
@@ -223,7 +223,7 @@ class Recorder:
         self._player.end_faults(lasting_too=bool(self._abort_reason))
         wait(self._threads)
         for thread in self._threads:
-            thread.result()  # This raises the thread's exception, if it had one.
+            thread.result()  # raises the thread's exception, if it had one
         if self._since is not None and not self._cluster.closed:
             self._verdict = judge(self._cluster, self._load.values or [], self._since)
         result = self.result()

@@ -181,7 +181,7 @@ class Result:
         Returns:
             For each fault: `time`, `text`, `gap` (seconds from the fault to the first acknowledged
             write that started after it; NaN if there was none), and the new `leader`, `elected`
-            after so many seconds (0 and NaN if the leader did not change).
+            after this number of seconds (0 and NaN if the leader did not change).
 
         Example:
             >>> result.gaps().columns.tolist()

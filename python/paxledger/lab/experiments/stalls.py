@@ -15,7 +15,7 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
-# By default a stall is longer than so many quick writes, but the limit stays within this range.
+# By default a stall is longer than `_QUICK_WRITES` quick writes, within the two limits below.
 # The median would not do, because long stalls raise it, and would hide the shorter ones.
 _QUICK_QUANTILE = 0.1
 _QUICK_WRITES = 3

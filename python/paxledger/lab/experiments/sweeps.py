@@ -33,7 +33,7 @@ _Axis = dict[Any, Any]
 # A row of the table, and what the experiment has returned.
 _Run = tuple[dict[str, Any], Any]
 
-_kept: list[Sweep] = []  # It has only the last one that was interrupted.
+_kept: list[Sweep] = []  # only the last sweep that was interrupted
 
 
 class Sweep:
@@ -236,7 +236,7 @@ def _check_signature(experiment: Callable[..., Any], names: list[str]) -> bool:
 
 
 def _progress_bar(total: int, is_shown: bool) -> Any:
-    from tqdm.auto import tqdm  # Its import looks for the widgets of Jupyter, which takes time.
+    from tqdm.auto import tqdm  # The import looks for Jupyter's widgets, which takes time.
 
     # By default a thread of tqdm would outlive the bar.
     bar = type("Bar", (tqdm,), {"monitor_interval": 0})
