@@ -30,6 +30,11 @@ from paxledger.transport.connection import seconds
 from paxledger.transport.styles import Async, Blocking, waits
 from paxledger.transport.waits import Steps
 
+# The arguments of a write that deletes its key.
+_NO_VALUE = None
+_NO_LEASE = 0
+_NO_TTL_MS = 0
+
 
 class Outdated(Pruned):
     """The revision that a transaction reads is too old by now; it starts again."""
@@ -127,7 +132,7 @@ class Workspace:
 
     def delete(self, key: Key) -> None:
         """Delete a key when the transaction commits."""
-        self._for_write().write(key_bytes(key), None, 0, 0)
+        self._for_write().write(key_bytes(key), _NO_VALUE, _NO_LEASE, _NO_TTL_MS)
 
     def delete_prefix(self, prefix: Key) -> None:
         """Delete all keys that begin with `prefix` when the transaction commits; warn if empty."""
