@@ -110,11 +110,11 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
   std::stop_source stop_;
   Result<backup::SavedBackup> saved_ = Error{ErrorCode::bad_request, "the backup has not run"};
 
-  std::mutex mutex_;           // It guards the next two.
-  std::vector<Done> waiting_;  // It is empty unless the backup runs.
+  std::mutex mutex_;           // guards `waiting_` and `notes_`
+  std::vector<Done> waiting_;  // callers of the running backup; otherwise empty
   std::vector<std::string> notes_;
 
-  // It comes last, since it uses the other members.
+  // Declared last, because the callback uses the other members.
   std::stop_callback<std::function<void()>> on_owner_closed_;
 };
 

@@ -9,7 +9,7 @@ namespace paxledger::bindings {
 struct Done {
   std::shared_ptr<CompletionQueue> queue;
   std::uint64_t token = 0;
-  std::shared_ptr<Operation> operation;  // It is set if there is no queue.
+  std::shared_ptr<Operation> operation;  // set only if there is no queue
 
   void operator()(Completion end = client::Outcome()) const {
     if (queue) {

@@ -39,7 +39,7 @@ class Suspension {
   struct Call;
 
   std::coroutine_handle<> coroutine_ = std::noop_coroutine();
-  const Call* call_ = nullptr;  // It may have returned, so it is only compared.
+  const Call* call_ = nullptr;  // only compared, because the call may have returned
 };
 
 // Holds the value of co_return until the caller takes it.

@@ -15,7 +15,7 @@
 
 namespace paxledger::compat {
 
-// Its value: "paxledger/checkpoint/1 " cluster_id:hex[16] " " height " " head:hex[64]
+// The key's value: "paxledger/checkpoint/1 " cluster_id:hex[16] " " height " " head:hex[64]
 inline constexpr std::string_view kOldHeadKey = "\xffpaxledger/format-1";
 
 // Keys that begin with kv::kSystemPrefix, which were ordinary ones, get another prefix of the same

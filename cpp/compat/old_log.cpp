@@ -56,7 +56,7 @@ bool was_acknowledged(std::string_view rest, std::uint64_t next, bool is_newest)
   if (rest.empty()) return false;
   const auto header = storage::decode_log_frame_header(rest);
   const std::uint64_t bytes = header ? bytes_of(*header) : kSectorBytes;
-  // Its own values may look like frames.
+  // Skip the frame itself, because its values may look like frames.
   for (std::uint64_t at = header && header->sequence == next ? bytes : 0; at < rest.size();
        at += kSectorBytes) {
     const auto later = storage::decode_log_frame_header(rest.substr(at));

@@ -15,7 +15,7 @@ struct Renamed {
   const char* current;
 };
 
-// These fields belong to a node, its peers and its counters.
+// Renamed fields of a node, its peers and its counters.
 constexpr std::array<Renamed, 4> kRenamedFields{{{"decided", "chosen"},
                                                  {"abstaining", "non_voting"},
                                                  {"blocks_decided", "blocks_applied"},

@@ -84,7 +84,7 @@ std::string export_old_packet(std::string packet) {
 Result<kv::Layout> read_old_command(std::string_view bytes) {
   const auto command = parse_old_command(bytes);
   if (!command) return flaw_of_old_command(bytes);
-  // These were ordinary keys. Now a write to one could change the nodes, or a session's id.
+  // System keys were once ordinary. Now a write to one could change the nodes, or a session's id.
   if (kv::is_system_key(command->key)) {
     return Error{ErrorCode::bad_request,
                  "command: keys that begin with \\xffpaxledger/ are reserved; use another key"};

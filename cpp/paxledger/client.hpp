@@ -87,7 +87,7 @@ struct ReadOptions {
 };
 
 struct ScanOptions {
-  // At most so many entries; at least 1.
+  // The most entries to return; at least 1.
   std::optional<std::size_t> limit{};
   // Demand a proof that the entries are right and that none is missing.
   bool verify = false;
@@ -202,7 +202,7 @@ class Past {
  public:
   [[nodiscard]] std::uint64_t revision() const { return revision_; }
 
-  // These work like the functions of Client with the same names.
+  // The reads below work like the functions of Client with the same names.
   [[nodiscard]] std::optional<std::string> get(std::string_view key,
                                                const ReadOptions& options = {}) const;
   [[nodiscard]] std::vector<std::optional<std::string>> get_many(

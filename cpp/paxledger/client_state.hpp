@@ -45,7 +45,7 @@ struct ClientState : std::enable_shared_from_this<ClientState> {
   [[nodiscard]] client::WriteTerms terms(const std::vector<const Lock*>& guard,
                                          const std::string& receipt);
 
-  // These may look into the types of coordination.hpp.
+  // The functions below may use private members of the types in coordination.hpp.
   [[nodiscard]] Watch watch(client::WatchQuery query, const client::CallOptions& call,
                             bool whole = false);
   [[nodiscard]] Subscription subscribe(std::string_view topic, bool is_prefix,

@@ -24,7 +24,7 @@ struct Change {
   std::string value;
   std::uint64_t revision = 0;
   bool deleted = false;
-  // These two and `height` only from the history.
+  // `time`, `user` and `height` are set only for changes from the history.
   std::chrono::system_clock::time_point time;  // when the leader proposed it, by its clock
   std::string user;                            // empty in a cluster without keys
   std::uint64_t created = 0;                   // as in Entry
@@ -59,7 +59,7 @@ class Watch {
   std::optional<Change> next(std::optional<std::chrono::duration<double>> timeout = {});
   // Does the same for all changes of the next revision, or for all present keys.
   std::vector<Change> next_batch(std::optional<std::chrono::duration<double>> timeout = {});
-  // A watch after this revision goes on where this one stands. Within a revision, it repeats that.
+  // The revision after which a new watch resumes this one. A partly read revision is repeated.
   // Nothing while present keys are left.
   [[nodiscard]] std::optional<std::uint64_t> revision() const;
   void close();
@@ -139,7 +139,7 @@ class Lock : public Lease {
 };
 
 struct LockOptions {
-  // Others get it so long after its holder has died.
+  // How long after its holder has died the lock passes to others.
   std::chrono::duration<double> ttl = std::chrono::seconds(10);
   // How long to wait; by default for ever.
   std::optional<std::chrono::duration<double>> timeout{};
@@ -151,7 +151,7 @@ class Election {
   // Waits until this client leads. Throws Timeout.
   [[nodiscard]] Lock lead(std::string_view value, const LockOptions& options = {}) const;
   [[nodiscard]] std::optional<std::string> leader() const;
-  // Its changes are the present leader, and then each later one; `deleted` while there is none.
+  // The watch yields the present leader, and then each later one; `deleted` while there is none.
   [[nodiscard]] Watch observe() const;
 
  private:

@@ -24,7 +24,7 @@ struct Message {
   // With `keep_in_outage`: whether the claim is not held now, but may be again after the outage.
   [[nodiscard]] bool in_doubt() const;
 
-  // These four throw LockLost.
+  // The functions below throw LockLost.
   void ack();
   // Acknowledges it, and answers Topic::request(). It needs a group. A reply above 2,016 KiB throws
   // TooLarge, and makes the message dead.
@@ -33,7 +33,8 @@ struct Message {
   void reject(std::string_view error);
   // Starts the time limit again; by default with SubscribeOptions::ack_within.
   void extend(std::optional<std::chrono::duration<double>> time = {});
-  // It comes again after the delay, by default the backoff. After its last attempt it is dead.
+  // Redelivers the message after the delay, by default the backoff. After the last attempt, the
+  // message is dead instead.
   void release(std::optional<std::chrono::duration<double>> delay = {},
                std::string_view error = {});
 };
@@ -80,8 +81,8 @@ struct SubscribeOptions {
   std::optional<std::chrono::duration<double>> ack_within{};  // else the attempt has failed
   // Keep messages while no node answers. They are held again if their lease has not expired.
   bool keep_in_outage = false;
-  // These two exclude a group. Begin after this moment, also with messages that are no longer kept.
-  // "all" gives all messages that the history or the topic still has.
+  // `since` and `subscriber` exclude a group. Begin after this moment, also with messages that are
+  // no longer kept. "all" gives all messages that the history or the topic still has.
   std::optional<Moment> since{};
   // Continue at the stored place of this name, which one reader has at a time. `since` and
   // `only_new` apply if it does not exist yet.
@@ -100,7 +101,7 @@ struct RequestOptions {
   std::optional<std::string> group{};
 };
 
-// These options mean the same as SubscribeOptions, but have safe defaults.
+// The options mean the same as in SubscribeOptions, but have safe defaults.
 struct WorkOptions {
   std::string group;
   std::uint32_t concurrency = 1;  // threads
@@ -111,7 +112,7 @@ struct WorkOptions {
   std::optional<std::chrono::duration<double>> ack_within = std::chrono::seconds(300);
   // Asked often. Let it read a flag that your handler of SIGTERM sets.
   std::function<bool()> stop{};
-  std::optional<std::chrono::duration<double>> idle{};  // stop after so long without a message
+  std::optional<std::chrono::duration<double>> idle{};  // stop after this time without a message
   bool keep_in_outage = false;
   // Gets a sentence when a handler hangs, or the worker cannot work. By default it is printed to
   // standard error.
@@ -128,7 +129,7 @@ struct PublishOptions {
 
 // By default a topic keeps all messages.
 struct Retention {
-  std::optional<std::uint64_t> count{};  // the newest so many, and at times a sixteenth more
+  std::optional<std::uint64_t> count{};  // newest messages to keep; at times a sixteenth more
   std::optional<std::chrono::duration<double>> age{};  // of each later one
   bool until_acked = false;                            // by every group
 };
@@ -143,9 +144,9 @@ struct DeadMessage {
 // A message that was published with a delay, and is not due yet.
 struct DelayedMessage {
   std::string value;
-  std::uint64_t revision = 0;  // Its publish has returned this.
+  std::uint64_t revision = 0;  // the revision that the publish returned
   std::chrono::duration<double> due_in{};
-  std::uint64_t place = 0;  // It lets Topic::cancel() skip the search.
+  std::uint64_t place = 0;  // lets Topic::cancel() skip the search
 };
 
 struct GroupStatus {
@@ -162,7 +163,7 @@ struct SubscriberStatus {
   // That is unknown while the nodes cannot read their history, as on full disks.
   enum class Pruning : std::uint8_t { safe, near, overtaken, unknown };
 
-  std::uint64_t place = 0;   // It gets the messages with a higher revision.
+  std::uint64_t place = 0;   // The subscriber gets the messages with a higher revision.
   std::uint64_t lag = 0;     // those of them that the topic keeps
   bool is_lag_exact = true;  // If not, further ones are only in the history.
   std::optional<std::chrono::duration<double>> age{};  // of its next message
@@ -179,7 +180,7 @@ struct TopicStatus {
   std::map<std::string, SubscriberStatus> subscribers{};
 };
 
-// These convert between a value and the 1 to 1,000 frames that a ZeroMQ program sends or receives.
+// Convert between a value and the 1 to 1,000 frames that a ZeroMQ program sends or receives.
 [[nodiscard]] std::string encode_frames(const std::vector<std::string>& frames);
 [[nodiscard]] std::vector<std::string> decode_frames(std::string_view value);
 

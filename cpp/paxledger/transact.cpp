@@ -4,7 +4,7 @@
 namespace paxledger {
 
 struct Transaction::Attempt {
-  // This is thrown to leave the user's function, which then runs again. It does not derive from
+  // Thrown to leave the user's function, which then runs again. It does not derive from
   // std::exception, so that few handlers catch it.
   struct Outdated {
     const Attempt* of;

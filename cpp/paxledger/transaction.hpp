@@ -132,12 +132,12 @@ using Branches = BranchesOf<Operation>;
 
 struct Options {
   bool previous = false;  // of a put or a remove: return the entries that it replaces
-  // These apply to a get.
+  // Options of a get.
   bool reverse = false;
   bool keys_only = false;
   bool count = false;  // count all keys of the range, also beyond the limit
   std::optional<std::uint32_t> limit{};
-  // These apply to a put, as in WriteOptions.
+  // Options of a put, as in WriteOptions.
   std::uint64_t lease = 0;
   std::optional<std::chrono::duration<double>> ttl{};
   bool numbered = false;  // append the revision to the key, in 20 digits
@@ -175,7 +175,7 @@ struct Result {
   std::vector<Entry> entries;  // found, replaced, or incremented
   std::uint64_t count = 0;     // keys that were found or removed
   bool more = false;           // the range has further keys
-  // These are set for a nested transaction.
+  // The outcome of a nested transaction.
   bool succeeded = false;
   std::vector<Result> results;
 };

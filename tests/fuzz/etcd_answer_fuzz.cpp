@@ -6,7 +6,7 @@
 namespace paxledger::fuzz {
 namespace {
 
-// This answer has every form of field: nested, repeated, optional and alternative ones.
+// A TxnResponse has every form of field: nested, repeated, optional and alternative ones.
 bool fuzz_etcd_answer(std::string_view input) {
   etcd::TxnResponse answer;
   return etcd::decode_message(input, answer);

@@ -86,7 +86,7 @@ fuzz::Seeds settings_seeds() {
   return {settings.encode()};
 }
 
-// It is fixed, because a new token has the time in it, and the quick run must repeat itself.
+// The token is fixed, because a new token has the time in it, and the quick run must repeat itself.
 constexpr std::string_view kIssuedToken = "e7b334c2b65c37d2ebb3c3e96d2609d7.1769947200.726f6f74";
 
 bool fuzz_token(std::string_view input) {

@@ -10,7 +10,7 @@
 
 namespace paxledger::fuzz {
 
-// It serves the parsers that take a path or a net::InputFile.
+// A file in memory, for the parsers that take a path or a net::InputFile.
 class MemoryFile {
  public:
   explicit MemoryFile(std::string_view bytes) : descriptor_(memfd_create("input", MFD_CLOEXEC)) {
@@ -27,7 +27,7 @@ class MemoryFile {
   int descriptor_;
 };
 
-// It serves the parsers that take a storage::Disk.
+// Writes a file for the parsers that take a storage::Disk.
 inline void put_file(sim::SimulatedDisk& disk, const std::string& path, std::string_view bytes) {
   invariant(disk.make_directories(storage::parent_of(path)).ok(), "the folder can be created");
   const auto file = disk.open(path, storage::Disk::Access::create);

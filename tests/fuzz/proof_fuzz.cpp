@@ -13,7 +13,7 @@ namespace paxledger::fuzz {
 namespace {
 
 struct ReceiptParts {
-  std::string head;  // It has the magic and the written value.
+  std::string head;  // the magic and the written value
   std::string proof;
 };
 

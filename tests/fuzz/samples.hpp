@@ -15,10 +15,10 @@ std::string sample(const std::string& path);
 // Returns the function for a target whose seeds are whole files.
 std::function<Seeds()> sample_files(std::vector<std::string> paths);
 
-// These three read the first block file of node 1 in a sample such as "85e0529/timers".
+// The functions below read the first block file of node 1 in a sample such as "85e0529/timers".
 std::string sample_block_file(const std::string& cluster);
 std::vector<std::string> sample_blocks(const std::string& cluster);
-// It leaves out large commands.
+// Leaves out large commands.
 std::vector<std::string> sample_commands(const std::string& cluster);
 
 }  // namespace paxledger::fuzz

@@ -19,7 +19,7 @@ namespace {
 
 // A segment must have the size that its header names, so each input is padded to this one.
 constexpr std::size_t kSegmentBytes = 12 * storage::kSectorBytes;
-// These are offsets in a frame of the log, and in the first frame of a segment.
+// Offsets in a frame of the log, and in the first frame of a segment.
 constexpr std::size_t kLogChecksumsAt = 20;
 constexpr std::size_t kSegmentClusterAt = storage::kLogFrameHeaderBytes + 8;
 constexpr std::size_t kSegmentSizeAt = storage::kLogFrameHeaderBytes + 16;
@@ -126,7 +126,7 @@ Seeds block_file_seeds() {
           block_file_seed("6ae62e5/reserved-keys")};
 }
 
-// This reads the frames. The target `forged_state` reads what they hold.
+// Reads the frames. The target `forged_state` reads what they hold.
 bool fuzz_snapshot_file(std::string_view input) {
   (void)storage::SnapshotFrame{Height(1), 0, SharedBytes::copy_of(input)}.is_intact();
   sim::SimulatedDisk disk;

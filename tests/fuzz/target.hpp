@@ -18,7 +18,7 @@ struct Target {
   // Returns the inputs that the fuzzer starts from. `run` must accept each of them, which shows
   // that the target gets past magic numbers and checksums.
   std::function<Seeds()> seeds;
-  // `scripts/fuzz --quick` runs so many inputs. They should take a second or less.
+  // The number of inputs that `scripts/fuzz --quick` runs. They should take a second or less.
   int quick_inputs = 1000;
 };
 using Targets = std::vector<Target>;

@@ -495,7 +495,7 @@ TEST(InstalledClient, ContinuesAsANamedSubscriber) {
   EXPECT_EQ(third.value, "c");
 
   scans.rewind_subscriber("archive");
-  third.ack();  // It comes too late to count.
+  third.ack();  // The acknowledgement comes too late to count.
   while (reader.next(20s).value().value != "a") {
   }
   EXPECT_EQ(scans.subscribers().at("archive").lag, 4U);

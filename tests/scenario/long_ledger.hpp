@@ -81,7 +81,7 @@ class LongLedger : public Play {
     EXPECT_TRUE(world().read_history(kThree, world().first_kept(), true).ok());
   }
 
-  // These are about node 3.
+  // Observations of node 3.
   int applied = 0;
   int installs = 0;
   int applied_before_install = 0;

@@ -203,7 +203,7 @@ TEST_P(OtherHistory, IsNoticedBeforeASnapshotReplacesIt) {
 
 INSTANTIATE_TEST_SUITE_P(WithANewPeer, OtherHistory, testing::Bool());
 
-// They may be acknowledged writes that the others have lost.
+// The logged values may be acknowledged writes that the others have lost.
 TEST(ReturningNode, ComparesTheValuesInItsLogFirst) {
   LongLedger play;
   while (play.world().disk(kThree).synced().plus(2) >= play.world().history().height()) {

@@ -17,7 +17,7 @@ struct Node {
   enum class Kind : std::uint8_t { null, boolean, number, string, array, object };
 
   Kind kind = Kind::null;
-  // This is its text in the input. For an array or an object, it is the opening bracket.
+  // The node's text in the input. For an array or an object, only the opening bracket.
   std::string_view source;
   std::string name;    // Only a member of an object has a name.
   std::string string;  // The escapes are resolved.
@@ -25,10 +25,10 @@ struct Node {
 };
 
 struct Tree {
-  Node root;  // It is incomplete unless ok().
+  Node root;  // incomplete unless ok()
   std::size_t node_count = 0;
   bool is_too_complex = false;
-  std::string error;  // It says where the syntax is wrong.
+  std::string error;  // where the syntax is wrong
 
   [[nodiscard]] bool ok() const { return !is_too_complex && error.empty(); }
 };

@@ -56,7 +56,7 @@ class LineWriter {
   std::condition_variable has_work_;
   std::condition_variable has_finished_;
   std::deque<std::string> queue_;
-  std::size_t queued_bytes_ = 0;  // It includes the line that is being written.
+  std::size_t queued_bytes_ = 0;  // includes the line that is being written
   std::uint64_t accepted_ = 0;
   std::uint64_t finished_ = 0;
   bool stopping_ = false;

@@ -12,7 +12,7 @@ struct Registry {
   std::vector<const WatchedThread*> threads;
 };
 
-// It is never destroyed, because a thread that hangs may outlive main().
+// The registry is never destroyed, because a thread that hangs may outlive main().
 Registry& registry() {
   static auto* const instance = new Registry();
   return *instance;

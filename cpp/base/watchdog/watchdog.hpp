@@ -25,7 +25,7 @@ inline constexpr std::chrono::seconds kDefaultLimit{30};
 
 struct ThreadState {
   std::string name;
-  Clock::duration wait{0};  // It has worked so long without progress. Zero if it is idle.
+  Clock::duration wait{0};  // time spent working without progress; zero if the thread is idle
   Clock::duration limit = kDefaultLimit;
 
   [[nodiscard]] bool is_stalled() const { return wait >= limit; }

@@ -21,7 +21,7 @@ void Cache::load(const Client::Callback& done) {
   load_and_follow(done);
 }
 
-// This runs under the lock of the background until it switches to the file thread.
+// Runs under the lock of the background until it switches to the file thread.
 Detached Cache::load_and_follow(Client::Callback done) {
   const auto self = shared_from_this();
   // The first batch of the watch has the present keys. A change without a key marks their end, so

@@ -10,7 +10,7 @@
 
 namespace paxledger::client {
 
-// Its bytes belong to its batch.
+// The views point into the bytes of the message's FeedBatch.
 struct FeedMessage {
   Revision number;
   std::string_view topic;  // the name
@@ -31,7 +31,7 @@ struct FeedGap {
 };
 
 struct FeedBatch {
-  std::optional<FeedGap> gap;         // It comes before the messages.
+  std::optional<FeedGap> gap;         // a gap that precedes `messages`
   std::vector<FeedMessage> messages;  // by rising numbers
   Revision through;                   // the place after this batch; at least the last number
   std::vector<SharedBytes> pages;     // the replies that the messages point into

@@ -14,7 +14,7 @@
 
 namespace paxledger::client {
 
-// Its coroutines run under the lock of the Background, one at a time.
+// The reader's coroutines run under the lock of the Background, one at a time.
 class FeedReader {
  public:
   FeedReader(std::shared_ptr<Background> background, FeedQuery query, const CallOptions& call);

@@ -81,7 +81,7 @@ void Hold::watch_adopted() {
   watch_own_key(claim_.token, Duration::zero());
 }
 
-// Gives up what the last round has claimed, and begins the recipe anew.
+// Gives up what the last round has claimed, and restarts the recipe.
 void Hold::start_round() {
   ++round_;
   if (claim_.lease != kNoLease) background_->renewals().revoke(claim_.lease, call_);

@@ -90,8 +90,8 @@ class Hold : public std::enable_shared_from_this<Hold> {
   enum class LeaseState : std::uint8_t {
     none,
     requested,  // A request that may grant one is under way. A release must wait for the answer.
-    own,        // This hold must revoke it.
-    gone,       // It is revoked or lost, so a release has nothing to do.
+    own,        // The hold must revoke the lease.
+    gone,       // The lease is revoked or lost, so a release has nothing to do.
     shared,     // See adopt().
   };
   using Round = std::uint64_t;
@@ -136,9 +136,9 @@ class Hold : public std::enable_shared_from_this<Hold> {
   Clock::time_point answered_at_;  // The last transaction succeeded at this time.
   std::string ending_;
 
-  Client::Callback caller_;           // It has called grant() or run(), and waits.
-  Client::Callback late_caller_;      // Its `max_wait` has passed, and it waits for the release.
-  Client::Callback pending_release_;  // It waits for the end of LeaseState::requested.
+  Client::Callback caller_;           // the waiting caller of grant() or run()
+  Client::Callback late_caller_;      // a caller past its `max_wait`, waiting for the release
+  Client::Callback pending_release_;  // a release that waits for LeaseState::requested to end
   Waiters end_waiters_;
 };
 

@@ -44,7 +44,7 @@ struct MemberSettings {
   bool skips_old = false;         // A new group begins after the newest message.
   // 0 turns each of these off.
   std::uint32_t attempts_max = 0;
-  std::uint64_t backoff_ms = 0;  // This is the first delay. It doubles with each further failure.
+  std::uint64_t backoff_ms = 0;  // the first delay; doubles with each further failure
   std::uint64_t backoff_ms_max = 0;
   std::uint64_t ack_within_ms = 0;  // the visibility timeout, which the client enforces
   std::uint32_t concurrency = 0;    // Above 0, the member is a *worker*, which keeps no order.
@@ -98,7 +98,7 @@ class Holdings : public std::enable_shared_from_this<Holdings> {
 
   const kv::GroupKeys group;
   const MemberSettings settings;
-  // This is called after each verdict's answer and each tick, when the above may have changed.
+  // Called after each verdict's answer and each tick, when the state above may have changed.
   std::function<void()> on_change = [] {};
   bool is_taking = false;  // During a take, the current lease is not idle.
 
@@ -141,10 +141,10 @@ class Holdings : public std::enable_shared_from_this<Holdings> {
   std::map<LeaseId, Lease> leases_;  // All but `current_` are retired.
   LeaseId current_;
   Clock::time_point used_at_;   // The member last asked for the current lease at this time.
-  std::size_t held_count_ = 0;  // This many messages of `leases_` are held.
+  std::size_t held_count_ = 0;  // held messages in `leases_`
   std::uint64_t last_serial_ = 0;
   std::weak_ptr<Message> suspect_;
-  std::weak_ptr<Message> without_room_;  // Its reply was the last that met the data limit.
+  std::weak_ptr<Message> without_room_;  // the last message whose reply hit the data limit
   std::vector<Revision> replied_;        // The next reply deletes the keys of these.
   std::size_t settles_under_way_ = 0;
   Messages batched_;  // Their verdicts wait for the answer to one of those requests.

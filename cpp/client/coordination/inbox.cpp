@@ -6,7 +6,7 @@ namespace paxledger::client {
 
 std::shared_ptr<Inbox> Inbox::open(Client& client) {
   const auto inbox = std::make_shared<Inbox>(client);
-  // Its fetches keep it alive, so the callers get a pointer with a count of its own.
+  // Fetches keep the inbox alive, so callers get a pointer with a separate reference count.
   return {inbox.get(), [inbox](Inbox*) { inbox->close(); }};
 }
 

@@ -29,14 +29,14 @@ class Inbox : public std::enable_shared_from_this<Inbox> {
   using Delivery = std::pair<SourceId, std::shared_ptr<Message>>;
   struct Arrivals {
     std::vector<Delivery> messages;                    // All are held; none is in doubt.
-    std::vector<std::pair<SourceId, Error>> failures;  // These members have been removed.
+    std::vector<std::pair<SourceId, Error>> failures;  // members that failed and were removed
     std::vector<SourceId> signalled;
   };
 
   // The inbox closes when the last copy of this pointer is gone.
   static std::shared_ptr<Inbox> open(Client& client);
 
-  // This does not keep the member open. A member may be added again, with the same id.
+  // The inbox does not keep the member open. A member may be added again, with the same id.
   void add(SourceId id, Member& member, int priority);
   // The member stays open. Messages that take() has not returned go back, as unseen.
   void remove(SourceId id);

@@ -9,7 +9,7 @@
 
 namespace paxledger::client {
 
-// Its coroutines run under the lock of the Background. After an error, they may be called again.
+// The coroutines run under the lock of the Background, and may be called again after an error.
 class KeptMessages {
  public:
   // Selects the numbers above `after` and up to `through`.

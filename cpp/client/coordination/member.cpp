@@ -181,7 +181,7 @@ Detached Member::serve_fetches() {
   const auto self = shared_from_this();
   activity_ = Activity::busy;
   while (!fetches_.empty()) {
-    // This comes first: if it finds the lease lost, messages begin their way back.
+    // Get the lease first: if it turns out to be lost, its messages start to go back.
     const LeaseId lease = joined_at_ && expects_messages_ ? holdings_->lease() : kNoLease;
     if (fetches_.empty() || would_overtake()) break;  // Holdings::on_change wakes the member again.
 
@@ -236,7 +236,7 @@ bool Member::accept(const Outcome& outcome) {
 
 Member::Next Member::handle_failure(const Outcome& outcome) {
   if (background_->client() == nullptr) return Next::proceed;         // The loop ends the fetches.
-  if (outcome.reason == Reason::unknown_lease) return Next::proceed;  // It gets a new lease.
+  if (outcome.reason == Reason::unknown_lease) return Next::proceed;  // Retry with a new lease.
   if (outcome.reason == Reason::data_limit && count_max_ > 1) {
     count_max_ = (count_max_ + 9) / 10;
     return Next::proceed;
@@ -335,7 +335,7 @@ Async<Member::Next> Member::await_turn() {
     const Duration idle = std::chrono::milliseconds(*idle_ms);
     wait = std::clamp(idle - idle_time_, kIdlePollMin, kIdlePollMax);
   }
-  if (obstacle_) wait = std::min(wait, kIdlePollMax);  // Its answer tells that the outage is over.
+  if (obstacle_) wait = std::min(wait, kIdlePollMax);  // A poll's answer shows the outage is over.
   for (const auto& each : fetches_) {
     if (each->until) wait = std::min<Duration>(wait, *each->until - background_->now());
   }

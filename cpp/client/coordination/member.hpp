@@ -23,8 +23,8 @@ struct Fetch {
   // An inbox (inbox.hpp) splits its fetches in two, so that it can choose among several members.
   enum class Goal : std::uint8_t {
     messages,
-    readiness,  // It ends when a take would probably find a message, and takes nothing.
-    one_take,   // It ends after one try, even without a message. No message counts as seen.
+    readiness,  // Ends when a take would probably find a message, and takes nothing.
+    one_take,   // Ends after one try, even without a message. No message counts as seen.
   };
 
   std::size_t count = 0;  // With 0, the fetch ends as soon as the member has joined.
@@ -64,7 +64,7 @@ class Member : public std::enable_shared_from_this<Member> {
   void close(const Client::Callback& done);
 
   // Returns whether the cluster has confirmed, for the `idle_ms` of the settings, that it has no
-  // message. That time begins anew after each message, after an outage, and with note_busy().
+  // message. That time restarts after each message, after an outage, and with note_busy().
   [[nodiscard]] bool is_idle() const;
   void note_busy();
   // Returns why the member gets no messages, if it waits for the end of an outage or for room.
@@ -81,16 +81,16 @@ class Member : public std::enable_shared_from_this<Member> {
 
   // The stage only moves forward.
   enum class Stage : std::uint8_t {
-    starting,  // It has never joined. An outage fails its fetches.
-    running,   // It waits through outages.
+    starting,  // The member has never joined. An outage fails its fetches.
+    running,   // The member waits through outages.
     stopped,
   };
   // What serve_fetches() is doing.
   enum class Activity : std::uint8_t {
     idle,      // The loop does not run.
-    polling,   // It waits for its turn. A fetch with a `max_wait` replaces the poll and the loop.
-    granting,  // It waits for a lease. close() waits too, so that it can end that lease.
-    busy,      // It does anything else.
+    polling,   // The loop waits for its turn. A fetch with a `max_wait` replaces poll and loop.
+    granting,  // The loop waits for a lease. close() waits too, so that it can end that lease.
+    busy,      // The loop does anything else.
   };
   // What the loop does after a step.
   enum class Next : std::uint8_t { proceed, pause, leave_to_new_loop };
@@ -100,7 +100,7 @@ class Member : public std::enable_shared_from_this<Member> {
   Detached serve_fetches();
   [[nodiscard]] bool would_overtake() const;
 
-  // These are the steps of the loop.
+  // The steps of the loop in serve_fetches().
   Async<Next> next_step(LeaseId lease);
   Async<Next> fetch_by_recipe();
   Async<Next> join();
@@ -125,7 +125,7 @@ class Member : public std::enable_shared_from_this<Member> {
   const AsyncCalls calls_{*background_};
   const std::shared_ptr<Holdings> holdings_;
   const std::string name_;
-  // This is set while the cluster may be below version 3, if the settings work there.
+  // Set while the cluster may be below version 3, if the settings work there.
   std::function<std::unique_ptr<recipes::Recipe>(bool only_joins)> make_recipe_;
 
   Stage stage_ = Stage::starting;
@@ -134,20 +134,21 @@ class Member : public std::enable_shared_from_this<Member> {
   std::uint64_t replaced_polls_ = 0;
   bool is_timer_running_ = false;
   Waiters close_waiters_;
-  // These inboxes count its messages, and hear of each Holdings::on_change.
+  // The inboxes that count the member's messages, and are told of each Holdings::on_change.
   std::vector<std::weak_ptr<Inbox>> inboxes_;
 
   // The member has learned these from the cluster.
   CallOptions call_ = CallOptions().tied();
   Revision seen_;  // the newest revision of its commands
   Clock::time_point answered_at_;
-  // This is empty until it has joined this cluster. With this time, the cluster keeps a restarted
-  // member from overtaking the messages that it held before. It is 0 once that no longer matters.
+  // When the member joined this cluster; empty before. With this time, the cluster keeps a
+  // restarted member from overtaking the messages that it held before. It is 0 once that no longer
+  // matters.
   std::optional<ClusterTime> joined_at_;
   bool expects_messages_ = false;
   std::optional<std::string> obstacle_;
   Clock::time_point busy_at_;
-  Duration idle_time_{};  // Since `busy_at_`, polls that were answered have waited for so long.
+  Duration idle_time_{};  // time that answered polls have waited since `busy_at_`
   std::size_t count_max_ = kv::kMessagesAtOnceMax;  // A take asks for fewer at the data limit.
 };
 

@@ -11,7 +11,7 @@ struct Verdict {
 
   Kind kind = Kind::done;  // After the last attempt, `failed` turns into `dead`.
   // For `failed`, this replaces the backoff. For `unseen`, Message::settle() keeps the message for
-  // so long before it goes back, so that other messages get their turn.
+  // this delay before it goes back, so that other messages get their turn.
   std::optional<std::uint64_t> delay_ms;
   std::string error;
   // With a final verdict, the message ends at once, and the client repeats the verdict until a node
@@ -58,8 +58,8 @@ class Message final : public Hold {
 
   enum class State : std::uint8_t {
     held,      // The program may work on it.
-    settling,  // It has ended with a final verdict, which no node has confirmed yet.
-    finished,  // It has ended, and there is nothing to tell the cluster.
+    settling,  // The message has a final verdict, which no node has confirmed yet.
+    finished,  // The message has ended, and there is nothing to tell the cluster.
   };
   [[nodiscard]] State state() const;
   // Returns whether settling it with this verdict needs a request. If not, it counts as lost.

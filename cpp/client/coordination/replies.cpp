@@ -54,7 +54,7 @@ Replies::Ticket Replies::wait(Revision request, std::optional<Duration> timeout,
     end(ticket, answer_with_error({ErrorCode::bad_request, "no message has the number " +
                                                                std::to_string(request.value())}));
   }
-  begin(ticket, request);  // This does nothing if the wait has ended.
+  begin(ticket, request);  // Does nothing if the wait has ended.
   return ticket;
 }
 

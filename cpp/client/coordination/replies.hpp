@@ -66,7 +66,7 @@ class Replies : public std::enable_shared_from_this<Replies> {
  private:
   struct Wait {
     Revision request;         // 0 while it is being published
-    Revision seen_through;    // It has no reply up to this revision.
+    Revision seen_through;    // The request has no reply up to this revision,
     bool has_gap = false;     // except perhaps in history that is pruned
     bool is_covered = false;  // by the poll that counts
     std::optional<Clock::time_point> until;
@@ -82,7 +82,7 @@ class Replies : public std::enable_shared_from_this<Replies> {
     Revision after;
     Revision first;
     Revision last;
-    bool is_cut = false;     // Its page has ended within a revision, and it asks for the rest.
+    bool is_cut = false;     // The last page ended within a revision; the poll asks for the rest.
     bool is_urgent = false;  // A wait is ending, so the node must answer at once.
   };
 

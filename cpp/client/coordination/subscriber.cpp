@@ -27,7 +27,7 @@ std::shared_ptr<Subscriber> Subscriber::open(Client& client, std::string_view to
                                              std::string_view name,
                                              const SubscriberSettings& settings) {
   const auto own = std::make_shared<Subscriber>(client, SubscriberKeys(topic, name), settings);
-  // Its coroutines keep it alive, so the callers get a pointer with a count of its own.
+  // Coroutines keep the subscriber alive, so callers get a pointer with a separate reference count.
   return {own.get(), [own](Subscriber*) { own->close(ignore_outcome); }};
 }
 

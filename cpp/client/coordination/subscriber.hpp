@@ -28,7 +28,7 @@ class Subscriber : public std::enable_shared_from_this<Subscriber> {
  public:
   struct Position {
     std::uint64_t round = 0;  // 0 until it has had the lock for the first time
-    bool is_held = false;     // It has the lock. Deliver messages only while this is true.
+    bool is_held = false;     // The subscriber has the lock. Deliver messages only while true.
     StoredPlace place;        // how far the reader has come; at first, where the round begins
   };
 
@@ -84,7 +84,7 @@ class Subscriber : public std::enable_shared_from_this<Subscriber> {
   const SubscriberKeys keys_;
   const SubscriberSettings settings_;
 
-  std::shared_ptr<Hold> lock_;   // It is held, or waited for.
+  std::shared_ptr<Hold> lock_;   // the lock that the subscriber holds or waits for
   bool has_read_place_ = false;  // since it got `lock_`
   CallOptions call_;             // tied to the cluster of that read
   Revision token_;               // the token of its first lock, which marks its own writes

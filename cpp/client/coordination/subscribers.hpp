@@ -18,7 +18,7 @@ struct SubscriberKeys {
   [[nodiscard]] static std::string prefix_of(std::string_view topic);
   // Returns the key that exists while the topic has subscribers. It makes nodes list the topic.
   [[nodiscard]] static std::string marker_of(std::string_view topic);
-  // These are the errors for a key that does not exist, and for one with another value.
+  // The errors for a subscriber key that does not exist, and for one with an invalid value.
   [[nodiscard]] Error missing() const;
   [[nodiscard]] Error invalid() const;
 
@@ -75,15 +75,16 @@ struct SubscriberStatus {
   std::string holder;         // "host:pid" of its reader; empty if it has none
   std::uint64_t waiting = 0;  // further readers that wait for the name
   Pruning pruning = Pruning::safe;
-  bool is_only_in_memory = false;  // It is `near`, because the disks no longer have its place.
-  // It is `overtaken` by a restore. With an exact lag, the topic keeps all that the backup had.
+  bool is_only_in_memory = false;  // `pruning` is `near` because no disk has the place any more.
+  // The subscriber is `overtaken` because of a restore. With an exact lag, the topic keeps all
+  // messages that the backup had.
   bool is_before_restore = false;
 };
 // Returns "safe", "near", "overtaken" or "unknown".
 [[nodiscard]] std::string_view to_string(SubscriberStatus::Pruning pruning);
 
 struct SubscriberQuery {
-  std::string prefix;  // as for list_topics(); Topic::prefix() selects one topic
+  std::string prefix;  // as in list_topics(); Topic::prefix() selects one topic
   // The setting `history`, if it is a duration and the caller knows it. Without it, `near` is
   // reported only once the cluster has begun to prune.
   std::optional<Duration> history;

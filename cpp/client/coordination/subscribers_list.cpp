@@ -17,7 +17,7 @@ struct NextMessage {
   Revision revision;  // of its command
 };
 
-// Its coroutines run under the lock of the Background.
+// The survey's coroutines run under the lock of the Background.
 class SubscriberSurvey {
  public:
   SubscriberSurvey(std::shared_ptr<Background> background, SubscriberQuery query,

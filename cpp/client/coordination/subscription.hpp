@@ -10,10 +10,10 @@ namespace paxledger::client {
 struct SubscriptionQuery {
   std::string topic;
   bool is_prefix = false;
-  // It begins after this moment; kv::Moment() is now. Without one, it begins with the messages that
-  // are kept. A subscriber that exists continues at its place instead.
+  // The subscription begins after this moment; kv::Moment() is now. Without one, it begins with the
+  // messages that are kept. A subscriber that exists continues at its place instead.
   std::optional<kv::Moment> since;
-  std::optional<std::string> subscriber;  // This excludes `is_prefix`.
+  std::optional<std::string> subscriber;  // cannot be combined with `is_prefix`
   std::uint64_t ttl_ms = 10'000;          // of the subscriber's lock
 };
 

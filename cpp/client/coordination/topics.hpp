@@ -41,7 +41,7 @@ struct DeadPage {
 
 // A message that was published with a delay, and is not due yet.
 struct DelayedMessage {
-  Revision number;        // Its publish has returned this.
+  Revision number;        // the revision that the publish returned
   std::uint64_t due = 0;  // on the clock of its topic; it lets Topic::cancel() skip the search
   std::uint64_t left_ms = 0;
   SharedBytes value;

@@ -14,7 +14,7 @@ namespace {
 struct DelayedKeys {
   std::vector<std::string> keys;
   std::string next;  // empty at the end
-  // These describe the timer of the topic at the same revision (kv::TopicClock).
+  // The topic's timer at the revision of `keys` (kv::TopicClock).
   std::uint64_t alarm = 0;
   LeaseId timer;
 };
@@ -78,7 +78,7 @@ Async<Result<DelayedPage>> read_delayed(Client& client, kv::TopicKeys topic, std
   CO_ASSIGN_OR_RETURN(values, co_await result_of<Result<Entries>>(read_values));
   DelayedPage page{.next = found.next};
   for (std::size_t i = 0; i < found.keys.size(); ++i) {
-    if (!values.items[i]) continue;  // It has become due, or was cancelled.
+    if (!values.items[i]) continue;  // The message has become due, or was cancelled.
     const std::string_view key = found.keys[i];
     const std::uint64_t due = kv::decimal_in(key.substr(topic.delayed_prefix().size()));
     const std::uint64_t left_ms = (due - std::min(due, now)) / 1000;
@@ -89,7 +89,7 @@ Async<Result<DelayedPage>> read_delayed(Client& client, kv::TopicKeys topic, std
 
 Async<Outcome> cancel_delayed(Client& client, kv::TopicKeys topic, Revision number,
                               std::uint64_t due) {
-  constexpr std::uint32_t kAtOnce = 3000;  // They fit into one reply, also with the longest name.
+  constexpr std::uint32_t kAtOnce = 3000;  // keys that fit one reply, even with the longest name
   std::string key = due == 0 ? "" : topic.delayed_key(due, number);
   for (std::string from; key.empty();) {
     const Result<DelayedKeys> page = co_await read_delayed_keys(client, topic, from, kAtOnce);

@@ -100,7 +100,7 @@ Async<Result<kv::ChangePage>> Watch::read_named_keys() {
     if (item) present.items.push_back(std::move(*item));
   }
   if (state_ == State::starting && !present.items.empty()) {
-    const auto pages = std::make_shared<Spool>(SIZE_MAX);  // They are in memory already.
+    const auto pages = std::make_shared<Spool>(SIZE_MAX);  // The entries are in memory already.
     const Result<void> pushed = pages->push(std::move(present));
     if (!pushed) co_return pushed.error();
     initial_ = pages;

@@ -26,7 +26,7 @@ using Changes = std::vector<Change>;
 struct WatchQuery {
   kv::KeyRange range;
   std::optional<Revision> after;  // Without this, the watch begins now.
-  bool initial = false;           // It first delivers the present keys. This excludes `after`.
+  bool initial = false;           // Delivers the present keys first. Excludes `after`.
   // Each change comes with the entry that it replaces.
   bool previous = false;
   // If set, it edits what take() returns. It is also called if no key is present.
@@ -65,7 +65,7 @@ class Watch : public std::enable_shared_from_this<Watch> {
 
  private:
   enum class State : std::uint8_t {
-    starting,     // It does not know its place yet.
+    starting,     // The watch does not know its place yet.
     polling,      // poll() runs.
     buffer_full,  // pop() starts poll() again when there is room.
     failed,       // The reader gets the buffered changes, and then the error.
@@ -115,8 +115,8 @@ class Watch : public std::enable_shared_from_this<Watch> {
   Waiters waiters_;
 
   // Only the reader uses these.
-  std::deque<Change> changes_;  // These are decoded, but not yet taken.
-  WatchPage last_;              // This page was decoded last.
+  std::deque<Change> changes_;  // decoded, but not yet taken
+  WatchPage last_;              // the page that was decoded last
 };
 
 // Returns how long a poll should wait. The time is random, so that many watches spread their polls.

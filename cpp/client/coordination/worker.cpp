@@ -147,9 +147,9 @@ class HandlerThreads {
   const Work& work_;
   std::mutex mutex_;  // guards what follows
   std::optional<Error> error_;
-  std::size_t active_ = work_.concurrency;  // So many handlers are not overdue.
+  std::size_t active_ = work_.concurrency;  // handlers that are not overdue
   Clock::time_point full_until_;
-  std::list<Handler> handlers_;  // This comes last, because its destructor joins the threads.
+  std::list<Handler> handlers_;  // Declared last, because its destructor joins the threads.
 };
 
 }  // namespace

@@ -75,7 +75,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
     Entries known;
     std::vector<std::string> unread;
     std::optional<Revision> revision;  // The unread keys must be read at this revision.
-    Result<void> sums;                 // This fails if a key was incremented, but has no number.
+    Result<void> sums;                 // an error if an incremented key has no number
   };
   struct Commit {
     std::string transaction;
@@ -90,7 +90,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   Async<Outcome> back_off(Client& client) const;
   [[nodiscard]] Error note_failure(const Error& error);
 
-  // These take the mutex.
+  // The functions below lock the mutex.
   [[nodiscard]] Lookup look_up_locally(const std::vector<std::string>& keys);
   [[nodiscard]] Query query_for_cluster(Query query);
   // Returns nothing if the attempt has only read. Reads of one revision need no commit.
@@ -120,7 +120,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   std::optional<Revision> revision_;
   kv::TransactionWriter conditions_;
   std::map<std::string, std::optional<kv::ScanItem>> read_;
-  // These apply after `removed_`. A key without a Put is deleted.
+  // Writes that apply after `removed_`. A key without a Put is deleted.
   std::map<std::string, std::optional<Put>> written_;
   std::vector<kv::KeyRange> removed_;
   std::map<std::string, Addition> added_;  // No key of these is_own().

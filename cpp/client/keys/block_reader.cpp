@@ -15,10 +15,10 @@ namespace {
 constexpr Height kHeightMax((std::uint64_t{1} << 62) - 1);
 
 // A node whose disk hangs still confirms reads. So this asks a fresh node for an empty page, and
-// goes on to the next node if that does not come. If no node passes, the first one stays.
+// tries the next node if that does not come. If no node passes, the first one stays.
 struct SourceSearch {
   Client* client;
-  std::optional<Duration> deadline;  // It is for the caller's later requests.
+  std::optional<Duration> deadline;  // for the caller's later requests
   Duration wait;
   std::size_t first;
   std::function<void(ChainSource)> done;

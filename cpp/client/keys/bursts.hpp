@@ -34,7 +34,7 @@ class Bursts {
 
  private:
   struct Open {
-    kv::Tally oldest;  // Its oldest second is kept apart, since that may belong to a surge.
+    kv::Tally oldest;  // the burst's oldest second, kept apart since it may belong to a surge
     kv::Tally rest;
     std::uint64_t peak = 0;     // the most changes in a second of `rest`
     std::uint64_t seconds = 0;  // how many `rest` has

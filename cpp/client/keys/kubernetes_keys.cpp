@@ -12,7 +12,7 @@
 namespace paxledger::client {
 namespace {
 
-// This is one change of an undo. Lower ranks are written first.
+// One change of an undo. Lower ranks are written first.
 struct RankedObject {
   static constexpr std::size_t kDeleted = 0;
   static constexpr std::size_t kDefinition = 1;
@@ -20,7 +20,7 @@ struct RankedObject {
   static constexpr std::size_t kInCircle = SIZE_MAX - 1;
   static constexpr std::size_t kUnreadable = SIZE_MAX;
 
-  KubernetesMeta meta;  // It describes the value that the key gets.
+  KubernetesMeta meta;  // of the value that the key gets
   std::size_t rank = kDeleted;
 };
 

@@ -15,8 +15,8 @@ struct KubernetesMeta {
   std::string kind;
   std::string uid;
   std::vector<std::string> owners;  // their UIDs
-  bool is_terminating = false;      // It has a deletionTimestamp.
-  bool is_unreadable = false;       // It is encrypted or damaged, so the other fields are empty.
+  bool is_terminating = false;      // The object has a deletionTimestamp.
+  bool is_unreadable = false;       // The value is encrypted or damaged; other fields are empty.
 };
 
 // Reads protobuf or JSON. Returns nothing unless the entry looks as kube-apiserver stores one.

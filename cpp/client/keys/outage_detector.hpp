@@ -18,7 +18,7 @@ class OutageDetector {
                  const kv::Moment& until)
       : gaps_(gaps), start_revision_(start_revision), since_(since), until_(until) {}
 
-  // These three get the time of the command's block.
+  // `time` is the time of the command's block, in all three functions.
   void add_connection(Timestamp time);
   void add_report(const kv::MirrorProgress& report, Timestamp time);
   void add_revision(Revision revision, Timestamp time);

@@ -31,7 +31,7 @@ class PutBatch {
   std::string first_key_;
   std::string first_value_;
   std::size_t count_ = 0;
-  // This open hash table has the hashes of the keys. A collision only ends a batch early.
+  // An open-addressing table of the keys' hashes. A collision only ends a batch early.
   std::vector<std::size_t> hashes_ = std::vector<std::size_t>(2 * kPutsMax);
 };
 

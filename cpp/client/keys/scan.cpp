@@ -160,7 +160,7 @@ class ScanAttempt {
   const Query& query_;
   const CallOptions& call_;
   const std::weak_ptr<Spool> spool_;
-  std::optional<OldScan> old_;  // This is set if the nodes have no views.
+  std::optional<OldScan> old_;  // set if the nodes do not support views
 
   // The first page sets these.
   std::optional<std::size_t> endpoint_;
@@ -168,7 +168,7 @@ class ScanAttempt {
   Revision revision_;
   std::string note_;
 
-  // These say what is left to read.
+  // What is left to read.
   bool has_more_ = true;
   std::size_t wanted_ = query_.limit;
   kv::KeyRange rest_ = kv::KeyRange::of_prefix(query_.prefix).intersection(query_.bounds);

@@ -193,9 +193,9 @@ class DiffVerification {
   const ledger::ClusterKeys keys_;
   const CallOptions& call_;
   VerifiedDiff result_;
-  std::set<std::size_t> endpoints_;  // These have not failed.
+  std::set<std::size_t> endpoints_;  // the endpoints that have not failed
 
-  // These explain why there is no majority.
+  // The reasons why there is no majority.
   std::string failures_;
   std::size_t retryable_failures_ = 0;
   bool is_any_repairing_ = false;

@@ -44,7 +44,7 @@ std::string_view receipt_magic_for(std::string_view writes) {
 struct WantedReceipt {
   std::shared_ptr<Verifier> verifier;
   std::optional<std::filesystem::path> file;
-  std::string key;    // This is empty for a transaction.
+  std::string key;    // empty for a transaction
   std::string value;  // For a transaction, this has its bytes, and once it has run, its writes.
   std::optional<Revision> if_revision;
 

@@ -85,7 +85,7 @@ struct Verifier::Call {
   kv::KeyRange range;
   Budget budget;
   std::uint64_t number = 0;  // An older call has a lower number.
-  Trust known;               // This is what the verifier trusted when the call last asked a node.
+  Trust known;               // what the verifier trusted when the call last asked a node
   bool has_learned_keys = false;
 };
 

@@ -88,7 +88,7 @@ class Verifier : public std::enable_shared_from_this<Verifier> {
   struct Call;
   enum class Verdict : std::uint8_t { accepted, ask_again, learn_keys };
 
-  // These point into coroutines, which wait until `done` is called.
+  // A waiter points into a coroutine, which is suspended until `done` is called.
   struct KeyWaiter {
     Call* call;
     Done<void> done;
@@ -112,7 +112,7 @@ class Verifier : public std::enable_shared_from_this<Verifier> {
   // error if the file could not be locked.
   [[nodiscard]] Result<Verdict> judge(const Call& call, const Proven& proven,
                                       const Result<void>& writable);
-  // These need the mutex.
+  // The caller of the functions below holds the mutex.
   [[nodiscard]] Result<Verdict> remember(const Call& call, const Proven& proven,
                                          const Result<void>& writable);
   [[nodiscard]] Result<void> reload();

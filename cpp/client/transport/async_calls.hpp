@@ -11,7 +11,7 @@ class AsyncCalls {
  public:
   // After a request, the coroutine continues on the I/O thread.
   explicit AsyncCalls(Client& client) : client_(&client) {}
-  // This form is for a coroutine that runs under the lock of the background, and may outlive the
+  // For a coroutine that runs under the lock of the background, and may outlive the
   // client. It continues under that lock. Once the client closes, new requests fail at once with
   // client_was_closed().
   explicit AsyncCalls(Background& background) : background_(&background) {}

@@ -21,7 +21,7 @@ class Background : public std::enable_shared_from_this<Background> {
  public:
   explicit Background(Client& client) : host_(&client.host()), client_(&client) {}
 
-  // These three need no lock, and also work after the client has closed.
+  // host(), now() and lease_now() need no lock, and also work after the client has closed.
   [[nodiscard]] Host& host() const { return *host_; }
   [[nodiscard]] Clock::time_point now() const { return host_->now(); }
   [[nodiscard]] LeaseClock::time_point lease_now() const { return host_->lease_now(); }

@@ -190,7 +190,7 @@ void Client::submit(Body body, const CallOptions& call, std::function<void(Ended
   request.deadline = now() + std::clamp<Duration>(call.deadline.value_or(options_.deadline),
                                                   Duration::zero(), std::chrono::hours(24));
   request.done = [this, weight, done = std::move(done)](Ended ended) {
-    outstanding_.fetch_sub(weight);  // This comes first, so that the callback may call again.
+    outstanding_.fetch_sub(weight);  // Before `done`, so that the callback may call again.
     done(std::move(ended));
   };
   if (driver_->submit(request)) return;

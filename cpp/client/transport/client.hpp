@@ -79,7 +79,7 @@ struct Options {
   Duration deadline = std::chrono::seconds(5);
   // A request without an answer for this time goes to the next node (dispatch/resends.hpp).
   Duration attempt_timeout = std::chrono::milliseconds(500);
-  // The session expires when the cluster has heard nothing of it for so long. Between
+  // The session expires when the cluster has heard nothing of it for this time. Between
   // kv::kSessionMillisecondsMin and kv::kSessionMillisecondsMax.
   Duration session_ttl = std::chrono::minutes(2);
   // Calls under way at once; one more is `overloaded`.
@@ -209,7 +209,7 @@ class Client {
   // value of the outcome is that of core/kv/transactions/transaction_results.hpp.
   void commit(std::string_view transaction, const CallOptions& call, Callback done,
               std::string_view via = {});
-  // These three can read the past. If a node answers `pruned`, the client asks the others.
+  // view(), history() and diff() read the past. After `pruned`, the client asks the other nodes.
   void view(wire::ViewRequest request, const CallOptions& call, Callback done);
   void history(kv::PastQuery query, const CallOptions& call, Done<wire::HistoryReply> done);
   void diff(kv::DiffQuery query, const CallOptions& call, Done<kv::DiffPage> done);
@@ -242,7 +242,7 @@ class Client {
   void admin(std::string_view action, std::string_view argument, const CallOptions& call,
              Callback done);
 
-  // These calls return futures, which are always fulfilled.
+  // Variants that return futures. The futures are always fulfilled.
   std::future<Outcome> execute(const kv::Operation& operation, const CallOptions& call = {});
   std::future<Outcome> commit(std::string_view transaction, const CallOptions& call = {});
   std::future<Outcome> get(std::string_view key,

@@ -12,7 +12,7 @@ namespace {
 
 constexpr auto kUnreachableBackoff = std::chrono::milliseconds(50);
 constexpr auto kHandshakeGrace = std::chrono::seconds(1);
-// These backoffs take about a second together.
+// Six backoffs take about a second in total.
 constexpr std::uint32_t kBackoffsAtOverloadedNode = 6;
 // With more requests under way, next_tick() does not look at each.
 constexpr std::size_t kRequestsToLookAt = 16;

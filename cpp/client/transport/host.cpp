@@ -13,7 +13,7 @@
 namespace paxledger::client {
 namespace {
 
-// Its destructor is trivial, so threads may still use it while the process exits.
+// The destructor is trivial, so threads may still use the host while the process exits.
 class RealHost final : public Host {
  public:
   [[nodiscard]] Clock::time_point now() const override { return Clock::now(); }

@@ -242,7 +242,7 @@ void IoLoop::postpone_watchdog(Clock::time_point now) {
   watchdog_alarm_.set(kTurnTimeMax);
 }
 
-// It wakes up when the loop stops postponing it: the loop is then either idle or stuck.
+// The watchdog wakes when the loop stops postponing its alarm: the loop is then idle or stuck.
 void IoLoop::run_watchdog() {
   ::pthread_setname_np(::pthread_self(), "client watchdog");
   while (true) {

@@ -72,7 +72,7 @@ class IoLoop {
     bool is_muted = false;
     Clock::time_point due = kNever;
     std::optional<std::thread::id> runner;
-    bool is_removed = false;  // It gets no further turn.
+    bool is_removed = false;  // The job gets no further turn.
   };
   using Lock = std::unique_lock<std::mutex>;
   static constexpr JobId kWakeupTag = 0;
@@ -104,7 +104,7 @@ class IoLoop {
   net::Wakeup wakeup_;
   net::Alarm watchdog_alarm_;
 
-  std::mutex mutex_;  // It guards what follows, and is not held during a turn.
+  std::mutex mutex_;  // guards the members below; not held during a turn
   std::condition_variable turn_ended_;
   std::unordered_map<JobId, Job> jobs_;
   JobId last_id_ = kWakeupTag;

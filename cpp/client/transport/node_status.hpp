@@ -20,7 +20,7 @@
 
 namespace paxledger::client {
 
-// These are cluster versions. A program that reports none has the first.
+// The cluster versions that a node reports. A program that reports none has version 1.
 struct ReportedVersions {
   std::uint32_t program = 1;  // The program knows none above this one.
   std::uint32_t allowed = 1;  // The configuration allows none above this one.
@@ -47,7 +47,7 @@ struct PeerView : NodeBasics {
   bool conflicting = false;
   std::string holdup;  // why data for the peer gets no timely answer; empty before version 0.6.0
   bool says_data_is_lost = false;  // The peer's large packets do not reach the reporting node.
-  std::map<std::string, std::uint64_t> sent;  // It counts the messages to the peer by their kind.
+  std::map<std::string, std::uint64_t> sent;  // messages sent to the peer, by kind
 
   [[nodiscard]] bool is_heard() const { return heard == true; }
   // Whether heartbeats reach the peer, and large packets do not.
@@ -62,11 +62,11 @@ struct NodeStatus : NodeBasics {
     std::string state;
     std::uint64_t first = 0;
     std::uint64_t last = 0;
-    std::string after;  // These two times are empty if they are unknown.
+    std::string after;  // times around the hole; each is empty if unknown
     std::string before;
   };
   struct Scrub {
-    std::optional<double> interval_s;  // It is missing if the scrub is off.
+    std::optional<double> interval_s;  // missing if the scrub is off
     std::string completed;
     std::optional<std::uint32_t> percent;
     std::string error;

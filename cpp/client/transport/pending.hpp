@@ -26,7 +26,7 @@ class [[nodiscard]] Pending {
   [[nodiscard]] bool await_ready() const { return false; }
   bool await_suspend(std::coroutine_handle<> coroutine) {
     return suspension_.suspend(coroutine, [this] {
-      const auto start = std::move(start_);  // It may run for longer than this object exists.
+      const auto start = std::move(start_);  // The function may outlive this object.
       start([this](Value value) {
         value_.emplace(std::move(value));
         suspension_.end().resume();

@@ -62,7 +62,7 @@ class Renewals {
 
  private:
   struct State : Kept {
-    LeaseClock::time_point at;  // This is its entry in `by_time_`.
+    LeaseClock::time_point at;  // the lease's key in `by_time_`
     bool is_renewing = false;
 
     [[nodiscard]] LeaseClock::time_point end() const { return sent + ttl / 10 * 9; }

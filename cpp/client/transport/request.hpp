@@ -127,13 +127,13 @@ struct Request {
   std::uint32_t unanswered = 0;
   bool is_result_lost = false;  // A node has said that it does not know the outcome.
   Answers answers;
-  // These nodes are not asked again: they are too old, or have pruned what the request needs. If no
+  // Nodes that are not asked again: they are too old, or have pruned what the request needs. If no
   // other node is left, the request ends with `inability`.
   std::bitset<kEndpointsMax> unable;
   std::optional<Error> inability;
-  // These nodes have said that they are repairing or busy. Each may have what the others lack.
+  // Nodes that said they are repairing or busy. Each may have what the others lack.
   std::bitset<kEndpointsMax> may_answer_later;
-  // These nodes were down, and the one try to connect before `inability` ends a read has failed.
+  // Nodes that were down, and failed the one try to connect before `inability` ends a read.
   std::bitset<kEndpointsMax> redialled;
   bool is_cluster_replaced = false;  // `inability` says so.
 

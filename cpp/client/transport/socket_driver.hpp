@@ -40,7 +40,7 @@ class SocketDriver final : public Driver {
   void set_gathering(bool is_on) override;
   [[nodiscard]] const Counters& counters() override { return dispatcher_.counters(); }
 
-  // These two are for the BlockingCall that has borrowed the job. serve() takes turns, and returns
+  // For the BlockingCall that has borrowed the job. serve() takes turns, and returns
   // when the next one is due. After give_back(), another thread may destroy the driver.
   Clock::time_point serve(const std::function<bool()>& has_ended, Clock::time_point until);
   void give_back(Clock::time_point next_turn) { loop_->give_back(job_, next_turn); }
@@ -50,7 +50,7 @@ class SocketDriver final : public Driver {
     std::optional<net::Dialer> dialer;  // from when it is first needed
     net::FrameReader replies;
     bool has_unread = false;
-    bool is_watched = false;  // Its socket is in the selector.
+    bool is_watched = false;  // The socket is in the selector.
   };
   // A socket has its endpoint as its tag in the selector. The tags of the dialers follow.
   static constexpr net::Selector::Tag kFirstDialerTag = kEndpointsMax;
@@ -88,7 +88,7 @@ class SocketDriver final : public Driver {
   const IoLoop::JobId job_;
   const net::Wakeup wakeup_;
 
-  // These belong to the runner of the job.
+  // Only the thread that runs the job uses the members below.
   net::Selector selector_;
   Dispatcher dispatcher_;
   wire::RequestWriter writer_;

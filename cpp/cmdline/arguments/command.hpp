@@ -43,7 +43,7 @@ struct Command {
   Option& option(std::string_view spellings, Value& variable, std::string_view help) {
     return add_option(spellings, &variable, help);
   }
-  // These two have no variable. Their checks can act, or has() tells that they were given.
+  // Options without a variable. Their checks can act, or has() tells that they were given.
   Option& option(std::string_view spellings, std::string_view help);
   Option& flag(std::string_view spellings, std::string_view help);
   Command& example(std::string_view purpose, std::string_view line);
@@ -69,16 +69,16 @@ struct Command {
 
   std::string name;
   std::string summary;
-  std::string notes;    // Help ends with this paragraph.
-  std::string version;  // A program prints it for --version.
-  Words synonyms;       // These names from other tools are refused with a hint at this command.
+  std::string notes;          // Help ends with this paragraph.
+  std::string version;        // A program prints it for --version.
+  Words synonyms;             // other tools' names for this command; refused with a hint
   std::vector<Habit> habits;  // Options among them also count for the commands below.
   const Command* parent = nullptr;
   std::list<Option> options;
   std::list<Command> commands;
   std::vector<Group> groups;
   std::vector<Example> examples;
-  bool takes_any_words = false;  // They are not parsed, but collected in `rest`.
+  bool takes_any_words = false;  // The words are collected in `rest` without parsing.
   std::string delegate;          // If set, this other program knows the options and the help.
 
   Words rest;

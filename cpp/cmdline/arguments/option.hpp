@@ -92,7 +92,7 @@ struct Option {
   bool allows_empty = false;
   bool has_commas = false;
 
-  std::vector<std::string> given;  // These values were accepted.
+  std::vector<std::string> given;  // the accepted values
 };
 
 // Returns the allowed numbers as "1 to 9" or "at least 1". Precondition: it has a minimum.

@@ -20,7 +20,7 @@ class EndSignals {
     sigaddset(&signals_, SIGTERM);
     ::pthread_sigmask(SIG_BLOCK, &signals_, nullptr);
   }
-  // These signals, except those that the caller ignores, as nohup(1) and `&` in a script do.
+  // Uses `signals`, except those that the caller ignores, as nohup(1) and `&` in a script do.
   EndSignals(std::initializer_list<int> signals) {
     sigemptyset(&signals_);
     for (const int signal : signals) {

@@ -16,7 +16,7 @@ namespace paxledger::terminal {
 
 [[nodiscard]] std::string escape(std::string_view bytes);
 
-// As escape(), but cut after so many columns of a terminal. Cut text ends with the size of all
+// As escape(), but cut after `columns` terminal columns. Cut text ends with the size of all
 // bytes: "lorem ips… (12.3 KiB)".
 [[nodiscard]] std::string shorten(std::string_view bytes, std::size_t columns = 48);
 

@@ -59,8 +59,7 @@ struct View {
   SharedBytes transaction;           // well-formed, and without writes
   std::optional<Revision> revision;  // nothing: the newest
   std::size_t page_bytes = 0;        // as in core/kv/transactions/evaluation.hpp
-  bool is_for_history =
-      false;  // Its reply serves a question about the past, and no client sees it.
+  bool is_for_history = false;       // The reply serves a query of the history; no client sees it.
 };
 // A watch asks for its next changes. The reply is a kv::ChangePage, or `pruned` with the newest
 // revision if the changes are too old for the memory.

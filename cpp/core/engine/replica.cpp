@@ -12,7 +12,7 @@ namespace paxledger::engine {
 
 namespace {
 
-// At most so many bytes of a log record are not its value.
+// The most bytes that a log record takes besides its value.
 constexpr std::size_t kRecordBytes = 32;
 
 // Answers that count only if they come from a voter.

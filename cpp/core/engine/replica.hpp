@@ -49,7 +49,7 @@ struct Recovered {
   // The node had the blocks up to this height. It serves no reads until it has them again, on disk.
   Height repair_through;
   Height snapshot;              // the newest on disk
-  bool has_first_block = true;  // Its blocks begin at height 1, if it has any.
+  bool has_first_block = true;  // The node's blocks, if any, begin at height 1.
   Version directory_version = kFirstVersion;
   std::uint64_t log_position = 0;  // rises with each write of the log
   std::map<NodeId, paxos::PeerLogPosition> sightings;

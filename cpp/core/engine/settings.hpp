@@ -27,7 +27,7 @@ struct Settings {
   bool aligns_heartbeats = false;
   bool is_preferred = false;  // the setting `prefer_leader` names this node
 
-  // It is never more than one interval away.
+  // The next heartbeat is never more than one interval away.
   [[nodiscard]] Instant next_heartbeat(Instant now) const {
     const Duration interval = timing.heartbeat_interval;
     return now + (aligns_heartbeats ? interval - now.since_origin() % interval : interval);

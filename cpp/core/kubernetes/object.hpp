@@ -64,7 +64,7 @@ class Object {
  private:
   std::string api_version_;
   std::string kind_;
-  std::string envelope_;  // This is a value of protobuf without its object. JSON has none.
+  std::string envelope_;  // a protobuf value without its object; empty for JSON
   Fields fields_;
   Fields metadata_;
 };

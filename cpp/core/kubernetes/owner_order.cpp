@@ -2,7 +2,7 @@
 
 namespace paxledger::kubernetes {
 
-// This is Kahn's algorithm: an object joins the order when the last of its owners has.
+// Kahn's algorithm: an object joins the order when the last of its owners has.
 std::vector<std::size_t> owners_first(const OwnerLists& owners) {
   std::vector<std::vector<std::size_t>> dependents(owners.size());
   std::vector<std::size_t> awaited(owners.size());

@@ -17,7 +17,7 @@ enum class WireType : std::uint8_t { varint = 0, fixed64 = 1, sized = 2, fixed32
 struct WireField {
   std::uint64_t number = 0;
   WireType type = WireType::sized;
-  std::string_view payload;  // It lacks the length of a sized field.
+  std::string_view payload;  // without the length prefix of a sized field
 
   // Strings, bytes and messages are sized.
   [[nodiscard]] bool is_sized() const { return type == WireType::sized; }

@@ -19,7 +19,7 @@ namespace paxledger::kubernetes {
 struct Envelope {
   std::string_view api_version;
   std::string_view kind;
-  std::string_view object;  // It is a row of whole fields.
+  std::string_view object;  // a sequence of complete protobuf fields
 };
 
 // Returns nothing if the value is not protobuf, is damaged, or names no kind.

@@ -119,7 +119,7 @@ class StateMachine {
 
   Keyspace space_;
   Sessions sessions_;
-  // These members describe the last command.
+  // The effects of the last command.
   std::vector<Change> changes_;
   std::string owner_;
   bool repeated_ = false;

@@ -134,7 +134,7 @@ class Lane {
     return padded_.data();
   }
 
-  // Call it after so many blocks were compressed.
+  // Call after `blocks` blocks were compressed.
   void advance(const Lanes& lanes, std::size_t lane, std::size_t blocks) {
     if (!is_in_last_block()) {
       at_ += blocks * kShaBlockBytes;

@@ -21,7 +21,7 @@ namespace paxledger::paxos {
 // After promise() or accept(), the caller must make the record durable before it sends the answer.
 class Acceptor {
  public:
-  // One report has at most so many values. The wire format allows 4096 entries in an array.
+  // The most values in one report. The wire format allows 4096 entries in an array.
   static constexpr std::size_t kReportValuesMax = 1024;
 
   Acceptor() = default;

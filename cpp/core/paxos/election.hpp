@@ -105,13 +105,13 @@ class Election {
   std::optional<PreVote> on_timer(Instant now, Ballot promised, bool self_votes);
   [[nodiscard]] PreVoteReply answer(const PreVote& asked, Instant now, Ballot promised,
                                     bool self_votes) const;
-  // This node sends that answer.
+  // Notes that this node sends `reply`.
   void on_answered(const PreVoteReply& reply, Instant now);
   // Returns whether a majority has granted the pre-vote: run with its ballot.
   bool on_pre_vote_reply(NodeId from, const PreVoteReply& reply);
   // Whether a pre-vote is open, and a voter that was heard has not answered it.
   [[nodiscard]] bool awaits_answers() const { return !grants_.empty() && !unanswered_.empty(); }
-  // These voters, if they were last asked `interval` ago: ask them again.
+  // Returns the voters to ask again: those that have not answered, and were asked `interval` ago.
   [[nodiscard]] std::set<NodeId> take_unanswered(Duration interval, Instant now);
   // The ballot of the current pre-vote.
   [[nodiscard]] Ballot pre_vote_ballot() const { return pre_vote_ballot_; }

@@ -9,7 +9,7 @@ namespace paxledger::recipes {
 namespace {
 
 constexpr char kFramesMark = '\xc1';
-// These are the types of msgpack. Each but the first is followed by a big-endian length.
+// The type bytes of msgpack. Each but the first is followed by a big-endian length.
 constexpr unsigned kFixArray = 0x90;  // plus a length below 16
 constexpr unsigned kArray16 = 0xdc;
 constexpr unsigned kArray32 = 0xdd;

@@ -30,7 +30,7 @@ class LockWaiter final : public Recipe {
 
   std::string name_;
   std::string value_;
-  bool has_queued_ = false;  // This stays true when the recipe starts over.
+  bool has_queued_ = false;  // stays true when the recipe starts over
 };
 
 }  // namespace paxledger::recipes

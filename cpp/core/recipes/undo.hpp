@@ -41,7 +41,7 @@ struct UndoPlan {
   void divide();
 
   struct Counts {
-    std::size_t returning = 0;  // These keys are absent now.
+    std::size_t returning = 0;  // keys that are absent now
     std::size_t changing = 0;
     std::size_t deleting = 0;
 

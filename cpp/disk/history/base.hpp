@@ -85,7 +85,7 @@ class Base {
   std::string path_;
   Height height_;
   std::vector<Page> pages_;
-  // This is the page that was read last, with its index.
+  // The index and the bytes of the page that was read last.
   std::optional<std::pair<std::size_t, std::string>> last_read_;
   bool is_damaged_ = false;
 };

@@ -14,8 +14,8 @@
 namespace paxledger::history {
 
 struct BaseDoubts {
-  bool is_incomplete = false;       // It lacks values that a silent peer may have.
-  bool has_lost_values = false;     // It lacks values because of damage, and no peer has them.
+  bool is_incomplete = false;       // The base lacks values that a silent peer may have.
+  bool has_lost_values = false;     // Damage took values from the base, and no peer has them.
   bool is_all_unconfirmed = false;  // The list below was lost.
   std::set<Revision> unconfirmed;   // The values of these revisions came from less than a majority.
 

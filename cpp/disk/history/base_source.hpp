@@ -58,14 +58,14 @@ class BaseSource {
 
   Height height_;
   std::size_t batch_bytes_min_;
-  std::optional<kv::KeyRange> rest_ = kv::KeyRange();  // These keys come after the batch.
+  std::optional<kv::KeyRange> rest_ = kv::KeyRange();  // the keys after the batch
   std::optional<PastKeys> page_;
   std::size_t page_keys_ = 0;  // `page_` looks for this many keys.
   bool wants_keys_ = true;
   std::deque<Item> batch_;
   std::priority_queue<Unread, std::vector<Unread>, std::greater<>> unread_;
   std::size_t bytes_ = 0;              // The batch takes this much memory.
-  std::size_t item_bytes_ = SIZE_MAX;  // This was the average size of an item of the last batch.
+  std::size_t item_bytes_ = SIZE_MAX;  // the average size of an item of the last batch
 };
 
 }  // namespace paxledger::history

@@ -44,7 +44,7 @@ class Differ {
 
   void check_invariants() const;
   Result<void> begin(Reader& reader);
-  // These add to `rows_` and set `query_.from`. They return whether the page is complete.
+  // Each adds to `rows_`, sets `query_.from`, and returns whether the page is complete.
   Result<bool> list_changes(Reader& reader);
   Result<bool> list_differences(Reader& reader);
   Result<bool> search(Reader& reader);
@@ -54,15 +54,15 @@ class Differ {
   Result<std::optional<kv::DiffPage>> list_tallies(Reader& reader);
   void name_node(std::string& user) const;
 
-  kv::DiffQuery query_;  // Its `from` and `limit` advance with each page.
+  kv::DiffQuery query_;  // `from` and `limit` advance with each page.
   Revision newest_;
   Names names_;
   std::optional<kv::DiffPage> page_;  // begin() sets it, with the revisions of both moments.
   std::optional<kv::AnswerDigest> digest_;
   std::string rows_;
-  std::size_t bytes_ = 0;  // It counts the keys, values and users of the page.
+  std::size_t bytes_ = 0;  // size of the page's keys, values and users
 
-  // These keep the search for one page between turns.
+  // The state of the search for one page, kept between turns.
   std::optional<kv::KeyRange> window_;  // The keys to look at. It shrinks once there are enough.
   Revision through_;                    // The changes up to this revision are noted.
   std::map<std::string, Changed, std::less<>> changed_;

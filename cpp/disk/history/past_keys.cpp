@@ -41,7 +41,7 @@ PastKeys::PastKeys(State present, Revision at, const std::vector<std::string_vie
   if (!changed.empty()) window_ = {changed.begin()->first, changed.rbegin()->first + '\0'};
 }
 
-// These hold once find() is done.
+// Precondition: find() is done.
 void PastKeys::check_invariants() const {
   invariant(found_.size() <= wanted_, "a search keeps no more keys than are wanted");
   invariant(rest_.empty() || found_.size() == wanted_,
@@ -78,7 +78,7 @@ void PastKeys::begin_window(Reader& reader) {
 void PastKeys::add(std::string_view key, const KeyChange& change) {
   if (only_changed_ && !only_changed_->contains(key)) return;
   const auto added = found_.emplace_hint(reverse_ ? found_.begin() : found_.end(), key, change);
-  added->second.key = {};  // It pointed into a page of the index.
+  added->second.key = {};  // The view pointed into a page of the index.
   if (found_.size() < wanted_) return;
   if (found_.size() > wanted_) found_.erase(reverse_ ? found_.begin() : std::prev(found_.end()));
   if (reverse_) {

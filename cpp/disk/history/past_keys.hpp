@@ -66,15 +66,15 @@ class PastKeys {
   bool reverse_ = false;
   Found found_;
 
-  // These keep the place of find() between turns.
-  std::vector<kv::KeyRange> rest_;  // These ranges are still to be searched, the last one first.
+  // The progress of find(), kept between turns.
+  std::vector<kv::KeyRange> rest_;  // ranges still to be searched, the last one first
   std::optional<kv::KeyRange> window_;
   Revision through_;                   // The window's changes up to this revision were read.
   std::size_t window_keys_;            // The next window covers this many present keys.
   std::optional<Found> only_changed_;  // For single keys, only these are wanted from the index.
 
-  // These keep the place of find_count().
-  std::vector<kv::KeyRange> parts_;  // They are the whole range, without the system keys.
+  // The progress of find_count().
+  std::vector<kv::KeyRange> parts_;  // the whole range, without the system keys
   std::optional<std::uint64_t> count_;
   Revision counted_through_;  // The changes up to this revision were taken back from `count_`.
 };

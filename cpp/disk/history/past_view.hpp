@@ -1,4 +1,4 @@
-// Reads one page of an old state, as for `scan --at`.
+// Reads one page of an old state, such as `scan --at` requests.
 //
 // The replica answers for recent revisions from memory (core/engine/reads/answers.cpp). For an
 // older one, the node makes a PastView with a copy of the present tree, and calls advance() in the
@@ -56,7 +56,7 @@ class PastView {
   std::vector<kv::Step> steps_;
   PastKeys keys_;
   std::size_t page_bytes_;
-  std::size_t bytes_ = 0;  // It counts the entries so far.
+  std::size_t bytes_ = 0;  // size of the entries so far
 };
 
 }  // namespace paxledger::history

@@ -256,7 +256,7 @@ Result<std::vector<Reader::Found>> Reader::search(std::size_t part, const kv::Ke
     std::ranges::nth_element(found, found.begin() + static_cast<std::ptrdiff_t>(count - 1), order);
     found.resize(count);
   };
-  std::size_t taken = 0;  // It counts anew for each piece of the range.
+  std::size_t taken = 0;  // restarts at 0 for each piece of the range
   bool has_enough = false;
   const auto take = [&](const KeyChange& change) {
     if (!comes_before(change.revision, {}, revisions.end, {}) ||
@@ -283,7 +283,7 @@ Result<std::vector<Reader::Found>> Reader::search(std::size_t part, const kv::Ke
 // --- what the blocks say ------------------------------------------------------------------------
 
 Result<OpenBlock*> Reader::block_of(Revision revision) {
-  constexpr std::size_t kReadBytesMin = 4096;  // a small block keeps so much of its file in memory
+  constexpr std::size_t kReadBytesMin = 4096;  // file bytes that even a small block keeps in memory
   auto& [open_blocks, open_bytes] = *blocks_.open;
   const auto open = open_blocks.lower_bound(revision);
   if (open != open_blocks.end() && open->second.before() < revision) return &open->second;
@@ -385,7 +385,7 @@ Result<kv::PastPage> Reader::list(const kv::PastQuery& query, kv::PastPlace from
       if (!change) return end_at(change.error());
       bytes += each.key.size() + change->value.value_or(SharedBytes()).size() + change->user.size();
       page.changes.push_back(std::move(*change));
-      from = {each.change.revision, each.key + '\0'};  // This is the place just after it.
+      from = {each.change.revision, each.key + '\0'};  // the place just after this change
       if (is_full()) break;
     }
     // If the page has room, this part had no more, so continue with the next older one.

@@ -76,7 +76,7 @@ struct Present {
 // Errors of all functions: io; damaged, of the history or of a block.
 class Reader {
  public:
-  // These limit one turn. Each is tested between steps, so the last step may exceed it.
+  // The limits of one turn. Each is tested between steps, so the last step may exceed it.
   static constexpr std::size_t kPageBytesMax = std::size_t{1} << 20;      // the size of the answer
   static constexpr std::size_t kBlockBytesMax = std::size_t{16} << 20;    // the blocks opened
   static constexpr std::size_t kPartsMax = 512;                           // the parts searched
@@ -225,11 +225,11 @@ class Reader {
   const Store& store_;
   Blocks blocks_;
   std::optional<Revision> floor_;
-  std::map<std::size_t, Segment> segments_;  // It keeps a few files open.
+  std::map<std::size_t, Segment> segments_;  // a few open segment files
   BlockPage page_;
-  std::vector<BlockSummary> page_blocks_;  // They point into `page_`.
-  std::size_t block_bytes_ = 0;     // It counts the opened blocks, and the reads of the base.
-  std::size_t searched_bytes_ = 0;  // It counts what was read of the index.
+  std::vector<BlockSummary> page_blocks_;  // summaries that point into `page_`
+  std::size_t block_bytes_ = 0;            // bytes of the opened blocks, and of reads of the base
+  std::size_t searched_bytes_ = 0;         // bytes read from the index
   std::size_t parts_scanned_ = 0;
   bool has_read_whole_segment_ = false;
   bool has_used_unconfirmed_ = false;

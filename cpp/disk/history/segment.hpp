@@ -49,7 +49,7 @@ struct SegmentHeader {
     missing,  // No usable file has these blocks, and `span` follows from the neighbours.
   };
   State state = State::whole;
-  bool is_unconfirmed = false;  // It was copied from less than a majority.
+  bool is_unconfirmed = false;  // The segment was copied from less than a majority.
 };
 
 // Lowers `oldest` to the revision that this change replaced, if that is older.

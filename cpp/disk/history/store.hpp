@@ -85,7 +85,7 @@ class Store {
   // Stores the doubts durably. Errors: io, disk_full.
   Result<void> set_base_doubts(BaseDoubts doubts);
   [[nodiscard]] Base* base() const { return base_.get(); }  // may be null
-  // It is known also if the file cannot be opened; 0 if there is none.
+  // The height of the base, even if its file cannot be opened; 0 if there is none.
   [[nodiscard]] Height base_height() const { return base_height_; }
   [[nodiscard]] bool is_base_damaged() const {
     return is_base_damaged_ || (base_ != nullptr && base_->is_damaged());

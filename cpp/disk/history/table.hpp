@@ -76,7 +76,7 @@ class Table {
 
   // Adds the record of the next block.
   void add(kv::BlockRecord record);
-  // These two load a segment: first its blocks in order, and then their changes.
+  // To load a segment, add its blocks in order, and then their changes.
   void add(const BlockSummary& block);
   void add(const KeyChange& change) { changes_.add(change); }
 

@@ -59,7 +59,7 @@ class Context {
   Height first_wanted;     // Pruning waits for the base before this block.
   Height pruned_below{1};  // What was pruned below it is not copied again.
   bool writes_base = false;
-  Duration base_waited{0};          // The last attempt to write one waited so long for the pace.
+  Duration base_waited{0};          // how long the last attempt to write a base waited for the pace
   std::optional<Error> base_error;  // of the last attempt to write one
   // Pruning removes the files below the first block, and a copy adds some. They take turns.
   bool is_changing_old_files = false;
@@ -71,7 +71,7 @@ class Context {
 
   // The first block that the node should keep, by the prune mark and its setting `history`.
   [[nodiscard]] Height first_to_keep() const;
-  // It is lower while a base that is still to be written may need older blocks, or their index.
+  // Below first_to_keep() while a pending base may need older blocks, or their index.
   [[nodiscard]] Height first_needed() const;
   // Tells whether the next snapshot and the next base may not fit on the disk.
   [[nodiscard]] bool lacks_room() const;
@@ -119,7 +119,7 @@ class Context {
   [[nodiscard]] JobAwaiter<Work> run(Lane lane, const Work& work) {
     return {this, lane, Duration(0), &work};
   }
-  // Lets other work use this thread, and waits for so long.
+  // Lets other work use this thread, and waits for `time`.
   [[nodiscard]] auto rest(Lane lane, Duration time) {
     static constexpr auto kNothing = [] { return true; };
     return JobAwaiter<decltype(kNothing)>(this, lane, time, &kNothing);

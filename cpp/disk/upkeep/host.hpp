@@ -20,9 +20,9 @@ inline constexpr std::size_t kLanes = 4;
 // Work on at most one file. It touches neither the block store nor the store of the history.
 struct Job {
   Lane lane = Lane::snapshots;
-  Duration delay{0};           // The lane rests for so long first.
-  std::function<void()> work;  // It runs in the lane.
-  std::function<void()> done;  // It runs afterwards, in the thread of the Upkeep.
+  Duration delay{0};           // how long the lane rests before the work
+  std::function<void()> work;  // runs in the lane
+  std::function<void()> done;  // runs afterwards, in the thread of the Upkeep
 };
 
 // No function may call the Upkeep before it returns. A host drops all waiting jobs before it

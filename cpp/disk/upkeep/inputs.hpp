@@ -26,10 +26,10 @@ struct Options {
   std::size_t message_bytes = std::size_t{256} << 10;  // about the size of an answer to a peer
   std::size_t snapshot_piece_bytes = storage::kSnapshotPieceBytes;
   std::uint64_t compressed_piece_bytes = storage::kCompressedPieceBytes;
-  std::uint64_t reserve_bytes = 0;     // A copy of the history leaves so much of the disk free.
+  std::uint64_t reserve_bytes = 0;     // disk space that a copy of the history leaves free
   std::uint64_t checkpoint_bytes = 0;  // as in Limits
-  std::uint64_t first_request_id = 1;  // It must differ from start to start.
-  Status::Counters counters;           // They go on from here after a node has reopened its files.
+  std::uint64_t first_request_id = 1;  // must differ at each start of the node
+  Status::Counters counters;           // initial values, kept when a node reopens its files
 };
 
 // All of them outlive the upkeep.
@@ -45,7 +45,7 @@ struct Situation {
   struct Peer {
     NodeId node;
     bool is_heard = false;
-    bool is_too_old = false;  // Its program does not know paxos::UpkeepMessage.
+    bool is_too_old = false;  // The peer's program does not know paxos::UpkeepMessage.
     bool leads = false;
 
     bool operator==(const Peer&) const = default;
@@ -64,8 +64,8 @@ struct Situation {
   bool may_compress = false;
   Instant taken_at;  // The wall clock showed `wall` then.
   std::size_t voters = 0;
-  std::optional<std::size_t> rank;  // So many voters have a lower id. Only a voter has a rank.
-  std::uint64_t data_bytes = 0;     // The keys and values take so much memory.
+  std::optional<std::size_t> rank;  // voters with a lower id; empty unless this node is a voter
+  std::uint64_t data_bytes = 0;     // memory that the keys and values take
 
   [[nodiscard]] static Situation of(const engine::Replica& replica, Instant now, Timestamp wall);
 };

@@ -102,7 +102,7 @@ Pacer::Pacer(Host& host, SharedPace& pace, Lane lane)
       step_began_(began_),
       appended_before_(pace.appended_bytes()) {}
 
-// It sleeps in slices, because the reason to wait may end.
+// Sleeps in slices, because the reason to wait may end.
 Result<void> Pacer::step(std::uint64_t bytes) {
   constexpr Duration kSlice = std::chrono::milliseconds(20);
   const Instant ended = host_.now();

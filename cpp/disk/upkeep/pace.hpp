@@ -42,7 +42,7 @@ class SharedPace {
   [[nodiscard]] Duration time_to_step(Instant now) const;
 
  private:
-  // These two need the lock.
+  // The caller of both functions holds the lock.
   [[nodiscard]] bool holds_back(Instant now) const;
   [[nodiscard]] Instant first_in_turn(Instant from) const;
 
@@ -50,7 +50,7 @@ class SharedPace {
   std::uint64_t appended_bytes_ = 0;
   std::optional<Instant> written_at_;
   bool is_urgent_ = false;
-  int turns_ = 1;       // A round has so many.
+  int turns_ = 1;       // turns per round
   Instant turn_began_;  // Some turn of this node began then.
   Instant rests_until_;
 };
@@ -61,7 +61,7 @@ class Pacer {
  public:
   Pacer(Host& host, SharedPace& pace, Lane lane);
 
-  // Counts a step over so many bytes, and waits until the next may begin. Errors: shutting_down.
+  // Counts a step over `bytes` bytes, and waits until the next may begin. Errors: shutting_down.
   Result<void> step(std::uint64_t bytes);
   // Does the same for work whose only measure is the time that it takes.
   Result<void> timed_step();

@@ -20,7 +20,7 @@ struct Hole {
   };
   enum class State : std::uint8_t {
     filling,      // The node fetches or derives it.
-    waiting,      // It needs a peer that is silent, too old or wrong, or room on the disk.
+    waiting,      // The node needs disk space, or a peer that is silent, too old or wrong.
     lost,         // All peers have answered, and none has it.
     unconfirmed,  // The node serves a copy from less than a majority, and signs no answer from it.
   };
@@ -54,8 +54,8 @@ struct Status {
   // The lowest number of nodes that hold a part of the history which this node should keep. Silent
   // nodes do not count. Empty while a peer that runs has not said what it holds.
   std::optional<std::uint32_t> copies;
-  bool has_last_copy = false;  // It holds a part that no peer which it hears is known to hold.
-  // These peers sent blocks, an index or values that this node refused, since its start.
+  bool has_last_copy = false;  // The node holds a part that no peer it hears is known to hold.
+  // Peers that sent blocks, an index or values that this node refused, since its start.
   std::vector<NodeId> wrong_peers;
 
   // --- failures; each text is empty once the same work has succeeded

@@ -97,7 +97,7 @@ struct Upkeep::Chores {
   HoleMarks hole_marks{context};
   Repairer repairer{context, peers};
   Reporter reporter{context, peers, repairer};
-  std::vector<Task<>> tasks;  // They refer to the members above, so they are destroyed first.
+  std::vector<Task<>> tasks;  // Declared last, because tasks refer to the members above.
 };
 
 Upkeep::Upkeep(Host& host, Stores stores, history::Store history, Options options)
@@ -273,7 +273,7 @@ Result<void> Upkeep::read_history(Revision revision,
   if (error.code == ErrorCode::pruned) return chores_->unless_in_hole(reader, error);
   if (error.code != ErrorCode::damaged && error.code != ErrorCode::io) return done;
   const bool has_old_parts = chores_->has_only_old_gaps(reader);
-  context.run_chores();  // This makes a hole of any new damage.
+  context.run_chores();  // The chores record any new damage as a hole.
   const bool is_old_gap =
       unreadable ? chores_->is_given_up(*unreadable) : !reader.damaged_parts().empty();
   if (error.code == ErrorCode::damaged && has_old_parts && is_old_gap) {

@@ -54,7 +54,7 @@ struct Configuration {
   // Rises with each command that changes the nodes of a secured cluster. They are replicated
   // then, and each node keeps the newest in nodes_file(); that of the highest version counts.
   std::uint64_t nodes_version = 0;
-  // These are the nodes that the file itself lists. `nodes` may be newer, or have moved.
+  // The nodes that the file itself lists. `nodes` may be newer, or have moved.
   std::vector<NodeEntry> written_nodes;
   std::uint64_t written_version = 0;
   std::vector<NodeId> written_order;  // their ids, in the order of the file

@@ -69,7 +69,7 @@ std::optional<std::uint64_t> read_cgroup_limit(const std::filesystem::path& root
     if (!group) continue;
     std::filesystem::path folder = root / std::filesystem::path(mount.folder).relative_path();
     const auto read_limits = [&limit, &folder] {
-      // Above memory.high the kernel slows a process down so much that it is as good as dead.
+      // Above memory.high the kernel throttles a process until it is unusable.
       for (const char* name : {"memory.max", "memory.high", "memory.limit_in_bytes"}) {
         std::uint64_t bytes = 0;
         if (std::ifstream(folder / name) >> bytes) lower_to(limit, bytes);  // else absent, or "max"

@@ -24,7 +24,7 @@ struct EtcdEndpoint {
   [[nodiscard]] static Result<EtcdEndpoint> parse(std::string_view url);
 };
 
-// How to reach an etcd. Secrets stay in their files, which are read anew for each connection.
+// How to reach an etcd. Secrets stay in their files, which are read again for each connection.
 struct EtcdAccess {
   std::vector<std::string> endpoints;  // URLs
   std::string cacert;                  // If it is empty, the authorities of the system count.
@@ -68,7 +68,7 @@ struct DiskReserve {
 };
 
 struct MirrorSettings {
-  EtcdAccess etcd;  // Its paths are absolute.
+  EtcdAccess etcd;  // with absolute paths
   Duration verify_interval = std::chrono::hours(6);
   MirrorStart since;
   DiskReserve reserve;

@@ -29,7 +29,7 @@ Result<void> check_private(const std::filesystem::path& path) {
   if (open == 0) return {};
   // root has given it to a group, as Kubernetes does for a pod's fsGroup.
   if (open == S_IRGRP && file.st_uid == 0 && ::geteuid() != 0) return {};
-  // A mounted secret cannot be changed here. Whoever mounted it has decided who sees it.
+  // A mounted secret cannot be changed here. The mount determines who can read it.
   struct statvfs mount {};
   if (::statvfs(path.c_str(), &mount) == 0 && (mount.f_flag & ST_RDONLY) != 0) return {};
   return Error{ErrorCode::configuration,

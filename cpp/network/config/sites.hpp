@@ -18,7 +18,7 @@ class YamlSection;
 struct Site {
   std::string name;
   std::vector<NodeId> nodes;
-  std::map<std::string, Duration> round_trips;  // It has the name of each other site.
+  std::map<std::string, Duration> round_trips;  // by the name of each other site
 };
 
 // Invariants, unless it is empty:

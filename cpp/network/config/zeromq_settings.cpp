@@ -152,7 +152,7 @@ class EntryParser {
   Result<void> read_resend() {
     if (!text_.resend) return {};
     const auto count = parse_count(*text_.resend);
-    // A group holds these messages, and can hold only so many.
+    // A group holds the messages to resend, and the number that it can hold is limited.
     const std::uint64_t most = text_.group ? 10'000 : ZeromqEntry::kResendMax;
     if (!count || *count > most) {
       return refuse_value("resend", *text_.resend,

@@ -23,7 +23,7 @@ void notify_service_manager(std::string_view message) {
   address.sun_family = AF_UNIX;
   if (name.empty() || name.size() >= sizeof address.sun_path) return;
   name.copy(address.sun_path, name.size());
-  if (name.front() == '@') address.sun_path[0] = '\0';  // It is an abstract name.
+  if (name.front() == '@') address.sun_path[0] = '\0';  // a name in the abstract namespace
 
   const int socket = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
   if (socket < 0) return;

@@ -10,7 +10,7 @@ namespace paxledger::net {
 
 void notify_started();
 
-// Asks for at least so much time from now on.
+// Asks the service manager to wait at least `time` from now for the start.
 void extend_start_timeout(std::chrono::microseconds time);
 
 }  // namespace paxledger::net

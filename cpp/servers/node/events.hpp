@@ -63,7 +63,7 @@ struct SnapshotReceived {
   Result<storage::SnapshotStore::Received> state;
 };
 
-// These four are the calls of upkeep::Host that need the event loop.
+// The next four events are the calls of upkeep::Host that need the event loop.
 struct UpkeepSends {
   paxos::Envelope envelope;
 };

@@ -11,7 +11,7 @@
 
 namespace paxledger::node {
 
-// These change the text of a page. The thread of the HTTP server calls them.
+// Functions that change the text of a page. The thread of the HTTP server calls them.
 struct PageFilters {
   std::function<std::string(std::string)> status;
   std::function<std::string(std::string)> metrics;

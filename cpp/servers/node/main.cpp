@@ -156,7 +156,7 @@ int run(Options options) {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (::getppid() != options.parent) return node::kExitStopped;  // it has ended already
   }
-  // This must come before the log starts its thread.
+  // Reduce the reserved address space before the log starts its thread.
   if (config::read_memory_limits().process) config::save_address_space();
   auto configuration = config::read_configuration(options.config);
   if (configuration && options.node == 0 && configuration->nodes_here().size() == 1) {
@@ -207,7 +207,7 @@ int run(Options options) {
     logging::critical("{}", failure->message);
     return failure->exit_code;
   }
-  // It does not wait for its peers, whose machines may wait for this one.
+  // Report the start without waiting for the peers, whose machines may wait for this one.
   net::notify_started();
   std::get<std::unique_ptr<node::Node>>(started)->run();
   ::close(stop);

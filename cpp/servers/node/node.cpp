@@ -21,7 +21,7 @@ using std::chrono::milliseconds;
 constexpr std::size_t kEventsMax = 4096;
 constexpr Duration kReopeningPoll = milliseconds(20);
 constexpr Duration kStopTimeout = milliseconds(500);
-// This exceeds a peer's longest pause between two attempts to connect
+// Longer than a peer's longest pause between two attempts to connect
 // (network/net/sockets/dialer.cpp).
 constexpr Duration kReconnectTime = milliseconds(1000);
 // After this time without a block, hashing has no writes to make way for.
@@ -117,7 +117,7 @@ Node::~Node() {
 }
 
 std::optional<StartFailure> Node::open(storage::OpenMode mode) {
-  // This comes first, because a second process of this node would only report a port in use.
+  // Check this first, because a second process of this node would only report a port in use.
   if (auto refusal = NodeStorage::find_other_process(disk_, configuration_, self_)) return refusal;
   // Create a new directory last, so that a start that fails at a port leaves nothing behind. Read
   // an existing one first: that may take long, and clients should fail over instead of waiting.

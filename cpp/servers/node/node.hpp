@@ -82,7 +82,7 @@ class Node {
   Node(config::Configuration configuration, NodeId self, int stop_descriptor, net::Context context,
        net::Wakeup log_durable_event, std::unique_ptr<EventMailbox> events, Extensions extensions);
 
-  // These limit the input that one poll takes from peers, and from clients. So heartbeats leave
+  // Limits on the input that one poll takes from peers, and from clients. So heartbeats leave
   // well before an election timeout, even on a busy machine.
   static constexpr std::size_t kPacketsPerPoll = 256;
   static constexpr std::size_t kRequestsPerPoll = 2048;  // of clients
@@ -104,8 +104,8 @@ class Node {
   };
 
   struct AdminWork {
-    std::size_t reply_bytes = 0;                      // It counts the replies of this poll.
-    std::size_t verifications = 0;                    // These are under way.
+    std::size_t reply_bytes = 0;                      // size of the replies of this poll
+    std::size_t verifications = 0;                    // verifications under way
     std::vector<engine::VotersWanted> voters_wanted;  // The replica gets them after the commands.
     std::vector<engine::LeadWanted> leads_wanted;     // The replica gets these last.
   };
@@ -253,7 +253,7 @@ class Node {
 
   // The other parts and their threads use these.
   storage::GuardedDisk disk_;
-  // It is null without an archive. It outlasts each storage, as an operation that hangs may do.
+  // Null without an archive. Outlives each storage, because an operation that hangs may too.
   std::unique_ptr<storage::Disk> archive_disk_;
   bool is_deleted_ = false;  // `disk_` said so at the start of this poll.
   net::Context context_;
@@ -263,7 +263,7 @@ class Node {
 
   // --- The storage ---
   std::unique_ptr<NodeStorage> storage_;
-  upkeep::Status::Counters upkeep_counters_;  // They pass from the old storage to the new one.
+  upkeep::Status::Counters upkeep_counters_;  // carried from the old storage to the new one
   std::future<std::variant<NodeStorage::Opened, StartFailure>> reopened_;
   LogWrites log_writes_;
   StoredPeerLogPositions peer_log_positions_;

@@ -42,7 +42,7 @@ class Signer {
   const std::string verifier_key_;
   std::atomic<bool> is_slow_ = false;
   std::atomic<int> waiting_ = 0;  // While calls of sign() wait, release() makes no pauses.
-  std::atomic<std::size_t> unreleased_ = 0;     // It counts the trees that wait to be freed.
+  std::atomic<std::size_t> unreleased_ = 0;     // trees that wait to be freed
   storage::BackgroundThread thread_{"signer"};  // Proofs wait for it, so it has normal priority.
 };
 

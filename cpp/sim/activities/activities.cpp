@@ -6,11 +6,11 @@ namespace {
 struct Activity {
   using Part = Async<void> (*)(Program&);
 
-  const char* name;  // It completes "the program still …".
+  const char* name;  // completes the message "the program still …"
   bool ProgramProfile::*is_wanted;
-  std::uint32_t version;  // It begins when the cluster has this version.
-  Part turn;              // This is repeated during the faults, unless it is null.
-  Part rest = nullptr;    // This runs once after the turns, unless it is null.
+  std::uint32_t version;  // the cluster version from which the activity runs
+  Part turn;              // repeated during the faults; may be null
+  Part rest = nullptr;    // runs once after the turns; may be null
 };
 
 constexpr Activity kActivities[] = {

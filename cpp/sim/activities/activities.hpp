@@ -12,7 +12,7 @@
 
 namespace paxledger::sim {
 
-// This program is the only member of the group kSingleGroup.
+// The number of the program that is the only member of the group kSingleGroup.
 inline constexpr std::size_t kSingleMember = 0;
 
 // Returns the public key that a program has in a secured cluster.
@@ -46,7 +46,7 @@ Async<void> send_requests(Program& program);
 Async<void> change_or_undo(Program& program);
 Async<void> administer(Program& program);
 
-// These end only when they have shown progress after the faults.
+// The activities below end only when they have shown progress after the faults.
 Async<void> write_until_it_succeeds(Program& program);
 Async<void> outlive_a_lease(Program& program);
 Async<void> work_in_shared_group(Program& program);

@@ -127,7 +127,7 @@ class ArchiveReader {
   ArchiveReader(Program& program, client::Subscription& subscription)
       : program_(program), subscription_(subscription) {}
 
-  // Takes what has arrived, and acknowledges most of it. Returns whether the subscription goes on.
+  // Takes what has arrived, and acknowledges most of it. Returns whether to continue reading.
   bool read() {
     if (program_.is_finishing()) acknowledge();
     while (alarm_.has_rung()) {
@@ -235,7 +235,7 @@ Async<void> replay_news(Program& program) {
     const std::optional<Revision> place = take_batches(program, *feed, expected);
     if (!place) co_return;
     if (!reads_kept && !program.is_finishing() && prng.chance(1, 4)) {
-      // It goes back a little, often into a batch.
+      // Rewind the feed a little, often into a batch.
       const Revision back(place->value() - std::min(place->value(), prng.below(3)));
       query.since.revision = back;
       expected.go_back(back);

@@ -42,7 +42,7 @@ bool is_first_in_queue(const Model::State& state, const std::string& key) {
   return first != state.end() && first->first == key;
 }
 
-// It writes even if the lock may be lost, as a program does that was paused after its last look.
+// Writes even if the lock may be lost, as a program does that was paused after its last look.
 Async<void> write_under_guard(Program& program, const client::Hold& hold) {
   const recipes::Claim claim = hold.claim();
   const auto write = [&](const auto& done) {

@@ -60,7 +60,7 @@ Revision take_present_keys(Program& program, client::Watch& watch) {
   return revision;
 }
 
-// Takes all changes that have arrived. Returns whether the watch goes on.
+// Takes all changes that have arrived. Returns whether the watch continues.
 bool take_changes(Program& program, client::Watch& watch, ExpectedChanges& expected) {
   while (true) {
     const Model::Change* const next = expected.next();
@@ -106,7 +106,7 @@ Async<void> follow_a_watch(Program& program) {
   watch->close();
 }
 
-// Its poll stays at the node, so that the client needs checks and pulses.
+// The watch's poll stays at the node, so that the client needs checks and pulses.
 Async<void> keep_a_quiet_watch(Program& program) {
   const std::string key = std::string(kProgramsPrefix) + "quiet";
   const client::WatchQuery query{.range = kv::KeyRange::of_key(key)};

@@ -11,7 +11,7 @@ namespace paxledger::sim {
 
 // sim/activities/feeds.cpp and requests.cpp use these.
 inline constexpr std::string_view kNewsPrefix = "work/app/news/";
-inline constexpr std::string_view kArchivedTopic = "work/app/news/a";  // It has the subscriber.
+inline constexpr std::string_view kArchivedTopic = "work/app/news/a";  // the subscriber's topic
 inline constexpr std::string_view kPurgedTopic = "work/app/news/b";
 inline constexpr std::string_view kSubscriberName = "archive";
 inline constexpr std::string_view kRequestTopic = "work/app/calls";
@@ -59,7 +59,7 @@ class BusCheck {
   std::size_t changes_seen_ = 0;
   std::map<std::uint64_t, News> news_;
   std::uint64_t place_ = 0;
-  // These hold messages of kArchivedTopic.
+  // Sets of messages of kArchivedTopic.
   std::set<std::uint64_t> owed_;            // above the stored place
   std::set<std::uint64_t> unacknowledged_;  // since the last rewind
   std::set<std::uint64_t> never_acknowledged_;

@@ -94,7 +94,7 @@ class Model {
     bool is_whole = false;
     std::vector<std::string> parts;
     std::uint64_t parts_revision = 0;
-    std::map<std::string, std::uint64_t> own_writes;  // It counts those of each system key.
+    std::map<std::string, std::uint64_t> own_writes;  // the number of writes to each system key
   };
 
   Answer run_transaction(std::string_view bytes);

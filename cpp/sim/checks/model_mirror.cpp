@@ -33,7 +33,7 @@ std::optional<Model::Answer> Model::run_for_mirror(unsigned kind, std::uint64_t 
   return done;
 }
 
-// It takes every transaction for a write.
+// The model treats every transaction as a write.
 std::optional<Model::Answer> Model::run_in_mirror(unsigned kind, std::uint64_t argument,
                                                   const std::string& key) {
   enum Kind : std::uint8_t {

@@ -160,7 +160,7 @@ std::string PromptnessCheck::leaves(NodeId node, const paxos::Message& message, 
   of.asked_at = now;
   if (prepare->ballot.epoch == of.led_in.next()) return {};
   if (prepare->ballot == of.asked_with) return {};
-  // It may leave late, after another leader has asked, or in a new epoch, where it is void.
+  // A Prepare may leave late, after another leader has asked, or in a new epoch, where it is void.
   if (!of.asked_by.empty() && *of.asked_by.begin() < prepare->ballot) {
     of.asked_by.erase(of.asked_by.begin());
     of.asked_with = prepare->ballot;

@@ -18,7 +18,7 @@ namespace paxledger::sim {
 
 enum class ExploreVerdict : std::uint8_t {
   exhausted,    // every state within the bounds was seen, and no rule was broken
-  states_max,   // so many states were seen without a broken rule, and there are more
+  states_max,   // the limit on states was reached without a broken rule, and there are more
   interrupted,  // the progress callback asked for an end
   violated      // a rule was broken
 };

@@ -41,8 +41,8 @@ bool SmallWorld::is_obsolete(const SmallState& state, std::uint32_t message) con
   const bool may_crash = state.crashes < bounds_.crashes;
   const paxos::Ballot& promised = may_crash ? to.promised_durably : to.promised;
   const paxos::Ballot& sender = may_crash ? from.promised_durably : from.promised;
-  // It is refused, and the Nack is without effect: the sender has promised a higher ballot, or is
-  // in an earlier epoch than the receiver.
+  // The message is refused, and the Nack is without effect: the sender has promised a higher
+  // ballot, or is in an earlier epoch than the receiver.
   const bool is_refused =
       flight.ballot < promised && (flight.ballot < sender || flight.ballot.epoch < promised.epoch);
   switch (flight.kind) {

@@ -9,7 +9,7 @@ namespace paxledger::sim {
 
 namespace {
 
-// Behind a slow link the bound may be minutes. The phase does not wait for so long.
+// Behind a slow link the bound may be minutes. The phase waits at most this many timeouts.
 constexpr std::int64_t kLastingWaitTimeouts = 40;
 
 }  // namespace

@@ -90,7 +90,7 @@ bool MirrorScript::advance() {
   const std::uint64_t skipped = revision_ == 0 || prng_.chance(1, 6) ? prng_.below(20) : 0;
   const std::uint64_t last = std::min(first + skipped, etcd_.revision());
   Model::State next = etcd_.state_at(last);
-  // etcd has neither system keys nor topics, which the leader would tend after the promotion.
+  // etcd has neither system keys nor topics, whose timers the leader would run after the promotion.
   std::erase_if(next, [](const auto& each) {
     return kv::is_system_key(each.first) || each.first.find("#topic/") != std::string::npos;
   });

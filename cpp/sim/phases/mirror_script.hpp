@@ -15,7 +15,7 @@ namespace paxledger::sim {
 
 class MirrorScript {
  public:
-  // It must run the operation, which must end with this code.
+  // Must run the operation, and check that it ends with the given code.
   using Send = std::function<void(const kv::Operation&, ErrorCode)>;
 
   // Makes the empty cluster a mirror.

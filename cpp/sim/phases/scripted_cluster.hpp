@@ -12,7 +12,7 @@ class Simulation::ScriptedCluster {
  public:
   static constexpr Duration kTimeout = std::chrono::seconds(2);
 
-  // It has as many nodes as `old`. The texts of its own violations begin with `rule`.
+  // The cluster has as many nodes as `old`. The texts of its own violations begin with `rule`.
   ScriptedCluster(const Simulation& old, std::string rule, std::uint64_t data_bytes_max = 0);
 
   World& world() { return *run_.world_; }

@@ -74,7 +74,7 @@ struct WorkProfile {
   std::uint64_t timeout_ms_max = 1000;
   // Clients wait this much longer for each answer. It follows from the sites, so no plan has it.
   Duration travel_time{0};
-  // These are shares of the turns of the operator (run/operator.hpp). If both are 0, there is none.
+  // Shares of the operator's turns (run/operator.hpp). If both are 0, there is no operator.
   std::uint64_t prunes_permille = 0;
   std::uint64_t audits_permille = 0;
   bool full_queue = false;  // at the end (phases/full_queue.hpp)
@@ -91,7 +91,7 @@ struct ProgramProfile {
   std::uint64_t count = 0;
   std::uint64_t think_ms_max = 200;   // between two turns of an activity
   std::uint64_t faults_every_ms = 0;  // the longest time between two faults of programs; 0: none
-  // These choose the activities (sim/activities/activities.cpp).
+  // The activities to run (sim/activities/activities.cpp).
   bool keys = true;
   bool watches = true;
   bool locks = true;

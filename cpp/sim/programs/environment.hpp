@@ -19,7 +19,7 @@ struct Environment {
   Prng prng;
   bool is_calm = false;   // The faults have ended, and the programs finish their work.
   std::string violation;  // The first broken rule, as "rule: what is wrong".
-  // Nodes have refused so many commands that need a newer cluster version than they had. Each
+  // The number of commands that nodes refused because their cluster version was too low. Each
   // explains one bad_request, and is then no longer counted.
   std::uint64_t version_refusals = 0;
 

@@ -57,7 +57,7 @@ void NodeServer::submit(Requests requests) {
 void NodeServer::receive(net::ConnectionId connection, const std::string& key,
                          const SharedBytes& frame) {
   World& world = environment_.world;
-  if (!world.running(id_)) drop_connections();  // It has failed to reopen its files.
+  if (!world.running(id_)) drop_connections();  // The node has failed to reopen its files.
   if (!connections_.contains(connection)) return;
   if (!service_) service_.emplace(configuration_, world.replica(id_), counters_, *this);
 

@@ -34,7 +34,7 @@ struct Observations {
   std::map<std::string, std::uint64_t> successes;  // by the name of the operation
 };
 
-// It must last until the end of the run, also after its process has ended.
+// A Program must live until the end of the run, also after its process has ended.
 class Program {
  public:
   // A program that is started again keeps its `number`. `key` is its public key, or empty.
@@ -115,7 +115,7 @@ class Program {
   Observations& observations_;
   const std::size_t number_;
   SimulatedHost host_;
-  SimulatedTasks tasks_{host_};        // These continue the activities.
+  SimulatedTasks tasks_{host_};        // resume the activities
   SimulatedDriver* driver_ = nullptr;  // The client owns it.
   std::unique_ptr<client::Client> client_;
   std::multiset<std::string> running_;

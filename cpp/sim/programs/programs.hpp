@@ -46,7 +46,7 @@ class Programs {
   [[nodiscard]] NodeServer& server(NodeId id) { return servers_[id.value() - 1]; }
   [[nodiscard]] std::unique_ptr<Program> launch(std::size_t number);
   void schedule_fault();
-  // These return what they have done, for the trace.
+  // Both return a description of the fault, for the trace.
   std::string disturb_network(SimulatedDriver& driver);
   std::string disturb_process(std::size_t number);
   void follow_model();

@@ -13,7 +13,7 @@
 
 namespace paxledger::sim {
 
-// It must last until the end of the run.
+// A driver must live until the end of the run.
 class SimulatedDriver final : public client::Driver {
  public:
   // `servers` has one server for each endpoint of the options. `key` is the client's public key.
@@ -25,13 +25,13 @@ class SimulatedDriver final : public client::Driver {
   [[nodiscard]] bool wait_closed(client::Clock::time_point /*until*/) override {
     return state_ == State::closed;
   }
-  // It cannot wait, so it ends all calls and sends nothing more.
+  // A simulated driver cannot wait, so close() ends all calls and sends nothing more.
   void close() override;
   void prefer(std::size_t endpoint) override { dispatcher_.prefer(endpoint); }
   void set_gathering(bool /*is_on*/) override {}
   [[nodiscard]] const client::Counters& counters() override { return dispatcher_.counters(); }
 
-  // These are the faults of the way to one node.
+  // Faults of the route to one node.
   void stall_requests(std::size_t endpoint, Instant until) {
     routes_[endpoint].requests_stalled_until = until;
   }
@@ -45,7 +45,7 @@ class SimulatedDriver final : public client::Driver {
   enum class State : std::uint8_t { open, close_requested, closing, closed };
   struct Route {
     NodeServer* server = nullptr;
-    Connection* connection = nullptr;  // It is null while the connection is down.
+    Connection* connection = nullptr;  // null while the connection is down
     bool is_used = false;              // From the first request on, the driver keeps dialling.
     client::Clock::time_point dials_at = client::kNever;
     client::Clock::time_point dials_if_needed_at = client::kNever;

@@ -29,7 +29,7 @@ class SimulatedHost final : public client::Host {
   // Returns whether such code has thrown, as a broken invariant does.
   [[nodiscard]] bool was_interrupted() const { return runs_under_way_ > 0; }
 
-  // Nothing of the process runs for so long. Precondition of both: it is not paused.
+  // Stops the process for `duration`. Precondition of both: it is not paused.
   void pause(Duration duration);
   // As pause(), but now() stands still meanwhile.
   void suspend(Duration duration);
@@ -42,7 +42,7 @@ class SimulatedHost final : public client::Host {
   int runs_under_way_ = 0;
   Instant paused_until_;
   Instant suspended_until_;
-  Duration suspended_for_{0};  // This is the sum of all suspensions, with the present one.
+  Duration suspended_for_{0};  // the sum of all suspensions, including the present one
 };
 
 // Takes the place of a thread. It must last until the end of the run.

@@ -242,7 +242,7 @@ void Simulation::move_message(const Fault& fault) {
     arrive(id);
     return;
   }
-  if (flight->second.due == Instant::never()) return;  // It waits in a stalled lane.
+  if (flight->second.due == Instant::never()) return;  // The message waits in a stalled lane.
   const Instant due = std::max(world_->now(), flight->second.due) + fault.duration;
   world_->delay(id, due);
   at_time(due, [this, id] { arrive(id); });

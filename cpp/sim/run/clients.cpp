@@ -16,7 +16,7 @@ constexpr Duration kNoAnswerAfter = milliseconds(20);
 // Far above the random numbers with which the clients open their sessions.
 constexpr SessionId kManualOpening{std::uint64_t{1} << 40};
 
-// Its key and value are views into the operation.
+// The command's key and value are views into the operation.
 kv::Command command_of(const Operation& operation) {
   kv::Command command{kv::Read{operation.key}, operation.session, operation.sequence};
   if (operation.kind == Kind::remove)
@@ -366,8 +366,8 @@ void Clients::send_manual(ManualRequest request, World& world) {
   send(operation, manual_acknowledged(world), request.timeout, world);
 }
 
-// A session keeps only so many results. The older half of them may go, unless a request still
-// waits.
+// A session keeps a limited number of results. The older half of them may go, unless a request
+// still waits.
 Sequence Clients::manual_acknowledged(const World& world) const {
   std::uint64_t through = manual_sequence_ - std::min(manual_sequence_, kv::kSessionWindow / 2);
   if (through == 0) return {};

@@ -20,7 +20,7 @@ namespace paxledger::sim {
 struct SiteProfile {
   std::string name;
   std::vector<std::uint64_t> nodes;
-  std::vector<std::uint64_t> round_trips_us;  // It has one for each site, in their order.
+  std::vector<std::uint64_t> round_trips_us;  // one for each site, in the order of the sites
 };
 
 // The network without faults.

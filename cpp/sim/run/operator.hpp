@@ -8,8 +8,8 @@
 
 namespace paxledger::sim {
 
-// It sends each command once, so that no retry brings a pruned secret back. The World checks what
-// comes of it.
+// The operator sends each command once, so that no retry brings a pruned secret back. The World
+// checks what comes of it.
 class Operator {
  public:
   Operator(const WorkProfile& work, Prng prng) : work_(work), prng_(prng) {}

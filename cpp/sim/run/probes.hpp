@@ -21,7 +21,7 @@ class Probes {
 
   // Begins a new round, in which all nodes must answer again.
   void restart() { probed_.clear(); }
-  // These two ask the nodes that this round has not asked.
+  // Both ask only the nodes that this round has not asked.
   void send_reads() { send(false); }
   void send_proofs() { send(true); }
   // Returns whether the answer is that to a probe.

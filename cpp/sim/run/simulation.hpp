@@ -197,7 +197,7 @@ class Simulation {
   // Makes all nodes voters again.
   void restore_voters();
   [[nodiscard]] Duration recovery_limit(std::uint64_t missing_blocks) const;
-  // These two stop the clients.
+  // await_steady_leader() and await_rest() stop the clients.
   paxos::Ballot await_steady_leader();
   void await_rest();
 
@@ -235,7 +235,7 @@ class Simulation {
   std::optional<Probes> probes_;  // set as soon as the world is
   std::unique_ptr<RandomFaults> faults_;
   std::unique_ptr<TimedRequests> timed_;
-  std::unique_ptr<Programs> programs_;  // Its destructor uses the world and the events.
+  std::unique_ptr<Programs> programs_;  // The destructor uses the world and the events.
   Instant began_;
 };
 

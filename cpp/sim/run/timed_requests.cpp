@@ -22,7 +22,7 @@ constexpr std::int64_t kCalmElections = 3;
 constexpr std::int64_t kCalmElectionsPerOutsider = 2;
 constexpr std::int64_t kStormTimeouts = 50;
 
-// A link or a disk is healthy if so many of its steps fit into an election timeout.
+// A link or a disk is healthy if this many of its steps fit into an election timeout.
 constexpr std::int64_t kHealthyStepsPerTimeout = 4;
 constexpr std::int64_t kHealthyClockPpmMax = 50'000;
 

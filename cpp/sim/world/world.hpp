@@ -105,7 +105,7 @@ struct Listeners {
   std::function<void(NodeId)> load_asked;     // the node waits for one more BlocksLoaded
   std::function<void(NodeId)> sync_asked;     // the node waits for BlocksSynced
   std::function<void(NodeId, std::uint64_t)> task_added;  // for run_task()
-  // The same for a job of the upkeep, which wants to wait for so long first.
+  // The same for a job of the upkeep, which wants to wait for the given duration first.
   std::function<void(NodeId, std::uint64_t, Duration)> job_added;
   std::function<void(const Answered&)> answered;
   // The replica of the node is about to end, and answers no more. If the node only reopens its
@@ -126,7 +126,7 @@ class World {
   void set_now(Instant time);
   // The node's wall clock jumps.
   void shift_wall(NodeId node, std::int64_t microseconds);
-  // From now on the node's clocks run faster by so many parts in a million (slower if negative).
+  // From now on the node's clocks run faster by `ppm` parts per million (slower if negative).
   // Precondition: |ppm| <= kClockRatePpmMax.
   static constexpr std::int64_t kClockRatePpmMax = 950'000;
   void set_clock_rate(NodeId node, std::int64_t ppm);
@@ -151,7 +151,7 @@ class World {
   // Takes a message out; resubmit() sends it on. Precondition: it is in flight.
   InFlight withdraw(std::uint64_t id);
   void resubmit(InFlight flight);
-  // These two do nothing if the node is down.
+  // close_connection() and report_busy() do nothing if the node is down.
   void close_connection(NodeId node, NodeId peer);
   void report_busy(NodeId node, const engine::LinkBusy& busy);
   void cut(NodeId from, NodeId to) { cut_.insert({from, to}); }
@@ -245,7 +245,7 @@ class World {
                   std::size_t count_max, kv::Consistency consistency, Duration max_wait,
                   Height at = {});
   RequestKey view(NodeId node, const engine::View& what, Duration max_wait);  // linearizable
-  // It waits up to `wait` for a change.
+  // The poll waits up to `wait` for a change.
   RequestKey poll(NodeId node, engine::Poll what, Duration wait, Duration max_wait);
   // A client has heard that what it sent at `sent` has granted or renewed the lease.
   void lease_confirmed(LeaseId lease, Instant sent, Duration ttl);
@@ -368,7 +368,7 @@ class World {
 
   // --- world_history.cpp
   void follow_upkeep(Node& node);
-  // It leaves out those that are excused.
+  // Leaves out the parts that are excused.
   [[nodiscard]] std::vector<HistoryPart> lost_parts(const std::vector<Inventory>& disks,
                                                     Height first) const;
   void note_loss(Excuse excuse, const std::string& why);
@@ -398,7 +398,7 @@ class World {
   bool accusations_allowed_ = false;  // blocks were rewritten, or messages made up
   Height pruned_below_{1};            // by any node
   Excuses excuses_;
-  Excuses taken_;  // It has the parts that faults took, and that are excused if they stay away.
+  Excuses taken_;  // parts that faults took, which are excused if they do not return
   TraceHash hash_;
 };
 

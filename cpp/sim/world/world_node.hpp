@@ -47,7 +47,7 @@ struct World::Node {
   std::deque<engine::LoadBlocks> loads;
   bool told_full = false;   // that its disk is
   bool wants_sync = false;  // of its blocks, and to be told of it
-  Height votes_from;        // Its log no longer has its votes up to this height.
+  Height votes_from;        // The log no longer has the node's votes up to this height.
   Height needs;             // the blocks that were missing when it started, or more
   engine::Role role = engine::Role::follower;
   paxos::Ballot led_with;  // the last time

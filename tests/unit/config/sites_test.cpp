@@ -8,7 +8,7 @@
 namespace paxledger::config {
 namespace {
 
-// The sites stand in the lines 4 and 5.
+// The sites are on lines 4 and 5.
 Result<Configuration> with_second_site(const std::string& site) {
   return parse_configuration(
       "nodes: 3\nfault_injection: true\nsites:\n  east: {nodes: [1, 2]}\n  " + site, "c.yaml");

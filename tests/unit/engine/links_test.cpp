@@ -45,7 +45,7 @@ TEST_F(LinksTest, RepeatsALostAnswerThoughLaterDataKeepsTheLinkBusy) {
     links_.on_busy({.peer = kPeer, .sending = true, .backlog_age = std::chrono::seconds(1)},
                    at(ms));
   } while (!links_.admit(kPeer, piece, at(ms)));
-  // It would have arrived after one second, and its receiver gets time to ask for the next piece.
+  // The piece would have arrived after one second, and its receiver gets time to ask for the next.
   EXPECT_GE(ms, 2150);
   EXPECT_LE(ms, 2350);
 }

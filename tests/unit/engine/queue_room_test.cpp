@@ -13,7 +13,7 @@ class FullTopics : public testing::Test {
   using Action = kv::EditTopic::Action;
   static constexpr std::uint64_t kDataBytes = std::uint64_t{1} << 20;
 
-  // Judges so many copies in one batch, applies those that are admitted, and counts them.
+  // Judges `copies` copies in one batch, applies those that are admitted, and counts them.
   std::size_t admitted(const kv::Operation& operation, std::size_t copies = 1) {
     Requests requests(limits, 1);
     const Sequence acknowledged = store.sequence;

@@ -77,7 +77,7 @@ class HistoryNode {
     if (!write_base(disk, "/node/history", height, next)) return;
     first_block = first;
     if (!store->use_base(height)) return;
-    const bool is_exact = first <= snapshot && ledger.prng.chance(1, 2);  // as for a kv::Prune
+    const bool is_exact = first <= snapshot && ledger.prng.chance(1, 2);  // as in a kv::Prune
     (void)(is_exact ? store->cut(first) : store->prune(first));
   }
 

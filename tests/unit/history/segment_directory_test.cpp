@@ -10,7 +10,7 @@ namespace {
 
 TEST(SegmentDirectory, AMalformedOneWithAValidChecksumIsRefusedEveryTime) {
   std::string directory;
-  append_varint(directory, 1);                       // It has one page of keys,
+  append_varint(directory, 1);                       // The directory has one page of keys,
   append_varint(directory, 0);                       // which begins with the file,
   append_varint(directory, std::uint64_t{1} << 60);  // and is far larger.
   std::string bytes;

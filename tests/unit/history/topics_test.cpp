@@ -5,7 +5,7 @@
 namespace paxledger::history {
 namespace {
 
-// Its name is among the keys of RandomLedger, whose ranges therefore read and delete parts of it.
+// The topic's name is a key of RandomLedger, whose ranges therefore read and delete parts of it.
 std::string random_topic_command(RandomLedger& ledger, Sequence sequence) {
   Prng& prng = ledger.prng;
   const kv::StateMachine& store = ledger.state.store();

@@ -56,7 +56,7 @@ TEST(LargeMessages, ThatStalledArriveWhenTheFaultEnds) {
   run.run_until(milliseconds(1100));
   EXPECT_FALSE(run.clients().history()[place].answered);
   run.apply({.kind = FaultKind::disturb, .links = links});
-  run.run_until(milliseconds(1115));  // This is too early for a resend.
+  run.run_until(milliseconds(1115));  // too early for a resend
   EXPECT_TRUE(run.clients().history()[place].is_done());
 }
 

@@ -19,7 +19,7 @@ struct BusyLog {
     ASSERT_TRUE(log->append(std::vector{record}).ok());
     expected.replay(record);
   }
-  // Until so many segments have begun.
+  // Appends records until `segments` new segments have begun.
   void fill(int segments) {
     while (segments > 0) {
       const std::string before = head();

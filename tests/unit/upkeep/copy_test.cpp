@@ -83,7 +83,7 @@ TEST(Copy, OfMissedBlocksIsAProblemForVerifyOnlyIfItIsStuck) {
   cluster.pass(4);
   EXPECT_GT(cluster.verify(), 0U);
 
-  // It is not stuck while its peers are starting.
+  // The hole is not stuck while the node's peers are starting.
   ASSERT_EQ(node.status.holes.at(0).state, Hole::State::waiting);
   cluster.nodes[1].start();
   cluster.nodes[2].start();

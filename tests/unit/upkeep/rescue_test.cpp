@@ -87,7 +87,7 @@ TEST(RescuedValue, IsNotTakenFromAForgedBlock) {
   Scattered cluster(/*by_setting=*/false);
   cluster.nodes[0].prunable_through = Height(0);
   cluster.nodes[0].forge = [](Message& message) {
-    // It rescues the values for a base of its own, but must give its peers only blocks.
+    // The node rescues the values for a base of its own, but must give its peers only blocks.
     if (auto* const answer = std::get_if<OldValues>(&message)) {
       std::ranges::fill(answer->values, OldValues::Value());
     }

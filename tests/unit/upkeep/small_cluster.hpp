@@ -178,7 +178,7 @@ class SmallNode final : public Host {
   bool is_catching_up = false;
   bool is_disk_full = false;
   bool knows_mark = true;
-  std::function<void(Message&)> forge;  // It changes what the node sends.
+  std::function<void(Message&)> forge;  // changes what the node sends
 
   std::unique_ptr<sim::SimulatedDisk> disk = std::make_unique<sim::SimulatedDisk>();
   std::optional<storage::RecoveredStorage> storage;

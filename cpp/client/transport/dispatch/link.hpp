@@ -69,7 +69,7 @@ class Link {
   // Whether no request is queued, held, sent or parked here.
   [[nodiscard]] bool is_idle() const;
 
-  // These three move polls between `requests` and `polls`.
+  // Parking moves a poll from `requests` to `polls`, and unparking moves it back.
   void park(RequestTable& requests, std::uint64_t id, Clock::time_point now);
   void unpark(RequestTable& requests, std::uint64_t id);
   std::vector<std::uint64_t> unpark_all(RequestTable& requests, Clock::time_point due_by = kNever);

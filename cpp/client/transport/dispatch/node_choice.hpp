@@ -68,7 +68,7 @@ class NodeChoice {
   // Whether the connection is left over and idle. If so, the caller must close it.
   [[nodiscard]] bool take_spare(std::size_t endpoint);
 
-  // This node has given the result of the request.
+  // Notes that the node at `endpoint` has given the result of the request.
   [[nodiscard]] Decision note_result(const Request& request, std::size_t endpoint,
                                      Clock::time_point now);
   [[nodiscard]] bool has_unsent(std::size_t endpoint) const { return unsent_[endpoint]; }

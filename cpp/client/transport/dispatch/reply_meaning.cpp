@@ -10,7 +10,7 @@ namespace {
 
 // What a node said instead of a result, e.g. "no quorum: hears nobody".
 std::string text_of(const wire::ValueReply& reply) {
-  // Its own message would be about the command, which may be one that opens a session.
+  // The reply's message would be about the command, which may be one that opens a session.
   if (reply.code == ErrorCode::timeout) return "no result in time";
   std::string word(to_string(reply.code));
   if (reply.message.empty()) return word;

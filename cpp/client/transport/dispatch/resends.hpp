@@ -3,7 +3,7 @@
 // Each request has its own timer. Three rules keep a slow node or link from getting a flood of
 // copies:
 //
-//  a. A request that stands in line waits while the line moves: an answer to an earlier request
+//  a. A queued request waits while the queue advances: an answer to an earlier request
 //     restarts its timer, up to kBusyNodeFactor timeouts in all.
 //  b. The timeout doubles after each round in which no node has answered the request.
 //  c. All copies share a budget of bytes.

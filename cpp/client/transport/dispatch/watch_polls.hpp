@@ -44,7 +44,7 @@ class WatchPolls {
   void leave_node() { has_failed_ |= !polls_.empty(); }
 
   [[nodiscard]] static bool is_pulse(std::uint64_t id);
-  // These two return whether overdue polls must be unparked.
+  // take_pulse() and take_changes() return whether overdue polls must be unparked.
   [[nodiscard]] bool take_pulse(ErrorCode code, Clock::time_point now);
   [[nodiscard]] bool take_changes(const wire::ChangesReply& reply, Clock::time_point now);
   // Bytes of some reply have arrived.

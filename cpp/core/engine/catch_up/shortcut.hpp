@@ -26,7 +26,7 @@ namespace paxledger::engine {
 //      it from the first block on.
 //  S5. The cluster has a version in which every program supplies and copies old blocks.
 //
-// The replica checks S1 and S2. If the snapshot does not arrive, it goes on with the blocks.
+// The replica checks S1 and S2. If the snapshot does not arrive, it continues with the blocks.
 class Shortcut {
  public:
   Shortcut(const Timing& timing, bool has_first_block)

@@ -36,7 +36,7 @@ class SnapshotDecoder {
  public:
   // Even of the largest values, a part has several for the lanes of the hash.
   static constexpr std::uint64_t kPartBytes = 7'500'000;
-  // It gets each complete part, and may call its digest() in any thread, until finish() is called.
+  // Gets each complete part, and may call its digest() in any thread, until finish() is called.
   using HashPart = std::function<void(const kv::Tree&)>;
 
   explicit SnapshotDecoder(ClusterId cluster, HashPart hash = {})

@@ -14,7 +14,7 @@ namespace paxledger::engine {
 class SnapshotSchedule {
  public:
   // `history_bytes`: of the blocks up to the newest snapshot. `kept_bytes_max`: the node is to keep
-  // only so many bytes of blocks.
+  // only this many bytes of blocks.
   SnapshotSchedule(Height newest, std::uint64_t history_bytes, std::uint64_t interval_bytes_min,
                    std::uint64_t kept_bytes_max = UINT64_MAX)
       : newest_(newest),

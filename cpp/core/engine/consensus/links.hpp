@@ -59,9 +59,9 @@ class Links {
     return is_receiving(from, now) && now - asked_at < max_wait_;
   }
 
-  // Whoever fetches blocks or a snapshot waits while bytes arrive. If those bytes turn out to be
-  // Accepts, the request or its answer may be lost. Then the request is repeated to the same peer,
-  // which knows whether its answer is still on its way.
+  // A node that fetches blocks or a snapshot waits while bytes arrive. If those bytes turn out to
+  // be Accepts, the request or its answer may be lost. Then the request is repeated to the same
+  // peer, which knows whether its answer is still on its way.
   void on_accept(NodeId from) {
     if (fetch_ && fetch_->request.to == from) fetch_->saw_other_data = true;
   }

@@ -56,7 +56,7 @@ void LossWatch::judge(NodeId peer, Watch& watch, const Links& links, const Step&
 std::vector<paxos::Envelope> LossWatch::take_due(const Links& links, const Step& step) {
   std::erase_if(watches_, [&](const auto& entry) {
     const auto& [peer, watch] = entry;
-    // This outlasts the longest back-off between two resends.
+    // The idle limit outlasts the longest back-off between two resends.
     const bool is_over = step.now - watch.last_call > step.settings.stall_timeout() * 2 / 3;
     return !step.election.peers().contains(peer) || (is_over && !watch.is_lossy);
   });

@@ -18,7 +18,7 @@ namespace paxledger::engine {
 // does nothing, so late copies are harmless.
 [[nodiscard]] std::optional<paxos::Membership> apply_change(Epoch current,
                                                             const kv::Command& command);
-// This form takes bytes that need not be a command.
+// An overload for bytes that need not be a command.
 [[nodiscard]] std::optional<paxos::Membership> apply_change(Epoch current, std::string_view bytes);
 
 }  // namespace paxledger::engine

@@ -6,7 +6,7 @@
 namespace paxledger::engine {
 namespace {
 
-// It hears this leader, which in turn hears it. Links may fail in one direction only.
+// Whether the peer hears this leader, which in turn hears it. Links may fail in one direction only.
 bool is_following(NodeId peer, const Step& step) {
   const paxos::Heartbeat& last = step.election.peers().at(peer).last;
   return last.hears_leader && last.leader == step.settings.self;
@@ -21,7 +21,7 @@ void PlannedChange::note_height(const Step& step) {
   noted_at_ = step.now;
 }
 
-// It has so many blocks that it can accept what the leader proposes next. Its report is a round
+// Whether the peer has enough blocks to accept what the leader proposes next. Its report is a round
 // trip behind the leader, so it is compared with an earlier height: else a distant node of a busy
 // cluster would never seem complete.
 bool PlannedChange::is_nearly_complete(NodeId peer, const Step& step) const {
@@ -29,7 +29,7 @@ bool PlannedChange::is_nearly_complete(NodeId peer, const Step& step) const {
   return height.value() + accepts_ahead(step.settings) >= earlier_height_.value();
 }
 
-// This node as a voter of the next epoch. Errors: bad_request or no_quorum, if it is not ready.
+// `node` as a voter of the next epoch. Errors: bad_request or no_quorum, if it is not ready.
 Result<paxos::Member> PlannedChange::next_voter(NodeId node, const Step& step) const {
   const auto incarnation = step.election.incarnation_of(node, step.now);
   for (const auto& voter : step.membership.voters()) {

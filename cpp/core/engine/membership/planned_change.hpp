@@ -33,7 +33,7 @@ class PlannedChange {
   }
 
   void hash_into(StateHasher& hasher) const {
-    // No exploration has so many blocks that the earlier heights matter.
+    // No exploration has enough blocks for the earlier heights to matter.
     const auto& [next, request, expires, earlier_height, noted_height, noted_at] = *this;
     hasher.add(next, request, expires);
   }

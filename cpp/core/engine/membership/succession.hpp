@@ -16,7 +16,7 @@ namespace paxledger::engine {
 // no blocks and recovers no values, so writes pause for about two commits.
 //
 // Invariants:
-//  1. The leader pauses for at most two election timeouts. If it still leads then, it goes on.
+//  1. The leader pauses for at most two election timeouts. If it still leads then, it resumes.
 //  2. An operator gets one answer, by the deadline.
 //  3. Only a leader that is not preferred hands over by itself, and only to a node that says that
 //     it is preferred. So nodes with different configurations cannot pass the lead back and forth.

@@ -31,7 +31,7 @@ namespace paxledger::engine {
 class AppliedState {
  public:
   static constexpr std::size_t kRecentHeads = 4096;
-  // Consistency proofs reach back so many checkpoints.
+  // How many checkpoints a consistency proof can reach back.
   static constexpr std::uint64_t kSummariesMax = 65'536;
 
   explicit AppliedState(ClusterId cluster);

@@ -8,7 +8,7 @@
 namespace paxledger::engine {
 
 struct StateCopy {
-  // Its state digest and signatures are missing until the log has them.
+  // The record's state digest and signatures are missing until the log has them.
   ledger::SignedCheckpoint record;
   kv::Tree tree;
   std::uint64_t history_bytes = 0;  // of all blocks up to here

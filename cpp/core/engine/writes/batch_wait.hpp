@@ -29,12 +29,12 @@ namespace paxledger::engine {
 //    less often.
 class BatchWait {
  public:
-  // A batch with so many commands, or bytes, is large.
+  // A batch is large from this number of commands, or of bytes.
   static constexpr std::size_t kLargeCommands = 256;
   static constexpr std::size_t kLargeBytes = std::size_t{128} << 10;
   // With fewer answers it does not look for two groups.
   static constexpr std::size_t kGroupMin = 8;
-  // It tries to merge groups at least once in so many batches.
+  // The most batches between two attempts to merge groups.
   static constexpr std::size_t kMergeEveryMax = 512;
 
   // `longest` zero: nothing waits.
@@ -42,7 +42,7 @@ class BatchWait {
 
   // A batch left.
   void on_proposed(Instant now);
-  // A slot with so many commands was applied, and its clients were answered.
+  // A slot with this number of commands was applied, and its clients were answered.
   void on_answered(std::size_t commands, Instant now);
   // Nothing is queued.
   void on_empty(bool in_flight);
@@ -66,12 +66,12 @@ class BatchWait {
 
   // The next batch.
   std::optional<Instant> queued_since_;      // when it could first be proposed
-  std::optional<std::size_t> target_;        // it waits for so many commands; 0: it does not wait
+  std::optional<std::size_t> target_;        // commands to wait for; 0: the batch does not wait
   std::optional<Instant> nearly_all_since_;  // all but a tenth of the answered clients are back
 
   // Merging two groups of clients.
   bool merging_ = false;         // the last batch with a target waited for both
-  std::size_t merge_every_ = 1;  // so many batches that could
+  std::size_t merge_every_ = 1;  // mergeable batches per attempt to merge
   std::size_t merge_in_ = 1;     // such batches left
 };
 

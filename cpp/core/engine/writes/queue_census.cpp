@@ -13,7 +13,7 @@ std::uint64_t bytes_of_group_key(std::string_view topic, std::string_view group)
 }
 
 QueueLoad load_of_topic(const kv::TopicStatus& topic) {
-  // Its first group must be able to join, however full the cluster is by then.
+  // The topic's first group must be able to join, however full the cluster is by then.
   if (topic.groups.empty())
     return {.reserve = (topic.messages + topic.delayed) * bytes_of_failure(topic.name, {})};
   QueueLoad load;

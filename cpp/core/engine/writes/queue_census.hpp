@@ -55,7 +55,7 @@ class QueueCensus {
   std::map<Slot, QueueLoad> admitted_;
   QueueLoad load_;  // the sum of both
 
-  // These describe the count that is under way, or else the last one.
+  // The count that is under way, or else the last one.
   Slot began_at_;
   std::string next_page_;  // empty between two counts
   QueueLoad counting_;

@@ -161,7 +161,7 @@ QueueRoom::Excuse QueueRoom::excuse_of(const kv::Operation& operation, std::uint
     return excuse_of_take(*this, *take, growth);
   if (const auto* const edit = std::get_if<kv::EditTopic>(&operation))
     return excuse_of_edit(*this, *edit);
-  // Its conditions may skip the acknowledgement, so this needs a bound too.
+  // A transaction's conditions may skip the acknowledgement, so it needs a bound too.
   const std::uint64_t used = store.memory_bytes() + growth;
   if (used > ceiling_of(limit) || !pays_with_messages(store.tree(), operation, growth))
     return Excuse::none;

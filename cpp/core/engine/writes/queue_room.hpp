@@ -17,7 +17,7 @@ struct QueueRoom {
   const kv::StateMachine& store;
   QueueCensus& census;
   std::uint64_t limit = 0;
-  std::uint64_t in_flight = 0;  // The commands before this one add at most so many bytes.
+  std::uint64_t in_flight = 0;  // the most bytes that the commands before this one add
 
   // Returns what the command adds to the load.
   [[nodiscard]] QueueLoad demand_of(const kv::Operation& operation) const;

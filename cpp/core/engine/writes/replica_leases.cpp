@@ -15,7 +15,7 @@ std::uint64_t idle_time_max(std::uint64_t led_until_last_block, std::uint64_t un
   return std::min(led_until_last_block, std::clamp(until_deadline / 8, kShortest, kLongest));
 }
 
-// The timer of a topic does not expire: the topic is tended instead.
+// The timer of a topic does not expire: it causes a TendTopic command instead.
 std::vector<SharedBytes> commands_for_due(const kv::StateMachine& store,
                                           const std::vector<LeaseId>& due, ClusterTime now) {
   constexpr std::size_t kTopicsMax = 16;

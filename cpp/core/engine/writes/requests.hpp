@@ -127,8 +127,8 @@ class Requests {
   // after `interval`, but only for a Forward that was sent before `cleared_before`.
   [[nodiscard]] std::vector<std::uint64_t> take_due_checks(Duration interval,
                                                            Instant cleared_before, Instant now);
-  // This copy of the Forward has not arrived. Returns whether the request now waits to be forwarded
-  // again; it does not if it has ended, or if a newer copy has left.
+  // Notes that a copy of the Forward has not arrived. Returns whether the request now waits to be
+  // forwarded again; it does not if it has ended, or if a newer copy has left.
   [[nodiscard]] bool mark_missing(std::uint64_t id, std::uint32_t copy);
   [[nodiscard]] bool holds(CommandKey key, const Origin& origin);
   // The leader refused it without effect.

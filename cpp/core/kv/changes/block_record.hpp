@@ -19,7 +19,7 @@ struct KeyChange {
   std::string_view key;
   Revision revision;
   bool deleted = false;
-  // These three describe the entry that this change replaced, and are 0 if the key was absent. For
+  // The numbers of the entry that this change replaced; 0 if the key was absent. For
   // an adopted key, only `previous` is 0.
   Revision previous;
   Revision created;

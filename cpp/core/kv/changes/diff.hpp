@@ -38,7 +38,7 @@ struct DiffQuery {
   bool every_change = false;
   std::uint64_t limit = UINT64_MAX;  // of the rows of the whole answer
 
-  // These two are not part of the question.
+  // `signs` and `from` are not part of the question.
   bool signs = false;             // asks for a signature of the whole answer, instead of a page
   std::optional<PastPlace> from;  // DiffPage::next of the page before
 
@@ -73,7 +73,7 @@ struct Difference {
   bool operator==(const Difference&) const = default;
 };
 
-// It may have no rows although it has `next`.
+// A page may have `next` even if it has no rows.
 struct DiffPage {
   Revision since;
   Revision until;

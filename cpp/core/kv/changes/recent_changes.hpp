@@ -39,7 +39,7 @@ class RecentChanges {
   // A tree on its way back.
   struct Rewinding {
     Tree tree;
-    std::uint64_t position = 0;  // it has so many of all changes ever added
+    std::uint64_t position = 0;  // changes in the tree, counted from the first ever added
   };
   // The position of the tree that has all changes, and of that at a revision from oldest() on.
   [[nodiscard]] std::uint64_t end() const { return trimmed_ + changes_.size(); }

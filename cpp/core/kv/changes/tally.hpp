@@ -41,7 +41,7 @@ struct Tally {
 
 // Decides which keys are counted together.
 struct Grouping {
-  std::size_t prefix_size = 0;  // All keys have so many bytes in common.
+  std::size_t prefix_size = 0;  // bytes at the start that all keys have in common
   // The number of folders after those bytes that the keys of a group share. 0 means one folder,
   // but at least the kind and the namespace of a key of Kubernetes.
   std::uint8_t depth = 0;

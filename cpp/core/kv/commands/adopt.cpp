@@ -123,7 +123,7 @@ Fields AdoptLeases::fields() const {
   return {{"leases", std::move(ids)}};
 }
 
-// It does not ask for the revision, which the end of an adopted lease may have raised already.
+// Does not check the revision, which the end of an adopted lease may have raised already.
 CommandResult AdoptLeases::run(WriteTransaction& transaction) const {
   if (!is_adopting(transaction) && !transaction.is_mirror()) {
     return {ErrorCode::compare_failed, transaction.revision(), {}};

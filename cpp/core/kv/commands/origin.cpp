@@ -76,7 +76,7 @@ Result<void> Origin::check_watch(const PastPlace& next) const {
 // The ticks keep two restores of one cluster apart. They count from the last restore, so that a
 // chain of restores counts no time twice.
 Revision Origin::of_successor(Revision newest, Timestamp now) const {
-  // Up to so many writes, it makes no difference which backup is restored.
+  // Up to this number of writes, it makes no difference which backup is restored.
   constexpr std::uint64_t kUsualWritesMax = kSkippedRevisions / 10;
   constexpr std::uint64_t kTickMicroseconds = 10;
   constexpr Timestamp kStartOf2026(1'767'225'600'000'000);

@@ -40,7 +40,7 @@ struct Origin {
   [[nodiscard]] std::string encode() const;
   void save(Tree& tree) const;
 
-  // Tells whether a restore has written the keys anew, with the revisions just above `revision`.
+  // Tells whether a restore has rewritten the keys, with the revisions just above `revision`.
   [[nodiscard]] bool has_copied_keys() const;
 
   // Errors: pruned, if the moment belongs to an earlier cluster. Revision 0 is the same in all.

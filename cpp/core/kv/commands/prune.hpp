@@ -29,7 +29,7 @@ struct PruneMark {
   }
 };
 
-// It also drops the values of all kept results, for they may be old values of keys.
+// Pruning also drops the values of all kept results, for they may be old values of keys.
 struct Prune {
   Height first;             // the first block to keep; at most that of this command counts
   std::string_view time{};  // PruneMark::time as a u64, or empty

@@ -24,7 +24,7 @@ inline constexpr std::uint64_t kLeaseMillisecondsMax = 365ULL * 24 * 60 * 60 * 1
 inline constexpr std::size_t kLeasesMax = 1'000'000;
 inline constexpr std::size_t kLeaseKeysMax = 16'384;
 inline constexpr std::size_t kLeasesPerCommandMax = 4096;
-// This is the owner of an adopted lease, which every user without a prefix may use. No public key
+// The owner of an adopted lease, which every user without a prefix may use. No public key
 // is so short.
 inline constexpr std::string_view kSharedOwner = "(etcd)";
 
@@ -58,7 +58,7 @@ struct Lease {
 //  4. A lease of one key that such a delete removed is an orphan. sweep() and load() find it.
 class Leases {
  public:
-  // Deleting a range of up to so many keys costs as much as deleting each one.
+  // Deleting a range of up to this many keys costs as much as deleting each one.
   static constexpr std::uint64_t kListedRangeKeysMax = 1024;
   // About what one lease of one key takes, with its record and beside the bytes of the key.
   static constexpr std::uint64_t kBytesEach = 512;
@@ -67,7 +67,7 @@ class Leases {
   [[nodiscard]] bool empty() const { return expiry_.empty(); }
   [[nodiscard]] std::size_t size() const { return expiry_.size(); }
   [[nodiscard]] std::uint64_t index_bytes() const;
-  // It may miss some for a while after a large range delete, so no command may depend on it.
+  // May miss leases for a while after a large range delete, so no command may depend on it.
   [[nodiscard]] std::size_t count_without_keys() const {
     return size() - std::min(size(), attached_.size());
   }
@@ -98,7 +98,7 @@ class Leases {
 
   // After each change of keys. `before`: a leaf or the keys of a range. Both may be null.
   void follow(Tree& tree, const NodePointer& before, const NodePointer& after);
-  // Looks at about so many keys. Call it for each block, and at any other time.
+  // Examines about `keys` keys. Call it for each block, and at any other time.
   void sweep(const Tree& tree, std::uint64_t keys = 256);
 
   // Precondition: !empty().

@@ -51,7 +51,7 @@ struct MirrorRevision {
   };
   struct Head {
     std::uint64_t follower = 0;
-    Revision after;  // It runs only at this revision, so no command overtakes another.
+    Revision after;  // the only revision at which the command runs, so none overtakes another
     std::uint16_t part = 0;
     Stage stage = Stage::whole;
 
@@ -85,7 +85,7 @@ struct MirrorRevision {
 // Records how the follower fares, for `status` and the metrics.
 struct ReportProgress {
   std::uint64_t follower = 0;
-  // This is an encoded MirrorProgress. Only the distance between its two times counts, since they
+  // An encoded MirrorProgress. Only the distance between its two times counts, since they
   // come from another clock. If `current_at` is 0, the recorded one stays.
   std::string_view progress;
 
@@ -106,7 +106,7 @@ struct ReportProgress {
 
 // Records a comparison of all keys.
 struct ReportComparison {
-  std::string_view comparison;  // This encoded MirrorComparison gets the time of the block.
+  std::string_view comparison;  // an encoded MirrorComparison; gets the time of the block
 
   static constexpr Traits kTraits{CommandKind::report_comparison, "report_comparison",
                                   Sender::administrator};

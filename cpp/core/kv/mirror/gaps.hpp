@@ -42,7 +42,7 @@ struct Gap {
 struct Gaps {
   static constexpr std::size_t kCountMax = 1024;
 
-  std::vector<Gap> all;  // It is empty unless the cluster is or was a mirror.
+  std::vector<Gap> all;  // empty unless the cluster is or was a mirror
 
   [[nodiscard]] static Gaps parse(std::string_view value);
   [[nodiscard]] static Gaps of(const Tree& tree);

@@ -31,7 +31,7 @@ inline constexpr std::string_view kEtcdAuthor = "(etcd)";
 struct MirrorMark {
   std::uint64_t cluster_id = 0;  // of etcd
   std::uint64_t follower = 0;    // Only commands with this number may add revisions.
-  std::string endpoints;         // These URLs are for messages. Commas separate them.
+  std::string endpoints;         // comma-separated URLs, only for messages
 
   [[nodiscard]] static MirrorMark parse(std::string_view value);
   [[nodiscard]] std::string encode() const;
@@ -45,7 +45,7 @@ struct MirrorProgress {
   Timestamp current_at;  // The mirror has all that etcd had then.
   Revision etcd_revision;
   bool has_diverged = false;  // etcd contradicts the mirror, which has therefore stopped.
-  std::string problem;        // It is empty while the process follows.
+  std::string problem;        // empty while the process follows etcd
 
   [[nodiscard]] static MirrorProgress parse(std::string_view value);
   [[nodiscard]] std::string encode() const;

@@ -104,7 +104,7 @@ Session* Sessions::on_command(const Command& command) {
 
 void Sessions::keep(Session& session, const Command& command, const CommandResult& result) {
   if (results_ >= kResultsMax) {
-    // One session cannot keep so many results, and this one is last in its queue.
+    // One session cannot keep kResultsMax results, and this one is last in its queue.
     invariant(queue(true).size() > 1, "too many results are those of several sessions");
     close(queue(true).front());
   }

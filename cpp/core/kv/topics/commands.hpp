@@ -120,10 +120,10 @@ struct Take : TopicOperation<Take> {
     std::uint32_t count = 1;
     std::uint32_t attempts_max = 0;  // 0: no limit
     bool has_others = false;         // The member may work on other messages at the same time.
-    bool has_suspect = false;  // It holds a suspect already (take.cpp), and gets no second one.
+    bool has_suspect = false;  // The member holds a suspect (take.cpp), and gets no second one.
     // If this is set, nothing is given while the only holder may be this member before a restart.
     ClusterTime joined;
-    std::string_view member;  // This name is only for people.
+    std::string_view member;  // the member's name, only for display
 
     [[nodiscard]] std::string encode() const;
   };
@@ -159,13 +159,13 @@ struct Settlement {
   enum class Verdict : std::uint8_t {
     done = 1,
     failed,   // The message comes again after the delay.
-    dead,     // It becomes a dead letter, with the error.
-    unseen,   // It comes again, and the attempt does not count.
-    dropped,  // It comes again as after a crash.
+    dead,     // The message becomes a dead letter, with the error.
+    unseen,   // The message comes again, and the attempt does not count.
+    dropped,  // The message comes again as after a crash.
   };
   Verdict verdict = Verdict::done;
   Revision message;
-  Revision token;  // This revision created its `held/N`.
+  Revision token;  // the revision that created the message's `held/N`
   LeaseId lease;   // That key has this lease.
   std::uint64_t delay_ms = 0;
   std::string_view error;  // a JSON string
@@ -217,9 +217,9 @@ struct EditTopic : TopicOperation<EditTopic> {
   };
   // The decoded result of the command.
   struct Edited {
-    ClusterTime time;         // It is never 0, so it can serve as Take::Request::joined.
-    std::uint64_t count = 0;  // It counts groups or messages. For `grant`, it is the lease.
-    Revision next;            // This is the first message that is left, or 0.
+    ClusterTime time;         // never 0, so it can serve as Take::Request::joined
+    std::uint64_t count = 0;  // groups or messages; for `grant`, the lease
+    Revision next;            // the first message that is left, or 0
 
     static Edited of(std::string_view value);
   };
@@ -235,7 +235,7 @@ struct EditTopic : TopicOperation<EditTopic> {
   CommandResult run(WriteTransaction& writes) const;
 };
 
-// --- tend ---------------------------------------------------------------------------------------
+// --- tend_topic ---------------------------------------------------------------------------------
 
 // Does what waited for the timer of a topic. A leader proposes it instead of the timer's expiry. It
 // carries the delayed messages that are due, because the history finds each value in its block.

@@ -12,7 +12,7 @@
 
 namespace paxledger::kv {
 
-// These messages are in the command itself, so its outcome need not repeat them.
+// Messages that are in the command itself, so that its outcome need not repeat them.
 using Carried = std::span<const std::string_view>;
 
 [[nodiscard]] std::string encode_puts(std::span<const Change> changes, Carried messages = {});

@@ -26,7 +26,7 @@ inline constexpr std::size_t kNameBytesMax = 1024;
 // Returns the number that a text begins with; 0 if there is none.
 [[nodiscard]] std::uint64_t decimal_in(std::string_view text);
 
-// These return a name in a key, or "" if the key belongs to no topic, or to no group.
+// The name of the topic or group in a key; "" if the key belongs to none.
 [[nodiscard]] std::string_view topic_of(std::string_view key);
 [[nodiscard]] std::string_view group_of(std::string_view key);
 
@@ -80,9 +80,9 @@ struct GroupKeys {
 
 // Says which messages a topic keeps. A number of 0 means no limit.
 struct Retention {
-  std::uint64_t keep = 0;         // It keeps this many of the newest, and up to a sixteenth more.
+  std::uint64_t keep = 0;         // newest messages to keep; up to a sixteenth more may stay
   std::uint64_t keep_for_ms = 0;  // Each message gets this time to live.
-  bool until_acked = false;       // This is stored under a key of its own.
+  bool until_acked = false;       // stored under a separate key
 
   // Returns a text such as {"keep":1000,"keep_for_ms":0}.
   [[nodiscard]] std::string encode() const;
@@ -92,12 +92,12 @@ struct Retention {
   [[nodiscard]] static Result<Retention> of(const Tree& tree, const TopicKeys& topic);
 };
 
-// These write and read the value of `open/N`, `delayed/N` and `dead/N`, which is [attempts,detail].
+// The value of `open/N`, `delayed/N` and `dead/N` is [attempts,detail].
 [[nodiscard]] std::string attempts_value(std::uint64_t attempts, std::string_view detail);
 [[nodiscard]] std::uint64_t attempts_in(const Entry& entry);
 [[nodiscard]] std::string_view detail_in(const Entry& entry);
 
-// These are the details of `open/N`. If `held/N` is gone, the last two mean that its member
+// The details of `open/N`. If `held/N` is gone, the last two mean that its member
 // crashed.
 inline constexpr std::string_view kGivenBack = "0";
 inline constexpr std::string_view kGivenWithOthers = "1";

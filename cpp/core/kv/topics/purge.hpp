@@ -13,7 +13,7 @@ inline constexpr std::size_t kPurgedGroupsMax = 1000;
 
 struct Purged {
   std::uint64_t count = 0;
-  Revision next;  // This is the first message that it has not looked at, or 0.
+  Revision next;  // the first message that the purge has not examined, or 0
 };
 
 // Precondition: the topic has at most kPurgedGroupsMax groups.

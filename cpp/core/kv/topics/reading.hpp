@@ -9,7 +9,7 @@
 
 namespace paxledger::kv {
 
-// These limits are part of the replicated behaviour: changing one needs a cluster version.
+// The limits below are part of the replicated behaviour: changing one needs a cluster version.
 inline constexpr std::size_t kMessagesAtOnceMax = 1000;
 inline constexpr std::size_t kMessageBytesAtOnceMax = std::size_t{1} << 20;  // one may be larger
 inline constexpr std::size_t kHeldMessagesMax = 50'000;                      // of a group

@@ -45,7 +45,7 @@ bool settle_one(WriteTransaction& writes, TopicWriter& topic, const GroupKeys& g
     topic.dead_letter(group, each.message, attempts, each.error);
     return true;
   }
-  // It has failed, and waits. `retry/` sorts such messages of all groups by time, for the timer.
+  // The message waits. `retry/` sorts the failed messages of all groups by time, for the timer.
   const std::uint64_t due = topic.due_in(each.delay_ms);
   writes.put(group.retry_key(due, each.message), "true");
   writes.put(with_number(group.delayed_prefix(), each.message),
@@ -106,8 +106,8 @@ Fields Settle::fields() const {
   return with_subject({{"messages", std::move(messages)}, {"lease", ended.value()}});
 }
 
-// It must work at the data limit. The leader has reserved room for the keys of failures before
-// (core/engine/writes/queue_room.hpp).
+// Settling must work at the data limit. The leader has reserved room for the keys of failures
+// before (core/engine/writes/queue_room.hpp).
 Cost Settle::cost(const Leases* leases) const {
   constexpr std::size_t kBytesPerStep = 4;
   return {0, body.size() / kBytesPerStep + (leases == nullptr ? 0 : 4 * leases->key_bound(ended))};

@@ -15,7 +15,7 @@
 namespace paxledger::kv {
 namespace {
 
-// This text is part of the replicated state, so never reword it.
+// The text is part of the replicated state, so never reword it.
 constexpr std::string_view kCrashError = "\"its member stopped without acknowledging it\"";
 
 // Tells whether all held messages may belong to this same member before a restart. It must then
@@ -63,7 +63,7 @@ class Selection {
 
   Take::Taken taken;
   Revision cursor;
-  // These are dead letters now, or the retention has deleted them. Each has its number of attempts.
+  // Messages that became dead letters or were deleted by the retention, with their attempts.
   std::vector<std::pair<Revision, std::uint64_t>> given_up;
   std::uint64_t work = 0;
 

@@ -33,7 +33,7 @@ struct GroupStatus {
   std::uint64_t held = 0;
   std::uint64_t delayed = 0;  // wait for their next attempt
   std::uint64_t dead = 0;
-  // This is the Unix time of the oldest message that is neither done nor dead, or 0 if unknown.
+  // The Unix time of the oldest message that is neither done nor dead, or 0 if unknown.
   std::uint64_t oldest_ms = 0;
 
   [[nodiscard]] std::uint64_t waiting() const { return backlog + returned; }
@@ -54,7 +54,7 @@ struct TopicStatus {
 
 struct TopicQuery {
   std::string prefix;  // The keys of the topics begin with this.
-  std::string from;    // This is `next` of the page before.
+  std::string from;    // the cursor `next` that the previous page returned
 };
 
 struct TopicPage {

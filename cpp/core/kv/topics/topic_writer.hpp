@@ -14,7 +14,7 @@
 
 namespace paxledger::kv {
 
-// It lives for one command.
+// A TopicWriter lives for one command.
 //
 // Invariants:
 //  1. It changes no key twice, because a key has one change per revision.
@@ -51,7 +51,7 @@ class TopicWriter {
   // Lets finish() apply the retention to all messages from this one on.
   void sweep_from(Revision message) { sweeps_from_ = message; }
 
-  // With `is_timer_due`, the timer is removed or set anew, unless further work is due already.
+  // With `is_timer_due`, the timer is removed or set again, unless further work is due already.
   void finish(bool is_timer_due = false);
 
  private:

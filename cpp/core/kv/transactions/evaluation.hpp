@@ -13,14 +13,14 @@
 
 namespace paxledger::kv {
 
-// These limit the work of one transaction, and of all transactions of one block together. They are
+// Limits on the work of one transaction, and of all transactions of one block together. They are
 // part of the replicated behaviour: changing one needs a cluster version.
 inline constexpr ReadWork kTransactionWorkMax{100'000, std::size_t{4} << 20};
 inline constexpr ReadWork kBlockWorkMax{8 * kTransactionWorkMax.keys,
                                         8 * kTransactionWorkMax.bytes};
 
-// This limits ReadWork::levels, for views and from cluster version 3 on. One range always fits.
-// Once a block has passed so many, its further transactions may pass none.
+// The limit on ReadWork::levels, for views and from cluster version 3 on. One range always fits.
+// Once a block has passed this many levels, its further transactions may pass none.
 inline constexpr std::uint64_t kDeepLevelsMax = 250'000;
 
 // The value of the result is that of core/kv/transactions/transaction_results.hpp, or after a

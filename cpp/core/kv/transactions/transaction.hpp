@@ -28,7 +28,7 @@
 
 namespace paxledger::kv {
 
-// These limits count all branches of one transaction. Its bytes are limited as those of a value.
+// The limits count all branches of one transaction. Its bytes are limited as those of a value.
 inline constexpr std::size_t kTransactionPartsMax = 16'384;  // conditions and steps
 inline constexpr std::size_t kTransactionRangesMax = 512;
 inline constexpr std::size_t kTransactionDepthMax = 128;

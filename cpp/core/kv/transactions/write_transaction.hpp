@@ -83,7 +83,7 @@ struct Keyspace {
   TopicIndex topics;
   Version version = kFirstVersion;  // of the cluster
   Mirroring mirroring = Mirroring::off;
-  // These fields describe the current block.
+  // The current block.
   Height height;
   Timestamp timestamp;
   ClusterTime now;
@@ -175,7 +175,7 @@ class WriteTransaction {
   void use_revision(Revision revision);
   // Puts an entry of that revision, with the numbers that it has.
   void put_as_it_is(const Entry& entry);
-  // These two change a key without a revision. Precondition of the second: it exists.
+  // Change a key without a revision. Precondition of remove_unrecorded(): the key exists.
   void put_unrecorded(const Entry& entry);
   void remove_unrecorded(std::string_view key);
   // Removes the state entries with this prefix, and returns them.
@@ -192,7 +192,7 @@ class WriteTransaction {
   [[nodiscard]] std::optional<Refusal> check_new_leases(std::size_t count) const;
   // Whether the owner may choose this id for a lease.
   [[nodiscard]] bool is_free(LeaseId id) const;
-  // The first of so many unused ids in a row.
+  // The first of `count` consecutive unused ids.
   [[nodiscard]] LeaseId next_leases(std::size_t count) const {
     return space_->leases.next_ids(space_->tree, began_at_, count);
   }

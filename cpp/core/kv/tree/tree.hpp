@@ -71,7 +71,7 @@ class Tree {
   // The depth of the deepest leaf next to `bound`: what a range with that bound may have to pass.
   // It takes no shortcuts, so it is the same at every node.
   [[nodiscard]] std::size_t depth_near(std::string_view bound) const;
-  // These three take as long as the paths to the bounds, and TreeNode::totals() of the range.
+  // totals(), cut() and graft() cost the paths to the bounds, plus TreeNode::totals() of the range.
   [[nodiscard]] TreeNode::Totals totals(const KeyRange& range) const;
   // Removes the keys of the range, and returns them; null if there are none.
   NodePointer cut(const KeyRange& range);

@@ -69,7 +69,7 @@ class TreeNode {
   }
   void prefetch_digest() const;
 
-  // These are sums over the leaves below a node.
+  // Sums over the leaves below a node.
   struct Totals {
     std::uint64_t keys = 0;
     std::uint64_t bytes = 0;  // encoded

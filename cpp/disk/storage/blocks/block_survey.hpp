@@ -1,5 +1,5 @@
 // Finds out which blocks of one file can be read, and where they are. Damage hides only the blocks
-// that it touches: the survey goes on at the next intact frame.
+// that it touches: the survey continues at the next intact frame.
 #pragma once
 
 #include <optional>

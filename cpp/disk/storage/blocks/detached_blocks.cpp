@@ -47,7 +47,7 @@ std::vector<SharedBytes> DetachedBlocks::read(Height first, std::size_t bytes_ma
       IndexedReader reader(*source->file, entry.file, path_of(entry));
       if (auto blocks = reader.read_first(run, bytes_max)) return std::move(*blocks);
     }
-    entry.file.indexed = false;  // It has changed since its survey.
+    entry.file.indexed = false;  // The file has changed since its survey.
   }
   return {};
 }

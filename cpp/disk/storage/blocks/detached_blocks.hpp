@@ -18,7 +18,7 @@ class DetachedBlocks {
  public:
   struct Entry {
     std::string name;
-    BlockFile file;  // It has no blocks until it is surveyed.
+    BlockFile file;  // lists no blocks until the file is surveyed
   };
 
   DetachedBlocks(Disk& disk, BlockPlace place) : disk_(disk), place_(std::move(place)) {}

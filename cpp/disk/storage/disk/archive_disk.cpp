@@ -54,7 +54,7 @@ class ArchiveDisk::Worker {
     const watchdog::WatchedThread watched("archive");
     while (Task task = take()) {
       task(*disk_);
-      task = nullptr;  // This may close a file, which can hang too.
+      task = nullptr;  // Destroying the task may close a file, which can hang too.
       const std::lock_guard lock(mutex_);
       ++finished_;
       changed_.notify_all();
@@ -62,7 +62,7 @@ class ArchiveDisk::Worker {
   }
 
  private:
-  // It needs the lock, and returns the number of the task.
+  // Returns the number of the task. The caller holds the lock.
   std::uint64_t add(Task task) {
     tasks_.push_back(std::move(task));
     changed_.notify_all();

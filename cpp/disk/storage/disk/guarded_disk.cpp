@@ -130,7 +130,7 @@ Result<void> GuardedDisk::remove(const std::string& path) {
 }
 
 Result<void> GuardedDisk::make_directories(const std::string& path) {
-  check_deleted();  // This call would not fail, but create the deleted directory again.
+  check_deleted();  // Otherwise the call below would create the deleted directory again.
   return guard([&] { return disk_.make_directories(path); });
 }
 

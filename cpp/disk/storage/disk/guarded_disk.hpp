@@ -63,9 +63,9 @@ class GuardedDisk final : public Disk {
   PosixDisk disk_;
   const std::string log_folder_;
   std::atomic<bool> is_deleted_ = false;
-  std::mutex mutex_;  // It is held during a check, so that no watched file is closed and renamed.
+  std::mutex mutex_;  // held during a check, so that no watched file is closed and renamed
   std::list<Watched> watched_;
-  BackgroundThread thread_{"disk guard"};  // It is the last member, so that it stops first.
+  BackgroundThread thread_{"disk guard"};  // Declared last, so that it stops first.
 };
 
 }  // namespace paxledger::storage

@@ -66,7 +66,7 @@ void LogThread::forget(Height mark) {
   work_.notify_one();
 }
 
-// It does not wait for room, since records may still fit. False if the thread must end.
+// Does not wait for room, since records may still fit. Returns false if the thread must end.
 bool LogThread::try_to_forget(Height mark) {
   const auto is_done = log_->forget(mark);
   if (is_done && *is_done) forgotten_ = mark;

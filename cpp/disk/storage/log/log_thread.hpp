@@ -100,7 +100,7 @@ class LogThread {
   std::optional<Height> to_forget_;
   bool stopping_ = false;
   bool failed_ = false;
-  // It may become `ready` during a write. The writer hands it to the log before the next one.
+  // A spare may become `ready` during a write. The writer hands it to the log before the next one.
   enum class Spare : std::uint8_t { none, wanted, ready, handed_over } spare_state_ = Spare::none;
   std::string spare_path_;
   std::uint64_t spare_bytes_ = 0;

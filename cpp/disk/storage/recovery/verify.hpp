@@ -31,7 +31,7 @@ struct VerifyReport {
   Digest hash;                     // of the last intact block, or genesis
   std::vector<Problem> problems;   // at most kProblemsMax; the last one tells if there are more
   std::vector<std::string> notes;  // harmless, e.g. a torn tail
-  // These are the hashes of the intact blocks in order, to compare several nodes. Only
+  // The hashes of the intact blocks in order, to compare several nodes. Only
   // verify_directory fills them in.
   std::vector<Digest> hashes;
   [[nodiscard]] bool intact() const { return problems.empty(); }

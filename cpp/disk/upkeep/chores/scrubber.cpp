@@ -91,7 +91,7 @@ Result<void> Scrubber::pause_for(std::uint64_t bytes) {
   return sleep(wait);
 }
 
-// It sleeps in slices, so that a request to verify does not wait for a scrub.
+// Sleeps in slices, so that a request to verify does not wait for a scrub.
 Result<void> Scrubber::sleep(Duration time) {
   constexpr Duration kSlice = std::chrono::milliseconds(100);
   for (Duration left = time; left > Duration(0) && !hurries_; left -= kSlice) {

@@ -45,7 +45,7 @@ class Scrubber {
   std::atomic<bool> hurries_ = false;
   std::atomic<std::uint64_t> bytes_read_;
   double bytes_per_second_ = 1;
-  Duration lag_{0};  // Waits for a turn have cost so much, which shorter pauses make up for.
+  Duration lag_{0};  // time lost waiting for turns, which shorter pauses make up for
 };
 
 }  // namespace paxledger::upkeep

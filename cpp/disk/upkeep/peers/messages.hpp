@@ -38,7 +38,7 @@ struct Holdings {
   Height first_indexed;
   std::vector<Gap> gaps;
   bool is_catching_up = false;
-  std::uint64_t age_max_us = UINT64_MAX;  // These two are its setting `history`.
+  std::uint64_t age_max_us = UINT64_MAX;  // with `bytes_max`, the sender's setting `history`
   std::uint64_t bytes_max = UINT64_MAX;
   std::uint64_t last_backup_us = 0;
   Height marked_first{0};  // kv::PruneMark::first of its state. Programs before 0.6.0 omit it.

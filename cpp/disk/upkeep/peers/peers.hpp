@@ -21,8 +21,8 @@ class Peers {
 
   struct Peer {
     Situation::Peer seen;
-    std::optional<Holdings> holdings;  // They stay while it is silent.
-    bool is_current = false;           // It has sent them since it was last silent.
+    std::optional<Holdings> holdings;  // kept while the peer is silent
+    bool is_current = false;           // The peer has sent `holdings` since it was last silent.
     bool knows_ours = false;
     std::uint64_t told_id = 0;  // of the holdings that this node has sent it last
     Instant tell_at;

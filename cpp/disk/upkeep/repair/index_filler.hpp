@@ -18,7 +18,7 @@ Task<Outcome> fill_index(Context& context, Peers& peers, const Need& need);
 struct FetchedIndex {
   std::optional<history::Table> table;
   bool is_confirmed = false;
-  Outcome failure = Outcome::waiting;  // It tells why there is no table.
+  Outcome failure = Outcome::waiting;  // why there is no table
 };
 // Gets the highest blocks of the range that peers have in one segment, and stores nothing.
 // Errors: io.

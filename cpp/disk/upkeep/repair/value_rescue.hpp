@@ -15,7 +15,7 @@
 
 namespace paxledger::upkeep {
 
-// It remembers what it has fetched, and what no peer had. So it must not outlast one base.
+// Remembers what it has fetched, and what no peer had. So a ValueRescue must not outlast one base.
 class ValueRescue {
  public:
   ValueRescue(Context& context, Peers& peers) : context_(context), peers_(peers) {}

@@ -18,7 +18,7 @@ using Resolver = std::function<Result<std::vector<Address>>(const Address&)>;
 // A lookup cannot be cancelled. So nothing waits for its thread, not even the destructor.
 class Lookup {
  public:
-  // This limit is for the whole process, and includes lookups that were abandoned.
+  // The limit is for the whole process, and includes lookups that were abandoned.
   static constexpr int kThreadsMax = 256;
 
   // Errors: io (no thread is left).

@@ -12,7 +12,7 @@ namespace {
 
 // The kernel counts time in ticks of up to 10 ms.
 constexpr Duration kKernelTick = std::chrono::milliseconds(10);
-// A packet that has not grown for so long is stuck.
+// A packet that has not grown for this time is stuck.
 constexpr Duration kGapMax = std::chrono::seconds(1);
 
 // 0 if this is no socket.

@@ -27,7 +27,7 @@ class Outflow {
   [[nodiscard]] State sample(const std::optional<TcpState>& tcp, Instant now);
 
  private:
-  // All messages from before `at` have arrived once the peer has acknowledged so many bytes.
+  // All messages from before `at` have arrived once the peer has acknowledged `acknowledged_bytes`.
   struct Mark {
     std::uint64_t acknowledged_bytes = 0;
     Instant at;

@@ -84,7 +84,7 @@ struct BusyLink {
 // One thread owns it. No call blocks, except open().
 class PeerTransport {
  public:
-  // So much data may wait for one peer. It is twice the leader's default window.
+  // The most bytes that may wait for one peer: twice the leader's default window.
   static constexpr std::size_t kQueuedBytesMax = std::size_t{32} << 20;
 
   // Binds and begins to connect. Errors: configuration (not loopback), io (address in use, …).

@@ -19,7 +19,7 @@ class Selector {
  public:
   using Tag = std::uint64_t;
 
-  // These bits say what to wait for, and what has happened. A connection that is broken, or shut in
+  // Bits that say what to wait for, and what has happened. A connection that is broken, or shut in
   // both directions, has kHungUp even if nobody waits for that.
   using Events = std::uint32_t;
   static constexpr Events kReadable = EPOLLIN;
@@ -55,7 +55,7 @@ class Selector {
   // which is rounded up to milliseconds. The result is valid until the next call.
   const std::vector<Ready>& wait(std::optional<Duration> timeout);
 
-  // This descriptor is readable while one of the set is ready.
+  // The descriptor is readable while any descriptor of the set is ready.
   [[nodiscard]] int descriptor() const { return epoll_; }
 
  private:

@@ -122,7 +122,7 @@ class Dialer {
   void plan_round();
   std::optional<DialEvent> dial(Clock::time_point now);
   Result<void> start_attempt(const Address& address);
-  // Nothing if the round goes on with another address.
+  // Returns nothing if the round continues with another address.
   std::optional<DialEvent> fail(DialEvent::Kind kind, Clock::time_point now,
                                 std::string detail = {});
   void enter(Phase phase, Clock::time_point now, Duration wait);

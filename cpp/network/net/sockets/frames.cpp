@@ -121,7 +121,7 @@ SharedBytes to_shared_bytes(const zmq::message_t& frame) {
   constexpr std::size_t kSharedBytesMin = std::size_t{16} << 10;
   if (frame.size() < kSharedBytesMin) return SharedBytes::copy_of(frame.to_string_view());
   const auto owner = std::make_shared<zmq::message_t>();
-  owner->copy(const_cast<zmq::message_t&>(frame));  // This only counts a reference.
+  owner->copy(const_cast<zmq::message_t&>(frame));  // Only increments a reference count.
   return {owner, owner->to_string_view()};
 }
 

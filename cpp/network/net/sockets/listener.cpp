@@ -102,7 +102,7 @@ ssize_t failed_read(int reason) {
 ssize_t metered_recv(int connection, char* buffer, std::size_t size, int flags) {
   const auto receive = [&] {
 #ifdef __SANITIZE_THREAD__
-    // It does not see how libzmq hands its buffers to other threads, so it must not see this write.
+    // ThreadSanitizer cannot see how libzmq passes buffers between threads, so hide this write too.
     return ::syscall(SYS_recvfrom, connection, buffer, size, flags, nullptr, nullptr);
 #else
     return ::recvfrom(connection, buffer, size, flags, nullptr, nullptr);

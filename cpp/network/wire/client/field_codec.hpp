@@ -78,7 +78,7 @@ class FieldWriter {
 
 // The caller reads these items, which precede the fields of a row.
 struct MessageHead {
-  std::size_t items = 0;  // This is the length of the whole array.
+  std::size_t items = 0;  // the length of the whole array
   std::uint8_t kind = 0;
   std::uint64_t id = 0;
   std::uint32_t budget_ms = 0;  // Only a request has one.
@@ -124,7 +124,7 @@ class FieldReader {
                         : "as many fields as a reply of this kind has");
   }
 
-  // These set and check what the fields alone do not say.
+  // complete() sets and checks what the fields alone do not say.
   void complete(auto& /*message*/, bool /*extended*/) {}
   void complete(WatchRequest& m, bool extended) { m.is_turn = extended; }
   void complete(ChainRequest& m, bool extended) {

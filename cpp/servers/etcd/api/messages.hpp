@@ -31,7 +31,7 @@ struct Event {
   std::optional<KeyValue> prev_kv;
 };
 
-// An event in protobuf form. Its copies share the bytes, so many responses need one encoding.
+// An event in protobuf form. Copies share the bytes, so one encoding serves many responses.
 class EncodedEvent {
  public:
   explicit EncodedEvent(const Event& event);

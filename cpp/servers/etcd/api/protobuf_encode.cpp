@@ -19,7 +19,7 @@ constexpr std::uint64_t as_varint(IsNumber auto value) {
 template <class Message>
 std::size_t message_size(const Message& message);
 
-// Calls sink.number(), sink.bytes() or sink.message() for each value that goes on the wire.
+// Calls sink.number(), sink.bytes() or sink.message() for each value that is encoded.
 template <class Sink, class T>
 void emit(Sink& sink, const Field& field, const T& value, bool even_default = false) {
   if constexpr (IsNumber<T>) {

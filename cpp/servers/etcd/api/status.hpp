@@ -29,7 +29,7 @@ enum class Code : std::uint8_t {
   unauthenticated = 16,
 };
 
-// These are the names of the codes, as Go's gRPC spells them.
+// The names of the codes, as Go's gRPC spells them.
 inline constexpr std::array<std::string_view, 17> kCodeNames = {
     "OK",       "Canceled",       "Unknown",          "InvalidArgument",   "DeadlineExceeded",
     "NotFound", "AlreadyExists",  "PermissionDenied", "ResourceExhausted", "FailedPrecondition",

@@ -48,7 +48,7 @@ class Passwords {
   std::string last_queue_;                                             // that had a turn
   std::size_t waiting_ = 0;
   bool is_busy_ = false;
-  // This many logins have failed, with short pauses and no success between them.
+  // failed logins in a row, with only short pauses between them
   std::size_t failures_ = 0;
   Instant failed_at_;
   client::FileThread thread_{"passwords"};

@@ -27,7 +27,7 @@ Async<Result<bool>> try_to_register(Backend& backend) {
   CO_ASSIGN_OR_RETURN(record, co_await read_state_entry(backend, record_key));
   if (!record.empty()) co_return true;
 
-  // This fails while the front is locked, and so keeps refused commands out of the ledger.
+  // begin() fails while the front is locked, and so keeps refused commands out of the ledger.
   CO_RETURN_IF_ERROR(co_await backend.begin());
   const kv::Operation registration = kv::RegisterFront{};
   const client::Outcome outcome = co_await backend.execute(registration);

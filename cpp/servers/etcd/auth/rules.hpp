@@ -49,7 +49,7 @@ class Rules {
   std::uint64_t generation_ = 0;
   Settings settings_;
   std::string restore_;
-  mutable std::map<const Settings::User*, Ranges> ranges_;  // This is filled on demand.
+  mutable std::map<const Settings::User*, Ranges> ranges_;  // a cache, filled on demand
 };
 
 }  // namespace paxledger::etcd

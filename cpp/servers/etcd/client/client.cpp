@@ -173,7 +173,7 @@ Result<void> Client::at_this_name(const Attempt& attempt) {
   }
 }
 
-// It goes on for as long as an election takes, unless a setting is wrong.
+// Retries for as long as an election takes, unless a setting is wrong.
 Result<void> Client::at_any_member(const Attempt& attempt) {
   const Deadline deadline = deadline_after(std::chrono::seconds(3));
   for (;; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {

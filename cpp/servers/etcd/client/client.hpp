@@ -53,7 +53,7 @@ class EventStream {
 
   std::unique_ptr<GrpcCall> call_;
   std::string url_;
-  WatchResponse response_;  // It has the fields of the current message, without events.
+  WatchResponse response_;  // the fields of the current message, without events
 };
 
 class Client {
@@ -73,7 +73,7 @@ class Client {
   // Until disconnect(), calls fail rather than use a new connection, behind which etcd may have
   // been restored.
   void keep_connection() { keeps_connection_ = true; }
-  // The next call connects anew, to the next member.
+  // The next call opens a new connection, to the next member.
   void disconnect();
 
   // Returns the newest revision, as a majority confirms it. The user must be able to read `key`.
@@ -105,7 +105,7 @@ class Client {
 
   // If authentication is on, these two may need the role `root`.
   Result<AuthStatusResponse> auth_status();
-  // It does not move to another member once `write` has got bytes.
+  // Does not move to another member once `write` has got bytes.
   Result<void> snapshot(const std::function<Result<void>(std::string_view)>& write);
 
  private:
@@ -129,7 +129,7 @@ class Client {
   config::EtcdAccess access_;
   std::optional<std::uint64_t> cluster_id_;
   std::stop_token stop_;
-  std::size_t member_ = 0;               // This is an index into the endpoints.
+  std::size_t member_ = 0;               // an index into the endpoints
   std::vector<net::Address> addresses_;  // of that endpoint, in the order of the next attempts
   std::shared_ptr<GrpcConnection> connection_;
   bool keeps_connection_ = false;

@@ -41,7 +41,7 @@ class GrpcConnection {
     std::size_t sent = 0;
     bool stays_open = false;
     std::string received;
-    std::size_t unconfirmed = 0;  // The server has yet to learn that there is room for so much.
+    std::size_t unconfirmed = 0;  // received bytes not yet returned to the flow-control window
     Status status{Code::unavailable, "the call has ended without a result"};
     bool is_closed = false;
   };
@@ -82,8 +82,8 @@ class GrpcCall {
 
   std::shared_ptr<GrpcConnection> connection_;
   std::int32_t id_ = 0;
-  std::size_t taken_ = 0;         // So many of the received bytes were handed out.
-  std::size_t message_left_ = 0;  // It is 0 between messages.
+  std::size_t taken_ = 0;         // received bytes that were handed out
+  std::size_t message_left_ = 0;  // bytes left of the current message; 0 between messages
 };
 
 }  // namespace paxledger::etcd

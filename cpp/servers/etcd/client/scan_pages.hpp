@@ -25,7 +25,7 @@ class ScanPages {
   // The first page is small, unless the caller knows that `first_limit` keys make a usual one.
   explicit ScanPages(const kv::KeyRange& keys, std::uint64_t first_limit = 0);
 
-  // These two make the next request.
+  // The range and the limit of the next request.
   [[nodiscard]] const kv::KeyRange& range() const { return window_; }
   [[nodiscard]] std::uint64_t limit() const { return limit_; }
 

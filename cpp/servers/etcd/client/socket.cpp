@@ -37,7 +37,7 @@ Result<ClientContext> make_client_context(const config::EtcdAccess& access) {
   invariant(context != nullptr, "there is memory");
   SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
-  // As for etcd's own clients, the named authority need not be a root.
+  // As in etcd's own clients, the named authority need not be a root.
   X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
   find_issuers_by_signature(SSL_CTX_get_cert_store(context));
   SSL_CTX_set_cert_verify_callback(

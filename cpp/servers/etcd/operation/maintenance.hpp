@@ -25,7 +25,7 @@ Async<Result<MemberListResponse>> serve(Context& context, const MemberListReques
 // Lets the node beside a member lead (move_leader.cpp).
 Async<Result<HeaderResponse>> serve(Context& context, const MoveLeaderRequest& request);
 
-// These read all keys (whole_store.cpp).
+// The calls below read all keys (whole_store.cpp).
 Async<Result<HashResponse>> serve(Context& context, const HashRequest& request);
 Async<Result<HashKVResponse>> serve(Context& context, const HashKVRequest& request);
 Async<Result<void>> serve_snapshot(Context& context, Stream& stream);

@@ -18,7 +18,7 @@ class Metrics {
   [[nodiscard]] std::string page(const Parts& front) const;
 
  private:
-  // These are the upper bounds of the buckets, in seconds.
+  // The upper bounds of the buckets, in seconds.
   static constexpr std::array kBounds = {.005, .01, .025, .05, .1, .25, .5, 1., 2.5, 5., 10.};
   struct Calls {
     std::uint64_t started = 0;

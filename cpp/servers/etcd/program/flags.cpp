@@ -52,7 +52,7 @@ const char* placeholder_of(EtcdOption::Type type) {
   }
 }
 
-// These appear in the help, but take_etcd_arguments() keeps them from the parser.
+// etcd's options appear in the help, but take_etcd_arguments() keeps them from the parser.
 void describe_etcd_options(arguments::Command& program) {
   for (const EtcdOption& option : etcd_options()) {
     if (option.verdict != Verdict::obeyed) continue;

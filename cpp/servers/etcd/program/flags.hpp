@@ -19,12 +19,12 @@ struct Flags {
   terminal::CommonOptions common;
   FrontOptions front;
   ServerOptions server;
-  std::string listen;  // It is empty unless --listen was given.
+  std::string listen;  // empty unless --listen was given
   bool checks = false;
   bool describes = false;
   int parent = 0;
   std::vector<std::string> node_urls;  // Each is NODE=URL, for a front that `paxledger up` starts.
-  std::vector<std::string> own_names;  // These long options are not etcd's.
+  std::vector<std::string> own_names;  // the long options that are not etcd's
 
   // settle() applies these options of etcd to `front`, `server` and the members below.
   std::vector<GivenOption> given;

@@ -16,7 +16,7 @@ using Source = GivenOption::Source;
 
 constexpr std::size_t kShownBytesMax = 512;
 
-// These are not options of etcd, but a user who sets one expects authentication. The scripts of
+// Variables that etcd does not know, but whose user expects authentication. The scripts of
 // Bitnami's image turn it on for the first two.
 constexpr std::string_view kAuthVariables[] = {"ETCD_ROOT_PASSWORD", "ETCD_ROOT_PASSWORD_FILE",
                                                "ETCD_REQUIRE_AUTH"};

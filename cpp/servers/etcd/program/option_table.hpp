@@ -36,7 +36,7 @@ struct EtcdOption {
 struct GivenOption {
   enum class Source : std::uint8_t { variable, argument, file };
 
-  const EtcdOption* option = nullptr;  // It is null if etcd has no such option.
+  const EtcdOption* option = nullptr;  // null if etcd has no such option
   Source source = Source::argument;
   std::string label;  // Messages call it so: "--name", "ETCD_NAME" or "etcd.yaml:3: name".
   // Commas separate the items of a list. An unknown key of a file has its refusal here.

@@ -14,7 +14,7 @@
 namespace paxledger::etcd {
 namespace {
 
-// These are the front's suites for TLS 1.2, with their names in Go and in OpenSSL.
+// The front's suites for TLS 1.2, with their names in Go and in OpenSSL.
 constexpr std::pair<std::string_view, std::string_view> kCipherSuites[] = {
     {"TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256", "ECDHE-ECDSA-AES128-GCM-SHA256"},
     {"TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384", "ECDHE-ECDSA-AES256-GCM-SHA384"},

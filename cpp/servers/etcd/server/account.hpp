@@ -29,7 +29,7 @@ class Account {
   Account(std::shared_ptr<Usage> total, const ServerLimits& limits)
       : total_(std::move(total)), limits_(limits) {}
 
-  // These add nothing and return false beyond a limit.
+  // The add functions return false, and add nothing, if a limit would be exceeded.
   [[nodiscard]] bool add_call(Method method) {
     return add(calls_of(method), 1, limits_.reserved_calls,
                lasts(method) ? limits_.lasting_calls_per_connection : limits_.calls_per_connection,

@@ -108,7 +108,7 @@ Http2::Http2(Connection& connection) : connection_(connection) {
   nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_frame);
   nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data);
   nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, on_frame_sent);
-  // Its checks would refuse what etcd's clients send as `:authority`, such as "#initially=[…]".
+  // nghttp2 would refuse what etcd's clients send as `:authority`, such as "#initially=[…]".
   nghttp2_option_set_no_http_messaging(option, 1);
   nghttp2_option_set_no_closed_streams(option, 1);
   nghttp2_option_set_no_auto_window_update(option, 1);

@@ -27,7 +27,7 @@ struct TlsOptions {
   std::vector<std::string> allowed_common_names;
   TlsVersion version_min = TlsVersion::tls_1_2;
   TlsVersion version_max = TlsVersion::tls_1_3;
-  // This list of OpenSSL holds for TLS 1.2, where HTTP/2 forbids other suites (RFC 9113 §9.2.2).
+  // An OpenSSL cipher list for TLS 1.2, where HTTP/2 forbids other suites (RFC 9113 §9.2.2).
   std::string ciphers = "ECDHE+AESGCM:ECDHE+CHACHA20";
 };
 

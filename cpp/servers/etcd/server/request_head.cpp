@@ -45,7 +45,7 @@ void RequestHead::add(std::string_view name, std::string_view value) {
   } else if (name == "token" || name == "grpc-metadata-token" ||
              (name == "authorization" && token.empty())) {
     constexpr std::string_view kScheme = "Bearer ";
-    // Every open call keeps it, and no valid one is so long.
+    // Every open call keeps its token, and all valid tokens are shorter than this limit.
     constexpr std::size_t kTokenBytesMax = 1024;
     token = value.substr(value.starts_with(kScheme) ? kScheme.size() : 0, kTokenBytesMax);
   } else if (name == "origin") {

@@ -20,7 +20,7 @@ namespace {
 
 constexpr int kAcceptsPerTurn = 32;
 constexpr Duration kAcceptPause = std::chrono::milliseconds(50);
-// These descriptors are kept for the connections to the cluster, and for files.
+// Descriptors reserved for the connections to the cluster, and for files.
 constexpr int kSpareDescriptors = 96;
 
 void set_socket_option(int descriptor, int level, int name, int value) {

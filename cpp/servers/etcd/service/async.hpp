@@ -49,7 +49,7 @@ class Wakeup {
     void await_suspend(std::coroutine_handle<> handle) const { wakeup->waiting_.push_back(handle); }
   };
   [[nodiscard]] Awaiter wait() { return {{}, this}; }
-  // They continue at the end of this turn.
+  // The waiting coroutines resume at the end of this turn.
   void wake() {
     for (const auto handle : waiting_) loop_->defer([handle] { handle.resume(); });
     waiting_.clear();

@@ -165,7 +165,7 @@ Async<client::Outcome> Backend::commit(std::string_view transaction, std::string
     gathering().commit(transaction, tied_, answer.function(), via);
     client::Outcome outcome = co_await answer.result();
     end_write(outcome);
-    // It ran, but its reads are lost. To the client, its outcome is unknown.
+    // The transaction ran, but its reads are lost. To the client, its outcome is unknown.
     if (outcome.code == ErrorCode::pruned) outcome.code = ErrorCode::timeout;
     const bool had_no_room = outcome.reason == Reason::block_read_too_much;
     if (had_no_room && attempts < 8) continue;

@@ -23,10 +23,10 @@ struct Context {
   Call& call;
   Memory::Share share{backend.memory(), call};
 
-  // Each attempt sets these anew.
+  // Each attempt sets the fields below again.
   std::shared_ptr<const Rules> rules;
-  std::string user;  // This is the user of etcd, or empty if the call names none.
-  std::string via;   // Its commands carry this encoded kv::Via.
+  std::string user;  // the etcd user; empty if the call names none
+  std::string via;   // the encoded kv::Via that the call's commands carry
   // Nodes check the rules together with its request. Such an attempt may have had an effect.
   bool is_confirmed = false;
 

@@ -27,7 +27,8 @@ namespace paxledger::etcd {
                                                  : change.entry.revision < place.revision;
 }
 
-// It polls the longest prefix that has all their ranges, which is therefore within the user's.
+// A feed polls the longest prefix that covers the ranges of all its followers. That prefix is
+// therefore within the user's.
 //
 // Invariant: each follower was given all changes of its range from its joining up to place().
 class Feed {
@@ -35,7 +36,7 @@ class Feed {
   using Handle = kv::RangeIndex::Handle;
   using Changes = std::span<const Change* const>;
 
-  // Its functions may call leave() for itself, and nothing else of the feed.
+  // A follower's functions may call leave() for that follower, and nothing else of the feed.
   class Follower {
    public:
     // Takes the follower's changes from place() up to `next`. If `next` lies within a revision,

@@ -46,7 +46,7 @@ class Front final : public Service {
 
   Parts parts_;
   Metrics metrics_;
-  std::set<Call*> need_leader_;  // These streams end when the cluster loses its leader.
+  std::set<Call*> need_leader_;  // streams that end when the cluster loses its leader
   Instant logs_from_;
   bool looks_for_successor_ = false;
 };

@@ -193,7 +193,7 @@ Async<Result<void>> serve_observer(Context& context, Stream& stream) {
   const RangeRequest oldest = oldest_of(stream.take<LeaderRequest>().name);
   for (std::optional<ChangeSignal> signal; context.call.is_open();) {
     CO_ASSIGN_OR_RETURN(found, co_await read_with_retry(context, oldest));
-    // This must follow the first read: the feed must not poll keys that the front may not read.
+    // Subscribe only after the first read: the feed must not poll keys that the front may not read.
     if (!signal) signal.emplace(context, stream, kv::KeyRange{oldest.key, oldest.range_end});
     co_await follow_leader(context, stream, *signal, found);
   }

@@ -12,7 +12,7 @@ namespace paxledger::etcd {
 class Memory {
  public:
   static constexpr std::size_t kBytes = std::size_t{512} << 20;
-  // This limit makes sure that one client leaves room for others.
+  // Half of the total, so that one client leaves room for others.
   static constexpr std::size_t kConnectionBytesMax = kBytes / 2;
 
   // What one call or watch holds. The call must outlive it.

@@ -13,7 +13,7 @@
 namespace paxledger::etcd {
 namespace {
 
-// A ballot is "epoch.round.node". Rounds begin anew in each epoch, and a term must never fall.
+// A ballot is "epoch.round.node". Rounds restart in each epoch, and a term must never fall.
 std::uint64_t term_of(const std::string& ballot) {
   std::uint64_t epoch = 0;
   std::uint64_t round = 0;

@@ -25,7 +25,7 @@ struct FrontOptions {
   // The node beside each member, by the member's URL. A front may have none.
   std::map<std::string, std::uint32_t> member_nodes;
   Duration progress_interval = std::chrono::minutes(10);
-  // These mean the same as etcd's flags.
+  // The settings below mean the same as etcd's flags.
   std::size_t operations_max = 128;
   std::size_t request_bytes_max = std::size_t{3} << 19;
   Duration token_ttl = std::chrono::minutes(5);
@@ -37,7 +37,7 @@ struct FrontOptions {
   // Whether a new front would serve another cluster than this client. It is asked on another
   // thread, while the cluster does not serve.
   std::function<bool(const client::Options& client)> is_replaced;
-  // This is called when the cluster has been replaced. From then on, this front serves nothing.
+  // Called when the cluster has been replaced. From then on, this front serves nothing.
   std::function<void()> on_replaced;
 };
 
@@ -58,7 +58,7 @@ struct Parts {
   Passwords passwords{backend.loop(), options.bcrypt_cost};
   OneAtATime account_changes{backend.loop()};
   client::FileThread snapshot_thread{"snapshots"};
-  std::size_t snapshots = 0;  // This many snapshots are under way.
+  std::size_t snapshots = 0;  // snapshots under way
 };
 
 }  // namespace paxledger::etcd

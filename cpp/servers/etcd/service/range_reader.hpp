@@ -21,7 +21,7 @@ class RangeReader {
   Async<Result<std::vector<KeyValue>>> next();
 
   [[nodiscard]] bool has_ended() const { return has_ended_; }
-  // These two are known after the first page.
+  // revision() and count() are known after the first page.
   [[nodiscard]] Revision revision() const { return *scanned_.revision; }
   [[nodiscard]] std::uint64_t count() const { return *count_; }
 

@@ -46,7 +46,7 @@ class Selection {
   bool descends_;
   std::vector<KeyValue> entries_;
   std::size_t bytes_ = 0;
-  std::size_t passed_ = 0;  // This many entries have passed the filters.
+  std::size_t passed_ = 0;  // entries that have passed the filters
 };
 
 [[nodiscard]] Result<void> check(const RangeRequest& request);

@@ -68,12 +68,12 @@ class Watcher final : public Feed::Follower {
   bool fragments_;
   bool notifies_;
 
-  // Its next change is here. While it follows, the feed's place counts if that is later.
+  // The place of the next change. While following, the feed's place counts if that is later.
   kv::PastPlace next_;
   std::optional<Feed::Handle> handle_;
-  // These events wait for the rest of their revision.
+  // Events that wait for the rest of their revision.
   std::vector<Unsent> unsent_;
-  Memory::Share share_;  // This counts the memory of `unsent_`.
+  Memory::Share share_;  // accounts for the memory of `unsent_`
   bool has_overflowed_ = false;
   bool is_silent_ = true;
 };

@@ -10,7 +10,7 @@ namespace paxledger::etcd {
 // Returns whether any node may answer it alone.
 [[nodiscard]] bool is_serializable(const TxnRequest& request);
 
-// These two borrow the bytes of their requests.
+// A put and a delete borrow the bytes of their requests.
 Async<Result<PutResponse>> serve(Context& context, PutRequest& request);
 Async<Result<DeleteRangeResponse>> serve(Context& context, DeleteRangeRequest& request);
 Async<Result<TxnResponse>> serve(Context& context, const TxnRequest& request);

@@ -13,7 +13,7 @@
 
 namespace paxledger::etcd {
 
-// Its functions wait for the disk. Errors: io.
+// The writer's functions wait for the disk. Errors: io.
 class BoltWriter {
  public:
   BoltWriter();

@@ -37,7 +37,7 @@ struct Settings {
   [[nodiscard]] const User* find_user(std::string_view name) const;
   [[nodiscard]] bool has_role(std::string_view user, std::string_view role) const;
 
-  // These return nothing, or false, if the bytes are malformed.
+  // The parsers below return nothing, or false, if the bytes are malformed.
   [[nodiscard]] static std::optional<Settings> parse(std::string_view bytes);
   [[nodiscard]] bool add_user(std::string_view record);
   [[nodiscard]] bool add_role(std::string_view record);

@@ -17,7 +17,7 @@ namespace paxledger::etcd {
 
 // The remark of a file that a front wrote begins so. A kv::Origin follows.
 inline constexpr std::string_view kSnapshotMark = "paxledger/snapshot/1\n";
-// This field in the record of a lease stands for kv::Lease::is_of_one_key. etcd ignores it.
+// The field of a lease's record that stores kv::Lease::is_of_one_key. etcd ignores it.
 inline constexpr std::uint64_t kOfOneKeyField = 1000;
 
 // Everything in a snapshot except its keys.
@@ -88,7 +88,7 @@ class SnapshotWriter {
 
  private:
   std::uint64_t keys_ = 0;
-  Revision newest_;  // This is the highest revision of the keys.
+  Revision newest_;  // the highest revision of the keys
 };
 
 }  // namespace paxledger::etcd

@@ -25,8 +25,8 @@ bool is_block_thread_stalled() {
   return watchdog::state_of(storage::BlockThread::kName).is_stalled();
 }
 
-// This code makes a client ask another node. After `overloaded` it would try this one again. After
-// `repairing` it would not believe the others that say `pruned`.
+// `no_quorum` makes a client ask another node. After `overloaded` it would try this one again.
+// After `repairing` it would not believe the others that say `pruned`.
 Error stalled_disk() {
   return {ErrorCode::no_quorum, "the disk of this node is stalled, so it cannot read its history"};
 }

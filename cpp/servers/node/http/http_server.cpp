@@ -75,7 +75,7 @@ MHD_Result send(MHD_Connection* connection, const Answer& answer) {
 
 }  // namespace
 
-// Its callbacks run in the library's thread, one at a time.
+// The callbacks run in the thread of libmicrohttpd, one at a time.
 class HttpServer::Impl {
  public:
   Impl(Ask ask, PageFilters filters) : ask_(std::move(ask)), filters_(std::move(filters)) {
@@ -202,7 +202,7 @@ class HttpServer::Impl {
   std::vector<int> open_;  // sockets of connections, the oldest first
   std::array<std::atomic<std::uint64_t>, kPages.size()> served_{};
   std::atomic<std::uint64_t> other_ = 0;
-  // It is the last member, so that its thread ends before the members that it uses.
+  // Declared last, so that its thread ends before the members that it uses.
   std::unique_ptr<MHD_Daemon, decltype(&MHD_stop_daemon)> daemon_{nullptr, &MHD_stop_daemon};
 };
 

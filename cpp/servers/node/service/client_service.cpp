@@ -17,7 +17,7 @@ constexpr std::size_t kScanBytesMax = std::size_t{1} << 20;
 constexpr std::uint32_t kScanItemsMax = 4096;
 constexpr std::size_t kReplyBytes = 128;   // about, without the value
 constexpr std::size_t kProofBytes = 2048;  // the same with a proof
-constexpr std::size_t kStepBytes = 128;    // a step through the tree counts as so many bytes
+constexpr std::size_t kStepBytes = 128;    // the cost of one step through the tree, in bytes
 constexpr std::size_t kPrefetchedKeysMax = 64;
 
 constexpr const char* kUnread = "the client does not read its replies";

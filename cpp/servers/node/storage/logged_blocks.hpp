@@ -31,7 +31,7 @@ class LoggedBlocks {
   [[nodiscard]] std::vector<ledger::Block> take();
 
  private:
-  // They continue the applied blocks. If there are any, the first is known to be chosen.
+  // The blocks that follow the applied ones. If there are any, the first is known to be chosen.
   std::deque<ledger::Block> blocks_;
   Height chosen_through_;
 };

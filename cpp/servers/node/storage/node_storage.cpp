@@ -320,7 +320,7 @@ void NodeStorage::read_for_client(ClientBlockRead read) {
   const auto answer = [this, read = std::move(read)]() -> Event {
     if (read.history) {
       HistoryAnswered answered{read, upkeep_->answer(*read.history)};
-      // Its copy of the state may take long to free, which the event loop must not do.
+      // Free the query's copy of the state here: it may take too long for the event loop.
       if (!answered.is_unfinished()) answered.read.history->query = {};
       return answered;
     }

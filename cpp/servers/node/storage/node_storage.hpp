@@ -141,10 +141,10 @@ class NodeStorage {
   EventMailbox& events_;
   std::function<bool()> outlives_failure_;
   std::atomic<bool> has_failed_ = false;
-  std::size_t bytes_since_failure_ = 0;  // They count as a backlog, since their records pile up.
+  std::size_t bytes_since_failure_ = 0;  // counted as a backlog, since the records pile up
   std::atomic<std::uint64_t> durable_ = 0;
   std::mutex peer_log_positions_mutex_;
-  // These wait for the block thread. Newer ones replace them.
+  // Positions that wait for the block thread. Newer ones replace them.
   std::optional<std::map<NodeId, paxos::PeerLogPosition>> peer_log_positions_;
   LoggedBlocks logged_;
   std::size_t queued_block_bytes_max_ = 0;

@@ -52,7 +52,7 @@ class DivergenceSearch {
 };
 
 struct Repairs {
-  std::optional<RepairRequest> wanted;  // It begins at the end of the poll.
+  std::optional<RepairRequest> wanted;  // a repair that begins at the end of the poll
   DivergenceSearch divergence;
   LostWrites lost_writes;
 

@@ -89,7 +89,7 @@ void UpkeepHost::offer_state(const kv::StateMachine& state) {
 }
 
 void UpkeepHost::write_snapshot(engine::StateCopy copy) {
-  blocks_->sync();  // This one also trims the log.
+  blocks_->sync();  // The sync also trims the log.
   blocks_->write([this, copy = std::move(copy)](storage::BlockStore& /*blocks*/) {
     return is_stopped_ ? Result<void>() : upkeep_->write_snapshot(copy);
   });

@@ -42,7 +42,7 @@ class UpkeepTicks {
   upkeep::Situation last_;
 };
 
-// It begins anew each time that the storage is opened.
+// The event loop's state for the upkeep. Reset each time that the storage is opened.
 struct UpkeepLink {
   UpkeepTicks ticks;
   bool wants_state = false;   // The upkeep waits for a copy of the state.
