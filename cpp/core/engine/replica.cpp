@@ -101,7 +101,7 @@ Replica::Impl::Impl(paxos::Membership first, Settings settings, Recovered recove
       blocks_(applied_.height(), recovered),
       catch_up_(settings.timing.heartbeat_interval, 2 * settings.timing.resend_interval,
                 derive(seed, 2), now),
-      shortcut_(settings.timing, recovered.has_first_block),
+      snapshot_catch_up_(settings.timing, recovered.has_first_block),
       history_votes_(first_.voters().size()),
       checkpoints_(settings, now),
       snapshots_(recovered.snapshot, applied_.restored_bytes(), settings.limits.checkpoint_bytes,

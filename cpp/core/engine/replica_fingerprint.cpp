@@ -28,11 +28,12 @@ void hash_into(StateHasher& hasher, const Settings& settings) {
 void Replica::Impl::hash_into(StateHasher& hasher) const {
   const auto& [first, settings, voters, links, health, acceptor, log, election, candidate, leader,
                change, succession, runs_next, postponed_prepare, applied, blocks, learner, roots,
-               catch_up, shortcut, history_votes, diverged, checkpoints, snapshots, transfer, gate,
-               id_base, sightings, requests, admission, data_limit, reads, answers, told_applied,
-               heartbeat_at, retry_at, invalid_senders, wall, now, out] = *this;
-  // In an exploration, links are never busy, nothing is watched, and no version has a shortcut.
-  // Heartbeats tell nothing of health there, and nobody hands over. The roots are only a cache.
+               catch_up, snapshot_catch_up, history_votes, diverged, checkpoints, snapshots,
+               transfer, gate, id_base, sightings, requests, admission, data_limit, reads, answers,
+               told_applied, heartbeat_at, retry_at, invalid_senders, wall, now, out] = *this;
+  // In an exploration, links are never busy, nothing is watched, and no version allows a
+  // SnapshotCatchUp. Heartbeats tell nothing of health there, and nobody hands over. The roots are
+  // only a cache.
   engine::hash_into(hasher, settings);
   hasher.add(first, acceptor, log, election, role(), change, runs_next, applied, blocks, learner,
              catch_up, history_votes, diverged, requests, reads, heartbeat_at, retry_at,

@@ -14,7 +14,7 @@
 #include "core/engine/catch_up/block_sync.hpp"
 #include "core/engine/catch_up/catch_up.hpp"
 #include "core/engine/catch_up/history_votes.hpp"
-#include "core/engine/catch_up/shortcut.hpp"
+#include "core/engine/catch_up/snapshot_catch_up.hpp"
 #include "core/engine/checkpoints/checkpoints.hpp"
 #include "core/engine/checkpoints/snapshot_schedule.hpp"
 #include "core/engine/checkpoints/snapshot_transfer.hpp"
@@ -157,7 +157,7 @@ class Replica::Impl {
   // Returns whether all blocks were valid, and some were new.
   bool apply_fetched(NodeId from, const paxos::Blocks& message);
   // Returns whether the node leaves `run` aside, to fetch the snapshot of `from`.
-  bool take_shortcut(NodeId from, const std::vector<ledger::Block>& run);
+  bool catch_up_by_snapshot(NodeId from, const std::vector<ledger::Block>& run);
   void watch_repair();
   [[nodiscard]] bool is_disputed() const { return history_votes_.is_disputed(applied_.height()); }
   // Whether this node may lack parts of the history, or has a wrong one.
@@ -334,7 +334,7 @@ class Replica::Impl {
   paxos::Learner learner_;
   BatchRoots roots_;
   CatchUp catch_up_;
-  Shortcut shortcut_;
+  SnapshotCatchUp snapshot_catch_up_;
   HistoryVotes history_votes_;
   // Set once a majority has another history: the reason, with which all requests are refused.
   std::optional<std::string> diverged_;

@@ -241,7 +241,7 @@ void Node::poll_once() {
   engine::Output out;
   if (ready.stop) begin_to_stop(out);
   if (ready.connections) admit_connections();
-  if (ready.dialers) tend_connections(out);
+  if (ready.dialers) maintain_connections(out);
   if (is_reopening()) return poll_while_reopening(ready);
 
   notice_deletion();

@@ -167,7 +167,7 @@ class Node {
   // Queues messages until the next flush. All messages for peers pass through here.
   void post(std::vector<paxos::Envelope> envelopes);
   void drain_peers(engine::Output& out);
-  void tend_connections(engine::Output& out);
+  void maintain_connections(engine::Output& out);
   void report_busy_links(engine::Output& out);
 
   // node_repair.cpp

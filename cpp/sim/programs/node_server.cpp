@@ -84,20 +84,20 @@ void NodeServer::receive(net::ConnectionId connection, const std::string& key,
 void NodeServer::begin_reads() {
   const World& world = environment_.world;
   if (service_ && !world.paused(id_)) submit(service_->take_reads(world.clock(id_)));
-  if (service_) tend_waiting_reads();
+  if (service_) schedule_read_timer();
 }
 
-void NodeServer::tend_waiting_reads() {
+void NodeServer::schedule_read_timer() {
   const Instant clock = environment_.world.clock(id_);
   const Instant deadline = service_->next_deadline(clock);
   if (deadline == Instant::never()) return;
   const Duration wait = std::max<Duration>(deadline - clock, std::chrono::milliseconds(1));
   const Instant due = environment_.world.now() + wait;
-  if (tends_at_ <= due) return;
-  tends_at_ = due;
+  if (read_timer_at_ <= due) return;
+  read_timer_at_ = due;
   environment_.after(wait, [this, due] {
-    if (tends_at_ != due) return;
-    tends_at_ = Instant::never();
+    if (read_timer_at_ != due) return;
+    read_timer_at_ = Instant::never();
     begin_reads();
   });
 }
@@ -119,7 +119,7 @@ bool NodeServer::answered(const Answered& answered) {
   service_->answer(std::move(renamed), cluster_time());
   for (const node::ClientBlockRead& read : service_->take_history_reads()) read_disk_soon(read);
   service_->check_invariants();
-  tend_waiting_reads();
+  schedule_read_timer();
   return true;
 }
 

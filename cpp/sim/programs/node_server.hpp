@@ -41,7 +41,7 @@ class NodeServer final : public node::ReplySink {
   template <class Requests>
   void submit(Requests requests);
   void begin_reads();
-  void tend_waiting_reads();
+  void schedule_read_timer();
   void read_disk_soon(const node::ClientBlockRead& read);
   void read_disk(const node::ClientBlockRead& read);
   void drop_connections();
@@ -57,7 +57,7 @@ class NodeServer final : public node::ReplySink {
   std::set<RequestKey> too_new_;  // commands that need a cluster version that the node lacked
   std::map<net::ConnectionId, Connection*> connections_;
   net::ConnectionId last_connection_;
-  Instant tends_at_ = Instant::never();
+  Instant read_timer_at_ = Instant::never();
   std::set<kv::CommandKind> commands_;
   std::uint64_t disk_reads_ = 0;
 };

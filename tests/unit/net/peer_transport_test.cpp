@@ -41,7 +41,7 @@ class TwoNodes : public testing::Test {
     return std::move(*transport);
   }
   static bool passes(PeerTransport& from, NodeId to, PeerTransport& receiver) {
-    from.tend_connections();
+    from.maintain_connections();
     const std::uint64_t before = from.traffic().packets_sent;
     const std::vector<Message> one_of_each_lane{ReadProbe{}, paxos::Forward{}};
     from.send(to, one_of_each_lane, kNow);
@@ -213,7 +213,7 @@ TEST_F(TwoNodes, DropRatherThanWaitForAPeerThatDoesNotRead) {
 TEST_F(TwoNodes, NoticeWhenTheOtherOneCloses) {
   { const PeerTransport ends = std::move(b_); }
   EXPECT_TRUE(test::eventually([this] {
-    const auto events = a_.tend_connections();
+    const auto events = a_.maintain_connections();
     return !events.empty() && events.front().peer == NodeId(2) &&
            events.front().event.kind == DialEvent::Kind::closed;
   }));
@@ -244,7 +244,7 @@ class PeerWithKeys : public testing::Test {
           [&](std::string_view domain, std::string_view key, std::string_view /*from*/) {
             return domain == kPeerDomain && known_.contains(std::string(key));
           });
-      from.tend_connections();
+      from.maintain_connections();
       from.send(NodeId(3), {&probe, 1}, kNow);
       if (test::wait_readable(node_->pollable(), 1ms)) return true;
     }

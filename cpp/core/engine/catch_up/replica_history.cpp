@@ -99,7 +99,7 @@ void Replica::Impl::on_compared(NodeId from, Height at, bool is_new_conflict) {
 
 void Replica::Impl::catch_up(bool urgent) {
   if (leader_ || diverged_ || log_.disk().backlogged) return;
-  if (fetch_snapshot() || shortcut_.is_under_way(links_, this_step())) return;
+  if (fetch_snapshot() || snapshot_catch_up_.is_under_way(links_, this_step())) return;
   if (!urgent && awaits_accept()) return;
   if (const auto peer = catch_up_.pick(election_, links_, applied_.height(), now_, urgent)) {
     fetch_blocks(*peer);
@@ -188,7 +188,7 @@ bool Replica::Impl::apply_fetched(NodeId from, const paxos::Blocks& message) {
   // A block that does not link is never applied. It shows a conflict, also during a dispute.
   const bool links = run.front().header.previous == applied_.head().hash;
   if (links && !history_votes_.may_apply(from, run, message, this_step())) return false;
-  if (links && !message.disputed && take_shortcut(from, run)) return false;
+  if (links && !message.disputed && catch_up_by_snapshot(from, run)) return false;
   for (const auto& block : run) {
     // Do not trust the peer: its blocks must link to this node's own head.
     auto applied = applied_.apply_block(block);
@@ -211,18 +211,18 @@ bool Replica::Impl::apply_fetched(NodeId from, const paxos::Blocks& message) {
 }
 
 // Precondition: `run` links to this node's head (S1).
-bool Replica::Impl::take_shortcut(NodeId from, const std::vector<ledger::Block>& run) {
-  if (shortcut_.is_under_way(links_, this_step())) return true;
+bool Replica::Impl::catch_up_by_snapshot(NodeId from, const std::vector<ledger::Block>& run) {
+  if (snapshot_catch_up_.is_under_way(links_, this_step())) return true;
   if (transfer_.is_fetching() || applied_.is_unconfirmed() || log_.disk().full) return false;
   // S2.
   if (!blocks_.has_blocks(applied_.height()) || acceptor_.at(applied_slot().next()) != nullptr) {
     return false;
   }
-  if (!shortcut_.is_due(from, run, history_votes_, this_step())) return false;
+  if (!snapshot_catch_up_.is_due(from, run, history_votes_, this_step())) return false;
   // The directory is being raised to the version of the snapshot. The node asks again in a moment.
   const paxos::Heartbeat& sender = election_.peers().at(from).last;
   if (!gate_.may_store_snapshot(sender, sender.snapshot)) return true;
-  shortcut_.on_asked(from, this_step());
+  snapshot_catch_up_.on_asked(from, this_step());
   send(from, paxos::FetchSnapshot{sender.snapshot, 0});
   return true;
 }

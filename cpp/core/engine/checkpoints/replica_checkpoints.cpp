@@ -141,7 +141,7 @@ void Replica::Impl::on(NodeId from, const paxos::SnapshotPiece& piece) {
   if (!gate_.may_store_snapshot(sender, piece.height)) return;
   // The sender lacks the next block, but another peer may have it. Only that block shows whether
   // this node's own blocks belong to the history of the others.
-  const bool is_offer = piece.offset == 0 && !shortcut_.awaits(from, applied_.height());
+  const bool is_offer = piece.offset == 0 && !snapshot_catch_up_.awaits(from, applied_.height());
   if (is_offer && !transfer_.is_fetching()) {
     const auto other = catch_up_.pick_instead_of(from, election_, applied_.height(), now_);
     if (other) return fetch_blocks(*other);

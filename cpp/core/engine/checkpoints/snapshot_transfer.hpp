@@ -1,6 +1,6 @@
-// The transfer of a snapshot to a node that is far behind (core/engine/catch_up/shortcut.hpp), or
-// whose next block was pruned. The caller installs a fetched snapshot by starting a new replica
-// from it, which is as safe as any restart.
+// The transfer of a snapshot to a node that is far behind
+// (core/engine/catch_up/snapshot_catch_up.hpp), or whose next block was pruned. The caller installs
+// a fetched snapshot by starting a new replica from it, which is as safe as any restart.
 #pragma once
 
 #include <optional>

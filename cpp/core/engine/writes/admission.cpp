@@ -51,18 +51,18 @@ bool helps_to_free(const kv::Tree& tree, const kv::Operation& operation, std::ui
   constexpr std::size_t kSmallValueBytesMax = 1024;
   if (kv::traits_of(operation).helps_to_free) return true;
   int ranges_left = 4;  // each may be deep
-  std::uint64_t excused = 0;
+  std::uint64_t exempt_bytes = 0;
   kv::for_each_access(operation, [&](const kv::KeyAccess& access) {
     if (access.kind != kv::KeyAccess::Kind::remove) {
       const bool is_small = access.value.size() <= kSmallValueBytesMax;
-      if (is_small && recipes::is_bookkeeping(access.key)) excused += memory_needed(access);
+      if (is_small && recipes::is_bookkeeping(access.key)) exempt_bytes += memory_needed(access);
     } else if (!access.to) {
-      excused += memory_held(tree, access);
+      exempt_bytes += memory_held(tree, access);
     } else if (ranges_left-- > 0) {
-      excused += kv::Tree::memory_of(tree.totals(access.keys().range()));
+      exempt_bytes += kv::Tree::memory_of(tree.totals(access.keys().range()));
     }
   });
-  return excused >= growth;
+  return exempt_bytes >= growth;
 }
 
 // What it costs to walk to the bounds of a range, and to copy or compare entries.
@@ -199,9 +199,9 @@ Requests::Verdict Admission::judge(const Requests::Request& request, Cutting& cu
   if (may_fit_later && used + room.in_flight <= with_margin) return Verdict::propose;
   if (room.store.version() >= QueueRoom::kSinceVersion) {
     if (std::holds_alternative<kv::Take>(request.operation)) recount(situation);
-    const QueueRoom::Excuse excuse = room.excuse_of(request.operation, growth);
-    if (excuse == QueueRoom::Excuse::now) return Verdict::propose;
-    may_fit_later = may_fit_later || excuse == QueueRoom::Excuse::after_those_in_flight;
+    const QueueRoom::Exemption exemption = room.exemption_of(request.operation, growth);
+    if (exemption == QueueRoom::Exemption::now) return Verdict::propose;
+    may_fit_later = may_fit_later || exemption == QueueRoom::Exemption::after_those_in_flight;
   }
   return may_fit_later ? Verdict::wait : refuse(request);
 }

@@ -88,9 +88,9 @@ bool pays_with_messages(const kv::Tree& tree, const kv::Operation& operation,
   return credit >= growth;
 }
 
-QueueRoom::Excuse excuse_of_take(const QueueRoom& room, const kv::Take& take,
-                                 std::uint64_t growth) {
-  using enum QueueRoom::Excuse;
+QueueRoom::Exemption exemption_of_take(const QueueRoom& room, const kv::Take& take,
+                                       std::uint64_t growth) {
+  using enum QueueRoom::Exemption;
   const QueueLoad& load = room.census.load();
   if (room.store.memory_bytes() > ceiling_of(room.limit) && load.failed > room.limit) return none;
   if (load.held + growth <= allowance_of(room.limit)) return now;
@@ -100,8 +100,8 @@ QueueRoom::Excuse excuse_of_take(const QueueRoom& room, const kv::Take& take,
   return take.request().count == 1 && !held ? now : none;
 }
 
-QueueRoom::Excuse excuse_of_edit(const QueueRoom& room, const kv::EditTopic& command) {
-  using enum QueueRoom::Excuse;
+QueueRoom::Exemption exemption_of_edit(const QueueRoom& room, const kv::EditTopic& command) {
+  using enum QueueRoom::Exemption;
   const kv::Tree& tree = room.store.tree();
   const kv::GroupKeys group = kv::GroupKeys::of(command.prefix);
   const kv::EditTopic::Action action = command.edit().action;
@@ -156,16 +156,17 @@ bool QueueRoom::fits(const kv::Operation& operation, std::uint64_t growth,
   return acknowledged >= published || (acknowledged > 0 && reserved <= limit);
 }
 
-QueueRoom::Excuse QueueRoom::excuse_of(const kv::Operation& operation, std::uint64_t growth) const {
+QueueRoom::Exemption QueueRoom::exemption_of(const kv::Operation& operation,
+                                             std::uint64_t growth) const {
   if (const auto* const take = std::get_if<kv::Take>(&operation))
-    return excuse_of_take(*this, *take, growth);
+    return exemption_of_take(*this, *take, growth);
   if (const auto* const edit = std::get_if<kv::EditTopic>(&operation))
-    return excuse_of_edit(*this, *edit);
+    return exemption_of_edit(*this, *edit);
   // A transaction's conditions may skip the acknowledgement, so it needs a bound too.
   const std::uint64_t used = store.memory_bytes() + growth;
   if (used > ceiling_of(limit) || !pays_with_messages(store.tree(), operation, growth))
-    return Excuse::none;
-  return used + in_flight > ceiling_of(limit) ? Excuse::after_those_in_flight : Excuse::now;
+    return Exemption::none;
+  return used + in_flight > ceiling_of(limit) ? Exemption::after_those_in_flight : Exemption::now;
 }
 
 }  // namespace paxledger::engine

@@ -25,9 +25,9 @@ struct QueueRoom {
   [[nodiscard]] bool fits(const kv::Operation& operation, std::uint64_t growth,
                           std::uint64_t reserve) const;
 
-  enum class Excuse : std::uint8_t { none, after_those_in_flight, now };
+  enum class Exemption : std::uint8_t { none, after_those_in_flight, now };
   // Rule 2, for a command that does not fit below the limit.
-  [[nodiscard]] Excuse excuse_of(const kv::Operation& operation, std::uint64_t growth) const;
+  [[nodiscard]] Exemption exemption_of(const kv::Operation& operation, std::uint64_t growth) const;
 };
 
 }  // namespace paxledger::engine

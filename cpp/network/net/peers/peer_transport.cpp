@@ -89,7 +89,7 @@ Result<void> PeerTransport::connect_peer(const PeerAddress& peer) {
   return {};
 }
 
-std::vector<PeerEvent> PeerTransport::tend_connections() {
+std::vector<PeerEvent> PeerTransport::maintain_connections() {
   std::vector<PeerEvent> events;
   for (auto& [node, peer] : peers_) {
     while (auto event = peer.control.next_event()) events.push_back({node, std::move(*event)});

@@ -115,11 +115,11 @@ class PeerTransport {
   Result<std::optional<wire::PeerPacket>> receive(Instant now);
 
   // Makes and mends the connections to the peers. Returns what happened to those for control.
-  std::vector<PeerEvent> tend_connections();
+  std::vector<PeerEvent> maintain_connections();
   // Asks the kernel, at most every 10 ms; returns nothing in between.
   std::vector<BusyLink> find_busy_links(Instant now);
 
-  // For a Poller: readable when receive(), and when tend_connections() is to be called.
+  // For a Poller: readable when receive(), and when maintain_connections() is to be called.
   [[nodiscard]] PolledSocket& pollable() { return listener_.socket(); }
   [[nodiscard]] int connections_descriptor() const { return connections_.descriptor(); }
 

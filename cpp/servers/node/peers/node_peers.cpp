@@ -8,9 +8,9 @@
 
 namespace paxledger::node {
 
-void Node::tend_connections(engine::Output& out) {
+void Node::maintain_connections(engine::Output& out) {
   using Kind = net::DialEvent::Kind;
-  for (const auto& [peer, event] : peers_->tend_connections()) {
+  for (const auto& [peer, event] : peers_->maintain_connections()) {
     if (event.kind == Kind::closed && !is_reopening()) {
       replica_->step(engine::ConnectionClosed{peer}, now_, out);
     }

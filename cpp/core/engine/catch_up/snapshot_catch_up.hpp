@@ -27,9 +27,9 @@ namespace paxledger::engine {
 //  S5. The cluster has a version in which every program supplies and copies old blocks.
 //
 // The replica checks S1 and S2. If the snapshot does not arrive, it continues with the blocks.
-class Shortcut {
+class SnapshotCatchUp {
  public:
-  Shortcut(const Timing& timing, bool has_first_block)
+  SnapshotCatchUp(const Timing& timing, bool has_first_block)
       : answer_wait_(2 * timing.election_timeout), has_first_block_(has_first_block) {}
 
   // Tells whether to ask `peer` for its snapshot instead of applying `run`, its next blocks.

@@ -1,4 +1,4 @@
-#include "core/engine/catch_up/shortcut.hpp"
+#include "core/engine/catch_up/snapshot_catch_up.hpp"
 
 #include <algorithm>
 
@@ -23,8 +23,8 @@ bool saves_time(Height snapshot, const std::vector<ledger::Block>& run, const St
 
 }  // namespace
 
-bool Shortcut::is_due(NodeId peer, const std::vector<ledger::Block>& run, const HistoryVotes& votes,
-                      const Step& step) const {
+bool SnapshotCatchUp::is_due(NodeId peer, const std::vector<ledger::Block>& run,
+                             const HistoryVotes& votes, const Step& step) const {
   const paxos::Heartbeat& sender = step.election.peers().at(peer).last;
   const Version version = std::min(sender.versions.cluster, step.settings.program_version);
   if (version < paxos::UpkeepMessage::kProgramMin) return false;  // S5
@@ -33,7 +33,7 @@ bool Shortcut::is_due(NodeId peer, const std::vector<ledger::Block>& run, const 
 }
 
 // S3 and S4.
-bool Shortcut::is_safe(Height snapshot, const HistoryVotes& votes, const Step& step) const {
+bool SnapshotCatchUp::is_safe(Height snapshot, const HistoryVotes& votes, const Step& step) const {
   if (votes.first_conflict()) return false;
   std::size_t confirming = 0;
   bool skips_a_head = false;
@@ -47,13 +47,13 @@ bool Shortcut::is_safe(Height snapshot, const HistoryVotes& votes, const Step& s
   return confirming >= votes.quorum() || (has_first_block_ && !skips_a_head);
 }
 
-bool Shortcut::is_under_way(const Links& links, const Step& step) const {
+bool SnapshotCatchUp::is_under_way(const Links& links, const Step& step) const {
   if (step.now < answer_due_at_) return true;
   return step.applied.height() == asked_at_ &&
          links.may_bring_answer(asked_, answer_due_at_, step.now);
 }
 
-void Shortcut::on_asked(NodeId peer, const Step& step) {
+void SnapshotCatchUp::on_asked(NodeId peer, const Step& step) {
   constexpr int kDoublingsMax = 6;
   answer_due_at_ = step.now + answer_wait_;
   not_before_ = answer_due_at_ + (1 << attempts_) * answer_wait_;
