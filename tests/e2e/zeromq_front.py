@@ -16,7 +16,7 @@ import zmq
 
 from cluster import COMMAND, Cluster, Server, http_request
 from ports import PortBlock
-from waiting import scaled, wait_until
+from waiting import TIME_SCALE, scaled, wait_until
 
 SETTINGS = "history: keep\nlimits: {log_segment: 4MiB}\n"
 _serials = itertools.count(1)
@@ -94,9 +94,10 @@ class Front(Server):
         finally:
             self.cluster.config = original
 
-    def peak_memory_mib(self) -> float:
+    def assert_peak_memory_below(self, mib: int) -> None:
         status = Path(f"/proc/{self.pid}/status").read_text()
-        return int(status.split("VmHWM:")[1].split()[0]) / 1024
+        # Sanitizers, which come with a time scale, keep freed memory.
+        assert TIME_SCALE > 1 or int(status.split("VmHWM:")[1].split()[0]) / 1024 < mib
 
 
 class RawPeer:

@@ -17,6 +17,16 @@ constexpr std::uint32_t kRepAttemptsMax = 5;
 // A group gives out at most 50,000 messages at a time. `resend` may keep this many of them held.
 constexpr std::uint64_t kHeldForResendMax = 40'000;
 
+// The time that a stop gives to the senders (front.cpp). A front that is stopped while it waits for
+// its predecessor must still have time to store what it holds.
+constexpr Duration kHandoverTimeMax = std::chrono::seconds(5);
+
+bool sends_unconfirmed(const Connection& connection) {
+  if (connection.role() == nullptr) return false;
+  const SocketType type = connection.peer().type;
+  return type == SocketType::pub || type == SocketType::xpub || type == SocketType::push;
+}
+
 bool is_on(Side side, const Connection& connection) {
   if (connection.role() == nullptr) return false;
   const SocketType type = connection.peer().type;
@@ -49,8 +59,9 @@ Result<void> Entry::open(const std::filesystem::path& lock_folder) {
     dialer_.emplace(services_, tally_, settings_, add, hang_up).tick();
     return {};
   }
-  const Result<void> opened =
-      listener_.emplace(services_.loop, settings_.address, add).open(lock_folder);
+  address_lock_ = AddressLock(lock_folder, settings_.address);
+  listener_.emplace(services_.loop, settings_.address, add);
+  const Result<void> opened = listener_->open(address_lock_.is_other_serving());
   if (opened) return {};
   return Error{opened.error().code, settings_.label() + ": " + opened.error().message};
 }
@@ -124,8 +135,14 @@ std::unique_ptr<Role> Entry::make_role(Connection& connection) {
       return std::make_unique<RepWorker>(connection, services_, tally_, rep_workers_,
                                          hooks_.worker_silence_max);
     default:
+      keep_order_behind_predecessor();
       return std::make_unique<Sender>(connection, services_.backlog, tally_, publisher_);
   }
+}
+
+// A requester needs none of this, since its old connection has ended after its last reply.
+void Entry::keep_order_behind_predecessor() {
+  publisher_.hold_while([this] { return address_lock_.is_other_handing_over(); }, kHandoverTimeMax);
 }
 
 void Entry::resume_senders() {
@@ -149,6 +166,7 @@ void Entry::tick() {
 // --- stopping -----------------------------------------------------------------------------------
 
 void Entry::drain(Side side) {
+  if (side == Side::senders) address_lock_.begin_handover();
   if (listener_) listener_->close();
   if (dialer_) dialer_->stop();
   for (const auto& [id, connection] : connections_) {
@@ -176,7 +194,10 @@ bool Entry::has_connections(Side side) const {
 }
 
 void Entry::hand_over_if_done() {
-  if (dialer_ && connections_.empty() && publisher_.queue().empty()) dialer_->release_lock();
+  if (!publisher_.queue().empty()) return;
+  if (dialer_ && connections_.empty()) dialer_->release_lock();
+  const auto may_send_more = [](const auto& each) { return sends_unconfirmed(*each.second); };
+  if (std::ranges::none_of(connections_, may_send_more)) address_lock_.end_handover();
 }
 
 std::size_t Entry::finish() {

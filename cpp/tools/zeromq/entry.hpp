@@ -5,6 +5,7 @@
 
 #include "client/coordination/replies.hpp"
 #include "tools/zeromq/senders/publisher.hpp"
+#include "tools/zeromq/sockets/address_lock.hpp"
 #include "tools/zeromq/sockets/connection.hpp"
 #include "tools/zeromq/sockets/dialer.hpp"
 #include "tools/zeromq/sockets/listener.hpp"
@@ -27,19 +28,20 @@ class Entry {
 
   Entry(Services& services, config::ZeromqEntry settings, SharedFeed& feed, Hooks hooks);
 
-  // As Listener::open(). The message of an error names the entry.
+  // Listens or connects. Without a `lock_folder`, it shares its address with no other front. The
+  // message of an error names the entry.
   [[nodiscard]] Result<void> open(const std::filesystem::path& lock_folder);
   // Begins to store and to take messages. Idempotent. Precondition: its topic is prepared.
   void start();
   void tick();
   void resume_senders();
 
-  // These are the steps of a stop. The first drain also ends the accepting of connections.
+  // The steps of a stop. The first drain also ends the accepting of connections.
   void drain(Side side);
   void shut(Side side);
   void reset_senders();
   [[nodiscard]] bool has_connections(Side side) const;
-  // Lets another front connect to the program, once this one has stored all that it has read.
+  // Lets another front take over the senders, once this one has stored all that it has read.
   void hand_over_if_done();
   // Closes what is left, and returns the number of messages that the cluster has not confirmed.
   std::size_t finish();
@@ -55,6 +57,7 @@ class Entry {
   // Returns why the entry cannot serve this type, or an empty text.
   [[nodiscard]] std::string misfit_of(zmtp::SocketType type) const;
   [[nodiscard]] bool is_paused() const;
+  void keep_order_behind_predecessor();
 
   Services& services_;
   const config::ZeromqEntry settings_;
@@ -66,13 +69,14 @@ class Entry {
   std::shared_ptr<client::Replies> replies_;  // if it has a group
   WorkerPool pull_workers_;
   WorkerPool rep_workers_;
-  // It has one of these two.
+  AddressLock address_lock_;
+  // An entry has either a listener or a dialer.
   std::optional<Listener> listener_;
   std::optional<Dialer> dialer_;
 
   bool was_paused_ = false;
   std::uint64_t last_connection_ = 0;
-  // This comes last, because the roles of the connections use the parts above.
+  // Declared last, because the roles of the connections use the parts above.
   std::map<std::uint64_t, std::unique_ptr<Connection>> connections_;
 };
 

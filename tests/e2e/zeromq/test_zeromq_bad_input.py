@@ -90,7 +90,7 @@ def test_a_huge_message_is_skipped_without_buffering(bus):
     peer.send(b"after")
     before, refusal, after = (peer.receive()[0] for _ in range(3))
     assert refusal == b"error: too large" and int(before) < int(after)
-    assert front.peak_memory_mib() < 100
+    front.assert_peak_memory_below(100)
 
 
 @pytest.mark.long

@@ -10,8 +10,9 @@ import time
 import pytest
 import zmq
 
+import paxledger
 from waiting import wait_until
-from zeromq_front import numbered, receive, send_all
+from zeromq_front import SETTINGS, numbered, receive, send_all
 
 pytestmark = pytest.mark.long
 
@@ -70,6 +71,49 @@ def test_an_overlapping_restart_loses_and_doubles_nothing(bus, tmp_path_factory,
         wait_more(sent, 3000)
     got += receive(subscriber, len(sent) - len(got))
     assert [int(each) for each in got] == list(range(len(sent)))
+
+
+def move_a_sender_while_the_cluster_is_paused(bus, cluster):
+    """Leaves messages 1 and 2 in a front that stops, and message 3 in its successor."""
+    old = bus.front(cluster=cluster).start()
+    pusher = bus.raw(old.address).handshake(b"PUSH")
+    pusher.send(b"0")
+    old.wait_stored(1)
+    new = bus.front(*old.entries, cluster=cluster).start()
+    cluster.node(1).pause()
+    for count in (1, 2):
+        pusher.send(b"%d" % count)
+        old.wait_entry("it has read", lambda got, count=count: got["buffered_messages"] == count)
+    old.process.send_signal(signal.SIGTERM)
+    pusher.wait_closed()
+    pusher.close()
+    bus.raw(new.address).handshake(b"PUSH").send(b"3")
+    new.wait_entry("it has read", lambda got: got["buffered_messages"] == 1)
+    return old, new
+
+
+def stored(cluster, front):
+    with paxledger.Client(cluster.config) as db:
+        return [entry.value for entry in db.scan(f"{front.topic}#topic/message/")]
+
+
+def test_a_sender_does_not_overtake_its_messages_in_the_old_front(own_bus, make_cluster):
+    cluster = make_cluster(1, settings=SETTINGS).start()
+    old, new = move_a_sender_while_the_cluster_is_paused(own_bus, cluster)
+    cluster.node(1).resume()
+    assert old.wait_exit() == 0
+    new.wait_stored(1)
+    assert stored(cluster, new) == numbered(4)
+
+
+def test_a_paused_old_front_does_not_hold_up_the_new_one_for_ever(own_bus, make_cluster):
+    cluster = make_cluster(1, settings=SETTINGS).start()
+    old, new = move_a_sender_while_the_cluster_is_paused(own_bus, cluster)
+    old.pause()
+    cluster.node(1).resume()
+    new.wait_stored(1)
+    assert "the previous front still holds messages" in new.log_text()
+    old.kill()
 
 
 def test_a_stop_answers_the_requests_that_wait(bus):
@@ -210,4 +254,4 @@ def test_a_hundred_subscribers_that_stall_at_different_places_take_bounded_memor
                 number = int(reader.receive()[0])
                 assert last[index] in (None, number - 1)
                 last[index] = number
-    assert front.peak_memory_mib() < 100
+    front.assert_peak_memory_below(100)

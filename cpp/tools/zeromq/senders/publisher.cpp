@@ -4,6 +4,7 @@ namespace paxledger::zeromq {
 namespace {
 
 constexpr Duration kPauseAfterFailure = std::chrono::milliseconds(200);
+constexpr Duration kHoldCheckInterval = std::chrono::milliseconds(5);
 
 }  // namespace
 
@@ -26,6 +27,26 @@ void Publisher::add(std::string_view value, PublishQueue::Stored stored) {
   if (!is_send_due_) send_soon();
 }
 
+void Publisher::hold_while(std::function<bool()> must_wait, Duration time_max) {
+  if (must_wait_) return;
+  must_wait_ = std::move(must_wait);
+  check_hold(services_.loop.now() + time_max);
+}
+
+void Publisher::check_hold(Instant deadline) {
+  if (must_wait_()) {
+    if (services_.loop.now() < deadline) {
+      hold_check_ =
+          services_.loop.after(kHoldCheckInterval, [this, deadline] { check_hold(deadline); });
+      return;
+    }
+    tally_.warn("handover",
+                "the previous front still holds messages, which may be stored after newer ones");
+  }
+  must_wait_ = {};
+  send_soon();
+}
+
 void Publisher::send_soon() {
   is_send_due_ = true;
   services_.loop.defer(callbacks_.guarded([this] {
@@ -35,7 +56,7 @@ void Publisher::send_soon() {
 }
 
 void Publisher::send() {
-  if (!is_started_ || pause_.is_pending()) return;
+  if (!is_started_ || must_wait_ || pause_.is_pending()) return;
   while (const std::optional<PublishQueue::Command> command = queue_.next()) {
     const auto answered = [this, attempt = command->attempt](const client::Outcome& outcome) {
       on_answer(attempt, outcome);

@@ -13,10 +13,12 @@ class Publisher {
   Publisher(Services& services, Tally& tally, std::string_view topic,
             std::function<void()> confirmed);
 
-  // Until this is called, it only buffers. The topic needs its retention first.
+  // Begins to store. Before that, messages are only buffered: the topic needs its retention first.
   void start();
   // As PublishQueue::add(). The messages of one turn of the loop share a command.
   void add(std::string_view value, PublishQueue::Stored stored = {});
+  // Only buffers while `must_wait` returns true, but no longer than `time_max`.
+  void hold_while(std::function<bool()> must_wait, Duration time_max);
   // Deletes the counter. Precondition: the queue is empty, and stays so.
   void finish();
 
@@ -26,6 +28,7 @@ class Publisher {
   [[nodiscard]] const std::string& problem() const { return problem_; }
 
  private:
+  void check_hold(Instant deadline);
   void send_soon();
   void send();
   void on_answer(const PublishQueue::Attempt& attempt, const client::Outcome& outcome);
@@ -39,7 +42,9 @@ class Publisher {
 
   bool is_started_ = false;
   bool is_send_due_ = false;
-  net::Timer pause_;  // after a failure
+  net::Timer pause_;                 // after a failure
+  std::function<bool()> must_wait_;  // set during a hold
+  net::Timer hold_check_;
   std::string problem_;
 };
 

@@ -1,15 +1,12 @@
 #include "tools/zeromq/sockets/listener.hpp"
 
-#include <fcntl.h>
 #include <netinet/in.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 
 #include <cerrno>
 #include <system_error>
 
 #include "base/try.hpp"
-#include "core/ledger/sha256.hpp"
 #include "tools/zeromq/sockets/stream_socket.hpp"
 
 namespace paxledger::zeromq {
@@ -29,25 +26,11 @@ bool is_stale(const net::SocketAddress& address) {
 
 }  // namespace
 
-Result<void> Listener::open(const std::filesystem::path& lock_folder) {
-  const bool has_predecessor = !lock_folder.empty() && take_lock(lock_folder);
+Result<void> Listener::open(bool has_predecessor) {
   Result<void> opened = address_.is_ipc() ? open_ipc(has_predecessor) : open_tcp(has_predecessor);
   const bool waits_for_name = has_predecessor && address_.is_ipc() && !has_file();
   is_open_ = opened.ok() || waits_for_name;
   return is_open_ ? Result<void>() : opened;
-}
-
-// The name of a port's file leaves out the host, which a restart may change.
-bool Listener::take_lock(const std::filesystem::path& folder) {
-  const std::string name = address_.is_ipc()
-                               ? to_hex(ledger::sha256({address_.ipc_path}).view().substr(0, 8))
-                               : std::to_string(address_.tcp.port);
-  const std::filesystem::path file = folder / ("zeromq-" + name + ".lock");
-  lock_ = Descriptor(::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
-  if (!lock_.is_open()) return false;
-  const bool is_taken = ::flock(lock_.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
-  ::flock(lock_.get(), LOCK_SH);
-  return is_taken;
 }
 
 Result<void> Listener::open_tcp(bool has_predecessor) {

@@ -1,9 +1,7 @@
 // Listens at the address of an entry, and shares it with the front that this one replaces.
 //
-// A restart must overlap, or the queue of a PUB socket overflows. But SO_REUSEPORT would also let
-// the fronts of two clusters share a port without a word. So each front holds a shared lock on a
-// file that is named for the address, in the data folder of its cluster. It shares an address that
-// is in use only if another process holds that lock.
+// A restart must overlap, or the queue of a PUB socket overflows. So a front shares a port that is
+// in use, but only with a predecessor of its own cluster (address_lock.hpp).
 //
 // For ipc://, the new front replaces the socket file, as it does one that nobody listens at. The
 // abstract namespace has no file, so there it waits until its predecessor has stopped.
@@ -11,7 +9,6 @@
 
 #include <sys/types.h>
 
-#include <filesystem>
 #include <functional>
 #include <memory>
 
@@ -31,16 +28,13 @@ class Listener final : private net::Loop::Watcher {
   Listener& operator=(const Listener&) = delete;
   ~Listener() override { close(); }
 
-  // Without a `lock_folder`, it shares with no other front. It waits for the name server if the
-  // host is a name. Errors: io.
-  [[nodiscard]] Result<void> open(const std::filesystem::path& lock_folder);
+  // Waits for the name server if the host is a name. Errors: io.
+  [[nodiscard]] Result<void> open(bool has_predecessor);
   void tick();
   void close();
 
  private:
   void on_ready(net::Selector::Events events) override;
-  // Returns whether another front has the lock.
-  [[nodiscard]] bool take_lock(const std::filesystem::path& folder);
   [[nodiscard]] Result<void> open_tcp(bool has_predecessor);
   [[nodiscard]] Result<void> open_ipc(bool has_predecessor);
   [[nodiscard]] Result<void> listen_at(const net::SocketAddress& address, bool shares_port);
@@ -50,7 +44,6 @@ class Listener final : private net::Loop::Watcher {
   net::Loop& loop_;
   const config::ZeromqAddress address_;
   const Accepted accepted_;
-  Descriptor lock_;
   Descriptor socket_;
   ino_t inode_ = 0;  // of the socket file that this listener has made
   bool is_open_ = false;
