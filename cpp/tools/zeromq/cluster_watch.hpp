@@ -12,7 +12,7 @@
 namespace paxledger::zeromq {
 
 struct ClusterNews {
-  std::optional<Revision> revision;  // It was read after these topics were prepared.
+  std::optional<Revision> revision;  // read after the topics of `prepared` were prepared
   std::set<std::string> prepared;    // all so far; empty without a revision
   std::optional<Error> error;        // why a topic or the revision is missing
 };
@@ -32,7 +32,7 @@ class ClusterWatch {
   const std::vector<config::ZeromqEntry> entries_;
   const std::function<void(const ClusterNews&)> heard_;
   std::set<std::string> prepared_;
-  std::jthread thread_;  // This comes last, because it uses the others.
+  std::jthread thread_;  // last, because the thread uses the other members
 };
 
 }  // namespace paxledger::zeromq

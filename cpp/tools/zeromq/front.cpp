@@ -222,7 +222,7 @@ Result<void> serve(const FrontOptions& options, client::Client& client,
     });
     served = front.stop();
   }
-  client.close();  // This ends the calls of the watch, and all callbacks.
+  client.close();  // Closing ends the calls of the watch, and all callbacks.
   return served;
 }
 

@@ -1,6 +1,6 @@
 // The ZeroMQ front: it serves unchanged ZeroMQ programs from the topics of a cluster. Start here.
 //
-// It is a client of the cluster. One thread runs all of it, on a net::Loop:
+// The front is a client of the cluster. One thread runs all of it, on a net::Loop:
 //
 //   program -> Connection -> Sender, Requester -> Publisher -> topic
 //   program <- Connection <- Subscription      <- SharedFeed <- topic

@@ -20,7 +20,7 @@ class Tally {
   // Logs the text, unless it has logged one of this kind within the last minute.
   void warn(std::string_view kind, const std::string& text);
 
-  EntryReport counters;  // It has only the names and the counters of the entry.
+  EntryReport counters;  // only the names and the counters of the entry
 
  private:
   const net::Loop* loop_;

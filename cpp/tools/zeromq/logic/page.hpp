@@ -28,7 +28,7 @@ class Page {
 
   const Revision after;
   const Revision through;
-  const std::optional<client::FeedGap> gap;  // It comes before the messages.
+  const std::optional<client::FeedGap> gap;  // a gap before the messages
 
  private:
   // The offsets are in `bytes_`.

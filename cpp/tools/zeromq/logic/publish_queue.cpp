@@ -17,7 +17,7 @@ std::size_t publication_overhead(std::string_view topic_prefix) {
   return bytes.size();
 }
 
-// It always has the same size, as the cursor of a group does.
+// The value always has the same size, as the cursor of a group does.
 std::string counter_value(std::uint64_t count) {
   return kv::GroupKeys::cursor_value(Revision(count));
 }

@@ -85,7 +85,7 @@ class PublishQueue {
     std::size_t bytes = 0;                                  // its share of `bytes_`
     std::vector<std::pair<std::size_t, Stored>> callbacks;  // with the index of the message
     Instant since;
-    bool is_closed = false;  // It is full, or was sent.
+    bool is_closed = false;  // The batch is full, or was sent.
   };
 
   [[nodiscard]] std::string transaction_of(std::uint64_t begin, std::uint64_t end) const;
@@ -106,7 +106,7 @@ class PublishQueue {
   std::size_t sent_ = 0;         // the first batches, which were sent in this round
   std::size_t under_way_ = 0;
   bool must_resend_ = false;      // A new round begins when no command is under way.
-  bool is_retrying_ = false;      // It sends one batch at a time, until one is confirmed.
+  bool is_retrying_ = false;      // One batch is sent at a time, until one is confirmed.
   bool is_counter_lost_ = false;  // A restore or a delete has set the counter back.
 };
 

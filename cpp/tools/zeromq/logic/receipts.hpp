@@ -4,7 +4,7 @@
 // when it has queued all earlier messages for the program. The context of the PING is the number of
 // messages that were sent, so a PONG needs no table.
 //
-// A message is *settled* when it need not be sent again. With `resend`, that is only when so many
+// A message is *settled* when it need not be sent again. With `resend`, that is only when that many
 // later ones, and one more, have a receipt: the program may end with a full queue, and with one
 // message in its hands.
 #pragma once

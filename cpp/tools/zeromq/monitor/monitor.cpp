@@ -214,7 +214,7 @@ class Monitor::Server {
   Report report_;
   MonitorClock::time_point reported_;
   std::vector<Events> events_;  // one for each entry
-  // These come last, so that their threads end before the members that they use.
+  // Declared last, so that their threads end before the members that they use.
   HttpDaemon at_port_{nullptr, &MHD_stop_daemon};
   HttpDaemon at_file_{nullptr, &MHD_stop_daemon};
 };

@@ -14,7 +14,7 @@
 
 namespace paxledger::zeromq {
 
-// It lists all subscribers, also those of other programs. If its user may not, it lists those of
+// Lists all subscribers, also those of other programs. If its user may not, it lists those of
 // the front's topics. A listing that fails leaves no subscribers, so that old numbers never look
 // new.
 //

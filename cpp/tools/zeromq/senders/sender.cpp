@@ -15,7 +15,7 @@ std::optional<std::string_view> value_of(zmtp::Event event, zmtp::Frames frames,
     tally.refuse(MessageRefusal::too_large);
     return std::nullopt;
   }
-  if (size == frames.front().size()) return frames.front();  // It is stored as it is.
+  if (size == frames.front().size()) return frames.front();  // A plain frame is stored as it is.
   buffer.clear();
   recipes::append_frames(buffer, frames);
   return buffer;

@@ -21,7 +21,7 @@ constexpr std::size_t kReadBytes = std::size_t{256} << 10;
 // Behind more output than this, a PING gets no PONG. Any bytes satisfy a heartbeat.
 constexpr std::size_t kPongBacklogMax = std::size_t{64} << 10;
 
-// These leave room for an envelope. The role checks the rest of a message exactly.
+// The limits leave room for an envelope. The role checks the rest of a message exactly.
 constexpr zmtp::Limits kDecoderLimits{.message_bytes = kv::kValueBytesMax,
                                       .frames = recipes::kFramesMax + 32};
 

@@ -93,7 +93,7 @@ class Connection final : private net::Loop::Watcher {
   bool wants_shut_ = false;
   bool waits_for_gap_ = false;
   bool has_heartbeats_ = false;  // The peer has sent a PING.
-  std::unique_ptr<Role> role_;   // This comes last, because it uses the connection.
+  std::unique_ptr<Role> role_;   // last, because a role uses its connection
 };
 
 }  // namespace paxledger::zeromq

@@ -44,9 +44,9 @@ class Dialer {
   const std::function<void()> displaced_;
   Callbacks callbacks_{services_.loop};
 
-  std::shared_ptr<client::Hold> lock_;  // It is held, or waited for.
+  std::shared_ptr<client::Hold> lock_;  // the lock of the entry, held or waited for
   bool has_lock_ = false;
-  bool may_dial_ = false;  // It had the lock last, as far as it knows.
+  bool may_dial_ = false;  // This front was the last known holder of the lock.
   bool is_checking_ = false;
   bool has_socket_ = false;
   bool is_stopped_ = false;

@@ -25,7 +25,7 @@ class OutputQueue {
   void close_tail();
   void remove_front(std::size_t count);
 
-  std::deque<SharedBytes> chunks_;  // They come before `tail_`.
+  std::deque<SharedBytes> chunks_;  // the output before `tail_`
   std::size_t chunk_bytes_ = 0;
   std::string tail_;
 };

@@ -22,7 +22,7 @@ class PlainSubscription final : public Subscription {
   std::optional<kv::Moment> start_;           // set by the first prefix
   Instant asked_at_;                          // at that time
   std::optional<Revision> known_when_asked_;  // the newest revision that the front knew then
-  std::shared_ptr<client::Feed> finder_;      // It turns `start_` into a place.
+  std::shared_ptr<client::Feed> finder_;      // turns `start_` into a place
   bool is_running_ = false;
   bool is_draining_ = false;
 };

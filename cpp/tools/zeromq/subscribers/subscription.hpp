@@ -1,6 +1,6 @@
 // Serves a SUB or XSUB socket: it sends the matching messages after a place, at the socket's pace.
 //
-// It asks for the next page only when the last one is written. So a slow subscriber holds at most
+// The next page is read only when the last one is written. So a slow subscriber holds at most
 // one page, misses nothing, and delays nobody. The two subclasses say where it begins.
 #pragma once
 

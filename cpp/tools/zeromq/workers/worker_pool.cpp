@@ -85,7 +85,7 @@ void WorkerPool::deal(const client::Messages& messages) {
 }
 
 void WorkerPool::settle(client::Messages messages, client::Verdict verdict) {
-  // These are lost, perhaps with an earlier member, and the group has them back.
+  // These messages are lost, perhaps with an earlier member, and the group has them back.
   std::erase_if(messages, [](const auto& message) { return message->ending().has_value(); });
   if (messages.empty() || !member_) return;
   verdict.is_final = true;

@@ -47,7 +47,7 @@ enum class Failure : std::uint8_t {
 
 struct Peer {
   SocketType type = SocketType::pair;
-  bool has_commands = false;  // It speaks version 3.1 or later.
+  bool has_commands = false;  // The peer speaks version 3.1 or later.
 };
 
 class Decoder {
@@ -57,7 +57,7 @@ class Decoder {
   // Removes bytes from the front of `bytes`, up to the end of the next event.
   [[nodiscard]] Event next(std::string_view& bytes);
 
-  // These describe the last event. They are valid until the next call, and may point into `bytes`.
+  // The parts of the last event are valid until the next call, and may point into `bytes`.
   [[nodiscard]] Frames frames() const { return frames_; }
   [[nodiscard]] std::string_view data() const { return data_; }
 
