@@ -40,10 +40,11 @@ def test_replay_goes_beyond_the_retention_and_across_topics(one):
     shell(one.root, "paxledger topic s/b --keep 1 && seq 3 | paxledger publish s/b --lines")
     last = one.json("publish", "s/a", "--frame", "x\ty", "--frame", "")["revision"]
     shell(one.root, "paxledger put s/key no && paxledger publish s/b 4")
-    assert lines(one, "paxledger subscribe s/b --limit 1") == ["4"]
+    wait_until("the retention", lambda: lines(one, "paxledger subscribe s/b --limit 1") == ["4"])
     assert lines(one, "paxledger subscribe s/b --since 1h --limit 4") == ["1", "2", "3", "4"]
-    # This place is within a batch.
-    assert lines(one, f"paxledger subscribe --prefix s/ --since {last - 2} --frames --limit 3") == [
+    # The number of the second message is a place within a batch.
+    place = one.json("subscribe", "s/b", "--since", "1h", "--limit", 1)["revision"] + 1
+    assert lines(one, f"paxledger subscribe --prefix s/ --since {place} --frames --limit 3") == [
         "s/b\t3",
         "s/a\tx\\ty\t",
         "s/b\t4",

@@ -150,7 +150,9 @@ def test_the_token_of_a_zeromq_front_can_be_a_pipe(own_bus, make_cluster):
     wait_until("it serves", lambda: http_request(front.port, "/readyz")[0] == 200)
     assert http_request(front.port, "/status")[0] == 401
     status = f"paxledger status --zeromq 127.0.0.1:{front.port}"
-    assert front.address in shell(cluster.root, f"cat token | {status} --zeromq-token-file -").stdout
+    assert (
+        front.address in shell(cluster.root, f"cat token | {status} --zeromq-token-file -").stdout
+    )
     assert "token" in shell(cluster.root, status, 8).stdout
     alone = shell(cluster.root, "paxledger status --zeromq-token-file token", 2)
     assert "requires --zeromq" in alone.stderr
