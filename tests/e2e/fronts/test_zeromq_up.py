@@ -288,6 +288,21 @@ def test_python_stops_a_front_that_holds_messages_and_warns():
 
 
 @pytest.mark.long
+def test_python_does_not_replace_a_front_that_holds_messages_and_warns_at_the_close(make_bus):
+    bus = make_bus({"topic": "jobs", "group": "idle"}, settings="limits: {data_bytes: 8MiB}\n")
+    with paxledger.Cluster(bus.cluster.config) as cluster:
+        bus.push(110, 100_000)
+        bus.await_problem("zeromq_blocked")
+        pid = bus.front()["pid"]
+        bus.write({"topic": "jobs", "group": "other"})
+        with pytest.raises(paxledger.Error, match="only copy"):
+            cluster.start()
+        assert bus.front()["pid"] == pid
+        with pytest.warns(UserWarning, match=r"LOST \d+ messages"):
+            cluster.close()
+
+
+@pytest.mark.long
 def test_status_names_a_group_without_workers_and_a_program_that_does_not_fit(make_bus):
     bus = make_bus({"topic": "jobs", "group": "worker"})
     bus.cluster.json("up")
