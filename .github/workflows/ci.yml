@@ -19,7 +19,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0  # The tests build the last release from the history.
+          fetch-depth: 0  # The linters compare with earlier commits, and the tests build the last release.
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
@@ -29,6 +29,8 @@ jobs:
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
         env:
+          # The commit before the change. A first or forced push names none that this clone has, so all is checked.
+          PAXLEDGER_LINTED: ${{ github.event.pull_request.base.sha || github.event.before }}
           PAXLEDGER_SINCE: ${{ github.event.pull_request.base.sha || github.event.before }}
       - if: failure()
         uses: actions/upload-artifact@v4

@@ -202,7 +202,7 @@ def test_an_archive_that_says_nothing_fails(tmp_path: Path) -> None:
 
 def test_no_file_is_added_to_the_exempt_ones() -> None:
     lines = (ROOT / "scripts/lint-exempt.txt").read_text(encoding="utf-8").splitlines()
-    assert len([line for line in lines if not line.startswith("#")]) <= 155
+    assert len([line for line in lines if not line.startswith("#")]) <= 153
 
 
 def test_clang_tidy_gets_the_new_files_of_a_target_as_one_unit(tmp_path: Path) -> None:
@@ -280,14 +280,16 @@ def test_since_leaves_out_only_what_is_known_to_be_unchanged(tmp_path: Path) -> 
     check, fault = copy_checks(tmp_path), "package p\nfunc F(x int) { x = x }\n"
     write(tmp_path / "old/old.go", fault)
     write(tmp_path / "edited/edited.go", "package p\n")
+    write(tmp_path / "exempt/exempt.go", fault)
+    write(tmp_path / "scripts/lint-exempt.txt", "exempt/exempt.go\n")
     subprocess.run(["git", "add", "."], cwd=tmp_path, check=True)
     before = subprocess.check_output(["git", "write-tree"], cwd=tmp_path, text=True).strip()
     write(tmp_path / "edited/edited.go", fault)
     write(tmp_path / "new/new.go", fault)
     assert faulty(before) == ["edited", "new"]
-    assert faulty("1234567") == ["edited", "new", "old"]
-    write(tmp_path / "scripts/lint-exempt.txt", "other\n")
-    assert faulty(before) == ["edited", "new", "old"]
+    assert faulty("1234567") == faulty("0" * 40) == ["edited", "new", "old"]
+    write(tmp_path / "scripts/lint-exempt.txt", "# none\n")
+    assert faulty(before) == ["edited", "exempt", "new"]
 
 
 def test_only_a_commit_that_passed_the_slow_linters_is_recorded(tmp_path: Path) -> None:
