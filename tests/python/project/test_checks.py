@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import shutil
@@ -347,6 +348,21 @@ def test_a_new_file_is_linted_unless_it_is_exempt(tmp_path, check, name, text, f
     assert found.returncode == 1 and finding in found.stdout + found.stderr, found
     write(tmp_path / "scripts/lint-exempt.txt", f"{name}\n")
     subprocess.run(command, check=True)
+
+
+def test_ruff_reads_a_new_notebook_unless_it_is_exempt(tmp_path: Path) -> None:
+    check = copy_checks(tmp_path)
+    shutil.copy(ROOT / "pyproject.toml", tmp_path)
+    for name in (".venv/bin/mypy", ".venv/bin/python", "scripts/build", "scripts/install-python"):
+        write(tmp_path / name, "#!/bin/sh\n").chmod(0o755)
+    (tmp_path / ".venv/bin/ruff").symlink_to(ROOT / ".venv/bin/ruff")
+    cell = {"cell_type": "code", "metadata": {}, "outputs": [], "source": "print(missing)"}
+    notebook = {"cells": [cell], "metadata": {}, "nbformat": 4, "nbformat_minor": 4}
+    write(tmp_path / "examples/new.ipynb", json.dumps(notebook))
+    found = subprocess.run([check, "python"], capture_output=True, text=True)
+    assert found.returncode == 1 and "F821" in found.stdout, found
+    write(tmp_path / "scripts/lint-exempt.txt", "examples/new.ipynb\n")
+    subprocess.run([check, "python"], check=True)
 
 
 def test_every_planted_bug_fits_the_sources(tmp_path: Path) -> None:
