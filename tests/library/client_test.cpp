@@ -273,11 +273,12 @@ TEST(InstalledClient, RefusesMistakes) {
 
 TEST(InstalledClient, KnowsThatAWriteWhichWasNeverSentHadNoEffect) {
   Client db(given("SILENT"), {.timeout = 60s});
-  const auto begin = std::chrono::steady_clock::now();
+  // This ends before any later call that has the timeout of the client.
+  const auto earlier = db.futures().get("k");
   EXPECT_THAT(
       [&] { db.put("k", "v", {.timeout = 0.1s}); },
       Throws<paxledger::Exception>(Property(&paxledger::Exception::outcome_unknown, false)));
-  EXPECT_LT(std::chrono::steady_clock::now() - begin, 30s);
+  EXPECT_EQ(earlier.wait_for(0s), std::future_status::timeout);
 }
 
 TEST(InstalledClient, ReportsTheUnknownOutcomeOfAWriteThatGetsNoAnswer) {

@@ -13,11 +13,13 @@
 #include <cstdio>
 #include <filesystem>
 #include <fstream>
+#include <future>
 #include <iostream>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "client/transport/client.hpp"
 #include "tools/cli/terminal.hpp"
 #include "unit/client/fake_node.hpp"
 
@@ -191,17 +193,22 @@ class SilentNode {
 
 TEST(CommandLine, WaitsForSilentNodesNoLongerThanItsTimeout) {
   const SilentNode silent;
+  const SilentNode witness_node;
   for (const auto& [command, code] :
        std::vector<std::pair<std::string, int>>{{"status", 4}, {"queue", 8}}) {
-    const auto begin = std::chrono::steady_clock::now();
+    // This has the default deadline, so it ends before a command that ignores its timeout.
+    client::Options options;
+    options.endpoints = {witness_node.endpoint()};
+    const auto witness = client::Client::connect(std::move(options));
+    ASSERT_TRUE(witness.ok());
+    const auto earlier = (*witness)->get("k");
     const Answer answer = say({command, "--timeout", "200ms", "--endpoint",
                                silent.endpoint() + ",tcp://127.0.0.1:1," + silent.endpoint()});
     EXPECT_EQ(answer.code, code) << command;
     const std::string all = answer.out + answer.err;
     EXPECT_NE(all.find("does not answer"), std::string::npos) << all;
     EXPECT_NE(all.find("cannot connect"), std::string::npos) << all;
-    // Both silent ones at once, and far from the deadline of 5 s.
-    EXPECT_LT(std::chrono::steady_clock::now() - begin, std::chrono::seconds(3)) << command;
+    EXPECT_EQ(earlier.wait_for(std::chrono::seconds(0)), std::future_status::timeout) << command;
   }
 }
 

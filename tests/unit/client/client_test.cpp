@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <functional>
 #include <future>
 #include <memory>
 #include <set>
@@ -242,27 +243,49 @@ std::unique_ptr<Client> connect_with_session(const FakeNode& node) {
   return db;
 }
 
+// Runs `work` while a callback occupies the I/O thread of the process, so no client makes progress.
+void while_io_stands_still(const std::function<void()>& work) {
+  FakeNode node(FakeNode::always(ErrorCode::ok));
+  std::promise<void> has_stopped;
+  std::promise<void> has_worked;
+  const auto db = connect({node.endpoint()});
+  db->get("k", kv::Consistency::local, {}, [&, worked = has_worked.get_future().share()](auto) {
+    has_stopped.set_value();
+    EXPECT_EQ(worked.wait_for(std::chrono::seconds(30)), std::future_status::ready)
+        << "the work waits for the I/O thread";
+  });
+  has_stopped.get_future().wait();
+  work();
+  has_worked.set_value();
+}
+
 TEST(Client, ManyThatBeginToCloseTogetherWaitTogether) {
   FakeNode node(opens_sessions_only());
   std::vector<std::unique_ptr<Client>> all;
   for (int i = 0; i < 8; ++i) all.push_back(connect_with_session(node));
   const auto begin = std::chrono::steady_clock::now();
-  for (auto& each : all) each->begin_close();
-  EXPECT_LT(std::chrono::steady_clock::now() - begin, milliseconds(100)) << "it waits for nothing";
-  EXPECT_FALSE(all[0]->wait_closed(begin)) << "nobody closes the session";
+  while_io_stands_still([&] {
+    for (auto& each : all) each->begin_close();
+    EXPECT_FALSE(all[0]->wait_closed(begin));
+  });
   EXPECT_EQ(put(*all[0], "k", "v").get().code, ErrorCode::shutting_down);
-  for (auto& each : all) each->close();
-  EXPECT_LT(std::chrono::steady_clock::now() - begin, milliseconds(1000)) << "8 times 250 ms";
+  // All end before the first close(), which has nothing left to wait for.
+  for (auto& each : all) ASSERT_TRUE(each->wait_closed(begin + std::chrono::seconds(60)));
+  EXPECT_GE(std::chrono::steady_clock::now() - begin, milliseconds(250)) << "no session is closed";
+  while_io_stands_still([&] {
+    for (auto& each : all) each->close();
+  });
   EXPECT_TRUE(all[0]->wait_closed(begin));
 }
 
 TEST(Client, DoesNotWaitForASessionThatIsAbandoned) {
   FakeNode node(opens_sessions_only());
   auto db = connect_with_session(node);
-  const auto begin = std::chrono::steady_clock::now();
   db->begin_close(true);
   db->close();
-  EXPECT_LT(std::chrono::steady_clock::now() - begin, milliseconds(200));
+  // A client that waited would have asked the node to close the session before it ended.
+  for (const std::string& command : node.commands())
+    EXPECT_EQ(kv::parse_command(command)->as<kv::CloseSession>(), nullptr);
 }
 
 TEST(Client, CallbacksMayCallAgain) {

@@ -9,12 +9,14 @@
 #include <csignal>
 #include <filesystem>
 #include <fstream>
+#include <future>
 #include <memory>
 #include <optional>
 #include <string>
 #include <variant>
 #include <vector>
 
+#include "client/transport/client.hpp"
 #include "unit/client/fake_node.hpp"
 #include "unit/local_cluster/scripted_cluster.hpp"
 
@@ -107,9 +109,15 @@ TEST_F(LocalClusterTest, AnInterruptEndsEveryWaitSoon) {
   std::size_t spawned = 0;
   nodes.on_spawn([&](NodeId, pid_t) { ++spawned; });
   nodes.interrupt_when([&] { return spawned == 3; });
-  const auto begin = std::chrono::steady_clock::now();
+  // This has the default deadline, so it ends before a later request that is waited out.
+  const client::FakeNode silent(client::FakeNode::silent());
+  client::Options options;
+  options.endpoints = {silent.endpoint()};
+  const auto witness = client::Client::connect(std::move(options));
+  ASSERT_TRUE(witness.ok());
+  const auto earlier = (*witness)->get("k");
   EXPECT_EQ(nodes.up(seconds(30)).error().code, ErrorCode::shutting_down);
-  EXPECT_LT(std::chrono::steady_clock::now() - begin, seconds(5));
+  EXPECT_EQ(earlier.wait_for(seconds(0)), std::future_status::timeout);
   EXPECT_EQ(spawned, 3u);
 }
 

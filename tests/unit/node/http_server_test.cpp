@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 #include <unistd.h>
@@ -9,6 +10,7 @@
 #include <atomic>
 #include <chrono>
 #include <future>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -16,8 +18,6 @@
 
 namespace paxledger::node {
 namespace {
-
-using std::chrono::seconds;
 
 sockaddr_in loopback(std::uint16_t port) {
   sockaddr_in address{};
@@ -69,6 +69,15 @@ class Caller {
       if (count <= 0) return text;
       text.append(buffer, static_cast<std::size_t>(count));
     }
+  }
+  // The same, but sends a byte ten times a second, so that the server's timeout never comes.
+  // Returns nothing if the server keeps the connection for ten seconds.
+  [[nodiscard]] std::optional<std::string> hear_while_speaking() const {
+    for (int turn = 0; turn < 100; ++turn) {
+      pollfd closed{socket_, POLLRDHUP, 0};
+      if (::poll(&closed, 1, 100) > 0 || !say("b")) return hear();
+    }
+    return std::nullopt;
   }
 
  private:
@@ -126,13 +135,16 @@ TEST_F(HttpServerTest, AsksForItsToken) {
 
 TEST_F(HttpServerTest, NeitherWaitsForABodyNorKeepsTheConnection) {
   ASSERT_TRUE(server_.open(address_).ok());
-  const auto start = std::chrono::steady_clock::now();
-  const std::string head = " /livez HTTP/1.1\r\nContent-Length: 9999999\r\nA: b";
-  EXPECT_TRUE(request("GET" + head).ends_with("ok\n"));
-  const std::string refused = request("POST" + head);
+  const auto answer_to = [&](const std::string& method) {
+    const Caller caller(address_.port);
+    EXPECT_TRUE(caller.say(method + " /livez HTTP/1.1\r\nHost: localhost\r\n"
+                                    "Content-Length: 9999999\r\n\r\n"));
+    return caller.hear_while_speaking().value_or("the connection is kept");
+  };
+  EXPECT_TRUE(answer_to("GET").ends_with("ok\n"));
+  const std::string refused = answer_to("POST");
   EXPECT_NE(refused.find("\r\nAllow: GET, HEAD\r\n"), std::string::npos) << refused;
   EXPECT_NE(refused.find("\r\nConnection: close\r\n"), std::string::npos) << refused;
-  EXPECT_LT(std::chrono::steady_clock::now() - start, HttpServer::kTimeout);
 }
 
 TEST_F(HttpServerTest, LivezFailsWhenTheEventLoopDoesNotAnswer) {
@@ -153,29 +165,27 @@ TEST_F(HttpServerTest, RefusesAPortThatIsInUseAndNamesIt) {
 // Or else who speaks a little now and then would keep all places, as it is never silent for long.
 TEST_F(HttpServerTest, TheOldestConnectionGivesWayToTheNewest) {
   ASSERT_TRUE(server_.open(address_).ok());
-  const auto start = std::chrono::steady_clock::now();
   std::vector<Caller> slow;
   for (unsigned i = 0; i < 2 * HttpServer::kConnectionsMax; ++i) {
     slow.emplace_back(address_.port);
     EXPECT_TRUE(slow.back().say("GET /livez HTTP/1.1\r\nHost: localhost\r\nA: b"));
   }
+  EXPECT_EQ(slow.front().hear_while_speaking(), "");
   expect_answer("GET /livez", 200, "ok\n");
-  EXPECT_EQ(slow.front().hear(), "");
   EXPECT_TRUE(slow.back().say("\r\n\r\n"));
-  EXPECT_TRUE(slow.back().hear().ends_with("ok\n"));
-  EXPECT_LT(std::chrono::steady_clock::now() - start, HttpServer::kTimeout) << "not by its silence";
+  EXPECT_TRUE(slow.back().hear().ends_with("ok\n")) << "the newest outlasts the oldest";
 }
 
 TEST_F(HttpServerTest, ClosesWhoeverIsConnected) {
   ASSERT_TRUE(server_.open(address_).ok());
   const Caller silent(address_.port);
   const Caller slow(address_.port);
-  EXPECT_TRUE(slow.say("GET /livez HTTP/1.1\r\n"));
+  EXPECT_TRUE(slow.say("GET /livez HTTP/1.1\r\nA: "));
   expect_answer("GET /livez", 200, "ok\n");
-  const auto start = std::chrono::steady_clock::now();
+  auto heard = std::async(std::launch::async, [&] { return slow.hear_while_speaking(); });
   server_.close();
-  EXPECT_EQ(silent.hear() + slow.hear(), "");
-  EXPECT_LT(std::chrono::steady_clock::now() - start, seconds(1));
+  EXPECT_EQ(heard.get(), "");
+  EXPECT_EQ(silent.hear(), "");
   EXPECT_TRUE(server_.open(address_).ok()) << "the port is free again";
 }
 
