@@ -166,6 +166,11 @@ class Node(Server):
         status: Status = json.loads(body)
         return status
 
+    def loop_seconds(self) -> float:
+        """Processor time of the event loop, which other programs do not change."""
+        fields = Path(f"/proc/{self.pid}/task/{self.pid}/stat").read_text().split()
+        return (int(fields[13]) + int(fields[14])) / os.sysconf("SC_CLK_TCK")
+
     def version(self, which: str) -> int:
         """One of the `versions` of its status; programs that report none have the first."""
         return int(self.status().get("versions", {}).get(which, 1))

@@ -64,10 +64,10 @@ def test_nodes_with_full_disks_sign_a_backup_of_all_writes(
         assert contents(new) == data
 
     assert cluster.json("prune", "--before", "1", "--dry-run")["first_block"] > 1
-    began = time.monotonic()
     run = cluster.command("prune", "--before", "now", "--yes")
     assert run.returncode == OTHER and "cannot make room" in run.stderr, run.stderr
-    assert time.monotonic() - began < scaled(3)
+    # The command knows this reason at its first look. It gives any other only after a wait.
+    assert run.stderr.count("it has no snapshot") == len(cluster.nodes), run.stderr
 
     for node in cluster.nodes[1:]:
         node.pause()

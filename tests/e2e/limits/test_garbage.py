@@ -231,11 +231,14 @@ SCANS_A_PACKET = 1024
 
 
 def ask_for_much(sender: zmq.Socket[bytes], packets: int, consistency: int) -> None:
-    """Thirty bytes each, and each asks for a hundred times a thousand."""
+    """Thirty bytes each, and each asks for a hundred times a thousand.
+
+    Their deadline is longer than that of other calls, so a call that waits for them fails.
+    """
     for packet in range(packets):
         first = packet * SCANS_A_PACKET
         scans = range(first, first + SCANS_A_PACKET)
-        sender.send(pack([[SCAN, n, 4000, consistency, b"much/", b"", 4096, 0] for n in scans]))
+        sender.send(pack([[SCAN, n, 60_000, consistency, b"much/", b"", 4096, 0] for n in scans]))
 
 
 @pytest.mark.parametrize("consistency", [LOCAL, LINEARIZABLE], ids=["local", "linearizable"])
@@ -248,18 +251,18 @@ def test_who_asks_for_gigabytes_and_never_reads_costs_others_nothing(
         assert client.put(b"much/%d" % number, bytes(4000)).ok
     ballot = node.status()["ballot"]
     before = resident_bytes(node)
-    most, slowest = before, 0.0
+    most, most_work = before, 0.0
     with dealer(node.client_port, unread_max=1) as silent:
         silent.setsockopt(zmq.LINGER, 0)
         ask_for_much(silent, 6, consistency)
         for _ in range(40):
-            asked = time.monotonic()
+            worked = node.loop_seconds()
             assert client.get(b"much/7").ok
-            slowest = max(slowest, time.monotonic() - asked)
+            most_work = max(most_work, node.loop_seconds() - worked)
             most = max(most, resident_bytes(node))
             time.sleep(0.05)
     assert most - before < 200 << 20, f"{(most - before) >> 20} MiB for a client that never reads"
-    assert slowest < scaled(1), f"another client's get took {slowest:.1f} s"
+    assert most_work < scaled(1), f"the node computed {most_work:.1f} s before another's get"
     assert (cluster.leader(), node.status()["ballot"]) == (node, ballot), "it still leads"
     wait_until("it is refused", lambda: node.metric("replies_total", outcome="overloaded") > 0)
 

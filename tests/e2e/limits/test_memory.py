@@ -1,8 +1,6 @@
 """Data that outgrows the memory, and keys that make the tree deep."""
 
 import contextlib
-import os
-from pathlib import Path
 
 import pytest
 
@@ -99,20 +97,14 @@ def test_data_above_the_limit_opens_and_shrinks(make_cluster, make_front):
     front.wait_healthy()
 
 
-def loop_seconds(node):
-    """Processor time of the event loop, which other programs do not change."""
-    fields = Path(f"/proc/{node.pid}/task/{node.pid}/stat").read_text().split()
-    return (int(fields[13]) + int(fields[14])) / os.sysconf("SC_CLK_TCK")
-
-
 def work_during_one_put(node, connection, other, kind, *fields):
     """Sends 300 reads in one packet, and returns the most that the loop worked during a put."""
     connection.post(*([kind, connection.new_id(), 60_000, *fields] for _ in range(300)))
     replies, longest = [], 0.0
     while len(replies) < 300:
-        before = loop_seconds(node)
+        before = node.loop_seconds()
         assert other.put(b"other", b"").ok
-        longest = max(longest, loop_seconds(node) - before)
+        longest = max(longest, node.loop_seconds() - before)
         while packet := connection.receive(0):
             replies += [reply.code for reply in packet]
     assert OK in replies
@@ -136,9 +128,9 @@ def test_a_packet_of_deep_reads_does_not_hold_up_other_clients(make_cluster):
             (SCAN, LINEARIZABLE, deepest, b"", 1, 0),
             (PROVE, deepest, deepest + b"\0", 0, 0),
         ]:
-            before = loop_seconds(node)
+            before = node.loop_seconds()
             longest = work_during_one_put(node, connection, other, *read)
             # Without a sanitizer, 0.15 s are a fifteenth of the proofs. ThreadSanitizer makes
             # them 18 times slower, which is more than waits are scaled.
-            share = (loop_seconds(node) - before) / 15 if TIME_SCALE > 1 else 0
+            share = (node.loop_seconds() - before) / 15 if TIME_SCALE > 1 else 0
             assert longest < max(scaled(0.15), share), read[0]

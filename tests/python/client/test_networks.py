@@ -13,6 +13,9 @@ from machines import Machines
 from namespaces import SYSTEM_PATH
 from waiting import scaled
 
+# Time is counted in tries of this length. If the machine stands still, that costs only one.
+TRY_S = 0.25
+
 PRELUDE = f"""
 import asyncio, json, subprocess, time
 import paxledger
@@ -22,15 +25,17 @@ NODES = {{1: "127.0.0.1:7101", 2: "[::1]:7102", 3: "localhost:7103"}}
 def shell(command):
     subprocess.run(command, shell=True, check=True, env={{"PATH": {SYSTEM_PATH!r}}})
 
-def seconds_until(call):
-    begin = time.monotonic()
-    while time.monotonic() - begin < 20:
+TRY_S = {TRY_S}
+
+def failures_until(call):
+    for failures in range(80):
+        next_try = time.monotonic() + TRY_S
         try:
             call()
             break
         except (paxledger.Error, OSError):
-            time.sleep(0.02)
-    return time.monotonic() - begin
+            time.sleep(max(0, next_try - time.monotonic()))
+    return failures
 """
 
 
@@ -62,15 +67,15 @@ db.put("k", "before")
 
 def read_at_every_node():
     for node in 1, 2, 3:
-        db.get("k", consistency="local", node=node, timeout=0.3)
+        db.get("k", consistency="local", node=node, timeout=TRY_S)
 
 read_at_every_node()
 shell("tc qdisc add dev lo ingress; tc filter add dev lo ingress bpf da bytecode '1,6 0 0 2'")
 db.futures.put("k", "lost")  # one connection has data under way, the others are idle
 time.sleep(SECONDS)
 shell("tc qdisc del dev lo ingress")
-read = seconds_until(read_at_every_node)
-print(json.dumps([read, read + seconds_until(lambda: db.put("k", "after", timeout=0.5))]))
+read = failures_until(read_at_every_node)
+print(json.dumps([read, read + failures_until(lambda: db.put("k", "after", timeout=TRY_S))]))
 """
 
 
@@ -78,8 +83,8 @@ print(json.dumps([read, read + seconds_until(lambda: db.put("k", "after", timeou
 @pytest.mark.parametrize("seconds", [1.5, 7, pytest.param(30, marks=pytest.mark.long)])
 def test_connections_work_again_within_two_seconds_after_an_outage(machine, seconds):
     read, written = run(machine, OUTAGE.replace("SECONDS", str(seconds)))
-    assert read < scaled(2)
-    assert written < scaled(3), "the connections of the nodes, and an election"
+    assert read < scaled(2) / TRY_S
+    assert written < scaled(3) / TRY_S, "the connections of the nodes, and an election"
 
 
 @pytest.mark.quick

@@ -1,7 +1,6 @@
 """Transactions, watches and topics keep their `timeout` when no node answers."""
 
 import asyncio
-import time
 
 import pytest
 from coordination_fixtures import SOON, connect, with_async
@@ -9,16 +8,17 @@ from coordination_fixtures import SOON, connect, with_async
 import paxledger
 from paxledger import op
 
-BRIEF = 0.1  # the clients' own timeout is SOON
+BRIEF = 0.1
 
 
 @pytest.mark.quick
 def test_calls_end_long_before_the_timeout_of_their_client(make_cluster):
     cluster = make_cluster(1).start()
-    with connect(cluster) as db, db.watch("k") as watch, db.topic("t").subscribe() as alone:
+    patient = paxledger.Client(cluster.config, timeout=5 * SOON)
+    with patient as db, db.watch("k") as watch, db.topic("t").subscribe() as alone:
         db.put("other", "")
         cluster.node(1).pause()
-        began = time.monotonic()
+        earlier = db.futures.get("other")  # It ends before any call with the client's timeout.
         for call in (
             lambda: db.commit(then=[op.put("k", "v")], timeout=BRIEF),
             lambda: db.delete_prefix("k", timeout=BRIEF),
@@ -40,8 +40,9 @@ def test_calls_end_long_before_the_timeout_of_their_client(make_cluster):
             with pytest.raises((paxledger.Timeout, paxledger.NoQuorum)):
                 call()
         assert (watch.next(BRIEF), watch.next_batch(BRIEF), alone.next(BRIEF)) == (None, [], None)
-        assert time.monotonic() - began < SOON
+        assert not earlier.done()
         cluster.node(1).resume()
+        assert earlier.result(SOON) == b""
 
 
 def test_a_start_outlasts_the_timeout_of_the_read_that_began_it(make_cluster):

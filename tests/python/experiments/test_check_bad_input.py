@@ -8,7 +8,6 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -138,11 +137,11 @@ def test_a_program_that_hangs_and_prints_without_end_is_shown_where_it_is() -> N
 @pytest.mark.long
 def test_a_program_that_hangs_with_the_interpreter_lock_is_killed() -> None:
     def spin(db: paxledger.Client) -> None:
-        sum(range(1 << 62))
+        sum(range(1 << 62))  # This takes centuries, so only a kill lets the check return.
 
-    begun = time.monotonic()
     report = check(spin, duration=0.1, patience=1, faults="kill_client")
-    assert "spin-1 hung" in report.reason and time.monotonic() - begun < scaled(60)
+    assert "spin-1 hung" in report.reason
+    assert report.verdict == "inconclusive"
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL], ids=["ctrl-c", "killed"])

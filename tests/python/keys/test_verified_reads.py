@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import fcntl
 import shutil
-import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -104,12 +103,10 @@ def test_a_locked_trust_file_delays_only_verified_calls(serving: Cluster, tmp_pa
             waiting = [db.futures.get("k", verify=True)]
             with pytest.raises(paxledger.Timeout, match="holds the lock"):
                 db.get("k", verify=True, timeout=scaled(0.5))
-            begin = time.monotonic()
             waiting.append(db.futures.put("other", "v", receipt=tmp_path / "receipt"))
             assert db.checkpoint
             assert db.get("k") == b"v"
-            assert time.monotonic() - begin < timeout / 4
-            assert not any(each.done() for each in waiting)
+            assert not any(each.done() for each in waiting), "the plain calls have overtaken them"
         assert all(each.result() for each in waiting)
 
 
