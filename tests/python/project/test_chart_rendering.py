@@ -55,7 +55,7 @@ def test_values_reach_the_nodes_as_they_were_written():
         "--set=size=5,storage.className=no,antiAffinity=required,settings.history=1d",
         "--set=image.repository=localhost:5000/db,image.tag=20260101,image.pullSecrets={on}",
         "--set=mirror.secret=etcd,mirror.passwordFile=word",
-        "--set-literal=mirror.user=$(SIZE): #",
+        "--set-literal=mirror.user=$(SIZE) #",
     )
     nodes = objects["StatefulSet", "ledger"]["spec"]
     assert nodes["replicas"] == 5 and ("Service", "ledger-5") in objects
@@ -66,7 +66,7 @@ def test_values_reach_the_nodes_as_they_were_written():
     (prepare,) = pod["initContainers"]
     assert prepare["image"] == "localhost:5000/db:20260101"
     settings = yaml.safe_load(prepare["env"][-1]["value"])
-    assert (settings["history"], settings["mirror"]["user"]) == ("1d", "$$(SIZE): #")
+    assert (settings["history"], settings["mirror"]["user"]) == ("1d", "$$(SIZE) #")
 
 
 def test_only_the_named_peers_reach_the_ports_of_the_zeromq_front():

@@ -1,5 +1,9 @@
 {{- if .Values.backups.enabled }}
 {{- $name := print .Release.Name "-backup" }}
+{{- $_ := include "paxledger.amount" (list "backups.newAfter" .Values.backups.newAfter) }}
+{{- if gt (int .Values.backups.keep) 100000 }}
+  {{- fail "backups.keep can be at most 100000" }}
+{{- end }}
 apiVersion: batch/v1
 kind: CronJob
 metadata: {name: {{ $name }}}

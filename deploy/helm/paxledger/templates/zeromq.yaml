@@ -7,26 +7,16 @@
 {{- if .Values.mirror.from }}
   {{- fail "a mirror takes no messages, so remove zeromq.entries or mirror.from" }}
 {{- end }}
+{{- include "paxledger.checkEntryAddresses" $zeromq.entries }}
 {{- $entries := list }}
 {{- $ports := list }}
 {{- range $zeromq.entries }}
   {{- if not (hasPrefix $zeromq.prefix (print .topic "#")) }}
     {{- fail (printf "the topic %q of zeromq.entries does not begin with zeromq.prefix" .topic) }}
   {{- end }}
-  {{- if and .group (or .subscriber .since) }}
-    {{- fail (printf "an entry of the topic %q has group, so it can have neither subscriber nor since" .topic) }}
-  {{- end }}
-  {{- if and .resend (not (or .group .subscriber)) }}
-    {{- fail (printf "an entry of the topic %q has resend, so it needs subscriber or group" .topic) }}
-  {{- end }}
-  {{- if and .group (gt (int .resend) 10000) }}
-    {{- fail (printf "an entry of the topic %q has group, so its resend can be at most 10000" .topic) }}
-  {{- end }}
+  {{- include "paxledger.checkEntry" . }}
   {{- $entry := set (omit . "port") "insecure" true }}
   {{- if .port }}
-    {{- if or (has (int .port) $ports) (eq (int .port) 7190) }}
-      {{- fail (printf "the port %d of zeromq.entries is taken" (int .port)) }}
-    {{- end }}
     {{- $ports = append $ports (int .port) }}
     {{- $_ := set $entry "bind" (printf "tcp://0.0.0.0:%d" (int .port)) }}
   {{- end }}
