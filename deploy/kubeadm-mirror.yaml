@@ -37,7 +37,15 @@ spec:
       volumeMounts: *mounts
     - name: mirror
       image: *image
-      command: [paxledger, mirror, run]
+      # After a promotion, `mirror run` ends at once. The shell stays, or Kubernetes would restart it for ever.
+      command: [sh, -euc]
+      args:
+        - |
+          trap 'kill $! && wait $! || true; exit 0' TERM
+          while true; do
+            paxledger mirror run & wait $!
+            sleep 60 & wait $!
+          done
       resources: {requests: {cpu: 50m, memory: 64Mi}, limits: {memory: 256Mi}}
       securityContext: *confined
       volumeMounts: *mounts

@@ -18,7 +18,7 @@ spec:
   replicas: 0
   selector: {matchLabels: {app: paxledger-backup-files}}
   template:
-    metadata: {labels: {app: paxledger-backup-files}}
+    metadata: {"labels":{"app":"paxledger-backup-files"}}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -57,7 +57,7 @@ spec:
             onExitCodes: {containerName: backup, operator: In, values: [2, 6, 7, 8]}
       activeDeadlineSeconds: 43200
       template:
-        metadata: {labels: {app: paxledger-backup}}
+        metadata: {"labels":{"app":"paxledger-backup"}}
         spec:
           restartPolicy: Never
           automountServiceAccountToken: false

@@ -21,7 +21,7 @@ spec:
   replicas: 2
   selector: {matchLabels: {app: paxledger-etcd}}
   template:
-    metadata: {labels: {app: paxledger-etcd}}
+    metadata: {"labels":{"app":"paxledger-etcd"}}
     spec:
       topologySpreadConstraints:
         - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {app: paxledger-etcd}}}

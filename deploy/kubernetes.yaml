@@ -292,9 +292,7 @@ spec:
   podManagementPolicy: Parallel  # A node is ready once a majority runs.
   selector: {matchLabels: {app: "paxledger"}}
   template:
-    metadata:
-      labels: {app: "paxledger"}
-      annotations: {kubectl.kubernetes.io/default-container: paxledger}
+    metadata: {"annotations":{"kubectl.kubernetes.io/default-container":"paxledger"},"labels":{"app":"paxledger"}}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false

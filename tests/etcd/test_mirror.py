@@ -232,7 +232,7 @@ def test_the_commands_of_the_static_pod_and_of_the_unit_run_a_mirror(etcd, mirro
     for _ in range(2):
         run(*pod["initContainers"][0]["command"])
     mirror.use_own_ports()
-    node, follower = (each["command"] for each in pod["containers"])
+    node, follower = (each["command"] + each.get("args", []) for each in pod["containers"])
     mirror.follower.launch(follower)
     mirror.node.launch(node)
     mirror.wait_for(etcd.put(b"k", b"in the pod"))

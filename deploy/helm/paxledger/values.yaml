@@ -1,4 +1,7 @@
-# docs/guide/kubernetes.md shows how to use these values, and values.schema.json checks them.
+# docs/guide/kubernetes.md shows how to use these values, and `helm template` checks them.
+
+# For a parent chart whose dependency has `condition: paxledger.enabled`.
+enabled: true
 
 image:
   repository: paxledger
@@ -35,6 +38,12 @@ topologyKey: kubernetes.io/hostname
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
+podLabels: {}
+podAnnotations: {}
+
+# The id of the user and the group of all pods. With `assigned`, the platform chooses it, as OpenShift demands.
+# The files on the volumes belong to this user, so it cannot change later.
+runAs: 900
 
 # Settings of cluster.yaml, such as `history: 30d` (docs/reference/configuration.md).
 settings: {}

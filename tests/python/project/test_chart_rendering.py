@@ -2,38 +2,18 @@
 
 import json
 import os
+import shutil
 import subprocess
 
 import pytest
 import yaml
 
+from chart import CHART, render, template
 from cluster import BIN_DIR, COMMAND, ROOT
 from zeromq_probe import fetch, publish
 
-CHART = ROOT / "deploy/helm/paxledger"
-ALL_PARTS = (
-    "fronts.enabled=true,backups.enabled=true,monitoring.enabled=true,users.app.role=read,"
-    "mirror.from={http://etcd:2379}"
-)
 ENTRY = "zeromq.entries[0].topic=scans,zeromq.entries[0].port=5577"
 ZEROMQ = f"{ENTRY},settings.history=7d"
-
-
-@pytest.fixture(scope="module", autouse=True)
-def _helm():
-    subprocess.run([ROOT / "scripts/install-kubernetes", "helm"], check=True)
-
-
-def template(*options, name="ledger"):
-    command = [ROOT / "build/etcd/kubernetes/bin/helm", "template", name, CHART, *options]
-    return subprocess.run(command, capture_output=True, text=True, check=False)
-
-
-def render(*options, parts=ALL_PARTS):
-    done = template("--set", parts, *options)
-    assert done.returncode == 0, done.stderr
-    objects = yaml.load_all(done.stdout, yaml.CSafeLoader)
-    return {(each["kind"], each["metadata"]["name"]): each for each in objects}
 
 
 def test_an_upgrade_renders_the_same_and_no_secret():
@@ -67,6 +47,63 @@ def test_values_reach_the_nodes_as_they_were_written():
     assert prepare["image"] == "localhost:5000/db:20260101"
     settings = yaml.safe_load(prepare["env"][-1]["value"])
     assert (settings["history"], settings["mirror"]["user"]) == ("1d", "$$(SIZE) #")
+
+
+def pods(*options):
+    """Return the templates of all seven kinds of pods, by the names of their objects."""
+    parts = f"fronts.enabled=true,backups.enabled=true,{ZEROMQ}"
+    objects = render(*options, parts=parts)
+    specs = {name: each["spec"] for (_, name), each in objects.items() if has_pods(each)}
+    assert len(specs) == 7
+    return {
+        name: spec.get("jobTemplate", {"spec": spec})["spec"]["template"]
+        for name, spec in specs.items()
+    }
+
+
+def has_pods(described):
+    return described["kind"] in ("StatefulSet", "Deployment", "CronJob", "Job")
+
+
+def test_each_pod_gets_the_labels_and_annotations_as_they_were_written(tmp_path):
+    labels = {"team": "no", "example.org/tier": "010", "empty": ""}
+    texts = ["false", "", "{{ .Values }}", "$(A) $$", "a: b\n---\n# c\n", "<no value>", "é\"'\\🙂"]
+    annotations = {f"example.org/{number}": text for number, text in enumerate(texts)}
+    values = tmp_path / "values.yaml"
+    values.write_text(yaml.safe_dump({"podLabels": labels, "podAnnotations": annotations}))
+    plain, marked = pods(), pods("--values", values)
+    for before, after in zip(plain.values(), marked.values(), strict=True):
+        own = before["metadata"]
+        assert after["metadata"]["labels"] == own["labels"] | labels
+        assert after["metadata"]["annotations"] == own.get("annotations", {}) | annotations
+    (job,) = marked.keys() - plain.keys()  # Kubernetes refuses a change of a Job.
+    assert job.startswith("ledger-backup-bind-")
+
+
+@pytest.mark.parametrize(
+    ("run_as", "ids"), [("900", [900] * 3), ("1000680000", [1000680000] * 3), ("assigned", [])]
+)
+def test_the_ids_of_all_pods_can_be_chosen_or_left_to_the_platform(run_as, ids, tmp_path):
+    values = tmp_path / "values.yaml"
+    values.write_text(f"runAs: {run_as}")
+    for pod in pods("--values", values).values():
+        context = pod["spec"]["securityContext"]
+        fields = [name for name in ("runAsUser", "runAsGroup", "fsGroup") if name in context]
+        assert [context[name] for name in fields] == ids and context["runAsNonRoot"]
+
+
+def test_values_that_an_earlier_release_lacks_keep_their_defaults():
+    """`helm upgrade --reuse-values` takes no defaults from the new chart."""
+    assert pods("--set=enabled=null,runAs=null,podLabels=null,podAnnotations=null") == pods()
+
+
+def test_a_parent_chart_turns_it_on_and_off(tmp_path):
+    shutil.copytree(CHART, tmp_path / "charts/paxledger")
+    dependency = {"name": "paxledger", "version": "*", "condition": "paxledger.enabled"}
+    parent = {"apiVersion": "v2", "name": "shop", "version": "1.0.0", "dependencies": [dependency]}
+    (tmp_path / "Chart.yaml").write_text(yaml.safe_dump(parent))
+    assert ("StatefulSet", "ledger") in render(parts="paxledger.enabled=true", chart=tmp_path)
+    assert render(parts="paxledger.enabled=false", chart=tmp_path) == {}
 
 
 def test_only_the_named_peers_reach_the_ports_of_the_zeromq_front():
@@ -143,6 +180,13 @@ def test_the_container_of_the_zeromq_front_serves(make_cluster, tmp_path):
         (f"{ZEROMQ},users.zeromq.role=read", "the user of the ZeroMQ front"),
         (f"{ZEROMQ},mirror.from={{http://etcd:2379}}", "a mirror takes no messages"),
         ("mirror.from={https://etcd},mirror.cacert=ca.crt", "mirror.secret"),
+        ("settings.mirror.since=recent", "mirror.from"),
+        ("backups.enabled=true,backups.newAfter=1d1w", "backups.newAfter"),
+        ("backups.enabled=true,backups.keep=100001", "backups.keep"),
+        ("podLabels.app=mine", "podLabels"),
+        ("podAnnotations.inject=false", "/podAnnotations/inject"),
+        ("runAs=0", "/runAs"),
+        ("enabled=false", "parent chart"),
     ],
 )
 def test_a_wrong_value_is_refused_by_its_name(value, named):

@@ -1,12 +1,31 @@
+{{/*
+The metadata of a pod, in one line. It takes `root`, and may take the label `app` and the chart's own `annotations`.
+A release that is upgraded with --reuse-values may lack podLabels and podAnnotations, and also runAs below.
+*/}}
+{{- define "paxledger.podMetadata" -}}
+{{- $labels := default dict .root.Values.podLabels | deepCopy }}
+{{- if hasKey $labels "app" }}
+  {{- fail "podLabels must not have the label app, by which the chart finds its pods" }}
+{{- end }}
+{{- $metadata := dict "labels" (merge $labels (pick . "app")) }}
+{{- with merge (default dict .root.Values.podAnnotations | deepCopy) (default dict .annotations) }}
+  {{- $_ := set $metadata "annotations" . }}
+{{- end }}
+{{- toJson $metadata }}
+{{- end }}
+
 {{/* The fields that all pods have. */}}
 {{- define "paxledger.pod" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
 securityContext:
   runAsNonRoot: true
-  runAsUser: 900
-  runAsGroup: 900
-  fsGroup: 900
+  {{- $id := default 900 .Values.runAs }}
+  {{- if not (kindIs "string" $id) }}
+  runAsUser: {{ int $id }}
+  runAsGroup: {{ int $id }}
+  fsGroup: {{ int $id }}
+  {{- end }}
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
 {{- with .Values.image.pullSecrets }}

@@ -11,12 +11,14 @@ volumes: [{name: backups, persistentVolumeClaim: {claimName: {{ .Release.Name }}
 {{- end }}
 {{- if .Values.backups.enabled }}
 {{- $pod := include "paxledger.backupBinding" . }}
+{{- $metadata := include "paxledger.podMetadata" (dict "root" .) }}
 # Many storage classes bind a claim only for its first pod, so `helm --wait` would wait until the first backup.
 # A Job cannot be changed, so its name follows from its content.
 apiVersion: batch/v1
 kind: Job
-metadata: {name: {{ .Release.Name }}-backup-bind-{{ sha256sum $pod | trunc 8 }}}
+metadata: {name: {{ .Release.Name }}-backup-bind-{{ print $metadata $pod | sha256sum | trunc 8 }}}
 spec:
   template:
+    metadata: {{ $metadata }}
     spec: {{- nindent 6 $pod }}
 {{- end }}

@@ -20,7 +20,7 @@ spec:
             onExitCodes: {containerName: backup, operator: In, values: [2, 6, 7, 8]}
       activeDeadlineSeconds: 43200
       template:
-        metadata: {labels: {app: {{ $name }}}}
+        metadata: {{ include "paxledger.podMetadata" (dict "root" . "app" $name) }}
         spec:
           restartPolicy: Never
           {{- include "paxledger.pod" . | nindent 10 }}
@@ -68,10 +68,13 @@ apiVersion: apps/v1
 kind: Deployment
 metadata: {name: {{ $name }}-files}
 spec:
+  {{- /* While it is scaled up, the field belongs to kubectl, and Helm 4 would refuse an upgrade that sets it. */}}
+  {{- if not (lookup "apps/v1" "Deployment" .Release.Namespace (print $name "-files") | dig "spec" "replicas" 0) }}
   replicas: 0
+  {{- end }}
   selector: {matchLabels: {app: {{ $name }}-files}}
   template:
-    metadata: {labels: {app: {{ $name }}-files}}
+    metadata: {{ include "paxledger.podMetadata" (dict "root" . "app" (print $name "-files")) }}
     spec:
       {{- include "paxledger.pod" . | nindent 6 }}
       terminationGracePeriodSeconds: 1

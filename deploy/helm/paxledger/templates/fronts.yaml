@@ -7,7 +7,7 @@ spec:
   replicas: {{ .Values.fronts.replicas }}
   selector: {matchLabels: {app: {{ $name }}}}
   template:
-    metadata: {labels: {app: {{ $name }}}}
+    metadata: {{ include "paxledger.podMetadata" (dict "root" . "app" $name) }}
     spec:
       topologySpreadConstraints:
         - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {app: {{ $name }}}}}

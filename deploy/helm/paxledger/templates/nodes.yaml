@@ -3,6 +3,9 @@
 {{- if not (regexMatch "^[a-z][-a-z0-9]{0,39}$" $name) }}
   {{- fail (printf "invalid release name %q: use up to 40 lowercase letters, digits and '-', and begin with a letter" $name) }}
 {{- end }}
+{{- if and (hasKey .Values "enabled") (not .Values.enabled) }}
+  {{- fail "enabled is false, which has an effect only in a parent chart with `condition: paxledger.enabled`" }}
+{{- end }}
 {{- define "paxledger.nodeMounts" -}}
 - {name: data, mountPath: /var/lib/paxledger}
 - {name: temporary, mountPath: /var/tmp}
@@ -20,9 +23,8 @@ spec:
   podManagementPolicy: Parallel  # A node is ready once a majority runs.
   selector: {matchLabels: {app: {{ quote $name }}}}
   template:
-    metadata:
-      labels: {app: {{ quote $name }}}
-      annotations: {kubectl.kubernetes.io/default-container: paxledger}
+    {{- $annotations := dict "kubectl.kubernetes.io/default-container" "paxledger" }}
+    metadata: {{ include "paxledger.podMetadata" (dict "root" . "app" $name "annotations" $annotations) }}
     spec:
       {{- include "paxledger.pod" . | nindent 6 }}
       serviceAccountName: {{ $name }}-nodes
@@ -79,8 +81,16 @@ spec:
         # One of these follows etcd, and the others take over if it fails.
         - name: mirror
           {{- include "paxledger.container" . | nindent 10 }}
-          command: [paxledger, mirror, run]
-          startupProbe:  # The pod is ready once the cluster has a first copy of etcd.
+          # After a promotion, `mirror run` ends at once. The shell stays, or Kubernetes would restart it for ever.
+          command: [sh, -euc]
+          args:
+            - |
+              trap 'kill $! && wait $! || true; exit 0' TERM
+              while true; do
+                paxledger mirror run & wait $!
+                sleep 60 & wait $!
+              done
+          startupProbe:  # The pod is ready once the cluster has a first copy of etcd. A promoted one has only its revision.
             exec:
               command:
                 - sh
@@ -88,7 +98,7 @@ spec:
                 - >-
                   sed 's/^/Authorization: Bearer /' data/http.token |
                   curl --silent --noproxy '*' --header @- http://127.0.0.1:7301/status |
-                  grep -q '"first_revision": *[0-9]' ||
+                  jq 'if .mirror then .mirror.first_revision != null else .revision > 0 end' | grep -q true ||
                   { echo "waiting for the first copy of etcd; see the log of this container"; exit 1; }
             periodSeconds: 10
             timeoutSeconds: 10

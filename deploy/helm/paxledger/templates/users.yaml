@@ -40,7 +40,7 @@ spec:
   strategy: {type: Recreate}
   selector: {matchLabels: {app: {{ $name }}}}
   template:
-    metadata: {labels: {app: {{ $name }}}}
+    metadata: {{ include "paxledger.podMetadata" (dict "root" . "app" $name) }}
     spec:
       {{- include "paxledger.pod" . | nindent 6 }}
       serviceAccountName: {{ $name }}

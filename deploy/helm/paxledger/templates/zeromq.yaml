@@ -31,7 +31,7 @@ spec:
   strategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}
   selector: {matchLabels: {app: {{ $name }}}}
   template:
-    metadata: {labels: {app: {{ $name }}}}
+    metadata: {{ include "paxledger.podMetadata" (dict "root" . "app" $name) }}
     spec:
       {{- include "paxledger.pod" . | nindent 6 }}
       containers:
