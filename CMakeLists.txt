@@ -47,6 +47,7 @@ endif()
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
 include(GNUInstallDirs)
 include(Dependencies)
+include(Jobs)
 include(Optimisation)
 include(PaxledgerModule)
 

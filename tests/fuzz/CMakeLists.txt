@@ -9,6 +9,7 @@ set(CMAKE_UNITY_BUILD ON)
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 get_filename_component(root ../.. ABSOLUTE)
 include(${root}/cmake/Dependencies.cmake)
+include(${root}/cmake/Jobs.cmake)
 
 include_directories(${root}/cpp ${root}/tests)
 add_compile_definitions(_GLIBCXX_ASSERTIONS)
