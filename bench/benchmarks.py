@@ -590,7 +590,10 @@ BUILD = Benchmark(
     "build",
     "the time to build HEAD, beside that of an earlier COMMIT",
     (Part("times", "build_time.build_times", "`make up`, the tests, and `pip install`"),),
-    (),
+    (
+        Option("--wall", bool, False, "only the elapsed time of the build of `make up`"),
+        Option("--rounds", positive, 1, "builds of each commit for --wall"),
+    ),
     needs="",
     operands=Option("commits", str, [], "the earlier commit, and a later one instead of HEAD"),
     in_all=None,
