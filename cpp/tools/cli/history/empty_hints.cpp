@@ -88,7 +88,7 @@ void hint_at_short_lived_keys(client::Client& client, const client::UndoQuery& q
     if (!is_last || change.value || change.expired) continue;
     if (query.user && change.user != *query.user) continue;
     kv::Difference deletion{.last = change};
-    deletion.before.emplace();
+    deletion.before = kv::Difference::Before{};
     if (filter->selects(deletion)) first = &change;
   }
   if (first == nullptr) return;
