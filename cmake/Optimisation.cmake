@@ -13,6 +13,8 @@ function(paxledger_add_level_flags target level)
   if(level STREQUAL quick)
     # At this level GCC sees uninitialized values where there are none.
     target_compile_options(${target} PRIVATE -Og $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+    # Inlining a small function takes less time than generating it.
+    target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=early-inlining-insns=14>)
   endif()
 endfunction()
 

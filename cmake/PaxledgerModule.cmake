@@ -23,6 +23,7 @@ function(paxledger_library name)
 endfunction()
 
 # paxledger_split(TARGET UNIT…) compiles the subfolders of each UNIT, such as "keys+proofs", together.
+# "." stands for the folder itself.
 function(paxledger_split target)
   set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
   foreach(unit IN LISTS ARGN)

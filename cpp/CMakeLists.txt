@@ -12,16 +12,29 @@ endif()
 target_compile_options(paxledger_options INTERFACE -Wno-missing-field-initializers)
 # Where files are compiled together, the private names of one file are seen by the next.
 if(CMAKE_UNITY_BUILD)
-  target_compile_options(paxledger_options INTERFACE -Wno-subobject-linkage -Wno-shadow)
+  target_compile_options(paxledger_options INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage> -Wno-shadow)
 endif()
 # GCC 12 sees overlapping copies in std::string where there are none (GCC bug 105651).
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
   target_compile_options(paxledger_options INTERFACE -Wno-restrict)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # GCC need not collect its own garbage before it has a gigabyte of it. Reordering instructions and merging equal
-  # functions take time to build, and gain no speed.
-  target_compile_options(paxledger_options INTERFACE --param=ggc-min-heapsize=524288 -fno-schedule-insns2 -fno-ipa-icf)
+  # GCC need not collect its own garbage before it has a gigabyte of it.
+  target_compile_options(paxledger_options INTERFACE --param=ggc-min-heapsize=524288)
+  # These passes take time to build, and gain this code no speed (docs/decisions/0133).
+  target_compile_options(paxledger_options INTERFACE
+    -fno-schedule-insns2 -fno-thread-jumps -fno-crossjumping -fno-tree-tail-merge -fno-optimize-strlen
+    -fno-gcse -fno-tree-pre -fno-code-hoisting -fno-cse-follow-jumps -fno-rerun-cse-after-loop
+    -fno-ipa-icf -fno-ipa-modref -fno-ipa-vrp -fno-ipa-bit-cp)
+  # No function is replaced when a program is loaded, so GCC may inline it in spite of -fPIC.
+  target_compile_options(paxledger_options INTERFACE -fno-semantic-interposition)
+  # The tests are not optimised, and would otherwise get a function for each std::move and std::forward.
+  target_compile_options(paxledger_options INTERFACE -ffold-simple-inlines)
+elseif(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  # Clang counts changes of sign as conversions, and reports a deprecated call inside std::stable_sort of libstdc++ 12.
+  target_compile_options(paxledger_options INTERFACE -Wno-sign-conversion -Wno-deprecated-declarations)
+  # Without this, Clang refuses a precompiled header that comes from ccache.
+  target_compile_options(paxledger_options INTERFACE "SHELL:-Xclang -fno-pch-timestamp")
 endif()
 # Bounds of spans, vectors and optionals are checked in release builds as well: assertions stay on.
 target_compile_definitions(paxledger_options INTERFACE _GLIBCXX_ASSERTIONS)
@@ -46,7 +59,15 @@ target_compile_options(paxledger_options INTERFACE ${last_flags})
 # A program that a module declares with add_executable lands beside the others.
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PAXLEDGER_BIN_DIR})
 
-# From low to high.
+# Ninja 1.11 starts units in the order of their folders. The large ones come first, so that no core idles at the end.
+set(large_modules
+    servers/node tools/cli servers/etcd sim core/engine core/kv client tools/local_cluster tools/console tools/kube
+    tools/backup tools/zeromq disk/upkeep disk/storage disk/history)
+foreach(module IN LISTS large_modules)
+  add_subdirectory(${module})
+endforeach()
+
+# All modules, from low to high.
 foreach(module
         base base/json base/watchdog base/logging
         core/ledger core/paxos core/kv core/recipes core/engine core/trace core/kubernetes
@@ -58,5 +79,7 @@ foreach(module
         tools/importer tools/value_diff tools/kube tools/mirror tools/undo
         tools/local_cluster tools/console tools/backup tools/admin tools/verify tools/tracer
         tools/zeromq tools/cli)
-  add_subdirectory(${module})
+  if(NOT module IN_LIST large_modules)
+    add_subdirectory(${module})
+  endif()
 endforeach()

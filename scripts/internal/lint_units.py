@@ -22,7 +22,7 @@ Entry = dict[str, str]
 
 # Clang cannot read the precompiled headers of GCC, and does not know its parameters.
 GCC_ONLY = re.compile(
-    r" -Winvalid-pch| -include \S*cmake_pch\S*| --param=\S+| -fno-schedule-insns2| -fno-ipa-icf"
+    r" -Winvalid-pch| -include \S*cmake_pch\S*| --param=\S+| -fno-\S+| -ffold-simple-inlines"
 )
 
 
