@@ -71,7 +71,7 @@ class OldWorld(World):
         rows = zip(columns["kind"], columns["outcome"], columns["end"], strict=True)
         writes = [(outcome, end) for kind, outcome, end in rows if kind in records.WRITES]
         gap, _ = longest_between(
-            [end for outcome, end in writes if outcome == "ok"], self._duration
+            [end for outcome, end in writes if outcome == "ok"], self._journal.duration
         )
         return {"longest_gap": gap if writes else math.nan}
 

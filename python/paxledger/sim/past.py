@@ -19,6 +19,7 @@ from typing import Any, NamedTuple
 
 from paxledger.cluster.faults import Fault, Link, LinkEffect
 from paxledger.lab.schedule import Player, _Entry
+from paxledger.sim.injector import Injected
 from paxledger.sim.records import Request
 
 
@@ -70,9 +71,7 @@ class _Note(NamedTuple):
     """The state of a world's Python side. Lists that only grow are given by their length."""
 
     faults: dict[Fault, dict[Link, LinkEffect]]  # those in effect, with their links
-    links: dict[Link, LinkEffect]
-    stalling: set[Link]
-    draws: int
+    injected: Injected
     requests: int
     actions: int
     failures: int
@@ -84,7 +83,7 @@ class Past:
     def __init__(self) -> None:
         self._seen = Position()
         self._moments: list[tuple[float, int]] = [(-math.inf, 0)]  # time, and inputs done
-        self._notes = [_Note({}, {}, set(), 0, 0, 0, 0)]
+        self._notes = [_Note({}, Injected(), 0, 0, 0)]
         # What a world has had at its latest time; its own lists are shorter in the past.
         self._requests: list[Request] = []
         self._fault_ends: dict[Fault, float] = {}
@@ -117,9 +116,7 @@ class Past:
     def _take_note(self, world: Any, at: Position) -> None:
         note = _Note(
             faults={fault: dict(fault._links) for fault in world._faults},
-            links=dict(world._links),
-            stalling=set(world._stalling),
-            draws=world._draws,
+            injected=world._injector.injected,
             requests=len(world.requests),
             actions=len(world._schedule),
             failures=len(world._player.failures),
@@ -143,9 +140,7 @@ class Past:
                 self._fault_ends.setdefault(fault, fault.end)
             fault.end, fault._cluster, fault._links = None, world, dict(links)
         world._faults = list(note.faults)
-        world._links = dict(note.links)
-        world._stalling = set(note.stalling)
-        world._draws = note.draws
+        world._injector.injected = note.injected
         for request in world.requests[note.requests :]:
             request._is_sent = False
         del world.requests[note.requests :]

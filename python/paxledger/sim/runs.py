@@ -189,7 +189,7 @@ def measure_run(world: World) -> dict[str, Any]:
         `recovery`: seconds from healing to full service; `trace_hash`; `stall`: the longest one of
         `Result.stalls`, or 0.
     """
-    outcome, duration = world.outcome, world._duration
+    outcome, duration = world.outcome, world._journal.duration
     columns = world._simulation.operations()
     names = ("start", "end", "kind", "outcome")
     answers = [

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import math
 import time
 import warnings
 from collections.abc import Iterable, Mapping
@@ -23,7 +22,9 @@ from paxledger.codecs import Codec, find_codec
 from paxledger.errors import BadRequest, CompareFailed, NoQuorum, Timeout, error_of
 from paxledger.lab.experiments.result import Result
 from paxledger.lab.schedule import Action, Player
-from paxledger.sim import diagram, records
+from paxledger.sim import diagram
+from paxledger.sim.injector import Injector
+from paxledger.sim.journal import Journal
 from paxledger.sim.past import Past, RewindingPlayer
 from paxledger.sim.plan import Clients, Network, Timing, make_plan, sites_of
 from paxledger.sim.planted import planted_simulation
@@ -131,16 +132,12 @@ class World(BaseCluster):
         self.sites = sites_of(self.plan)
         self.requests: list[Request] = []
         self._records_events = events
-        self._events: list[Event] = []
+        self._journal = Journal(self._simulation)
         self._interval = interval
-        self._links: dict[Link, LinkEffect] = {}
-        self._stalling: set[Link] = set()  # the links with a wrong MTU
+        self._injector = Injector(self._simulation, self.seed)
         self._player = RewindingPlayer(self, Random(self.seed), self._now)
         self._past = Past()
         self._schedule: list[Action] = []
-        self._outcome: dict[str, Any] = {}
-        self._duration = math.nan  # of the run, without `finish`
-        self._draws = 0
         self._piece = 0.05
         self._viewed = 0.0  # when the console's page was last told what happened
 
@@ -214,9 +211,7 @@ class World(BaseCluster):
 
     def _forget_run(self) -> None:
         """Drop what was taken from the simulation, which has begun again."""
-        self._events = []
-        self._outcome = {}
-        self._duration = math.nan
+        self._journal = Journal(self._simulation)
 
     def _due(self) -> float:
         """Return when the schedule acts next. In the past, that is the end of the record."""
@@ -239,14 +234,14 @@ class World(BaseCluster):
             >>> world.node(2).role
             'candidate'
         """
-        before = len(self._all_events())
+        before = len(self._journal.events())
         due = self._due()
         happened = self._simulation.step(min(due, _TIME_MAX))
         self._past.follow(self)
         if not happened and due <= _TIME_MAX and not self.failure:
             self._simulation.run_until(max(due, self.now), 0.0)
             self._perform_due()
-        return self._all_events()[before:]
+        return self._journal.events()[before:]
 
     def play(self, schedule: Action | Iterable[Action]) -> None:
         """Schedule faults and requests, as `paxledger.lab.run` does with a live cluster.
@@ -292,18 +287,13 @@ class World(BaseCluster):
             >>> world.finish()
             'passed'
         """
-        if not self._outcome:
+        if not self._journal.outcome:
             self._simulation.drop_future()
             self._past.follow(self)
-            if math.isnan(self._duration):
-                self._duration = self.now
-            self._outcome = json.loads(self._simulation.finish())
-            # C++ counts candidacies, and also the ends of faults.
-            self._outcome["elections"] = len(self.leaderships())
-            self._outcome["faults"] = len(records.faults_of(self._simulation.faults()))
-            self._links.clear()
+            self._journal.finish()
+            self._injector.forget_links()
             self.faults()
-        return str(self._outcome["verdict"])
+        return str(self._journal.outcome["verdict"])
 
     @property
     def outcome(self) -> dict[str, Any]:
@@ -313,7 +303,7 @@ class World(BaseCluster):
         of `leaders` and `faults` in `result`.
         """
         self.finish()
-        return dict(self._outcome)
+        return dict(self._journal.outcome)
 
     def _advance(self, end: float) -> None:
         """Run in pieces that take about `_PIECE_S` each."""
@@ -457,10 +447,7 @@ class World(BaseCluster):
         self._apply("clock_rate", node=node, amount=round((rate - 1) * 1e6))
 
     def _apply(self, kind: str, **members: Any) -> None:
-        """Inject a fault (cpp/sim/faults/fault.hpp)."""
-        self._draws += 1
-        draw = (self.seed * 0x9E3779B97F4A7C15 + self._draws) % (1 << 63)
-        self._simulation.apply(None, json.dumps({"kind": kind, "draw": draw, **members}))
+        self._injector.apply(kind, **members)
 
     # ---- for BaseCluster
 
@@ -477,7 +464,7 @@ class World(BaseCluster):
     def heal(self, timeout: float = 30.0) -> None:
         """Undo all faults. It does not wait; `timeout` has no effect."""
         self._apply("heal")
-        self._links.clear()
+        self._injector.forget_links()
         self.faults()
 
     def lead(self, node: NodeName, timeout: float = 10.0) -> None:
@@ -519,7 +506,7 @@ class World(BaseCluster):
 
     def link_faults(self) -> dict[Link, LinkEffect]:
         """Return the disturbed links as {(from, to): effect}; random faults are missing."""
-        return dict(self._links)
+        return dict(self._injector.injected.links)
 
     def _undo(self, fault: Fault) -> None:
         with self._changing:
@@ -554,34 +541,7 @@ class World(BaseCluster):
             self._sleep(0.1)
 
     def _set_links(self, effects: Mapping[Link, LinkEffect], reason: str) -> None:
-        before = {link: self._links.get(link, LinkEffect()) for link in effects}
-        for kind, block in (("cut", True), ("mend", False)):
-            links = [
-                link
-                for link, effect in effects.items()
-                if effect.block == block != before[link].block
-            ]
-            if links:
-                self._apply(kind, links=links, label=reason)
-        stalling = {
-            link
-            for fault in self._faults
-            if fault.kind == "wrong_mtu"
-            for link in fault._links
-            if effects.get(link, LinkEffect()).drop_large
-        }
-        for link, effect in effects.items():
-            disturbance = records.disturbance_of(effect)
-            stalls = link in stalling
-            was = records.disturbance_of(before[link]), link in self._stalling
-            if (disturbance, stalls) != was:
-                self._apply("disturb", links=[link], label=reason, stalls=stalls, **disturbance)
-        self._stalling = (self._stalling - effects.keys()) | stalling
-        self._links = {
-            link: effect
-            for link, effect in {**self._links, **effects}.items()
-            if effect != LinkEffect()
-        }
+        self._injector.set_links(effects, reason, self._faults)
 
     def _make_console(self) -> Any:
         from paxledger.cluster.widget import WorldWidget
@@ -669,7 +629,7 @@ class World(BaseCluster):
     @property
     def trace_hash(self) -> str:
         """A hash of everything that happened: equal runs have equal hashes."""
-        return f"{self._simulation.trace_hash():016x}"
+        return self._journal.trace_hash
 
     @property
     def events(self) -> pd.DataFrame:
@@ -684,11 +644,7 @@ class World(BaseCluster):
         """
         if not self._records_events:
             raise ValueError("nothing was recorded: this world was created with events=False")
-        return pd.DataFrame(self._all_events(), columns=list(Event._fields))
-
-    def _all_events(self) -> list[Event]:
-        self._events.extend(Event(*each) for each in self._simulation.take_events())
-        return self._events
+        return pd.DataFrame(self._journal.events(), columns=list(Event._fields))
 
     def leaderships(self) -> list[dict[str, Any]]:
         """Return who led from when to when.
@@ -697,7 +653,7 @@ class World(BaseCluster):
             >>> world.leaderships()[0]["node"]
             2
         """
-        return records.leaderships_of(self._simulation.turns(), self._simulation.faults(), self.now)
+        return self._journal.leaderships()
 
     def result(self) -> Result:
         """Return data frames and plots like those of a live experiment.
@@ -706,28 +662,11 @@ class World(BaseCluster):
         Before `finish`, a request that is under way is left out until it is older than the timeout
         of `Clients`.
         """
-        requests = self._simulation.operations()
-        if not self._outcome:
-            requests = records.without_young(requests, self.plan, self.now)
-        return Result(
-            metadata=self._metadata(),
-            operations=records.operations_of(requests, self.now),
-            faults=records.faults_of(self._simulation.faults()),
-            heights=records.heights_of(self._simulation.heights()),
-            leaders=self.leaderships(),
-        )
+        return self._journal.result(self.plan, self._metadata())
 
     def _metadata(self) -> dict[str, Any]:
-        duration = self.now if math.isnan(self._duration) else self._duration
-        if duration <= 0:
-            raise ValueError("nothing has happened yet; run the world first")
-        outcome = self._outcome or {"verdict": "unfinished", "trace_hash": self.trace_hash}
-        starts = self._simulation.operations()["start"]
         return {
-            **outcome,
-            **records.sessions_blocked(self.plan, self._simulation.faults(), starts, duration),
-            "failure": self.failure or outcome.get("failure", ""),
-            "duration": duration,
+            **self._journal.metadata(self.plan),
             "seed": self.seed,
             "interval": self._interval,
             "plan": self.plan,
@@ -773,7 +712,8 @@ class World(BaseCluster):
         return self._to_html(f"{self!r} {self.failure}")
 
     def __repr__(self) -> str:
-        verdict = f", {self._outcome['verdict']}" if self._outcome else ""
+        outcome = self._journal.outcome
+        verdict = f", {outcome['verdict']}" if outcome else ""
         failed = ", FAILED" if self.failure else ""
         return (
             f"<paxledger.sim.World: {len(self.ids)} nodes, seed {self.seed}, at {self.now:g} s"
