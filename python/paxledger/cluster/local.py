@@ -29,6 +29,7 @@ from paxledger.client.blocking import Client
 from paxledger.cluster import arguments, cells
 from paxledger.cluster.base import BaseCluster, NodeName
 from paxledger.cluster.faults import Fault, Link, LinkEffect, unlisted_faults
+from paxledger.cluster.ownership import Dependents, Ownership
 from paxledger.cluster.ports import PortBlock
 from paxledger.cluster.reports import ask_nodes
 from paxledger.cluster.sites import Sites
@@ -45,7 +46,6 @@ from paxledger.errors import (
 )
 from paxledger.programs import find_program
 from paxledger.transport.arguments import warn_caller
-from paxledger.transport.connection import Connection, close_all
 
 _log = logging.getLogger("paxledger.cluster")
 
@@ -152,24 +152,24 @@ class Cluster(BaseCluster):
             raise BadRequest("zeromq and history are for new clusters; write them into the file")
         file = None if file is None else typed_path(file, "file")
         folder = None if directory is None else typed_path(directory, "directory")
-        self._ports = None if file else PortBlock()
-        if self._ports is not None:
+        ports = None if file else PortBlock()
+        if ports is not None:
             timing = {"heartbeat": heartbeat, "election_timeout": election_timeout}
             file = arguments.write_configuration(
-                self._ports.directory if folder is None else folder,
+                ports.directory if folder is None else folder,
                 {
                     "cluster": name,
                     "data_dir": "data",
-                    "nodes": arguments.free_addresses(nodes, self._ports),
+                    "nodes": arguments.free_addresses(nodes, ports),
                     "timing": {key: arguments.duration_text(each) for key, each in timing.items()},
                     "ledger": {"work_bits": work_bits},
                     "fault_injection": fault_injection,
                     **placement,
-                    **settings_of(zeromq, history, self._ports),
+                    **settings_of(zeromq, history, ports),
                 },
             )
         path = os.fspath(file)  # type: ignore[arg-type]
-        passed = self._passed if self._ports is None else {}
+        passed = self._passed if ports is None else {}
         refusals = [] if passed.get("name") is None else arguments.give_name(path, name)
         self._core = _core.LocalCluster(
             path, find_program("paxledgerd"), _log.info, arguments.overrides_of(passed)
@@ -179,16 +179,10 @@ class Cluster(BaseCluster):
         self._process = os.getpid()
         self._closed = False
         self._closing = threading.RLock()
-        self._traces: weakref.WeakSet[Trace] = weakref.WeakSet()
-        self._connections: weakref.WeakValueDictionary[int, Connection] = (
-            weakref.WeakValueDictionary()
-        )
-        # The handles that started nodes for a `Cluster` of the same file that has become garbage.
-        self._inherited: list[_core.LocalCluster] = []
+        self._dependents = Dependents()
         siblings = self._siblings()
-        # The collector would otherwise remove a temporary directory together with its first owner.
-        self._shared_ports: PortBlock | None = (
-            siblings[0]._shared_ports if siblings else self._ports
+        self._owned: Ownership = Ownership(
+            self._core, ports, siblings[0]._owned if siblings else None
         )
         self._ended = False
         _open_clusters[id(self)] = self
@@ -242,10 +236,6 @@ class Cluster(BaseCluster):
         """Return the other open clusters that have the same nodes."""
         others = [each for each in self.opened() if each is not self]
         return [each for each in others if each._data_dir.resolve() == self._data_dir.resolve()]
-
-    @property
-    def _owns_nodes(self) -> bool:
-        return any(core.owned for core in (self._core, *self._inherited))
 
     # ---- starting and stopping
 
@@ -407,23 +397,16 @@ class Cluster(BaseCluster):
                 return
             try:
                 self._end_console()
-                for trace in list(self._traces):
-                    trace._end()
-                close_all(self._connections)
+                self._dependents.close()
                 if not kill:
-                    self._end_nodes(kill=False)
+                    self._owned.end_nodes(kill=False)
             finally:
-                self._end_nodes(kill=True)  # kills the remaining nodes, also after Ctrl-C
+                self._owned.end_nodes(kill=True)  # kills the remaining nodes, also after Ctrl-C
                 self._ended = True
                 for fault in self._faults:
                     fault._note_end(self._now())
                 self._faults.clear()
-                if self._ports is not None:
-                    self._ports.close()
-
-    def _end_nodes(self, *, kill: bool) -> None:
-        for core in (self._core, *self._inherited):
-            core.end(kill)
+                self._owned.release_ports()
 
     def _end_console(self) -> None:
         if self._console is not None:
@@ -433,8 +416,7 @@ class Cluster(BaseCluster):
     def _hand_over(self, heir: Cluster) -> None:
         """Leave the nodes to another `Cluster`, as when the cell that made this one runs again."""
         self._closed = self._ended = True
-        heir._inherited += [core for core in (self._core, *self._inherited) if core.owned]
-        heir._ports = heir._ports or self._ports
+        self._owned.hand_over(heir._owned)
         self._end_console()
 
     def __enter__(self) -> Cluster:
@@ -454,7 +436,7 @@ class Cluster(BaseCluster):
             self._hand_over(siblings[-1])
             return
         running = [node for node, state in self._states().items() if state != "stopped"]
-        owned = self._owns_nodes
+        owned = self._owned.has_nodes
         with contextlib.suppress(Error):
             self._close(kill=True)
         if running and owned:
@@ -495,7 +477,7 @@ class Cluster(BaseCluster):
     def _adopt(self, client: AnyClient) -> AnyClient:
         connection = client._connection
         connection.cluster = self  # The nodes must run for as long as the client is used.
-        self._connections[id(connection)] = connection
+        self._dependents.add_connection(connection)
         return client
 
     @property
@@ -628,7 +610,7 @@ class Cluster(BaseCluster):
         names = self.ids if nodes is None else [nodes] if isinstance(nodes, int | str) else nodes
         with Client(self._address) as db:
             trace = Trace(self, db, [self._id(name) for name in names], heartbeats, limit)
-        self._traces.add(trace)
+        self._dependents.add_trace(trace)
         return trace
 
     def logs(self, node: NodeName, lines: int = 50) -> str:
@@ -691,7 +673,7 @@ class Cluster(BaseCluster):
     # ---- for notebooks
 
     def _note_if_unnamed(self) -> str:
-        if self._closed or not self._owns_nodes:
+        if self._closed or not self._owned.has_nodes:
             return ""
         return (
             "a Cluster without a variable stays open, because a client, a fault or an output "
@@ -709,9 +691,7 @@ class Cluster(BaseCluster):
         return {node: here.get(node, "elsewhere") for node in self.ids}
 
     def _order(self, action: str, node: int) -> None:
-        with contextlib.ExitStack() as stack:
-            for trace in list(self._traces):
-                stack.enter_context(trace._around(action, node))
+        with self._dependents.around(action, node):
             getattr(self._usable, action)(node)
 
     def _front_state(self) -> str | None:
