@@ -1,7 +1,8 @@
-"""Fixtures with clusters of real processes, which never outlive their test."""
+"""Fixtures with clusters of real processes, which end with their test or with the session."""
 
 from __future__ import annotations
 
+import uuid
 from collections.abc import Callable, Generator, Iterator
 from pathlib import Path
 from typing import Any
@@ -70,3 +71,26 @@ def cluster(make_cluster: MakeCluster) -> Cluster:
 def five(make_cluster: MakeCluster) -> Cluster:
     """Five nodes that serve."""
     return make_cluster(5).start()
+
+
+@pytest.fixture(scope="session")
+def session_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+    """Three nodes that each process of pytest starts once."""
+    cluster = Cluster(tmp_path_factory.mktemp("shared"), settings=SMALL_FILES)
+    try:
+        yield cluster.start()
+    finally:
+        cluster.close()
+
+
+@pytest.fixture
+def shared_cluster(session_cluster: Cluster, request: pytest.FixtureRequest) -> Cluster:
+    """Three nodes for tests that only read and write keys under their `prefix`."""
+    request.node.stash[CLUSTERS] = [session_cluster]
+    return session_cluster
+
+
+@pytest.fixture
+def prefix() -> bytes:
+    """The beginning of keys that no other test has."""
+    return uuid.uuid4().hex.encode() + b"/"

@@ -2,7 +2,15 @@
 
 import signal
 
-from cluster_fixtures import cluster, five, make_cluster, pytest_runtest_makereport
+from cluster_fixtures import (
+    cluster,
+    five,
+    make_cluster,
+    prefix,
+    pytest_runtest_makereport,
+    session_cluster,
+    shared_cluster,
+)
 from console import open_console
 from etcd_front import front, make_front
 from etcd_grpc import connect
@@ -23,8 +31,11 @@ __all__ = [
     "make_store",
     "open_console",
     "own_bus",
+    "prefix",
     "pytest_runtest_makereport",
     "server",
+    "session_cluster",
+    "shared_cluster",
     "shared_node",
     "store",
 ]

@@ -87,18 +87,20 @@ def test_a_command_sent_ten_times_to_two_nodes_is_applied_once(cluster: Cluster)
     client.close()
 
 
-def test_commands_of_a_session_may_overtake_each_other(cluster: Cluster) -> None:
-    client = cluster.client()
+def test_commands_of_a_session_may_overtake_each_other(
+    shared_cluster: Cluster, prefix: bytes
+) -> None:
+    client = shared_cluster.client()
     assert client.open().ok
-    connection = Connection(cluster.leader().endpoint)
+    connection = Connection(shared_cluster.leader().endpoint)
     sequences = [5, 3, 1, 4, 2]
     for sequence in sequences:
-        command = Command(PUT, client.session, sequence, 0, 0, b"k%d" % sequence, b"v")
+        command = Command(PUT, client.session, sequence, 0, 0, prefix + b"%d" % sequence, b"v")
         connection.post([EXECUTE, sequence, 5000, command.data()])
     for sequence in sequences:
         reply = connection.wait(sequence, scaled(5))
         assert reply is not None and reply.ok, reply
-    assert len(client.scan(b"k")) == 5
+    assert len(client.scan(prefix)) == 5
     connection.close()
 
 
@@ -125,20 +127,20 @@ def test_an_unknown_or_forgotten_session_is_told_so(cluster: Cluster) -> None:
 # --- limits
 
 
-def test_keys_and_values_have_limits(cluster: Cluster) -> None:
+def test_keys_and_values_have_limits(shared_cluster: Cluster, prefix: bytes) -> None:
     cases = [
         (PUT, b"", b"v", BAD_REQUEST),
         (READ, b"", b"", BAD_REQUEST),
-        (PUT, b"k" * 4096, b"v", OK),
-        (PUT, b"k" * 4097, b"v", TOO_LARGE),
+        (PUT, prefix.ljust(4096, b"k"), b"v", OK),
+        (PUT, prefix.ljust(4097, b"k"), b"v", TOO_LARGE),
         (PUT, b"k" * 70_000, b"v", BAD_REQUEST),  # its length does not fit into the field
-        (PUT, b"k", b"v" * (2 * MIB), OK),
-        (PUT, b"k", b"v" * (2 * MIB + 1), TOO_LARGE),
-        (PUT, b"k", b"v" * (3 * MIB), TOO_LARGE),
-        (99, b"k", b"v", BAD_REQUEST),
+        (PUT, prefix, b"v" * (2 * MIB), OK),
+        (PUT, prefix, b"v" * (2 * MIB + 1), TOO_LARGE),
+        (PUT, prefix, b"v" * (3 * MIB), TOO_LARGE),
+        (99, prefix, b"v", BAD_REQUEST),
     ]
-    leader = cluster.leader()
-    for node in (leader, cluster.others(leader)[0]):
+    leader = shared_cluster.leader()
+    for node in (leader, shared_cluster.others(leader)[0]):
         client = node.client()
         assert client.open().ok
         for kind, key, value, code in cases:
@@ -151,11 +153,11 @@ def test_keys_and_values_have_limits(cluster: Cluster) -> None:
                 assert reply.message, f"{what}: it says what is wrong"
 
 
-def test_reads_have_the_same_limits(cluster: Cluster) -> None:
-    client = cluster.client()
+def test_reads_have_the_same_limits(shared_cluster: Cluster, prefix: bytes) -> None:
+    client = shared_cluster.client()
     assert client.get(b"").code == BAD_REQUEST
-    assert client.get(b"k" * 4096).code == NOT_FOUND
-    assert client.get(b"k" * 4097).code == TOO_LARGE
+    assert client.get(prefix.ljust(4096, b"k")).code == NOT_FOUND
+    assert client.get(prefix.ljust(4097, b"k")).code == TOO_LARGE
 
 
 def test_a_client_that_floods_is_told_overloaded_and_nothing_is_lost(

@@ -55,12 +55,12 @@ def test_every_view_has_the_sum(make_cluster, make_front, open_console, tmp_path
     subprocess.run([sys.executable, "-m", "paxledger.audit", cluster.data_dir], check=True)
 
 
-def test_every_node_names_the_reason_of_a_refusal(cluster):
-    wait_version(cluster)
-    for node in cluster.nodes:
-        client = cluster.client(node)
-        assert client.put(b"word", b"ten").ok
-        refused = increment(client, b"word", 1)
+def test_every_node_names_the_reason_of_a_refusal(shared_cluster, prefix):
+    wait_version(shared_cluster)
+    for node in shared_cluster.nodes:
+        client = shared_cluster.client(node)
+        assert client.put(prefix, b"ten").ok
+        refused = increment(client, prefix, 1)
         assert (refused.code, refused.revision) == (BAD_REQUEST, 0)
         assert client.connection().wait(0, timeout=0).revision == NOT_A_NUMBER
 

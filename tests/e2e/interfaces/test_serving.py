@@ -14,11 +14,13 @@ from waiting import wait_until
 
 
 @pytest.mark.quick
-def test_every_node_takes_writes_and_every_other_node_reads_them(cluster: Cluster) -> None:
-    for writer in cluster.nodes:
-        key, value = f"from {writer.id}".encode(), f"value {writer.id}".encode()
+def test_every_node_takes_writes_and_every_other_node_reads_them(
+    shared_cluster: Cluster, prefix: bytes
+) -> None:
+    for writer in shared_cluster.nodes:
+        key, value = prefix + b"%d" % writer.id, f"value {writer.id}".encode()
         assert writer.client().put(key, value).ok
-        for reader in cluster.nodes:
+        for reader in shared_cluster.nodes:
             reply = reader.client().get(key)
             assert (reply.code, reply.value) == (OK, value), f"{writer.id} to {reader.id}: {reply}"
             assert reply.node == reader.id, "the node that was asked hands the result back"
@@ -47,37 +49,40 @@ def test_reads_of_all_three_kinds_give_the_value_and_its_revision(cluster: Clust
     assert local.height >= before, "a local read says from which height it is"
 
 
-def test_missing_keys_removals_and_comparisons_have_results_of_their_own(cluster: Cluster) -> None:
-    client = cluster.client()
-    assert client.get(b"nobody").code == NOT_FOUND
-    assert client.remove(b"nobody").code == NOT_FOUND
+def test_missing_keys_removals_and_comparisons_have_results_of_their_own(
+    shared_cluster: Cluster, prefix: bytes
+) -> None:
+    client = shared_cluster.client()
+    missing, key, empty = prefix + b"missing", prefix + b"k", prefix + b"empty"
+    assert client.get(missing).code == NOT_FOUND
+    assert client.remove(missing).code == NOT_FOUND
 
-    created = client.compare_and_put(b"k", 0, b"1")
+    created = client.compare_and_put(key, 0, b"1")
     assert created.ok
-    again = client.compare_and_put(b"k", 0, b"2")
+    again = client.compare_and_put(key, 0, b"2")
     assert (again.code, again.revision) == (COMPARE_FAILED, created.revision)
-    assert again.leader == cluster.leader().id, "a failure names the leader"
-    changed = client.compare_and_put(b"k", created.revision, b"3")
+    assert again.leader == shared_cluster.leader().id, "a failure names the leader"
+    changed = client.compare_and_put(key, created.revision, b"3")
     assert changed.ok and changed.revision > created.revision
-    assert client.remove(b"k").ok
-    assert client.get(b"k").code == NOT_FOUND
-    assert client.put(b"empty", b"").ok
-    assert (client.get(b"empty").code, client.get(b"empty").value) == (OK, b"")
+    assert client.remove(key).ok
+    assert client.get(key).code == NOT_FOUND
+    assert client.put(empty, b"").ok
+    assert (client.get(empty).code, client.get(empty).value) == (OK, b"")
 
 
-def test_a_scan_gives_every_key_once_and_in_order(cluster: Cluster) -> None:
-    client = cluster.client()
-    expected = {f"list/{number:03}".encode(): str(number).encode() for number in range(50)}
+def test_a_scan_gives_every_key_once_and_in_order(shared_cluster: Cluster, prefix: bytes) -> None:
+    client = shared_cluster.client()
+    expected = {prefix + b"list/%03d" % number: b"%d" % number for number in range(50)}
     for key, value in expected.items():
         assert client.put(key, value).ok
-    assert client.put(b"other", b"not in the list").ok
-    for node in cluster.nodes:
+    assert client.put(prefix + b"other", b"not in the list").ok
+    for node in shared_cluster.nodes:
         for consistency in (LINEARIZABLE, LOCAL):
-            found = node.client().scan(b"list/", consistency, page=7)
+            found = node.client().scan(prefix + b"list/", consistency, page=7)
             if consistency == LINEARIZABLE or len(found) == len(expected):
                 assert {key: item.value for key, item in found.items()} == expected
                 assert list(found) == sorted(found)
-    assert b"other" in client.scan()
+    assert prefix + b"other" in client.scan()
 
 
 def test_all_nodes_have_the_same_chain_and_it_links(cluster: Cluster) -> None:

@@ -147,11 +147,13 @@ def test_garbage_on_a_zeromq_port_is_counted_and_changes_nothing(
 
 
 @pytest.mark.quick
-def test_a_bad_request_is_answered_and_does_not_spoil_its_neighbours(cluster: Cluster) -> None:
-    assert cluster.client().put(b"k", b"v").ok
-    connection = Connection(cluster.node(1).endpoint)
-    bad: list[list[object]] = [[77, 1, 100], [GET, 2, 1000, 0], [GET, 3, 1000, 9, b"k"]]
-    good = [[GET, 10 + number, 1000, LINEARIZABLE, b"k"] for number in range(3)]
+def test_a_bad_request_is_answered_and_does_not_spoil_its_neighbours(
+    shared_cluster: Cluster, prefix: bytes
+) -> None:
+    assert shared_cluster.client().put(prefix, b"v").ok
+    connection = Connection(shared_cluster.node(1).endpoint)
+    bad: list[list[object]] = [[77, 1, 100], [GET, 2, 1000, 0], [GET, 3, 1000, 9, prefix]]
+    good = [[GET, 10 + number, 1000, LINEARIZABLE, prefix] for number in range(3)]
     connection.post(*(request for pair in zip(bad, good, strict=True) for request in pair))
     codes = {}
     for request in (1, 2, 3, 10, 11, 12):
