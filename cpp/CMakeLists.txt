@@ -75,7 +75,7 @@ foreach(module
         disk/storage disk/history disk/upkeep
         client client/membership paxledger
         cmdline/arguments cmdline/terminal
-        servers/node servers/etcd sim compat
+        etcd servers/node servers/etcd sim compat
         tools/importer tools/value_diff tools/kube tools/mirror tools/undo
         tools/local_cluster tools/console tools/backup tools/admin tools/verify tools/tracer
         tools/zeromq tools/cli)

@@ -21,10 +21,13 @@ GROUPS = {
     "disk": "storage history upkeep",
     "client": "membership",
     "cmdline": "arguments terminal",
-    "servers": "node etcd",
+    "servers": "node",
     "tools": "cli console local_cluster backup importer kube mirror undo admin verify value_diff "
     "tracer zeromq",
 }
+
+# The tables call the etcd front "front", since "etcd" is the folder that it shares with the tools.
+FRONT = "servers/etcd/"
 
 # Which folder may include what, from low to high: a module, a subfolder or one header.
 # A subfolder without a row follows that of its module.
@@ -85,9 +88,13 @@ ROWS = {
     "node/service",
     "compat": "base json logging ledger kv engine wire storage net/clients/translator.hpp "
     "arguments/command.hpp",
-    "etcd": f"base json logging {NET} kv ledger client config terminal arguments",
+    "etcd": f"base {NET} kv config",
+    "etcd/api": "base json",
+    "etcd/tls": "base",
     "etcd/store": "base kv net/input_file.hpp etcd/api/auth_messages.hpp",
     "etcd/client": f"base {NET} kv config etcd/api etcd/store/records.hpp etcd/tls",
+    "front": f"base json logging {NET} kv ledger client config terminal arguments etcd/api "
+    "etcd/store etcd/tls",
     "mirror": "base net/input_file.hpp kv client config etcd/client etcd/store",
     "undo": "base kv kubernetes recipes client config etcd/client kube mirror",
     "backup": "base net/input_file.hpp ledger kv client config membership local_cluster etcd/store "
@@ -144,6 +151,8 @@ KEYWORDS = frozenset({"FOLDER", "FOLDERS", "UNITS", "DEPS", "LIBS", "PRIVATE_LIB
 
 def without_group(file: str) -> str:
     """A path below cpp/ as the tables have it: "core/kv/state.hpp" becomes "kv/state.hpp"."""
+    if file.startswith(FRONT):
+        return "front/" + file.removeprefix(FRONT)
     group, _, rest = file.partition("/")
     return rest if rest.partition("/")[0] in GROUPS.get(group, "").split() else file
 
@@ -207,7 +216,7 @@ def check_cmake(cpp: Path, path: Path) -> list[str]:
 
     A program is the outermost layer of its module and follows the same row.
     """
-    module = path.parent.name
+    module = module_of(str(path.relative_to(cpp)))
     faults = []
     for kind, arguments in MODULE_CALL.findall(path.read_text(encoding="utf-8")):
         keyword = ""

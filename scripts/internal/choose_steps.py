@@ -11,13 +11,14 @@ import os
 import subprocess
 
 FOLDERS = {
-    "parsers": "tests/fuzz scripts/fuzz cpp/network cpp/servers/etcd/api cpp/servers/etcd/server "
+    "parsers": "tests/fuzz scripts/fuzz cpp/network cpp/etcd/api cpp/servers/etcd/server "
     "cpp/core/kubernetes cpp/tools/importer cpp/tools/backup/files cpp/tools/zeromq/zmtp",
     "upgrade": "tests/releases scripts/build-release cpp/compat cpp/network/wire cpp/core/paxos "
     "cpp/core/engine/membership cpp/disk/storage",
     "browser": "cpp/tools/console tests/python/control/test_console_page.py",
-    "incident": "tests/etcd scripts/install-kubernetes cpp/servers/etcd cpp/core/kubernetes "
-    "cpp/tools/kube cpp/tools/cli/kube scripts/demo scripts/down scripts/internal/kube_demo",
+    "incident": "tests/etcd scripts/install-kubernetes cpp/etcd cpp/servers/etcd "
+    "cpp/core/kubernetes cpp/tools/kube cpp/tools/cli/kube scripts/demo scripts/down "
+    "scripts/internal/kube_demo",
 }
 DAY_SECONDS = 24 * 60 * 60
 

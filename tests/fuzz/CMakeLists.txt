@@ -64,6 +64,6 @@ fuzz_unit(commands tools/cli/history/export_file tools/cli/history/block_view to
           client/keys/diff_filter client/transport/node_status tools/console/command_fields
           tools/local_cluster/fault_record tools/local_cluster/process compat/old_block compat/old_directory
           compat/old_export compat/old_log compat/old_packets compat/sim_case)
-fuzz_unit(etcd servers/etcd/api/* servers/etcd/server/*)
-fuzz_unit(etcd_store servers/etcd/store/* servers/etcd/auth/tokens)
+fuzz_unit(etcd etcd/api/* servers/etcd/server/*)
+fuzz_unit(etcd_store etcd/store/* servers/etcd/auth/tokens)
 fuzz_unit(simulator sim/checks/model* sim/disk/simulated_disk* sim/plan/plan_json sim/faults/fault sim/plan/profile)

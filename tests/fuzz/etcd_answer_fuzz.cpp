@@ -1,7 +1,7 @@
 // The answers of an etcd, as the mirror decodes them.
+#include "etcd/api/codec.hpp"
+#include "etcd/client/message_codec.hpp"
 #include "fuzz/target.hpp"
-#include "servers/etcd/api/codec.hpp"
-#include "servers/etcd/client/message_codec.hpp"
 
 namespace paxledger::fuzz {
 namespace {

@@ -3,9 +3,9 @@
 #include <cstdint>
 
 #include "base/invariant.hpp"
+#include "etcd/api/codec.hpp"
+#include "etcd/api/methods.hpp"
 #include "fuzz/target.hpp"
-#include "servers/etcd/api/codec.hpp"
-#include "servers/etcd/api/methods.hpp"
 
 namespace paxledger::etcd {
 namespace {

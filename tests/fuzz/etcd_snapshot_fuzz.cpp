@@ -3,9 +3,9 @@
 #include <fuzzer/FuzzedDataProvider.h>
 
 #include "core/kv/commands/adopt.hpp"
+#include "etcd/store/snapshot.hpp"
 #include "fuzz/target.hpp"
 #include "servers/etcd/auth/tokens.hpp"
-#include "servers/etcd/store/snapshot.hpp"
 
 namespace paxledger::etcd {
 namespace {

@@ -2,7 +2,7 @@
 
 #include "base/try.hpp"
 #include "client/keys/read_mirror.hpp"
-#include "servers/etcd/store/snapshot.hpp"
+#include "etcd/store/snapshot.hpp"
 #include "tools/mirror/scratch_file.hpp"
 #include "tools/mirror/source.hpp"
 

@@ -7,8 +7,8 @@
 #include <optional>
 
 #include "client/transport/client.hpp"
-#include "servers/etcd/client/client.hpp"
-#include "servers/etcd/store/settings.hpp"
+#include "etcd/client/client.hpp"
+#include "etcd/store/settings.hpp"
 
 namespace paxledger::mirror {
 

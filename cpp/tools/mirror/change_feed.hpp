@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "servers/etcd/client/client.hpp"
+#include "etcd/client/client.hpp"
 #include "tools/mirror/reporter.hpp"
 #include "tools/mirror/revision_writer.hpp"
 

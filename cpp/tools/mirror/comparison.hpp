@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "client/keys/read_mirror.hpp"
-#include "servers/etcd/client/client.hpp"
+#include "etcd/client/client.hpp"
 
 namespace paxledger::mirror {
 

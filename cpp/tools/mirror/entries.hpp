@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "servers/etcd/client/client.hpp"
+#include "etcd/client/client.hpp"
 
 namespace paxledger::mirror {
 

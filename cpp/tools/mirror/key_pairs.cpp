@@ -4,7 +4,7 @@
 
 #include "base/try.hpp"
 #include "core/kv/transactions/transaction_results.hpp"
-#include "servers/etcd/client/scan_pages.hpp"
+#include "etcd/client/scan_pages.hpp"
 
 namespace paxledger::mirror {
 namespace {

@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "client/transport/client.hpp"
-#include "servers/etcd/client/client.hpp"
+#include "etcd/client/client.hpp"
 
 namespace paxledger::mirror {
 

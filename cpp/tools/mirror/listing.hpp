@@ -6,7 +6,7 @@
 #pragma once
 
 #include "client/keys/read_mirror.hpp"
-#include "servers/etcd/client/client.hpp"
+#include "etcd/client/client.hpp"
 #include "tools/mirror/recent_revisions.hpp"
 #include "tools/mirror/revision_sorter.hpp"
 #include "tools/mirror/revision_writer.hpp"

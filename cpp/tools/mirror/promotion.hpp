@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "client/keys/read_mirror.hpp"
-#include "servers/etcd/client/client.hpp"
-#include "servers/etcd/store/settings.hpp"
+#include "etcd/client/client.hpp"
+#include "etcd/store/settings.hpp"
 
 namespace paxledger::mirror {
 

@@ -18,8 +18,8 @@
 #include <optional>
 #include <string>
 
+#include "etcd/client/client.hpp"
 #include "network/config/mirror_settings.hpp"
-#include "servers/etcd/client/client.hpp"
 #include "tools/mirror/revision_sorter.hpp"
 #include "tools/mirror/revision_writer.hpp"
 

@@ -16,7 +16,7 @@
 #include <string>
 
 #include "client/keys/read_mirror.hpp"
-#include "servers/etcd/client/client.hpp"
+#include "etcd/client/client.hpp"
 #include "tools/mirror/disk_guard.hpp"
 #include "tools/mirror/early_pruner.hpp"
 #include "tools/mirror/listing.hpp"

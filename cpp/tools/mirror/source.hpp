@@ -5,8 +5,8 @@
 #include <string>
 
 #include "client/keys/read_mirror.hpp"
+#include "etcd/client/client.hpp"
 #include "network/config/configuration.hpp"
-#include "servers/etcd/client/client.hpp"
 
 namespace paxledger::mirror {
 

@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "servers/etcd/client/client.hpp"
+#include "etcd/client/client.hpp"
 #include "tools/kube/objects/store.hpp"
 
 namespace paxledger::undo {

@@ -15,7 +15,7 @@
 #include <string>
 #include <vector>
 
-#include "servers/etcd/client/client.hpp"
+#include "etcd/client/client.hpp"
 
 namespace paxledger::undo {
 

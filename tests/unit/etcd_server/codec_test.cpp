@@ -1,9 +1,9 @@
-#include "servers/etcd/api/codec.hpp"
+#include "etcd/api/codec.hpp"
 
 #include <gmock/gmock.h>
 
 #include "base/bytes.hpp"
-#include "servers/etcd/api/methods.hpp"
+#include "etcd/api/methods.hpp"
 
 namespace paxledger::etcd {
 namespace {

@@ -8,7 +8,7 @@
 
 #include <map>
 
-#include "servers/etcd/api/codec.hpp"
+#include "etcd/api/codec.hpp"
 #include "servers/etcd/server/connection_pool.hpp"
 
 namespace paxledger::etcd {

@@ -1,4 +1,4 @@
-#include "servers/etcd/client/scan_pages.hpp"
+#include "etcd/client/scan_pages.hpp"
 
 #include <gtest/gtest.h>
 

@@ -22,7 +22,7 @@
 
 namespace paxledger::kv {
 
-// Returns whether these settings (servers/etcd/store/settings.hpp) turn authentication on, or are
+// Returns whether these settings (etcd/store/settings.hpp) turn authentication on, or are
 // malformed.
 [[nodiscard]] bool are_protected(std::string_view settings);
 

@@ -4,7 +4,7 @@
 #include <ranges>
 
 #include "base/try.hpp"
-#include "servers/etcd/api/json_text.hpp"
+#include "etcd/api/json_text.hpp"
 #include "servers/etcd/auth/admission.hpp"
 #include "servers/etcd/service/calls.hpp"
 #include "servers/etcd/service/keys.hpp"

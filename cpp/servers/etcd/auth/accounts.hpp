@@ -1,6 +1,6 @@
 // The service Auth.
 //
-// All users and roles are one value in the cluster (servers/etcd/store/settings.hpp). A change
+// All users and roles are one value in the cluster (etcd/store/settings.hpp). A change
 // edits a copy, and writes it back on the condition that no other front has changed it meanwhile.
 #pragma once
 

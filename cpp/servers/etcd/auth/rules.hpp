@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "core/kv/key_range.hpp"
-#include "servers/etcd/store/settings.hpp"
+#include "etcd/store/settings.hpp"
 
 namespace paxledger::etcd {
 

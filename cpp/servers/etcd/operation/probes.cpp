@@ -2,7 +2,7 @@
 
 #include <array>
 
-#include "servers/etcd/api/json_text.hpp"
+#include "etcd/api/json_text.hpp"
 #include "servers/etcd/operation/maintenance.hpp"
 #include "servers/etcd/service/parts.hpp"
 

@@ -4,12 +4,12 @@
 #include "core/kv/state_keys.hpp"
 #include "core/kv/transactions/transaction_results.hpp"
 #include "core/ledger/sha256.hpp"
+#include "etcd/store/snapshot.hpp"
 #include "servers/etcd/auth/admission.hpp"
 #include "servers/etcd/operation/maintenance.hpp"
 #include "servers/etcd/service/keys.hpp"
 #include "servers/etcd/service/parts.hpp"
 #include "servers/etcd/service/range_reader.hpp"
-#include "servers/etcd/store/snapshot.hpp"
 
 namespace paxledger::etcd {
 namespace {

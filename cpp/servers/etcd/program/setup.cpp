@@ -10,7 +10,7 @@
 #include "base/text.hpp"
 #include "base/try.hpp"
 #include "cmdline/terminal/streams.hpp"
-#include "servers/etcd/api/codec.hpp"
+#include "etcd/api/codec.hpp"
 #include "servers/etcd/program/option_review.hpp"
 #include "servers/etcd/program/option_values.hpp"
 #include "servers/etcd/server/server.hpp"

@@ -9,9 +9,9 @@
 #include <string_view>
 
 #include "base/time.hpp"
-#include "servers/etcd/api/messages.hpp"
-#include "servers/etcd/api/methods.hpp"
-#include "servers/etcd/api/status.hpp"
+#include "etcd/api/messages.hpp"
+#include "etcd/api/methods.hpp"
+#include "etcd/api/status.hpp"
 
 namespace paxledger::etcd {
 

@@ -1,6 +1,6 @@
 #include "servers/etcd/server/exchange.hpp"
 
-#include "servers/etcd/api/codec.hpp"
+#include "etcd/api/codec.hpp"
 #include "servers/etcd/server/connection.hpp"
 #include "servers/etcd/server/connection_pool.hpp"
 

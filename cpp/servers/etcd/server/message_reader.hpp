@@ -6,7 +6,7 @@
 #include <optional>
 #include <string_view>
 
-#include "servers/etcd/api/status.hpp"
+#include "etcd/api/status.hpp"
 #include "servers/etcd/server/byte_queue.hpp"
 
 namespace paxledger::etcd {

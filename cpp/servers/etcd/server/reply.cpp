@@ -1,8 +1,8 @@
 #include "servers/etcd/server/reply.hpp"
 
 #include "base/bytes.hpp"
-#include "servers/etcd/api/codec.hpp"
-#include "servers/etcd/api/json_text.hpp"
+#include "etcd/api/codec.hpp"
+#include "etcd/api/json_text.hpp"
 #include "servers/etcd/server/message_reader.hpp"
 
 namespace paxledger::etcd {

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "servers/etcd/api/messages.hpp"
-#include "servers/etcd/api/status.hpp"
+#include "etcd/api/messages.hpp"
+#include "etcd/api/status.hpp"
 #include "servers/etcd/server/byte_queue.hpp"
 
 namespace paxledger::etcd {

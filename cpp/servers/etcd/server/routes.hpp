@@ -3,8 +3,8 @@
 
 #include <cstdint>
 
-#include "servers/etcd/api/methods.hpp"
-#include "servers/etcd/api/status.hpp"
+#include "etcd/api/methods.hpp"
+#include "etcd/api/status.hpp"
 #include "servers/etcd/server/options.hpp"
 #include "servers/etcd/server/request_head.hpp"
 

@@ -10,7 +10,7 @@
 #include <system_error>
 
 #include "base/try.hpp"
-#include "servers/etcd/tls/chain.hpp"
+#include "etcd/tls/chain.hpp"
 
 namespace paxledger::etcd {
 namespace {

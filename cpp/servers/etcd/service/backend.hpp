@@ -16,7 +16,7 @@
 #include <string_view>
 
 #include "client/transport/client.hpp"
-#include "servers/etcd/api/messages.hpp"
+#include "etcd/api/messages.hpp"
 #include "servers/etcd/auth/rules.hpp"
 #include "servers/etcd/service/async.hpp"
 #include "servers/etcd/service/memory.hpp"

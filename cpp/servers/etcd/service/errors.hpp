@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "base/result.hpp"
-#include "servers/etcd/api/status.hpp"
+#include "etcd/api/status.hpp"
 
 namespace paxledger::etcd {
 

@@ -7,7 +7,7 @@
 #include "base/result.hpp"
 #include "core/kv/entry.hpp"
 #include "core/kv/key_range.hpp"
-#include "servers/etcd/api/messages.hpp"
+#include "etcd/api/messages.hpp"
 
 namespace paxledger::etcd {
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/result.hpp"
-#include "servers/etcd/api/messages.hpp"
+#include "etcd/api/messages.hpp"
 
 namespace paxledger::etcd {
 

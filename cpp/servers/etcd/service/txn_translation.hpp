@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "core/kv/transactions/transaction_results.hpp"
-#include "servers/etcd/api/messages.hpp"
+#include "etcd/api/messages.hpp"
 
 namespace paxledger::etcd {
 

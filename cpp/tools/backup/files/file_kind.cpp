@@ -6,7 +6,7 @@
 #include "base/text.hpp"
 #include "client/proofs/answer.hpp"
 #include "client/proofs/receipt.hpp"
-#include "servers/etcd/store/bolt_reader.hpp"
+#include "etcd/store/bolt_reader.hpp"
 #include "tools/backup/concat.hpp"
 #include "tools/backup/files/backup_file.hpp"
 #include "tools/backup/files/history_header.hpp"

@@ -9,8 +9,8 @@
 
 #include <string_view>
 
+#include "etcd/store/bolt_reader.hpp"
 #include "network/net/input_file.hpp"
-#include "servers/etcd/store/bolt_reader.hpp"
 
 namespace paxledger::backup {
 

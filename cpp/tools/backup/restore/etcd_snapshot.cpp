@@ -2,8 +2,8 @@
 
 #include "base/try.hpp"
 #include "client/keys/write_pipeline.hpp"
+#include "etcd/store/snapshot.hpp"
 #include "network/config/memory.hpp"
-#include "servers/etcd/store/snapshot.hpp"
 #include "tools/backup/concat.hpp"
 #include "tools/backup/files/file_kind.hpp"
 #include "tools/backup/files/zipped_snapshot.hpp"

@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <string>
 
+#include "etcd/store/snapshot.hpp"
 #include "network/config/configuration.hpp"
 #include "network/net/input_file.hpp"
-#include "servers/etcd/store/snapshot.hpp"
 #include "tools/backup/observer.hpp"
 
 namespace paxledger::backup {

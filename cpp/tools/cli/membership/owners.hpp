@@ -10,7 +10,7 @@
 
 #include "core/kv/tree/tree.hpp"
 #include "core/kv/user.hpp"
-#include "servers/etcd/store/settings.hpp"
+#include "etcd/store/settings.hpp"
 #include "tools/cli/connection.hpp"
 
 namespace paxledger::cli {
