@@ -69,7 +69,8 @@ std::optional<Fields> Fields::of_json(std::string_view text) {
     const std::size_t end = closing_quote(member, 0);
     const std::string_view rest = trimmed(member.substr(end + 1));
     if (!rest.starts_with(':') || rest.size() == 1) return {};
-    result.add(member.substr(1, end - 1), WireType::sized, std::string(trimmed(rest.substr(1))));
+    result.add(member.substr(1, end - 1), protobuf::WireType::sized,
+               std::string(trimmed(rest.substr(1))));
   }
   return result;
 }
@@ -78,7 +79,7 @@ std::optional<Fields> Fields::of_protobuf(std::string_view bytes, const MessageS
   Fields result;
   result.schema_ = &schema;
   for (ByteReader in(bytes); !in.empty();) {
-    const WireField field = read_field(in);
+    const protobuf::WireField field = protobuf::read_field(in);
     if (in.failed()) return {};
     const auto known = schema.find(field.number);
     const std::string_view name = known == schema.end() ? "" : known->second.name;
@@ -172,7 +173,7 @@ Fields::TextMap Fields::text_map(std::string_view name) const {
 
 // --- editing ------------------------------------------------------------------------------------
 
-void Fields::add(std::string_view name, WireType type, std::string value) {
+void Fields::add(std::string_view name, protobuf::WireType type, std::string value) {
   std::uint64_t number = 0;
   if (!is_json()) {
     for (const auto& entry : *schema_) {
@@ -189,36 +190,37 @@ void Fields::erase(std::string_view name) {
 
 void Fields::set_text(std::string_view name, std::string_view value) {
   erase(name);
-  add(name, WireType::sized, is_json() ? json::quoted(value) : std::string(value));
+  add(name, protobuf::WireType::sized, is_json() ? json::quoted(value) : std::string(value));
 }
 
 void Fields::set_bytes(std::string_view name, std::string_view value) {
   erase(name);
-  add(name, WireType::sized, is_json() ? '"' + json::to_base64(value) + '"' : std::string(value));
+  add(name, protobuf::WireType::sized,
+      is_json() ? '"' + json::to_base64(value) + '"' : std::string(value));
 }
 
 void Fields::set_number(std::string_view name, std::uint64_t value) {
   std::string varint;
   append_varint(varint, value);
   erase(name);
-  add(name, WireType::varint, is_json() ? std::to_string(value) : varint);
+  add(name, protobuf::WireType::varint, is_json() ? std::to_string(value) : varint);
 }
 
 void Fields::set_part(std::string_view name, const Fields& value) {
   erase(name);
-  add(name, WireType::sized, value.encode());
+  add(name, protobuf::WireType::sized, value.encode());
 }
 
 void Fields::set_text_map(std::string_view name, const TextMap& map) {
   erase(name);
   if (map.empty()) return;
-  if (is_json()) return add(name, WireType::sized, json_object_of(map));
+  if (is_json()) return add(name, protobuf::WireType::sized, json_object_of(map));
   for (const auto& [key, value] : map) {
     Fields entry;
     entry.schema_ = &entry_schema();
-    entry.add("key", WireType::sized, key);
-    entry.add("value", WireType::sized, value);
-    add(name, WireType::sized, entry.encode());
+    entry.add("key", protobuf::WireType::sized, key);
+    entry.add("value", protobuf::WireType::sized, value);
+    add(name, protobuf::WireType::sized, entry.encode());
   }
 }
 
@@ -241,7 +243,7 @@ std::string Fields::encode() const {
     if (is_json()) {
       out.append(out.empty() ? "\"" : ",\"").append(field.name).append("\":").append(field.value);
     } else {
-      append_field(out, {field.number, field.type, field.value});
+      protobuf::append_field(out, {field.number, field.type, field.value});
     }
   }
   return is_json() ? '{' + out + '}' : out;

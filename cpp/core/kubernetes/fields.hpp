@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/kubernetes/protobuf.hpp"
+#include "base/protobuf.hpp"
 #include "core/kubernetes/schema.hpp"
 
 namespace paxledger::kubernetes {
@@ -57,7 +57,7 @@ class Fields {
  private:
   struct Field {
     std::uint64_t number = 0;  // JSON has no numbers.
-    WireType type = WireType::sized;
+    protobuf::WireType type = protobuf::WireType::sized;
     std::string name;  // In JSON it is still escaped. In protobuf it is empty if it is unknown.
     std::string value;
   };
@@ -65,7 +65,7 @@ class Fields {
   [[nodiscard]] std::vector<std::string_view> items(std::string_view name) const;
   [[nodiscard]] std::string text_from(std::string_view value) const;
   [[nodiscard]] Fields part_from(std::string_view name, std::string_view value) const;
-  void add(std::string_view name, WireType type, std::string value);
+  void add(std::string_view name, protobuf::WireType type, std::string value);
 
   const MessageSchema* schema_ = nullptr;
   std::vector<Field> fields_;

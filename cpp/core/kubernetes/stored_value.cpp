@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/protobuf.hpp"
 #include "base/text.hpp"
-#include "core/kubernetes/protobuf.hpp"
 
 namespace paxledger::kubernetes {
 namespace {
@@ -34,11 +34,12 @@ bool is_encrypted(std::string_view value) {
 std::optional<Envelope> read_envelope(std::string_view value) {
   if (!is_protobuf(value)) return {};
   const std::string_view message = value.substr(kProtobufMagic.size());
-  const std::string_view type = field_of(message, kTypeField).bytes();
-  const Envelope envelope{.api_version = field_of(type, kApiVersionField).bytes(),
-                          .kind = field_of(type, kKindField).bytes(),
-                          .object = field_of(message, kObjectField).bytes()};
-  const bool is_intact = is_message(message) && is_message(type) && is_message(envelope.object);
+  const std::string_view type = protobuf::field_of(message, kTypeField).bytes();
+  const Envelope envelope{.api_version = protobuf::field_of(type, kApiVersionField).bytes(),
+                          .kind = protobuf::field_of(type, kKindField).bytes(),
+                          .object = protobuf::field_of(message, kObjectField).bytes()};
+  const bool is_intact = protobuf::is_message(message) && protobuf::is_message(type) &&
+                         protobuf::is_message(envelope.object);
   if (!is_intact || envelope.kind.empty()) return {};
   return envelope;
 }
@@ -47,11 +48,11 @@ std::string replace_object(std::string_view value, std::string_view object) {
   std::string out(kProtobufMagic);
   bool is_replaced = false;
   for (ByteReader in(value.substr(kProtobufMagic.size())); !in.empty();) {
-    const WireField field = read_field(in);
+    const protobuf::WireField field = protobuf::read_field(in);
     if (field.number != kObjectField) {
-      append_field(out, field);
+      protobuf::append_field(out, field);
     } else if (!std::exchange(is_replaced, true)) {
-      append_field(out, {kObjectField, WireType::sized, object});
+      protobuf::append_field(out, {kObjectField, protobuf::WireType::sized, object});
     }
   }
   return out;

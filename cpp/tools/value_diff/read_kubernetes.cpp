@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/byte_reader.hpp"
+#include "base/protobuf.hpp"
 #include "cmdline/terminal/format.hpp"
-#include "core/kubernetes/protobuf.hpp"
 #include "core/kubernetes/schema.hpp"
 #include "core/kubernetes/stored_value.hpp"
 #include "tools/value_diff/document.hpp"
@@ -15,12 +15,12 @@
 namespace paxledger::value_diff {
 namespace {
 
-using kubernetes::field_of;
 using kubernetes::FieldSchema;
-using kubernetes::is_message;
 using kubernetes::MessageSchema;
 using kubernetes::schema_of;
-using kubernetes::WireField;
+using protobuf::field_of;
+using protobuf::is_message;
+using protobuf::WireField;
 
 Node literal_node(std::string text) {
   return {Node::Kind::literal, std::move(text)};
@@ -59,7 +59,7 @@ class ObjectReader {
     if (depth > kDepthMax) nodes_left_ = 0;
     for (ByteReader in(bytes); !in.empty() && nodes_left_ > 0;) {
       --nodes_left_;
-      const WireField field = kubernetes::read_field(in);
+      const WireField field = protobuf::read_field(in);
       const auto known = schema.find(field.number);
       if (known != schema.end() && fits(known->second, field)) {
         add_known(map, field, known->second, depth);

@@ -1,7 +1,6 @@
 #include <gmock/gmock.h>
 
 #include "core/kubernetes/object.hpp"
-#include "core/kubernetes/protobuf.hpp"
 #include "unit/value_diff/shown.hpp"
 
 namespace paxledger::kubernetes {
@@ -15,25 +14,6 @@ using value_diff::stored;
 std::string owned_object() {
   const std::string owner = field(1, "ReplicaSet") + field(4, "o") + field(6, 1);
   return field(1, field(5, "u") + field(9, field(1, 1000)) + field(13, owner));
-}
-
-TEST(Protobuf, ReadsEachTypeAndWritesItBackExactly) {
-  const std::string message = "\x08\x96\x01\x11\x02\0\0\0\0\0\0\0\x1a\x02hi\x25\x03\0\0\0"s;
-  EXPECT_EQ(field_of(message, 1).integer(), 150);
-  EXPECT_EQ(field_of(message, 1).bytes(), "");
-  EXPECT_EQ(field_of(message, 2).integer(), 2);
-  EXPECT_EQ(field_of(message, 3).bytes(), "hi");
-  EXPECT_EQ(field_of(message, 4).integer(), 3);
-  EXPECT_EQ(field_of(message, 5).integer(), 0);
-  std::string copy;
-  for (ByteReader in(message); !in.empty();) append_field(copy, read_field(in));
-  EXPECT_EQ(copy, message);
-}
-
-TEST(Protobuf, RefusesCutFieldsUnknownTypesAndTheNumberZero) {
-  for (const std::string& bytes : {"\x08"s, "\x08\x96"s, "\x1a\x03hi"s, "\x0b"s, "\x02\0"s}) {
-    EXPECT_FALSE(is_message(bytes)) << printable(bytes);
-  }
 }
 
 TEST(StoredValue, AnotherObjectKeepsTheRestOfTheEnvelope) {

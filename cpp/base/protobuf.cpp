@@ -1,6 +1,6 @@
-#include "core/kubernetes/protobuf.hpp"
+#include "base/protobuf.hpp"
 
-namespace paxledger::kubernetes {
+namespace paxledger::protobuf {
 namespace {
 
 constexpr unsigned kTypeBits = 3;
@@ -68,4 +68,4 @@ bool is_message(std::string_view bytes) {
   return !in.failed();
 }
 
-}  // namespace paxledger::kubernetes
+}  // namespace paxledger::protobuf

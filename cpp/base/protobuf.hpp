@@ -10,7 +10,7 @@
 
 #include "base/byte_reader.hpp"
 
-namespace paxledger::kubernetes {
+namespace paxledger::protobuf {
 
 enum class WireType : std::uint8_t { varint = 0, fixed64 = 1, sized = 2, fixed32 = 5 };
 
@@ -36,4 +36,4 @@ void append_field(std::string& out, const WireField& field);
 // Tells whether the bytes are a row of whole fields. It does not look into them.
 [[nodiscard]] bool is_message(std::string_view bytes);
 
-}  // namespace paxledger::kubernetes
+}  // namespace paxledger::protobuf
