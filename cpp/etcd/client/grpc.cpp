@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/byte_reader.hpp"
+#include "base/protobuf.hpp"
 #include "base/try.hpp"
 #include "network/config/quantities.hpp"
 
@@ -28,20 +28,6 @@ nghttp2_nv header_of(std::string_view name, std::string_view value) {
     return reinterpret_cast<std::uint8_t*>(const_cast<char*>(text.data()));
   };
   return {bytes(name), bytes(value), name.size(), value.size(), NGHTTP2_NV_FLAG_NONE};
-}
-
-// Returns the size of the whole fields at the start of a message.
-std::size_t size_of_whole_fields(std::string_view start) {
-  std::string_view rest = start;
-  while (!rest.empty()) {
-    ByteReader in(rest);
-    const bool is_number = in.varint() % 8 == 0;
-    const std::uint64_t number_or_size = in.varint();
-    if (!is_number) in.bytes(number_or_size);
-    if (in.failed()) break;
-    rest = in.rest();
-  }
-  return start.size() - rest.size();
 }
 
 }  // namespace
@@ -216,7 +202,7 @@ std::optional<GrpcCall::Piece> GrpcCall::take_piece(const std::string& received)
   }
   std::string_view fields = std::string_view(received).substr(taken_, message_left_);
   if (fields.size() < message_left_) {
-    fields = fields.substr(0, size_of_whole_fields(fields));
+    fields = protobuf::whole_fields(fields);
     if (fields.empty()) return std::nullopt;
   }
   taken_ += fields.size();

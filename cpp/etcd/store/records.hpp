@@ -1,34 +1,30 @@
-// The few forms of protobuf in which etcd stores its records. The command line reads them too, and
-// is built without the libraries of the front.
+// The records in which etcd stores its keys, leases and accounts. Each is a message of protobuf.
 #pragma once
 
 #include <cstdint>
 #include <string>
 #include <string_view>
 
-#include "base/byte_reader.hpp"
+#include "base/protobuf.hpp"
 
 namespace paxledger::etcd {
 
 // Calls visit(field, number, bytes) for each value. Returns whether the record is well-formed.
+// None of the fields that we know has a fixed width, so such a field is skipped.
 [[nodiscard]] bool read_record(std::string_view record, const auto& visit) {
-  ByteReader in(record);
-  while (!in.empty()) {
-    const std::uint64_t tag = in.varint();
-    if (tag % 8 != 0 && tag % 8 != 2) return false;
-    const std::uint64_t number = tag % 8 == 0 ? in.varint() : 0;
-    visit(tag / 8, number, tag % 8 == 2 ? in.varint_sized() : std::string_view());
+  for (ByteReader in(record); !in.empty();) {
+    const protobuf::WireField field = protobuf::read_field(in);
+    if (in.failed()) return false;
+    if (field.is_varint() || field.is_sized()) visit(field.number, field.value, field.bytes());
   }
-  return !in.failed();
+  return true;
 }
 
 struct RecordWriter {
   std::string bytes;
 
   RecordWriter& number(std::uint64_t field, std::uint64_t value) {
-    if (value == 0) return *this;
-    append_varint(bytes, field * 8);
-    append_varint(bytes, value);
+    if (value != 0) protobuf::append_number(bytes, field, value);
     return *this;
   }
   RecordWriter& text(std::uint64_t field, std::string_view value) {
@@ -36,8 +32,7 @@ struct RecordWriter {
   }
   // An empty message is written too: Go reads a missing one as a null pointer.
   RecordWriter& message(std::uint64_t field, std::string_view value) {
-    append_varint(bytes, field * 8 + 2);
-    append_varint_sized(bytes, value);
+    protobuf::append_bytes(bytes, field, value);
     return *this;
   }
 };

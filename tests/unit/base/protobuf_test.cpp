@@ -26,5 +26,14 @@ TEST(Protobuf, RefusesCutFieldsUnknownTypesAndTheNumberZero) {
   }
 }
 
+TEST(Protobuf, CutsAPartOfAMessageOnlyBetweenFields) {
+  const std::string message = "\x08\x96\x01\x11\x02\0\0\0\0\0\0\0\x1a\x02hi\x25\x03\0\0\0"s;
+  std::size_t expected = 0;
+  for (std::size_t size = 0; size <= message.size(); ++size) {
+    if (size == 3 || size == 12 || size == 16 || size == 21) expected = size;
+    EXPECT_EQ(whole_fields(std::string_view(message).substr(0, size)).size(), expected) << size;
+  }
+}
+
 }  // namespace
 }  // namespace paxledger::protobuf
