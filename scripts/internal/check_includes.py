@@ -92,7 +92,7 @@ ROWS = {
     "etcd/api": "base json",
     "etcd/tls": "base",
     "etcd/store": "base kv net/input_file.hpp etcd/api/auth_messages.hpp",
-    "etcd/client": f"base {NET} kv config etcd/api etcd/store/records.hpp etcd/tls",
+    "etcd/client": f"base {NET} kv config etcd/api etcd/tls",
     "front": f"base json logging {NET} kv ledger client config terminal arguments etcd/api "
     "etcd/store etcd/tls",
     "mirror": "base net/input_file.hpp kv client config etcd/client etcd/store",

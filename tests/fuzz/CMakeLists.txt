@@ -20,7 +20,7 @@ add_compile_options(-w -ffunction-sections -fdata-sections -fsanitize=fuzzer-no-
                     -fsanitize-coverage-ignorelist=${PROJECT_SOURCE_DIR}/ignorelist.txt)
 # The linker drops all functions that no target reaches, so what only those call need not be compiled.
 add_link_options(-fsanitize=fuzzer,address,undefined LINKER:--gc-sections,-z,start-stop-gc)
-link_libraries(paxledger::http1 paxledger::http2 paxledger::log paxledger::msgpack paxledger::protobuf paxledger::sodium
+link_libraries(paxledger::http1 paxledger::http2 paxledger::log paxledger::msgpack paxledger::sodium
                paxledger::yaml paxledger::zmq paxledger::zstd nlohmann_json::nlohmann_json OpenSSL::SSL)
 
 add_library(headers OBJECT zero_checksum.cpp)

@@ -1,6 +1,6 @@
 // The answers of an etcd, as the mirror decodes them.
 #include "etcd/api/codec.hpp"
-#include "etcd/client/message_codec.hpp"
+#include "etcd/api/protobuf_decoder.hpp"
 #include "fuzz/target.hpp"
 
 namespace paxledger::fuzz {
@@ -9,7 +9,7 @@ namespace {
 // A TxnResponse has every form of field: nested, repeated, optional and alternative ones.
 bool fuzz_etcd_answer(std::string_view input) {
   etcd::TxnResponse answer;
-  return etcd::decode_message(input, answer);
+  return etcd::decode_response(input, answer);
 }
 
 Seeds etcd_answer_seeds() {

@@ -9,8 +9,9 @@
 
 #include "base/text.hpp"
 #include "base/try.hpp"
+#include "etcd/api/protobuf_decoder.hpp"
+#include "etcd/api/protobuf_encoder.hpp"
 #include "etcd/client/errors.hpp"
-#include "etcd/client/message_codec.hpp"
 #include "etcd/client/scan_pages.hpp"
 #include "network/net/input_file.hpp"
 
@@ -94,7 +95,7 @@ template <class Answer>
 Result<Answer> Client::read_answer(GrpcCall& call, Duration silence_max) {
   Answer answer;
   RETURN_IF_ERROR(read_pieces(call, silence_max, [&answer](std::string_view piece) {
-    return decode_message(piece, answer) ? Result<void>() : malformed_answer();
+    return decode_response(piece, answer) ? Result<void>() : malformed_answer();
   }));
   return answer;
 }
@@ -236,7 +237,7 @@ Result<Revision> Client::scan(const kv::KeyRange& keys, std::optional<Revision> 
   bool wants_more = true;
   // The request moves on with each key, so another member can continue the page.
   const auto take = [&](std::string_view piece) -> Result<void> {
-    if (!decode_message(piece, page)) return malformed_answer();
+    if (!decode_response(piece, page)) return malformed_answer();
     if (revision == 0) revision = page.header.revision;
     for (const KeyValue& each : page.kvs) {
       pages.add(each.key, each.value.size());
@@ -360,7 +361,7 @@ Result<void> Client::snapshot(const std::function<Result<void>(std::string_view)
   bool has_written = false;
   const auto take = [&](std::string_view piece) -> Result<void> {
     SnapshotResponse part;
-    if (!decode_message(piece, part)) return malformed_answer();
+    if (!decode_response(piece, part)) return malformed_answer();
     has_written = true;
     return write(part.blob);
   };

@@ -1,9 +1,9 @@
 // EventStream of etcd/client/client.hpp.
 #include <utility>
 
+#include "etcd/api/protobuf_decoder.hpp"
 #include "etcd/client/client.hpp"
 #include "etcd/client/errors.hpp"
-#include "etcd/client/message_codec.hpp"
 
 namespace paxledger::etcd {
 namespace {
@@ -41,7 +41,7 @@ Result<std::optional<EventStream::Batch>> EventStream::next(Deadline deadline) {
 
   Batch batch;
   DecodedWatchResponse view{response_, batch.events};
-  if (!decode_message(piece.fields, view)) return failure(malformed_answer());
+  if (!decode_response(piece.fields, view)) return failure(malformed_answer());
   if (!piece.ends_message) return std::optional(std::move(batch));
 
   const WatchResponse response = std::exchange(response_, {});

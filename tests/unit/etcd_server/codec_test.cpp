@@ -63,6 +63,8 @@ TEST(EtcdProtobuf, RefusesBrokenBytes) {
   for (const std::string& bytes : {"\x0a\x05k"s, "\x18\x80"s, "\x00\x00"s, "\x0f"s}) {
     EXPECT_THAT(from_protobuf(Method::range, bytes), HasSubstr("13 grpc: error unmarshalling"));
   }
+  const std::string cut_packed_number = "\x0a\x03\x2a\x01\x80";
+  EXPECT_THAT(from_protobuf(Method::watch, cut_packed_number), HasSubstr("13 grpc: error"));
   EXPECT_THAT(from_protobuf(Method::authenticate, "\x0a\x01\xff"), HasSubstr("invalid UTF-8"));
 }
 

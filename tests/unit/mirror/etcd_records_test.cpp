@@ -2,6 +2,8 @@
 #include <gtest/gtest.h>
 
 #include "base/bytes.hpp"
+#include "etcd/api/protobuf_decoder.hpp"
+#include "etcd/api/protobuf_encoder.hpp"
 #include "etcd/store/settings.hpp"
 
 namespace paxledger::etcd {
@@ -41,6 +43,25 @@ TEST(EtcdRecords, AreRefusedIfAFieldIsMalformed) {
   for (const std::string& end : {"\x79short"s, "\x7dno"s, "\x7b"s, "\0\0"s}) {
     EXPECT_FALSE(Settings::parse(settings_with_a_user().encode() + end)) << to_hex(end);
   }
+}
+
+TEST(EtcdResponses, SkipFieldsOfFixedWidth) {
+  const std::string known = encode_message(RangeResponse{.kvs = {{.key = "k"}}, .count = 1});
+  RangeResponse response;
+  ASSERT_TRUE(decode_response(fixed_width_fields() + known + fixed_width_fields(), response));
+  EXPECT_EQ(encode_message(response), known);
+}
+
+TEST(EtcdResponses, HaveABoundOnDepthButNoneOnKeys) {
+  RangeResponse range;
+  const RangeResponse many{.kvs = std::vector<KeyValue>(20'000)};
+  EXPECT_TRUE(decode_response(encode_message(many), range));
+  EXPECT_EQ(range.kvs.size(), 20'000U);
+
+  TxnResponse deep;
+  for (int level = 0; level < 8; ++level) deep = TxnResponse{.responses = {{deep}}};
+  TxnResponse decoded;
+  EXPECT_FALSE(decode_response(encode_message(deep), decoded));
 }
 
 }  // namespace
