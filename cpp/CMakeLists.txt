@@ -69,7 +69,7 @@ endforeach()
 
 # All modules, from low to high.
 foreach(module
-        base base/json base/watchdog base/logging
+        base base/json base/watchdog base/os base/logging
         core/ledger core/paxos core/kv core/recipes core/engine core/trace core/kubernetes
         network/wire network/net network/config
         disk/storage disk/history disk/upkeep

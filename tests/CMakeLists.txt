@@ -55,6 +55,7 @@ endfunction()
 
 paxledger_test(base DEPS json)
 paxledger_test(watchdog LABELS threads)
+paxledger_test(os LABELS threads)
 paxledger_test(logging LABELS threads)
 paxledger_test(ledger LIBS paxledger::json)
 paxledger_test(paxos)

@@ -15,7 +15,7 @@ from pathlib import Path
 
 # The folders of cpp/ that hold modules. The tables below name a module without its group.
 GROUPS = {
-    "base": "json logging watchdog",
+    "base": "json logging os watchdog",
     "core": "ledger paxos kv recipes engine trace kubernetes",
     "network": "wire net config",
     "disk": "storage history upkeep",
@@ -32,16 +32,14 @@ FRONT = "servers/etcd/"
 # Which folder may include what, from low to high: a module, a subfolder or one header.
 # A subfolder without a row follows that of its module.
 # docs/internals/architecture.md describes the modules.
-NET = (
-    "net/addresses net/polling net/sockets net/input_file.hpp net/key_file.hpp "
-    "net/replace_file.hpp net/service_manager.hpp"
-)
+NET = "net/addresses net/polling net/sockets net/key_file.hpp net/service_manager.hpp"
 PACK = "base wire/pack.hpp wire/unpack.hpp"
-CLIENT = f"{PACK} {NET} json wire/client ledger kv"
+CLIENT = f"{PACK} os {NET} json wire/client ledger kv"
 ROWS = {
     "base": "",
     "json": "base",
     "watchdog": "",
+    "os": "base watchdog",
     "logging": "base watchdog",
     "ledger": "base",
     "paxos": "base",
@@ -52,60 +50,60 @@ ROWS = {
     "kubernetes": "base json",
     "wire": "base paxos kv ledger",
     "wire/client": f"{PACK} kv ledger",
-    "storage": "base watchdog ledger wire/log paxos/records.hpp",
+    "storage": "base os watchdog ledger wire/log paxos/records.hpp",
     "history": "base ledger kv storage",
     "upkeep": "base ledger paxos/messages.hpp kv engine storage history",
-    "net": "base watchdog wire paxos/messages.hpp",
-    "net/sockets": f"{PACK} {NET}",
-    "config": f"base ledger {NET} kv/user.hpp kv/changes/moment.hpp kv/topics/keys.hpp",
+    "net": "base os watchdog wire paxos/messages.hpp",
+    "net/sockets": f"{PACK} os {NET}",
+    "config": f"base os ledger {NET} kv/user.hpp kv/changes/moment.hpp kv/topics/keys.hpp",
     "client": f"{CLIENT} recipes kubernetes",
     "client/compat": CLIENT,
     "client/transport": f"{CLIENT} client/compat",
     "client/proofs": f"{CLIENT} client/transport",
     "client/keys": f"{CLIENT} client/transport client/proofs client/compat recipes/undo.hpp "
     "kubernetes",
-    "membership": "base kv client config net/replace_file.hpp",
-    "arguments": "base net/input_file.hpp config",
-    "terminal": f"base json {NET} client config membership arguments",
-    "importer": "base net/input_file.hpp kv recipes client config terminal",
+    "membership": "base os kv client config",
+    "arguments": "base os config",
+    "terminal": f"base os json {NET} client config membership arguments",
+    "importer": "base os kv recipes client config terminal",
     "value_diff": "base json kubernetes terminal/escape.hpp terminal/format.hpp",
-    "kube": "base kv kubernetes client value_diff terminal arguments/words.hpp",
-    "node": "base json watchdog logging ledger paxos kv engine trace wire storage history upkeep "
-    "net config membership arguments compat/old_node.hpp",
+    "kube": "base os kv kubernetes client value_diff terminal arguments/words.hpp",
+    "node": "base os json watchdog logging ledger paxos kv engine trace wire storage history "
+    "upkeep net config membership arguments compat/old_node.hpp",
     "node/service": "base json kv engine wire/client history upkeep config/configuration.hpp "
     "net/clients/connection_id.hpp node/counters.hpp",
-    "local_cluster": "base json client kv/user.hpp net/addresses config membership "
+    "local_cluster": "base os json client kv/user.hpp net/addresses config membership "
     "storage/directory.hpp storage/disk/posix_disk.hpp wire/peer/peer_messages.hpp "
-    "net/key_file.hpp net/replace_file.hpp net/sockets/curve.hpp kv/topics",
-    "tracer": "base trace client",
-    "zeromq": f"base json logging {NET} ledger kv recipes client config",
+    "net/key_file.hpp net/sockets/curve.hpp kv/topics",
+    "tracer": "base os trace client",
+    "zeromq": f"base os json logging {NET} ledger kv recipes client config",
     "zeromq/logic": "base kv recipes client/coordination/feed_batch.hpp zeromq/zmtp",
     "zeromq/zmtp": "base",
     "paxledger": "base kv client ledger config membership recipes/frames.hpp",
-    "console": "base json client local_cluster ledger kv kubernetes recipes net/addresses config "
-    "membership value_diff kube undo terminal/shell_command.hpp arguments/words.hpp",
+    "console": "base os json client local_cluster ledger kv kubernetes recipes net/addresses "
+    "config membership value_diff kube undo terminal/shell_command.hpp arguments/words.hpp",
     "sim": "base json ledger paxos kv recipes engine trace wire storage history upkeep client "
     "node/service",
     "compat": "base json logging ledger kv engine wire storage net/clients/translator.hpp "
     "arguments/command.hpp",
-    "etcd": f"base {NET} kv config",
+    "etcd": f"base os {NET} kv config",
     "etcd/api": "base json",
     "etcd/tls": "base",
-    "etcd/store": "base kv net/input_file.hpp etcd/api/auth_messages.hpp",
-    "etcd/client": f"base {NET} kv config etcd/api etcd/tls",
-    "front": f"base json logging {NET} kv ledger client config terminal arguments etcd/api "
+    "etcd/store": "base os kv etcd/api/auth_messages.hpp",
+    "etcd/client": f"base os {NET} kv config etcd/api etcd/tls",
+    "front": f"base os json logging {NET} kv ledger client config terminal arguments etcd/api "
     "etcd/store etcd/tls",
-    "mirror": "base net/input_file.hpp kv client config etcd/client etcd/store",
-    "undo": "base kv kubernetes recipes client config etcd/client kube mirror",
-    "backup": "base net/input_file.hpp ledger kv client config membership local_cluster etcd/store "
+    "mirror": "base os kv client config etcd/client etcd/store",
+    "undo": "base os kv kubernetes recipes client config etcd/client kube mirror",
+    "backup": "base os ledger kv client config membership local_cluster etcd/store "
     "engine/state/applied_state.hpp engine/checkpoints/snapshot.hpp storage/recovery storage/disk "
-    "history/reader.hpp terminal/format.hpp terminal/streams.hpp net/replace_file.hpp",
-    "admin": f"base {NET} ledger kv client config membership local_cluster backup "
+    "history/reader.hpp terminal/format.hpp terminal/streams.hpp",
+    "admin": f"base os {NET} ledger kv client config membership local_cluster backup "
     "terminal/format.hpp",
     "verify": "base ledger kv client compat admin backup engine/state/applied_state.hpp "
     "engine/checkpoints/snapshot.hpp storage/recovery storage/disk history/audit.hpp "
     "terminal/format.hpp terminal/json.hpp",
-    "cli": f"base json {NET} ledger kv kubernetes recipes client config membership terminal "
+    "cli": f"base os json {NET} ledger kv kubernetes recipes client config membership terminal "
     "local_cluster console sim kube compat engine/state/applied_state.hpp "
     "engine/checkpoints/snapshot.hpp storage/recovery storage/disk value_diff history/audit.hpp "
     "history/reader.hpp etcd/store etcd/client arguments importer backup mirror undo logging "

@@ -16,7 +16,7 @@ from typing import TypedDict
 
 # tests/planted/CMakeLists.txt copies the same folders. The modules inside them stay as they are.
 FOLDERS = ("base", "core", "network/wire", "disk", "client", "servers/node/service", "sim")
-LEFT_OUT = ("base/json/", "base/logging/", "base/watchdog/", "client/membership/")
+LEFT_OUT = ("base/json/", "base/logging/", "base/os/", "base/watchdog/", "client/membership/")
 IS = "::paxledger::planted::is"
 
 

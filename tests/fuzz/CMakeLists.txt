@@ -42,6 +42,7 @@ fuzz_unit(targets ../tests/fuzz/*)
 fuzz_unit(state base/* core/ledger/* core/kv/* core/kv/*/* core/paxos/ballot core/paxos/records
           core/engine/state/applied* core/engine/checkpoints/snapshot core/engine/membership/membership_change
           core/engine/writes/batch)
+fuzz_unit(os base/os/*)
 fuzz_unit(client_wire network/wire/* network/wire/client/*)
 fuzz_unit(peer_wire network/wire/peer/* disk/upkeep/peers/messages)
 fuzz_unit(files network/wire/log/* disk/storage/* disk/storage/disk/* disk/storage/log/log_format*

@@ -4,6 +4,7 @@
 #include <zstd.h>
 
 #include "base/invariant.hpp"
+#include "base/os/input_file.hpp"
 #include "core/engine/checkpoints/snapshot.hpp"
 #include "core/kv/user.hpp"
 #include "fuzz/forged_state.hpp"
@@ -39,7 +40,7 @@ std::string decompressed_sample(std::string_view frame) {
 bool fuzz_backup(std::string_view input) {
   (void)backup::kind_of_file(input);
   const MemoryFile memory(backup::is_backup(input) ? std::string(input) : compressed(input));
-  net::InputFile file = memory.open();
+  os::InputFile file = memory.open();
   return backup::read_backup(file, std::nullopt, {}).ok();
 }
 
@@ -69,7 +70,7 @@ std::string history_file_of(std::string_view plain_records) {
 bool fuzz_history_backup(std::string_view input) {
   const bool is_whole_file = input.starts_with("paxledger/");
   const MemoryFile memory(is_whole_file ? std::string(input) : history_file_of(input));
-  net::InputFile file = memory.open();
+  os::InputFile file = memory.open();
   return backup::read_history_backup(file, std::nullopt, {}).ok();
 }
 
@@ -131,7 +132,7 @@ Seeds forged_state_seeds() {
       if (has_room || kv::is_system_key(entry.key)) kv::append_entry(entries, entry);
       return Result<void>();
     };
-    net::InputFile file = MemoryFile(sample(path)).open();
+    os::InputFile file = MemoryFile(sample(path)).open();
     const ledger::Checkpoint checkpoint =
         backup::read_backup(file, std::nullopt, {}, keep)->checkpoint;
     std::string& seed = seeds.emplace_back();

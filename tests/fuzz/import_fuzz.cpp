@@ -2,6 +2,7 @@
 #include <map>
 
 #include "base/invariant.hpp"
+#include "base/os/input_file.hpp"
 #include "fuzz/memory_files.hpp"
 #include "fuzz/target.hpp"
 #include "tools/importer/formats.hpp"
@@ -10,7 +11,7 @@ namespace paxledger::fuzz {
 namespace {
 
 bool fuzz_import(const importer::ImportFormat& format, std::string_view input) {
-  net::InputFile file = MemoryFile(input).open();
+  os::InputFile file = MemoryFile(input).open();
   std::size_t keys = 0;
   const auto count = [&keys](const importer::ImportedKey&) {
     ++keys;

@@ -5,23 +5,23 @@
 #include <unistd.h>
 
 #include "base/invariant.hpp"
-#include "network/net/input_file.hpp"
+#include "base/os/input_file.hpp"
 #include "sim/disk/simulated_disk.hpp"
 
 namespace paxledger::fuzz {
 
-// A file in memory, for the parsers that take a path or a net::InputFile.
+// A file in memory, for the parsers that take a path or a os::InputFile.
 class MemoryFile {
  public:
   explicit MemoryFile(std::string_view bytes) : descriptor_(memfd_create("input", MFD_CLOEXEC)) {
-    invariant(descriptor_ >= 0 && net::write_fully(descriptor_, bytes), "the input fits in memory");
+    invariant(descriptor_ >= 0 && os::write_fully(descriptor_, bytes), "the input fits in memory");
   }
   MemoryFile(const MemoryFile&) = delete;
   MemoryFile& operator=(const MemoryFile&) = delete;
   ~MemoryFile() { close(descriptor_); }
 
   [[nodiscard]] std::string path() const { return "/proc/self/fd/" + std::to_string(descriptor_); }
-  [[nodiscard]] net::InputFile open() const { return std::move(*net::InputFile::open(path())); }
+  [[nodiscard]] os::InputFile open() const { return std::move(*os::InputFile::open(path())); }
 
  private:
   int descriptor_;

@@ -2,9 +2,9 @@
 
 #include "base/byte_reader.hpp"
 #include "base/invariant.hpp"
+#include "base/os/input_file.hpp"
 #include "core/ledger/block.hpp"
 #include "disk/storage/blocks/block_file.hpp"
-#include "network/net/input_file.hpp"
 
 namespace paxledger::fuzz {
 namespace {
@@ -20,7 +20,7 @@ void set_samples_folder(const std::string& folder) {
 }
 
 std::string sample(const std::string& path) {
-  auto bytes = net::read_whole_file(samples_folder + "/" + path);
+  auto bytes = os::read_whole_file(samples_folder + "/" + path);
   invariant(bytes.ok(), "scripts/fuzz has unpacked the sample " + path);
   return std::move(*bytes);
 }

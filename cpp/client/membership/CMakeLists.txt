@@ -1,1 +1,1 @@
-paxledger_module(membership QUICK DEPS base kv client config)
+paxledger_module(membership QUICK DEPS base os kv client config)

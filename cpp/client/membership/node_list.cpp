@@ -5,9 +5,9 @@
 #include <set>
 #include <utility>
 
+#include "base/os/replace_file.hpp"
 #include "base/try.hpp"
 #include "core/kv/user.hpp"
-#include "network/net/replace_file.hpp"
 
 namespace paxledger::membership {
 
@@ -89,7 +89,7 @@ Result<void> store_nodes(const config::Configuration& replicated) {
       stored->nodes_version >= replicated.nodes_version) {
     return {};
   }
-  return net::replace_file(file, replicated.nodes_text());
+  return os::replace_file(file, replicated.nodes_text());
 }
 
 }  // namespace paxledger::membership

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/os/input_file.hpp"
 #include "base/text.hpp"
 #include "base/try.hpp"
 #include "client/transport/files.hpp"
@@ -14,7 +15,7 @@ constexpr std::string_view kTrustTitle = "paxledger/trust/";
 // Returns the text of the keys, and that of the signed note that may follow. It undoes what an
 // editor may have done to the lines, since the signatures cover the exact bytes.
 Result<std::pair<std::string, std::string>> read_keys_and_note(const std::filesystem::path& file) {
-  ASSIGN_OR_RETURN(bytes, net::read_whole_file(file));
+  ASSIGN_OR_RETURN(bytes, os::read_whole_file(file));
   std::string keys;
   std::string note;
   bool has_signature = false;

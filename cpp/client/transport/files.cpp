@@ -8,7 +8,7 @@
 #include <cstring>
 #include <thread>
 
-#include "network/net/replace_file.hpp"
+#include "base/os/replace_file.hpp"
 
 namespace paxledger::client {
 
@@ -17,7 +17,7 @@ Error io_error(const std::string& what) {
 }
 
 Result<void> write_atomically(const std::filesystem::path& file, std::string_view bytes) {
-  return net::replace_file(file, bytes, {.sync = net::Sync::file_and_readable_folder});
+  return os::replace_file(file, bytes, {.sync = os::Sync::file_and_readable_folder});
 }
 
 Result<std::shared_ptr<void>> lock_beside(const std::filesystem::path& file, Duration timeout) {

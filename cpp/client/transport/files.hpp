@@ -8,7 +8,6 @@
 
 #include "base/result.hpp"
 #include "base/time.hpp"
-#include "network/net/input_file.hpp"
 
 namespace paxledger::client {
 

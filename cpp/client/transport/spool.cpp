@@ -11,9 +11,9 @@
 #include <utility>
 
 #include "base/byte_reader.hpp"
+#include "base/os/input_file.hpp"
 #include "base/try.hpp"
 #include "client/transport/files.hpp"
-#include "network/net/input_file.hpp"
 
 namespace paxledger::client {
 
@@ -92,7 +92,7 @@ void Spool::store(Page page) {
     in_memory_.push_back(std::move(page));
     return;
   }
-  if (file_ < 0) file_ = net::open_temporary_file();
+  if (file_ < 0) file_ = os::open_temporary_file();
   std::string bytes;
   bytes.reserve(size);
   append_sized(bytes, page.proof.view());
@@ -104,7 +104,7 @@ void Spool::store(Page page) {
     append_le(bytes, item.version);
     append_le(bytes, item.lease.value());
   }
-  if (file_ < 0 || !net::write_fully(file_, bytes)) {
+  if (file_ < 0 || !os::write_fully(file_, bytes)) {
     is_unwritable_ = true;
     after_file_.push_back(std::move(page));
     return;

@@ -1,1 +1,1 @@
-paxledger_module(arguments QUICK DEPS base net config PRIVATE_LIBS paxledger::cli11)
+paxledger_module(arguments QUICK DEPS base os config PRIVATE_LIBS paxledger::cli11)

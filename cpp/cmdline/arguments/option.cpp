@@ -9,11 +9,11 @@
 #include <limits>
 #include <utility>
 
+#include "base/os/input_file.hpp"
 #include "base/text.hpp"
 #include "cmdline/arguments/words.hpp"
 #include "network/config/quantities.hpp"
 #include "network/config/typed_path.hpp"
-#include "network/net/input_file.hpp"
 
 namespace paxledger::arguments {
 namespace {
@@ -231,7 +231,7 @@ Option& Option::path() {
 
 Option& Option::input() {
   stream = Stream::input;
-  return shown_as("FILE").check(path_check(has_dashes(), net::kStandardInput));
+  return shown_as("FILE").check(path_check(has_dashes(), os::kStandardInput));
 }
 
 Option& Option::output() {

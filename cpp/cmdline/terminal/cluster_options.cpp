@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/os/input_file.hpp"
 #include "base/text.hpp"
 #include "base/try.hpp"
 #include "client/membership/client_options.hpp"
@@ -90,7 +91,7 @@ bool is_piped(const CommonOptions& options) {
 
 Result<config::Configuration> read_configuration(const CommonOptions& options) {
   if (is_piped(options)) {
-    ASSIGN_OR_RETURN(bytes, net::read_whole_file(options.file));
+    ASSIGN_OR_RETURN(bytes, os::read_whole_file(options.file));
     // As if it were a file of this folder.
     return config::read_configuration(
         options.file == kStandardInput ? "(standard input)" : "(pipe)", bytes);

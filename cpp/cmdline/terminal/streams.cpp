@@ -10,10 +10,10 @@
 #include <iostream>
 #include <system_error>
 
+#include "base/os/sync.hpp"
 #include "base/try.hpp"
 #include "cmdline/terminal/format.hpp"
 #include "cmdline/terminal/progress.hpp"
-#include "network/net/key_file.hpp"
 
 namespace paxledger::terminal {
 
@@ -64,8 +64,8 @@ Result<void> Output::finish() {
   stream().flush();
   RETURN_IF_ERROR(check());
   if (!can_seek_) return {};
-  RETURN_IF_ERROR(net::sync_path(file_));
-  (void)net::sync_folder_of(file_);  // a folder may be writable but not readable
+  RETURN_IF_ERROR(os::sync_path(file_));
+  (void)os::sync_folder_of(file_);  // a folder may be writable but not readable
   return {};
 }
 
@@ -91,7 +91,7 @@ TextBuffer::int_type TextBuffer::underflow() {
   return text_.empty() ? traits_type::eof() : traits_type::to_int_type(text_.front());
 }
 
-std::string amount_read(const net::InputFile& file) {
+std::string amount_read(const os::InputFile& file) {
   const auto size = file.size();
   return format_size(file.offset()) + (size ? " of " + format_size(*size) : "");
 }

@@ -7,14 +7,14 @@
 #include <streambuf>
 #include <string>
 
+#include "base/os/input_file.hpp"
 #include "base/result.hpp"
 #include "base/text.hpp"
-#include "network/net/input_file.hpp"
 
 namespace paxledger::terminal {
 
 // What the options of commands make of `-`.
-using net::kStandardInput;
+using os::kStandardInput;
 inline constexpr std::string_view kStandardOutput = "/dev/stdout";
 
 // Also under another name.
@@ -61,7 +61,7 @@ class Output {
 // For a std::istream that reads a text file of any size through a TextDecoder, and shows progress.
 class TextBuffer : public std::streambuf {
  public:
-  explicit TextBuffer(net::InputFile& file) : file_(&file) {}
+  explicit TextBuffer(os::InputFile& file) : file_(&file) {}
 
   // The stream takes an error for the end, so ask this afterwards.
   [[nodiscard]] const Result<void>& status() const { return status_; }
@@ -69,7 +69,7 @@ class TextBuffer : public std::streambuf {
  private:
   int_type underflow() override;
 
-  net::InputFile* file_;
+  os::InputFile* file_;
   TextDecoder decoder_;
   std::string text_;
   bool has_ended_ = false;
@@ -77,7 +77,7 @@ class TextBuffer : public std::streambuf {
 };
 
 // "12.3 MiB of 40.0 MiB"; of a pipe, only the first.
-[[nodiscard]] std::string amount_read(const net::InputFile& file);
+[[nodiscard]] std::string amount_read(const os::InputFile& file);
 
 // Gives closed standard descriptors one on which every use fails. Otherwise a file or a socket of
 // this process would take the number, and be read as input or overwritten by output.

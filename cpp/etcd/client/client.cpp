@@ -7,13 +7,13 @@
 #include <thread>
 #include <utility>
 
+#include "base/os/input_file.hpp"
 #include "base/text.hpp"
 #include "base/try.hpp"
 #include "etcd/api/protobuf_decoder.hpp"
 #include "etcd/api/protobuf_encoder.hpp"
 #include "etcd/client/errors.hpp"
 #include "etcd/client/scan_pages.hpp"
-#include "network/net/input_file.hpp"
 
 namespace paxledger::etcd {
 namespace {
@@ -35,7 +35,7 @@ Revision as_revision(std::int64_t number) {
 // The password is the first line, with any spaces that it has.
 Result<std::string> read_password(const config::EtcdAccess& access) {
   if (access.password_file.empty()) return access.password;
-  const auto bytes = net::read_whole_file(access.password_file);
+  const auto bytes = os::read_whole_file(access.password_file);
   if (!bytes) return Error{ErrorCode::configuration, bytes.error().message};
   return split(TextDecoder().add(*bytes, true), '\n').front();
 }

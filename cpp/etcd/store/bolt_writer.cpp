@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "base/bytes.hpp"
+#include "base/os/input_file.hpp"
 #include "base/try.hpp"
-#include "network/net/input_file.hpp"
 
 namespace paxledger::etcd {
 namespace {
@@ -21,7 +21,7 @@ constexpr std::size_t kRowsMin = 4;
 
 Error temporary_file_error() {
   const std::string reason = std::generic_category().message(errno);
-  return {ErrorCode::io, "cannot keep the snapshot in " + net::temporary_folder() + ": " + reason +
+  return {ErrorCode::io, "cannot keep the snapshot in " + os::temporary_folder() + ": " + reason +
                              "; name another folder with TMPDIR"};
 }
 
@@ -41,7 +41,7 @@ std::string bucket_at(std::uint64_t root) {
 
 }  // namespace
 
-BoltWriter::BoltWriter() : file_(net::open_temporary_file()) {
+BoltWriter::BoltWriter() : file_(os::open_temporary_file()) {
   if (file_ < 0) status_ = temporary_file_error();
 }
 
@@ -50,7 +50,7 @@ BoltWriter::~BoltWriter() {
 }
 
 void BoltWriter::flush() {
-  if (status_ && !net::write_fully(file_, unwritten_)) status_ = temporary_file_error();
+  if (status_ && !os::write_fully(file_, unwritten_)) status_ = temporary_file_error();
   unwritten_.clear();
 }
 
@@ -130,7 +130,7 @@ Result<void> BoltWriter::append_page(std::string& out, const Page& page) const {
   out.resize(start + page.length * kPageBytes);
   for (const Row& row : page.rows) {
     const auto place = std::span(out).subspan(at, row.key_bytes + row.value_bytes);
-    if (!net::read_fully_at(file_, row.at, place)) return temporary_file_error();
+    if (!os::read_fully_at(file_, row.at, place)) return temporary_file_error();
     at += place.size();
   }
   return {};

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <stdexcept>
 
-#include "network/net/replace_file.hpp"
+#include "base/os/replace_file.hpp"
 
 namespace paxledger::config {
 namespace {
@@ -101,7 +101,7 @@ Result<void> AddressBook::write(const std::filesystem::path& file) const {
   for (const Move& move : moves) {
     text += "  - from: " + move.from.text() + "\n    to: " + move.to.text() + "\n";
   }
-  return net::replace_file(file, text);
+  return os::replace_file(file, text);
 }
 
 NodeEntry AddressBook::moved(NodeEntry node) const {

@@ -4,6 +4,7 @@
 #include <numeric>
 #include <utility>
 
+#include "base/os/input_file.hpp"
 #include "base/text.hpp"
 #include "base/try.hpp"
 #include "core/kv/user.hpp"
@@ -11,7 +12,6 @@
 #include "network/config/counted_nodes.hpp"
 #include "network/config/preferred_leaders.hpp"
 #include "network/config/secrets.hpp"
-#include "network/net/input_file.hpp"
 
 namespace paxledger::config {
 
@@ -149,7 +149,7 @@ Result<std::string> read_text(const std::filesystem::path& file) {
   }
   // Standard input could be read only once.
   const auto resolved = std::filesystem::canonical(file, failure);
-  auto text = net::read_whole_file(file == net::kStandardInput && !failure ? resolved : file);
+  auto text = os::read_whole_file(file == os::kStandardInput && !failure ? resolved : file);
   if (text) return text;
   return Error{ErrorCode::configuration, text.error().message};
 }

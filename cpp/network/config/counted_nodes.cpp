@@ -11,11 +11,11 @@
 #include <memory>
 #include <random>
 
+#include "base/os/input_file.hpp"
+#include "base/os/replace_file.hpp"
+#include "base/os/sync.hpp"
 #include "base/try.hpp"
 #include "network/config/yaml_section.hpp"
-#include "network/net/input_file.hpp"
-#include "network/net/key_file.hpp"
-#include "network/net/replace_file.hpp"
 
 namespace paxledger::config {
 namespace {
@@ -54,7 +54,7 @@ Result<std::size_t> draw_base_port() {
 // `name` is a value in YAML.
 Result<void> write_choices(const std::filesystem::path& file, const std::string& name,
                            std::size_t base_port) {
-  return net::replace_file(
+  return os::replace_file(
       file,
       "# Paxledger chose these for `nodes: N`. Change the port only while all nodes are stopped.\n"
       "cluster: " +
@@ -62,7 +62,7 @@ Result<void> write_choices(const std::filesystem::path& file, const std::string&
 }
 
 Result<void> draw_choices(const std::filesystem::path& file) {
-  RETURN_IF_ERROR(net::make_folder_durably(file.parent_path()));
+  RETURN_IF_ERROR(os::make_folder_durably(file.parent_path()));
   // Closing the folder releases its lock.
   const std::unique_ptr<DIR, int (*)(DIR*)> folder(::opendir(file.parent_path().c_str()),
                                                    ::closedir);
@@ -78,7 +78,7 @@ Result<void> draw_choices(const std::filesystem::path& file) {
 }
 
 Result<LocalChoices> read_choices(const std::filesystem::path& file) {
-  ASSIGN_OR_RETURN(text, net::read_whole_file(file));
+  ASSIGN_OR_RETURN(text, os::read_whole_file(file));
   YamlDocument document(file.string(), text);
   LocalChoices choices;
   try {
@@ -127,7 +127,7 @@ Result<void> choose_name(const Configuration& configuration, const std::string& 
     return Error{ErrorCode::configuration, text};
   };
   if (!is_plain_name(name)) return refusal("a name has 1 to 64 letters, digits, '-', '_' and '.'");
-  ASSIGN_OR_RETURN(text, net::read_whole_file(configuration.file));
+  ASSIGN_OR_RETURN(text, os::read_whole_file(configuration.file));
   ASSIGN_OR_RETURN(written, parse_configuration(text, configuration.file));
   if (!written.cluster.empty()) return refusal("the file names the cluster in its key `cluster`");
   std::error_code error;

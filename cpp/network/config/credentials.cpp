@@ -1,8 +1,8 @@
 #include "network/config/credentials.hpp"
 
+#include "base/os/replace_file.hpp"
 #include "core/kv/user.hpp"
 #include "network/net/key_file.hpp"
-#include "network/net/replace_file.hpp"
 
 namespace paxledger::config {
 
@@ -21,7 +21,7 @@ Result<void> move_credentials(const Configuration& credentials, const Configurat
   const std::string text =
       "# The secret key of a user: nobody else may read this file.\nsecret: \"" +
       credentials.secret_key + "\"\n" + ordered.nodes_text();
-  return net::replace_file(credentials.file, text, {.is_private = true});
+  return os::replace_file(credentials.file, text, {.is_private = true});
 }
 
 }  // namespace paxledger::config

@@ -6,9 +6,9 @@
 
 #include <algorithm>
 
+#include "base/os/input_file.hpp"
 #include "base/text.hpp"
 #include "base/try.hpp"
-#include "network/net/input_file.hpp"
 
 namespace paxledger::config {
 
@@ -39,7 +39,7 @@ Result<void> check_private(const std::filesystem::path& path) {
 Result<std::string> read_secret(const std::filesystem::path& path) {
   std::error_code unknown;
   if (!std::filesystem::exists(path, unknown) && !unknown) return std::string();
-  const auto text = net::read_whole_file(path);
+  const auto text = os::read_whole_file(path);
   if (!text) return Error{ErrorCode::configuration, text.error().message};
   std::string secret = first_word(*text);
   if (secret.empty()) return secret;

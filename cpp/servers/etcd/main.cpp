@@ -12,10 +12,10 @@
 #include <thread>
 
 #include "base/logging/log.hpp"
+#include "base/os/input_file.hpp"
 #include "base/try.hpp"
 #include "cmdline/terminal/cluster_options.hpp"
 #include "cmdline/terminal/streams.hpp"
-#include "network/net/input_file.hpp"
 #include "network/net/service_manager.hpp"
 #include "network/net/sockets/curve.hpp"
 #include "servers/etcd/program/flags.hpp"
@@ -31,7 +31,7 @@ constexpr Duration kDrainTime = std::chrono::seconds(3);
 
 bool has_piped_file(const terminal::CommonOptions& common) {
   std::error_code missing;
-  return common.file == net::kStandardInput || std::filesystem::is_other(common.file, missing);
+  return common.file == os::kStandardInput || std::filesystem::is_other(common.file, missing);
 }
 
 // A file says which cluster is meant. Without one that can be read again, the nodes do.

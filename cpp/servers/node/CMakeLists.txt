@@ -2,7 +2,7 @@
 paxledger_module(node_service PART FOLDERS service DEPS base kv engine wire_client history upkeep config
                  PRIVATE_LIBS paxledger::json)
 paxledger_module(node FOLDERS clients peers storage http tracing
-                 DEPS base ledger paxos kv engine trace wire storage history upkeep net_peers config membership watchdog logging node_service
+                 DEPS base os ledger paxos kv engine trace wire storage history upkeep net_peers config membership watchdog logging node_service
                  LIBS paxledger::zmq paxledger::log PRIVATE_LIBS paxledger::json paxledger::http)
 target_compile_definitions(paxledger_node PUBLIC PAXLEDGER_VERSION="${PROJECT_VERSION}")
 

@@ -9,14 +9,15 @@
 #include <thread>
 #include <utility>
 
+#include "base/os/input_file.hpp"
+#include "base/os/replace_file.hpp"
+#include "base/os/sync.hpp"
 #include "base/text.hpp"
 #include "base/try.hpp"
 #include "client/membership/node_list.hpp"
 #include "core/kv/user.hpp"
 #include "core/ledger/block.hpp"
-#include "network/net/input_file.hpp"
 #include "network/net/key_file.hpp"
-#include "network/net/replace_file.hpp"
 #include "tools/admin/own_address.hpp"
 #include "tools/local_cluster/start_plan.hpp"
 
@@ -44,7 +45,7 @@ Result<void> write_configuration(const config::Configuration& configuration,
   ASSIGN_OR_RETURN(valid, config::parse_configuration(text, configuration.file));
   const config::AddressBook book{.seen = valid.nodes, .seen_version = valid.nodes_version};
   RETURN_IF_ERROR(book.write(configuration.book_file()));
-  return net::replace_file(configuration.file, text);
+  return os::replace_file(configuration.file, text);
 }
 
 // The file that holds the node's key during a join. A repeated join finds its earlier entry by
@@ -173,7 +174,7 @@ Result<NodeId> keep_key(const config::Configuration& joined) {
     }
   }
   if (joined.nodes_here().empty()) return exists_already(joined);
-  RETURN_IF_ERROR(net::sync_path(joined.data_dir));
+  RETURN_IF_ERROR(os::sync_path(joined.data_dir));
   return joined.nodes_here().front();
 }
 
@@ -263,7 +264,7 @@ Result<NodeId> join_cluster(const config::Configuration& place, const Machine& m
     RETURN_IF_ERROR(register_machine(place, machine, server, token, token_keys, progress));
   }
   // After an earlier try with this token, only the rest is left to do.
-  ASSIGN_OR_RETURN(written, net::read_whole_file(place.file));
+  ASSIGN_OR_RETURN(written, os::read_whole_file(place.file));
   if (std::ranges::count(text_lines(written), note_of(token_keys)) == 0) {
     return exists_already(place);
   }

@@ -11,7 +11,6 @@
 #include "base/time.hpp"
 #include "base/try.hpp"
 #include "cmdline/arguments/command.hpp"
-#include "network/net/input_file.hpp"
 #include "tools/cli/connection.hpp"
 #include "tools/cli/terminal.hpp"
 

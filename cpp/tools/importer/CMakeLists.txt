@@ -1,1 +1,1 @@
-paxledger_module(importer QUICK DEPS base net kv recipes client config terminal PRIVATE_LIBS paxledger::json paxledger::log)
+paxledger_module(importer QUICK DEPS base os kv recipes client config terminal PRIVATE_LIBS paxledger::json paxledger::log)

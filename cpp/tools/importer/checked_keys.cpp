@@ -1,5 +1,6 @@
 #include "tools/importer/checked_keys.hpp"
 
+#include "base/os/input_file.hpp"
 #include "base/try.hpp"
 #include "client/transport/request.hpp"
 #include "client/transport/spool.hpp"
@@ -46,7 +47,7 @@ class CheckedKeys {
 
 }  // namespace
 
-Result<void> read_checked_keys(net::InputFile& file, const ImportPlan& plan, ImportFilter& filter,
+Result<void> read_checked_keys(os::InputFile& file, const ImportPlan& plan, ImportFilter& filter,
                                const Observer& observer, const KeySink& sink) {
   CheckedKeys checked;
   const auto take = [&](ImportedKey each) -> Result<void> {

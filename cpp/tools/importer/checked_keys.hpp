@@ -1,6 +1,7 @@
 // The entry to this module: reads a file, and checks its keys before any is written.
 #pragma once
 
+#include "base/os/input_file.hpp"
 #include "tools/importer/formats.hpp"
 #include "tools/importer/import_filter.hpp"
 
@@ -14,7 +15,7 @@ struct ImportPlan {
 
 // Gives `sink` the keys to write. Unless the plan streams, it gets none from a file with an error.
 // Errors: those of read_import_file() and of the filter.
-[[nodiscard]] Result<void> read_checked_keys(net::InputFile& file, const ImportPlan& plan,
+[[nodiscard]] Result<void> read_checked_keys(os::InputFile& file, const ImportPlan& plan,
                                              ImportFilter& filter, const Observer& observer,
                                              const KeySink& sink);
 

@@ -6,6 +6,7 @@
 
 #include <filesystem>
 #include <new>
+#include "base/os/input_file.hpp"
 #include "base/try.hpp"
 #include "core/kv/commands/layout.hpp"
 #include "tools/importer/csv_file.hpp"
@@ -116,7 +117,7 @@ Result<void> read_yaml(std::string_view text, const ImportFormat& format, const 
   return {};
 }
 
-Result<void> read_any_format(net::InputFile& file, const ImportFormat& format, const KeySink& sink,
+Result<void> read_any_format(os::InputFile& file, const ImportFormat& format, const KeySink& sink,
                              const Observer& observer) {
   ASSIGN_OR_RETURN(encoding, Encoding::named(format.encoding));
   ImportSource source(file, std::move(encoding), observer);
@@ -149,7 +150,7 @@ Result<void> read_any_format(net::InputFile& file, const ImportFormat& format, c
 
 }  // namespace
 
-Result<void> read_import_file(net::InputFile& file, const ImportFormat& format, const KeySink& sink,
+Result<void> read_import_file(os::InputFile& file, const ImportFormat& format, const KeySink& sink,
                               const Observer& observer) {
   try {
     return read_any_format(file, format, sink, observer);

@@ -4,6 +4,7 @@
 #include <optional>
 #include <vector>
 
+#include "base/os/input_file.hpp"
 #include "tools/importer/source.hpp"
 
 namespace paxledger::importer {
@@ -17,7 +18,7 @@ struct ImportFormat {
 
 // Errors: bad_request and too_large, with the line; io; configuration (the encoding); those of
 // `sink`.
-[[nodiscard]] Result<void> read_import_file(net::InputFile& file, const ImportFormat& format,
+[[nodiscard]] Result<void> read_import_file(os::InputFile& file, const ImportFormat& format,
                                             const KeySink& sink, const Observer& observer);
 
 }  // namespace paxledger::importer

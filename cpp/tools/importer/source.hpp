@@ -8,10 +8,10 @@
 #include <string_view>
 
 #include <utility>
+#include "base/os/input_file.hpp"
 #include "base/text.hpp"
 #include "cmdline/terminal/escape.hpp"
 #include "cmdline/terminal/json.hpp"
-#include "network/net/input_file.hpp"
 #include "tools/importer/encoding.hpp"
 
 namespace paxledger::importer {
@@ -46,7 +46,7 @@ struct Observer {
 // reading are io.
 class ImportSource {
  public:
-  ImportSource(net::InputFile& file, Encoding encoding, const Observer& observer)
+  ImportSource(os::InputFile& file, Encoding encoding, const Observer& observer)
       : file_(file), encoding_(std::move(encoding)), observer_(observer) {}
 
   // At least the next `size` bytes; fewer only at the end. They are read again afterwards.
@@ -60,7 +60,7 @@ class ImportSource {
   [[nodiscard]] Result<void> check_decoded(std::string_view text, std::uint64_t line) const;
 
  private:
-  net::InputFile& file_;
+  os::InputFile& file_;
   Encoding encoding_;
   const Observer& observer_;
   TextDecoder decoder_;

@@ -1,2 +1,2 @@
 paxledger_module(kube QUICK FOLDERS objects plans bursts
-                 DEPS base kv kubernetes client value_diff terminal arguments PRIVATE_LIBS paxledger::json paxledger::log)
+                 DEPS base os kv kubernetes client value_diff terminal arguments PRIVATE_LIBS paxledger::json paxledger::log)

@@ -9,7 +9,7 @@
 
 #include "base/json/numbers.hpp"
 #include "base/json/text.hpp"
-#include "network/net/replace_file.hpp"
+#include "base/os/replace_file.hpp"
 
 namespace paxledger::local_cluster {
 namespace {
@@ -149,8 +149,7 @@ Result<FaultRecord> read_fault_record(const std::filesystem::path& file) {
 }
 
 Result<void> write_fault_record(const std::filesystem::path& file, const FaultRecord& record) {
-  if (!record.empty())
-    return net::replace_file(file, to_json(record), {.sync = net::Sync::nothing});
+  if (!record.empty()) return os::replace_file(file, to_json(record), {.sync = os::Sync::nothing});
   std::error_code error;
   // A read-only disk refuses to remove even a file that does not exist.
   if (std::filesystem::exists(file, error)) std::filesystem::remove(file, error);

@@ -21,7 +21,7 @@
 #include <system_error>
 #include <thread>
 
-#include "network/net/replace_file.hpp"
+#include "base/os/replace_file.hpp"
 
 extern char** environ;  // NOLINT: of POSIX
 
@@ -301,10 +301,10 @@ std::vector<Process> find_orphans(const std::filesystem::path& data_dir) {
 }
 
 Result<void> write_pid_file(const std::filesystem::path& file, const Process& process) {
-  return net::replace_file(file,
-                           fmt::format("{} {} {}{}\n", process.pid, process.start_time, boot_id(),
-                                       process.stopping ? " stopping" : ""),
-                           {.sync = net::Sync::nothing});
+  return os::replace_file(file,
+                          fmt::format("{} {} {}{}\n", process.pid, process.start_time, boot_id(),
+                                      process.stopping ? " stopping" : ""),
+                          {.sync = os::Sync::nothing});
 }
 
 Result<std::filesystem::path> find_program(const std::string& name) {

@@ -4,6 +4,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "base/os/input_file.hpp"
 #include "base/try.hpp"
 #include "client/transport/files.hpp"
 
@@ -26,17 +27,17 @@ Result<void> ScratchFile::check_room(std::uint64_t bytes) {
         fmt::format("{} has no room for a temporary copy of etcd's data beside the reserve "
                     "of {} MiB that the mirror leaves to etcd. Free some space, name "
                     "another folder in TMPDIR, or lower mirror.reserve in cluster.yaml",
-                    net::temporary_folder(), reserve_bytes >> 20)};
+                    os::temporary_folder(), reserve_bytes >> 20)};
   }
   checked_size_ = size_ + wanted_bytes;
   return {};
 }
 
 Result<void> ScratchFile::append(std::string_view bytes) {
-  if (descriptor_ < 0) descriptor_ = net::open_temporary_file();
+  if (descriptor_ < 0) descriptor_ = os::open_temporary_file();
   RETURN_IF_ERROR(check_room(bytes.size()));
-  if (descriptor_ < 0 || !net::write_fully(descriptor_, bytes)) {
-    return client::io_error("write a temporary copy of etcd's data in " + net::temporary_folder() +
+  if (descriptor_ < 0 || !os::write_fully(descriptor_, bytes)) {
+    return client::io_error("write a temporary copy of etcd's data in " + os::temporary_folder() +
                             " (TMPDIR names another folder)");
   }
   size_ += bytes.size();
@@ -45,8 +46,8 @@ Result<void> ScratchFile::append(std::string_view bytes) {
 
 Result<std::string> ScratchFile::read(std::uint64_t offset, std::size_t size) const {
   std::string bytes(size, '\0');
-  if (net::read_fully_at(descriptor_, offset, bytes)) return bytes;
-  return client::io_error("read a temporary file in " + net::temporary_folder());
+  if (os::read_fully_at(descriptor_, offset, bytes)) return bytes;
+  return client::io_error("read a temporary file in " + os::temporary_folder());
 }
 
 }  // namespace paxledger::mirror

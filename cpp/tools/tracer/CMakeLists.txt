@@ -1,1 +1,1 @@
-paxledger_module(tracer DEPS base trace client LIBS Threads::Threads)
+paxledger_module(tracer DEPS base os trace client LIBS Threads::Threads)

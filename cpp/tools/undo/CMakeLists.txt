@@ -1,2 +1,2 @@
-paxledger_module(undo QUICK DEPS base kv kubernetes recipes client config etcd_client kube mirror
+paxledger_module(undo QUICK DEPS base os kv kubernetes recipes client config etcd_client kube mirror
                  PRIVATE_LIBS paxledger::log)

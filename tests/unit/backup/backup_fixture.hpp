@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "base/os/input_file.hpp"
 #include "core/engine/membership/membership_change.hpp"
 #include "core/engine/state/applied_state.hpp"
 #include "core/kv/tree/proof.hpp"
@@ -139,13 +140,13 @@ class BackupFixture : public testing::Test {
   [[nodiscard]] Values all_files() const {
     Values files;
     for (const auto& entry : std::filesystem::recursive_directory_iterator(folder_)) {
-      files[entry.path()] = entry.is_directory() ? "" : *net::read_whole_file(entry.path());
+      files[entry.path()] = entry.is_directory() ? "" : *os::read_whole_file(entry.path());
     }
     return files;
   }
 
-  [[nodiscard]] net::InputFile open_file() const {
-    net::InputFile file = *net::InputFile::open(path_);
+  [[nodiscard]] os::InputFile open_file() const {
+    os::InputFile file = *os::InputFile::open(path_);
     EXPECT_TRUE(file.keep());
     return file;
   }

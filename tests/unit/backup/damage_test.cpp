@@ -1,5 +1,6 @@
 // What a damaged backup with history still gives.
 #include "backup_fixture.hpp"
+#include "base/os/input_file.hpp"
 #include "base/try.hpp"
 #include "tools/backup/files/file_kind.hpp"
 #include "tools/backup/files/history_header.hpp"
@@ -33,7 +34,7 @@ class DamagedHistory : public BackupFixture {
       const Timestamp time = ledger_.block(ledger_.checkpoint_height()).header.proposal.timestamp;
       runs_.push_back({revision, time, std::filesystem::file_size(path_)});
     }
-    bytes_ = *net::read_whole_file(path_);
+    bytes_ = *os::read_whole_file(path_);
   }
 
   void flip(std::size_t at) {
@@ -99,7 +100,7 @@ TEST_F(DamagedHistory, EndsAtTheLastSealBeforeAFlippedBit) {
 TEST_F(DamagedHistory, KeepsAllRunsIfOnlyItsHeaderIsDamaged) {
   for (std::size_t at = 0; at < HistoryHeader::kBytes; ++at) {
     flip(at);
-    ASSERT_EQ(kind_of_file(*net::read_whole_file(path_)), FileKind::history_backup) << at;
+    ASSERT_EQ(kind_of_file(*os::read_whole_file(path_)), FileKind::history_backup) << at;
     const auto part = intact_part();
     ASSERT_EQ(message_of(part), "") << at;
     EXPECT_EQ(part->end.revision, runs_[2].revision);
@@ -147,7 +148,7 @@ TEST_F(DamagedHistory, LosesOnlyTheChangesOfADamagedRange) {
   beginning.ranges = {{Revision(0), runs_[1].revision}, {runs_[1].revision, runs_[2].revision}};
   const Revision last = ledger_.put({{"run", "3"}});
   write_history(beginning);
-  bytes_ = *net::read_whole_file(path_);
+  bytes_ = *os::read_whole_file(path_);
   std::size_t end = HistoryHeader::kBytes;
   for (std::size_t records = 0; records <= beginning.pages.size(); ++records) {
     end += 5 + read_le<std::uint32_t>(bytes_, end + 1);

@@ -1,5 +1,6 @@
 // The two formats, and what their readers refuse.
 #include "backup_fixture.hpp"
+#include "base/os/input_file.hpp"
 #include "tools/backup/files/file_kind.hpp"
 #include "tools/backup/files/history_header.hpp"
 
@@ -17,7 +18,7 @@ class PlainFile : public BackupFixture {
     revision_ = ledger_.put(values_);
     ledger_.take_checkpoint();
     ASSERT_EQ(message_of(write_plain(ledger_.pages())), "");
-    bytes_ = *net::read_whole_file(path_);
+    bytes_ = *os::read_whole_file(path_);
   }
   Result<BackupSummary> read(std::string_view bytes, const EntryVisitor& visit = {}) {
     write_file(path_, bytes);
@@ -88,7 +89,7 @@ class HistoryFile : public BackupFixture {
     BackupFixture::SetUp();
     revision_ = ledger_.put({{"a", "1"}});
     write_history();
-    bytes_ = *net::read_whole_file(path_);
+    bytes_ = *os::read_whole_file(path_);
   }
   Result<HistoryBackup> read() {
     auto file = open_file();

@@ -1,5 +1,6 @@
 // Whole runs of a backup against a node that the test plays.
 #include "backup_fixture.hpp"
+#include "base/os/input_file.hpp"
 #include "base/try.hpp"
 #include "tools/backup/save/save_backup.hpp"
 #include "unit/client/fake_node.hpp"
@@ -185,7 +186,7 @@ TEST_F(Save, RotationIsIncompleteAndRemovesNothingAfterDamage) {
 
 TEST_F(Save, RotationTakesAFlippedVersionForDamage) {
   const auto first = rotate(2);
-  std::string bytes = *net::read_whole_file(first->file);
+  std::string bytes = *os::read_whole_file(first->file);
   bytes.at(bytes.find('\n') - 1) ^= 2;
   write_file(first->file, bytes);
   const auto second = rotate(2);

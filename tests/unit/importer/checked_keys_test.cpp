@@ -7,6 +7,8 @@
 #include <fstream>
 #include <map>
 
+#include "base/os/input_file.hpp"
+
 namespace paxledger::importer {
 namespace {
 
@@ -23,7 +25,7 @@ Imported import_text(const std::string& ending, const std::string& text,
                      const ImportFormat& format = {}) {
   const std::string path = testing::TempDir() + "/import-" + std::to_string(::getpid()) + ending;
   std::ofstream(path) << text;
-  auto file = net::InputFile::open(path);
+  auto file = os::InputFile::open(path);
   std::filesystem::remove(path);
   Imported found;
   ImportFilter filter([](std::string_view) { return Revision(1); }, {});

@@ -2,7 +2,7 @@
 //
 // The steps are: create a temporary file, fill it, sync it, rename it, and sync the directory.
 // Temporary names are fixed, because recovery removes such files by their names, and because the
-// simulator must be deterministic. Code without a Disk uses network/net/replace_file.hpp instead.
+// simulator must be deterministic. Code without a Disk uses base/os/replace_file.hpp instead.
 #pragma once
 
 #include <functional>

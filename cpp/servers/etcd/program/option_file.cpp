@@ -4,10 +4,10 @@
 #include <set>
 
 #include "base/bytes.hpp"
+#include "base/os/input_file.hpp"
 #include "base/text.hpp"
 #include "network/config/yaml_documents.hpp"
 #include "network/config/yaml_section.hpp"
-#include "network/net/input_file.hpp"
 
 namespace paxledger::etcd {
 namespace {
@@ -164,7 +164,7 @@ class OptionFileReader {
 }  // namespace
 
 Result<std::vector<GivenOption>> read_option_file(const std::string& path) {
-  const auto bytes = net::read_whole_file(path);
+  const auto bytes = os::read_whole_file(path);
   if (!bytes) return Error{ErrorCode::configuration, bytes.error().message};
   std::string text = decode_text(*bytes);
   if (text.find('\0') != std::string::npos)

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/byte_reader.hpp"
+#include "base/os/replace_file.hpp"
 #include "base/try.hpp"
 #include "client/proofs/trust.hpp"
 #include "client/transport/files.hpp"
@@ -15,7 +16,6 @@
 #include "core/kv/state_machine.hpp"
 #include "core/kv/tree/proof.hpp"
 #include "core/kv/user.hpp"
-#include "network/net/replace_file.hpp"
 #include "tools/backup/concat.hpp"
 #include "tools/backup/files/file_kind.hpp"
 
@@ -54,7 +54,7 @@ class Compressor {
 // Reads a file that is one zstd frame.
 class Decompressor {
  public:
-  explicit Decompressor(net::InputFile& file) : file_(file) {}
+  explicit Decompressor(os::InputFile& file) : file_(file) {}
 
   Result<std::string> read(std::size_t size) {
     auto bytes = read_at_most(size);
@@ -89,7 +89,7 @@ class Decompressor {
     return bytes;
   }
 
-  net::InputFile& file_;
+  os::InputFile& file_;
   bool ended_ = false;
   std::string buffer_ = std::string(ZSTD_DStreamInSize(), '\0');
   ZSTD_inBuffer in_{};
@@ -143,7 +143,7 @@ Result<BackupSummary> write_pages(const std::string& file, client::Spool& pages,
   }
   RETURN_IF_ERROR(output.finish());
   if (checks) return checker.summary();
-  ASSIGN_OR_RETURN(written, net::InputFile::open(file));
+  ASSIGN_OR_RETURN(written, os::InputFile::open(file));
   return read_backup(written, std::nullopt, observer);
 }
 
@@ -180,7 +180,7 @@ Result<void> replace_backup(const std::filesystem::path& file,
       !std::filesystem::is_regular_file(std::filesystem::symlink_status(file))) {
     return Error{ErrorCode::io, "cannot replace " + file.string() + ": not a regular file"};
   }
-  return net::replace_file_with(file, write, {.is_private = true});
+  return os::replace_file_with(file, write, {.is_private = true});
 }
 
 Result<BackupSummary> write_backup(const std::filesystem::path& file, client::Spool& pages,
@@ -201,7 +201,7 @@ bool is_backup(std::string_view start) {
   return start.size() >= 4 && read_le<std::uint32_t>(start, 0) == ZSTD_MAGICNUMBER;
 }
 
-Result<BackupSummary> read_backup(net::InputFile& file,
+Result<BackupSummary> read_backup(os::InputFile& file,
                                   const std::optional<ledger::ClusterKeys>& keys,
                                   const Observer& observer, const EntryVisitor& visit,
                                   const PageVisitor& visit_page) {

@@ -11,13 +11,13 @@
 #include <string>
 #include <utility>
 
+#include "base/os/input_file.hpp"
 #include "base/result.hpp"
 #include "client/transport/spool.hpp"
 #include "core/kv/commands/origin.hpp"
 #include "core/kv/leases/leases.hpp"
 #include "core/kv/tree/tree.hpp"
 #include "core/ledger/signed_note.hpp"
-#include "network/net/input_file.hpp"
 #include "tools/backup/observer.hpp"
 
 namespace paxledger::backup {
@@ -75,7 +75,7 @@ class PageChecker {
 
 // Verifies a backup; its signatures only if `keys` are given. Calls `visit` for each entry of a
 // verified page. Errors: io, unverified, those of `visit`.
-[[nodiscard]] Result<BackupSummary> read_backup(net::InputFile& file,
+[[nodiscard]] Result<BackupSummary> read_backup(os::InputFile& file,
                                                 const std::optional<ledger::ClusterKeys>& keys,
                                                 const Observer& observer,
                                                 const EntryVisitor& visit = {},

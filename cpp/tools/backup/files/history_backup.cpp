@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/byte_reader.hpp"
+#include "base/os/input_file.hpp"
 #include "base/try.hpp"
 #include "cmdline/terminal/format.hpp"
 #include "cmdline/terminal/streams.hpp"
@@ -43,7 +44,7 @@ std::optional<SharedBytes> unpack_record(std::string_view packed) {
 
 class HistoryReader {
  public:
-  HistoryReader(net::InputFile& file, const std::optional<ledger::ClusterKeys>& keys,
+  HistoryReader(os::InputFile& file, const std::optional<ledger::ClusterKeys>& keys,
                 const Observer& observer, const HistoryVisitor& visit)
       : file_(file),
         keys_(keys),
@@ -216,7 +217,7 @@ class HistoryReader {
     return {};
   }
 
-  net::InputFile& file_;
+  os::InputFile& file_;
   const std::optional<ledger::ClusterKeys>& keys_;
   const Observer& observer_;
   const HistoryVisitor& visit_;
@@ -288,7 +289,7 @@ Result<Seal> Seal::of(std::string_view proof) {
   return seal;
 }
 
-Result<HistoryBackup> read_history_backup(net::InputFile& file,
+Result<HistoryBackup> read_history_backup(os::InputFile& file,
                                           const std::optional<ledger::ClusterKeys>& keys,
                                           const Observer& observer, const HistoryVisitor& visit) {
   ASSIGN_OR_RETURN(backup, read_intact_part(file, keys, observer, visit));
@@ -296,7 +297,7 @@ Result<HistoryBackup> read_history_backup(net::InputFile& file,
   return backup;
 }
 
-Result<HistoryBackup> read_intact_part(net::InputFile& file,
+Result<HistoryBackup> read_intact_part(os::InputFile& file,
                                        const std::optional<ledger::ClusterKeys>& keys,
                                        const Observer& observer, const HistoryVisitor& visit) {
   ASSIGN_OR_RETURN(backup, HistoryReader(file, keys, observer, visit).run());

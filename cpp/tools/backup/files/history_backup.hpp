@@ -22,6 +22,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/os/input_file.hpp"
 #include "core/ledger/block.hpp"
 #include "disk/storage/disk/disk.hpp"
 #include "tools/backup/files/backup_file.hpp"
@@ -84,13 +85,13 @@ struct HistoryVisitor {
 // out the ranges that no majority has signed. Errors: io, unverified, configuration (a newer
 // format), those of `visit`.
 [[nodiscard]] Result<HistoryBackup> read_history_backup(
-    net::InputFile& file, const std::optional<ledger::ClusterKeys>& keys, const Observer& observer,
+    os::InputFile& file, const std::optional<ledger::ClusterKeys>& keys, const Observer& observer,
     const HistoryVisitor& visit = {});
 
 // Does the same, but accepts a damaged file if a seal precedes the damage. It then ends at the last
 // such seal, and sets `damage`. A range with a wrong checksum is left out, and the reading
 // continues, since nothing else depends on it.
-[[nodiscard]] Result<HistoryBackup> read_intact_part(net::InputFile& file,
+[[nodiscard]] Result<HistoryBackup> read_intact_part(os::InputFile& file,
                                                      const std::optional<ledger::ClusterKeys>& keys,
                                                      const Observer& observer,
                                                      const HistoryVisitor& visit = {});

@@ -29,7 +29,7 @@ struct ZipEntry {
 
 using PieceSink = std::function<Result<void>(std::string_view)>;
 
-Error invalid_zip(const net::InputFile& archive, std::string_view why) {
+Error invalid_zip(const os::InputFile& archive, std::string_view why) {
   return {ErrorCode::unverified, concat(archive.name(), " is a zip archive ", why)};
 }
 
@@ -41,7 +41,7 @@ std::uint64_t large_size_in(std::string_view extra) {
   return extra.size() >= 12 ? read_le<std::uint64_t>(extra, 4) : UINT32_MAX;
 }
 
-Result<ZipEntry> read_only_entry(const net::InputFile& archive) {
+Result<ZipEntry> read_only_entry(const os::InputFile& archive) {
   constexpr std::size_t kLocalHeaderBytes = 30;
   constexpr std::size_t kCentralHeaderBytes = 46;
   constexpr std::size_t kEndRecordBytes = 22;
@@ -76,19 +76,19 @@ Result<ZipEntry> read_only_entry(const net::InputFile& archive) {
 }
 
 // The disk may be that of etcd, so half of its free space stays.
-Result<void> check_unzip_room(const net::InputFile& archive, std::uint64_t bytes) {
+Result<void> check_unzip_room(const os::InputFile& archive, std::uint64_t bytes) {
   std::error_code failure;
   const std::uintmax_t available =
-      std::filesystem::space(net::temporary_folder(), failure).available;
+      std::filesystem::space(os::temporary_folder(), failure).available;
   if (failure || bytes <= available / 2) return {};
   return Error{ErrorCode::disk_full,
                concat(archive.name(), " unpacks to ", (bytes >> 20) + 1,
-                      " MiB, more than half of the free space of ", net::temporary_folder(),
+                      " MiB, more than half of the free space of ", os::temporary_folder(),
                       "; name another folder with TMPDIR")};
 }
 
 // Stops at the size that the entry names, or at the first damage.
-Result<void> unpack_entry(const net::InputFile& archive, const ZipEntry& entry,
+Result<void> unpack_entry(const os::InputFile& archive, const ZipEntry& entry,
                           const PieceSink& sink) {
   const auto state = std::make_unique<inflate_state>();
   isal_inflate_init(state.get());
@@ -131,21 +131,21 @@ class UnzippedFile {
   }
 
   [[nodiscard]] Result<void> append(std::string_view bytes) {
-    if (descriptor_ < 0) descriptor_ = net::open_temporary_file();
-    if (descriptor_ < 0 || !net::write_fully(descriptor_, bytes)) return failure();
+    if (descriptor_ < 0) descriptor_ = os::open_temporary_file();
+    if (descriptor_ < 0 || !os::write_fully(descriptor_, bytes)) return failure();
     return {};
   }
 
   [[nodiscard]] Result<std::string> read(std::uint64_t offset, std::size_t size) const {
     std::string bytes(size, '\0');
-    if (!net::read_fully_at(descriptor_, offset, bytes)) return failure();
+    if (!os::read_fully_at(descriptor_, offset, bytes)) return failure();
     return bytes;
   }
 
  private:
   static Error failure() {
     const std::string reason = std::generic_category().message(errno);
-    return {ErrorCode::io, concat("cannot unpack the snapshot into ", net::temporary_folder(), ": ",
+    return {ErrorCode::io, concat("cannot unpack the snapshot into ", os::temporary_folder(), ": ",
                                   reason, "; name another folder with TMPDIR")};
   }
 
@@ -154,7 +154,7 @@ class UnzippedFile {
 
 }  // namespace
 
-Result<etcd::BoltReader::File> unzip_snapshot(const net::InputFile& archive) {
+Result<etcd::BoltReader::File> unzip_snapshot(const os::InputFile& archive) {
   ASSIGN_OR_RETURN(entry, read_only_entry(archive));
   RETURN_IF_ERROR(check_unzip_room(archive, entry.bytes));
   const auto file = std::make_shared<UnzippedFile>();

@@ -9,8 +9,8 @@
 
 #include <string_view>
 
+#include "base/os/input_file.hpp"
 #include "etcd/store/bolt_reader.hpp"
-#include "network/net/input_file.hpp"
 
 namespace paxledger::backup {
 
@@ -18,9 +18,9 @@ namespace paxledger::backup {
   return start.starts_with("PK\x03\x04");
 }
 
-// The result reads a file without a name in net::temporary_folder(). Precondition: the archive has
+// The result reads a file without a name in os::temporary_folder(). Precondition: the archive has
 // a size(). Errors: unverified (it is damaged, or has something else); io; disk_full, unless that
 // folder has twice the room that the snapshot needs.
-[[nodiscard]] Result<etcd::BoltReader::File> unzip_snapshot(const net::InputFile& archive);
+[[nodiscard]] Result<etcd::BoltReader::File> unzip_snapshot(const os::InputFile& archive);
 
 }  // namespace paxledger::backup

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/os/input_file.hpp"
 #include "base/try.hpp"
 #include "client/keys/undo_start.hpp"
 #include "core/kv/user.hpp"
@@ -21,14 +22,14 @@ bool is_selected(const KeysQuery& query, std::string_view key) {
 
 // Each of the next three visits the entries of one kind of file, and returns their revision.
 
-Result<Revision> visit_plain_backup(net::InputFile& file, const KeysQuery& query,
+Result<Revision> visit_plain_backup(os::InputFile& file, const KeysQuery& query,
                                     const Observer& observer, const EntryVisitor& visit) {
   ASSIGN_OR_RETURN(keys, read_optional_keys(query.keys_file));
   ASSIGN_OR_RETURN(summary, read_backup(file, keys, observer, visit));
   return summary.revision;
 }
 
-Result<Revision> visit_history_backup(net::InputFile& file, const KeysQuery& query,
+Result<Revision> visit_history_backup(os::InputFile& file, const KeysQuery& query,
                                       const Observer& observer, const EntryVisitor& visit) {
   ASSIGN_OR_RETURN(keys, read_optional_keys(query.keys_file));
   const kv::Moment before = client::before_named_second(query.moment).value_or(query.moment);
@@ -46,7 +47,7 @@ Result<Revision> visit_history_backup(net::InputFile& file, const KeysQuery& que
   return state.until;
 }
 
-Result<Revision> visit_etcd_snapshot(net::InputFile& file, const KeysQuery& query,
+Result<Revision> visit_etcd_snapshot(os::InputFile& file, const KeysQuery& query,
                                      const EntryVisitor& visit) {
   if (!query.keys_file.empty()) {
     return Error{ErrorCode::configuration, "a snapshot of etcd has no signatures to check"};
@@ -58,7 +59,7 @@ Result<Revision> visit_etcd_snapshot(net::InputFile& file, const KeysQuery& quer
 
 Result<Revision> visit_any_backup(const KeysQuery& query, const Observer& observer,
                                   const EntryVisitor& visit) {
-  ASSIGN_OR_RETURN(file, net::InputFile::open(query.file));
+  ASSIGN_OR_RETURN(file, os::InputFile::open(query.file));
   RETURN_IF_ERROR(file.keep());
   ASSIGN_OR_RETURN(start, file.peek(kFileStartBytes));
   const FileKind kind = kind_of_file(start);

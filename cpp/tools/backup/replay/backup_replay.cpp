@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/byte_reader.hpp"
+#include "base/os/input_file.hpp"
 #include "base/try.hpp"
 #include "cmdline/terminal/format.hpp"
 #include "core/engine/state/applied_state.hpp"
@@ -43,7 +44,7 @@ void apply_change(kv::Tree& tree, const kv::PastChange& change) {
 // Reads the file twice: to verify it and to find the blocks of times, and then to apply it.
 class BackupReplay {
  public:
-  BackupReplay(net::InputFile& file, const kv::Moment& first, const kv::Moment& second,
+  BackupReplay(os::InputFile& file, const kv::Moment& first, const kv::Moment& second,
                const Observer& observer)
       : since{first}, until{second}, file_(file), observer_(observer) {}
 
@@ -270,7 +271,7 @@ class BackupReplay {
     return {};
   }
 
-  net::InputFile& file_;
+  os::InputFile& file_;
   const Observer& observer_;
   std::optional<ledger::ClusterKeys> keys_;
   std::optional<engine::AppliedState> state_;
@@ -314,7 +315,7 @@ Error before_backup(Revision floor) {
   return {ErrorCode::pruned, concat("the backup has no changes up to revision ", floor.value())};
 }
 
-Result<BackupState> state_in_backup(net::InputFile& file,
+Result<BackupState> state_in_backup(os::InputFile& file,
                                     const std::optional<ledger::ClusterKeys>& keys,
                                     const kv::Moment& moment, const Observer& observer) {
   BackupReplay replay(file, moment, moment, observer);
@@ -338,7 +339,7 @@ Result<BackupState> state_in_backup(net::InputFile& file,
   return state;
 }
 
-Result<BackupRange> range_in_backup(net::InputFile& file,
+Result<BackupRange> range_in_backup(os::InputFile& file,
                                     const std::optional<ledger::ClusterKeys>& keys,
                                     const kv::DiffQuery& query, const Observer& observer) {
   BackupReplay replay(file, query.since, query.until, observer);
@@ -362,7 +363,7 @@ Result<BackupRange> range_in_backup(net::InputFile& file,
   return BackupRange{*replay.since.revision, until, replay.tree, std::move(changed)};
 }
 
-Result<BackupAnswer> query_backup(net::InputFile& file,
+Result<BackupAnswer> query_backup(os::InputFile& file,
                                   const std::optional<ledger::ClusterKeys>& keys,
                                   const kv::DiffQuery& query, const Observer& observer,
                                   const NodeNamer& name_node) {

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/os/input_file.hpp"
 #include "core/kv/changes/diff.hpp"
 #include "tools/backup/files/history_backup.hpp"
 
@@ -29,7 +30,7 @@ struct BackupState {
   ClusterTime time;
 };
 // Returns the state at a moment. Precondition: `file` is kept, and nothing was read from it.
-[[nodiscard]] Result<BackupState> state_in_backup(net::InputFile& file,
+[[nodiscard]] Result<BackupState> state_in_backup(os::InputFile& file,
                                                   const std::optional<ledger::ClusterKeys>& keys,
                                                   const kv::Moment& moment,
                                                   const Observer& observer);
@@ -42,7 +43,7 @@ struct BackupRange {
 };
 // Uses the range and the moments of the query. A time `since` may be before the backup begins. It
 // fails with pruned if a restore was still copying the keys. The precondition is the same as above.
-[[nodiscard]] Result<BackupRange> range_in_backup(net::InputFile& file,
+[[nodiscard]] Result<BackupRange> range_in_backup(os::InputFile& file,
                                                   const std::optional<ledger::ClusterKeys>& keys,
                                                   const kv::DiffQuery& query,
                                                   const Observer& observer);
@@ -63,7 +64,7 @@ using NodeNamer = std::function<std::string(const std::string& user)>;
 // Answers as a node does. With `every_change`, `since` may be before the backup begins. It uses
 // `name_node`, which may be empty, if the backup has no list of nodes. The precondition is that of
 // state_in_backup().
-[[nodiscard]] Result<BackupAnswer> query_backup(net::InputFile& file,
+[[nodiscard]] Result<BackupAnswer> query_backup(os::InputFile& file,
                                                 const std::optional<ledger::ClusterKeys>& keys,
                                                 const kv::DiffQuery& query,
                                                 const Observer& observer,

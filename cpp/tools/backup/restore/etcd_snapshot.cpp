@@ -165,7 +165,7 @@ Result<RestoredSnapshot> restore_front_snapshot(const config::Configuration& con
 }  // namespace
 
 // The pages of a snapshot are read in any order, so a pipe is copied first.
-Result<etcd::SnapshotReader> open_snapshot(net::InputFile& file,
+Result<etcd::SnapshotReader> open_snapshot(os::InputFile& file,
                                            etcd::SnapshotReader::Purpose purpose) {
   std::string buffer(std::size_t{1} << 20, '\0');
   while (!file.size()) {
@@ -182,8 +182,7 @@ Result<etcd::SnapshotReader> open_snapshot(net::InputFile& file,
 }
 
 Result<RestoredSnapshot> restore_etcd_snapshot(const config::Configuration& configuration,
-                                               net::InputFile& file,
-                                               const RevisionChoice& revisions,
+                                               os::InputFile& file, const RevisionChoice& revisions,
                                                const Observer& observer) {
   observer.progress("checking the snapshot");
   ASSIGN_OR_RETURN(snapshot, open_snapshot(file, etcd::SnapshotReader::Purpose::restore));

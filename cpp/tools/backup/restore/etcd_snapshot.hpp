@@ -4,16 +4,16 @@
 #include <cstdint>
 #include <string>
 
+#include "base/os/input_file.hpp"
 #include "etcd/store/snapshot.hpp"
 #include "network/config/configuration.hpp"
-#include "network/net/input_file.hpp"
 #include "tools/backup/observer.hpp"
 
 namespace paxledger::backup {
 
 // The snapshot may be zipped.
 // Preconditions: `file` is kept, nothing was read from it, and it outlives the result.
-[[nodiscard]] Result<etcd::SnapshotReader> open_snapshot(net::InputFile& file,
+[[nodiscard]] Result<etcd::SnapshotReader> open_snapshot(os::InputFile& file,
                                                          etcd::SnapshotReader::Purpose purpose);
 
 struct RevisionChoice {
@@ -37,7 +37,7 @@ struct RestoredSnapshot {
 
 // Preconditions: those of create_cluster(); keep() was called for the file, and nothing was read.
 [[nodiscard]] Result<RestoredSnapshot> restore_etcd_snapshot(
-    const config::Configuration& configuration, net::InputFile& file,
+    const config::Configuration& configuration, os::InputFile& file,
     const RevisionChoice& revisions, const Observer& observer);
 
 }  // namespace paxledger::backup

@@ -5,10 +5,11 @@
 #include <string>
 #include <system_error>
 
+#include "base/os/input_file.hpp"
+#include "base/os/replace_file.hpp"
 #include "base/try.hpp"
 #include "client/transport/files.hpp"
 #include "disk/storage/disk/posix_disk.hpp"
-#include "network/net/replace_file.hpp"
 
 namespace paxledger::backup {
 namespace {
@@ -68,21 +69,21 @@ Result<void> FolderChange::write(const std::filesystem::path& file, std::string_
   invariant(!touches_moved(file), "old data is never overwritten");
   if (!entry_exists(file)) {
     undo_.emplace_back([this, file] { return remove_entry(file); });
-    return net::replace_file(file, text);
+    return os::replace_file(file, text);
   }
-  ASSIGN_OR_RETURN(before, net::read_whole_file(file));
+  ASSIGN_OR_RETURN(before, os::read_whole_file(file));
   undo_.emplace_back([file, before]() -> Result<void> {
-    const auto now = net::read_whole_file(file);
+    const auto now = os::read_whole_file(file);
     if (now && *now == before) return {};
-    return net::replace_file(file, before);
+    return os::replace_file(file, before);
   });
-  return net::replace_file(file, text);
+  return os::replace_file(file, text);
 }
 
 Result<void> FolderChange::copy(const std::filesystem::path& from,
                                 const std::filesystem::path& to) {
   if (!entry_exists(from)) return {};
-  ASSIGN_OR_RETURN(text, net::read_whole_file(from));
+  ASSIGN_OR_RETURN(text, os::read_whole_file(from));
   return write(to, text);
 }
 

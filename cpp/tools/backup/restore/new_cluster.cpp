@@ -5,6 +5,7 @@
 #include <random>
 #include <sstream>
 
+#include "base/os/input_file.hpp"
 #include "base/text.hpp"
 #include "base/try.hpp"
 #include "client/keys/write_pipeline.hpp"
@@ -12,7 +13,6 @@
 #include "client/membership/keeps_owners.hpp"
 #include "disk/storage/disk/posix_disk.hpp"
 #include "etcd/store/settings.hpp"
-#include "network/net/input_file.hpp"
 #include "tools/backup/concat.hpp"
 #include "tools/backup/restore/folder_change.hpp"
 #include "tools/local_cluster/local_cluster.hpp"
@@ -26,7 +26,7 @@ constexpr std::size_t kNameStemMax = 64 - 9;  // leaves room for "-" and eight d
 // Returns the text of cluster.yaml with another name.
 Result<std::string> renamed_configuration(const std::filesystem::path& file,
                                           const std::string& name) {
-  ASSIGN_OR_RETURN(bytes, net::read_whole_file(file));
+  ASSIGN_OR_RETURN(bytes, os::read_whole_file(file));
   std::istringstream in(decode_text(bytes));
   std::string text;
   bool found = false;

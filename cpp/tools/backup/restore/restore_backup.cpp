@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/os/input_file.hpp"
 #include "base/try.hpp"
 #include "core/kv/state_keys.hpp"
 #include "core/kv/user.hpp"
@@ -47,7 +48,7 @@ Result<void> check_unused(const local_cluster::LocalCluster& cluster) {
   return check_can_create(configuration, {});
 }
 
-Result<RestoreSource> open_plain_backup(net::InputFile& file,
+Result<RestoreSource> open_plain_backup(os::InputFile& file,
                                         const std::optional<ledger::ClusterKeys>& keys,
                                         const Observer& observer) {
   ASSIGN_OR_RETURN(summary, read_backup(file, keys, observer));
@@ -62,7 +63,7 @@ Result<RestoreSource> open_plain_backup(net::InputFile& file,
   return RestoreSource{std::move(summary), visit};
 }
 
-Result<RestoreSource> open_history_backup(net::InputFile& file,
+Result<RestoreSource> open_history_backup(os::InputFile& file,
                                           const std::optional<ledger::ClusterKeys>& keys,
                                           const kv::Moment& moment, const Observer& observer) {
   ASSIGN_OR_RETURN(state, state_in_backup(file, keys, moment, observer));

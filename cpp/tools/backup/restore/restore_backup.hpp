@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 
+#include "base/os/input_file.hpp"
 #include "core/kv/changes/moment.hpp"
 #include "tools/backup/files/backup_file.hpp"
 #include "tools/backup/restore/new_cluster.hpp"
@@ -30,9 +31,9 @@ struct RestoreSource {
 // Preconditions of both: `file` is kept, nothing was read from it, and it outlives the result.
 // Errors: those of read_backup() and of state_in_backup().
 [[nodiscard]] Result<RestoreSource> open_plain_backup(
-    net::InputFile& file, const std::optional<ledger::ClusterKeys>& keys, const Observer& observer);
+    os::InputFile& file, const std::optional<ledger::ClusterKeys>& keys, const Observer& observer);
 [[nodiscard]] Result<RestoreSource> open_history_backup(
-    net::InputFile& file, const std::optional<ledger::ClusterKeys>& keys, const kv::Moment& moment,
+    os::InputFile& file, const std::optional<ledger::ClusterKeys>& keys, const kv::Moment& moment,
     const Observer& observer);
 
 // Passes each entry that a new cluster gets to `put`. Returns how many keys it has left out

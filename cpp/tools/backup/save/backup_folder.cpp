@@ -11,11 +11,11 @@
 #include <sstream>
 #include <utility>
 
+#include "base/os/replace_file.hpp"
 #include "base/try.hpp"
 #include "client/transport/files.hpp"
 #include "cmdline/terminal/streams.hpp"
 #include "disk/storage/disk/posix_disk.hpp"
-#include "network/net/replace_file.hpp"
 #include "tools/backup/concat.hpp"
 
 namespace paxledger::backup {
@@ -97,7 +97,7 @@ class BackupFolder {
       } else if (file->suffix.ends_with(concat(kCompleteSuffix, kDamagedSuffix))) {
         damaged_newest_ = name;
       } else if (file->suffix.starts_with(
-                     std::string(kIncompleteSuffix).append(net::kPartialInfix))) {
+                     std::string(kIncompleteSuffix).append(os::kPartialInfix))) {
         invariant(files_.empty() || files_.back().name != name, "a partial file is no backup");
         RETURN_IF_ERROR(disk_.remove(folder_ / name));
       }

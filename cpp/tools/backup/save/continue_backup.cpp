@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/byte_reader.hpp"
+#include "base/os/input_file.hpp"
 #include "base/try.hpp"
 #include "client/transport/files.hpp"
 #include "core/kv/state_keys.hpp"
@@ -36,7 +37,7 @@ Result<HistoryBackup> read_to_continue(const std::string& path, const Observer& 
     needs_version_2 = needs_version_2 || exceeds_cluster_version_3(block);
     return Result<void>();
   };
-  ASSIGN_OR_RETURN(file, net::InputFile::open(path));
+  ASSIGN_OR_RETURN(file, os::InputFile::open(path));
   auto backup = read_history_backup(file, std::nullopt, observer, {.block = note});
   if (!backup && backup.error().code == ErrorCode::unverified) {
     return Error{ErrorCode::unverified,
@@ -116,7 +117,7 @@ class Continuation {
 
   Result<void> copy_first_state(const std::string& earlier, HistoryBackupWriter& writer) {
     Digest head;
-    ASSIGN_OR_RETURN(file, net::InputFile::open(earlier));
+    ASSIGN_OR_RETURN(file, os::InputFile::open(earlier));
     const auto add_page = std::bind_front(&HistoryBackupWriter::add_page, &writer);
     ASSIGN_OR_RETURN(
         summary, read_backup(file, std::nullopt, source_.observer(), note_head(head), add_page));
@@ -200,7 +201,7 @@ Result<ContinuedBackup> begin_new_backup(BackupSource& source, const std::string
 }  // namespace
 
 Result<HistoryBackup> read_history_file(const std::string& path, const Observer& observer) {
-  ASSIGN_OR_RETURN(file, net::InputFile::open(path));
+  ASSIGN_OR_RETURN(file, os::InputFile::open(path));
   return read_history_backup(file, std::nullopt, observer);
 }
 

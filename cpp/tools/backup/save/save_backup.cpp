@@ -3,6 +3,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "base/os/input_file.hpp"
 #include "base/try.hpp"
 #include "cmdline/terminal/streams.hpp"
 #include "tools/backup/concat.hpp"
@@ -20,7 +21,7 @@ Result<FileKind> kind_at(const std::string& path) {
   if (terminal::is_stream(path) || !std::filesystem::is_regular_file(path, error)) {
     return FileKind::empty;
   }
-  ASSIGN_OR_RETURN(file, net::InputFile::open(path));
+  ASSIGN_OR_RETURN(file, os::InputFile::open(path));
   ASSIGN_OR_RETURN(start, file.peek(kFileStartBytes));
   return kind_of_file(start);
 }

@@ -6,9 +6,10 @@
 #include <random>
 #include <string>
 
+#include "base/os/replace_file.hpp"
+#include "base/os/sync.hpp"
 #include "base/try.hpp"
 #include "network/net/key_file.hpp"
-#include "network/net/replace_file.hpp"
 #include "tools/admin/join.hpp"
 #include "tools/admin/own_address.hpp"
 #include "tools/cli/connection.hpp"
@@ -90,8 +91,8 @@ Result<bool> write_local_configuration(const CommonOptions& options, std::size_t
       "data_dir: data         # counts from the folder of this file\n"
       "nodes:\n{}{}",
       std::random_device()(), list, settings);
-  RETURN_IF_ERROR(net::make_folder_durably(wanted.file.parent_path()));
-  RETURN_IF_ERROR(net::replace_file(wanted.file, text));
+  RETURN_IF_ERROR(os::make_folder_durably(wanted.file.parent_path()));
+  RETURN_IF_ERROR(os::replace_file(wanted.file, text));
   return true;
 }
 

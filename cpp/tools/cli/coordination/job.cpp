@@ -14,8 +14,8 @@
 #include <filesystem>
 #include <sstream>
 
+#include "base/os/input_file.hpp"
 #include "base/text.hpp"
-#include "network/net/input_file.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -105,7 +105,7 @@ pid_t start_job(std::vector<std::string>& command, const recipes::Claim& claim, 
   if (input < 0) return -1;
   const pid_t parent = ::getpid();
   const pid_t pid =
-      net::write_fully(input, claim.value) && ::lseek(input, 0, SEEK_SET) == 0 ? ::fork() : -1;
+      os::write_fully(input, claim.value) && ::lseek(input, 0, SEEK_SET) == 0 ? ::fork() : -1;
   if (pid != 0) {
     ::close(input);
     return pid;
@@ -122,7 +122,7 @@ pid_t start_job(std::vector<std::string>& command, const recipes::Claim& claim, 
   ::dup2(errors, STDERR_FILENO);
   ::dup2(extensions, kExtendDescriptor);
   if (::getppid() == parent) ::execvpe(arguments[0], arguments.data(), environment.data());
-  std::ignore = net::write_fully(STDERR_FILENO, "cannot run the command\n");
+  std::ignore = os::write_fully(STDERR_FILENO, "cannot run the command\n");
   ::_exit(127);
 }
 
@@ -166,7 +166,7 @@ std::optional<std::string> run_job(std::vector<std::string> command, client::Mes
     runs = ::waitpid(pid, &status, WNOHANG) == 0;
     if (!extensions.read().empty()) std::ignore = message.extend(0);
     const std::string said = errors.read();
-    std::ignore = net::write_fully(STDERR_FILENO, said);
+    std::ignore = os::write_fully(STDERR_FILENO, said);
     tail += said;
     tail.erase(0, tail.size() - std::min(tail.size(), kTailBytes));
   }

@@ -4,6 +4,7 @@
 
 #include <atomic>
 
+#include "base/os/input_file.hpp"
 #include "base/try.hpp"
 #include "client/coordination/worker.hpp"
 #include "tools/cli/coordination/job.hpp"
@@ -21,7 +22,7 @@ struct WorkArguments : TopicArguments {
 
 // One write for each line keeps the lines of several threads apart.
 void print_worker_warning(const std::string& text) {
-  std::ignore = net::write_fully(STDERR_FILENO, "paxledger: " + text + "\n");
+  std::ignore = os::write_fully(STDERR_FILENO, "paxledger: " + text + "\n");
 }
 
 // A mistyped group would run every job a second time. Errors are left to the member.

@@ -7,6 +7,7 @@
 #include <iostream>
 #include <utility>
 
+#include "base/os/input_file.hpp"
 #include "base/try.hpp"
 #include "client/keys/diff.hpp"
 #include "client/keys/undo_start.hpp"
@@ -152,7 +153,7 @@ Result<client::SignedAnswer> ask_verified(const CommonOptions& options,
   return std::move(verified.answer);
 }
 
-Result<ExitCode> verify_answer_file(const CommonOptions& options, net::InputFile& file,
+Result<ExitCode> verify_answer_file(const CommonOptions& options, os::InputFile& file,
                                     const std::string& keys_file) {
   constexpr std::size_t kProofBytesMax = std::size_t{4} << 30;
   if (keys_file.empty()) {

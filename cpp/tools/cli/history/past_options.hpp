@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "base/os/input_file.hpp"
 #include "client/keys/verified_diff.hpp"
 #include "tools/cli/commands.hpp"
 
@@ -49,8 +50,7 @@ void add_verify_options(Command& command, VerifyAnswerArguments& arguments);
                                                         const kv::DiffQuery& question, Json& json);
 
 // Runs `verify FILE` for a file of --save.
-[[nodiscard]] Result<ExitCode> verify_answer_file(const CommonOptions& options,
-                                                  net::InputFile& file,
+[[nodiscard]] Result<ExitCode> verify_answer_file(const CommonOptions& options, os::InputFile& file,
                                                   const std::string& keys_file);
 
 }  // namespace paxledger::cli

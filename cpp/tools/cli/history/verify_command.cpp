@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/os/input_file.hpp"
 #include "base/try.hpp"
 #include "client/proofs/receipt.hpp"
 #include "tools/backup/files/file_kind.hpp"
@@ -85,7 +86,7 @@ ExitCode print_chains(const CommonOptions& options, const std::vector<VerifiedCh
   return code;
 }
 
-Result<ExitCode> verify_history(const CommonOptions& options, net::InputFile& file) {
+Result<ExitCode> verify_history(const CommonOptions& options, os::InputFile& file) {
   TextBuffer text(file);
   std::istream in(&text);
   const auto summary = verify_export(in);
@@ -115,7 +116,7 @@ struct VerifyArguments {
   bool outcomes = false;
 };
 
-Result<ExitCode> verify_receipt_file(const CommonOptions& options, net::InputFile& file,
+Result<ExitCode> verify_receipt_file(const CommonOptions& options, os::InputFile& file,
                                      const std::string& keys_file) {
   constexpr std::size_t kReceiptBytesMax = std::size_t{1} << 26;
   if (keys_file.empty()) {
@@ -156,7 +157,7 @@ Result<ExitCode> verify_file(const CommonOptions& options, const VerifyArguments
                  fmt::format("{} is a folder; use `paxledger verify --data-dir {}`", arguments.file,
                              shell_word(arguments.file))};
   }
-  ASSIGN_OR_RETURN(file, net::InputFile::open(is_history ? arguments.history : arguments.file));
+  ASSIGN_OR_RETURN(file, os::InputFile::open(is_history ? arguments.history : arguments.file));
   ASSIGN_OR_RETURN(start, file.peek(backup::kFileStartBytes));
   for (const std::string_view magic : {client::kIncrementReceiptMagic, client::kAnswerMagic}) {
     RETURN_IF_ERROR(backup::check_version(start, magic));

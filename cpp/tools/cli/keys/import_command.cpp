@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/os/input_file.hpp"
 #include "base/try.hpp"
 #include "client/keys/reads.hpp"
 #include "tools/cli/commands.hpp"
@@ -44,7 +45,7 @@ std::string import_summary(std::uint64_t count, const ImportFilter& filter) {
 }
 
 Result<ExitCode> preview_import(const CommonOptions& options, const ImportArguments& arguments,
-                                net::InputFile& file, ImportFilter& filter) {
+                                os::InputFile& file, ImportFilter& filter) {
   Listing listing(options, Listing::Lines::allowed);
   listing.open({{"dry_run", true}}, "items");
   listing.add_row({"KEY", "VALUE"});
@@ -71,7 +72,7 @@ Result<ExitCode> preview_import(const CommonOptions& options, const ImportArgume
 }
 
 Result<ExitCode> import_keys(const CommonOptions& options, const ImportArguments& arguments) {
-  ASSIGN_OR_RETURN(file, net::InputFile::open(arguments.file));
+  ASSIGN_OR_RETURN(file, os::InputFile::open(arguments.file));
   const auto connection = connect(options);
   ImportFilter filter(
       [&connection](std::string_view key) { return revision_of_cluster(connection, key); },

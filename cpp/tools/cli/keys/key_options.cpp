@@ -5,6 +5,7 @@
 #include <iostream>
 #include <utility>
 
+#include "base/os/input_file.hpp"
 #include "base/try.hpp"
 #include "client/coordination/locks.hpp"
 #include "tools/cli/history/past_options.hpp"
@@ -25,7 +26,7 @@ ExitCode report_no_receipt(const CommonOptions& options, Json put, Error error) 
 }
 
 Result<std::string> read_standard_input(std::size_t bytes_max) {
-  ASSIGN_OR_RETURN(input, net::InputFile::open(kStandardInput));
+  ASSIGN_OR_RETURN(input, os::InputFile::open(kStandardInput));
   return input.read(bytes_max);
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/json/text.hpp"
+#include "base/os/input_file.hpp"
 #include "base/text.hpp"
 #include "base/try.hpp"
 #include "tools/cli/keys/key_options.hpp"
@@ -15,7 +16,7 @@ namespace paxledger::cli {
 namespace {
 
 struct TransactionArguments {
-  std::string file{net::kStandardInput};
+  std::string file{os::kStandardInput};
   ReceiptArguments receipt;
   std::string guard;
 };
@@ -52,7 +53,7 @@ void add_result_lines(const kv::StepResult& transaction, const std::string& inde
 }
 
 Result<std::string> read_transaction(const std::string& path) {
-  ASSIGN_OR_RETURN(text, net::read_whole_file(path));
+  ASSIGN_OR_RETURN(text, os::read_whole_file(path));
   try {
     return transaction_from_json(json::parse_or_throw<Json>(decode_text(text)));
   } catch (const Json::exception& error) {

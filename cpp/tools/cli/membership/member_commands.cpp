@@ -15,6 +15,7 @@
 #include <set>
 #include <utility>
 
+#include "base/os/sync.hpp"
 #include "base/try.hpp"
 #include "client/membership/node_list.hpp"
 #include "client/proofs/signer_keys.hpp"
@@ -266,7 +267,7 @@ Result<ExitCode> renew_key(const CommonOptions& options) {
   std::error_code error;
   std::filesystem::rename(next, file, error);
   if (error) return Error{ErrorCode::io, "cannot write " + file.string() + ": " + error.message()};
-  RETURN_IF_ERROR(net::sync_folder_of(file));
+  RETURN_IF_ERROR(os::sync_folder_of(file));
   ASSIGN_OR_RETURN(cluster, local_cluster(options));  // loads the new key
   const bool is_service = cluster->process(node).pid == 0;
   if (!is_service) RETURN_IF_ERROR(cluster->restart(node));

@@ -11,6 +11,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/os/sync.hpp"
 #include "base/try.hpp"
 #include "client/keys/scan.hpp"
 #include "client/membership/keeps_owners.hpp"
@@ -175,7 +176,7 @@ Result<ExitCode> add_user(const CommonOptions& options, const kv::User& user) {
   // The shell made the file, in a folder that this process may not be able to open.
   std::error_code unknown;
   const auto file = std::filesystem::read_symlink("/proc/self/fd/1", unknown);
-  if (!unknown) (void)net::sync_folder_of(file);
+  if (!unknown) (void)os::sync_folder_of(file);
   return ExitCode::ok;
 }
 

@@ -6,10 +6,10 @@
 
 #include <random>
 
+#include "base/os/replace_file.hpp"
 #include "base/text.hpp"
 #include "client/keys/reads.hpp"
 #include "network/config/mirror_yaml.hpp"
-#include "network/net/replace_file.hpp"
 #include "tools/cli/cluster/first_configuration.hpp"
 #include "tools/cli/mirror/etcd_options.hpp"
 #include "tools/cli/mirror/mirror_commands.hpp"
@@ -50,7 +50,7 @@ Result<void> save_password(const CommonOptions& options, config::EtcdAccess& acc
                  fmt::format("{} exists; remove it, or name it with --etcd-password-file",
                              access.password_file)};
   }
-  return net::replace_file(access.password_file, access.password + "\n", {.is_private = true});
+  return os::replace_file(access.password_file, access.password + "\n", {.is_private = true});
 }
 
 Result<void> write_mirror_configuration(const CommonOptions& options, config::EtcdAccess access,

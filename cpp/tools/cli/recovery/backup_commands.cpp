@@ -122,7 +122,7 @@ Result<ExitCode> run_backup(const CommonOptions& options, const BackupArguments&
 Result<ExitCode> restore_from_snapshot(const CommonOptions& options,
                                        const BackupArguments& arguments,
                                        const config::Configuration& configuration,
-                                       net::InputFile& file) {
+                                       os::InputFile& file) {
   if (arguments.at || !arguments.keys.empty()) {
     return Error{ErrorCode::configuration, "--at and --keys are not for a snapshot of etcd"};
   }
@@ -153,7 +153,7 @@ Result<ExitCode> restore_from_snapshot(const CommonOptions& options,
   return print(options, json, text);
 }
 
-Result<backup::RestoreSource> open_backup(net::InputFile& file, backup::FileKind kind,
+Result<backup::RestoreSource> open_backup(os::InputFile& file, backup::FileKind kind,
                                           const BackupArguments& arguments) {
   const bool has_history = kind == backup::FileKind::history_backup;
   if (!has_history && kind != backup::FileKind::backup) {
@@ -183,7 +183,7 @@ Result<ExitCode> run_restore(const CommonOptions& options, const BackupArguments
     }
     return code;
   }
-  ASSIGN_OR_RETURN(file, net::InputFile::open(arguments.file));
+  ASSIGN_OR_RETURN(file, os::InputFile::open(arguments.file));
   RETURN_IF_ERROR(file.keep());
   ASSIGN_OR_RETURN(start, file.peek(backup::kFileStartBytes));
   const backup::FileKind kind = backup::kind_of_file(start);
@@ -225,7 +225,7 @@ void mention_leased_keys(std::uint64_t count, Json& json, std::string& text) {
       count == 1 ? "the key that had one is" : fmt::format("the {} keys that had one are", count));
 }
 
-Result<ExitCode> verify_backup(const CommonOptions& options, net::InputFile& file,
+Result<ExitCode> verify_backup(const CommonOptions& options, os::InputFile& file,
                                const std::string& keys_file) {
   ASSIGN_OR_RETURN(keys, backup::read_optional_keys(keys_file));
   ASSIGN_OR_RETURN(summary, backup::read_backup(file, keys, backup_observer()));
@@ -233,7 +233,7 @@ Result<ExitCode> verify_backup(const CommonOptions& options, net::InputFile& fil
                "a complete backup of " + backup_text(summary, keys.has_value()));
 }
 
-Result<ExitCode> verify_history_backup(const CommonOptions& options, net::InputFile& file,
+Result<ExitCode> verify_history_backup(const CommonOptions& options, os::InputFile& file,
                                        const std::string& keys_file) {
   ASSIGN_OR_RETURN(keys, backup::read_optional_keys(keys_file));
   ASSIGN_OR_RETURN(history, backup::read_intact_part(file, keys, backup_observer()));
@@ -245,7 +245,7 @@ Result<ExitCode> verify_history_backup(const CommonOptions& options, net::InputF
 Result<backup::BackupAnswer> ask_backup(const CommonOptions& options, const std::string& path,
                                         const std::string& keys_file, const kv::DiffQuery& query) {
   ASSIGN_OR_RETURN(keys, backup::read_optional_keys(keys_file));
-  ASSIGN_OR_RETURN(file, net::InputFile::open(path));
+  ASSIGN_OR_RETURN(file, os::InputFile::open(path));
   RETURN_IF_ERROR(file.keep());
   const auto name_node = [&options](const std::string& user) -> std::string {
     if (terminal::is_piped(options)) return user;

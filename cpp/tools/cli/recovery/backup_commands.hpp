@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "network/net/input_file.hpp"
+#include "base/os/input_file.hpp"
 #include "tools/backup/observer.hpp"
 #include "tools/backup/replay/backup_replay.hpp"
 #include "tools/cli/terminal.hpp"
@@ -21,10 +21,10 @@ inline constexpr const char* kLowerRevisionsHelp =
 void mention_leased_keys(std::uint64_t count, Json& json, std::string& text);
 
 // Two functions run `verify FILE` for the two formats. `keys_file` may be empty.
-[[nodiscard]] Result<ExitCode> verify_backup(const CommonOptions& options, net::InputFile& file,
+[[nodiscard]] Result<ExitCode> verify_backup(const CommonOptions& options, os::InputFile& file,
                                              const std::string& keys_file);
 [[nodiscard]] Result<ExitCode> verify_history_backup(const CommonOptions& options,
-                                                     net::InputFile& file,
+                                                     os::InputFile& file,
                                                      const std::string& keys_file);
 
 // Answers `history` or `diff` from the file of --backup.

@@ -14,8 +14,8 @@
 #include <system_error>
 #include <vector>
 
+#include "base/os/input_file.hpp"
 #include "base/try.hpp"
-#include "network/net/input_file.hpp"
 #include "sim/plan/plan_json.hpp"
 #include "tools/cli/terminal.hpp"
 
@@ -104,7 +104,7 @@ class Workers {
     for (;; seed += jobs_) {
       const sim::RunReport report = sim::run(plan_of_(seed));
       const std::string line = std::to_string(seed) + " " + sim::to_json(report.result) + "\n";
-      if (!net::write_fully(descriptor, line)) ::_exit(1);  // nobody reads any more
+      if (!os::write_fully(descriptor, line)) ::_exit(1);  // nobody reads any more
       if (!after(seed)) ::_exit(0);
     }
   }

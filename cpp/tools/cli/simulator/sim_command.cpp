@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "base/json/text.hpp"
+#include "base/os/input_file.hpp"
 #include "base/text.hpp"
 #include "base/time.hpp"
 #include "base/try.hpp"
@@ -394,7 +395,7 @@ Result<ExitCode> run_many(const CommonOptions& options, const SimArguments& argu
 }
 
 Result<sim::Plan> read_case(const std::string& path) {
-  const auto bytes = net::read_whole_file(path);
+  const auto bytes = os::read_whole_file(path);
   if (!bytes) return wrong("--case: " + bytes.error().message);
   const auto read = compat::plan_of_case(decode_text(*bytes));
   if (!read) return wrong(path + ": " + read.error().message);

@@ -7,9 +7,9 @@
 #include <string>
 
 #include "base/bytes.hpp"
+#include "base/os/replace_file.hpp"
 #include "network/config/counted_nodes.hpp"
 #include "network/config/quantities.hpp"
-#include "network/net/replace_file.hpp"
 
 namespace paxledger::local_cluster {
 namespace {
@@ -118,10 +118,10 @@ fs::path record_file(fs::path pid_file) {
 
 Result<void> write_record(const fs::path& pid_file, const config::Configuration& configuration,
                           pid_t pid) {
-  return net::replace_file(
+  return os::replace_file(
       record_file(pid_file),
       process_line(pid) + source_line(configuration.file) + config::to_yaml(configuration),
-      {.sync = net::Sync::nothing});
+      {.sync = os::Sync::nothing});
 }
 
 std::optional<config::Keys> changes_since_start(const fs::path& pid_file, pid_t pid,

@@ -5,9 +5,9 @@
 #include <sstream>
 #include <string>
 
+#include "base/os/replace_file.hpp"
 #include "network/config/counted_nodes.hpp"
 #include "network/config/settings.hpp"
-#include "network/net/replace_file.hpp"
 #include "tools/local_cluster/process.hpp"
 #include "tools/local_cluster/start_plan.hpp"
 
@@ -123,7 +123,7 @@ Result<void> write_roster(const config::Configuration& cluster, const Roster& ro
   for (const NodeId node : roster.owed) text += " " + std::to_string(node.value());
   text += "\n" + config::to_yaml(listed);
   if (read_all(roster_file(cluster)) == text) return {};
-  return net::replace_file(roster_file(cluster), text);
+  return os::replace_file(roster_file(cluster), text);
 }
 
 }  // namespace paxledger::local_cluster

@@ -2,10 +2,10 @@
 
 #include <array>
 
+#include "base/os/input_file.hpp"
 #include "base/text.hpp"
 #include "client/coordination/locks.hpp"
 #include "client/coordination/overview.hpp"
-#include "network/net/input_file.hpp"
 #include "tools/zeromq/sockets/stream_socket.hpp"
 
 namespace paxledger::zeromq {
@@ -15,7 +15,7 @@ namespace {
 std::string machine_name() {
   std::array<char, 256> host{};
   ::gethostname(host.data(), host.size() - 1);
-  const Result<std::string> boot = net::read_whole_file("/proc/sys/kernel/random/boot_id");
+  const Result<std::string> boot = os::read_whole_file("/proc/sys/kernel/random/boot_id");
   return std::string(host.data()) + "/" + (boot ? first_word(*boot).substr(0, 8) : "");
 }
 

@@ -13,7 +13,7 @@
 
 #include "base/result.hpp"
 
-namespace paxledger::net {
+namespace paxledger::os {
 
 // A killed process leaves a file whose name has this part.
 inline constexpr std::string_view kPartialInfix = ".partial-";
@@ -43,4 +43,4 @@ struct ReplaceOptions {
     const std::function<Result<void>(const std::string& path)>& write,
     const ReplaceOptions& options = {});
 
-}  // namespace paxledger::net
+}  // namespace paxledger::os

@@ -1,4 +1,4 @@
-#include "network/net/replace_file.hpp"
+#include "base/os/replace_file.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -6,9 +6,9 @@
 
 #include <cstdlib>
 
-#include "network/net/input_file.hpp"
+#include "base/os/input_file.hpp"
 
-namespace paxledger::net {
+namespace paxledger::os {
 namespace {
 
 class ReplaceFile : public testing::Test {
@@ -62,4 +62,4 @@ TEST_F(ReplaceFile, NamesTheFileThatItCannotReplace) {
 }
 
 }  // namespace
-}  // namespace paxledger::net
+}  // namespace paxledger::os

@@ -11,7 +11,7 @@
 
 #include "base/result.hpp"
 
-namespace paxledger::net {
+namespace paxledger::os {
 
 // Is read through the descriptor, for a socket or a pipe of another user cannot be opened again.
 inline constexpr std::string_view kStandardInput = "/dev/stdin";
@@ -77,4 +77,4 @@ class InputFile {
 // False, with errno, if it fails.
 [[nodiscard]] bool write_fully(int descriptor, std::string_view bytes);
 
-}  // namespace paxledger::net
+}  // namespace paxledger::os

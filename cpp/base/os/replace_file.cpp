@@ -1,4 +1,4 @@
-#include "network/net/replace_file.hpp"
+#include "base/os/replace_file.hpp"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -9,11 +9,11 @@
 #include <utility>
 
 #include "base/bytes.hpp"
+#include "base/os/input_file.hpp"
+#include "base/os/sync.hpp"
 #include "base/try.hpp"
-#include "network/net/input_file.hpp"
-#include "network/net/key_file.hpp"
 
-namespace paxledger::net {
+namespace paxledger::os {
 namespace {
 
 // Owns the temporary file, and removes it unless commit() has renamed it.
@@ -109,4 +109,4 @@ Result<void> replace_file_with(const std::filesystem::path& file,
   return replacement.commit();
 }
 
-}  // namespace paxledger::net
+}  // namespace paxledger::os

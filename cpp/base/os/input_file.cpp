@@ -1,4 +1,4 @@
-#include "network/net/input_file.hpp"
+#include "base/os/input_file.hpp"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -13,7 +13,7 @@
 
 #include "base/try.hpp"
 
-namespace paxledger::net {
+namespace paxledger::os {
 namespace {
 
 std::string errno_text() {
@@ -183,4 +183,4 @@ bool write_fully(int descriptor, std::string_view bytes) {
   return true;
 }
 
-}  // namespace paxledger::net
+}  // namespace paxledger::os

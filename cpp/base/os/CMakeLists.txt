@@ -1,0 +1,1 @@
+paxledger_module(os DEPS base watchdog LIBS Threads::Threads)
