@@ -215,18 +215,14 @@ PythonOutcome Operation::result(std::optional<Duration> timeout) {
 }
 
 CompletionQueue::CompletionQueue() : descriptor_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
-  if (descriptor_ < 0) throw std::system_error(errno, std::generic_category(), "eventfd");
-}
-
-CompletionQueue::~CompletionQueue() {
-  close(descriptor_);
+  if (!descriptor_.is_open()) throw std::system_error(errno, std::generic_category(), "eventfd");
 }
 
 void CompletionQueue::push(std::uint64_t token, Completion completion) {
   const std::lock_guard lock(mutex_);
   completed_.emplace_back(token, std::move(completion));
   // Only the first of a run wakes the loop. The counter of an eventfd cannot overflow by ones.
-  if (completed_.size() == 1) (void)eventfd_write(descriptor_, 1);
+  if (completed_.size() == 1) (void)eventfd_write(descriptor_.get(), 1);
 }
 
 CompletionQueue::Drained CompletionQueue::drain() {
@@ -238,7 +234,7 @@ CompletionQueue::Drained CompletionQueue::drain() {
     const std::lock_guard lock(mutex_);
     taken.swap(completed_);
     eventfd_t ignored = 0;
-    (void)eventfd_read(descriptor_, &ignored);  // empty already: EAGAIN
+    (void)eventfd_read(descriptor_.get(), &ignored);  // empty already: EAGAIN
   }
   Drained all(py::list(taken.size()));
   for (std::size_t at = 0; at < taken.size(); ++at) {

@@ -17,6 +17,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/os/descriptor.hpp"
 #include "base/result.hpp"
 #include "casters.hpp"
 #include "client/coordination/holdings.hpp"
@@ -105,9 +106,8 @@ class CompletionQueue {
   CompletionQueue();
   CompletionQueue(const CompletionQueue&) = delete;
   CompletionQueue& operator=(const CompletionQueue&) = delete;
-  ~CompletionQueue();
 
-  [[nodiscard]] int fileno() const { return descriptor_; }
+  [[nodiscard]] int fileno() const { return descriptor_.get(); }
   // With the GIL.
   [[nodiscard]] std::uint64_t next_token() {
     if (generation_ != client::fork_generation()) refuse_in_fork();
@@ -121,7 +121,7 @@ class CompletionQueue {
 
  private:
   const unsigned generation_ = client::fork_generation();
-  const int descriptor_;  // an eventfd
+  const os::Descriptor descriptor_;  // an eventfd
   std::uint64_t last_token_ = 0;
   std::mutex mutex_;
   std::deque<std::pair<std::uint64_t, Completion>> completed_;  // under mutex_

@@ -7,6 +7,7 @@
 
 #include <array>
 
+#include "base/os/descriptor.hpp"
 #include "base/prng.hpp"
 #include "fuzz/target.hpp"
 #include "servers/etcd/server/connection_pool.hpp"
@@ -170,7 +171,7 @@ void run_script(FuzzedDataProvider& script) {
     invariant(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends) == 0, "there are sockets");
     const int buffer_bytes = 4096;
     setsockopt(ends[1], SOL_SOCKET, SO_SNDBUF, &buffer_bytes, sizeof buffer_bytes);
-    pool.adopt(ends[1], nullptr);
+    pool.adopt(os::Descriptor(ends[1]), nullptr);
     client = ends[0];
     const std::string preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(4, 0, 0, "");
     if (script.ConsumeBool()) send(client, preface.data(), preface.size(), MSG_NOSIGNAL);

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/invariant.hpp"
+#include "base/os/descriptor.hpp"
 #include "base/os/input_file.hpp"
 #include "sim/disk/simulated_disk.hpp"
 

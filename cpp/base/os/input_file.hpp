@@ -8,7 +8,9 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
+#include "base/os/descriptor.hpp"
 #include "base/result.hpp"
 
 namespace paxledger::os {
@@ -20,11 +22,6 @@ inline constexpr std::string_view kStandardInput = "/dev/stdin";
 class InputFile {
  public:
   [[nodiscard]] static Result<InputFile> open(const std::filesystem::path& path);
-  InputFile(InputFile&& other) noexcept;
-  InputFile& operator=(InputFile&&) = delete;
-  InputFile(const InputFile&) = delete;
-  InputFile& operator=(const InputFile&) = delete;
-  ~InputFile();
 
   // Fills `buffer`; less of it only at the end.
   [[nodiscard]] Result<std::size_t> read(std::span<char> buffer);
@@ -49,12 +46,12 @@ class InputFile {
   [[nodiscard]] std::optional<std::uint64_t> size() const { return size_; }
 
  private:
-  InputFile(int descriptor, std::string name);
+  explicit InputFile(std::string name) : name_(std::move(name)) {}
   [[nodiscard]] Error failure() const;
   [[nodiscard]] Result<std::size_t> read_some(std::span<char> buffer);
 
-  int descriptor_;
-  int copy_ = -1;
+  Descriptor descriptor_;
+  Descriptor copy_;  // see keep()
   std::string name_;
   std::string peeked_;
   bool has_ended_ = false;  // a terminal would be read again
@@ -64,17 +61,5 @@ class InputFile {
 
 // A file that fits into memory. Errors: io, also if it has more than 64 MiB.
 [[nodiscard]] Result<std::string> read_whole_file(const std::filesystem::path& path);
-
-// A folder for temporary files that may be larger than memory.
-[[nodiscard]] std::string temporary_folder();
-
-// The descriptor of a new file in that folder, which has no name. -1, with errno, if it fails.
-[[nodiscard]] int open_temporary_file();
-
-// False, with errno, if it fails or if the file ends before that.
-[[nodiscard]] bool read_fully_at(int descriptor, std::uint64_t offset, std::span<char> buffer);
-
-// False, with errno, if it fails.
-[[nodiscard]] bool write_fully(int descriptor, std::string_view bytes);
 
 }  // namespace paxledger::os

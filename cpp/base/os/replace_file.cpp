@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "base/bytes.hpp"
-#include "base/os/input_file.hpp"
+#include "base/os/descriptor.hpp"
 #include "base/os/sync.hpp"
 #include "base/try.hpp"
 
@@ -24,7 +24,7 @@ class Replacement {
   Replacement(const Replacement&) = delete;
   Replacement& operator=(const Replacement&) = delete;
   ~Replacement() {
-    if (descriptor_ >= 0) ::close(descriptor_);
+    descriptor_.reset();
     if (!temporary_.empty()) ::unlink(temporary_.c_str());
   }
 
@@ -38,8 +38,8 @@ class Replacement {
       std::string random(3, '\0');
       if (::getentropy(random.data(), random.size()) != 0) break;
       std::string path = file_.string().append(kPartialInfix).append(to_hex(random));
-      descriptor_ = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
-      if (descriptor_ >= 0) {
+      descriptor_ = Descriptor(::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode));
+      if (descriptor_.is_open()) {
         temporary_ = std::move(path);
         return {};
       }
@@ -49,15 +49,15 @@ class Replacement {
   }
 
   Result<void> write(std::string_view bytes) {
-    if (!write_fully(descriptor_, bytes)) return failure();
+    if (!write_fully(descriptor_.get(), bytes)) return failure();
     if (options_.sync == Sync::nothing) return {};
     // EINVAL means that this file system has nothing to sync.
-    if (::fsync(descriptor_) != 0 && errno != EINVAL) return failure();
+    if (::fsync(descriptor_.get()) != 0 && errno != EINVAL) return failure();
     return {};
   }
 
   Result<void> close() {
-    if (::close(std::exchange(descriptor_, -1)) != 0) return failure();
+    if (!descriptor_.close()) return failure();
     return {};
   }
 
@@ -71,10 +71,7 @@ class Replacement {
 
  private:
   [[nodiscard]] bool can_read_folder() const {
-    const int folder = ::open((file_.parent_path() / ".").c_str(), O_RDONLY | O_CLOEXEC);
-    if (folder < 0) return false;
-    ::close(folder);
-    return true;
+    return Descriptor(::open((file_.parent_path() / ".").c_str(), O_RDONLY | O_CLOEXEC)).is_open();
   }
 
   [[nodiscard]] Error failure() const {
@@ -85,7 +82,7 @@ class Replacement {
   std::filesystem::path file_;
   ReplaceOptions options_;
   std::string temporary_;
-  int descriptor_ = -1;
+  Descriptor descriptor_;
 };
 
 }  // namespace

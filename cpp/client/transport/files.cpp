@@ -8,6 +8,7 @@
 #include <cstring>
 #include <thread>
 
+#include "base/os/descriptor.hpp"
 #include "base/os/replace_file.hpp"
 
 namespace paxledger::client {
@@ -24,14 +25,14 @@ Result<std::shared_ptr<void>> lock_beside(const std::filesystem::path& file, Dur
   std::error_code ignored;  // open() reports it
   std::filesystem::create_directories(file.parent_path(), ignored);
   const std::string name = file.string() + ".lock";
-  const int descriptor = ::open(name.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0666);
-  if (descriptor < 0) return io_error("write " + name);
-  std::shared_ptr<void> held(nullptr, [descriptor](void*) {
-    ::flock(descriptor, LOCK_UN);  // a fork may have the descriptor too
-    ::close(descriptor);
+  const auto lock =
+      std::make_shared<os::Descriptor>(::open(name.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0666));
+  if (!lock->is_open()) return io_error("write " + name);
+  std::shared_ptr<void> held(nullptr, [lock](void*) {
+    ::flock(lock->get(), LOCK_UN);  // A fork may have the descriptor too.
   });
   const auto end = std::chrono::steady_clock::now() + timeout;
-  while (::flock(descriptor, LOCK_EX | LOCK_NB) != 0) {
+  while (::flock(lock->get(), LOCK_EX | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK) return io_error("lock " + name);
     if (std::chrono::steady_clock::now() >= end) {
       return Error{ErrorCode::timeout, "another process holds the lock " + name};

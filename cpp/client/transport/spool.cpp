@@ -3,15 +3,10 @@
 //   page := proof:str {key:str value:str revision:u64 created:u64 version:u64 lease:u64}*
 #include "client/transport/spool.hpp"
 
-#include <fcntl.h>
-#include <unistd.h>
-
-#include <cstdlib>
 #include <string>
 #include <utility>
 
 #include "base/byte_reader.hpp"
-#include "base/os/input_file.hpp"
 #include "base/try.hpp"
 #include "client/transport/files.hpp"
 
@@ -26,10 +21,6 @@ std::size_t bytes_of(const Page& page) {
 }
 
 }  // namespace
-
-Spool::~Spool() {
-  if (file_ >= 0) ::close(file_);
-}
 
 Result<void> Spool::push(Page page) {
   std::unique_lock lock(mutex_);
@@ -87,12 +78,11 @@ void Spool::store(Page page) {
     return;
   }
   const std::size_t size = bytes_of(page);
-  if (file_ < 0 && size <= room_) {
+  if (!file_.is_open() && size <= room_) {
     room_ -= size;
     in_memory_.push_back(std::move(page));
     return;
   }
-  if (file_ < 0) file_ = os::open_temporary_file();
   std::string bytes;
   bytes.reserve(size);
   append_sized(bytes, page.proof.view());
@@ -104,7 +94,7 @@ void Spool::store(Page page) {
     append_le(bytes, item.version);
     append_le(bytes, item.lease.value());
   }
-  if (file_ < 0 || !os::write_fully(file_, bytes)) {
+  if (!file_.append(bytes)) {
     is_unwritable_ = true;
     after_file_.push_back(std::move(page));
     return;
@@ -125,8 +115,7 @@ Result<Page> Spool::pop() {
     return page;
   }
   std::string bytes(sizes_in_file_.front(), '\0');
-  if (::pread(file_, bytes.data(), bytes.size(), static_cast<off_t>(read_offset_)) !=
-      std::ssize(bytes)) {
+  if (!file_.read_at(read_offset_, bytes)) {
     return io_error("read the temporary file of a scan");
   }
   sizes_in_file_.pop_front();

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/bytes.hpp"
+#include "base/os/scratch_file.hpp"
 #include "base/result.hpp"
 #include "network/wire/client/client_messages.hpp"
 
@@ -28,7 +29,6 @@ class Spool {
   explicit Spool(std::size_t memory_bytes = std::size_t{16} << 20) : room_(memory_bytes) {}
   Spool(const Spool&) = delete;
   Spool& operator=(const Spool&) = delete;
-  ~Spool();
 
   [[nodiscard]] Result<void> push(Page page);
   // More pages will come, until finish(). Its error follows the last page.
@@ -62,7 +62,7 @@ class Spool {
   std::vector<std::pair<bool, std::function<void()>>> waiting_;
   std::size_t room_;
   std::deque<Page> in_memory_;
-  int file_ = -1;
+  os::ScratchFile file_;
   std::deque<std::size_t> sizes_in_file_;
   std::uint64_t read_offset_ = 0;
   bool is_unwritable_ = false;

@@ -3,7 +3,6 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -19,21 +18,13 @@ constexpr int kDelayMilliseconds = 200;  // before the next address is tried
 // The connections under way, in the order of their addresses. A failed one has no descriptor.
 class Attempts {
  public:
-  Attempts() = default;
-  Attempts(const Attempts&) = delete;
-  Attempts& operator=(const Attempts&) = delete;
-  ~Attempts() {
-    for (const pollfd& attempt : attempts_) {
-      if (attempt.fd >= 0) ::close(attempt.fd);
-    }
-  }
-
   // Returns false if the attempt has failed at once.
   bool begin(const net::Address& address) {
     const auto target = net::SocketAddress::of(address);
     invariant(target.has_value(), "a name was resolved");
-    const int descriptor =
-        ::socket(target->storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    sockets_.emplace_back(
+        ::socket(target->storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    const int descriptor = sockets_.back().get();
     attempts_.push_back({descriptor, POLLOUT, 0});
     const int on = 1;
     if (descriptor >= 0) {
@@ -41,7 +32,7 @@ class Attempts {
       if (::connect(descriptor, target->raw(), target->length) == 0 || errno == EINPROGRESS)
         return true;
     }
-    give_up(attempts_.back(), errno);
+    give_up(begun() - 1, errno);
     return false;
   }
 
@@ -54,12 +45,12 @@ class Attempts {
       socklen_t size = sizeof error;
       ::getsockopt(attempts_[i].fd, SOL_SOCKET, SO_ERROR, &error, &size);
       if (error == 0) return i;
-      give_up(attempts_[i], error);
+      give_up(i, error);
     }
     return {};
   }
 
-  int release(std::size_t number) { return std::exchange(attempts_[number].fd, -1); }
+  os::Descriptor take(std::size_t number) { return std::move(sockets_[number]); }
   [[nodiscard]] std::size_t begun() const { return attempts_.size(); }
   [[nodiscard]] bool is_any_open() const {
     return std::ranges::any_of(attempts_, [](const pollfd& attempt) { return attempt.fd >= 0; });
@@ -67,19 +58,21 @@ class Attempts {
   [[nodiscard]] int last_error() const { return is_any_open() ? ETIMEDOUT : last_error_; }
 
  private:
-  void give_up(pollfd& attempt, int error) {
-    if (attempt.fd >= 0) ::close(std::exchange(attempt.fd, -1));
+  void give_up(std::size_t number, int error) {
+    sockets_[number].reset();
+    attempts_[number].fd = -1;
     last_error_ = error;
   }
 
-  std::vector<pollfd> attempts_;
+  std::vector<os::Descriptor> sockets_;
+  std::vector<pollfd> attempts_;  // one for each socket
   int last_error_ = ETIMEDOUT;
 };
 
 }  // namespace
 
-Result<int> dial(std::vector<net::Address>& addresses, Deadline deadline,
-                 const std::stop_token& stop) {
+Result<os::Descriptor> dial(std::vector<net::Address>& addresses, Deadline deadline,
+                            const std::stop_token& stop) {
   invariant(!addresses.empty(), "a name has an address");
   Attempts attempts;
   do {
@@ -92,7 +85,7 @@ Result<int> dial(std::vector<net::Address>& addresses, Deadline deadline,
     if (const auto accepted = attempts.wait()) {
       std::ranges::rotate(addresses,
                           addresses.begin() + static_cast<std::ptrdiff_t>(*accepted + 1));
-      return attempts.release(*accepted);
+      return attempts.take(*accepted);
     }
   } while (std::chrono::steady_clock::now() < deadline);
   addresses.clear();

@@ -7,6 +7,7 @@
 #include <stop_token>
 #include <vector>
 
+#include "base/os/descriptor.hpp"
 #include "etcd/client/socket.hpp"
 
 namespace paxledger::etcd {
@@ -14,7 +15,7 @@ namespace paxledger::etcd {
 // Returns the non-blocking descriptor of the first connection that is accepted, and rotates the
 // addresses so that its own is the last. If none accepts, it clears them.
 // Precondition: there is an address. Errors: unreachable(); shutting_down.
-[[nodiscard]] Result<int> dial(std::vector<net::Address>& addresses, Deadline deadline,
-                               const std::stop_token& stop);
+[[nodiscard]] Result<os::Descriptor> dial(std::vector<net::Address>& addresses, Deadline deadline,
+                                          const std::stop_token& stop);
 
 }  // namespace paxledger::etcd

@@ -83,7 +83,6 @@ Error unreachable(const std::string& why) {
 
 Socket::~Socket() {
   SSL_free(tls_);
-  if (descriptor_ >= 0) ::close(descriptor_);
 }
 
 Result<bool> Socket::wait_for(short events, Deadline deadline) {
@@ -92,7 +91,7 @@ Result<bool> Socket::wait_for(short events, Deadline deadline) {
     const auto left =
         std::chrono::ceil<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
     const auto slice = std::clamp<std::int64_t>(left.count(), 0, kSliceMilliseconds);
-    pollfd wanted{descriptor_, events, 0};
+    pollfd wanted{descriptor_.get(), events, 0};
     if (::poll(&wanted, 1, static_cast<int>(slice)) > 0) return true;
     if (slice == 0) return false;
   }
@@ -101,9 +100,9 @@ Result<bool> Socket::wait_for(short events, Deadline deadline) {
 
 Result<void> Socket::connect(const config::EtcdEndpoint& endpoint, const config::EtcdAccess& access,
                              std::vector<net::Address>& addresses, Deadline deadline) {
-  invariant(descriptor_ < 0, "a socket connects once");
+  invariant(!descriptor_.is_open(), "a socket connects once");
   ASSIGN_OR_RETURN(descriptor, dial(addresses, deadline, stop_));
-  descriptor_ = descriptor;
+  descriptor_ = std::move(descriptor);
   return endpoint.has_tls ? shake_hands(endpoint.address, access, deadline) : Result<void>();
 }
 
@@ -111,7 +110,7 @@ Result<std::string_view> Socket::read_plain(Deadline deadline) {
   for (;;) {
     ASSIGN_OR_RETURN(is_readable, wait_for(POLLIN, deadline));
     if (!is_readable) return std::string_view();
-    const ssize_t count = ::read(descriptor_, buffer_.data(), buffer_.size());
+    const ssize_t count = ::read(descriptor_.get(), buffer_.data(), buffer_.size());
     if (count > 0) return std::string_view(buffer_.data(), static_cast<std::size_t>(count));
     if (count == 0) return unreachable("it has closed the connection");
     if (errno != EAGAIN && errno != EINTR) return unreachable(std::strerror(errno));
@@ -122,7 +121,7 @@ Result<void> Socket::write_plain(std::string_view bytes, Deadline deadline) {
   while (!bytes.empty()) {
     ASSIGN_OR_RETURN(is_writable, wait_for(POLLOUT, deadline));
     if (!is_writable) return unreachable("it takes no data");
-    const ssize_t count = ::send(descriptor_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+    const ssize_t count = ::send(descriptor_.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
     if (count < 0 && errno != EAGAIN && errno != EINTR) return unreachable(std::strerror(errno));
     if (count > 0) bytes.remove_prefix(static_cast<std::size_t>(count));
   }

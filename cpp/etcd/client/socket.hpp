@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/os/descriptor.hpp"
 #include "base/result.hpp"
 #include "network/config/mirror_settings.hpp"
 
@@ -54,7 +55,7 @@ class Socket {
   Result<bool> continue_tls(int code, Deadline deadline);
 
   std::stop_token stop_;
-  int descriptor_ = -1;
+  os::Descriptor descriptor_;
   ssl_st* tls_ = nullptr;
   std::string buffer_ = std::string(std::size_t{64} << 10, '\0');
 };

@@ -1,14 +1,11 @@
 #include "etcd/store/bolt_writer.hpp"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <cerrno>
 #include <system_error>
 #include <utility>
 
 #include "base/bytes.hpp"
-#include "base/os/input_file.hpp"
 #include "base/try.hpp"
 
 namespace paxledger::etcd {
@@ -41,16 +38,12 @@ std::string bucket_at(std::uint64_t root) {
 
 }  // namespace
 
-BoltWriter::BoltWriter() : file_(os::open_temporary_file()) {
-  if (file_ < 0) status_ = temporary_file_error();
-}
-
-BoltWriter::~BoltWriter() {
-  if (file_ >= 0) ::close(file_);
+BoltWriter::BoltWriter() {
+  if (!file_.open()) status_ = temporary_file_error();
 }
 
 void BoltWriter::flush() {
-  if (status_ && !os::write_fully(file_, unwritten_)) status_ = temporary_file_error();
+  if (status_ && !file_.append(unwritten_)) status_ = temporary_file_error();
   unwritten_.clear();
 }
 
@@ -130,7 +123,7 @@ Result<void> BoltWriter::append_page(std::string& out, const Page& page) const {
   out.resize(start + page.length * kPageBytes);
   for (const Row& row : page.rows) {
     const auto place = std::span(out).subspan(at, row.key_bytes + row.value_bytes);
-    if (!os::read_fully_at(file_, row.at, place)) return temporary_file_error();
+    if (!file_.read_at(row.at, place)) return temporary_file_error();
     at += place.size();
   }
   return {};

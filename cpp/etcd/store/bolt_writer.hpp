@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/os/scratch_file.hpp"
 #include "base/result.hpp"
 #include "etcd/store/bolt.hpp"
 
@@ -19,7 +20,6 @@ class BoltWriter {
   BoltWriter();
   BoltWriter(const BoltWriter&) = delete;
   BoltWriter& operator=(const BoltWriter&) = delete;
-  ~BoltWriter();
 
   void add_bucket(const std::string& name) { buckets_[name]; }
   // Precondition: keys rise with `order`, and for an equal one from call to call.
@@ -58,7 +58,7 @@ class BoltWriter {
   std::uint64_t plan_tree(std::deque<Row> rows, bool has_buckets);
   Result<void> append_page(std::string& out, const Page& page) const;
 
-  int file_;
+  os::ScratchFile file_;
   Result<void> status_;
   std::string unwritten_;
   std::uint64_t stored_bytes_ = 0;

@@ -11,6 +11,7 @@
 #include <memory>
 #include <random>
 
+#include "base/os/descriptor.hpp"
 #include "base/os/input_file.hpp"
 #include "base/os/replace_file.hpp"
 #include "base/os/sync.hpp"
@@ -30,11 +31,9 @@ bool can_bind_loopback(std::size_t port) {
   address.sin_family = AF_INET;
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
   address.sin_port = htons(static_cast<std::uint16_t>(port));
-  const int probe = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  if (probe < 0) return false;
-  const bool is_bound = ::bind(probe, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0;
-  ::close(probe);
-  return is_bound;
+  const os::Descriptor probe(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  if (!probe.is_open()) return false;
+  return ::bind(probe.get(), reinterpret_cast<sockaddr*>(&address), sizeof address) == 0;
 }
 
 // The search begins at a random place, so that it seldom takes the ports of a stopped cluster.

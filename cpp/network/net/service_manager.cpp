@@ -2,12 +2,13 @@
 
 #include <sys/socket.h>
 #include <sys/un.h>
-#include <unistd.h>
 
 #include <cstddef>
 #include <cstdlib>
 #include <string>
 #include <string_view>
+
+#include "base/os/descriptor.hpp"
 
 namespace paxledger::net {
 namespace {
@@ -25,15 +26,14 @@ void notify_service_manager(std::string_view message) {
   name.copy(address.sun_path, name.size());
   if (name.front() == '@') address.sun_path[0] = '\0';  // a name in the abstract namespace
 
-  const int socket = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-  if (socket < 0) return;
+  const os::Descriptor socket(::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+  if (!socket.is_open()) return;
   // While a machine boots, the queue of systemd can be full for a moment.
   const timeval timeout{.tv_sec = 10, .tv_usec = 0};
-  ::setsockopt(socket, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
+  ::setsockopt(socket.get(), SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
   const auto size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + name.size());
-  ::sendto(socket, message.data(), message.size(), MSG_NOSIGNAL,
+  ::sendto(socket.get(), message.data(), message.size(), MSG_NOSIGNAL,
            reinterpret_cast<const sockaddr*>(&address), size);
-  ::close(socket);
 }
 
 }  // namespace

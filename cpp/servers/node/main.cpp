@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/logging/log.hpp"
+#include "base/os/descriptor.hpp"
 #include "base/try.hpp"
 #include "cmdline/arguments/parser.hpp"
 #include "compat/old_node.hpp"
@@ -91,14 +92,14 @@ void open_log(const Options& options) {
 
 // Turns SIGTERM and SIGINT into a descriptor that the event loop polls. Call it before the node
 // starts its threads, so that all inherit the mask.
-int stop_descriptor() {
+os::Descriptor stop_descriptor() {
   sigset_t signals;
   ::sigemptyset(&signals);
   ::sigaddset(&signals, SIGTERM);
   ::sigaddset(&signals, SIGINT);
   ::sigprocmask(SIG_BLOCK, &signals, nullptr);
   ::signal(SIGPIPE, SIG_IGN);
-  return ::signalfd(-1, &signals, SFD_NONBLOCK | SFD_CLOEXEC);
+  return os::Descriptor(::signalfd(-1, &signals, SFD_NONBLOCK | SFD_CLOEXEC));
 }
 
 storage::OpenMode mode_of(const Options& options) {
@@ -196,12 +197,12 @@ int run(Options options) {
     logging::critical("{}", raised.error().message);
     return node::kExitConfiguration;
   }
-  const int stop = stop_descriptor();
+  const os::Descriptor stop = stop_descriptor();
   node::Extensions extensions = for_old_programs(*configuration);
   extensions.trace_log = trace_log_of(options);
   auto progress = std::make_optional<node::StartProgress>();
-  auto started = node::Node::start(std::move(*configuration), self, mode_of(options), stop, *faults,
-                                   std::move(extensions));
+  auto started = node::Node::start(std::move(*configuration), self, mode_of(options), stop.get(),
+                                   *faults, std::move(extensions));
   progress.reset();
   if (const auto* failure = std::get_if<node::StartFailure>(&started)) {
     logging::critical("{}", failure->message);
@@ -210,7 +211,6 @@ int run(Options options) {
   // Report the start without waiting for the peers, whose machines may wait for this one.
   net::notify_started();
   std::get<std::unique_ptr<node::Node>>(started)->run();
-  ::close(stop);
   return node::kExitStopped;
 }
 

@@ -85,33 +85,32 @@ Result<OwnAddress> own_address(const std::string& listen, const std::string& adv
 Result<PeerProbe> PeerProbe::open(const net::Address& address) {
   ASSIGN_OR_RETURN(local, net::resolve_local(address));
   const net::SocketAddress name = net::SocketAddress::of(local).value_or(net::SocketAddress());
-  PeerProbe probe(::socket(name.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  PeerProbe probe(os::Descriptor(
+      ::socket(name.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)));
   const int yes = 1;
   const int no = 0;
-  ::setsockopt(probe.descriptor_, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
-  if (local.is_ipv6()) ::setsockopt(probe.descriptor_, IPPROTO_IPV6, IPV6_V6ONLY, &no, sizeof no);
-  if (::bind(probe.descriptor_, name.raw(), name.length) == 0 &&
-      ::listen(probe.descriptor_, SOMAXCONN) == 0) {
+  ::setsockopt(probe.descriptor_.get(), SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
+  if (local.is_ipv6()) {
+    ::setsockopt(probe.descriptor_.get(), IPPROTO_IPV6, IPV6_V6ONLY, &no, sizeof no);
+  }
+  if (::bind(probe.descriptor_.get(), name.raw(), name.length) == 0 &&
+      ::listen(probe.descriptor_.get(), SOMAXCONN) == 0) {
     return probe;
   }
   const char* const reason = std::strerror(errno);
   return Error{ErrorCode::io, fmt::format("cannot listen at {}: {}", local.text(), reason)};
 }
 
-PeerProbe::~PeerProbe() {
-  if (descriptor_ >= 0) ::close(descriptor_);
-}
-
 bool PeerProbe::is_reached(Duration timeout) const {
   constexpr unsigned char kGreeting = 0xff;  // the first byte of ZeroMQ
   const auto until = std::chrono::steady_clock::now() + timeout;
   while (std::chrono::steady_clock::now() < until) {
-    if (!becomes_readable(descriptor_)) continue;
-    const int connection = ::accept4(descriptor_, nullptr, nullptr, SOCK_CLOEXEC);
-    if (connection < 0) continue;
+    if (!becomes_readable(descriptor_.get())) continue;
+    const os::Descriptor connection(::accept4(descriptor_.get(), nullptr, nullptr, SOCK_CLOEXEC));
+    if (!connection.is_open()) continue;
     unsigned char first = 0;
-    const bool has_spoken = becomes_readable(connection) && ::read(connection, &first, 1) == 1;
-    ::close(connection);
+    const bool has_spoken =
+        becomes_readable(connection.get()) && ::read(connection.get(), &first, 1) == 1;
     if (has_spoken && first == kGreeting) return true;
   }
   return false;

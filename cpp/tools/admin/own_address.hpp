@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/os/descriptor.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "network/net/addresses/address.hpp"
@@ -31,17 +32,14 @@ class PeerProbe {
  public:
   // Errors: io.
   [[nodiscard]] static Result<PeerProbe> open(const net::Address& address);
-  PeerProbe(PeerProbe&& other) noexcept : descriptor_(std::exchange(other.descriptor_, -1)) {}
-  PeerProbe& operator=(PeerProbe&&) = delete;
-  ~PeerProbe();
 
   // Tells whether somebody connects in time, and begins to speak as a node does.
   [[nodiscard]] bool is_reached(Duration timeout) const;
 
  private:
-  explicit PeerProbe(int descriptor) : descriptor_(descriptor) {}
+  explicit PeerProbe(os::Descriptor descriptor) : descriptor_(std::move(descriptor)) {}
 
-  int descriptor_;
+  os::Descriptor descriptor_;
 };
 
 }  // namespace paxledger::admin

@@ -5,6 +5,7 @@
 
 #include <cerrno>
 
+#include "base/os/descriptor.hpp"
 #include "disk/storage/directory.hpp"
 #include "tools/local_cluster/local_cluster.hpp"
 
@@ -14,11 +15,10 @@ namespace {
 // Unlike a pid, the lock can be seen from another container. A node that starts in this moment
 // waits for it (disk/storage/disk/posix_disk.cpp).
 bool is_locked_for_writing(const std::string& file) {
-  const int descriptor = ::open(file.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-  if (descriptor < 0) return false;
-  const bool is_locked = ::flock(descriptor, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
-  ::flock(descriptor, LOCK_UN);  // A fork may have the descriptor too.
-  ::close(descriptor);
+  const os::Descriptor descriptor(::open(file.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+  if (!descriptor.is_open()) return false;
+  const bool is_locked = ::flock(descriptor.get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+  ::flock(descriptor.get(), LOCK_UN);  // A fork may have the descriptor too.
   return is_locked;
 }
 

@@ -387,15 +387,17 @@ std::string read_all(const std::filesystem::path& file) {
 }
 
 Result<ControlLock> ControlLock::acquire(const std::filesystem::path& file, bool wait) {
-  int descriptor = ::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
-  if (descriptor < 0 && !wait && (errno == EROFS || is_out_of_room(errno))) {
-    descriptor = ::open(file.c_str(), O_RDONLY | O_CLOEXEC);
+  os::Descriptor opened(::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644));
+  if (!opened.is_open() && !wait && (errno == EROFS || is_out_of_room(errno))) {
+    opened = os::Descriptor(::open(file.c_str(), O_RDONLY | O_CLOEXEC));
     // If nobody can create the file, all commands lock its folder.
-    if (descriptor < 0) descriptor = ::open(file.parent_path().c_str(), O_RDONLY | O_CLOEXEC);
+    if (!opened.is_open()) {
+      opened = os::Descriptor(::open(file.parent_path().c_str(), O_RDONLY | O_CLOEXEC));
+    }
   }
-  if (descriptor < 0) return io_error("cannot open " + file.string(), errno);
-  ControlLock lock(descriptor);
-  if (::flock(descriptor, wait ? LOCK_EX : LOCK_EX | LOCK_NB) == 0) return lock;
+  if (!opened.is_open()) return io_error("cannot open " + file.string(), errno);
+  ControlLock lock(std::move(opened));
+  if (::flock(lock.descriptor_.get(), wait ? LOCK_EX : LOCK_EX | LOCK_NB) == 0) return lock;
   if (errno != EWOULDBLOCK) return io_error("cannot lock " + file.string(), errno);
   return Error{ErrorCode::bad_request,
                "another paxledger command is starting or stopping nodes of this cluster; try again "
@@ -403,11 +405,10 @@ Result<ControlLock> ControlLock::acquire(const std::filesystem::path& file, bool
 }
 
 ControlLock::~ControlLock() {
-  if (descriptor_ < 0) return;
+  if (!descriptor_.is_open()) return;
   // A process that another thread is starting has the file open too until it runs its program, so
   // closing alone would not release the lock.
-  ::flock(descriptor_, LOCK_UN);
-  ::close(descriptor_);
+  ::flock(descriptor_.get(), LOCK_UN);
 }
 
 }  // namespace paxledger::local_cluster

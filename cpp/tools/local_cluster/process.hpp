@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "base/ids.hpp"
+#include "base/os/descriptor.hpp"
 #include "base/result.hpp"
 
 namespace paxledger::local_cluster {
@@ -99,14 +100,14 @@ class ControlLock {
  public:
   // Errors: io; without `wait`, bad_request if another command holds the lock.
   static Result<ControlLock> acquire(const std::filesystem::path& file, bool wait = false);
-  ControlLock(ControlLock&& other) noexcept : descriptor_(std::exchange(other.descriptor_, -1)) {}
+  ControlLock(ControlLock&& other) noexcept = default;
   ControlLock(const ControlLock&) = delete;
   ControlLock& operator=(const ControlLock&) = delete;
   ~ControlLock();
 
  private:
-  explicit ControlLock(int descriptor) : descriptor_(descriptor) {}
-  int descriptor_;
+  explicit ControlLock(os::Descriptor descriptor) : descriptor_(std::move(descriptor)) {}
+  os::Descriptor descriptor_;
 };
 
 }  // namespace paxledger::local_cluster

@@ -3,8 +3,8 @@
 #include "base/try.hpp"
 #include "client/keys/read_mirror.hpp"
 #include "etcd/store/snapshot.hpp"
-#include "tools/mirror/scratch_file.hpp"
 #include "tools/mirror/source.hpp"
+#include "tools/mirror/temporary_copy.hpp"
 
 namespace paxledger::mirror {
 namespace {
@@ -19,7 +19,7 @@ Result<etcd::Settings> fetch_accounts(etcd::Client& etcd, const etcd::Settings& 
   ASSIGN_OR_RETURN(status, etcd.auth_status());
   if (describes(status, known)) return known;
   if (describes(status, etcd::Settings())) return etcd::Settings();
-  ScratchFile file(reserve);
+  TemporaryCopy file(reserve);
   RETURN_IF_ERROR(etcd.snapshot([&file](std::string_view bytes) { return file.append(bytes); }));
   return etcd::SnapshotReader::settings_in(
       {file.size(), [&file](std::uint64_t at, std::size_t size) { return file.read(at, size); }});

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "core/kv/entry.hpp"
-#include "tools/mirror/scratch_file.hpp"
+#include "tools/mirror/temporary_copy.hpp"
 
 namespace paxledger::mirror {
 
@@ -41,8 +41,8 @@ class RevisionSorter {
   std::size_t run_length_;
   std::vector<Place> run_;
   bool is_sealed_ = false;  // The last run is written, which may be short.
-  ScratchFile entries_;
-  ScratchFile places_;
+  TemporaryCopy entries_;
+  TemporaryCopy places_;
 };
 
 }  // namespace paxledger::mirror

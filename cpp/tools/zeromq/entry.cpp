@@ -51,7 +51,7 @@ Entry::Entry(Services& services, config::ZeromqEntry settings, SharedFeed& feed,
 }
 
 Result<void> Entry::open(const std::filesystem::path& lock_folder) {
-  const auto add = [this](Descriptor socket) { add_connection(std::move(socket)); };
+  const auto add = [this](os::Descriptor socket) { add_connection(std::move(socket)); };
   if (settings_.connects) {
     const auto hang_up = [this] {
       for (const auto& [id, connection] : connections_) connection->shut();
@@ -74,7 +74,7 @@ void Entry::start() {
 
 // --- connections --------------------------------------------------------------------------------
 
-void Entry::add_connection(Descriptor socket) {
+void Entry::add_connection(os::Descriptor socket) {
   if (listener_ && !hooks_.has_room_for_connection()) {
     return tally_.refuse(PeerRefusal::too_many_connections,
                          "half of the file descriptors are in use; raise `ulimit -n`");

@@ -3,6 +3,7 @@
 
 #include <map>
 
+#include "base/os/descriptor.hpp"
 #include "client/coordination/replies.hpp"
 #include "tools/zeromq/senders/publisher.hpp"
 #include "tools/zeromq/sockets/address_lock.hpp"
@@ -52,7 +53,7 @@ class Entry {
   [[nodiscard]] const config::ZeromqEntry& settings() const { return settings_; }
 
  private:
-  void add_connection(Descriptor socket);
+  void add_connection(os::Descriptor socket);
   [[nodiscard]] std::unique_ptr<Role> make_role(Connection& connection);
   // Returns why the entry cannot serve this type, or an empty text.
   [[nodiscard]] std::string misfit_of(zmtp::SocketType type) const;

@@ -8,6 +8,7 @@
 
 #include <map>
 
+#include "base/os/descriptor.hpp"
 #include "etcd/api/codec.hpp"
 #include "servers/etcd/server/connection_pool.hpp"
 
@@ -82,7 +83,7 @@ class RawClient {
     int ends[2];
     EXPECT_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
     descriptor_ = ends[0];
-    rig.pool.adopt(ends[1], nullptr);
+    rig.pool.adopt(os::Descriptor(ends[1]), nullptr);
   }
   RawClient(const RawClient&) = delete;
   ~RawClient() { ::close(descriptor_); }

@@ -15,6 +15,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/os/descriptor.hpp"
 #include "base/try.hpp"
 #include "base/watchdog/watchdog.hpp"
 
@@ -58,30 +59,15 @@ auto uninterrupted(Call call) {
   return returned(result);
 }
 
-class Descriptor {
- public:
-  explicit Descriptor(int number) : number_(number) {}
-  Descriptor(Descriptor&& other) noexcept : number_(std::exchange(other.number_, -1)) {}
-  Descriptor& operator=(Descriptor&&) = delete;
-  ~Descriptor() {
-    if (number_ >= 0) ::close(number_);
-  }
-  [[nodiscard]] int number() const { return number_; }
-  void release() { number_ = -1; }
-
- private:
-  int number_;
-};
-
 class PosixFile final : public File {
  public:
-  PosixFile(std::string path, Descriptor descriptor)
+  PosixFile(std::string path, os::Descriptor descriptor)
       : path_(std::move(path)), descriptor_(std::move(descriptor)) {}
 
   Result<void> write_at(std::uint64_t offset, std::string_view data) override {
     while (!data.empty()) {
       const auto written = uninterrupted([&] {
-        return ::pwrite(descriptor_.number(), data.data(), data.size(), static_cast<off_t>(offset));
+        return ::pwrite(descriptor_.get(), data.data(), data.size(), static_cast<off_t>(offset));
       });
       if (written < 0) return io_error("write to", path_, errno);
       // Avoid an endless loop.
@@ -96,7 +82,7 @@ class PosixFile final : public File {
     std::size_t done = 0;
     while (done < into.size()) {
       const auto count = uninterrupted([&] {
-        return ::pread(descriptor_.number(), into.data() + done, into.size() - done,
+        return ::pread(descriptor_.get(), into.data() + done, into.size() - done,
                        static_cast<off_t>(offset + done));
       });
       if (count < 0) return read_error("read of", path_, errno);
@@ -108,13 +94,13 @@ class PosixFile final : public File {
 
   Result<std::uint64_t> size() override {
     struct stat status {};
-    if (::fstat(descriptor_.number(), &status) != 0) return io_error("stat of", path_, errno);
+    if (::fstat(descriptor_.get(), &status) != 0) return io_error("stat of", path_, errno);
     return static_cast<std::uint64_t>(status.st_size);
   }
 
   Result<void> truncate(std::uint64_t bytes) override {
     const auto done =
-        uninterrupted([&] { return ::ftruncate(descriptor_.number(), static_cast<off_t>(bytes)); });
+        uninterrupted([&] { return ::ftruncate(descriptor_.get(), static_cast<off_t>(bytes)); });
     if (done != 0) return io_error("truncation of", path_, errno);
     return {};
   }
@@ -122,7 +108,7 @@ class PosixFile final : public File {
   Result<void> reserve(std::uint64_t bytes) override {
     // Ignore file systems that cannot allocate ahead; later writes report a lack of space.
     const auto reserved = uninterrupted(
-        [&] { return ::posix_fallocate(descriptor_.number(), 0, static_cast<off_t>(bytes)); });
+        [&] { return ::posix_fallocate(descriptor_.get(), 0, static_cast<off_t>(bytes)); });
     if (reserved == ENOSPC || reserved == EFBIG || reserved == EDQUOT) {
       return io_error("reservation for", path_, reserved);
     }
@@ -131,16 +117,16 @@ class PosixFile final : public File {
 
   void start_writeback(std::uint64_t offset, std::uint64_t bytes) override {
     // The next sync reports errors.
-    (void)::sync_file_range(descriptor_.number(), static_cast<off_t>(offset),
+    (void)::sync_file_range(descriptor_.get(), static_cast<off_t>(offset),
                             static_cast<off_t>(bytes), SYNC_FILE_RANGE_WRITE);
   }
 
   void drop_cache() override {
-    (void)::posix_fadvise(descriptor_.number(), 0, 0, POSIX_FADV_DONTNEED);
+    (void)::posix_fadvise(descriptor_.get(), 0, 0, POSIX_FADV_DONTNEED);
   }
 
   bool is_abandoned() override {
-    const int file = descriptor_.number();
+    const int file = descriptor_.get();
     struct stat status {};
     if (::fstat(file, &status) != 0 || status.st_nlink != 0) return false;
     // Linux grants a write lease only to the sole opener of a file. An open() during the lease
@@ -151,26 +137,25 @@ class PosixFile final : public File {
 
   Result<void> sync() override {
     // Do not repeat it after EINTR: the second result would not cover the first call.
-    if (returned(::fdatasync(descriptor_.number())) != 0)
-      return sync_error("sync of", path_, errno);
+    if (returned(::fdatasync(descriptor_.get())) != 0) return sync_error("sync of", path_, errno);
     return {};
   }
 
  private:
   std::string path_;
-  Descriptor descriptor_;
+  os::Descriptor descriptor_;
 };
 
 class PosixLock final : public FileLock {
  public:
-  explicit PosixLock(Descriptor descriptor) : descriptor_(std::move(descriptor)) {}
+  explicit PosixLock(os::Descriptor descriptor) : descriptor_(std::move(descriptor)) {}
 
  private:
-  Descriptor descriptor_;
+  os::Descriptor descriptor_;
 };
 
 // Waits for a descriptor, because connections may use the last ones until excess ones are closed.
-Descriptor open_descriptor(const std::string& path, int flags) {
+os::Descriptor open_descriptor(const std::string& path, int flags) {
   const auto open = [&] { return ::open(path.c_str(), flags | O_CLOEXEC, 0644); };
   const auto deadline = std::chrono::steady_clock::now() + kDescriptorTimeout;
   int descriptor = uninterrupted(open);
@@ -179,7 +164,7 @@ Descriptor open_descriptor(const std::string& path, int flags) {
     std::this_thread::sleep_for(std::chrono::milliseconds(5));
     descriptor = uninterrupted(open);
   }
-  return Descriptor(descriptor);
+  return os::Descriptor(descriptor);
 }
 
 // The pid in a lock file, or "unknown".
@@ -191,23 +176,23 @@ std::string holder_of(int descriptor) {
   return digits.empty() ? "unknown" : std::string(digits);
 }
 
-Result<void> lock_file(const Descriptor& descriptor, const std::string& path, int kind) {
+Result<void> lock_file(const os::Descriptor& descriptor, const std::string& path, int kind) {
   // `paxledger status` is a reader for a moment, which must not keep a node from starting.
   constexpr int kAttempts = 50;
   constexpr useconds_t kPauseMicroseconds = 20'000;
   bool is_read = true;
   for (int attempt = 0; is_read && attempt < kAttempts; ++attempt) {
     if (attempt > 0) ::usleep(kPauseMicroseconds);
-    if (uninterrupted([&] { return ::flock(descriptor.number(), kind | LOCK_NB); }) == 0) return {};
+    if (uninterrupted([&] { return ::flock(descriptor.get(), kind | LOCK_NB); }) == 0) return {};
     if (errno != EWOULDBLOCK) return io_error("locking of", path, errno);
-    is_read = ::flock(descriptor.number(), LOCK_SH | LOCK_NB) == 0;
-    ::flock(descriptor.number(), LOCK_UN);
+    is_read = ::flock(descriptor.get(), LOCK_SH | LOCK_NB) == 0;
+    ::flock(descriptor.get(), LOCK_UN);
   }
   // A reader leaves the pid of the last writer in the file.
   return Error{ErrorCode::configuration,
                path + " is locked: " +
                    (is_read ? "a command such as `paxledger verify`"
-                            : "the process " + holder_of(descriptor.number())) +
+                            : "the process " + holder_of(descriptor.get())) +
                    " uses this data directory"};
 }
 
@@ -217,8 +202,8 @@ Result<std::unique_ptr<File>> PosixDisk::open(const std::string& path, Access ac
   const int flags = access == Access::read    ? O_RDONLY
                     : access == Access::write ? O_RDWR
                                               : O_RDWR | O_CREAT | O_EXCL;
-  Descriptor descriptor = open_descriptor(path, flags);
-  if (descriptor.number() < 0) {
+  os::Descriptor descriptor = open_descriptor(path, flags);
+  if (!descriptor.is_open()) {
     if (access == Access::read) return read_error("opening of", path, errno);
     return io_error(access == Access::create ? "creation of" : "opening of", path, errno);
   }
@@ -233,8 +218,8 @@ Result<bool> PosixDisk::exists(const std::string& path) {
 }
 
 Result<std::vector<std::string>> PosixDisk::list(const std::string& path) {
-  Descriptor descriptor = open_descriptor(path, O_RDONLY | O_DIRECTORY);
-  DIR* directory = descriptor.number() < 0 ? nullptr : ::fdopendir(descriptor.number());
+  os::Descriptor descriptor = open_descriptor(path, O_RDONLY | O_DIRECTORY);
+  DIR* directory = descriptor.is_open() ? ::fdopendir(descriptor.get()) : nullptr;
   if (directory == nullptr) return io_error("listing of", path, errno);
   descriptor.release();  // closedir() closes it
   std::vector<std::string> names;
@@ -274,30 +259,29 @@ Result<void> PosixDisk::make_directories(const std::string& path) {
 }
 
 Result<void> PosixDisk::sync_directory(const std::string& path) {
-  const Descriptor descriptor = open_descriptor(path, O_RDONLY | O_DIRECTORY);
-  if (descriptor.number() < 0) return io_error("opening of directory", path, errno);
-  if (returned(::fsync(descriptor.number())) != 0)
-    return sync_error("sync of directory", path, errno);
+  const os::Descriptor descriptor = open_descriptor(path, O_RDONLY | O_DIRECTORY);
+  if (!descriptor.is_open()) return io_error("opening of directory", path, errno);
+  if (returned(::fsync(descriptor.get())) != 0) return sync_error("sync of directory", path, errno);
   return {};
 }
 
 Result<std::unique_ptr<FileLock>> PosixDisk::lock(const std::string& path) {
-  Descriptor descriptor = open_descriptor(path, O_RDWR | O_CREAT);
-  if (descriptor.number() < 0) return io_error("opening of", path, errno);
+  os::Descriptor descriptor = open_descriptor(path, O_RDWR | O_CREAT);
+  if (!descriptor.is_open()) return io_error("opening of", path, errno);
   RETURN_IF_ERROR(lock_file(descriptor, path, LOCK_EX));
   // Overwrite before truncating: on a full disk the file may not get its space back. Ignore errors,
   // because the pid is only a hint.
   const std::string pid = std::to_string(::getpid()) + "\n";
-  if (::pwrite(descriptor.number(), pid.data(), pid.size(), 0) < 0 ||
-      ::ftruncate(descriptor.number(), static_cast<off_t>(pid.size())) != 0) {
+  if (::pwrite(descriptor.get(), pid.data(), pid.size(), 0) < 0 ||
+      ::ftruncate(descriptor.get(), static_cast<off_t>(pid.size())) != 0) {
     errno = 0;
   }
   return std::unique_ptr<FileLock>(std::make_unique<PosixLock>(std::move(descriptor)));
 }
 
 Result<std::unique_ptr<FileLock>> PosixDisk::lock_to_read(const std::string& path) {
-  Descriptor descriptor = open_descriptor(path, O_RDONLY);
-  if (descriptor.number() < 0) {
+  os::Descriptor descriptor = open_descriptor(path, O_RDONLY);
+  if (!descriptor.is_open()) {
     if (errno != ENOENT) return io_error("opening of", path, errno);
     return std::make_unique<FileLock>();  // a node that runs has made the file
   }

@@ -12,6 +12,7 @@
 #include <cstring>
 #include <memory>
 
+#include "base/os/descriptor.hpp"
 #include "base/text.hpp"
 #include "base/try.hpp"
 
@@ -124,12 +125,12 @@ std::optional<std::string> own_host_after(int (*call)(int, const sockaddr*, sock
                                           const Address& address) {
   const auto target = SocketAddress::of(address);
   if (!target) return {};
-  const int descriptor = ::socket(target->storage.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-  if (descriptor < 0) return {};
+  const os::Descriptor descriptor(
+      ::socket(target->storage.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+  if (!descriptor.is_open()) return {};
   SocketAddress own{.length = sizeof(sockaddr_storage)};
-  const bool found = call(descriptor, target->raw(), target->length) == 0 &&
-                     ::getsockname(descriptor, own.raw(), &own.length) == 0;
-  ::close(descriptor);
+  const bool found = call(descriptor.get(), target->raw(), target->length) == 0 &&
+                     ::getsockname(descriptor.get(), own.raw(), &own.length) == 0;
   return found ? std::optional(own.address().host) : std::nullopt;
 }
 

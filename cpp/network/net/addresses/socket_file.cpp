@@ -3,10 +3,11 @@
 #include <fcntl.h>
 #include <sys/socket.h>
 #include <sys/un.h>
-#include <unistd.h>
 
 #include <cerrno>
 #include <string>
+
+#include "base/os/descriptor.hpp"
 
 namespace paxledger::net {
 namespace {
@@ -14,19 +15,17 @@ namespace {
 // Reaches the folder through a descriptor, whose path in /proc is short.
 bool call_with_file(int (*call)(int, const sockaddr*, socklen_t), int socket,
                     const std::filesystem::path& file) {
-  const int folder = ::open(file.parent_path().c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC);
-  if (folder < 0) return false;
+  const os::Descriptor folder(::open(file.parent_path().c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+  if (!folder.is_open()) return false;
   const std::string path =
-      "/proc/self/fd/" + std::to_string(folder) + "/" + file.filename().string();
+      "/proc/self/fd/" + std::to_string(folder.get()) + "/" + file.filename().string();
   sockaddr_un address{.sun_family = AF_UNIX};
-  int error = ENAMETOOLONG;
-  if (path.size() < sizeof address.sun_path) {
-    path.copy(address.sun_path, path.size());
-    error = call(socket, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0 ? 0 : errno;
+  if (path.size() >= sizeof address.sun_path) {
+    errno = ENAMETOOLONG;
+    return false;
   }
-  ::close(folder);
-  errno = error;
-  return error == 0;
+  path.copy(address.sun_path, path.size());
+  return call(socket, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0;
 }
 
 }  // namespace

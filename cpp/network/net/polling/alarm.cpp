@@ -1,7 +1,6 @@
 #include "network/net/polling/alarm.hpp"
 
 #include <sys/timerfd.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -13,15 +12,11 @@ namespace paxledger::net {
 
 Result<Alarm> Alarm::create() {
   ASSIGN_OR_RETURN(selector, Selector::create());
-  const int timer = ::timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
-  if (timer < 0) return descriptor_error("cannot create a timer", errno);
-  Alarm alarm(std::move(selector), timer);
-  RETURN_IF_ERROR(alarm.watch(timer));
+  os::Descriptor timer(::timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK));
+  if (!timer.is_open()) return descriptor_error("cannot create a timer", errno);
+  Alarm alarm(std::move(selector), std::move(timer));
+  RETURN_IF_ERROR(alarm.watch(alarm.timer_.get()));
   return alarm;
-}
-
-Alarm::~Alarm() {
-  if (timer_ >= 0) ::close(timer_);
 }
 
 void Alarm::set(Duration after) const {
@@ -30,12 +25,12 @@ void Alarm::set(Duration after) const {
   itimerspec time{};
   time.it_value.tv_sec = after / kSecond;
   time.it_value.tv_nsec = (after % kSecond).count();
-  ::timerfd_settime(timer_, 0, &time, nullptr);
+  ::timerfd_settime(timer_.get(), 0, &time, nullptr);
 }
 
 void Alarm::cancel() const {
   const itimerspec never{};
-  ::timerfd_settime(timer_, 0, &never, nullptr);
+  ::timerfd_settime(timer_.get(), 0, &never, nullptr);
 }
 
 }  // namespace paxledger::net

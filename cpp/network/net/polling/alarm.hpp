@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "base/os/descriptor.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "network/net/polling/selector.hpp"
@@ -15,17 +16,6 @@ class Alarm {
  public:
   // Errors: io.
   static Result<Alarm> create();
-
-  Alarm(Alarm&& other) noexcept
-      : selector_(std::move(other.selector_)), timer_(std::exchange(other.timer_, -1)) {}
-  Alarm& operator=(Alarm&& other) noexcept {
-    std::swap(selector_, other.selector_);
-    std::swap(timer_, other.timer_);
-    return *this;
-  }
-  Alarm(const Alarm&) = delete;
-  Alarm& operator=(const Alarm&) = delete;
-  ~Alarm();
 
   // Both replace the earlier time, also if that is up.
   void set(Duration after) const;
@@ -40,10 +30,11 @@ class Alarm {
   void wait() { selector_.wait(std::nullopt); }
 
  private:
-  Alarm(Selector selector, int timer) : selector_(std::move(selector)), timer_(timer) {}
+  Alarm(Selector selector, os::Descriptor timer)
+      : selector_(std::move(selector)), timer_(std::move(timer)) {}
 
   Selector selector_;
-  int timer_;
+  os::Descriptor timer_;
 };
 
 }  // namespace paxledger::net

@@ -1,7 +1,5 @@
 #include "network/net/polling/selector.hpp"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <array>
 #include <cerrno>
@@ -26,35 +24,31 @@ int epoll_timeout(std::optional<Duration> timeout) {
 }  // namespace
 
 Result<Selector> Selector::create() {
-  const int epoll = ::epoll_create1(EPOLL_CLOEXEC);
-  if (epoll < 0) return selector_error();
-  return Selector(epoll);
-}
-
-Selector::~Selector() {
-  if (epoll_ >= 0) ::close(epoll_);
+  os::Descriptor epoll(::epoll_create1(EPOLL_CLOEXEC));
+  if (!epoll.is_open()) return selector_error();
+  return Selector(std::move(epoll));
 }
 
 Result<void> Selector::add(int descriptor, Tag tag, Events wanted) const {
   epoll_event event{.events = wanted, .data = {.u64 = tag}};
-  if (::epoll_ctl(epoll_, EPOLL_CTL_ADD, descriptor, &event) != 0) return selector_error();
+  if (::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, descriptor, &event) != 0) return selector_error();
   return {};
 }
 
 void Selector::remove(int descriptor) const {
-  ::epoll_ctl(epoll_, EPOLL_CTL_DEL, descriptor, nullptr);
+  ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, descriptor, nullptr);
 }
 
 void Selector::change(int descriptor, Tag tag, Events wanted) const {
   epoll_event event{.events = wanted, .data = {.u64 = tag}};
-  const int failure = ::epoll_ctl(epoll_, EPOLL_CTL_MOD, descriptor, &event);
+  const int failure = ::epoll_ctl(epoll_.get(), EPOLL_CTL_MOD, descriptor, &event);
   invariant(failure == 0, "only a descriptor of the set is changed");
 }
 
 const std::vector<Selector::Ready>& Selector::wait(std::optional<Duration> timeout) {
   constexpr int kEventsMax = 256;
   std::array<epoll_event, kEventsMax> events;
-  const int count = ::epoll_wait(epoll_, events.data(), kEventsMax, epoll_timeout(timeout));
+  const int count = ::epoll_wait(epoll_.get(), events.data(), kEventsMax, epoll_timeout(timeout));
   invariant(count >= 0 || errno == EINTR, "waiting fails only when it is interrupted");
   ready_.resize(static_cast<std::size_t>(std::max(count, 0)));
   for (std::size_t i = 0; i < ready_.size(); ++i)

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/os/descriptor.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
 
@@ -37,13 +38,6 @@ class Selector {
   // Errors: io.
   static Result<Selector> create();
 
-  Selector(Selector&& other) noexcept : epoll_(std::exchange(other.epoll_, -1)) {}
-  Selector& operator=(Selector&& other) noexcept {
-    std::swap(epoll_, other.epoll_);
-    return *this;
-  }
-  ~Selector();
-
   // Errors: io.
   Result<void> add(int descriptor, Tag tag, Events wanted = kReadable) const;
   // Call this before closing the descriptor, since a forked process may keep it open.
@@ -56,12 +50,12 @@ class Selector {
   const std::vector<Ready>& wait(std::optional<Duration> timeout);
 
   // The descriptor is readable while any descriptor of the set is ready.
-  [[nodiscard]] int descriptor() const { return epoll_; }
+  [[nodiscard]] int descriptor() const { return epoll_.get(); }
 
  private:
-  explicit Selector(int epoll) : epoll_(epoll) {}
+  explicit Selector(os::Descriptor epoll) : epoll_(std::move(epoll)) {}
 
-  int epoll_;
+  os::Descriptor epoll_;
   std::vector<Ready> ready_;
 };
 

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/os/descriptor.hpp"
 #include "base/result.hpp"
 #include "base/try.hpp"
 
@@ -18,22 +19,13 @@ class Wakeup {
   // Errors: io.
   static Result<Wakeup> create();
 
-  Wakeup(Wakeup&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
-  Wakeup& operator=(Wakeup&& other) noexcept {
-    std::swap(fd_, other.fd_);
-    return *this;
-  }
-  Wakeup(const Wakeup&) = delete;
-  Wakeup& operator=(const Wakeup&) = delete;
-  ~Wakeup();
-
   void wake() const;
   void clear() const;
-  [[nodiscard]] int fd() const { return fd_; }
+  [[nodiscard]] int fd() const { return fd_.get(); }
 
  private:
-  explicit Wakeup(int fd) : fd_(fd) {}
-  int fd_ = -1;
+  explicit Wakeup(os::Descriptor fd) : fd_(std::move(fd)) {}
+  os::Descriptor fd_;
 };
 
 // A bounded queue with many writers and one reader, which polls fd().

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/os/descriptor.hpp"
 #include "base/try.hpp"
 #include "network/net/polling/descriptors.hpp"
 #include "network/wire/unpack.hpp"
@@ -46,14 +47,11 @@ bool is_ipv6(std::string_view endpoint) {
 
 // Whether `count` more descriptors can be opened.
 bool has_descriptors(int count) {
-  std::vector<int> opened;
+  std::vector<os::Descriptor> opened;
   for (int i = 0; i < count; ++i) {
-    const int descriptor = eventfd(0, EFD_CLOEXEC);
-    if (descriptor < 0) break;
-    opened.push_back(descriptor);
+    if (!opened.emplace_back(eventfd(0, EFD_CLOEXEC)).is_open()) return false;
   }
-  for (const int descriptor : opened) close(descriptor);
-  return opened.size() == static_cast<std::size_t>(count);
+  return true;
 }
 
 Error refused(std::string_view endpoint, std::string_view reason) {

@@ -23,15 +23,15 @@ std::optional<std::size_t> transferred(ssize_t count) {
 
 }  // namespace
 
-Channel::Channel(int descriptor, ssl_ctx_st* tls) : descriptor_(descriptor) {
+Channel::Channel(os::Descriptor descriptor, ssl_ctx_st* tls) : descriptor_(std::move(descriptor)) {
   if (tls == nullptr) return;
   tls_ = SSL_new(tls);
-  invariant(tls_ != nullptr && SSL_set_fd(tls_, descriptor) == 1, "there is memory");
+  invariant(tls_ != nullptr && SSL_set_fd(tls_, descriptor_.get()) == 1, "there is memory");
   SSL_set_accept_state(tls_);
 }
 
 std::optional<std::size_t> Channel::read(std::span<char> buffer) {
-  if (tls_ == nullptr) return transferred(recv(descriptor_, buffer.data(), buffer.size(), 0));
+  if (tls_ == nullptr) return transferred(recv(descriptor_.get(), buffer.data(), buffer.size(), 0));
   read_waits_to_write_ = false;
   has_partial_record_ = false;
   ERR_clear_error();
@@ -42,7 +42,7 @@ std::optional<std::size_t> Channel::read(std::span<char> buffer) {
 
 std::optional<std::size_t> Channel::write(std::string_view bytes) {
   if (tls_ == nullptr) {
-    return transferred(send(descriptor_, bytes.data(), bytes.size(), MSG_NOSIGNAL));
+    return transferred(send(descriptor_.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL));
   }
   ERR_clear_error();
   std::size_t total = 0;
@@ -82,7 +82,7 @@ bool Channel::has_buffered_input() const {
 std::string Channel::peer() const {
   net::SocketAddress address;
   address.length = sizeof address.storage;
-  const bool is_known = getpeername(descriptor_, address.raw(), &address.length) == 0 &&
+  const bool is_known = getpeername(descriptor_.get(), address.raw(), &address.length) == 0 &&
                         address.storage.ss_family != AF_UNIX;
   return is_known ? address.address().text() : "a client";
 }
@@ -96,12 +96,12 @@ void Channel::end_output() {
   if (tls_ != nullptr && tls_error_.empty()) SSL_shutdown(tls_);
   SSL_free(std::exchange(tls_, nullptr));
   read_waits_to_write_ = false;
-  shutdown(descriptor_, SHUT_WR);
+  shutdown(descriptor_.get(), SHUT_WR);
 }
 
 void Channel::close() {
   SSL_free(std::exchange(tls_, nullptr));
-  if (descriptor_ >= 0) ::close(std::exchange(descriptor_, -1));
+  descriptor_.reset();
 }
 
 }  // namespace paxledger::etcd

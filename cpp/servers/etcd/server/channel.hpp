@@ -7,6 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/os/descriptor.hpp"
+
 struct ssl_st;
 struct ssl_ctx_st;
 
@@ -14,13 +16,13 @@ namespace paxledger::etcd {
 
 class Channel {
  public:
-  // Owns the descriptor. `tls` may be null.
-  Channel(int descriptor, ssl_ctx_st* tls);
+  // `tls` may be null.
+  Channel(os::Descriptor descriptor, ssl_ctx_st* tls);
   ~Channel() { close(); }
   Channel(const Channel&) = delete;
   Channel& operator=(const Channel&) = delete;
 
-  [[nodiscard]] int descriptor() const { return descriptor_; }
+  [[nodiscard]] int descriptor() const { return descriptor_.get(); }
 
   // Both return the number of bytes, 0 if they would block, and nothing at the end or on an error.
   [[nodiscard]] std::optional<std::size_t> read(std::span<char> buffer);
@@ -45,7 +47,7 @@ class Channel {
  private:
   std::optional<std::size_t> after_tls_failure(bool is_read);
 
-  int descriptor_;
+  os::Descriptor descriptor_;
   ssl_st* tls_ = nullptr;
   bool read_waits_to_write_ = false;
   bool has_partial_record_ = false;

@@ -12,10 +12,11 @@ constexpr std::string_view kPrefaceStart = "PRI ";
 
 }  // namespace
 
-Connection::Connection(ConnectionPool& pool, int descriptor, ssl_ctx_st* tls, Listener listener)
+Connection::Connection(ConnectionPool& pool, os::Descriptor descriptor, ssl_ctx_st* tls,
+                       Listener listener)
     : pool_(pool),
       listener_(std::move(listener)),
-      channel_(descriptor, tls),
+      channel_(std::move(descriptor), tls),
       account_(pool.new_account()),
       idle_since_(pool.loop().now()) {}
 

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "base/os/descriptor.hpp"
 #include "servers/etcd/server/account.hpp"
 #include "servers/etcd/server/byte_queue.hpp"
 #include "servers/etcd/server/channel.hpp"
@@ -22,7 +23,7 @@ class ConnectionPool;
 //    they and the protocol live until the pool destroys the connection.
 class Connection final : public Loop::Watcher {
  public:
-  Connection(ConnectionPool& pool, int descriptor, ssl_ctx_st* tls, Listener listener);
+  Connection(ConnectionPool& pool, os::Descriptor descriptor, ssl_ctx_st* tls, Listener listener);
 
   [[nodiscard]] ConnectionPool& pool() const { return pool_; }
   [[nodiscard]] const std::shared_ptr<Account>& account() const { return account_; }

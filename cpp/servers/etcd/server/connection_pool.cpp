@@ -20,13 +20,12 @@ ConnectionPool::~ConnectionPool() {
   close_handlers();
 }
 
-void ConnectionPool::adopt(int descriptor, ssl_ctx_st* tls, const Listener& listener) {
+void ConnectionPool::adopt(os::Descriptor descriptor, ssl_ctx_st* tls, const Listener& listener) {
   if (open_count_ >= limits().connections && !close_idle()) {
     note("refused a connection: all " + std::to_string(open_count_) + " are in use");
-    close(descriptor);
     return;
   }
-  auto owner = std::make_unique<Connection>(*this, descriptor, tls, listener);
+  auto owner = std::make_unique<Connection>(*this, std::move(descriptor), tls, listener);
   Connection& connection = *owner;
   connections_.emplace(&connection, std::move(owner));
   ++open_count_;

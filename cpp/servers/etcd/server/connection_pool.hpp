@@ -8,6 +8,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "base/os/descriptor.hpp"
 #include "servers/etcd/server/account.hpp"
 #include "servers/etcd/server/call.hpp"
 #include "servers/etcd/server/loop.hpp"
@@ -27,7 +28,7 @@ class ConnectionPool {
   ConnectionPool& operator=(const ConnectionPool&) = delete;
 
   // Takes a socket that does not block. At the limit it replaces an idle connection, or is closed.
-  void adopt(int descriptor, ssl_ctx_st* tls, const Listener& listener = {});
+  void adopt(os::Descriptor descriptor, ssl_ctx_st* tls, const Listener& listener = {});
   // Closes the connection that is missed least, if there is an idle one.
   bool close_idle();
   void drain(Duration time_max, std::function<void()> done);

@@ -10,6 +10,7 @@
 #include <list>
 #include <system_error>
 
+#include "base/os/descriptor.hpp"
 #include "base/try.hpp"
 #include "network/net/polling/descriptors.hpp"
 #include "servers/etcd/server/connection_pool.hpp"
@@ -23,16 +24,16 @@ constexpr Duration kAcceptPause = std::chrono::milliseconds(50);
 // Descriptors reserved for the connections to the cluster, and for files.
 constexpr int kSpareDescriptors = 96;
 
-void set_socket_option(int descriptor, int level, int name, int value) {
-  setsockopt(descriptor, level, name, &value, sizeof value);
+void set_socket_option(const os::Descriptor& descriptor, int level, int name, int value) {
+  setsockopt(descriptor.get(), level, name, &value, sizeof value);
 }
 
 // Accepted sockets inherit the options.
-Result<int> open_listener(const net::Address& address) {
+Result<os::Descriptor> open_listener(const net::Address& address) {
   const net::SocketAddress local = net::SocketAddress::of(address).value();
-  const int descriptor =
-      socket(local.storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  if (descriptor >= 0) {
+  os::Descriptor descriptor(
+      socket(local.storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  if (descriptor.is_open()) {
     set_socket_option(descriptor, SOL_SOCKET, SO_REUSEADDR, 1);
     if (address.is_ipv6()) set_socket_option(descriptor, IPPROTO_IPV6, IPV6_V6ONLY, 0);
     set_socket_option(descriptor, IPPROTO_TCP, TCP_NODELAY, 1);
@@ -43,12 +44,12 @@ Result<int> open_listener(const net::Address& address) {
     set_socket_option(descriptor, IPPROTO_TCP, TCP_KEEPIDLE, 60);
     set_socket_option(descriptor, IPPROTO_TCP, TCP_KEEPINTVL, 15);
     set_socket_option(descriptor, IPPROTO_TCP, TCP_KEEPCNT, 4);
-    if (bind(descriptor, local.raw(), local.length) == 0 && listen(descriptor, SOMAXCONN) == 0) {
+    if (bind(descriptor.get(), local.raw(), local.length) == 0 &&
+        listen(descriptor.get(), SOMAXCONN) == 0) {
       return descriptor;
     }
   }
   const std::string reason = std::generic_category().message(errno);
-  if (descriptor >= 0) close(descriptor);
   return Error{ErrorCode::io, "cannot listen on " + address.text() + ": " + reason};
 }
 
@@ -83,24 +84,25 @@ Result<net::Address> allowed_address(const ServerOptions& options, const Listene
 
 class Acceptor final : public Loop::Watcher {
  public:
-  Acceptor(ConnectionPool& pool, TlsContext& tls, Listener listener, int descriptor)
+  Acceptor(ConnectionPool& pool, TlsContext& tls, Listener listener, os::Descriptor descriptor)
       : loop_(pool.loop()),
         tls_(tls),
         pool_(pool),
         listener_(std::move(listener)),
-        descriptor_(descriptor) {}
+        descriptor_(std::move(descriptor)) {}
   ~Acceptor() override { stop(); }
 
   void stop() {
     pause_.cancel();
-    if (descriptor_ >= 0) close(std::exchange(descriptor_, -1));
+    descriptor_.reset();
   }
 
   void on_ready(Selector::Events) override {
-    for (int i = 0; i < kAcceptsPerTurn && descriptor_ >= 0; ++i) {
-      const int accepted = accept4(descriptor_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
-      if (accepted >= 0) {
-        pool_.adopt(accepted, listener_.has_tls ? tls_.current() : nullptr, listener_);
+    for (int i = 0; i < kAcceptsPerTurn && descriptor_.is_open(); ++i) {
+      os::Descriptor accepted(
+          accept4(descriptor_.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+      if (accepted.is_open()) {
+        pool_.adopt(std::move(accepted), listener_.has_tls ? tls_.current() : nullptr, listener_);
         continue;
       }
       const int error = errno;
@@ -116,16 +118,16 @@ class Acceptor final : public Loop::Watcher {
   // The socket stays ready, and would keep the loop spinning.
   void pause(int error) {
     pool_.note("cannot accept connections: " + std::generic_category().message(error));
-    loop_.change(descriptor_, 0, *this);
+    loop_.change(descriptor_.get(), 0, *this);
     pause_ = loop_.after(kAcceptPause,
-                         [this] { loop_.change(descriptor_, Selector::kReadable, *this); });
+                         [this] { loop_.change(descriptor_.get(), Selector::kReadable, *this); });
   }
 
   Loop& loop_;
   TlsContext& tls_;
   ConnectionPool& pool_;
   Listener listener_;
-  int descriptor_;
+  os::Descriptor descriptor_;
   Timer pause_;
 };
 
@@ -136,8 +138,9 @@ class Acceptors final : public Server {
 
   Result<void> add(const Listener& listener) {
     ASSIGN_OR_RETURN(address, allowed_address(pool_.options(), listener));
-    ASSIGN_OR_RETURN(descriptor, open_listener(address));
-    Acceptor& acceptor = acceptors_.emplace_back(pool_, tls_, listener, descriptor);
+    ASSIGN_OR_RETURN(socket, open_listener(address));
+    const int descriptor = socket.get();
+    Acceptor& acceptor = acceptors_.emplace_back(pool_, tls_, listener, std::move(socket));
     net::SocketAddress local;
     local.length = sizeof local.storage;
     getsockname(descriptor, local.raw(), &local.length);

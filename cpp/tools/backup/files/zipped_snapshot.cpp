@@ -12,6 +12,7 @@
 #include <system_error>
 
 #include "base/bytes.hpp"
+#include "base/os/scratch_file.hpp"
 #include "base/try.hpp"
 #include "tools/backup/concat.hpp"
 
@@ -123,22 +124,14 @@ Result<void> unpack_entry(const os::InputFile& archive, const ZipEntry& entry,
 
 class UnzippedFile {
  public:
-  UnzippedFile() = default;
-  UnzippedFile(const UnzippedFile&) = delete;
-  UnzippedFile& operator=(const UnzippedFile&) = delete;
-  ~UnzippedFile() {
-    if (descriptor_ >= 0) ::close(descriptor_);
-  }
-
   [[nodiscard]] Result<void> append(std::string_view bytes) {
-    if (descriptor_ < 0) descriptor_ = os::open_temporary_file();
-    if (descriptor_ < 0 || !os::write_fully(descriptor_, bytes)) return failure();
+    if (!file_.append(bytes)) return failure();
     return {};
   }
 
   [[nodiscard]] Result<std::string> read(std::uint64_t offset, std::size_t size) const {
     std::string bytes(size, '\0');
-    if (!os::read_fully_at(descriptor_, offset, bytes)) return failure();
+    if (!file_.read_at(offset, bytes)) return failure();
     return bytes;
   }
 
@@ -149,7 +142,7 @@ class UnzippedFile {
                                   reason, "; name another folder with TMPDIR")};
   }
 
-  int descriptor_ = -1;
+  os::ScratchFile file_;
 };
 
 }  // namespace

@@ -14,7 +14,7 @@
 #include <filesystem>
 #include <sstream>
 
-#include "base/os/input_file.hpp"
+#include "base/os/descriptor.hpp"
 #include "base/text.hpp"
 
 namespace paxledger::cli {
@@ -24,28 +24,23 @@ constexpr int kExtendDescriptor = 3;
 
 struct JobPipe {
   JobPipe() {
+    std::array<int, 2> ends{-1, -1};
     if (::pipe2(ends.data(), O_CLOEXEC) == 0) ::fcntl(ends[0], F_SETFL, O_NONBLOCK);
-  }
-  JobPipe(const JobPipe&) = delete;
-  JobPipe& operator=(const JobPipe&) = delete;
-  ~JobPipe() {
-    close(0);
-    close(1);
+    reader = os::Descriptor(ends[0]);
+    writer = os::Descriptor(ends[1]);
   }
 
-  void close(std::size_t end) {
-    if (ends[end] >= 0) ::close(std::exchange(ends[end], -1));
-  }
   // Returns what has arrived, without waiting.
   std::string read() {
     std::string bytes(std::size_t{64} << 10, '\0');
-    const ssize_t size = ::read(ends[0], bytes.data(), bytes.size());
-    if (size == 0) close(0);
+    const ssize_t size = ::read(reader.get(), bytes.data(), bytes.size());
+    if (size == 0) reader.reset();
     bytes.resize(static_cast<std::size_t>(std::max<ssize_t>(size, 0)));
     return bytes;
   }
 
-  std::array<int, 2> ends{-1, -1};
+  os::Descriptor reader;
+  os::Descriptor writer;
 };
 
 std::vector<char*> job_pointers(std::vector<std::string>& texts) {
@@ -58,25 +53,20 @@ std::vector<char*> job_pointers(std::vector<std::string>& texts) {
 struct ReplyFile {
   explicit ReplyFile(bool is_wanted)
       : descriptor(is_wanted ? ::memfd_create("reply", MFD_CLOEXEC) : -1) {}
-  ReplyFile(const ReplyFile&) = delete;
-  ReplyFile& operator=(const ReplyFile&) = delete;
-  ~ReplyFile() {
-    if (descriptor >= 0) ::close(descriptor);
-  }
 
   [[nodiscard]] std::size_t size() const {
     struct stat status {};
-    if (descriptor < 0 || ::fstat(descriptor, &status) != 0) return 0;
+    if (!descriptor.is_open() || ::fstat(descriptor.get(), &status) != 0) return 0;
     return static_cast<std::size_t>(status.st_size);
   }
   [[nodiscard]] std::optional<std::string> read() const {
     std::string bytes(std::min(size(), client::kReplyBytesMax + 1), '\0');
     const bool is_whole =
-        std::cmp_equal(::pread(descriptor, bytes.data(), bytes.size(), 0), bytes.size());
+        std::cmp_equal(::pread(descriptor.get(), bytes.data(), bytes.size(), 0), bytes.size());
     return is_whole ? std::optional(std::move(bytes)) : std::nullopt;
   }
 
-  const int descriptor;
+  const os::Descriptor descriptor;
 };
 
 // Another attempt would write as much, so the message becomes a dead letter at once.
@@ -101,15 +91,14 @@ pid_t start_job(std::vector<std::string>& command, const recipes::Claim& claim, 
   const std::vector<char*> arguments = job_pointers(command);
   const std::vector<char*> environment = job_pointers(settings);
   // The message is a file and not a pipe, so nothing blocks if the command does not read it.
-  const int input = errors < 0 || extensions < 0 ? -1 : ::memfd_create("message", MFD_CLOEXEC);
-  if (input < 0) return -1;
+  if (errors < 0 || extensions < 0) return -1;
+  const os::Descriptor input(::memfd_create("message", MFD_CLOEXEC));
+  if (!input.is_open()) return -1;
   const pid_t parent = ::getpid();
-  const pid_t pid =
-      os::write_fully(input, claim.value) && ::lseek(input, 0, SEEK_SET) == 0 ? ::fork() : -1;
-  if (pid != 0) {
-    ::close(input);
-    return pid;
-  }
+  const bool has_input =
+      os::write_fully(input.get(), claim.value) && ::lseek(input.get(), 0, SEEK_SET) == 0;
+  const pid_t pid = has_input ? ::fork() : -1;
+  if (pid != 0) return pid;
 
   sigset_t none;
   sigemptyset(&none);
@@ -117,7 +106,7 @@ pid_t start_job(std::vector<std::string>& command, const recipes::Claim& claim, 
   ::sigprocmask(SIG_SETMASK, &none, nullptr);
   std::ignore = std::signal(SIGPIPE, SIG_DFL);
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-  ::dup2(input, STDIN_FILENO);
+  ::dup2(input.get(), STDIN_FILENO);
   if (output >= 0) ::dup2(output, STDOUT_FILENO);
   ::dup2(errors, STDERR_FILENO);
   ::dup2(extensions, kExtendDescriptor);
@@ -148,19 +137,21 @@ std::optional<std::string> run_job(std::vector<std::string> command, client::Mes
   JobPipe errors;
   JobPipe extensions;
   const ReplyFile output(replies);
-  const pid_t pid = replies && output.descriptor < 0
+  const pid_t pid = replies && !output.descriptor.is_open()
                         ? -1
-                        : start_job(command, message.claim(), output.descriptor, errors.ends[1],
-                                    extensions.ends[1]);
+                        : start_job(command, message.claim(), output.descriptor.get(),
+                                    errors.writer.get(), extensions.writer.get());
   if (pid < 0) return "cannot start the command: " + std::generic_category().message(errno);
-  errors.close(1);
-  extensions.close(1);
+  errors.writer.reset();
+  extensions.writer.reset();
   std::string tail;
   std::optional<std::string> lost;
   int status = 0;
   for (bool runs = true; runs;) {
-    std::array<pollfd, 2> pipes{{{errors.ends[0], POLLIN, 0}, {extensions.ends[0], POLLIN, 0}}};
-    ::poll(pipes.data(), pipes.size(), errors.ends[0] < 0 && extensions.ends[0] < 0 ? 1 : 50);
+    std::array<pollfd, 2> pipes{
+        {{errors.reader.get(), POLLIN, 0}, {extensions.reader.get(), POLLIN, 0}}};
+    ::poll(pipes.data(), pipes.size(),
+           !errors.reader.is_open() && !extensions.reader.is_open() ? 1 : 50);
     lost = message.ending();
     if (lost || output.size() > client::kReplyBytesMax) ::kill(-pid, SIGKILL);
     runs = ::waitpid(pid, &status, WNOHANG) == 0;

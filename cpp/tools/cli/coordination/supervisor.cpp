@@ -116,8 +116,7 @@ Supervisor::End watch_over(pid_t child, pid_t job, int socket, Duration end, Dur
 }
 
 bool has_controlling_terminal() {
-  const int terminal = ::open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-  return terminal >= 0 && ::close(terminal) == 0;
+  return os::Descriptor(::open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC)).is_open();
 }
 
 Supervisor::End run_supervised(const std::vector<std::string>& command, const Order& first,
@@ -167,20 +166,24 @@ Supervisor::End run_supervised(const std::vector<std::string>& command, const Or
 Result<Supervisor> Supervisor::start(const std::vector<std::string>& command, Duration grace) {
   ::prctl(PR_SET_CHILD_SUBREAPER, 1);
   auto inherited = descendants();
-  std::array<int, 2> sockets{};
+  std::array<int, 2> sockets{-1, -1};
   const bool has_sockets =
       ::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, sockets.data()) == 0;
+  os::Descriptor own_end(sockets[0]);
+  const os::Descriptor other_end(sockets[1]);
   const pid_t pid = has_sockets ? ::fork() : -1;
   if (pid < 0)
     return Error{ErrorCode::io, std::string("cannot start a process: ") + std::strerror(errno)};
-  ::close(sockets[pid == 0 ? 0 : 1]);
-  if (pid == 0) supervise(command, sockets[1], grace);
-  return Supervisor(pid, sockets[0], std::move(inherited));
+  if (pid == 0) {
+    own_end.reset();
+    supervise(command, other_end.get(), grace);
+  }
+  return Supervisor(pid, std::move(own_end), std::move(inherited));
 }
 
 Supervisor::~Supervisor() {
   if (pid_ == 0) return;
-  ::close(socket_);
+  socket_.reset();
   ::waitpid(pid_, nullptr, 0);
 }
 
@@ -194,19 +197,19 @@ Duration Supervisor::now() {
 void Supervisor::extend(Duration end, const std::string& key, std::uint64_t token) const {
   Order order{.end = end, .token = token};
   key.copy(order.key.data(), order.key.size() - 1);
-  ::send(socket_, &order, sizeof order, MSG_NOSIGNAL | MSG_DONTWAIT);
+  ::send(socket_.get(), &order, sizeof order, MSG_NOSIGNAL | MSG_DONTWAIT);
   ::kill(pid_, SIGCONT);  // a paused supervisor would miss the end
 }
 
 void Supervisor::pass_on(int signal, bool job_has_it) const {
   const Order order{.signal = signal, .job_has_it = job_has_it};
-  ::send(socket_, &order, sizeof order, MSG_NOSIGNAL | MSG_DONTWAIT);
+  ::send(socket_.get(), &order, sizeof order, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
 std::optional<Supervisor::End> Supervisor::wait(Duration timeout) const {
-  if (!is_readable(socket_, timeout)) return std::nullopt;
+  if (!is_readable(socket_.get(), timeout)) return std::nullopt;
   End end;
-  if (::recv(socket_, &end, sizeof end, 0) > 0) return end;
+  if (::recv(socket_.get(), &end, sizeof end, 0) > 0) return end;
   kill_descendants([this](const Descendant& each) {
     return std::ranges::count(inherited_, each.pid, &Descendant::pid) > 0;
   });

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/os/descriptor.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "tools/cli/coordination/descendants.hpp"
@@ -25,7 +26,7 @@ class Supervisor {
   static Result<Supervisor> start(const std::vector<std::string>& command, Duration grace);
   Supervisor(Supervisor&& other) noexcept
       : pid_(std::exchange(other.pid_, 0)),
-        socket_(std::exchange(other.socket_, -1)),
+        socket_(std::move(other.socket_)),
         inherited_(std::move(other.inherited_)) {}
   Supervisor& operator=(Supervisor&&) = delete;
   // Stops the command, and waits for that.
@@ -48,11 +49,11 @@ class Supervisor {
   [[nodiscard]] std::optional<End> wait(Duration timeout) const;
 
  private:
-  Supervisor(pid_t pid, int socket, std::vector<Descendant> inherited)
-      : pid_(pid), socket_(socket), inherited_(std::move(inherited)) {}
+  Supervisor(pid_t pid, os::Descriptor socket, std::vector<Descendant> inherited)
+      : pid_(pid), socket_(std::move(socket)), inherited_(std::move(inherited)) {}
 
   pid_t pid_;
-  int socket_;
+  os::Descriptor socket_;
   // The children that this process had before exec, which do not belong to the command.
   std::vector<Descendant> inherited_;
 };

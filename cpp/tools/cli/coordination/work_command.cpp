@@ -4,7 +4,7 @@
 
 #include <atomic>
 
-#include "base/os/input_file.hpp"
+#include "base/os/descriptor.hpp"
 #include "base/try.hpp"
 #include "client/coordination/worker.hpp"
 #include "tools/cli/coordination/job.hpp"

@@ -14,7 +14,7 @@
 #include <system_error>
 #include <vector>
 
-#include "base/os/input_file.hpp"
+#include "base/os/descriptor.hpp"
 #include "base/try.hpp"
 #include "sim/plan/plan_json.hpp"
 #include "tools/cli/terminal.hpp"
@@ -29,7 +29,7 @@ Error system_error(const char* what) {
 // A process that runs some of the seeds, and says "SEED RESULT" of each, a line each.
 struct Worker {
   pid_t pid = -1;
-  int descriptor = -1;
+  os::Descriptor descriptor;
   std::optional<std::uint64_t> next;  // the seed that it runs, or will; nothing: it is done
   std::string unread;
 };
@@ -62,7 +62,7 @@ class Workers {
     while (!stopped_) {
       std::vector<pollfd> waiting;
       for (const Worker& worker : workers_) {
-        if (worker.descriptor >= 0) waiting.push_back({worker.descriptor, POLLIN, 0});
+        if (worker.descriptor.is_open()) waiting.push_back({worker.descriptor.get(), POLLIN, 0});
       }
       if (waiting.empty()) break;
       if (::poll(waiting.data(), waiting.size(), -1) < 0) {
@@ -71,7 +71,7 @@ class Workers {
       }
       for (Worker& worker : workers_) {
         const bool ready = std::any_of(waiting.begin(), waiting.end(), [&](const pollfd& entry) {
-          return entry.fd == worker.descriptor && entry.revents != 0;
+          return entry.fd == worker.descriptor.get() && entry.revents != 0;
         });
         if (!ready || stopped_) continue;
         RETURN_IF_ERROR(hear(worker));
@@ -84,19 +84,16 @@ class Workers {
   Result<void> begin(Worker& worker) {
     int ends[2];
     if (::pipe(ends) != 0) return system_error("cannot make a pipe");
+    os::Descriptor reader(ends[0]);
+    const os::Descriptor writer(ends[1]);
     worker.pid = ::fork();
-    if (worker.pid < 0) {
-      ::close(ends[0]);
-      ::close(ends[1]);
-      return system_error("cannot make a process");
-    }
+    if (worker.pid < 0) return system_error("cannot make a process");
     if (worker.pid == 0) {
       ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-      ::close(ends[0]);
-      work(*worker.next, ends[1]);
+      reader.reset();
+      work(*worker.next, writer.get());
     }
-    ::close(ends[1]);
-    worker.descriptor = ends[0];
+    worker.descriptor = std::move(reader);
     return {};
   }
 
@@ -112,19 +109,18 @@ class Workers {
   // Gives the descriptor back and waits for the process. The status that it ended with.
   static int end(Worker& worker) {
     int status = 0;
-    if (worker.descriptor >= 0) ::close(worker.descriptor);
+    worker.descriptor.reset();
     if (worker.pid > 0) {
       while (::waitpid(worker.pid, &status, 0) < 0 && errno == EINTR) {
       }
     }
-    worker.descriptor = -1;
     worker.pid = -1;
     return status;
   }
 
   Result<void> hear(Worker& worker) {
     char bytes[16384];
-    const ssize_t count = ::read(worker.descriptor, bytes, sizeof bytes);
+    const ssize_t count = ::read(worker.descriptor.get(), bytes, sizeof bytes);
     if (count < 0) return errno == EINTR ? Result<void>() : system_error("cannot read a result");
     if (count == 0) return replace(worker);
     worker.unread.append(bytes, static_cast<std::size_t>(count));

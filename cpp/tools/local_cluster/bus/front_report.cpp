@@ -14,6 +14,7 @@
 #include "base/bytes.hpp"
 #include "base/json/numbers.hpp"
 #include "base/json/text.hpp"
+#include "base/os/descriptor.hpp"
 #include "base/try.hpp"
 #include "network/net/addresses/socket_file.hpp"
 
@@ -95,11 +96,8 @@ class StatusRequest {
  public:
   explicit StatusRequest(int family)
       : socket_(::socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)) {}
-  StatusRequest(const StatusRequest&) = delete;
-  StatusRequest& operator=(const StatusRequest&) = delete;
-  ~StatusRequest() { ::close(socket_); }
 
-  [[nodiscard]] int socket() const { return socket_; }
+  [[nodiscard]] int socket() const { return socket_.get(); }
 
   // Returns the body. Errors: timeout, if a connection was made; io.
   Result<std::string> get(const std::string& token) {
@@ -107,7 +105,7 @@ class StatusRequest {
                                 (token.empty() ? "" : "Authorization: Bearer " + token + "\r\n") +
                                 "\r\n";
     if (!await(POLLOUT)) return Error{ErrorCode::io, "no connection"};
-    if (::send(socket_, request.data(), request.size(), MSG_NOSIGNAL) < 0) return failure();
+    if (::send(socket_.get(), request.data(), request.size(), MSG_NOSIGNAL) < 0) return failure();
     ASSIGN_OR_RETURN(answer, read_to_end());
     const std::string_view first_line = std::string_view(answer).substr(0, answer.find('\r'));
     const std::size_t body = answer.find("\r\n\r\n");
@@ -128,7 +126,7 @@ class StatusRequest {
     std::array<char, 16384> buffer{};
     while (answer.size() < kFrontAnswerBytesMax) {
       if (!await(POLLIN)) return Error{ErrorCode::timeout, "no answer"};
-      const ssize_t size = ::read(socket_, buffer.data(), buffer.size());
+      const ssize_t size = ::read(socket_.get(), buffer.data(), buffer.size());
       if (size < 0) return failure();
       if (size == 0) break;
       answer.append(buffer.data(), static_cast<std::size_t>(size));
@@ -139,13 +137,13 @@ class StatusRequest {
   [[nodiscard]] bool await(short events) const {
     for (;;) {
       const auto left = (until_ - std::chrono::steady_clock::now()) / std::chrono::milliseconds(1);
-      pollfd watched{socket_, events, 0};
+      pollfd watched{socket_.get(), events, 0};
       const int ready = left > 0 ? ::poll(&watched, 1, static_cast<int>(left)) : 0;
       if (ready >= 0 || errno != EINTR) return ready > 0;
     }
   }
 
-  int socket_;
+  os::Descriptor socket_;
   std::chrono::steady_clock::time_point until_ =
       std::chrono::steady_clock::now() + kFrontAnswerTimeout;
 };

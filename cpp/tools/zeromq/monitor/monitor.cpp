@@ -9,6 +9,7 @@
 #include <numeric>
 #include <utility>
 
+#include "base/os/descriptor.hpp"
 #include "base/try.hpp"
 #include "network/config/configuration.hpp"
 #include "network/config/secrets.hpp"
@@ -91,7 +92,7 @@ class Monitor::Server {
     if (options_.http) {
       ASSIGN_OR_RETURN(
           socket, listen_at_port(*options_.http, has_file && has_listener(options_.socket_file)));
-      RETURN_IF_ERROR(serve(socket, &on_request<true>, at_port_));
+      RETURN_IF_ERROR(serve(std::move(socket), &on_request<true>, at_port_));
     }
     return has_file ? take_socket_file() : Result<void>();
   }
@@ -133,14 +134,15 @@ class Monitor::Server {
   Result<void> take_socket_file() {
     ASSIGN_OR_RETURN(socket, listen_at_file(options_.socket_file));
     socket_inode_ = inode_of(options_.socket_file);
-    return serve(socket, &on_request<false>, at_file_);
+    return serve(std::move(socket), &on_request<false>, at_file_);
   }
 
-  Result<void> serve(int socket, MHD_AccessHandlerCallback handler, HttpDaemon& daemon) {
+  // libmicrohttpd closes the socket.
+  Result<void> serve(os::Descriptor socket, MHD_AccessHandlerCallback handler, HttpDaemon& daemon) {
     daemon.reset(MHD_start_daemon(
         MHD_USE_EPOLL_INTERNAL_THREAD | MHD_USE_ITC, 0, nullptr, nullptr, handler, this,
-        MHD_OPTION_LISTEN_SOCKET, socket, MHD_OPTION_CONNECTION_LIMIT, kHttpConnectionsMax,
-        MHD_OPTION_CONNECTION_TIMEOUT, kHttpTimeoutSeconds, MHD_OPTION_END));
+        MHD_OPTION_LISTEN_SOCKET, socket.release(), MHD_OPTION_CONNECTION_LIMIT,
+        kHttpConnectionsMax, MHD_OPTION_CONNECTION_TIMEOUT, kHttpTimeoutSeconds, MHD_OPTION_END));
     if (daemon) return {};
     return Error{ErrorCode::io, "cannot start the thread that serves the front's status"};
   }

@@ -18,12 +18,12 @@ std::string lock_file_name(const config::ZeromqAddress& address) {
   return "zeromq-" + name + ".lock";
 }
 
-void set_lock(const Descriptor& file, off_t byte, short type) {
+void set_lock(const os::Descriptor& file, off_t byte, short type) {
   struct flock lock = {.l_type = type, .l_whence = SEEK_SET, .l_start = byte, .l_len = 1};
   if (file.is_open()) ::fcntl(file.get(), F_OFD_SETLK, &lock);
 }
 
-bool is_locked_by_other(const Descriptor& file, off_t byte) {
+bool is_locked_by_other(const os::Descriptor& file, off_t byte) {
   struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = byte, .l_len = 1};
   return file.is_open() && ::fcntl(file.get(), F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
 }
@@ -34,7 +34,7 @@ AddressLock::AddressLock(const std::filesystem::path& folder,
                          const config::ZeromqAddress& address) {
   if (folder.empty()) return;
   const std::filesystem::path path = folder / lock_file_name(address);
-  file_ = Descriptor(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+  file_ = os::Descriptor(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
   set_lock(file_, kServingByte, F_RDLCK);
 }
 

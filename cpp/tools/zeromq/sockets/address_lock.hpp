@@ -13,8 +13,8 @@
 
 #include <filesystem>
 
+#include "base/os/descriptor.hpp"
 #include "network/config/zeromq_settings.hpp"
-#include "tools/zeromq/sockets/descriptor.hpp"
 
 namespace paxledger::zeromq {
 
@@ -32,7 +32,7 @@ class AddressLock {
   [[nodiscard]] bool is_other_handing_over() const;
 
  private:
-  Descriptor file_;
+  os::Descriptor file_;
   bool is_handing_over_ = false;
 };
 

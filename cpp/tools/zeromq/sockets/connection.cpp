@@ -37,7 +37,7 @@ std::string own_greeting() {
 
 }  // namespace
 
-Connection::Connection(net::Loop& loop, Tally& tally, Descriptor socket, MakeRole make_role,
+Connection::Connection(net::Loop& loop, Tally& tally, os::Descriptor socket, MakeRole make_role,
                        std::function<void()> closed)
     : loop_(loop),
       tally_(tally),

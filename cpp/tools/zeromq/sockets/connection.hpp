@@ -12,8 +12,8 @@
 #include <functional>
 #include <memory>
 
+#include "base/os/descriptor.hpp"
 #include "tools/zeromq/callbacks.hpp"
-#include "tools/zeromq/sockets/descriptor.hpp"
 #include "tools/zeromq/sockets/output_queue.hpp"
 #include "tools/zeromq/sockets/role.hpp"
 #include "tools/zeromq/tally.hpp"
@@ -26,7 +26,7 @@ class Connection final : private net::Loop::Watcher {
   using MakeRole = std::function<std::unique_ptr<Role>(Connection&)>;
 
   // `closed` runs once, in a later step of the loop. It may destroy the connection.
-  Connection(net::Loop& loop, Tally& tally, Descriptor socket, MakeRole make_role,
+  Connection(net::Loop& loop, Tally& tally, os::Descriptor socket, MakeRole make_role,
              std::function<void()> closed);
   ~Connection() override;
 
@@ -75,7 +75,7 @@ class Connection final : private net::Loop::Watcher {
 
   net::Loop& loop_;
   Tally& tally_;
-  Descriptor socket_;
+  os::Descriptor socket_;
   const MakeRole make_role_;
   const std::function<void()> closed_;
   const Instant opened_at_;

@@ -27,7 +27,7 @@ std::string lock_name_of(const config::ZeromqEntry& entry) {
 }  // namespace
 
 Dialer::Dialer(Services& services, Tally& tally, const config::ZeromqEntry& entry,
-               std::function<void(Descriptor)> dialed, std::function<void()> displaced)
+               std::function<void(os::Descriptor)> dialed, std::function<void()> displaced)
     : services_(services),
       tally_(tally),
       address_(entry.address),
@@ -79,7 +79,7 @@ void Dialer::dial() {
   if (!may_dial_ || has_socket_ || is_stopped_) return;
   const std::optional<net::SocketAddress> address = next_address();
   if (!address) return;
-  Descriptor socket = begin_connect(*address);
+  os::Descriptor socket = begin_connect(*address);
   if (!socket.is_open()) return;
   has_socket_ = true;
   dialed_(std::move(socket));

@@ -6,11 +6,11 @@
 // up only when it sees that another front has it.
 #pragma once
 
+#include "base/os/descriptor.hpp"
 #include "client/coordination/hold.hpp"
 #include "network/config/zeromq_settings.hpp"
 #include "network/net/addresses/lookup.hpp"
 #include "tools/zeromq/services.hpp"
-#include "tools/zeromq/sockets/descriptor.hpp"
 #include "tools/zeromq/tally.hpp"
 
 namespace paxledger::zeromq {
@@ -19,7 +19,7 @@ class Dialer {
  public:
   // `dialed` gets a socket that is connecting. `displaced` must end that connection.
   Dialer(Services& services, Tally& tally, const config::ZeromqEntry& entry,
-         std::function<void(Descriptor)> dialed, std::function<void()> displaced);
+         std::function<void(os::Descriptor)> dialed, std::function<void()> displaced);
 
   void tick();
   // The socket that was dialed last has closed.
@@ -40,7 +40,7 @@ class Dialer {
   Tally& tally_;
   const config::ZeromqAddress address_;
   const std::string lock_name_;
-  const std::function<void(Descriptor)> dialed_;
+  const std::function<void(os::Descriptor)> dialed_;
   const std::function<void()> displaced_;
   Callbacks callbacks_{services_.loop};
 

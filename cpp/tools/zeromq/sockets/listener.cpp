@@ -20,7 +20,7 @@ Error cannot_listen(int number) {
 }
 
 bool is_stale(const net::SocketAddress& address) {
-  const Descriptor probe = open_socket_for(address);
+  const os::Descriptor probe = open_socket_for(address);
   return ::connect(probe.get(), address.raw(), address.length) != 0 && errno == ECONNREFUSED;
 }
 
@@ -61,7 +61,7 @@ Result<void> Listener::open_ipc(bool has_predecessor) {
 }
 
 Result<void> Listener::listen_at(const net::SocketAddress& address, bool shares_port) {
-  Descriptor socket = open_socket_for(address);
+  os::Descriptor socket = open_socket_for(address);
   if (!socket.is_open()) return cannot_listen(errno);
   set_option(socket, SOL_SOCKET, SO_REUSEADDR, 1);
   if (shares_port) set_option(socket, SOL_SOCKET, SO_REUSEPORT, 1);
@@ -88,7 +88,8 @@ ino_t Listener::inode_of_file() const {
 void Listener::on_ready(net::Selector::Events /*events*/) {
   constexpr int kAcceptsInTurnMax = 64;
   for (int i = 0; i < kAcceptsInTurnMax && socket_.is_open(); ++i) {
-    Descriptor accepted(::accept4(socket_.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+    os::Descriptor accepted(
+        ::accept4(socket_.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (!accepted.is_open()) return;
     accepted_(std::move(accepted));
   }

@@ -12,15 +12,15 @@
 #include <functional>
 #include <memory>
 
+#include "base/os/descriptor.hpp"
 #include "network/config/zeromq_settings.hpp"
 #include "network/net/polling/loop.hpp"
-#include "tools/zeromq/sockets/descriptor.hpp"
 
 namespace paxledger::zeromq {
 
 class Listener final : private net::Loop::Watcher {
  public:
-  using Accepted = std::function<void(Descriptor)>;
+  using Accepted = std::function<void(os::Descriptor)>;
 
   Listener(net::Loop& loop, config::ZeromqAddress address, Accepted accepted)
       : loop_(loop), address_(std::move(address)), accepted_(std::move(accepted)) {}
@@ -44,7 +44,7 @@ class Listener final : private net::Loop::Watcher {
   net::Loop& loop_;
   const config::ZeromqAddress address_;
   const Accepted accepted_;
-  Descriptor socket_;
+  os::Descriptor socket_;
   ino_t inode_ = 0;  // of the socket file that this listener has made
   bool is_open_ = false;
 };

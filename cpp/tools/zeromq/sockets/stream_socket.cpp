@@ -11,7 +11,7 @@ namespace paxledger::zeromq {
 namespace {
 
 // If nothing listens at a local port, the system may choose that very port as the source.
-bool is_connected_to_itself(const Descriptor& socket, const net::SocketAddress& target) {
+bool is_connected_to_itself(const os::Descriptor& socket, const net::SocketAddress& target) {
   net::SocketAddress own{.length = sizeof(sockaddr_storage)};
   return target.storage.ss_family != AF_UNIX &&
          ::getsockname(socket.get(), own.raw(), &own.length) == 0 &&
@@ -31,13 +31,13 @@ net::SocketAddress ipc_address(const std::string& path) {
   return address;
 }
 
-Descriptor open_socket_for(const net::SocketAddress& address) {
-  return Descriptor(
+os::Descriptor open_socket_for(const net::SocketAddress& address) {
+  return os::Descriptor(
       ::socket(address.storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
 }
 
-Descriptor begin_connect(const net::SocketAddress& address) {
-  Descriptor socket = open_socket_for(address);
+os::Descriptor begin_connect(const net::SocketAddress& address) {
+  os::Descriptor socket = open_socket_for(address);
   if (!socket.is_open()) return socket;
   if (::connect(socket.get(), address.raw(), address.length) != 0 && errno != EINPROGRESS)
     return {};
@@ -46,21 +46,21 @@ Descriptor begin_connect(const net::SocketAddress& address) {
   return {};
 }
 
-void set_option(const Descriptor& socket, int level, int name, int value) {
+void set_option(const os::Descriptor& socket, int level, int name, int value) {
   ::setsockopt(socket.get(), level, name, &value, sizeof(value));
 }
 
-void hold_output_for_fin(const Descriptor& socket) {
+void hold_output_for_fin(const os::Descriptor& socket) {
   set_option(socket, IPPROTO_TCP, TCP_CORK, 1);
 }
 
-void reset_at_close(const Descriptor& socket) {
+void reset_at_close(const os::Descriptor& socket) {
   const linger at_once{.l_onoff = 1, .l_linger = 0};
   ::setsockopt(socket.get(), SOL_SOCKET, SO_LINGER, &at_once, sizeof(at_once));
 }
 
 // An ipc socket refuses the options of TCP, which does no harm.
-void tune_connection(const Descriptor& socket) {
+void tune_connection(const os::Descriptor& socket) {
   set_option(socket, IPPROTO_TCP, TCP_NODELAY, 1);
   set_option(socket, SOL_SOCKET, SO_KEEPALIVE, 1);
   set_option(socket, IPPROTO_TCP, TCP_KEEPIDLE, 30);

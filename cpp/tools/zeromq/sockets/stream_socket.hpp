@@ -3,8 +3,8 @@
 
 #include <string>
 
+#include "base/os/descriptor.hpp"
 #include "network/net/addresses/address.hpp"
-#include "tools/zeromq/sockets/descriptor.hpp"
 
 namespace paxledger::zeromq {
 
@@ -12,16 +12,16 @@ namespace paxledger::zeromq {
 [[nodiscard]] net::SocketAddress ipc_address(const std::string& path);
 
 // The result is not open after a failure, and errno says why.
-[[nodiscard]] Descriptor open_socket_for(const net::SocketAddress& address);
+[[nodiscard]] os::Descriptor open_socket_for(const net::SocketAddress& address);
 // Begins to connect. A later failure shows when the socket is read.
-[[nodiscard]] Descriptor begin_connect(const net::SocketAddress& address);
+[[nodiscard]] os::Descriptor begin_connect(const net::SocketAddress& address);
 
-void set_option(const Descriptor& socket, int level, int name, int value);
+void set_option(const os::Descriptor& socket, int level, int name, int value);
 // Lets the last bytes of a TCP connection share a segment with its FIN. They wait up to 200 ms.
-void hold_output_for_fin(const Descriptor& socket);
+void hold_output_for_fin(const os::Descriptor& socket);
 // Lets the close send RST instead of FIN.
-void reset_at_close(const Descriptor& socket);
+void reset_at_close(const os::Descriptor& socket);
 // Sends small messages at once, and notices a machine that has gone within a minute.
-void tune_connection(const Descriptor& socket);
+void tune_connection(const os::Descriptor& socket);
 
 }  // namespace paxledger::zeromq
