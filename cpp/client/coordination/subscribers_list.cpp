@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/json/text.hpp"
+#include "base/os/wall_clock.hpp"
 #include "base/try.hpp"
 #include "client/coordination/history_start.hpp"
 #include "client/coordination/subscribers.hpp"
@@ -219,8 +220,7 @@ Async<Result<std::optional<double>>> SubscriberSurvey::read_age(const std::strin
   std::optional<double> age_s;
   for (const kv::PastChange& put : reply.page.changes) {
     if (put.time == Timestamp(0)) continue;
-    const auto age = std::chrono::system_clock::now().time_since_epoch() -
-                     std::chrono::microseconds(put.time.microseconds());
+    const auto age = os::to_time_point(os::wall_now()) - os::to_time_point(put.time);
     age_s = std::max(0.0, std::chrono::duration<double>(age).count());
   }
   co_return age_s;

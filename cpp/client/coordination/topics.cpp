@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/json/text.hpp"
+#include "base/os/wall_clock.hpp"
 #include "base/try.hpp"
 #include "client/coordination/compat/old_topics.hpp"
 #include "client/coordination/subscribers.hpp"
@@ -233,8 +234,7 @@ void list_topics(Client& client, const std::string& prefix, const CallOptions& c
 }
 
 std::optional<double> oldest_age_of(const kv::GroupStatus& group) {
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  return group.oldest_age_s(static_cast<std::uint64_t>(now / std::chrono::milliseconds(1)));
+  return group.oldest_age_s(os::wall_now().microseconds() / 1000);
 }
 
 }  // namespace paxledger::client

@@ -4,6 +4,8 @@
 #include <chrono>
 #include <iterator>
 
+#include "base/os/wall_clock.hpp"
+
 namespace paxledger::client {
 namespace {
 
@@ -64,9 +66,7 @@ std::vector<std::string> lag_warnings(const kv::MirrorState& mirror) {
   constexpr Duration kUsualLagMax = std::chrono::seconds(5);
   if (!mirror.mark) return {};
   if (mirror.differs()) return {"the mirror differs from etcd; see `paxledger status`"};
-  const auto elapsed = std::chrono::system_clock::now().time_since_epoch();
-  const Timestamp now(static_cast<std::uint64_t>(elapsed / std::chrono::microseconds(1)));
-  const Duration lag = mirror.progress.lag(now);
+  const Duration lag = mirror.progress.lag(os::wall_now());
   if (lag <= kUsualLagMax && mirror.progress.problem.empty()) return {};
   return {"the mirror is " + std::to_string(std::chrono::ceil<std::chrono::seconds>(lag).count()) +
           " s behind etcd, and may lack the newest changes; see `paxledger status`"};

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/os/wall_clock.hpp"
 #include "base/try.hpp"
 #include "client/keys/cluster_marks.hpp"
 #include "client/keys/diff.hpp"
@@ -137,8 +138,7 @@ Async<Result<UndoStart>> check_undo_start(Client& client, UndoStartQuery query, 
 
 std::optional<std::string> describe_future(std::string_view name, const kv::Moment& moment) {
   if (!moment.time) return std::nullopt;
-  const auto now = static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
-                                              std::chrono::microseconds(1));
+  const std::uint64_t now = os::wall_now().microseconds();
   // The present second has its end in the future.
   if (moment.time->microseconds() <= now + kMicrosecondsOfSecond) return std::nullopt;
   const auto text_of = [](Timestamp time) {

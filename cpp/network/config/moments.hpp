@@ -16,6 +16,7 @@
 #include <string_view>
 
 #include "base/ids.hpp"
+#include "base/os/wall_clock.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "core/kv/changes/moment.hpp"
@@ -28,7 +29,7 @@ namespace paxledger::config {
 // Errors of both: configuration, as `found "TEXT"`, then what is expected, then the reason.
 [[nodiscard]] Result<Timestamp> parse_time(
     std::string_view text,
-    std::chrono::system_clock::time_point now = std::chrono::system_clock::now());
+    std::chrono::system_clock::time_point now = os::to_time_point(os::wall_now()));
 [[nodiscard]] Result<kv::Moment> parse_moment(std::string_view text);
 
 }  // namespace paxledger::config

@@ -1,4 +1,4 @@
-// The only place of the daemon that looks at a clock or draws random numbers.
+// The monotonic clock and the random numbers of the daemon.
 #pragma once
 
 #include <cstdint>
@@ -9,9 +9,6 @@ namespace paxledger::node {
 
 // Returns the time since the machine started. It never falls within a process.
 [[nodiscard]] Instant monotonic_now();
-
-// Returns the wall time, for the timestamps of blocks. It may jump.
-[[nodiscard]] Timestamp wall_now();
 
 // Draws from the system's source of randomness, so the result differs in every process.
 [[nodiscard]] std::uint64_t random_number();

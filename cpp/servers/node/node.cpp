@@ -8,6 +8,7 @@
 
 #include "base/invariant.hpp"
 #include "base/logging/log.hpp"
+#include "base/os/wall_clock.hpp"
 #include "disk/storage/disk/archive_disk.hpp"
 #include "network/config/memory.hpp"
 #include "servers/node/clock.hpp"
@@ -256,7 +257,9 @@ void Node::poll_once() {
   report_busy_links(out);
   if (ready.clients) drain_clients(out);
   begin_reads(out);
-  if (replica_->next_deadline() <= now_) replica_->step(engine::TimerFired{wall_now()}, now_, out);
+  if (replica_->next_deadline() <= now_) {
+    replica_->step(engine::TimerFired{os::wall_now()}, now_, out);
+  }
   carry_out(out);
   if (repairs_.wanted) repair(*std::exchange(repairs_.wanted, std::nullopt));
 }
@@ -274,7 +277,7 @@ void Node::release_durable(engine::Output& out) {
   counters_.peer_messages_out += released.size();
   trace_.durable(durable);
   post(std::move(released));
-  replica_->step(engine::Persisted{durable, wall_now()}, now_, out);
+  replica_->step(engine::Persisted{durable, os::wall_now()}, now_, out);
 }
 
 void Node::report_disk_state(engine::Output& out) {

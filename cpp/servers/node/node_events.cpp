@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/logging/log.hpp"
+#include "base/os/wall_clock.hpp"
 #include "base/watchdog/watchdog.hpp"
 #include "disk/storage/recovery/verify.hpp"
 #include "servers/node/clients/admin.hpp"
@@ -198,7 +199,7 @@ Report Node::report() const {
             ? "copying the blocks that the majority lacks, which needs room on the disk"
             : "reading the data directory again";
   }
-  report.mirror = MirrorReport::of(replica_->applied().store().tree(), wall_now());
+  report.mirror = MirrorReport::of(replica_->applied().store().tree(), os::wall_now());
   report.lost_writes = repairs_.lost_writes;
   if (report.status.repairing) report.damage = repairs_.damage;
   report.counters = counters_;

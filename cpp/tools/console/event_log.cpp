@@ -5,13 +5,13 @@
 #include <vector>
 
 #include "base/json/text.hpp"
+#include "base/os/wall_clock.hpp"
 
 namespace paxledger::console {
 namespace {
 
 std::int64_t milliseconds_since_1970() {
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  return std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
+  return static_cast<std::int64_t>(os::wall_now().microseconds() / 1000);
 }
 
 }  // namespace

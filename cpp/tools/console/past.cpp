@@ -2,6 +2,7 @@
 
 #include <chrono>
 
+#include "base/os/wall_clock.hpp"
 #include "base/try.hpp"
 #include "client/keys/block_reader.hpp"
 #include "client/keys/diff.hpp"
@@ -94,8 +95,7 @@ void mark_unknown_times(client::Client& db, Json& changes) {
 }
 
 Result<Json> kept_time_json(client::Client& db) {
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  Json json{{"now", now / std::chrono::milliseconds(1)}};
+  Json json{{"now", os::wall_now().microseconds() / 1000}};
   const auto take = [&json](const ledger::Block& block, const auto& /*outcomes*/) {
     json["oldest"] = block.header.proposal.timestamp.microseconds() / 1000;
     return Result<void>();

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/os/wall_clock.hpp"
 #include "tools/local_cluster/node_report.hpp"
 
 namespace paxledger::local_cluster {
@@ -69,12 +70,12 @@ struct Health {
 
 // `reports` has an item for each node that was asked. `now` only serves to tell ages.
 [[nodiscard]] Health assess(const std::vector<NodeReport>& reports,
-                            WallTime now = std::chrono::system_clock::now());
+                            WallTime now = os::to_time_point(os::wall_now()));
 
 // Does the same for a JSON array, which Python passes. Each item is a node's answer to `status`, or
 // else has only "node", if that is known. It may also have "process", "etcd_front" and "joining".
 [[nodiscard]] Health assess(std::string_view reports,
-                            WallTime now = std::chrono::system_clock::now());
+                            WallTime now = os::to_time_point(os::wall_now()));
 
 // Returns an object with the fields that docs/reference/commands.md lists for `status`.
 [[nodiscard]] std::string to_json(const Health& health);

@@ -1,4 +1,4 @@
-// The wall clock, and a wait that a stop ends.
+// The steady clock, and a wait that a stop ends.
 #pragma once
 
 #include <chrono>
@@ -11,11 +11,6 @@
 namespace paxledger::mirror {
 
 using SteadyClock = std::chrono::steady_clock;
-
-[[nodiscard]] inline Timestamp wall_time() {
-  const auto elapsed = std::chrono::system_clock::now().time_since_epoch();
-  return Timestamp(static_cast<std::uint64_t>(elapsed / std::chrono::microseconds(1)));
-}
 
 // Returns false if a stop was requested.
 inline bool pause(Duration duration, const std::stop_token& stop) {

@@ -4,6 +4,7 @@
 
 #include <random>
 
+#include "base/os/wall_clock.hpp"
 #include "base/try.hpp"
 #include "tools/mirror/change_feed.hpp"
 #include "tools/mirror/comparison.hpp"
@@ -47,7 +48,7 @@ Replicator::~Replicator() {
 
 bool Replicator::is_redundant(const kv::MirrorState& mirror) const {
   return mirror.mark && mirror.mark->follower >> 32 != name_ && mirror.progress.problem.empty() &&
-         !mirror.progress.is_silent(wall_time());
+         !mirror.progress.is_silent(os::wall_now());
 }
 
 Result<client::MirrorView> Replicator::take_over(std::uint64_t cluster_id) {

@@ -1,5 +1,7 @@
 #include "tools/mirror/reporter.hpp"
 
+#include "base/os/wall_clock.hpp"
+
 namespace paxledger::mirror {
 
 Reporter::Reporter(client::Client& ledger)
@@ -57,7 +59,7 @@ Result<void> Reporter::send() {
   std::unique_lock lock(mutex_);
   if (!replicator_) return {};
   kv::MirrorProgress report = progress_;
-  report.time = wall_time();
+  report.time = os::wall_now();
   report.current_at = {};
   if (current_at_) {
     const auto behind = (SteadyClock::now() - *current_at_) / std::chrono::microseconds(1);

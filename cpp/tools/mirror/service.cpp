@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <thread>
 
+#include "base/os/wall_clock.hpp"
 #include "tools/mirror/comparison.hpp"
 #include "tools/mirror/source.hpp"
 
@@ -84,12 +85,12 @@ class Service {
   }
 
   [[nodiscard]] bool is_comparison_due(const kv::MirrorState& mirror) const {
-    if (mirror.gaps.has_open() || mirror.progress.lag(wall_time()) > std::chrono::seconds(10)) {
+    if (mirror.gaps.has_open() || mirror.progress.lag(os::wall_now()) > std::chrono::seconds(10)) {
       return false;
     }
     if (lacks_comparison(mirror)) return true;
     const auto interval = settings_.verify_interval / std::chrono::microseconds(1);
-    return wall_time().microseconds() >=
+    return os::wall_now().microseconds() >=
            mirror.comparison->time.microseconds() + static_cast<std::uint64_t>(interval);
   }
 

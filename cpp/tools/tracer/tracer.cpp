@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/bytes.hpp"
+#include "base/os/wall_clock.hpp"
 #include "base/try.hpp"
 
 namespace paxledger::tracer {
@@ -49,11 +50,6 @@ void sort_by_time(std::vector<trace::Event>& events) {
 }
 
 }  // namespace
-
-Timestamp wall_now() {
-  const auto since = std::chrono::system_clock::now().time_since_epoch();
-  return Timestamp(static_cast<std::uint64_t>(duration_cast<microseconds>(since).count()));
-}
 
 Result<std::unique_ptr<Tracer>> Tracer::start(client::Options options, Settings settings) {
   options.balance = false;
@@ -102,14 +98,14 @@ void Tracer::ask(Source& source, std::unique_lock<std::mutex>& lock) {
   const std::string query = trace::encode_query(
       {source.cursor, static_cast<std::uint64_t>(age.count()), settings_.heartbeats});
   source.is_asked = true;
-  source.asked_at = wall_now();
+  source.asked_at = os::wall_now();
   // All nodes are asked at the same ticks, so that the thread seldom wakes.
   source.ask_at = now + kInterval - (now - began_) % kInterval;
   const client::CallOptions call{.endpoint = source.target.endpoint};
   lock.unlock();  // The callback may run at once.
   client_->admin("trace", query, call, [this, &source](client::Outcome outcome) {
     const std::lock_guard held(mutex_);
-    source.answer = Answer{std::move(outcome), wall_now()};
+    source.answer = Answer{std::move(outcome), os::wall_now()};
     changed_.notify_all();
   });
   lock.lock();

@@ -45,8 +45,6 @@ struct Settings {
   std::size_t events_max = 100'000;
 };
 
-[[nodiscard]] Timestamp wall_now();
-
 class Tracer {
  public:
   static constexpr Duration kInterval = std::chrono::milliseconds(10);

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/os/wall_clock.hpp"
 #include "base/try.hpp"
 #include "tools/mirror/clock.hpp"
 
@@ -73,7 +74,7 @@ class EtcdStore final : public kube::Store {
     return parts_.commit(writes);
   }
 
-  [[nodiscard]] Timestamp now() const override { return mirror::wall_time(); }
+  [[nodiscard]] Timestamp now() const override { return os::wall_now(); }
 
   Result<void> pause(Duration duration) override {
     return kube::pause_unless_stopped(duration, parts_.stop);

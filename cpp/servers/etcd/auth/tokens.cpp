@@ -7,6 +7,7 @@
 
 #include "base/bytes.hpp"
 #include "base/invariant.hpp"
+#include "base/os/wall_clock.hpp"
 #include "core/ledger/sha256.hpp"
 
 namespace paxledger::etcd {
@@ -16,7 +17,7 @@ constexpr std::size_t kSealBytes = 16;
 constexpr std::size_t kSeenTokensMax = 100'000;
 
 std::int64_t unix_seconds() {
-  return std::chrono::system_clock::now().time_since_epoch() / std::chrono::seconds(1);
+  return static_cast<std::int64_t>(os::wall_now().microseconds() / 1'000'000);
 }
 
 // Returns the user and the time that a token claims. A malformed token needs no error here, because

@@ -6,11 +6,11 @@
 #include <utility>
 
 #include "base/logging/log.hpp"
+#include "base/os/wall_clock.hpp"
 #include "base/watchdog/watchdog.hpp"
 #include "network/wire/client/client_codec.hpp"
 #include "servers/node/clients/admin.hpp"
 #include "servers/node/clients/history_audit.hpp"
-#include "servers/node/clock.hpp"
 #include "servers/node/node.hpp"
 
 namespace paxledger::node {
@@ -48,7 +48,7 @@ void Node::drain_clients(engine::Output& out) {
         }
       });
   if (auto commands = service_->take_commands(); !commands.empty()) {
-    replica_->step(engine::CommandsReceived{std::move(commands), wall_now()}, now_, out);
+    replica_->step(engine::CommandsReceived{std::move(commands), os::wall_now()}, now_, out);
   }
   for (auto& wanted : std::exchange(admin_.voters_wanted, {})) {
     replica_->step(std::move(wanted), now_, out);

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/os/wall_clock.hpp"
 #include "servers/node/http/hole_names.hpp"
 #include "servers/node/http/report.hpp"
 
@@ -195,12 +196,10 @@ void write_topics(MetricsText& text, const std::vector<kv::TopicStatus>& topics)
     text.sample("group_messages", labels + ",state=\"delayed\"", group->delayed);
     text.sample("group_messages", labels + ",state=\"dead\"", group->dead);
   }
-  const auto now =
-      std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
+  const std::uint64_t now_ms = os::wall_now().microseconds() / 1000;
   text.family("group_oldest_age_seconds", "Age of the oldest of them that is not dead.", "gauge");
   for (const auto& [labels, group] : groups)
-    text.sample("group_oldest_age_seconds", labels,
-                group->oldest_age_s(static_cast<std::uint64_t>(now)).value_or(0));
+    text.sample("group_oldest_age_seconds", labels, group->oldest_age_s(now_ms).value_or(0));
 }
 
 void write_traffic(MetricsText& text, const Report& report) {

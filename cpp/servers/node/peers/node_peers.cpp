@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/logging/log.hpp"
+#include "base/os/wall_clock.hpp"
 #include "servers/node/clock.hpp"
 #include "servers/node/node.hpp"
 
@@ -48,7 +49,7 @@ void Node::drain_peers(engine::Output& out) {
     }
     if (!packet->has_value()) return;
     if (is_reopening()) continue;
-    const Timestamp wall = wall_now();
+    const Timestamp wall = os::wall_now();
     for (paxos::Message& message : (*packet)->messages) {
       ++counters_.peer_messages_in;
       if (const auto* blocks = std::get_if<paxos::Blocks>(&message)) {

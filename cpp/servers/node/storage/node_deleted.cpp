@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "base/logging/log.hpp"
+#include "base/os/wall_clock.hpp"
 #include "disk/upkeep/peers/messages.hpp"
 #include "servers/node/clock.hpp"
 #include "servers/node/node.hpp"
@@ -51,7 +52,7 @@ void Node::announce_no_holdings() {
       upkeep::encode_message(upkeep::Holdings{.first_block = storage::kHeightMax,
                                               .first_indexed = storage::kHeightMax,
                                               .is_catching_up = true});
-  const auto situation = upkeep::Situation::of(*replica_, now_, wall_now());
+  const auto situation = upkeep::Situation::of(*replica_, now_, os::wall_now());
   std::vector<paxos::Envelope> messages;
   for (const upkeep::Situation::Peer& peer : situation.peers) {
     if (!peer.is_heard || peer.is_too_old) continue;

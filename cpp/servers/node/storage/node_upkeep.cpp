@@ -5,7 +5,7 @@
 #include <charconv>
 
 #include "base/logging/log.hpp"
-#include "servers/node/clock.hpp"
+#include "base/os/wall_clock.hpp"
 #include "servers/node/node.hpp"
 
 namespace paxledger::node {
@@ -14,7 +14,7 @@ void Node::tick_upkeep() {
   if (is_deleted_) return announce_no_holdings();
   if (!upkeep_link_.ticks.is_look_due(now_)) return;
 
-  auto situation = upkeep::Situation::of(*replica_, now_, wall_now());
+  auto situation = upkeep::Situation::of(*replica_, now_, os::wall_now());
   if (!upkeep_link_.ticks.take_tick(situation, now_)) return;
   if (!room_.reported.full) room_.urgent_first = Height(0);
   situation.urgent_first = room_.urgent_first;
@@ -68,7 +68,7 @@ void Node::note_backup(net::ConnectionId connection, const wire::AdminRequest& r
   if (upkeep_link_.notes_backup) return answer_json(connection, request.id, "{}");
   if (const auto key = service_->add_pending({connection, request.id, false})) {
     upkeep_link_.notes_backup = true;
-    storage_->upkeep().note_backup(*key, wall_now());
+    storage_->upkeep().note_backup(*key, os::wall_now());
   }
 }
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/logging/log.hpp"
+#include "base/os/wall_clock.hpp"
 #include "base/try.hpp"
 #include "core/trace/page.hpp"
 #include "servers/node/clock.hpp"
@@ -12,7 +13,7 @@ namespace paxledger::node {
 using trace::EventKind;
 
 TraceRecorder::TraceRecorder(NodeId self, TraceLog log)
-    : log_(log), buffer_(self, monotonic_now(), wall_now()) {}
+    : log_(log), buffer_(self, monotonic_now(), os::wall_now()) {}
 
 bool TraceRecorder::begin_events(std::size_t count) {
   if (count == 0) return false;
@@ -20,7 +21,7 @@ bool TraceRecorder::begin_events(std::size_t count) {
     buffer_.skip(count);
     return false;
   }
-  time_ = wall_now();
+  time_ = os::wall_now();
   return true;
 }
 
@@ -82,7 +83,7 @@ trace::Event TraceRecorder::role_event() const {
 
 Result<std::string> TraceRecorder::answer(std::string_view argument, Instant now) {
   ASSIGN_OR_RETURN(query, trace::parse_query(argument));
-  trace::Page page = buffer_.read(query, now, wall_now());
+  trace::Page page = buffer_.read(query, now, os::wall_now());
   // A reader that begins in the middle has missed the last change of the role.
   if (query.cursor.started != page.cursor.started && page.events.empty()) {
     page.events.push_back(role_event());

@@ -6,6 +6,7 @@
 #include <sstream>
 
 #include "base/os/input_file.hpp"
+#include "base/os/wall_clock.hpp"
 #include "base/text.hpp"
 #include "base/try.hpp"
 #include "client/keys/write_pipeline.hpp"
@@ -167,8 +168,7 @@ std::filesystem::path old_trust_file(const config::Configuration& old) {
 }  // namespace
 
 Result<Revision> first_revision(const EarlierData& data) {
-  const Timestamp now(static_cast<std::uint64_t>(
-      std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds(1)));
+  const Timestamp now = os::wall_now();
   const Revision first = data.origin.of_successor(data.revision, now);
   if (kv::RaiseRevision{first}.validate().empty()) return first;
   if (data.lower_revisions) return kv::Origin().of_successor({}, now);

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "base/os/replace_file.hpp"
+#include "base/os/wall_clock.hpp"
 #include "base/try.hpp"
 #include "client/transport/files.hpp"
 #include "cmdline/terminal/streams.hpp"
@@ -20,6 +21,10 @@
 
 namespace paxledger::backup {
 namespace {
+
+std::time_t seconds_since_1970() {
+  return std::chrono::system_clock::to_time_t(os::to_time_point(os::wall_now()));
+}
 
 constexpr const char* kNameTimeFormat = "%Y%m%dT%H%M%SZ";
 constexpr const char* kCompleteSuffix = ".backup";
@@ -141,12 +146,13 @@ class BackupFolder {
 
   // A file from the future was begun with a wrong clock.
   [[nodiscard]] bool is_new_file_due() const {
-    const std::chrono::duration<double> age(std::difftime(std::time(nullptr), files_.back().began));
+    const std::chrono::duration<double> age(
+        std::difftime(seconds_since_1970(), files_.back().began));
     return std::chrono::abs(age) >= rotation_.new_after;
   }
 
   Result<ContinuedBackup> begin_file() {
-    const std::string name = stem(last_number_ + 1, std::time(nullptr));
+    const std::string name = stem(last_number_ + 1, seconds_since_1970());
     const std::string path = folder_ / name;
     ASSIGN_OR_RETURN(saved, continue_backup(source_, path + kIncompleteSuffix, FileKind::empty));
     if (!saved.lacks.empty()) return saved;

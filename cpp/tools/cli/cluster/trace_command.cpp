@@ -5,6 +5,7 @@
 #include <iostream>
 #include <thread>
 
+#include "base/os/wall_clock.hpp"
 #include "base/try.hpp"
 #include "tools/cli/cluster/node_names.hpp"
 #include "tools/cli/commands.hpp"
@@ -87,7 +88,7 @@ Result<std::unique_ptr<tracer::Tracer>> start_tracer(const CommonOptions& option
 
 Result<ExitCode> trace_nodes(const CommonOptions& options, const TraceArguments& arguments) {
   EndSignals signals{SIGINT, SIGTERM};
-  const Timestamp began = tracer::wall_now();
+  const Timestamp began = os::wall_now();
   ASSIGN_OR_RETURN(tracing, start_tracer(options, arguments));
   std::size_t left = arguments.limit.value_or(SIZE_MAX);
   for (bool is_last = false; !is_last && left > 0;) {
@@ -98,7 +99,7 @@ Result<ExitCode> trace_nodes(const CommonOptions& options, const TraceArguments&
       if (tracing->has_reached(began)) return answered.error();
       continue;
     }
-    const std::uint64_t now_us = tracer::wall_now().microseconds();
+    const std::uint64_t now_us = os::wall_now().microseconds();
     const Timestamp until(is_last ? now_us : now_us - kSortingMicroseconds);
     for (const trace::Event& event : tracing->take(until)) {
       if (left == 0 || (event.is_of_disk() && !arguments.disk)) continue;

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/os/wall_clock.hpp"
 #include "tools/cli/history/diff_view.hpp"
 
 namespace paxledger::cli {
@@ -40,9 +41,7 @@ void add_style_options(Command& command, DifferenceStyle& style) {
 }
 
 std::string short_time(Timestamp time) {
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  const std::string today =
-      format_time(static_cast<std::uint64_t>(now / std::chrono::microseconds(1)));
+  const std::string today = format_time(os::wall_now().microseconds());
   std::string text = format_time(time.microseconds());
   const std::size_t date_end = text.find('T');
   text = text.substr(0, text.find('.')) + "Z";

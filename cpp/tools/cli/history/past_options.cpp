@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/os/input_file.hpp"
+#include "base/os/wall_clock.hpp"
 #include "base/try.hpp"
 #include "client/keys/diff.hpp"
 #include "client/keys/undo_start.hpp"
@@ -49,7 +50,7 @@ std::string question_text(const client::SignedAnswer& answer) {
 std::string time_ago_text(Timestamp time) {
   constexpr std::array<std::pair<std::int64_t, const char*>, 4> kUnits{
       {{86'400, "days"}, {3600, "hours"}, {60, "minutes"}, {1, "seconds"}}};
-  const auto now = std::chrono::system_clock::now().time_since_epoch() / std::chrono::seconds(1);
+  const auto now = static_cast<std::int64_t>(os::wall_now().microseconds() / 1'000'000);
   const std::int64_t age = now - static_cast<std::int64_t>(time.microseconds() / 1'000'000);
   for (const auto& [seconds, name] : kUnits) {
     if (age >= 2 * seconds) return fmt::format("{} {} ago", age / seconds, name);

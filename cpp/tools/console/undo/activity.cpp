@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/os/wall_clock.hpp"
 #include "base/try.hpp"
 #include "client/keys/known_period.hpp"
 #include "client/keys/read_mirror.hpp"
@@ -35,8 +36,7 @@ std::uint64_t milliseconds_of(Timestamp time) {
 }
 
 std::uint64_t wall_ms() {
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  return static_cast<std::uint64_t>(now / std::chrono::milliseconds(1));
+  return os::wall_now().microseconds() / 1000;
 }
 
 Json burst_json(const kv::Tally& burst) {

@@ -3,6 +3,7 @@
 #include <condition_variable>
 #include <mutex>
 
+#include "base/os/wall_clock.hpp"
 #include "base/try.hpp"
 #include "client/keys/diff.hpp"
 #include "client/keys/reads.hpp"
@@ -116,10 +117,7 @@ class ClusterStore final : public Store {
     return {.revision = outcome.revision};
   }
 
-  [[nodiscard]] Timestamp now() const override {
-    const auto elapsed = std::chrono::system_clock::now().time_since_epoch();
-    return Timestamp(static_cast<std::uint64_t>(elapsed / std::chrono::microseconds(1)));
-  }
+  [[nodiscard]] Timestamp now() const override { return os::wall_now(); }
 
   Result<void> pause(Duration duration) override { return pause_unless_stopped(duration, stop_); }
 

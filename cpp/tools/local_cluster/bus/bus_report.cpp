@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "base/os/wall_clock.hpp"
 #include "base/try.hpp"
 #include "client/coordination/topics.hpp"
 #include "client/keys/scan.hpp"
@@ -125,8 +126,7 @@ BusReport read_topics(client::Client& client, const Health& health, std::optiona
   if (const auto added = add_visible_topics(client, history, report); !added) {
     report.error = added.error().message;
   }
-  report.read_at_ms = static_cast<std::uint64_t>(
-      std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1));
+  report.read_at_ms = os::wall_now().microseconds() / 1000;
   if (is_full || has_problem(health, "data_near_limit")) measure_topics(client, report);
   return report;
 }

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "base/os/wall_clock.hpp"
 #include "client/coordination/all_messages.hpp"
 #include "network/config/zeromq_settings.hpp"
 #include "network/config/zeromq_since.hpp"
@@ -14,7 +15,7 @@ namespace paxledger::zeromq {
 [[nodiscard]] inline std::optional<kv::Moment> since_of(const config::ZeromqEntry& entry) {
   if (!entry.since) return std::nullopt;
   if (entry.since == config::kZeromqSinceAll) return client::kSinceAll;
-  const Duration now = std::chrono::system_clock::now().time_since_epoch();
+  const Duration now = std::chrono::microseconds(os::wall_now().microseconds());
   const auto microseconds = (now - std::min(now, *entry.since)) / std::chrono::microseconds(1);
   return kv::Moment{.time = Timestamp(static_cast<std::uint64_t>(microseconds))};
 }
