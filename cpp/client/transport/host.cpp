@@ -4,14 +4,32 @@
 
 #include <array>
 #include <ctime>
+#include <utility>
 
 #include "base/bytes.hpp"
-#include "client/transport/file_thread.hpp"
+#include "base/invariant.hpp"
+#include "base/os/task_thread.hpp"
 #include "client/transport/session.hpp"
 #include "client/transport/timers.hpp"
 
 namespace paxledger::client {
 namespace {
+
+// Keeps the I/O thread from waiting for a disk. Most clients never have a task for it.
+class FileTasks final : public TaskQueue {
+ public:
+  void post(std::function<void()> task, Duration delay) override {
+    thread_.post(std::move(task), delay);
+  }
+
+  void stop() override {
+    invariant(!thread_.is_caller(), "a client is not closed from one of its callbacks");
+    thread_.stop();
+  }
+
+ private:
+  os::TaskThread thread_{{.name = "client files"}};
+};
 
 // The destructor is trivial, so threads may still use the host while the process exits.
 class RealHost final : public Host {
@@ -33,7 +51,7 @@ class RealHost final : public Host {
   }
 
   [[nodiscard]] std::unique_ptr<TaskQueue> start_file_tasks() override {
-    return std::make_unique<FileThread>();
+    return std::make_unique<FileTasks>();
   }
 
   // An open client keeps the loop running, so asking for it cannot fail.

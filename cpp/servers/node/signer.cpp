@@ -38,7 +38,7 @@ Signer::Signer(NodeId self, const Digest& secret)
 
 void Signer::sign(engine::StateCopy copy, std::function<void(engine::StateHashed)> done) {
   ++waiting_;
-  thread_.run([this, copy = std::move(copy), done = std::move(done)] {
+  thread_.post([this, copy = std::move(copy), done = std::move(done)] {
     --waiting_;
     ledger::Checkpoint checkpoint = copy.record.checkpoint;
     checkpoint.state = hash(copy.tree);
@@ -69,7 +69,7 @@ std::string Signer::sign_answer(ClusterId cluster, const Digest& digest) const {
 void Signer::release(std::vector<kv::Tree> trees) {
   if (trees.empty()) return;
   unreleased_ += trees.size();
-  thread_.run([this, trees = std::move(trees)]() mutable {
+  thread_.post([this, trees = std::move(trees)]() mutable {
     for (kv::Tree& tree : trees) {
       tree.clear([this] {
         watchdog::note_progress();

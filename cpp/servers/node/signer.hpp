@@ -6,8 +6,8 @@
 #include <memory>
 #include <vector>
 
+#include "base/os/task_thread.hpp"
 #include "core/engine/io.hpp"
-#include "disk/storage/disk/background_thread.hpp"
 #include "network/config/configuration.hpp"
 
 namespace paxledger::node {
@@ -42,8 +42,9 @@ class Signer {
   const std::string verifier_key_;
   std::atomic<bool> is_slow_ = false;
   std::atomic<int> waiting_ = 0;  // While calls of sign() wait, release() makes no pauses.
-  std::atomic<std::size_t> unreleased_ = 0;     // trees that wait to be freed
-  storage::BackgroundThread thread_{"signer"};  // Proofs wait for it, so it has normal priority.
+  std::atomic<std::size_t> unreleased_ = 0;  // trees that wait to be freed
+  // Proofs wait for it, so it has normal priority.
+  os::TaskThread thread_{os::background_work("signer")};
 };
 
 }  // namespace paxledger::node

@@ -11,9 +11,9 @@
 #include <optional>
 #include <thread>
 
+#include "base/os/task_thread.hpp"
 #include "base/watchdog/watchdog.hpp"
 #include "disk/storage/disk/atomic_write.hpp"
-#include "disk/storage/disk/background_thread.hpp"
 #include "disk/storage/disk/posix_disk.hpp"
 
 namespace paxledger::storage {
@@ -97,9 +97,9 @@ TEST_F(HangingArchive, TheTimeoutDoublesForAnArchiveThatIsOnlySlow) {
 
 TEST_F(HangingArchive, NeitherAThreadThatStopsNorTheDestructorWaits) {
   start(std::chrono::hours(1));
-  BackgroundThread thread("snapshots");
+  os::TaskThread thread(os::background_work("snapshots"));
   ErrorCode code = ErrorCode::ok;
-  thread.run([&] { code = open_pipe(); });
+  thread.post([&] { code = open_pipe(); });
   await_hang();
   EXPECT_EQ(watchdog::state_of("snapshots").wait.count(), 0) << "only the archive is to blame";
 

@@ -1,6 +1,6 @@
 #include <future>
 
-#include "disk/storage/disk/background_thread.hpp"
+#include "base/os/task_thread.hpp"
 #include "unit/storage/snapshot_fixture.hpp"
 
 namespace paxledger::storage {
@@ -95,9 +95,9 @@ TEST(Snapshots, AFullDiskLeavesNoFileAndCanBePruned) {
 TEST(Snapshots, StoppingTheThreadAbandonsAnEndlessOne) {
   SnapshotNode node(5, {});
   std::promise<void> began;
-  BackgroundThread thread("snapshots");
+  os::TaskThread thread(os::background_work("snapshots"));
   const Pace pace = [&thread] { return thread.sleep(std::chrono::milliseconds(1)); };
-  thread.run([&] {
+  thread.post([&] {
     began.set_value();
     EXPECT_FALSE(node.snapshots().write(
         Height(5), [] { return std::string("piece"); }, pace));

@@ -1,19 +1,16 @@
 #include "disk/storage/disk/archive_disk.hpp"
 
-#include <pthread.h>
-
 #include <algorithm>
 #include <condition_variable>
-#include <deque>
 #include <functional>
 #include <mutex>
 #include <optional>
 #include <type_traits>
 #include <utility>
 
+#include "base/os/task_thread.hpp"
 #include "base/try.hpp"
 #include "base/watchdog/watchdog.hpp"
-#include "disk/storage/disk/background_thread.hpp"
 
 namespace paxledger::storage {
 
@@ -24,6 +21,12 @@ class ArchiveDisk::Worker {
 
   Worker(std::shared_ptr<Disk> disk, std::chrono::milliseconds timeout)
       : disk_(std::move(disk)), timeout_(timeout), timeout_max_(32 * timeout) {}
+  ~Worker() {
+    const std::lock_guard lock(progress_->mutex);
+    if (progress_->finished < added_) thread_.stop_without_waiting();
+  }
+  Worker(const Worker&) = delete;
+  Worker& operator=(const Worker&) = delete;
 
   // Runs an operation on `path`, and waits for its result.
   template <class Operation>
@@ -37,58 +40,40 @@ class ArchiveDisk::Worker {
 
   // Runs a task without waiting for it.
   void post(Task task) {
-    const std::lock_guard lock(mutex_);
+    const std::lock_guard lock(progress_->mutex);
     add(std::move(task));
   }
 
-  // Returns whether the thread ends at once.
-  bool stop() {
-    const std::lock_guard lock(mutex_);
-    stopping_ = true;
-    changed_.notify_all();
-    return finished_ == added_;
-  }
-
-  void work() {
-    ::pthread_setname_np(::pthread_self(), "archive");
-    const watchdog::WatchedThread watched("archive");
-    while (Task task = take()) {
-      task(*disk_);
-      task = nullptr;  // Destroying the task may close a file, which can hang too.
-      const std::lock_guard lock(mutex_);
-      ++finished_;
-      changed_.notify_all();
-    }
-  }
-
  private:
-  // Returns the number of the task. The caller holds the lock.
-  std::uint64_t add(Task task) {
-    tasks_.push_back(std::move(task));
-    changed_.notify_all();
-    return ++added_;
-  }
+  // Shared with the tasks, since one that hangs outlives the worker.
+  struct Progress {
+    std::mutex mutex;
+    std::condition_variable changed;
+    std::uint64_t finished = 0;  // the number of the last task that has ended
+  };
 
-  // Returns an empty task if the thread must end.
-  Task take() {
-    const watchdog::Idle idle;
-    std::unique_lock lock(mutex_);
-    changed_.wait(lock, [this] { return stopping_ || !tasks_.empty(); });
-    if (tasks_.empty()) return {};
-    Task task = std::move(tasks_.front());
-    tasks_.pop_front();
-    return task;
+  // Returns the number of the task. The caller holds the mutex.
+  std::uint64_t add(Task task) {
+    thread_.post([task = std::move(task), disk = disk_, progress = progress_]() mutable {
+      task(*disk);
+      task = nullptr;  // Destroying the task may close a file, which can hang too.
+      const std::lock_guard lock(progress->mutex);
+      ++progress->finished;
+      progress->changed.notify_all();
+    });
+    return ++added_;
   }
 
   Result<void> run_and_wait(const std::string& path, Task task) {
     constexpr std::chrono::milliseconds kStopCheckInterval{20};
     const watchdog::Idle idle;
-    std::unique_lock lock(mutex_);
-    if (finished_ < abandoned_) return no_answer();
+    std::unique_lock lock(progress_->mutex);
+    if (progress_->finished < abandoned_) return no_answer();
     const std::uint64_t number = add(std::move(task));
     const auto deadline = watchdog::Clock::now() + timeout_;
-    while (!changed_.wait_for(lock, kStopCheckInterval, [&] { return finished_ >= number; })) {
-      const bool stops = BackgroundThread::is_caller_stopping();
+    while (!progress_->changed.wait_for(lock, kStopCheckInterval,
+                                        [&] { return progress_->finished >= number; })) {
+      const bool stops = os::TaskThread::is_caller_abandoned();
       if (!stops && watchdog::Clock::now() < deadline) continue;
       abandoned_ = std::max(abandoned_, number);
       abandoned_path_ = path;
@@ -104,17 +89,15 @@ class ArchiveDisk::Worker {
   }
 
   const std::shared_ptr<Disk> disk_;
-  std::mutex mutex_;
-  std::condition_variable changed_;
-  std::deque<Task> tasks_;
+  const std::shared_ptr<Progress> progress_ = std::make_shared<Progress>();
+  // The mutex of the progress guards the members from here to the thread.
   std::chrono::milliseconds timeout_;
   const std::chrono::milliseconds timeout_max_;
   // Tasks are numbered from 1 on.
   std::uint64_t added_ = 0;
-  std::uint64_t finished_ = 0;
   std::uint64_t abandoned_ = 0;
   std::string abandoned_path_;
-  bool stopping_ = false;
+  os::TaskThread thread_{{.name = "archive", .is_watched = true}};
 };
 
 class ArchiveDisk::ArchivedFile final : public File {
@@ -188,16 +171,7 @@ class ArchiveDisk::ArchivedFile final : public File {
 };
 
 ArchiveDisk::ArchiveDisk(std::shared_ptr<Disk> disk, std::chrono::milliseconds timeout)
-    : worker_(std::make_shared<Worker>(std::move(disk), timeout)),
-      thread_([worker = worker_] { worker->work(); }) {}
-
-ArchiveDisk::~ArchiveDisk() {
-  if (worker_->stop()) {
-    thread_.join();
-  } else {
-    thread_.detach();
-  }
-}
+    : worker_(std::make_shared<Worker>(std::move(disk), timeout)) {}
 
 Result<std::unique_ptr<File>> ArchiveDisk::open(const std::string& path, Access access) {
   auto file = std::make_unique<ArchivedFile>(worker_, path);

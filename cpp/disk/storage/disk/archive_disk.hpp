@@ -7,7 +7,6 @@
 
 #include <chrono>
 #include <memory>
-#include <thread>
 
 #include "disk/storage/disk/disk.hpp"
 
@@ -16,7 +15,7 @@ namespace paxledger::storage {
 // Guarantees:
 //  1. A call fails with `io` if its operation has not ended within the timeout. The timeout then
 //     doubles, at most five times, so that an archive that is only slow still gets its files.
-//  2. A call from a BackgroundThread fails with `shutting_down` once that is told to stop.
+//  2. A call from a background thread fails with `shutting_down` once that is told to stop.
 //  3. While an abandoned operation runs, all calls fail at once. So none overtakes another.
 //  4. Closing a file and destroying this object never wait for the archive.
 // Locks are not supported.
@@ -24,7 +23,6 @@ class ArchiveDisk final : public Disk {
  public:
   explicit ArchiveDisk(std::shared_ptr<Disk> disk,
                        std::chrono::milliseconds timeout = std::chrono::seconds(10));
-  ~ArchiveDisk() override;
   ArchiveDisk(const ArchiveDisk&) = delete;
   ArchiveDisk& operator=(const ArchiveDisk&) = delete;
 
@@ -41,8 +39,7 @@ class ArchiveDisk final : public Disk {
   class Worker;
   class ArchivedFile;
 
-  std::shared_ptr<Worker> worker_;  // The thread shares it, since it may outlive this object.
-  std::thread thread_;
+  std::shared_ptr<Worker> worker_;  // shared with the open files
 };
 
 }  // namespace paxledger::storage

@@ -60,7 +60,7 @@ class GuardedDisk::GuardedFile final : public File {
 };
 
 GuardedDisk::GuardedDisk(std::string log_folder) : log_folder_(std::move(log_folder)) {
-  thread_.run([this] {
+  thread_.post([this] {
     while (thread_.sleep(kGuardInterval)) {
       if (check_deleted()) return;
     }

@@ -13,7 +13,7 @@
 #include <optional>
 #include <string>
 
-#include "disk/storage/disk/background_thread.hpp"
+#include "base/os/task_thread.hpp"
 #include "disk/storage/disk/posix_disk.hpp"
 
 namespace paxledger::storage {
@@ -65,7 +65,8 @@ class GuardedDisk final : public Disk {
   std::atomic<bool> is_deleted_ = false;
   std::mutex mutex_;  // held during a check, so that no watched file is closed and renamed
   std::list<Watched> watched_;
-  BackgroundThread thread_{"disk guard"};  // Declared last, so that it stops first.
+  // Declared last, so that it stops first.
+  os::TaskThread thread_{os::background_work("disk guard")};
 };
 
 }  // namespace paxledger::storage

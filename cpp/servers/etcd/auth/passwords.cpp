@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/os/task_thread.hpp"
 #include "base/try.hpp"
 #include "servers/etcd/service/errors.hpp"
 
@@ -87,7 +88,7 @@ Async<Result<std::string>> Passwords::compute(Call& call, std::string_view user,
   }
   Result<std::string> hash = refuse(Refusal::timed_out);
   const auto work = [&password, &setting] { return bcrypt(password, setting); };
-  client::FileThread& thread = is_flooded() ? flood_thread_ : thread_;
+  os::TaskThread& thread = is_flooded() ? flood_thread_ : thread_;
   if (call.is_open()) hash = co_await run_on(thread, *loop_, work);
   pass_turn();
   co_return hash;

@@ -10,8 +10,8 @@
 #include <map>
 #include <string>
 
+#include "base/os/task_thread.hpp"
 #include "base/result.hpp"
-#include "client/transport/file_thread.hpp"
 #include "servers/etcd/server/call.hpp"
 #include "servers/etcd/service/async.hpp"
 
@@ -51,8 +51,8 @@ class Passwords {
   // failed logins in a row, with only short pauses between them
   std::size_t failures_ = 0;
   Instant failed_at_;
-  client::FileThread thread_{"passwords"};
-  client::FileThread flood_thread_{"password flood"};
+  os::TaskThread thread_{{.name = "passwords"}};
+  os::TaskThread flood_thread_{{.name = "password flood"}};
 };
 
 }  // namespace paxledger::etcd

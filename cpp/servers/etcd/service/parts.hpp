@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "client/transport/file_thread.hpp"
+#include "base/os/task_thread.hpp"
 #include "servers/etcd/auth/one_at_a_time.hpp"
 #include "servers/etcd/auth/passwords.hpp"
 #include "servers/etcd/auth/tokens.hpp"
@@ -57,7 +57,7 @@ struct Parts {
   Tokens tokens{backend.options().secret_key, options.token_ttl};
   Passwords passwords{backend.loop(), options.bcrypt_cost};
   OneAtATime account_changes{backend.loop()};
-  client::FileThread snapshot_thread{"snapshots"};
+  os::TaskThread snapshot_thread{{.name = "snapshots"}};
   std::size_t snapshots = 0;  // snapshots under way
 };
 

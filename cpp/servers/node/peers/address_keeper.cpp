@@ -46,7 +46,7 @@ void log_failure(const Result<void>& done) {
 AddressKeeper::AddressKeeper(const config::Configuration& configuration, NodeId self)
     : self_(self) {
   if (configuration.is_book_changed) {
-    files_.run([book = configuration.book, file = configuration.book_file()] {
+    files_.post([book = configuration.book, file = configuration.book_file()] {
       log_failure(book.write(file));
     });
   }
@@ -56,19 +56,19 @@ AddressKeeper::AddressKeeper(const config::Configuration& configuration, NodeId 
 AddressKeeper::~AddressKeeper() {
   publisher_ = {};
   const auto idle = std::make_shared<std::promise<void>>();
-  files_.run([idle] { idle->set_value(); });
+  files_.post([idle] { idle->set_value(); });
   idle->get_future().wait();
 }
 
 void AddressKeeper::store(config::Configuration replicated) {
-  files_.run([this, replicated = std::move(replicated)] {
+  files_.post([this, replicated = std::move(replicated)] {
     list_ = replicated;
     write_list();
   });
 }
 
 void AddressKeeper::retry_store() {
-  if (is_retry_due_.exchange(false)) files_.run([this] { write_list(); });
+  if (is_retry_due_.exchange(false)) files_.post([this] { write_list(); });
 }
 
 void AddressKeeper::write_list() {
@@ -127,7 +127,7 @@ void AddressKeeper::settle(config::Configuration& known, const config::Configura
           id.value(), listed->text(), node.move_command());
     }
   }
-  files_.run([replicated, settled = std::move(settled)] {
+  files_.post([replicated, settled = std::move(settled)] {
     log_failure(forget_moves(replicated, settled));
   });
 }

@@ -9,7 +9,7 @@
 #include <thread>
 
 #include "base/ids.hpp"
-#include "disk/storage/disk/background_thread.hpp"
+#include "base/os/task_thread.hpp"
 #include "network/config/configuration.hpp"
 
 namespace paxledger::node {
@@ -42,7 +42,7 @@ class AddressKeeper {
   config::Configuration list_;  // Only the thread of `files_` uses these two.
   bool has_logged_failure_ = false;
   std::atomic<bool> is_retry_due_ = false;
-  storage::BackgroundThread files_{"addresses"};
+  os::TaskThread files_{os::background_work("addresses")};
   std::jthread publisher_;
 };
 

@@ -5,6 +5,7 @@
 
 #include "base/invariant.hpp"
 #include "base/logging/log.hpp"
+#include "base/os/task_thread.hpp"
 #include "base/try.hpp"
 #include "base/watchdog/watchdog.hpp"
 #include "servers/node/clock.hpp"
@@ -37,7 +38,7 @@ void UpkeepHost::start(storage::LogThread& log, storage::BlockThread& blocks) {
 
 void UpkeepHost::stop() {
   is_stopped_ = true;
-  for (storage::BackgroundThread& lane : lanes_) lane.stop();
+  for (os::TaskThread& lane : lanes_) lane.stop();
 }
 
 void UpkeepHost::in_block_thread(std::function<void()> work) {
@@ -151,8 +152,8 @@ void UpkeepHost::yield() {
 }
 
 void UpkeepHost::run(upkeep::Job job) {
-  storage::BackgroundThread& thread = thread_of(job.lane);
-  thread.run([this, job = std::move(job)] {
+  os::TaskThread& thread = thread_of(job.lane);
+  thread.post([this, job = std::move(job)] {
     if (!pause(job.lane, job.delay)) return;
     job.work();
     in_block_thread(job.done);

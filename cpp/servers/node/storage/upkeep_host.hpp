@@ -7,8 +7,8 @@
 #include <deque>
 #include <mutex>
 
+#include "base/os/task_thread.hpp"
 #include "disk/storage/blocks/block_thread.hpp"
-#include "disk/storage/disk/background_thread.hpp"
 #include "disk/storage/log/log_thread.hpp"
 #include "disk/upkeep/upkeep.hpp"
 #include "servers/node/events.hpp"
@@ -68,9 +68,7 @@ class UpkeepHost final : private upkeep::Host {
 
   void in_block_thread(std::function<void()> work);
   void push(Event event);
-  storage::BackgroundThread& thread_of(upkeep::Lane lane) {
-    return lanes_[static_cast<std::size_t>(lane)];
-  }
+  os::TaskThread& thread_of(upkeep::Lane lane) { return lanes_[static_cast<std::size_t>(lane)]; }
 
   const std::string root_;
   EventMailbox& events_;
@@ -90,9 +88,11 @@ class UpkeepHost final : private upkeep::Host {
   std::optional<upkeep::Upkeep> upkeep_;
   // Niceness 10 is a tenth of a busy processor. With less, the history could grow faster than it
   // is pruned. A client may wait for the lane of the scrub.
-  std::array<storage::BackgroundThread, upkeep::kLanes> lanes_{
-      storage::BackgroundThread("snapshots", 10), storage::BackgroundThread("history", 10),
-      storage::BackgroundThread("compressor", 19), storage::BackgroundThread("scrub", 5)};
+  std::array<os::TaskThread, upkeep::kLanes> lanes_{
+      os::TaskThread(os::background_work("snapshots", 10)),
+      os::TaskThread(os::background_work("history", 10)),
+      os::TaskThread(os::background_work("compressor", 19)),
+      os::TaskThread(os::background_work("scrub", 5))};
 };
 
 // Writes the notice to the node's log.
