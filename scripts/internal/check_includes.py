@@ -4,7 +4,8 @@ Usage: check_includes.py [ROOT]     ROOT holds cpp/; default: the repository of 
 
 Fails on a module that is missing in that table, an include that the table does not allow, an
 include of a file that does not exist, a dependency that a CMakeLists.txt declares beyond the
-table, a cycle, and a header in a pure module that has no business there.
+table, a cycle, a header in a pure module that has no business there, and a call that belongs
+into base/os.
 """
 
 from __future__ import annotations
@@ -142,6 +143,12 @@ IMPURE_HEADERS = frozenset(
     "openssl/rand.h spdlog/spdlog.h yaml-cpp/yaml.h".split()
 )
 
+# Calls that only one file makes, each with that file and with what the others use.
+SINGLE_CALLS = {
+    re.compile(r"(?<![\w>])::close\("): ("os/descriptor.cpp", "os::Descriptor"),
+    re.compile(r"system_clock::now\(|std::time\("): ("os/wall_clock.cpp", "os::wall_now"),
+}
+
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.MULTILINE)
 MODULE_CALL = re.compile(r"paxledger_(module|program)\s*\(([^)]*)\)")
 KEYWORDS = frozenset({"FOLDER", "FOLDERS", "UNITS", "DEPS", "LIBS", "PRIVATE_LIBS"})
@@ -201,6 +208,18 @@ def check_source(cpp: Path, path: Path, edges: dict[str, set[str]]) -> list[str]
         elif is_compat(header) and not is_compat(source) and not is_hook(source, header):
             faults.append(f'{where}: only the files of COMPAT_HOOKS may include "{header}"')
     return faults
+
+
+def check_calls(cpp: Path, path: Path) -> list[str]:
+    """The calls of one source file that SINGLE_CALLS leaves to another."""
+    source = without_group(str(path.relative_to(cpp)))
+    lines = path.read_text(encoding="utf-8").splitlines()
+    return [
+        f"{path.relative_to(cpp.parent)}:{number}: use {replacement}"
+        for call, (caller, replacement) in SINGLE_CALLS.items()
+        for number, line in enumerate(lines, start=1)
+        if source != caller and call.search(line)
+    ]
 
 
 def may_link(module: str, target: str) -> bool:
@@ -264,7 +283,7 @@ def check(root: Path) -> list[str]:
         if module_of(file) not in MAY_INCLUDE:
             faults.append(f"cpp/{file}: its module is missing in the tables of {__file__}")
         elif path.suffix in {".hpp", ".cpp", ".h", ".cc"}:
-            faults += check_source(cpp, path, edges)
+            faults += check_source(cpp, path, edges) + check_calls(cpp, path)
         elif path.name == "CMakeLists.txt":
             faults += check_cmake(cpp, path)
     cycle = find_cycle(edges)
