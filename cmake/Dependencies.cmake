@@ -19,7 +19,6 @@
 # Only the etcd front needs these, and it is left out if one is missing:
 #
 #   paxledger::http1    http-parser                  #include <http_parser.h>
-#   paxledger::protobuf protozero                    #include <protozero/pbf_reader.hpp>
 #   paxledger::bcrypt   libxcrypt                    #include <crypt.h>
 find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
@@ -95,15 +94,12 @@ pkg_check_modules(libnghttp2 REQUIRED IMPORTED_TARGET libnghttp2>=1.52)
 paxledger_dependency(http2 PkgConfig::libnghttp2)
 
 pkg_check_modules(libxcrypt QUIET IMPORTED_TARGET libxcrypt>=4.4)
-find_path(PROTOZERO_INCLUDE_DIR protozero/pbf_reader.hpp)
 find_path(HTTP_PARSER_INCLUDE_DIR http_parser.h)
 find_library(HTTP_PARSER_LIBRARY http_parser)
-if(PROTOZERO_INCLUDE_DIR AND HTTP_PARSER_INCLUDE_DIR AND HTTP_PARSER_LIBRARY AND libxcrypt_FOUND)
+if(HTTP_PARSER_INCLUDE_DIR AND HTTP_PARSER_LIBRARY AND libxcrypt_FOUND)
   paxledger_dependency(bcrypt PkgConfig::libxcrypt)
   paxledger_dependency(http1 ${HTTP_PARSER_LIBRARY})
   target_include_directories(paxledger_dep_http1 SYSTEM INTERFACE ${HTTP_PARSER_INCLUDE_DIR})
-  paxledger_dependency(protobuf)
-  target_include_directories(paxledger_dep_protobuf SYSTEM INTERFACE ${PROTOZERO_INCLUDE_DIR})
 else()
   message(STATUS "paxledger-etcd is not built; scripts/install-deps etcd installs its libraries")
 endif()
