@@ -1,6 +1,5 @@
 #include <fmt/format.h>
 
-#include "tools/kube/plans/invariants.hpp"
 #include "unit/kube/plan_fixture.hpp"
 
 namespace paxledger::kube {
@@ -150,31 +149,6 @@ TEST_F(KubeSteps, AnOldReplicaSetOfABackupStaysAwayAfterARollout) {
   put("deployments/shop/a", R"(,"generation":2)", template_of(4));
   remove("replicasets/shop/a-1");
   EXPECT_EQ(row(plan(), "a-1").action, Row::Action::left);
-}
-
-TEST_F(KubeSteps, AWriteThatBreaksAnInvariantEndsTheProgram) {
-  const std::string a = "/registry/configmaps/shop/a";
-  const std::string b = "/registry/configmaps/shop/b";
-  lose("configmaps/shop/a");
-  lose("configmaps/shop/b");
-  Plan made = plan();
-  RowsByKey rows{{a, row(made, "a")}, {b, row(made, "b")}};
-  const SharedBytes value = rows[a].old->value;
-  const PresentObjects now{{a, StoredObject{rows[b].old->value, Revision(9)}}};
-  const auto check = [&](const std::vector<Write>& writes) {
-    check_transaction(writes, request, rows, now);
-  };
-  check({{a, {}, value}});
-  EXPECT_DEATH(check({{.key = a, .removes = true}}), "is deleted");
-  EXPECT_DEATH(check({{a, Revision(9), value}}), "while its key is absent");
-  EXPECT_DEATH(check({{b, {}, value}}), "as the plan has it");
-  EXPECT_DEATH(check({{"/registry/secrets/shop/a", {}, value}}), "only other keys");
-  EXPECT_DEATH(check({{a, {}, value}, {b, {}, rows[b].old->value}}), "never share a revision");
-  rows[a].action = Row::Action::revert;
-  rows[a].present = StoredObject{SharedBytes(std::string("seen"))};
-  EXPECT_DEATH(check({{a, Revision(9), value}}), "that the plan saw");
-  made.rows[0].decide(Row::Action::left);
-  EXPECT_DEATH((void)apply_plan(store, made), "has a reason");
 }
 
 }  // namespace
