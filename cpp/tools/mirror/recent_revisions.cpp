@@ -135,7 +135,7 @@ Result<void> RecentRevisions::read_replaced(etcd::Client& etcd) {
   replaced_.emplace(reserve_);
   RETURN_IF_ERROR(etcd.get_each(wanted, state, [&](const kv::Entry& entry) -> Result<void> {
     const auto changed = keys.find(entry.key);
-    if (changed == keys.end() || entry.revision > state) {
+    if (changed == keys.end() || entry.revision == Revision(0) || entry.revision > state) {
       return etcd::unreachable("etcd gives another key or revision than it was asked for");
     }
     if (!check_fits(entry)) raise_floor(changed->second.first_change);

@@ -58,7 +58,9 @@ Result<client::MirrorView> Replicator::take_over(std::uint64_t cluster_id) {
   ASSIGN_OR_RETURN(mirror, client::read_mirror(ledger_));
   RETURN_IF_ERROR(check_can_mirror(mirror));
   if (!taken.ok()) return taken.error();
-  invariant(mirror.mark && !mirror.gaps.all.empty(), "a cluster that was taken over is a mirror");
+  // The read is a separate request, and finds no mark if the user has lost its rights meanwhile.
+  RETURN_IF_ERROR(check_is_mirror(mirror));
+  invariant(!mirror.gaps.all.empty(), "the first copy of a mirror counts as a gap");
   reporter_.begin(number_, mirror.progress);
   return mirror;
 }
