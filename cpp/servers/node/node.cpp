@@ -218,11 +218,13 @@ Node::Ready Node::wait() {
   poller_.wait(timeout);
   warn_if_late(monotonic_now() - std::max(deadline, now_));
   // open_ports() has added the descriptors in this order.
+  const bool is_told_to_stop = poller_.readable(4);
+  if (is_told_to_stop) poller_.ignore(4);  // it stays readable, so the loop would never sleep again
   return {.peers = poller_.readable(0),
           .clients = poller_.readable(1) || clients_->has_requests(),
           .log_durable = poller_.readable(2),
           .events = poller_.readable(3),
-          .stop = poller_.readable(4) && !shutdown_,
+          .stop = is_told_to_stop,
           .dialers = poller_.readable(5),
           .connections = authenticator_ && poller_.readable(6)};
 }

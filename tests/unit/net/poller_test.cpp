@@ -188,5 +188,20 @@ TEST_F(Polling, LosesNothingUnderLoad) {
   writer.join();
 }
 
+TEST_F(Polling, AnIgnoredDescriptorIsNotReadableAndTheOthersKeepTheirIndices) {
+  Wakeup ignored = *Wakeup::create();
+  Wakeup kept = *Wakeup::create();
+  poller_.add(ignored.fd());
+  poller_.add(kept.fd());
+  ignored.wake();
+  kept.wake();
+
+  poller_.ignore(1);
+  poller_.wait(kLong);
+
+  EXPECT_FALSE(poller_.readable(1));
+  EXPECT_TRUE(poller_.readable(2));
+}
+
 }  // namespace
 }  // namespace paxledger::net

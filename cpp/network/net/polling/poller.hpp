@@ -19,6 +19,8 @@ class Poller {
   // The first item has index 0, the next one 1, …
   void add(PolledSocket& socket);
   void add(int descriptor);
+  // The descriptor at `index` ends no further wait(). The other items keep their indices.
+  void ignore(std::size_t index) { polled_[index] = {-1, 0, 0}; }
 
   // Returns when an item is readable, after `timeout` (nothing: never), or after a signal.
   void wait(std::optional<Duration> timeout);
