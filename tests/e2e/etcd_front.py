@@ -38,7 +38,7 @@ _BYTES_FIELDS = {"key", "keys", "value", "range_end", "blob"}
 def require_front() -> None:
     """Skips the test where the toolchain of conda-forge has left the front out."""
     if os.environ.get("PAXLEDGER_TOOLCHAIN") and not FRONT.exists():
-        pytest.skip("the etcd front is not built: the toolchain lacks protozero and http-parser")
+        pytest.skip("the etcd front is not built: the toolchain lacks http-parser")
 
 
 class EtcdError(Exception):

@@ -57,5 +57,5 @@ def test_root_uses_apt_although_conda_is_there(tmp_path):
 
 def test_a_group_that_the_toolchain_lacks_changes_nothing(tmp_path):
     make_machine(tmp_path, {**NO_ROOT, "micromamba": CONDA})
-    assert "libprotozero-dev" in install(tmp_path, "build", "etcd", code=1)
+    assert "libhttp-parser-dev" in install(tmp_path, "build", "etcd", code=1)
     assert not (tmp_path / "build").exists()
