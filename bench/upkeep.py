@@ -42,18 +42,12 @@ def flip_bit(file: Path) -> None:
         stream.write(bytes([byte ^ 1]))
 
 
-def is_compressed(file: Path) -> bool:
-    """Return whether a block file has the compressed format."""
-    with file.open("rb") as stream:
-        return stream.read(6) == b"PXLK\x02\x00"
-
-
 def repair_once(ledger: Ledger, node: int) -> dict[str, float]:
     """Damage one of the older block files, and write until the node has repaired it."""
     files = sorted(ledger.directory(node).glob("blocks/*.blocks"))
     file = random.choice(files[: len(files) // 2])
     # An earlier round may have repaired this file. Its compression would replace the flipped bit.
-    wait_for(lambda: is_compressed(file), "the compression of a repaired file")
+    ledger.wait_until_idle()
     size, stored = file.stat().st_size, ledger.stored_bytes(node)
     before = ledger.status(node)["counters"]
     load = Load(rate=200, connections=3, seconds=1, warm_up=0)

@@ -36,7 +36,7 @@ def fill(cluster, megabytes):
     """Writes until the nodes have that many closed and compressed block files."""
     client = cluster.client()
     for _ in range(5 * megabytes + 1):
-        assert client.put(b"filler", os.urandom(220_000)).ok
+        assert client.put(b"filler", os.urandom(170_000) + bytes(50_000)).ok
     cluster.wait_same_heads()
     for node in cluster.nodes:
         wait_until("the files are compressed", lambda node=node: is_settled(node, megabytes), 60)

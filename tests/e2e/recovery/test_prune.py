@@ -9,6 +9,7 @@ import secrets
 import subprocess
 import sys
 import time
+from pathlib import Path
 
 import pytest
 
@@ -257,6 +258,33 @@ def test_compressed_files_are_read_audited_and_repaired(make_cluster: MakeCluste
     cluster.wait_same_heads()
     wait_until("all is intact", lambda: cluster.command("verify").returncode == 0)
     check_kept(cluster, promise)
+
+
+def test_only_files_that_shrink_are_compressed(make_cluster: MakeCluster) -> None:
+    cluster: Cluster = make_cluster(1, settings=LIMITS).start()
+    node = cluster.node(1)
+
+    def write_files(make_value) -> list[Path]:
+        """Return two closed files that hold only such values."""
+        count = len(node.files("blocks/*.blocks"))
+        client = cluster.client()
+        while len(node.files("blocks/*.blocks")) < count + 3:
+            assert client.put(b"key", make_value()).ok
+        return node.files("blocks/*.blocks")[count : count + 2]
+
+    noise = write_files(lambda: os.urandom(100_000))
+    inodes = [file.stat().st_ino for file in noise]
+    for _ in ("the first process", "one that knows no verdict"):
+        mixed = write_files(lambda: os.urandom(50_000) + b"t" * 50_000)
+        # The node takes the files in their order, so it has judged the earlier ones by then.
+        wait_until("the mixed files shrink", lambda files=mixed: all(map(is_compressed, files)))
+        assert all(file.stat().st_size < 0.6 * len(plain_bytes(file)) for file in mixed)
+        assert [file.stat().st_ino for file in noise] == inodes
+        assert not any(map(is_compressed, noise))
+        node.stop()
+        node.start()
+        cluster.wait_serving()
+    assert audit(cluster.data_dir).returncode == 0
 
 
 def test_nothing_is_compressed_while_the_last_release_may_return(make_cluster: MakeCluster) -> None:

@@ -1,5 +1,8 @@
 #include <gtest/gtest.h>
 
+#include <functional>
+
+#include "base/prng.hpp"
 #include "unit/storage/snapshot_fixture.hpp"
 
 namespace paxledger::storage {
@@ -132,6 +135,55 @@ TEST(Compression, GivesWayToAQuarantine) {
     EXPECT_EQ(node.applied, 60U);
     expect_blocks_from(node, 1);
   }
+}
+
+constexpr std::uint64_t kSampledPiece = 4096;
+
+// Judges a file of 256 pieces, whose bytes are random except where `is_text` holds for the offset.
+bool sample_shrinks(const std::function<bool(std::uint64_t)>& is_text) {
+  Prng random(Seed{1});
+  std::string bytes(256 * kSampledPiece, 't');
+  for (std::size_t offset = 0; offset < bytes.size(); ++offset) {
+    if (!is_text(offset)) bytes[offset] = static_cast<char>(random.between(0, 255));
+  }
+  const auto node = plain_node();
+  node->disk.overwrite(block_path(1), bytes);
+  return *would_shrink(node->disk, block_path(1), kSampledPiece);
+}
+
+TEST(Sampling, LeavesAFileThatWouldSaveLessThanATenth) {
+  EXPECT_FALSE(sample_shrinks([](std::uint64_t /*offset*/) { return false; }));
+  EXPECT_FALSE(sample_shrinks([](std::uint64_t offset) { return offset % kSampledPiece < 200; }));
+  EXPECT_TRUE(sample_shrinks([](std::uint64_t offset) { return offset % kSampledPiece < 800; }));
+}
+
+TEST(Sampling, FindsAnEighthOfTextAnywhereInAFile) {
+  for (const std::uint64_t first : {0U, 17U, 112U, 224U}) {
+    const auto is_text = [first](std::uint64_t offset) {
+      return offset / kSampledPiece >= first && offset / kSampledPiece < first + 32;
+    };
+    EXPECT_TRUE(sample_shrinks(is_text)) << first;
+  }
+}
+
+TEST(Sampling, AFileThatWasLeftPlainIsOfferedAgainAfterAStart) {
+  const auto node = plain_node();
+  const Height first = node->files().front();
+  node->blocks().leave_plain(*node->blocks().begin_compression());
+  ASSERT_TRUE(compress_all(*node));
+  EXPECT_EQ(open_block_file(node->disk, block_path(first.value()))->compressed_bytes, 0U);
+  expect_blocks_from(*node, 1);
+
+  ASSERT_TRUE(node->start());
+  EXPECT_EQ(node->blocks().begin_compression()->first, first);
+}
+
+TEST(Sampling, AFileThatWasLeftPlainIsOfferedAgainOnceItHasChanged) {
+  SnapshotNode node(50, {});
+  node.blocks().leave_plain(*node.blocks().begin_compression());
+  ASSERT_TRUE(node.blocks().quarantine_from(Height(3)));
+  node.append_through(50);
+  EXPECT_EQ(node.blocks().begin_compression()->first, Height(1));
 }
 
 bool prune_below(SnapshotNode& node, Height first) {

@@ -80,6 +80,7 @@ Result<BlockStore::Opened> BlockStore::open(Disk& disk, const BlockPlace& place,
 Result<std::unique_ptr<File>> BlockStore::open_to_write(Height first) {
   const auto file = std::ranges::find(files_, first, &BlockFile::first);
   invariant(file != files_.end(), "only a file with an intact header is written to");
+  file->is_left_plain = false;
   // The start may have failed to look at a file that it did not need.
   if (file->compressed_bytes > 0 || file->end == 0) {
     ASSIGN_OR_RETURN(old, salvage_block_file(disk_, path_of(first)));

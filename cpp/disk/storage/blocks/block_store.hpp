@@ -117,11 +117,14 @@ class BlockStore {
     Height first;
     std::string path;
     std::string target;
+    std::uint64_t plain_bytes = 0;
   };
-  // For the first closed file above `after` that is still plain, if there is one.
+  // For the first closed file above `after` that is plain and was not left so, if there is one.
   [[nodiscard]] std::optional<Compression> begin_compression(Height after = {});
   // Replaces the file, unless there are no `bytes` or it has changed. Errors: see append().
   Result<void> end_compression(const Compression& work, std::optional<std::uint64_t> bytes);
+  // Ends the work too. The file is not offered again until it changes, or the store is reopened.
+  void leave_plain(const Compression& work);
   [[nodiscard]] bool compresses_pruned_file() const {
     return compressing_ && *compressing_ < first_;
   }

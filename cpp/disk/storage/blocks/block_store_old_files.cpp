@@ -15,10 +15,12 @@ std::optional<BlockStore::Compression> BlockStore::begin_compression(Height afte
   if (failed_ || compressing_) return std::nullopt;
   for (std::size_t next = 1; next < files_.size() && files_[next].first <= synced_; ++next) {
     const BlockFile& file = files_[next - 1];
-    if (file.compressed_bytes > 0 || file.damage || file.first <= after) continue;
+    const bool is_settled = file.compressed_bytes > 0 || file.is_left_plain;
+    if (is_settled || file.damage || file.first <= after) continue;
     compressing_ = file.first;
     is_compression_stale_ = false;
-    return Compression{file.first, path_of(file.first), path_of(file.first) + ".compressed.new"};
+    return Compression{file.first, path_of(file.first), path_of(file.first) + ".compressed.new",
+                       file.end};
   }
   return std::nullopt;
 }
@@ -41,6 +43,12 @@ Result<void> BlockStore::end_compression(const Compression& work,
   reader_.reset();
   const auto settled = disk_.sync_directory(place_.directory);
   return settled ? settled : fail(settled.error());
+}
+
+void BlockStore::leave_plain(const Compression& work) {
+  compressing_.reset();
+  const auto file = std::ranges::find(files_, work.first, &BlockFile::first);
+  if (file != files_.end() && !is_compression_stale_) file->is_left_plain = true;
 }
 
 // --- pruning ------------------------------------------------------------------------------------

@@ -34,6 +34,7 @@ struct BlockFile {
   std::optional<Timestamp> began;      // of its first block, once pruning has read it
   std::uint64_t compressed_bytes = 0;  // 0: it is plain
   std::optional<FileDamage> damage;
+  bool is_left_plain = false;  // A sample has shown that compression would save too little.
 
   // Returns the highest consecutive blocks of `range` that can be read. Precondition: indexed.
   [[nodiscard]] HeightRange last_run_in(HeightRange range) const;

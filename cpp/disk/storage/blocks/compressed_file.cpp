@@ -15,6 +15,7 @@ namespace {
 
 constexpr std::size_t kEndBytes = sizeof(std::uint64_t);
 constexpr std::uint64_t kCompressedPieceBytesMax = std::uint64_t{16} << 20;
+constexpr std::uint64_t kSampledPiecesMax = 8;
 
 struct Pieces {
   std::uint64_t plain_bytes = 0;
@@ -119,27 +120,42 @@ class CompressedFile final : public ReadOnlyFile {
   std::shared_ptr<PieceCache> cache_;
 };
 
-// All pieces of a file share these, so that no memory is allocated or cleared for each.
-struct CompressionBuffers {
-  std::string plain;
-  std::string compressed;
-  std::string decompressed;
-};
+// Compresses pieces of one file. They share the buffers, so no memory is allocated for each.
+class PieceCompressor {
+ public:
+  PieceCompressor(File& source, Pieces pieces) : source_(source), pieces_(pieces) {
+    if (context_) ZSTD_CCtx_setParameter(context_.get(), ZSTD_c_checksumFlag, 1);
+  }
 
-// Compresses `buffers.plain`. The result is a part of `buffers.compressed`.
-Result<std::string_view> compress_piece(ZSTD_CCtx* context, CompressionBuffers& buffers) {
-  auto& [plain, compressed, decompressed] = buffers;
-  compressed.resize(ZSTD_compressBound(plain.size()));
-  const std::size_t size =
-      ZSTD_compress2(context, compressed.data(), compressed.size(), plain.data(), plain.size());
-  if (ZSTD_isError(size) != 0) return Error{ErrorCode::io, ZSTD_getErrorName(size)};
-  const std::string_view piece(compressed.data(), size);
-  decompressed.resize(plain.size());
-  decompress_piece(piece, decompressed);
-  if (decompressed != plain)
+  // The result is valid until the next call.
+  Result<std::string_view> compress(std::uint64_t index) {
+    if (!context_) return Error{ErrorCode::io, "no memory to compress a block file"};
+    plain_.resize(pieces_.bytes_of(index));
+    RETURN_IF_ERROR(fill_from(source_, index * pieces_.piece_bytes, plain_));
+    compressed_.resize(ZSTD_compressBound(plain_.size()));
+    const std::size_t size = ZSTD_compress2(context_.get(), compressed_.data(), compressed_.size(),
+                                            plain_.data(), plain_.size());
+    if (ZSTD_isError(size) != 0) return Error{ErrorCode::io, ZSTD_getErrorName(size)};
+    return std::string_view(compressed_.data(), size);
+  }
+
+  // Also decompresses the result, and compares it with the plain bytes.
+  Result<std::string_view> compress_and_check(std::uint64_t index) {
+    ASSIGN_OR_RETURN(piece, compress(index));
+    decompressed_.resize(plain_.size());
+    decompress_piece(piece, decompressed_);
+    if (decompressed_ == plain_) return piece;
     return Error{ErrorCode::io, "a compressed piece does not give its bytes back"};
-  return piece;
-}
+  }
+
+ private:
+  File& source_;
+  Pieces pieces_;
+  std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context_{ZSTD_createCCtx(), ZSTD_freeCCtx};
+  std::string plain_;
+  std::string compressed_;
+  std::string decompressed_;
+};
 
 Result<OpenBlockFile> as_block_file(std::unique_ptr<File> file, const std::string& path,
                                     std::shared_ptr<PieceCache> cache) {
@@ -181,24 +197,35 @@ std::optional<Digest> read_previous_hash(Disk& disk, const std::string& path) {
   return header ? std::optional(header->previous) : std::nullopt;
 }
 
+// The sample consists of whole pieces, because a value that is repeated shrinks only within one.
+Result<bool> would_shrink(Disk& disk, const std::string& path, std::uint64_t piece_bytes) {
+  ASSIGN_OR_RETURN(source, open_block_file(disk, path));
+  const Pieces pieces{source.size, piece_bytes};
+  const std::uint64_t count = std::min(pieces.count(), kSampledPiecesMax);
+  const std::uint64_t enough = std::min(source.size, count * piece_bytes) / 10;
+  PieceCompressor compressor(*source.file, pieces);
+  std::uint64_t saved = 0;
+  for (std::uint64_t stretch = 0; stretch < count && saved <= enough; ++stretch) {
+    const std::uint64_t middle = (2 * stretch + 1) * pieces.count() / (2 * count);
+    ASSIGN_OR_RETURN(piece, compressor.compress(middle));
+    saved +=
+        pieces.bytes_of(middle) - std::min<std::uint64_t>(pieces.bytes_of(middle), piece.size());
+  }
+  return saved > enough;
+}
+
 Result<std::uint64_t> compress_block_file(Disk& disk, const std::string& path,
                                           const std::string& target, const Pace& pace,
                                           std::uint64_t piece_bytes) {
   ASSIGN_OR_RETURN(source, open_block_file(disk, path));
   ASSIGN_OR_RETURN(file, disk.open(target, Disk::Access::create));
-  const std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context(ZSTD_createCCtx(),
-                                                                     ZSTD_freeCCtx);
-  if (context == nullptr) return Error{ErrorCode::io, "no memory to compress " + path};
-  ZSTD_CCtx_setParameter(context.get(), ZSTD_c_checksumFlag, 1);
   const Pieces pieces{source.size, piece_bytes};
   std::string start = pieces.header();
   std::uint64_t end = pieces.first_at();
-  CompressionBuffers buffers;
+  PieceCompressor compressor(*source.file, pieces);
   for (std::uint64_t index = 0; index < pieces.count(); ++index) {
     if (pace) RETURN_IF_ERROR(pace());
-    buffers.plain.resize(pieces.bytes_of(index));
-    RETURN_IF_ERROR(fill_from(*source.file, index * piece_bytes, buffers.plain));
-    ASSIGN_OR_RETURN(piece, compress_piece(context.get(), buffers));
+    ASSIGN_OR_RETURN(piece, compressor.compress_and_check(index));
     RETURN_IF_ERROR(write_steadily(*file, end, piece));
     end += piece.size();
     append_le(start, end);

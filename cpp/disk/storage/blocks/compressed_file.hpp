@@ -65,6 +65,11 @@ struct OpenBlockFile {
 // Returns the hash in the header of a block file, if that can be read.
 [[nodiscard]] std::optional<Digest> read_previous_hash(Disk& disk, const std::string& path);
 
+// Tells whether compression would save a tenth of a plain file. It judges by at most eight pieces,
+// which are spread evenly over the file. Errors: io.
+[[nodiscard]] Result<bool> would_shrink(Disk& disk, const std::string& path,
+                                        std::uint64_t piece_bytes = kCompressedPieceBytes);
+
 // Creates and syncs `target`, and returns its size. Each piece is decompressed and compared before
 // it is written. Errors: io, disk_full, those of `pace`; the caller removes `target` then.
 [[nodiscard]] Result<std::uint64_t> compress_block_file(
