@@ -224,7 +224,7 @@ TABLES = (
             "snapshot, MiB",
             "time to write it, s",
             "start right after it, s",
-            "start after a quarter is overwritten, s",
+            "start after two fifths are overwritten, s",
             "peak memory of that start, MiB",
         ),
     ),

@@ -40,9 +40,9 @@ def measure(system: Paxledger, keys: int) -> Figures:
     yield Figure("time to write it, s", int(ms) / 1000)
     yield Figure("start right after it, s", system.restart_ms() / 1000)
 
-    # The next snapshot is due after a third of the data, so this is near the slowest start.
-    fill_randomly(system, keys // 4, VALUE_BYTES)
-    yield Figure("start after a quarter is overwritten, s", system.restart_ms() / 1000)
+    # The next snapshot is due after half of the data, so this is near the slowest start.
+    fill_randomly(system, keys * 2 // 5, VALUE_BYTES)
+    yield Figure("start after two fifths are overwritten, s", system.restart_ms() / 1000)
     yield Figure("peak memory of that start, MiB", peak_mib(system))
     list_at_each_node(system, "bench/", keys)
 

@@ -24,12 +24,14 @@ TEST(SnapshotSchedule, WeighsTheDiskAgainstTheTimeOfAStart) {
   EXPECT_EQ(interval_for(20'000), 40'100U) << "twice the state";
   EXPECT_EQ(interval_for(20'000, 0), 10'000U) << "the first one, or one that replaces a lost one";
   EXPECT_EQ(interval_for(100'000), 80'000U) << "eight checkpoints at most";
-  EXPECT_EQ(interval_for(900'000), 300'100U) << "but a third of the state";
+  EXPECT_EQ(interval_for(900'000), 450'100U) << "but half of the state";
+  EXPECT_EQ(interval_for(900'000, 0), 300'100U) << "a third, if none exists";
 }
 
 TEST(SnapshotSchedule, FitsTwoSnapshotsIntoTheRetention) {
   EXPECT_EQ(interval_for(100'000, 500, 190'000), 80'000U) << "as without a retention";
   EXPECT_EQ(interval_for(100'000, 500, 130'000), 50'000U);
+  EXPECT_EQ(interval_for(900'000, 500, 830'000), 400'000U);
   EXPECT_EQ(interval_for(20'000, 500, 1), 10'000U) << "one checkpoint at least";
   EXPECT_EQ(interval_for(900'000, 500, 1), 300'100U) << "and a third of the state";
 }

@@ -20,22 +20,15 @@ class SnapshotSchedule {
       : newest_(newest),
         history_bytes_(history_bytes),
         interval_bytes_min_(interval_bytes_min),
-        interval_bytes_max_(longest_interval(interval_bytes_min, kept_bytes_max)) {}
+        kept_interval_bytes_(interval_within(kept_bytes_max, interval_bytes_min)) {}
 
   // On disk; 0 if there is none.
   [[nodiscard]] Height newest() const { return newest_; }
   [[nodiscard]] bool is_writing() const { return is_writing_; }
 
-  // The blocks between two snapshots are twice as large as one, so that snapshots add little to
-  // what the disk writes. A start applies those blocks, which limits them to eight checkpoints.
-  // A small retention limits them further. Beyond those limits, snapshots write at most three times
-  // as many bytes as blocks do.
   [[nodiscard]] bool is_due(const StateCopy& verified, const AppliedState& applied) const {
     if (wanted_above_ && verified.height() > std::max(*wanted_above_, newest_)) return true;
-    const std::uint64_t size = applied.store().tree().encoded_bytes();
-    const std::uint64_t wanted = history_bytes_ == 0 ? 0 : 2 * size;  // none, or one was lost
-    const std::uint64_t interval =
-        std::max(std::clamp(wanted, interval_bytes_min_, interval_bytes_max_), size / 3);
+    const std::uint64_t interval = interval_for(applied.store().tree().encoded_bytes());
     return verified.height() > newest_ && verified.history_bytes >= history_bytes_ + interval;
   }
 
@@ -60,15 +53,25 @@ class SnapshotSchedule {
  private:
   // Pruning leaves the blocks after the older of two snapshots. These are two intervals, each
   // rounded up to a checkpoint, and up to one checkpoint while the next snapshot is hashed.
-  static std::uint64_t longest_interval(std::uint64_t checkpoint_bytes, std::uint64_t kept_bytes) {
-    const std::uint64_t for_intervals = kept_bytes - std::min(kept_bytes, 3 * checkpoint_bytes);
-    return std::clamp(for_intervals / 2, checkpoint_bytes, 8 * checkpoint_bytes);
+  static std::uint64_t interval_within(std::uint64_t kept_bytes, std::uint64_t checkpoint_bytes) {
+    return (kept_bytes - std::min(kept_bytes, 3 * checkpoint_bytes)) / 2;
+  }
+
+  // Returns the bytes of blocks between two snapshots of `size` bytes (docs/decisions/0137).
+  [[nodiscard]] std::uint64_t interval_for(std::uint64_t size) const {
+    // Below this, snapshots would write more than three times as much as the blocks.
+    const std::uint64_t shortest = std::max(interval_bytes_min_, size / 3);
+    if (history_bytes_ == 0) return shortest;  // There is no snapshot, or one was lost.
+    // A long interval spares the disk, but a start must apply its blocks.
+    const std::uint64_t for_the_disk = 2 * size;
+    const std::uint64_t for_a_start = std::max(8 * interval_bytes_min_, size / 2);
+    return std::max(shortest, std::min({for_the_disk, for_a_start, kept_interval_bytes_}));
   }
 
   Height newest_;
   std::uint64_t history_bytes_;  // at the last attempt to write one
   std::uint64_t interval_bytes_min_;
-  std::uint64_t interval_bytes_max_;
+  std::uint64_t kept_interval_bytes_;  // Two such intervals fit into the retention.
   bool is_writing_ = false;
   std::optional<Height> wanted_above_;
 };
