@@ -392,15 +392,17 @@ KUBE = Benchmark(
 
 BUS = Benchmark(
     "bus",
-    "topics, from Python",
+    "topics, from C++ and from Python",
     (
-        Part("nats", "bus.against_nats", "publishes and deliveries against JetStream", "nats"),
+        Part("native", "bus_native.against_nats", "C++ against JetStream with Go", "nats library"),
+        Part("nats", "bus.against_nats", "Python against JetStream with Python", "nats"),
         Part("idle", "bus.idle", "jobs beside idle workers"),
         Part("backlog", "bus.backlog", "deliveries with a long backlog"),
         Part("memory", "bus.memory", "memory after many jobs"),
     ),
-    COMMON,
+    (*COMMON, Option("--messages", positive, 1_000_000, "messages of `native`", tiny=2000)),
     needs="python",
+    takes_against=True,
 )
 
 ZEROMQ = Benchmark(

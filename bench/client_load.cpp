@@ -3,8 +3,11 @@
 //   paxledger_client_load put     --file=F --key=K   --messages=N --warm-up=N
 //   paxledger_client_load publish --file=F --topic=T --messages=N --warm-up=N
 //   paxledger_client_load replay  --file=F --topic=T --messages=N
+//   paxledger_client_load bus     --file=F --topic=T --messages=N
 //
 // F is the cluster.yaml.
+#include <algorithm>
+
 #include "native_load.hpp"
 #include "paxledger/client.hpp"
 
@@ -12,6 +15,7 @@ namespace paxledger::bench {
 namespace {
 
 constexpr std::size_t kMessagesPerFetch = 1000;
+constexpr std::uint64_t kMessagesPerCall = 20'000;  // of publish_many(), which needs them all at once
 
 Client connected(const Options& options) {
   return Client(options.text("file"), {.timeout = kPatience});
@@ -34,19 +38,45 @@ void publish(const Options& options) {
   one_by_one(options, [&](const std::string& message) { topic.publish(message); });
 }
 
+// Reads and acknowledges the messages 1 to `count`, a batch at a time.
+void read(const Topic& topic, const SubscribeOptions& how, std::uint64_t count) {
+  Subscription subscription = topic.subscribe(how);
+  for (Sequence arrived; arrived.last() < count;) {
+    const std::vector<Message> messages = subscription.fetch(kMessagesPerFetch, kPatience);
+    if (messages.empty()) fail("no message came after " + std::to_string(arrived.last()));
+    for (const Message& message : messages) arrived.add(message.value);
+    if (how.group || how.subscriber) subscription.ack(messages);
+  }
+  subscription.close();
+}
+
 // Reads a topic from its first message on, also beyond its retention.
 void replay(const Options& options) {
   Client db = connected(options);
   const Topic topic = db.topic(options.text("topic"));
   const std::uint64_t count = options.number("messages");
-  step([&] {
-    Subscription subscription = topic.subscribe({.since = Moment(0)});
-    for (Sequence arrived; arrived.last() < count;) {
-      const std::vector<Message> messages = subscription.fetch(kMessagesPerFetch, kPatience);
-      if (messages.empty()) fail("no message came after " + std::to_string(arrived.last()));
-      for (const Message& message : messages) arrived.add(message.value);
-    }
-  });
+  step([&] { read(topic, {.since = Moment(0)}, count); });
+}
+
+void publish_stream(const Topic& topic, std::uint64_t count) {
+  for (std::uint64_t number = 0; number < count;) {
+    std::vector<std::string> values(std::min(kMessagesPerCall, count - number));
+    for (std::string& value : values) value = numbered(++number);
+    topic.publish_many(values);
+  }
+}
+
+// The four steps of bench/bus_native.py, on a topic that keeps all messages.
+void bus(const Options& options) {
+  Client db = connected(options);
+  const Topic topic = db.topic(options.text("topic"));
+  const std::uint64_t count = options.number("messages");
+  step([&] { publish_stream(topic, count); });
+  step([&] { read(topic, {}, count); });
+  step([&] { read(topic, {.subscriber = "reader"}, count); });
+  step([&] { read(topic, {.group = "workers"}, count); });
+  const GroupStatus left = topic.groups().at("workers");
+  if (left.waiting + left.held != 0) fail("the group has messages left");
 }
 
 }  // namespace
@@ -55,6 +85,6 @@ void replay(const Options& options) {
 int main(int count, char** values) {
   namespace bench = paxledger::bench;
   const bench::Loads loads = {
-      {"put", bench::put}, {"publish", bench::publish}, {"replay", bench::replay}};
+      {"put", bench::put}, {"publish", bench::publish}, {"replay", bench::replay}, {"bus", bench::bus}};
   bench::run(loads, {values + 1, values + count});
 }

@@ -10,7 +10,7 @@ from __future__ import annotations
 import itertools
 import multiprocessing
 import sys
-from collections.abc import Callable, Generator, Iterable, Iterator
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
 from contextlib import ExitStack, closing, contextmanager, suppress
 from multiprocessing.connection import Connection
 from pathlib import Path
@@ -36,6 +36,18 @@ def in_turns(items: Iterable[Item], rounds: int) -> Iterator[Item]:
     """Yield each item once in each round."""
     for number in range(rounds):
         yield from in_turn(items, number)
+
+
+def rounds_of(
+    cases: Mapping[str, Callable[[Path], Item]], folder: Path, options: Options
+) -> Iterator[dict[str, Item]]:
+    """Measure each case once in a round, in a new folder. Yield the round's values by name."""
+    for number in range(options.rounds):
+        found = {}
+        for name in in_turn(cases, number):
+            with new_folder(folder) as own_folder:
+                found[name] = cases[name](own_folder)
+        yield found
 
 
 def in_new_folders(parts: list[Callable[[Path, Options], Figures]], options: Options) -> Figures:

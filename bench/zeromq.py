@@ -6,36 +6,22 @@ snapshots or the compression of another. Each load fails unless all its messages
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from cluster import Server
-from clusters import Paxledger, new_folder
+from clusters import Paxledger
 from native_load import CLIENT_LOAD, NATS_LOAD, command_of, native_load, seconds_of
 from nats_cluster import Nats
 from option_types import Options
 from results import OWN, Figure, Figures, compared
-from turns import in_turn
+from turns import rounds_of
 from zeromq_servers import TOPIC, front, peak_mib, processor_seconds, proxy
 
 PROXY = "zmq_proxy"
 STEADY_RATE = 1000  # messages per second
-
-Value = TypeVar("Value")
-
-
-def rounds_of(
-    cases: Mapping[str, Callable[[Path], Value]], folder: Path, options: Options
-) -> Iterator[dict[str, Value]]:
-    """Measure each case once in a round, in a new folder. Yield the round's values by name."""
-    for number in range(options.rounds):
-        found = {}
-        for name in in_turn(cases, number):
-            with new_folder(folder) as own_folder:
-                found[name] = cases[name](own_folder)
-        yield found
 
 
 class Flow(NamedTuple):

@@ -21,7 +21,7 @@ var (
 	input    = bufio.NewScanner(os.Stdin)
 )
 
-var loads = map[string]func(*stream){"flood": flood}
+var loads = map[string]func(*stream){"flood": flood, "bus": bus}
 
 // flood times the messages from their publisher to a consumer that reads meanwhile.
 func flood(s *stream) {
@@ -37,6 +37,14 @@ func flood(s *stream) {
 		read(*messages)
 		<-published
 	})
+}
+
+// bus has the four steps of bench/bus_native.py.
+func bus(s *stream) {
+	step(func() { s.publish(*messages) })
+	step(func() { ordered(s)(*messages) })
+	step(func() { durable(s)(*messages) })
+	step(func() { worker(s)(*messages) })
 }
 
 // step waits for its turn, does the work, and prints the seconds that it took.

@@ -12,6 +12,8 @@ const ackInterval = 100 * time.Millisecond
 // With the default of 500, a flood is up to a third slower.
 const messagesPulled = 10_000
 
+const messagesPerBatch = 1000
+
 // A reader returns when it has the messages 1 to count.
 type reader func(count uint64)
 
@@ -42,6 +44,36 @@ func ordered(s *stream) reader {
 	return readerOf(consumer, func(jetstream.Msg) {})
 }
 
+// worker acknowledges each message of a batch, as a member of a group does. It waits only for the
+// last acknowledgement of each batch.
+func worker(s *stream) reader {
+	const group = "workers"
+	config := jetstream.ConsumerConfig{
+		Durable:       group,
+		AckPolicy:     jetstream.AckExplicitPolicy,
+		AckWait:       patience,
+		MaxAckPending: -1,
+	}
+	leader := must(s.publisher.CreateConsumer(forever, name, config)).CachedInfo().Cluster.Leader
+	consumer := must(s.connect(leader).Consumer(forever, name, group))
+	return func(count uint64) {
+		for arrived := (sequence{}); arrived.last < count; {
+			end := min(arrived.last+messagesPerBatch, count)
+			batch := must(consumer.Fetch(int(end-arrived.last), jetstream.FetchMaxWait(patience)))
+			for message := range batch.Messages() {
+				arrived.add(message.Data())
+				if arrived.last < end {
+					check(message.Ack())
+				} else {
+					check(message.DoubleAck(forever))
+				}
+			}
+			check(batch.Error())
+			require(arrived.last == end, "no message came after %d", arrived.last)
+		}
+	}
+}
+
 // readerOf begins to pull at once. It checks each message, and then passes it to settle.
 func readerOf(consumer jetstream.Consumer, settle func(jetstream.Msg)) reader {
 	pulled := must(consumer.Messages(jetstream.PullMaxMessages(messagesPulled)))
@@ -51,5 +83,6 @@ func readerOf(consumer jetstream.Consumer, settle func(jetstream.Msg)) reader {
 			arrived.add(message.Data())
 			settle(message)
 		}
+		pulled.Stop()
 	}
 }
