@@ -31,10 +31,14 @@ class ByteReader {
  public:
   explicit ByteReader(std::string_view bytes) : rest_(bytes) {}
 
-  std::string_view bytes(std::size_t count) {
-    if (count > rest_.size()) fail();
-    const std::string_view taken = rest_.substr(0, count);
-    rest_.remove_prefix(taken.size());
+  // Each field of each command passes here, so a call would cost more than the work.
+  [[gnu::always_inline]] std::string_view bytes(std::size_t count) {
+    if (count > rest_.size()) {
+      fail();
+      return {};
+    }
+    const std::string_view taken(rest_.data(), count);
+    rest_ = {rest_.data() + count, rest_.size() - count};
     return taken;
   }
   template <class Integer>

@@ -16,13 +16,15 @@ Digest finish(SHA256_CTX& context, std::initializer_list<std::string_view> parts
 
 }  // namespace
 
-Digest sha256(std::initializer_list<std::string_view> parts) {
+// Neither function is inlined, so that a profile can tell hashing from its callers.
+[[gnu::noinline]] Digest sha256(std::initializer_list<std::string_view> parts) {
   SHA256_CTX context;
   SHA256_Init(&context);
   return finish(context, parts);
 }
 
-Digest tagged_sha256(std::string_view domain, std::initializer_list<std::string_view> parts) {
+[[gnu::noinline]] Digest tagged_sha256(std::string_view domain,
+                                       std::initializer_list<std::string_view> parts) {
   SHA256_CTX context;
   SHA256_Init(&context);
   SHA256_Update(&context, domain.data(), domain.size());

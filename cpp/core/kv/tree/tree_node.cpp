@@ -86,6 +86,10 @@ NodePointer TreeNode::make_inner(std::uint16_t position, NodePointer left, NodeP
   return NodePointer(new Inner{{position, true}, {std::move(left), std::move(right)}, 0, 0, {}});
 }
 
+void TreeNode::unshare(NodePointer& inner) {
+  inner = make_inner(inner->position_, inner->child(0), inner->child(1));
+}
+
 // Without recursion, because clients choose the depth. Tree::clear() leaves null children.
 void TreeNode::release(TreeNode* node) {
   Inner* waiting = nullptr;  // nodes whose right child is next, linked in place of their left one

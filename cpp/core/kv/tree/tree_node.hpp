@@ -95,6 +95,7 @@ class TreeNode {
   TreeNode(std::uint16_t position, bool stores_digest)
       : position_(position), stores_digest_(stores_digest), needs_hashing_(stores_digest) {}
   static void release(TreeNode* node);
+  static void unshare(NodePointer& inner);
   [[nodiscard]] Totals stored_totals() const;  // no keys: unknown
   void store_totals() const;
   [[nodiscard]] Digest& stored_digest() const;
@@ -142,10 +143,9 @@ inline const NodePointer& TreeNode::child(std::size_t side) const {
   return static_cast<const Inner*>(this)->children[side];
 }
 
-inline std::array<NodePointer, 2>& TreeNode::edit(NodePointer& inner) {
-  if (inner->is_shared()) {
-    inner = make_inner(inner->position_, inner->child(0), inner->child(1));
-  }
+// A write calls it for each node of its path. In a large unit, GCC would run out of inlining.
+[[gnu::always_inline]] inline std::array<NodePointer, 2>& TreeNode::edit(NodePointer& inner) {
+  if (inner->is_shared()) unshare(inner);
   inner->needs_hashing_ = true;
   static_cast<Inner*>(inner.node_)->keys.store(0, std::memory_order_relaxed);
   return static_cast<Inner*>(inner.node_)->children;
