@@ -23,7 +23,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(paxledger_options INTERFACE --param=ggc-min-heapsize=524288)
   # These passes take time to build, and gain this code no speed (docs/decisions/0133).
   target_compile_options(paxledger_options INTERFACE
-    -fno-schedule-insns2 -fno-thread-jumps -fno-crossjumping -fno-tree-tail-merge -fno-optimize-strlen
+    -fno-schedule-insns2 -fno-crossjumping -fno-tree-tail-merge -fno-optimize-strlen
     -fno-gcse -fno-tree-pre -fno-code-hoisting -fno-cse-follow-jumps -fno-rerun-cse-after-loop
     -fno-ipa-icf -fno-ipa-modref -fno-ipa-vrp -fno-ipa-bit-cp)
   # No function is replaced when a program is loaded, so GCC may inline it in spite of -fPIC.
