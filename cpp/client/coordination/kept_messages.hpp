@@ -1,7 +1,7 @@
 // Reads the messages that some topics keep in one state, by rising numbers across all of them.
 //
-// Keys sort by topic first. So it lists the numbers, which takes 16 bytes for each message, sorts
-// them, and then reads the values page by page.
+// The keys of one topic sort by number, so it reads them as a range. For a prefix of topics it
+// lists the numbers, which takes 16 bytes for each message, sorts them, and then reads the values.
 #pragma once
 
 #include "client/coordination/feed_batch.hpp"
@@ -30,6 +30,12 @@ class KeptMessages {
     std::size_t topic = 0;  // an index into `prefixes_`
   };
 
+  [[nodiscard]] kv::KeyRange range_of(const std::string& prefix) const;
+  // Returns 0 if the key is not that of a selected message.
+  [[nodiscard]] Revision number_of(const kv::ScanItem& item, const std::string& prefix) const;
+
+  Async<Result<FeedBatch>> next_of_topic();
+  Async<Result<FeedBatch>> next_of_prefix();
   Async<Result<void>> list();
   Async<Result<void>> list_topic(std::string_view name);
 
@@ -39,6 +45,11 @@ class KeptMessages {
   const Revision after_;
   const Revision through_;
 
+  // For one topic.
+  std::string next_key_;  // empty before the first page
+  Revision place_ = after_;
+
+  // For a prefix.
   bool is_listed_ = false;
   std::vector<std::string> prefixes_;  // of the keys of each topic's messages
   std::vector<Listed> unread_;         // the highest number first
