@@ -29,7 +29,7 @@ std::optional<Lock> ClientState::hold(const std::string& context, const StartHol
 Lock ClientState::lock_of(const std::shared_ptr<client::Hold>& held, bool releases) {
   auto state = std::make_shared<Lease::State>(*this, held);
   state->releases = releases;
-  state->id = state->hold->claim().lease.value();
+  state->id = state->hold->lease().value();
   return Lock(std::move(state));
 }
 

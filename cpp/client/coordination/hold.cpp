@@ -364,6 +364,11 @@ recipes::Claim Hold::claim() const {
   return claim_;
 }
 
+LeaseId Hold::lease() const {
+  const auto held = background_->lock();
+  return claim_.lease;
+}
+
 Duration Hold::left() const {
   const auto held = background_->lock();
   return stage_ == Stage::ended ? Duration() : background_->renewals().left(claim_.lease);

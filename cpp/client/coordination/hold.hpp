@@ -59,6 +59,8 @@ class Hold : public std::enable_shared_from_this<Hold> {
 
   [[nodiscard]] Host& host() const { return background_->host(); }
   [[nodiscard]] recipes::Claim claim() const;
+  // Returns the lease of that claim, without a copy of a message's value.
+  [[nodiscard]] LeaseId lease() const;
   // Returns how long it is certain to last, unless somebody revokes it; zero once it has ended.
   [[nodiscard]] Duration left() const;
   // Returns why it has ended, or nothing while it is held, in doubt or waited for.
