@@ -1,6 +1,22 @@
 #include "base/bytes.hpp"
 
+#include <algorithm>
+#include <type_traits>
+
 namespace paxledger {
+
+std::size_t shared_prefix_size(std::string_view a, std::string_view b) {
+  const std::size_t size = std::min(a.size(), b.size());
+  std::size_t at = 0;
+  const auto skip_equal = [&](auto width) {
+    while (at + width <= size && std::memcmp(a.data() + at, b.data() + at, width) == 0) at += width;
+  };
+  // The compiler compares a constant width of up to eight bytes in one instruction.
+  if (size >= 256) skip_equal(std::integral_constant<std::size_t, 64>());
+  skip_equal(std::integral_constant<std::size_t, 8>());
+  skip_equal(std::integral_constant<std::size_t, 1>());
+  return at;
+}
 
 std::string to_hex(std::string_view bytes) {
   static constexpr char kDigits[] = "0123456789abcdef";

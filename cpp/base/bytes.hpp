@@ -89,6 +89,9 @@ template <class Integer>
   }
 }
 
+// Returns how many bytes both texts have in common at their beginning.
+[[nodiscard]] std::size_t shared_prefix_size(std::string_view a, std::string_view b);
+
 // Lower-case hexadecimal, two digits per byte.
 [[nodiscard]] std::string to_hex(std::string_view bytes);
 

@@ -95,8 +95,7 @@ class KeyPageWriter {
       key_ = {};
     }
     std::string& page = pages.back().second;
-    const auto shared =
-        static_cast<std::size_t>(std::ranges::mismatch(key_, change.key).in1 - key_.begin());
+    const std::size_t shared = shared_prefix_size(key_, change.key);
     append_varint(page, shared);
     append_varint_sized(page, change.key.substr(shared));
     const bool is_adopted = change.previous == Revision(0) && change.version > 0;

@@ -62,6 +62,17 @@ void sort_parts(std::span<Sorted> items, std::span<Sorted> spare) {
   if (from != items.data()) std::copy_n(from, items.size(), items.data());
 }
 
+// Returns how many bytes all keys of the run have in common. They have at least `depth`.
+std::size_t shared_size_of(std::span<const Sorted> run, const kv::KeyChanges& changes,
+                           std::size_t depth) {
+  std::string_view shared = changes.key(run.front().index).substr(depth);
+  for (auto item = run.rbegin(); item != run.rend() && !shared.empty(); ++item) {
+    shared.remove_suffix(shared.size() -
+                         shared_prefix_size(shared, changes.key(item->index).substr(depth)));
+  }
+  return depth + shared.size();
+}
+
 std::vector<Sorted> sort_by_keys(const kv::KeyChanges& changes) {
   std::vector<Sorted> items(changes.size());
   std::vector<Sorted> spare(changes.size());
@@ -78,7 +89,9 @@ std::vector<Sorted> sort_by_keys(const kv::KeyChanges& changes) {
       const auto end = std::find_if(
           first, run.end(), [first](const Sorted& item) { return item.part != first->part; });
       if (end - first > 1 && (first->part & 255) > kPartBytes) {
-        runs.emplace_back(std::span(first, end), depth + kPartBytes);
+        // The keys of a topic share dozens of bytes, which would each take a round.
+        const std::span equal(first, end);
+        runs.emplace_back(equal, shared_size_of(equal, changes, depth + kPartBytes));
       }
       first = end;
     }

@@ -90,5 +90,18 @@ TEST(Digest, ComparesAndPrintsItsBytes) {
   EXPECT_EQ(Digest::from(digest.view()), digest);
 }
 
+TEST(SharedPrefix, EndsAtTheFirstDifferenceOrAtTheShorterText) {
+  for (const std::size_t size : {0U, 7U, 8U, 70U, 300U}) {
+    const std::string text(size, 'a');
+    EXPECT_EQ(shared_prefix_size(text, text), size);
+    for (std::size_t at = 0; at < size; ++at) {
+      std::string other = text;
+      other[at] = '\xff';
+      EXPECT_EQ(shared_prefix_size(text, other), at);
+      EXPECT_EQ(shared_prefix_size(text, text.substr(0, at)), at);
+    }
+  }
+}
+
 }  // namespace
 }  // namespace paxledger

@@ -154,7 +154,10 @@ std::vector<LeaseId> Leases::missing(const Tree& tree) const {
 void Leases::attach(const Entry& entry) {
   Attached& attached =
       attached_.try_emplace(entry.lease, Attached{{}, unlisted_deletes_}).first->second;
-  if (!attached.keys.emplace(entry.key).second) return;
+  // A group takes and settles its messages by rising keys, so both ends of the set are tried first.
+  const std::size_t count = attached.keys.size();
+  attached.keys.emplace_hint(attached.keys.end(), entry.key);
+  if (attached.keys.size() == count) return;
   attached_bytes_ += kAttachedKeyBytes + entry.key.size();
   if (sweeps_next_) sweep_credit_ += 2;
 }
@@ -163,7 +166,8 @@ void Leases::detach(Tree& tree, const Entry& entry) {
   const auto found = attached_.find(entry.lease);
   if (found == attached_.end()) return;
   auto& keys = found->second.keys;
-  if (const auto key = keys.find(entry.key); key != keys.end()) {
+  const bool is_first = !keys.empty() && *keys.begin() == entry.key;
+  if (const auto key = is_first ? keys.begin() : keys.find(entry.key); key != keys.end()) {
     attached_bytes_ -= kAttachedKeyBytes + key->size();
     keys.erase(key);
   }

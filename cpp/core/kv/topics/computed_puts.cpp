@@ -25,7 +25,7 @@ std::string encode_puts(std::span<const Change> changes, Carried messages) {
   for (const Change& change : changes) {
     if (!change.is_computed || change.after.get() == nullptr) continue;
     const Entry put = change.after->entry();
-    const std::string_view rest(std::ranges::mismatch(put.key, last.key).in1, put.key.end());
+    const std::string_view rest = put.key.substr(shared_prefix_size(put.key, last.key));
     append_varint(puts, put.key.size() - rest.size());
     append_varint_sized(puts, rest);
     if (has_message(put.key)) {

@@ -1,6 +1,7 @@
 #include "core/kv/topics/keys.hpp"
 
 #include <charconv>
+#include <cstring>
 
 #include "core/kv/commands/refusal.hpp"
 #include "core/kv/leases/leases.hpp"
@@ -32,9 +33,10 @@ std::uint64_t decimal_in(std::string_view text) {
 
 std::string_view topic_of(std::string_view key) {
   const std::size_t end = key.find('#');
-  if (end > kNameBytesMax || !key.substr(end).starts_with(kTopicInfix) || is_system_key(key))
-    return {};
-  return key.substr(0, end);
+  if (end > kNameBytesMax || key.size() - end < kTopicInfix.size()) return {};
+  // Each published message passes here several times, and starts_with() is not inlined.
+  if (std::memcmp(&key[end], kTopicInfix.data(), kTopicInfix.size()) != 0) return {};
+  return is_system_key(key) ? std::string_view() : std::string_view(key.data(), end);
 }
 
 std::string_view group_of(std::string_view key) {

@@ -22,12 +22,18 @@ std::vector<Settlement> settlements_in(std::string_view list) {
   return all;
 }
 
+// The keys of a group, with the two prefixes that each message needs.
+struct SettledGroup : GroupKeys {
+  const std::string held = held_prefix();
+  const std::string open = open_prefix();
+};
+
 // Returns whether the message was still held.
-bool settle_one(WriteTransaction& writes, TopicWriter& topic, const GroupKeys& group,
+bool settle_one(WriteTransaction& writes, TopicWriter& topic, const SettledGroup& group,
                 const Settlement& each) {
   using enum Settlement::Verdict;
-  const std::string held_key = with_number(group.held_prefix(), each.message);
-  const std::string open_key = with_number(group.open_prefix(), each.message);
+  const std::string held_key = with_number(group.held, each.message);
+  const std::string open_key = with_number(group.open, each.message);
   const auto held = writes.find(held_key);
   if (!held || held->created != each.token || held->lease != each.lease) return false;
   writes.remove({held_key});
@@ -114,7 +120,7 @@ Cost Settle::cost(const Leases* leases) const {
 }
 
 CommandResult Settle::run(WriteTransaction& writes) const {
-  const GroupKeys group = GroupKeys::of(prefix);
+  const SettledGroup group{GroupKeys::of(prefix)};
   TopicWriter topic(writes, topic_of(prefix));
   const std::vector<Settlement> all = settlements_in(body);
   const auto lease = ended == kNoLease ? std::nullopt : Leases::find(writes.tree(), ended);
@@ -124,7 +130,7 @@ CommandResult Settle::run(WriteTransaction& writes) const {
   std::vector<Revision> rest;
   for (const std::string_view key : writes.keys_of(ended)) {
     rest.push_back(number_in(key));
-    if (!refusal && key != with_number(group.held_prefix(), rest.back()))
+    if (!refusal && key != with_number(group.held, rest.back()))
       refusal = {Reason::lease_has_other_keys, ended};
   }
   if (refusal) return CommandResult::of(*refusal);
@@ -135,7 +141,7 @@ CommandResult Settle::run(WriteTransaction& writes) const {
     if (!settle_one(writes, topic, group, each)) append_le(lost, each.message.value());
   }
   for (const Revision message : rest) {
-    if (const auto held = writes.find(with_number(group.held_prefix(), message)))
+    if (const auto held = writes.find(with_number(group.held, message)))
       settle_one(writes, topic, group,
                  {Settlement::Verdict::unseen, message, held->created, ended});
   }

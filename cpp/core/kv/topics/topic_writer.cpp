@@ -38,17 +38,17 @@ void TopicWriter::put_for(std::string_view key, std::string_view value, std::uin
 }
 
 void TopicWriter::add_message(Revision number, std::string_view value) {
-  put_for(with_number(keys_.message_prefix(), number), value, retention().keep_for_ms);
+  put_for(with_number(message_prefix_, number), value, retention().keep_for_ms);
   if (!first_added_) first_added_ = number;
 }
 
 Revision TopicWriter::first_message() const {
-  return NumberedWalk(writes_.tree(), keys_.message_prefix()).number;
+  return NumberedWalk(writes_.tree(), message_prefix_).number;
 }
 
 void TopicWriter::dead_letter(const GroupKeys& group, Revision message, std::uint64_t attempts,
                               std::string_view error) {
-  if (!writes_.find(with_number(keys_.message_prefix(), message))) return;
+  if (!writes_.find(with_number(message_prefix_, message))) return;
   // A retention by count or age deletes only the messages, so remove their `dead/N` here.
   const std::string prefix = group.dead_prefix();
   if (!std::exchange(has_dead_letters_, true))
@@ -70,8 +70,7 @@ const std::vector<GroupPlace>& TopicWriter::acking_groups() {
 }
 
 void TopicWriter::drop(Revision message) {
-  if (writes_.remove({with_number(keys_.message_prefix(), message)}) > 0)
-    dropped_.push_back(message);
+  if (writes_.remove({with_number(message_prefix_, message)}) > 0) dropped_.push_back(message);
 }
 
 void TopicWriter::drop_if_acknowledged(Revision message) {
@@ -84,7 +83,7 @@ void TopicWriter::drop_if_acknowledged(Revision message) {
            has(group.keys.delayed_prefix()) || has(group.keys.dead_prefix());
   };
   if (acking_groups().empty() || std::ranges::any_of(acking_groups(), needs_it)) return;
-  const std::string key = with_number(keys_.message_prefix(), message);
+  const std::string key = with_number(message_prefix_, message);
   // A message that this command has written stays, because no key may change twice.
   if (std::max(message, writes_.find(key).value_or(Entry()).revision) > writes_.began_at()) return;
   if (writes_.remove({key}) > 0) dropped_.push_back(message);
@@ -93,7 +92,7 @@ void TopicWriter::drop_if_acknowledged(Revision message) {
 bool TopicWriter::trim_to_count(bool exactly) {
   const std::uint64_t keep = retention().keep;
   if (keep == 0) return false;
-  const std::string prefix = keys_.message_prefix();
+  const std::string& prefix = message_prefix_;
   const auto excess_from = [&](std::uint64_t number) {
     return std::max(count_numbered(writes_.tree(), prefix, Revision(number)), keep) - keep;
   };
@@ -121,7 +120,7 @@ std::optional<Revision> TopicWriter::sweep() {
   if (!sweeps_from_ || acking_groups().empty()) return std::nullopt;
   const Revision end = *std::ranges::min_element(acking_groups(), {}, &GroupPlace::cursor)->cursor;
   std::vector<Revision> messages;
-  NumberedWalk next(writes_.tree(), keys_.message_prefix(), *sweeps_from_);
+  NumberedWalk next(writes_.tree(), message_prefix_, *sweeps_from_);
   for (; next && next.number <= end && messages.size() * groups_->size() < 4 * kMessagesAtOnceMax;
        next.advance()) {
     messages.push_back(next.number);
@@ -167,7 +166,7 @@ Revision TopicWriter::drop_mark_if_unused(Revision message) {
   const auto mark = time_mark_of(writes_.tree(), keys_, message);
   if (!mark) return {};
   const Revision first(~number_in(mark->key).value());
-  const NumberedWalk kept(writes_.tree(), keys_.message_prefix(), first);
+  const NumberedWalk kept(writes_.tree(), message_prefix_, first);
   const auto used = time_mark_of(writes_.tree(), keys_, kept ? kept.number : Revision(UINT64_MAX));
   if (used != mark && mark->revision <= writes_.began_at())
     writes_.remove({std::string(mark->key)});

@@ -67,6 +67,7 @@ class TopicWriter {
 
   WriteTransaction& writes_;
   TopicKeys keys_;
+  const std::string message_prefix_ = keys_.message_prefix();
   std::optional<Result<Retention>> retention_;
   std::optional<TopicClock> clock_;
   std::optional<std::vector<GroupPlace>> groups_;

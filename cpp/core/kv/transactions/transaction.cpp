@@ -188,8 +188,13 @@ void append_step(std::string& out, const Step& step) {
 }
 
 std::string with_number(std::string_view prefix, Revision revision) {
-  const std::string digits = std::to_string(revision.value());
-  return std::string(prefix).append(kNumberDigits - digits.size(), '0').append(digits);
+  std::string key(prefix.size() + kNumberDigits, '0');
+  prefix.copy(key.data(), prefix.size());
+  auto digit = key.rbegin();
+  for (std::uint64_t rest = revision.value(); rest != 0; rest /= 10) {
+    *digit++ = static_cast<char>('0' + rest % 10);
+  }
+  return key;
 }
 
 Result<void> check_transaction(std::string_view transaction) {

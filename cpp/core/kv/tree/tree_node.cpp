@@ -32,12 +32,9 @@ struct TreeNode::Leaf : TreeNode {
 };
 
 std::size_t first_difference(std::string_view a, std::string_view b) {
-  if (a == b) return kNoDifference;
-  constexpr std::size_t kChunk = 64;  // much faster to compare than single bytes
+  const std::size_t at = shared_prefix_size(a, b);
+  if (at == a.size() && at == b.size()) return kNoDifference;
   const std::size_t common = std::min(a.size(), b.size());
-  std::size_t at = 0;
-  while (at + kChunk <= common && a.substr(at, kChunk) == b.substr(at, kChunk)) at += kChunk;
-  while (at < common && a[at] == b[at]) ++at;
   const int bit = at == common ? 0 : 1 + std::countl_zero(static_cast<std::uint8_t>(a[at] ^ b[at]));
   return at * kBitsPerKeyByte + static_cast<std::size_t>(bit);
 }
