@@ -1,10 +1,12 @@
 """Credentials as containers mount them, and at forwarded ports."""
 
+import json
 import os
 import re
 import subprocess
 
 import pytest
+import yaml
 
 from cluster import COMMAND
 from namespaces import require_namespaces
@@ -55,3 +57,33 @@ def test_an_endpoint_may_be_any_node_at_another_address(make_cluster):
         assert (
             "no node of the cluster e2e answers" in put(credentials, "--endpoint", endpoint).stderr
         )
+
+
+@pytest.mark.parametrize("as_json", [False, True])
+def test_an_update_keeps_the_secret_the_owner_and_added_settings(make_cluster, as_json):
+    cluster = make_cluster(1, with_keys=True).start()
+    credentials = cluster.add_user("app", "--role", "write")
+    good = yaml.safe_load(credentials.read_text())
+    entries = [{"topic": "a: b", "bind": f"tcp://127.0.0.1:{cluster.take_port()}"}]
+    outdated = {**good, "cluster": "earlier", "zeromq": entries}
+    credentials.write_text(json.dumps(outdated) if as_json else yaml.safe_dump(outdated))
+    owner = 1000 if os.geteuid() == 0 else os.geteuid()
+    os.chown(credentials, owner, -1)
+    assert "paxledger user update" in put(credentials).stderr
+
+    # The nodes come through a pipe, as from `kubectl exec`.
+    command = [COMMAND, "user", "update", credentials, "-f", "/dev/stdin"]
+    subprocess.run(command, input=cluster.config.read_bytes(), check=True)
+
+    assert yaml.safe_load(credentials.read_text()) == {**good, "zeromq": entries}
+    assert (credentials.stat().st_uid, credentials.stat().st_mode & 0o777) == (owner, 0o600)
+    assert put(credentials).returncode == 0
+
+
+def test_an_update_refuses_other_files_and_clusters_without_users(make_cluster, credentials):
+    secured, plain = make_cluster(1, with_keys=True), make_cluster(1)
+    before = secured.config.read_bytes(), credentials.read_bytes()
+    assert "has no line `secret:`" in secured.command("user", "update", secured.config).stderr
+    assert "is not secured" in plain.command("user", "update", credentials).stderr
+    assert "no regular file" in secured.command("user", "update", "/dev/null").stderr
+    assert (secured.config.read_bytes(), credentials.read_bytes()) == before

@@ -90,11 +90,7 @@ def test_the_guide_to_several_machines(machines: Machines, tmp_path: Path) -> No
 
     wait_until("the list has the moves", knows_all_moves)
     machines.change_address("laptop", "10.0.1.4")
-    machines.run(
-        "laptop",
-        'secret=$(grep ^secret: alice.credentials); echo "$secret" |'
-        " cat - ../m2/data/nodes.yaml > alice.credentials",
-    )
+    machines.run("laptop", "paxledger user update alice.credentials -f ../m2/data/nodes.yaml")
     machines.pull_cable("m1")
     read = "paxledger get greeting --timeout 20s --credentials alice.credentials"
     assert machines.run("laptop", read) == "hello\n"

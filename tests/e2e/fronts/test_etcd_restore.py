@@ -53,7 +53,7 @@ def test_credentials_elsewhere_are_left_alone(start_keyed, tmp_path_factory):
     file = tmp_path_factory.mktemp("elsewhere") / "credentials"
     cluster, _ = start_keyed(settings=f"etcd: {{credentials: {file}}}\n")
     before = file.read_text()
-    assert "Keep its line `secret:`" in cluster.command("restore", lose(cluster)).stderr
+    assert "paxledger user update" in cluster.command("restore", lose(cluster)).stderr
     assert file.read_text() == before
 
 

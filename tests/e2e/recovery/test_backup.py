@@ -246,7 +246,7 @@ def test_users_are_restored_but_not_nodes_or_invitations(make_cluster: MakeClust
     assert new.json("user", "list") == users
     assert len(new.json("member", "list")["members"]) == 1
     secret = credentials.read_text().partition("cluster:")[0]
-    credentials.write_text(secret + (new.data_dir / "nodes.yaml").read_text())
+    new.json("user", "update", credentials)
     assert as_reader("get", "alice").stdout == b"555-0100\n"
     nodes = (new.data_dir / "nodes.yaml").read_text()
     credentials.write_text(secret + re.sub(r"(?m)^cluster: .*", "cluster: earlier", nodes))

@@ -158,8 +158,9 @@ std::string describe_other_cluster(const Options& options, const Link& link,
   if (value != nullptr && !value->message.empty()) message += ": " + value->message;
   message += options.secret_key.empty()
                  ? ". Check the address, or use the cluster.yaml of that cluster"
-                 : ". After a restore, keep the line `secret:` of the credentials, and replace "
-                   "the rest with the contents of the new data/nodes.yaml";
+                 : ". After a restore, run `paxledger user update FILE` in the folder of the new "
+                   "cluster. Or keep the line `secret:` of the credentials, and replace the rest "
+                   "with the contents of the new data/nodes.yaml";
   return message;
 }
 

@@ -209,8 +209,8 @@ void mention_accounts(const config::Configuration& configuration, Json& json, st
   }
   if (!users.empty() && configuration.has_keys()) {
     text += fmt::format(
-        "\nThese users can connect, even if you had removed them later: {}. In their credentials, "
-        "keep the line `secret:`, and replace the rest with the contents of {}",
+        "\nThese users can connect, even if you had removed them later: {}. For the credentials of "
+        "each, run `paxledger user update FILE -f NODES`, where NODES has the contents of {}",
         fmt::join(users, ", "), escape_message(configuration.nodes_file().string()));
   }
   if ((has_passwords || !users.empty()) && !configuration.has_keys()) {

@@ -1,4 +1,4 @@
-// keygen; user list, add, remove and accounts.
+// keygen; user list, add, update, remove and accounts.
 #include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -16,6 +16,7 @@
 #include "client/keys/scan.hpp"
 #include "client/membership/keeps_owners.hpp"
 #include "core/kv/user.hpp"
+#include "network/config/credentials.hpp"
 #include "network/net/key_file.hpp"
 #include "network/net/sockets/curve.hpp"
 #include "tools/cli/commands.hpp"
@@ -180,6 +181,29 @@ Result<ExitCode> add_user(const CommonOptions& options, const kv::User& user) {
   return ExitCode::ok;
 }
 
+// Asks no node, so it also works while the cluster is down.
+Result<ExitCode> update_credentials(const CommonOptions& options, const std::string& file) {
+  ASSIGN_OR_RETURN(cluster, terminal::read_configuration(options));
+  if (!cluster.has_keys()) {
+    return Error{ErrorCode::configuration,
+                 fmt::format("the cluster {} is not secured, so it has no users; -f FILE names "
+                             "another cluster",
+                             cluster.cluster)};
+  }
+  std::error_code unknown;
+  if (std::filesystem::is_other(file, unknown))
+    return Error{ErrorCode::configuration, file + " is no regular file, so it cannot be rewritten"};
+  ASSIGN_OR_RETURN(old, config::read_configuration(file));
+  if (old.secret_key.empty()) {
+    return Error{ErrorCode::configuration,
+                 file + " has no line `secret:`; expected what `paxledger user add` printed"};
+  }
+  RETURN_IF_ERROR(config::move_credentials(old, cluster));
+  return print(options, {{"file", file}, {"cluster", cluster.cluster}},
+               fmt::format("{} now names the nodes of the cluster {}", escape_message(file),
+                           cluster.cluster));
+}
+
 // Keeps the name and the prefix of a removed user, for its leases and accounts. Returns what is
 // left.
 Result<Owner> record_removal(const Connection& connection, const std::string& key,
@@ -250,6 +274,13 @@ void add_user_commands(CommandLine& line) {
   adding.example("Let a program write some keys",
                  "paxledger user add deploy --role write --prefix config/ > deploy.credentials");
   adding.example("Act as that user", "paxledger -f deploy.credentials scan config/");
+
+  Command& updating =
+      line.add("user update", "Put the present nodes into the credentials of a user",
+               update_credentials, file);
+  updating.option("user-file", *file, "The file that `user add` printed").required();
+  updating.example("Let a user reach a restored cluster",
+                   "paxledger user update deploy.credentials");
 
   Command& removing =
       line.add("user remove", "Remove a user, who is cut off at once",

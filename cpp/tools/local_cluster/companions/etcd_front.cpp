@@ -131,10 +131,10 @@ Result<void> prepare_credentials(const CompanionHost& host) {
                        is_in_folder(file, configuration.file.parent_path());
   if (found != ErrorCode::ok || !is_ours) {
     return Error{ErrorCode::configuration,
-                 fmt::format("{} is for the cluster {}, not {}. Keep its line `secret:`, replace "
-                             "the rest by {}, and run `paxledger up`",
+                 fmt::format("{} is for the cluster {}, not {}. Run `paxledger user update {}`, "
+                             "and then `paxledger up`",
                              file.string(), credentials->cluster, configuration.cluster,
-                             configuration.nodes_file().string())};
+                             shell_word(file.string()))};
   }
   host.tell(fmt::format("renewing {} for the cluster {}", file.string(), configuration.cluster));
   return config::move_credentials(*credentials, configuration);
