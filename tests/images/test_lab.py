@@ -17,7 +17,7 @@ from paxledger import lab
 
 with paxledger.Cluster(nodes=3) as cluster:
     result = lab.run(cluster, lab.phonebook(rate=50), lab.at(1, "kill leader"), duration=5)
-result.plot().savefig("failover.png")
+result.plot().savefig("/var/lib/paxledger/course/failover.png")
 print("writes continue:", result.gaps()["gap"].notna().tolist())
 """
 
