@@ -41,6 +41,20 @@ def test_a_replay_reaches_beyond_the_retention(db):
     assert values(scans.subscribe(), 2) == [4, 5]
 
 
+def test_kept_messages_come_once_across_pages_among_other_keys_and_changes(db):
+    scans = db.topic("paged", codec="json")
+    first = scans.publish(0)
+    scans.publish_many(range(1, 2500))
+    # These keys sort between the first two messages, and fill a whole page.
+    db.put_many({f"paged#topic/message/{first:020}/{each}": "no message" for each in range(2100)})
+    with scans.subscribe() as reader:
+        assert values(reader, 1) == [0]
+        scans.retain(count=1)  # The later pages are now in the past.
+        scans.publish(2500)
+        assert values(reader, 2500) == list(range(1, 2501))
+        assert reader.next(0) is None
+
+
 def test_a_prefix_gives_all_its_topics_in_one_order(db):
     db.topic("sensors/roof").publish("kept")
     with db.subscribe("sensors/") as everything, db.subscribe(b"sensors/", new=True) as new:
