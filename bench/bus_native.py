@@ -14,13 +14,12 @@ from typing import NamedTuple
 from background import wait_until_quiet
 from candidates import build_of_commit
 from clusters import PROGRAMS, Paxledger, System
+from doc_tables import BUS_STEPS
 from native_load import CLIENT_LOAD, NATS_LOAD, command_of, native_load
 from nats_cluster import Nats
 from option_types import Options
 from results import OWN, Figure, Figures
 from turns import rounds_of
-
-STEPS = ("a stream of publishes", "their replay", "a named subscriber", "a group")
 
 
 class Result(NamedTuple):
@@ -35,7 +34,7 @@ def run_steps(system: System, command: list[str], messages: int) -> Result:
     """Let the servers finish their work after each step, so that the next does not pay for it."""
     per_second, processor_us = {}, {}
     with native_load(command) as load:
-        for step in STEPS:
+        for step in BUS_STEPS:
             before = sum(system.processor_seconds().values())
             per_second[step] = messages / load.step()
             wait_until_quiet(system)
@@ -74,7 +73,7 @@ def against_nats(folder: Path, options: Options) -> Figures:
     for found in rounds_of(cases, folder, options):
         for name in cases:
             result = found[name]
-            for step in STEPS:
+            for step in BUS_STEPS:
                 yield Figure(f"{title}: {step}, per second", result.per_second[step], name)
                 yield Figure(f"{title}: {step}, the servers' µs", result.processor_us[step], name)
             yield Figure(f"{title}: memory of a server afterwards, MiB", result.memory_mib, name)

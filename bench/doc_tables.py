@@ -54,6 +54,7 @@ ELSEWHERE = "ms, with 1,000,000 changes elsewhere"
 WRONG_MTU = "wrong MTU, values of 256 bytes"
 FLOOD = "a flood of 200,000"
 SUBSCRIBERS = "the nodes' µs for a message with 100 subscribers"
+BUS_STEPS = ("a stream of publishes", "their replay", "a named subscriber", "a group")
 WRITERS = ("longest write at the leader, ms", "longest write at a follower, ms")
 
 TABLES = (
@@ -314,6 +315,17 @@ TABLES = (
         ),
     ),
     Table("activity", "past", (Row("activity over 1,000,000 changes, ms", "a tenth"),)),
+    Table(
+        "bus",
+        "bus",
+        rows_of(
+            "1,000,000 messages",
+            "NATS",
+            *(f"{step}, per second" for step in BUS_STEPS),
+            *(f"{step}, the servers' µs" for step in BUS_STEPS),
+            "memory of a server afterwards, MiB",
+        ),
+    ),
     Table(
         "topics",
         "bus",

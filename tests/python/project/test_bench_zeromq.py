@@ -1,4 +1,4 @@
-"""The loads of `scripts/bench --zeromq` run, and notice a message that is lost or doubled."""
+"""The native loads of `scripts/bench` run, and notice a message that is lost or doubled."""
 
 from __future__ import annotations
 
@@ -21,8 +21,9 @@ from native_load import ZEROMQ_LOAD, command_of, seconds_of  # noqa: E402
 pytestmark = pytest.mark.long  # They build programs in C++, and NATS.
 
 
-def test_every_part_yields_its_figures():
-    _, (run,) = command_line.parse(["--zeromq", "--tiny"])
+@pytest.mark.parametrize("words", ["--zeromq", "--bus native"])
+def test_every_part_yields_its_figures(words):
+    _, (run,) = command_line.parse([*words.split(), "--tiny"])
     prerequisites.prepare(run)
     for part in run.parts:
         with new_folder() as folder:
