@@ -15,7 +15,8 @@ namespace paxledger::bench {
 namespace {
 
 constexpr std::size_t kMessagesPerFetch = 1000;
-constexpr std::uint64_t kMessagesPerCall = 20'000;  // of publish_many(), which needs them all at once
+// publish_many() needs all its messages in memory.
+constexpr std::uint64_t kMessagesPerCall = 20'000;
 
 Client connected(const Options& options) {
   return Client(options.text("file"), {.timeout = kPatience});
@@ -84,7 +85,9 @@ void bus(const Options& options) {
 
 int main(int count, char** values) {
   namespace bench = paxledger::bench;
-  const bench::Loads loads = {
-      {"put", bench::put}, {"publish", bench::publish}, {"replay", bench::replay}, {"bus", bench::bus}};
+  const bench::Loads loads = {{"put", bench::put},
+                              {"publish", bench::publish},
+                              {"replay", bench::replay},
+                              {"bus", bench::bus}};
   bench::run(loads, {values + 1, values + count});
 }
