@@ -143,13 +143,18 @@ constexpr Place kPlaces[] = {{"namespaces/", "shop", "Namespace"},
                              {"persistentvolumes/", "disk", "PersistentVolume"},
                              {"persistentvolumeclaims/shop/", "data", "PersistentVolumeClaim"},
                              {"ranges/", "servicenodeports", "RangeAllocation"}};
+constexpr const char* kOfRelease = R"(,"annotations":{"meta.helm.sh/release-name":"web",)"
+                                   R"("meta.helm.sh/release-namespace":"shop"})";
+constexpr const char* kRepeatedField =
+    R"(,"spec":{"persistentVolumeReclaimPolicy":"Retain",)"
+    R"("persistentVolumeReclaimPolicy":"Delete",)"
+    R"("claimRef":{"name":"data","namespace":"shop","uid":"data"}})";
 constexpr const char* kMetadata[] = {kMarked,
                                      R"(,"uid":"another")",
                                      R"(,"finalizers":["x"])",
                                      R"(,"labels":{"status":"deployed"})",
                                      R"(,"labels":{"status":"uninstalled"})",
-                                     R"(,"annotations":{"meta.helm.sh/release-name":"web",)"
-                                     R"("meta.helm.sh/release-namespace":"shop"})",
+                                     kOfRelease,
                                      R"(,"ownerReferences":7)"};
 constexpr const char* kMembers[] = {
     R"(,"data":1)",
@@ -157,9 +162,7 @@ constexpr const char* kMembers[] = {
     R"(,"spec":[])",
     R"(,"spec":{"volumeName":"disk"})",
     R"(,"spec":{"ports":[{"nodePort":30000}]},"range":"30000-32767")",
-    R"(,"spec":{"persistentVolumeReclaimPolicy":"Retain",)"
-    R"("persistentVolumeReclaimPolicy":"Delete",)"
-    R"("claimRef":{"name":"data","namespace":"shop","uid":"data"}})"};
+    kRepeatedField};
 
 // Writes what no API server would: circles of owners, repeated fields, and values that are cut off.
 class OddWriter {
