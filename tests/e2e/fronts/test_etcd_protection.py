@@ -91,7 +91,7 @@ def assert_locked(front, advice="paxledger user accounts"):
     ]:
         assert advice in front.refusal(method, **request), method
     assert not front.healthy()
-    assert advice in front.log_text()
+    wait_until("the front logs the advice", lambda: advice in front.log_text())
 
 
 def restore(cluster, backup, *options):
