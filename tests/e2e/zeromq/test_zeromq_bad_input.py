@@ -134,7 +134,7 @@ def test_a_dealer_that_never_reads_is_served_in_bounded_memory(bus):
     for _ in range(2000):
         dealer.send(bytes(50_000), b"", b"body")
     front.wait_stored(2000)
-    assert "does not read its replies" in front.log_text()
+    wait_until("the front logs it", lambda: "does not read its replies" in front.log_text())
     assert front.status()["entries"][0]["connections"] == {"DEALER": 1}
 
 

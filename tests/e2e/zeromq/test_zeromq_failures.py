@@ -199,7 +199,10 @@ def check_gap(bus, front, cause):
     assert 0 < first <= 4001  # The topic has kept 1,000.
     assert receive(subscriber, 5000 - first) == numbered(5000 - first, start=first + 1)
     front.wait_entry("the gap is counted", lambda entry: entry["gaps"] == 1)
-    assert "may have missed" in front.log_text() and cause in front.log_text()
+    wait_until(
+        "the front logs it",
+        lambda: "may have missed" in front.log_text() and cause in front.log_text(),
+    )
 
 
 def test_after_a_restore_a_subscriber_counts_the_gap_and_continues(own_bus, make_cluster):
@@ -247,7 +250,10 @@ def test_messages_that_only_resend_would_repeat_are_no_gap(own_bus, make_cluster
     own_bus.connect(zmq.PUSH, front.address).send(b"next")
     assert [each.recv() for each in readers] == [b"next"] * 3
     assert [entry["gaps"] for entry in front.status()["entries"]] == [0, 0, 0]
-    assert ("was restored" if cause == "restore" else "`resend` repeats") in front.log_text()
+    wait_until(
+        "the front logs it",
+        lambda: ("was restored" if cause == "restore" else "`resend` repeats") in front.log_text(),
+    )
 
     def states():
         return {each["pruning"] for each in cluster.json("topic", "t")["subscribers"]}
@@ -294,7 +300,7 @@ def test_only_a_new_topic_gets_a_retention(bus):
         assert stored("queue#topic/until_acked") and stored("queue#topic/group/workers#cursor")
         assert not stored("old#topic/retention") and not stored("limited#topic/until_acked")
     assert front.log_text().count("grows without a limit") == 1
-    assert "topic old grows" in front.log_text()
+    wait_until("the front logs it", lambda: "topic old grows" in front.log_text())
 
 
 def test_a_rewind_reaches_a_connected_subscriber(bus):

@@ -112,7 +112,9 @@ def test_a_paused_old_front_does_not_hold_up_the_new_one_for_ever(own_bus, make_
     old.pause()
     cluster.node(1).resume()
     new.wait_stored(1)
-    assert "the previous front still holds messages" in new.log_text()
+    wait_until(
+        "the front logs it", lambda: "the previous front still holds messages" in new.log_text()
+    )
     old.kill()
 
 
