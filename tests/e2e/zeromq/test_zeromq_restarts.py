@@ -11,7 +11,7 @@ import pytest
 import zmq
 
 import paxledger
-from waiting import wait_until
+from waiting import scaled, wait_until
 from zeromq_front import SETTINGS, numbered, receive, send_all
 
 pytestmark = pytest.mark.long
@@ -61,7 +61,7 @@ def test_an_overlapping_restart_loses_and_doubles_nothing(bus, tmp_path_factory,
     def push(number):
         pusher.send(b"%100d" % number)
         if number % 50 == 0:
-            time.sleep(0.002)
+            time.sleep(scaled(0.002))  # A sanitizer slows the cluster, but not the sender.
 
     got = []
     with repeating(push) as sent:
