@@ -24,6 +24,11 @@ Error damaged_log(std::string message) {
   return {ErrorCode::damaged, std::move(message)};
 }
 
+// If GCC sees that a copy has at most one sector, it uses `rep movs`, which is slower than memcpy.
+[[gnu::noinline]] void append_content(std::string& out, std::string_view content) {
+  out += content;
+}
+
 }  // namespace
 
 std::optional<char> Stamp::next_mark() const {
@@ -84,7 +89,7 @@ std::string encode_log_frame(LogFrameKind kind, std::uint64_t sequence,
     for (std::string_view rest = part.view(); !rest.empty();) {
       if (out.size() % kSectorBytes == kSectorContentBytes) out += stamp.mark;
       const auto fitting = rest.substr(0, kSectorContentBytes - out.size() % kSectorBytes);
-      out += fitting;
+      append_content(out, fitting);
       rest.remove_prefix(fitting.size());
     }
   }
@@ -112,7 +117,7 @@ std::string join_sectors(std::string_view sectors) {
   std::string content;
   content.reserve(sectors.size());
   while (sectors.size() >= kSectorBytes) {
-    content += sectors.substr(0, kSectorContentBytes);
+    append_content(content, sectors.substr(0, kSectorContentBytes));
     sectors.remove_prefix(kSectorBytes);
   }
   return content;
