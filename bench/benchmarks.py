@@ -155,6 +155,7 @@ LEADER = Benchmark(
     ),
     (ROUNDS, SECONDS),
     needs="programs etcd",
+    takes_against=True,
 )
 
 TRACE = Benchmark(
@@ -367,6 +368,7 @@ PAST = Benchmark(
     ),
     (ROUNDS, SECONDS, Option("--writes", positive, 1_000_000, WRITES.help, tiny=50_000)),
     needs="python",
+    takes_against=True,
 )
 
 KUBE = Benchmark(
@@ -440,6 +442,8 @@ CELERY = Benchmark(
     ),
     (ROUNDS, Option("--seconds", positive_float, 4, "500 tasks for each", tiny=0.02), WRITES),
     needs="python",
+    driver="turns.on_each_build",
+    takes_against=True,
 )
 
 CURVES = Benchmark(

@@ -2,6 +2,7 @@
 
 One worker with two processes runs empty tasks, and stores their results. `--seconds` scales the
 number of tasks: the default of 4 stands for 2,000 in each round.
+The parts yield whole rounds, so that another commit can take turns with them (turns.py).
 """
 
 from __future__ import annotations
@@ -19,10 +20,13 @@ from pathlib import Path
 
 from celery import Celery
 
+import paxledger
 from celery_app import make_app
 from clusters import Paxledger, SingleServer, System, wait_for
+from features import nodes_of
 from option_types import Options
-from results import ROOT, Figures, compared
+from results import ROOT, compared
+from turns import Rounds
 
 TASKS_PER_SECOND = 500
 TTL_S = 10
@@ -66,13 +70,18 @@ def app_of(system: System) -> Iterator[Celery]:
 
 @contextlib.contextmanager
 def worker(system: System, *options: str) -> Iterator[None]:
-    """Start a worker, and kill it at the end."""
+    """Start a worker with the package that this process measures, and kill it at the end."""
     url = url_of(system)
+    settings = {
+        "CELERY_BROKER_URL": url,
+        "CELERY_RESULT_BACKEND": url,
+        "PYTHONPATH": str(Path(paxledger.__file__).parents[1]),
+    }
     with (system.folder / "worker.log").open("ab") as log:
         process = subprocess.Popen(
             [sys.executable, "-m", "celery", "-A", "celery_app", "worker", "-c2", *options],
             cwd=ROOT / "bench",
-            env={**os.environ, "CELERY_BROKER_URL": url, "CELERY_RESULT_BACKEND": url},
+            env={**os.environ, **settings},
             stdout=log,
             stderr=log,
             start_new_session=True,
@@ -122,23 +131,28 @@ def measure(system: System, app: Celery, count: int) -> dict[str, float]:
     }
 
 
-def speed(folder: Path, options: Options) -> Figures:
+def speed(folder: Path, options: Options) -> Rounds:
     """Each round has new servers."""
     count = round(TASKS_PER_SECOND * options.seconds)
     for number in range(options.rounds):
-        with Paxledger(folder / f"own-{number}") as own, app_of(own) as app:
+        with nodes_of(folder / f"own-{number}", options) as own, app_of(own) as app:
             ours = measure(own, app, count)
-        with Redis(folder / f"redis-{number}") as redis, app_of(redis) as app:
-            theirs = measure(redis, app, count)
-        for row in ours:
-            yield from compared(row, ours[row], "Redis", theirs[row])
+        theirs = {}
+        if not options.build.is_commit:
+            with Redis(folder / f"redis-{number}") as redis, app_of(redis) as app:
+                theirs = measure(redis, app, count)
+        figures = []
+        for row, value in ours.items():
+            figures += compared(row, value, "Redis", theirs.get(row))
+        yield figures
 
 
-def crash(folder: Path, options: Options) -> Figures:
+def crash(folder: Path, options: Options) -> Rounds:
     """Redis is not measured: it waits for `visibility_timeout`, by default an hour."""
     for number in range(options.rounds):
         started = folder / f"started-{number}"
-        with Paxledger(folder / f"own-{number}") as own, contextlib.ExitStack() as survivors:
+        nodes = nodes_of(folder / f"own-{number}", options)
+        with nodes as own, contextlib.ExitStack() as survivors:
             app = survivors.enter_context(app_of(own))
             app.tasks["hang"].delay(str(started))
             with worker(own):
@@ -149,14 +163,14 @@ def crash(folder: Path, options: Options) -> Figures:
             killed = time.monotonic()
             wait_for(started.exists, "the task to run again")
             taken = time.monotonic() - killed
-        yield from compared("seconds until a killed worker's task runs again", taken, "ttl", TTL_S)
+        yield compared("seconds until a killed worker's task runs again", taken, "ttl", TTL_S)
 
 
-def memory(folder: Path, options: Options) -> Figures:
+def memory(folder: Path, options: Options) -> Rounds:
     """Once, with five times the tasks of a round, and then with fifty times."""
     batch = round(TASKS_PER_SECOND * options.seconds / 2)
     sizes = []
-    with Paxledger(folder / "own") as own, worker(own, "--", "result.expires=(int)5"):
+    with nodes_of(folder / "own", options) as own, worker(own, "--", "result.expires=(int)5"):
         app = make_app(url_of(own))
         store = app.backend.store
         for batches in (10, 90):
@@ -165,4 +179,4 @@ def memory(folder: Path, options: Options) -> Figures:
                 results[-1].get(PATIENCE_S)
             wait_for(lambda: not store.db.count(store.key("result")), "results to expire")
             sizes.append(own.memory_mib())
-    yield from compared(f"MiB of a node after {100 * batch:,} tasks", sizes[1], "a tenth", sizes[0])
+    yield compared(f"MiB of a node after {100 * batch:,} tasks", sizes[1], "a tenth", sizes[0])

@@ -5,10 +5,12 @@ from __future__ import annotations
 from dataclasses import replace
 from pathlib import Path
 
+from benchmarks import THIS_BUILD
+from candidates import candidates_named
 from clusters import Etcd, Paxledger
-from compare import put_load
+from compare import put_load, side_by_side
 from option_types import Options
-from results import OWN, Figure, Figures, compared
+from results import Figure, Figures, compared
 from turns import in_turn, in_turns
 
 
@@ -32,11 +34,11 @@ def first_node(folder: Path, options: Options) -> Figures:
                 yield from compared(row, rates[own, "leader"], "etcd", rates[etcd, "leader"])
 
 
-def silent(folder: Path, options: Options) -> Figures:
+def silent(_: Path, options: Options) -> Figures:
     """Pause the leader during lone writes. Through a follower, only the election counts."""
     title = "longest write with a silent leader"
-    with Paxledger(folder / "own") as own, Etcd(folder / "etcd") as etcd:
-        for name, system in in_turns([(OWN, own), ("etcd", etcd)], options.rounds):
+    with side_by_side(candidates_named([THIS_BUILD, "etcd"], options.against)) as systems:
+        for name, system in in_turns(systems.items(), options.rounds):
             yield Figure(f"{title}, ms", system.failover_ms(is_silent=True), name)
             longest = system.failover_ms(is_silent=True, through_follower=True)
             yield Figure(f"{title}, through a follower, ms", longest, name)

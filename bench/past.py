@@ -18,12 +18,14 @@ from typing import Any
 
 import kubelets
 import paxledger
+from candidates import build_of_commit
 from chain_files import is_compressed, plain_bytes
-from clusters import Etcd, Paxledger, WithFront, wait_for
+from clusters import PROGRAMS, Etcd, Paxledger, WithFront, wait_for
 from features import VALUE
 from kube_apiserver import ApiServer
 from option_types import Options
-from results import Figures, compared
+from results import OWN, Figure, Figures, compared
+from turns import rounds_of
 
 KEYS, PAGE = 20_000, 500
 TRANSACTION_KEYS = 100  # etcd allows 128
@@ -189,20 +191,36 @@ def activity(folder: Path, options: Options) -> Figures:
             yield from compared(row, value, "a tenth", short[unit])
 
 
-def disk(folder: Path, options: Options) -> Figures:
-    """Of the closed block files and the index. Small files keep the run short."""
-    size, duration = ("1MiB", 200) if options.tiny else ("4MiB", 900)
+def ledger_of_kubelets(folder: Path, programs: Path, is_tiny: bool) -> tuple[int, int]:
+    """Return the bytes of the closed block files and the index: as stored, and uncompressed."""
+    size, duration = ("1MiB", 200) if is_tiny else ("4MiB", 900)  # Small files keep the run short.
     settings = f"limits: {{block_file: {size}, checkpoint_bytes: {size}}}"
-    for number in range(options.rounds):
-        with WithFront(folder / str(number), settings=settings) as own:
-            own.wait_for_transactions()
-            with ApiServer(own.folder / "api", f"http://127.0.0.1:{own.front_port}") as api:
-                kubelets.run(api, seconds=duration)
-            node = own.folder / "data/node-1"
-            closed = sorted(node.glob("blocks/*.blocks"))[:-1]
-            wait_for(partial(is_compressed, closed[-1]), "the compression")
-            index = sum(file.stat().st_size for file in node.glob("history/*"))
-            stored = index + sum(file.stat().st_size for file in closed)
-            plain = index + sum(len(plain_bytes(file)) for file in closed)
-            row = "disk for a ledger of kube-apiserver, MB"
-            yield from compared(row, stored / 1e6, "uncompressed", plain / 1e6)
+    with WithFront(folder / "nodes", programs, settings) as own:
+        own.wait_for_transactions()
+        with ApiServer(own.folder / "api", f"http://127.0.0.1:{own.front_port}") as api:
+            kubelets.run(api, seconds=duration)
+        node = own.folder / "data/node-1"
+        closed = sorted(node.glob("blocks/*.blocks"))[:-1]
+        wait_for(partial(is_compressed, closed[-1]), "the compression")
+        index = sum(file.stat().st_size for file in node.glob("history/*"))
+        stored = index + sum(file.stat().st_size for file in closed)
+        plain = index + sum(len(plain_bytes(file)) for file in closed)
+        return stored, plain
+
+
+def disk(folder: Path, options: Options) -> Figures:
+    """With `--against`, the nodes and the front of that commit take part too."""
+    builds = {OWN: PROGRAMS}
+    if options.against:
+        builds[options.against] = build_of_commit(options.against).folder
+    cases = {
+        name: partial(ledger_of_kubelets, programs=programs, is_tiny=options.tiny)
+        for name, programs in builds.items()
+    }
+    row = "disk for a ledger of kube-apiserver, MB"
+    for found in rounds_of(cases, folder, options):
+        stored, plain = found[OWN]
+        yield from compared(row, stored / 1e6, "uncompressed", plain / 1e6)
+        if options.against:
+            stored, _ = found[options.against]
+            yield Figure(row, stored / 1e6, options.against)
