@@ -11,6 +11,13 @@ import yaml
 from cluster import COMMAND
 from namespaces import require_namespaces
 
+needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can act as another user")
+# The capability lets that user pass the folders of the test.
+AS_USER = [
+    *("setpriv", "--reuid=1000", "--regid=1000", "--clear-groups"),
+    *("--inh-caps=+dac_read_search", "--ambient-caps=+dac_read_search"),
+]
+
 
 def put(credentials, *options, wrapper=()):
     command = [COMMAND, "put", "a", "1", "--credentials", credentials, "--timeout", "20s", *options]
@@ -31,17 +38,14 @@ def test_a_read_only_mount_may_have_any_mode(credentials):
     assert put(credentials, wrapper=mounted).returncode == 0
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can act as another user")
+@needs_root
 def test_only_root_may_let_a_group_read(credentials):
-    # The capability lets that user pass the folders of the test.
-    user = ["setpriv", "--reuid=1000", "--regid=1000", "--clear-groups"]
-    user += ["--inh-caps=+dac_read_search", "--ambient-caps=+dac_read_search"]
     for owner, mode in ((0, 0o444), (0, 0o460), (1000, 0o440)):
         os.chown(credentials, owner, 1000)
         credentials.chmod(mode)
-        assert "chmod 600" in put(credentials, wrapper=user).stderr
+        assert "chmod 600" in put(credentials, wrapper=AS_USER).stderr
     os.chown(credentials, 0, 1000)
-    assert put(credentials, wrapper=user).returncode == 0
+    assert put(credentials, wrapper=AS_USER).returncode == 0
 
 
 def test_an_endpoint_may_be_any_node_at_another_address(make_cluster):
@@ -78,6 +82,21 @@ def test_an_update_keeps_the_secret_the_owner_and_added_settings(make_cluster, a
     assert yaml.safe_load(credentials.read_text()) == {**good, "zeromq": entries}
     assert (credentials.stat().st_uid, credentials.stat().st_mode & 0o777) == (owner, 0o600)
     assert put(credentials).returncode == 0
+
+
+@needs_root
+def test_an_update_warns_if_it_cannot_keep_the_owner(make_cluster):
+    cluster = make_cluster(1, with_keys=True).start()
+    credentials = cluster.add_user("app", "--role", "write")
+    os.chown(credentials, 0, 1000)
+    credentials.chmod(0o640)
+    credentials.parent.chmod(0o777)
+    command = [*AS_USER, COMMAND, "user", "update", credentials, "-f", cluster.config]
+
+    first = subprocess.run(command, capture_output=True, text=True, check=True)
+    assert "belonged to 0:1000" in first.stderr
+    assert (credentials.stat().st_uid, credentials.stat().st_mode & 0o777) == (1000, 0o600)
+    assert subprocess.run(command, capture_output=True, text=True, check=True).stderr == ""
 
 
 def test_an_update_refuses_other_files_and_clusters_without_users(make_cluster, credentials):

@@ -181,6 +181,13 @@ Result<ExitCode> add_user(const CommonOptions& options, const kv::User& user) {
   return ExitCode::ok;
 }
 
+// Returns the user and the group in the form that chown takes, or nothing if there is no such file.
+std::string owner_of_file(const std::string& file) {
+  struct stat status {};
+  if (::stat(file.c_str(), &status) != 0) return {};
+  return fmt::format("{}:{}", status.st_uid, status.st_gid);
+}
+
 // Asks no node, so it also works while the cluster is down.
 Result<ExitCode> update_credentials(const CommonOptions& options, const std::string& file) {
   ASSIGN_OR_RETURN(cluster, terminal::read_configuration(options));
@@ -198,7 +205,13 @@ Result<ExitCode> update_credentials(const CommonOptions& options, const std::str
     return Error{ErrorCode::configuration,
                  file + " has no line `secret:`; expected what `paxledger user add` printed"};
   }
+  const std::string owner = owner_of_file(file);
   RETURN_IF_ERROR(config::move_credentials(old, cluster));
+  if (owner_of_file(file) != owner) {
+    std::cerr << fmt::format(
+        "warning: {} belonged to {}, and only root can give it back; now only you can read it\n",
+        escape_message(file), owner);
+  }
   return print(options, {{"file", file}, {"cluster", cluster.cluster}},
                fmt::format("{} now names the nodes of the cluster {}", escape_message(file),
                            cluster.cluster));
