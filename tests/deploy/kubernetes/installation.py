@@ -93,7 +93,8 @@ def _start_control_plane(network: Network) -> None:
     network.spawn("controllers", " ".join(CONTROLLERS.split()))
     network.spawn("scheduler", f"kube-scheduler {CLIENT}")
     network.spawn("names", "./publish-names")
-    network.run("ip route add 10.244.0.0/24 via 10.0.0.1")
+    for pods_or_services in ("10.244.0.0/24", "10.96.0.0/24"):
+        network.run(f"ip route add {pods_or_services} via 10.0.0.1")
 
 
 def _volumes() -> str:

@@ -90,8 +90,8 @@ def test_a_backup_is_restored_into_a_new_namespace(plain, network):
     network.run("kubectl delete statefulset paxledger; kubectl delete cronjob paxledger-backup")
     network.run(guide.block("create namespace restored"), timeout=900)
     plain.wait_healthy()
-    network.run("sed -i '/^secret:/!d' app.credentials")
-    network.run("kubectl exec paxledger-1 -- cat cluster.yaml >>app.credentials")
+    update = "paxledger user update app.credentials -f /dev/stdin"
+    network.run(f"kubectl exec paxledger-1 -- cat cluster.yaml | {update}")
     plain.follow("create secret")
     assert "555-0100" in plain.run_program()
     network.run("kubectl delete namespace restored --wait=false")
