@@ -236,7 +236,9 @@ void Replica::Impl::on(TimerFired& input) {
     send_to_peers(own_heartbeat());
     heartbeat_at_ = settings_.next_heartbeat(now_);
     catch_up(false);
-    if (auto fetch = links_.take_fetch_to_repeat(now_)) out_->send_now.push_back(std::move(*fetch));
+    if (auto fetch = links_.take_fetch_to_repeat(applied_.height(), now_)) {
+      out_->send_now.push_back(std::move(*fetch));
+    }
     change_.note_height(this_step());
     watch_preferred();
     if (leader_ && !is_changing_voters()) change_.replace_lost_members(gate_, this_step());

@@ -61,7 +61,7 @@ TEST_F(LinksTest, AStuckLinkCarriesNothingAndGetsNoCopies) {
 TEST_F(LinksTest, RepeatsAFetchIfWhatArrivesAreAccepts) {
   const auto repeats_at = [this](std::int64_t ms) {
     links_.on_busy({.peer = kPeer, .receiving = true}, at(ms));
-    return links_.take_fetch_to_repeat(at(ms)).has_value();
+    return links_.take_fetch_to_repeat(Height(2), at(ms)).has_value();
   };
   EXPECT_TRUE(links_.admit(kPeer, paxos::FetchBlocks{Height(3), 1000}, at(1000)));
   EXPECT_FALSE(repeats_at(2000)) << "the answer may be what arrives";
@@ -71,6 +71,18 @@ TEST_F(LinksTest, RepeatsAFetchIfWhatArrivesAreAccepts) {
   EXPECT_FALSE(repeats_at(2500));
   links_.on_fetched(kPeer);
   EXPECT_FALSE(repeats_at(5000));
+}
+
+TEST_F(LinksTest, ARepeatedFetchAsksForOneBlockOnceTheNodeHasTheFirst) {
+  const auto bytes_asked_for = [this](Height own, std::int64_t ms) {
+    links_.on_busy({.peer = kPeer, .receiving = true}, at(ms));
+    links_.on_accept(kPeer);
+    const paxos::Envelope fetch = links_.take_fetch_to_repeat(own, at(ms)).value();
+    return std::get<paxos::FetchBlocks>(fetch.message).bytes_max;
+  };
+  EXPECT_TRUE(links_.admit(kPeer, paxos::FetchBlocks{Height(3), 1000}, at(1000)));
+  EXPECT_EQ(bytes_asked_for(Height(2), 2000), 1000U);
+  EXPECT_EQ(bytes_asked_for(Height(3), 5000), 0U);
 }
 
 }  // namespace

@@ -45,7 +45,7 @@ Instant Links::cleared_before(NodeId to, Instant now) const {
   return is_sending(to, now) ? link_to(to).cleared_before : Instant::never();
 }
 
-std::optional<paxos::Envelope> Links::take_fetch_to_repeat(Instant now) {
+std::optional<paxos::Envelope> Links::take_fetch_to_repeat(Height own, Instant now) {
   if (!fetch_ || !fetch_->saw_other_data || !is_receiving(fetch_->request.to, now)) {
     return std::nullopt;
   }
@@ -54,6 +54,8 @@ std::optional<paxos::Envelope> Links::take_fetch_to_repeat(Instant now) {
   fetch_->sent_at = now;
   fetch_->repeats = std::min(fetch_->repeats + 1, 3);
   fetch_->saw_other_data = false;
+  auto* const blocks = std::get_if<paxos::FetchBlocks>(&fetch_->request.message);
+  if (blocks != nullptr && blocks->first <= own) blocks->bytes_max = 0;
   return fetch_->request;
 }
 

@@ -68,7 +68,9 @@ class Links {
   void on_fetched(NodeId from) {
     if (fetch_ && fetch_->request.to == from) fetch_.reset();
   }
-  [[nodiscard]] std::optional<paxos::Envelope> take_fetch_to_repeat(Instant now);
+  // If the node has got the first block by other means, it asks for only that one. The answer then
+  // merely ends the fetch, and does not fill a slow link with blocks that nobody needs.
+  [[nodiscard]] std::optional<paxos::Envelope> take_fetch_to_repeat(Height own, Instant now);
 
  private:
   struct Link {
