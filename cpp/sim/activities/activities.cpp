@@ -35,10 +35,16 @@ constexpr Activity kActivities[] = {
 };
 
 Async<void> carry_out(Program& program, const Activity& activity) {
+  // Activities wait for each other. So if one gives up on a version, all do, even if it comes soon.
+  std::set<std::uint32_t>& given_up = program.observations().versions_given_up;
   while (program.world().history().version().value() < activity.version) {
-    if (program.is_finishing()) co_return;
+    if (program.is_finishing()) {
+      given_up.insert(activity.version);
+      break;
+    }
     co_await program.think();
   }
+  if (given_up.contains(activity.version)) co_return;
   while (activity.turn != nullptr && !program.is_finishing()) {
     co_await activity.turn(program);
     co_await program.think();
