@@ -262,6 +262,11 @@ void Simulation::arrive(std::uint64_t id) {
         message.incarnation != world_->disk(message.from).identity().incarnation) {
       old_incarnation_heard_at_ = world_->now();
     }
+    // What a paused node has not read before its crash is left over, until such a turn takes it.
+    const Duration overdue = world_->now() - message.due;
+    if (timed_ && each != id && overdue > plan_.profile.options.timing.election_timeout) {
+      timed_->on_message({message.from, to}, std::nullopt);
+    }
   }
   report_busy_links(to);
   world_->deliver_together(turn);

@@ -46,7 +46,7 @@ class TimedRequests {
   void tick();
   void on_fault(const Fault& fault);
   void on_end(NodeId node) { connectivity_.disturb(node, world_.now()); }
-  // A message takes this long; nothing if it is lost or stalled.
+  // A message takes this long; nothing if it is lost, stalled or long overdue.
   void on_message(const Link& link, std::optional<Duration> takes);
   // A disk operation or a background task takes this long.
   void on_work(NodeId node, Duration takes);
