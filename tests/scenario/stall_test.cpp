@@ -175,6 +175,22 @@ TEST(FullDisks, ALeaderThatMissedTheNewsOfRoomIsReplaced) {
   play.expect_no_violations();
 }
 
+TEST(FullDisks, ALongResendIntervalDoesNotDelayThatReplacement) {
+  Options options = nodes(3);
+  options.timing.resend_interval = options.timing.election_timeout;
+  Serving play(options);
+  std::uint64_t sequence = 0;
+  fill_disks(play, {kThree}, sequence);
+  play.loses = [&](const InFlight& flight) { return flight.to == kOne && flight.from == kThree; };
+  fill_disks(play, {kOne}, sequence);
+  play.run(seconds(1));
+  ASSERT_EQ(play.leader(), kOne);
+  play.world().disk(kThree).disk().limit_bytes(UINT64_MAX);
+
+  EXPECT_TRUE(play.reach([&] { return play.leader() > kOne; }, seconds(2)));
+  play.expect_no_violations();
+}
+
 TEST(FullDisks, TheLeaderStaysAndRefusesAtOnceWhileAFullNodeIsStopped) {
   Serving play(nodes(3));
   std::uint64_t sequence = 0;

@@ -40,7 +40,8 @@ std::vector<paxos::Envelope> HealthWatch::judge(const Own& own, const Links& lin
                                                 const Step& step) {
   tests_.forget_if(
       [&](NodeId peer) { return health_of(peer, step.election, step.now) == nullptr; });
-  if (own.disk_lags) disk_slow_until_ = step.now + step.settings.stall_timeout();
+  // Not for a stall timeout, which grows with the resend interval: that says nothing of disks.
+  if (own.disk_lags) disk_slow_until_ = step.now + 3 * step.settings.timing.election_timeout;
   if (own.is_late) watch_own_links(step);
   std::vector<paxos::Envelope> probes = losses_.take_due(links, step);
   own_.stuck_bytes = static_cast<std::uint32_t>(stuck_bytes(own, step));
