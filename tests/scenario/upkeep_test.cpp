@@ -23,6 +23,25 @@ class KeptHistory : public Play {
     run(std::chrono::seconds(20));
   }
 
+  // Node 1 proposes many slots that no other node sees, and node 2 takes over.
+  void strand_proposals() {
+    loses = across({kOne});
+    for (std::uint64_t opening = 100; opening < 140; ++opening) {
+      (void)propose({kv::OpenSession{kv::kSessionMillisecondsMax}, SessionId(opening)});
+      run(std::chrono::milliseconds(5));
+    }
+    world().kill(kOne, nullptr);
+    elect(kTwo);
+    loses = nullptr;
+    world().restart(kOne);
+    run(std::chrono::seconds(2));
+  }
+
+  void send(const kv::Operation& operation) {
+    sequence_ = sequence_.next();
+    EXPECT_TRUE(done(propose({operation, session_, sequence_})));
+  }
+
   void expect_whole_history() {
     for (const NodeId node : world().nodes()) {
       EXPECT_EQ(world().disk(node).first_block(), kFirst);
@@ -45,11 +64,6 @@ class KeptHistory : public Play {
 
   RequestKey propose(const kv::Command& command) {
     return world().propose(kOne, command, std::chrono::seconds(5));
-  }
-
-  void send(const kv::Operation& operation) {
-    sequence_ = sequence_.next();
-    EXPECT_TRUE(done(propose({operation, session_, sequence_})));
   }
 
   SessionId session_;
@@ -76,6 +90,22 @@ TEST(PrunedHistory, OutlivesAllDisks) {
     play.run(std::chrono::seconds(10));
   }
   play.expect_whole_history();
+}
+
+TEST(PrunedHistory, LeavesALogWithProposalsThatWereNeverChosen) {
+  KeptHistory play;
+  play.strand_proposals();
+  const Height before = play.world().history().height();
+  play.send(kv::Prune{Height(40)});
+  const auto has_pruned = [&] { return play.world().upkeep_status(kOne).pruned > before; };
+  EXPECT_TRUE(play.reach(has_pruned, std::chrono::seconds(60)));
+
+  // The checkpoints end with that.
+  const Height after = play.world().history().height();
+  EXPECT_GT(after.value(), before.value() + 30);
+  play.run(std::chrono::seconds(10));
+  EXPECT_EQ(play.world().history().height(), after);
+  play.expect_no_violations();
 }
 
 // Such a node may apply the erased blocks again, from a peer that has not pruned yet.

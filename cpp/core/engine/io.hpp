@@ -189,6 +189,12 @@ struct SnapshotWanted {
   Height above;
 };
 
+// The log keeps pruned values until this slot is applied. It may hold a proposal that was never
+// chosen, so an idle cluster would not get there. The replica asks for one checkpoint.
+struct SlotWanted {
+  Slot slot;
+};
+
 // The answer to LoadSnapshot.
 struct SnapshotLoaded {
   NodeId to;
@@ -210,7 +216,7 @@ using Input =
     std::variant<Received, CommandsReceived, ReadsRequested, Persisted, TimerFired, BlocksLoaded,
                  BlocksSynced, DiskChanged, VotersWanted, NodesChanged, HandOver, StateHashed,
                  SnapshotsChanged, SnapshotLoaded, SnapshotStored, ConnectionClosed, LinkBusy,
-                 DirectoryRaised, SnapshotWanted, OwnBlocksFound, LeadWanted>;
+                 DirectoryRaised, SnapshotWanted, OwnBlocksFound, LeadWanted, SlotWanted>;
 
 // --- outputs --------------------------------------------------------------------------------
 

@@ -265,6 +265,7 @@ class Replica::Impl {
 
   void on(SnapshotsChanged& input) { snapshots_.on_changed(input); }
   void on(SnapshotWanted& input);
+  void on(SlotWanted& input);
   void on(SnapshotLoaded& input);
   void on(SnapshotStored& input);
   void on(NodeId from, const paxos::FetchSnapshot& message);

@@ -43,13 +43,15 @@ class Host {
   virtual void run(Job job) = 0;
   // The message may be lost.
   virtual void send(NodeId to, paxos::UpkeepMessage message) = 0;
-  // Passes SnapshotsChanged, SnapshotWanted or OwnBlocksFound to the replica, in order.
+  // Passes SnapshotsChanged, SnapshotWanted, SlotWanted or OwnBlocksFound to the replica, in order.
   virtual void tell_replica(engine::Input input) = 0;
   // Asks for one call of Upkeep::offer_state().
   virtual void want_state() = 0;
   // Syncs the blocks, trims the log, and calls Log::forget(mark), now or later. Returns whether the
   // log has forgotten; the upkeep asks again until then.
   virtual bool renew_log(Height mark) = 0;
+  // See Log::awaited_slot().
+  [[nodiscard]] virtual Slot awaited_slot() const = 0;
   [[nodiscard]] virtual std::uint64_t free_bytes() const = 0;
 
   virtual void log(storage::Notice notice) = 0;

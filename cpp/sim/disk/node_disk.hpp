@@ -149,6 +149,7 @@ class NodeDisk {
   // Syncs the blocks, and calls Log::forget().
   void forget(Height mark);
   [[nodiscard]] Height forgotten() const { return forgotten_; }
+  [[nodiscard]] Slot awaited_slot() const { return storage_->log->awaited_slot(); }
   void fail(const Error& error) { failure_ = failure_.value_or(error); }
 
   // --- snapshots. Precondition: open().

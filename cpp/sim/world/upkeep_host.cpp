@@ -188,6 +188,10 @@ bool World::UpkeepHost::renew_log(Height mark) {
   return false;
 }
 
+Slot World::UpkeepHost::awaited_slot() const {
+  return node_.disk.awaited_slot();
+}
+
 std::uint64_t World::UpkeepHost::free_bytes() const {
   return node_.disk.disk().bytes_free();
 }

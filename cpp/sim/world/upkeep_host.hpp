@@ -35,6 +35,7 @@ class World::UpkeepHost final : public upkeep::Host {
   void tell_replica(engine::Input input) override;
   void want_state() override;
   bool renew_log(Height mark) override;
+  [[nodiscard]] Slot awaited_slot() const override;
   [[nodiscard]] std::uint64_t free_bytes() const override;
   void log(storage::Notice notice) override;
   void publish(const upkeep::Status& status) override { status_ = status; }

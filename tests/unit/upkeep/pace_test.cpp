@@ -40,6 +40,7 @@ class PacedHost final : public Host {
   void tell_replica(engine::Input /*input*/) override {}
   void want_state() override {}
   bool renew_log(Height /*mark*/) override { return true; }
+  [[nodiscard]] Slot awaited_slot() const override { return Slot(0); }
   [[nodiscard]] std::uint64_t free_bytes() const override { return 0; }
   void log(storage::Notice /*notice*/) override {}
   void publish(const Status& /*status*/) override {}

@@ -164,6 +164,7 @@ class SmallNode final : public Host {
              }});
   }
   bool renew_log(Height /*mark*/) override { return true; }
+  [[nodiscard]] Slot awaited_slot() const override { return Slot(0); }
   [[nodiscard]] std::uint64_t free_bytes() const override { return free; }
   void log(storage::Notice notice) override { said += notice.text + "\n"; }
   void publish(const Status& published) override { status = published; }

@@ -105,6 +105,10 @@ void Replica::Impl::on(SnapshotWanted& input) {
   want_checkpoint(input.above.next());
 }
 
+void Replica::Impl::on(SlotWanted& input) {
+  if (applied_slot() < input.slot) want_checkpoint(applied_.height().next());
+}
+
 Retention Replica::Impl::retention(Instant now) const {
   if (diverged_ || checkpoints_.wrong_at() || is_disputed()) return {};
   std::vector<Height> heights;

@@ -254,6 +254,14 @@ Result<bool> Log::forget(Height mark) {
   return segments_.front().first >= forgets_below_;
 }
 
+Slot Log::awaited_slot() const {
+  Slot slot;
+  for (const Segment& segment : segments_) {
+    if (segment.first < forgets_below_) slot = std::max(slot, segment.slot_max);
+  }
+  return slot;
+}
+
 Result<void> Log::remove_covered(Height blocks_through) {
   std::size_t keep_from = 0;
   Slot complete_above = complete_above_;

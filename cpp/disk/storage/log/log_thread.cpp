@@ -70,6 +70,7 @@ void LogThread::forget(Height mark) {
 bool LogThread::try_to_forget(Height mark) {
   const auto is_done = log_->forget(mark);
   if (is_done && *is_done) forgotten_ = mark;
+  awaited_slot_ = log_->awaited_slot();
   return is_done || is_done.error().code == ErrorCode::disk_full || fail(is_done.error());
 }
 

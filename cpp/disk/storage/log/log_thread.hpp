@@ -59,6 +59,8 @@ class LogThread {
   // See Log::forget. One attempt: call it again until forgotten() has reached the mark.
   void forget(Height mark);
   [[nodiscard]] Height forgotten() const { return forgotten_; }
+  // Log::awaited_slot() as of the last attempt.
+  [[nodiscard]] Slot awaited_slot() const { return awaited_slot_; }
   // See Log::reuse_files.
   void reuse_files() { reuses_files_ = true; }
   // Writes all submissions, unless the disk is full, and ends the threads. Do not call submit()
@@ -89,6 +91,7 @@ class LogThread {
   SyncCounters counters_;
   std::atomic<std::uint64_t> position_ = 0;
   std::atomic<Height> forgotten_;
+  std::atomic<Slot> awaited_slot_;
   std::atomic<bool> reuses_files_ = false;
   std::atomic<bool> writer_full_ = false;
   std::atomic<bool> preparer_full_ = false;

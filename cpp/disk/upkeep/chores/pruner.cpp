@@ -180,7 +180,14 @@ Result<bool> Pruner::is_erased(const kv::PruneMark& mark) const {
 // The log comes last, because its new segment needs room.
 Task<> Pruner::finish(const kv::PruneMark& mark) {
   CO_ASSIGN_OR_RETURN(is_ready, is_erased(mark));
-  if (!is_ready || !context_.host.renew_log(mark.asked_at)) co_return {};
+  if (!is_ready) co_return {};
+  if (!context_.host.renew_log(mark.asked_at)) {
+    const Slot awaited = context_.host.awaited_slot();
+    if (awaited > slot_of(context_.blocks.height())) {
+      context_.host.tell_replica(engine::SlotWanted{awaited});
+    }
+    co_return {};
+  }
 
   invariant(context_.blocks.first() >= mark.first, "only a finished prune empties the quarantine");
   const auto clean_up = [&]() -> Result<void> {

@@ -180,6 +180,10 @@ bool UpkeepHost::renew_log(Height mark) {
   return false;
 }
 
+Slot UpkeepHost::awaited_slot() const {
+  return log_->awaited_slot();
+}
+
 std::uint64_t UpkeepHost::free_bytes() const {
   std::error_code error;
   const std::uint64_t bytes = std::filesystem::space(root_, error).available;
