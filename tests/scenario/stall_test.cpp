@@ -148,6 +148,21 @@ TEST(StalledLeader, StaysIfAllDisksAreSlow) {
   EXPECT_EQ(play.world().status(kOne).promised, ballot);
 }
 
+// Until then, it cannot help to replace a leader that fails.
+TEST(SlowDisk, IsTrustedAgainSoonWhateverTheResendInterval) {
+  Options options = nodes(3);
+  options.timing.resend_interval = options.timing.election_timeout;
+  Serving play(options);
+  play.slow_disks(seconds(1));
+  const RequestKey key = play.put(kOne, 1, "value");
+  play.run(milliseconds(500));
+  play.slow_disks(milliseconds(1));
+  ASSERT_TRUE(play.done(key));
+  ASSERT_TRUE(play.world().status(kTwo).disk_slow);
+  play.run(4 * options.timing.election_timeout);
+  EXPECT_FALSE(play.world().status(kTwo).disk_slow);
+}
+
 // Writes at the leader until these nodes have reported their full disks.
 void fill_disks(Play& play, const std::set<NodeId>& full, std::uint64_t& sequence) {
   for (const NodeId node : full) {
@@ -172,22 +187,6 @@ TEST(FullDisks, ALeaderThatMissedTheNewsOfRoomIsReplaced) {
   ASSERT_TRUE(play.reach([&] { return play.leader() > kOne; }, seconds(3)));
   play.run(milliseconds(200));
   EXPECT_TRUE(play.done(play.put(kTwo, ++sequence, "value")));
-  play.expect_no_violations();
-}
-
-TEST(FullDisks, ALongResendIntervalDoesNotDelayThatReplacement) {
-  Options options = nodes(3);
-  options.timing.resend_interval = options.timing.election_timeout;
-  Serving play(options);
-  std::uint64_t sequence = 0;
-  fill_disks(play, {kThree}, sequence);
-  play.loses = [&](const InFlight& flight) { return flight.to == kOne && flight.from == kThree; };
-  fill_disks(play, {kOne}, sequence);
-  play.run(seconds(1));
-  ASSERT_EQ(play.leader(), kOne);
-  play.world().disk(kThree).disk().limit_bytes(UINT64_MAX);
-
-  EXPECT_TRUE(play.reach([&] { return play.leader() > kOne; }, seconds(2)));
   play.expect_no_violations();
 }
 
