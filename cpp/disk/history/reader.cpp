@@ -418,15 +418,17 @@ Result<kv::PastPage> Reader::look_up(const kv::KeyRange& key, Revision at, Revis
   }
   if (at < floor) return pruned_through(floor);
   if (at > floor) {
-    ASSIGN_OR_RETURN(page, list({.range = key, .after = floor, .count_max = 1}, {at, {}}, floor));
-    if (!page.changes.empty()) page.next.reset();
+    auto page = list({.range = key, .after = floor, .count_max = 1}, {at, {}}, floor);
+    if (!page && page.error().code != ErrorCode::damaged) return page;
+    if (page && !page->changes.empty()) page->next.reset();
     // With `next`, the budget has ended first, and the client continues the lookup from there.
-    if (!page.changes.empty() || page.next) return page;
+    if (page && (!page->changes.empty() || page->next)) return page;
+    if (page && floor == Revision(0)) return kv::PastPage();
   }
-  if (floor == Revision(0)) return kv::PastPage();
-  // The key has not changed between the floor and `at`. Its next change tells whether it existed.
-  // This search has no place to continue from, so it ignores the budget. It looks up one key in
-  // each later part.
+  if (at == Revision(0)) return kv::PastPage();
+  // The key has not changed between the floor and `at`, or a hole hides that change. Its next
+  // change tells whether it existed. This search has no place to continue from, so it ignores the
+  // budget. It looks up one key in each later part.
   std::optional<KeyChange> next;
   for (Revision through = at; !next && through < present.revision;) {
     const auto keep_first = [&next](const KeyChange& change) {

@@ -276,7 +276,10 @@ Result<void> Upkeep::read_history(Revision revision,
   context.run_chores();  // The chores record any new damage as a hole.
   const bool is_old_gap =
       unreadable ? chores_->is_given_up(*unreadable) : !reader.damaged_parts().empty();
-  if (error.code == ErrorCode::damaged && has_old_parts && is_old_gap) {
+  // A value from such a gap may have been current for longer. The next base then brings it.
+  const bool awaits_base =
+      reader.has_missed_value() && context.history.base_height().next() < context.first_to_keep();
+  if (error.code == ErrorCode::damaged && has_old_parts && is_old_gap && !awaits_base) {
     return chores_->unless_in_hole(
         reader,
         {ErrorCode::pruned, error.message + ", which are older than the history that it keeps"});

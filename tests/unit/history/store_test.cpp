@@ -67,6 +67,35 @@ TEST(History, HasAHoleBelowASnapshotThatItDoesNotLeadUpTo) {
   node.check();
 }
 
+TEST(History, ALookupAboveAHoleNeedsItOnlyForAValueThatWasWrittenThere) {
+  HistoryNode node(1);
+  node.grow(30);
+  node.take_snapshot();
+  for (int i = 0; i < 90; ++i) (void)node.ledger.grow();
+  node.snapshot = Height(50);
+  node.start();
+  const std::uint64_t at = node.ledger.revisions[55];
+  const auto then = node.ledger.model.state_at(at);
+
+  std::size_t from_below = 0;
+  for (const auto& change : node.ledger.model.changes()) {
+    if (kv::is_system_key(change.key)) continue;
+    auto [rows, end] = node.ask({.range = kv::KeyRange::of_key(change.key),
+                                 .from = kv::PastPlace{Revision(at), {}},
+                                 .is_lookup = true});
+    std::erase_if(rows, [](const Row& row) { return !std::get<2>(row); });
+    const auto item = then.find(change.key);
+    const std::uint64_t written = item == then.end() ? 0 : item->second.revision;
+    if (written > node.ledger.revisions[30] && written <= node.ledger.revisions[50]) continue;
+    ASSERT_EQ(end, ErrorCode::ok);
+    ASSERT_EQ(rows.size(), written == 0 ? 0U : 1U);
+    if (written == 0) continue;
+    EXPECT_EQ(std::get<2>(rows.front()), item->second.value);
+    from_below += written <= node.ledger.revisions[30] ? 1 : 0;
+  }
+  EXPECT_GT(from_below, 0U);
+}
+
 TEST(History, KeepsABaseThatHasNoSegmentYet) {
   HistoryNode node(1);
   node.grow(10);
