@@ -4,7 +4,6 @@
 
 #include "base/try.hpp"
 #include "client/coordination/all_messages.hpp"
-#include "client/coordination/history_start.hpp"
 #include "client/coordination/watch.hpp"
 #include "core/kv/topics/keys.hpp"
 #include "network/wire/unpack.hpp"
@@ -72,7 +71,7 @@ Async<Result<Revision>> FeedReader::start() {
   CO_ASSIGN_OR_RETURN(place, co_await find_place());
   follow_after(place);
   if (query_.since == kSinceAll) {
-    CO_ASSIGN_OR_RETURN(history, co_await find_history_start(*background_, place, call_));
+    CO_ASSIGN_OR_RETURN(history, co_await find_start_between_batches(place));
     read_kept(history.revision, history.present);
   } else if (query_.kept_through == kAllKept) {
     StateReader state(*background_, call_);
@@ -202,8 +201,26 @@ Async<bool> FeedReader::is_gone_everywhere() {
   co_return true;
 }
 
+// If the nodes prune during the search, it can end inside a batch. The state at such a revision
+// lacks the batch, and the changes after it would leave out the first numbers of the batch.
+Async<Result<HistoryStart>> FeedReader::find_start_between_batches(Revision place) {
+  CO_ASSIGN_OR_RETURN(history, co_await find_history_start(*background_, place, call_));
+  if (history.revision <= place || history.revision >= history.present) co_return history;
+  const kv::ChangeQuery query{range_, kv::PastPlace{history.revision.next(), {}}};
+  const Duration no_wait = Duration::zero();
+  CO_ASSIGN_OR_RETURN(reply, co_await calls_.changes(query, no_wait, call_));
+  CO_ASSIGN_OR_RETURN(changes, kv::decode_changes(reply.page.changes.view()));
+  const auto began_earlier = std::ranges::find_if(changes, [&](const kv::WatchedChange& change) {
+    const auto message = message_of(change);
+    const bool comes_next = change.entry.revision == changes.front().entry.revision;
+    return comes_next && message && message->number <= history.revision;
+  });
+  if (began_earlier != changes.end()) history.revision = began_earlier->entry.revision;
+  co_return history;
+}
+
 Async<Result<FeedBatch>> FeedReader::bridge_gap(const Error& cause) {
-  CO_ASSIGN_OR_RETURN(history, co_await find_history_start(*background_, place_, call_));
+  CO_ASSIGN_OR_RETURN(history, co_await find_start_between_batches(place_));
   if (history.revision <= place_) co_return cause;
 
   // The oldest state has the most of the missing messages. But a restore writes its keys later, and

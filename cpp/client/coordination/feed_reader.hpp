@@ -10,6 +10,7 @@
 #pragma once
 
 #include "client/coordination/feed.hpp"
+#include "client/coordination/history_start.hpp"
 #include "client/coordination/kept_messages.hpp"
 
 namespace paxledger::client {
@@ -31,6 +32,7 @@ class FeedReader {
   [[nodiscard]] Result<FeedBatch> accept(const kv::ChangePage& page);
   // Returns whether each node says that it lacks the next changes. One that is away may have them.
   Async<bool> is_gone_everywhere();
+  Async<Result<HistoryStart>> find_start_between_batches(Revision place);
   // Continues where the history begins. Gives `cause` if it may not, or cannot.
   Async<Result<FeedBatch>> bridge_gap(const Error& cause);
   void read_kept(Revision through, std::optional<Revision> state);
