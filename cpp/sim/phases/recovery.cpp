@@ -55,22 +55,10 @@ void Simulation::Recovery::await_clients() {
   // A watch waits at history that faults have destroyed, because an operator may put it back.
   // The simulated operator accepts the loss after a while, and that must end the watch.
   const Duration operator_comes = run_.now() + kClientsSettle / 2;
-  // A node whose clock has jumped back also waits for history, which the others have pruned by age.
-  const auto reports_loss = [this](NodeId node) {
-    return std::ranges::any_of(world_.upkeep_status(node).holes, [](const upkeep::Hole& hole) {
-      return hole.state == upkeep::Hole::State::lost;
-    });
-  };
-  const auto has_loss = [&] {
-    const bool ages_differ =
-        profile_.faults.clocks && profile_.options.disk.history_age > Duration(0);
-    return world_.excuses().has_loss() ||
-           (ages_differ && std::ranges::any_of(world_.nodes(), reports_loss));
-  };
   bool accepts_loss = false;
   run_.wait_for("long after everything was healed", kClientsSettle, [&](auto* why) {
     if (have_finished(why)) return true;
-    accepts_loss = run_.programs_ && run_.now() >= operator_comes && has_loss();
+    accepts_loss = run_.programs_ && world_.excuses().has_loss() && run_.now() >= operator_comes;
     return accepts_loss;
   });
   if (run_.failed() || !accepts_loss) return;
