@@ -13,7 +13,8 @@ Async<Result<Revision>> bisect_history(Background& background, Revision low, Rev
                                        const CallOptions& call) {
   const AsyncCalls calls(background);
   for (Revision tried = low; low < high; tried = low.plus((high.value() - low.value()) / 2)) {
-    const kv::DiffQuery query{.since = {tried, {}}, .until = {tried, {}}, .limit = 0};
+    const kv::DiffQuery query{
+        .since = {tried, {}}, .until = {tried, {}}, .every_change = true, .limit = 0};
     const Result<kv::DiffPage> page = co_await calls.diff(query, call);
     if (page) {
       high = tried;

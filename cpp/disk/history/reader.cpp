@@ -192,13 +192,17 @@ Result<Revision> Reader::revision_after(Height height) {
   return kv::revision_before(next);
 }
 
+// Damage there must not fail the questions that need only newer segments. So the revision before
+// the damaged segment stands in.
+Result<Revision> Reader::revision_before(Height height) {
+  auto revision = revision_after(Height(height.value() - 1));
+  if (revision || revision.error().code != ErrorCode::damaged) return revision;
+  return store_.span(store_.part_at(height)).before;
+}
+
 Result<Revision> Reader::find_floor() {
   if (floor_) return *floor_;
-  auto floor = revision_after(Height(first_block().value() - 1));
-  // Damage there must not fail the questions that need only newer segments.
-  if (!floor && floor.error().code == ErrorCode::damaged) {
-    floor = store_.span(store_.part_at(first_block())).before;
-  }
+  auto floor = revision_before(first_block());
   if (floor) floor_ = *floor;
   return floor;
 }
@@ -206,6 +210,13 @@ Result<Revision> Reader::find_floor() {
 Result<void> Reader::check_kept(Revision revision) {
   ASSIGN_OR_RETURN(floor, find_floor());
   if (revision < floor) return pruned_through(floor);
+  return {};
+}
+
+Result<void> Reader::check_unbroken(Revision revision) {
+  if (blocks_.after_gap <= first_block()) return {};
+  ASSIGN_OR_RETURN(end_of_gap, revision_before(blocks_.after_gap));
+  if (revision < end_of_gap) return pruned_through(end_of_gap);
   return {};
 }
 

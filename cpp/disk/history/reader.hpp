@@ -60,6 +60,7 @@ struct Blocks {
   std::function<Result<SharedBytes>(Height)> read;
   std::shared_ptr<OpenBlocks> open = std::make_shared<OpenBlocks>();  // readers only add to them
   kv::PruneMark mark{};
+  Height after_gap{};  // If set, a gap that nothing will fill ends before this block.
 };
 
 // The state for which a question is asked. The store has all its blocks.
@@ -111,6 +112,8 @@ class Reader {
   Result<Revision> find_floor();
   // Errors: pruned, unless the node has all changes above this revision.
   Result<void> check_kept(Revision revision);
+  // Errors: pruned, if a gap that nothing will fill comes after this revision.
+  Result<void> check_unbroken(Revision revision);
   // Visits the changes of the range above `after` and up to `until`, but only within one part. The
   // changes of each key come oldest first. Returns the revision to pass as `after` for the next
   // part. `visit` may shrink `range` while this runs.
@@ -186,6 +189,7 @@ class Reader {
     return parts == 0 || (parts < kPartsMax && searched_bytes_ < kSearchedBytesMax);
   }
   void note_use(std::size_t part);
+  Result<Revision> revision_before(Height height);
   // Notes the damage of this part, if the result shows any.
   template <class Value>
   Result<Value> from_part(std::size_t part, Result<Value> result) {

@@ -37,8 +37,14 @@ Result<kv::ChangePage> Reader::follow(const kv::ChangeQuery& query, Revision new
         break;
       }
       if (!before) return before.error();
-      ASSIGN_OR_RETURN(described, describe_in_order(each.whole()));
-      const auto& [change, order] = described;
+      const auto described = describe_in_order(each.whole());
+      // So do the changes before a hole.
+      if (!described && described.error().code == ErrorCode::damaged && !writer.empty()) {
+        writer.end_before(each.change.revision, each.key);
+        break;
+      }
+      if (!described) return described.error();
+      const auto& [change, order] = *described;
       kv::WatchedChange watched{entry_of(change), !change.value, change.expired, {}, order};
       if (has_previous) watched.previous = entry_of(*before);
       if (!writer.add(watched)) break;

@@ -112,7 +112,7 @@ Result<storage::BlockRun> Context::read_last_spare(HeightRange range, std::size_
   return run;
 }
 
-history::Reader Context::reader(std::optional<Height>* unreadable) {
+history::Reader Context::reader(std::optional<Height>* unreadable, Height after_gap) {
   const auto read_block = [this, unreadable](Height height) -> Result<SharedBytes> {
     const auto found = blocks.read(height, 0);
     if (!found) {
@@ -124,7 +124,7 @@ history::Reader Context::reader(std::optional<Height>* unreadable) {
     if (found->empty()) return Error{ErrorCode::repairing, "this node fetches its blocks again"};
     return found->front();
   };
-  return {history, {blocks.first(), read_block, open_blocks_, situation.mark}};
+  return {history, {blocks.first(), read_block, open_blocks_, situation.mark, after_gap}};
 }
 
 void Context::finish(const history::Reader& reader) {

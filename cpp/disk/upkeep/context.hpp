@@ -136,7 +136,8 @@ class Context {
 
   // The reader must not outlast a co_await.
   // If `unreadable` is given, it gets the height of the newest block that is damaged or missing.
-  [[nodiscard]] history::Reader reader(std::optional<Height>* unreadable = nullptr);
+  [[nodiscard]] history::Reader reader(std::optional<Height>* unreadable = nullptr,
+                                       Height after_gap = {});
   // Marks the segments in which the reader has met damage, and bounds the cache of blocks.
   void finish(const history::Reader& reader);
   void close_blocks() { *open_blocks_ = {}; }

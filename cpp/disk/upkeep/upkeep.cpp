@@ -42,11 +42,23 @@ struct Upkeep::Chores {
     context.host.publish(context.status);
   }
 
+  // A node that keeps more history than its peers can have a hole that they have all pruned. For a
+  // reader, that is as good as pruned. Returns the height after the last such hole, or 0.
+  [[nodiscard]] Height pruned_by_peers() const {
+    Height first;
+    for (const Hole& hole : context.status.holes) {
+      if (hole.state == Hole::State::lost && peers.have_all_pruned(hole))
+        first = std::max(first, hole.last.next());
+    }
+    return first;
+  }
+
   // The reader says `pruned` of all that is older than what the node holds.
   [[nodiscard]] Error unless_in_hole(const history::Reader& reader, Error pruned) const {
     const Height first = std::max(context.blocks.first(), context.history.first());
+    const Height first_of_peers = pruned_by_peers();
     for (const Hole& hole : context.status.holes) {
-      if (hole.state == Hole::State::unconfirmed) continue;
+      if (hole.state == Hole::State::unconfirmed || hole.last < first_of_peers) continue;
       // A repaired base brings back values, but no changes.
       const bool matters =
           hole.part == Hole::Part::base ? reader.has_missed_value() : hole.first < first;
@@ -67,6 +79,7 @@ struct Upkeep::Chores {
   // A node that was away for longer than it keeps history has a gap that nothing will fill, until
   // it can prune what it had before. This tells whether an unreadable block lies in such a gap.
   [[nodiscard]] bool is_given_up(Height block) const {
+    if (block < pruned_by_peers()) return true;
     return block < context.first_to_keep() && hole_at(block) == nullptr;
   }
 
@@ -74,10 +87,18 @@ struct Upkeep::Chores {
   [[nodiscard]] bool has_only_old_gaps(const history::Reader& reader) const {
     const auto is_old_gap = [this](const auto& damaged) {
       const history::SegmentHeader& header = context.history.header(damaged.first);
+      if (header.span.last < pruned_by_peers()) return true;
       return header.state == history::SegmentHeader::State::missing &&
              header.span.last < context.first_to_keep();
     };
     return std::ranges::all_of(reader.damaged_parts(), is_old_gap);
+  }
+
+  // A value from such a gap may have been current for longer. The next base then brings it, unless
+  // a hole that nothing will fill keeps the node from writing one.
+  [[nodiscard]] bool awaits_base() const {
+    const Height served = context.history.base_height().next();
+    return served < context.first_to_keep() && served >= pruned_by_peers();
   }
 
   static Error refusal_for(const Hole& hole) {
@@ -263,7 +284,7 @@ Result<void> Upkeep::read_history(Revision revision,
     return Error{ErrorCode::repairing, "the newest blocks of this node wait for room on its disk"};
   }
   std::optional<Height> unreadable;
-  history::Reader reader = context.reader(&unreadable);
+  history::Reader reader = context.reader(&unreadable, chores_->pruned_by_peers());
   auto done = work(reader);
   context.finish(reader);
   if (done) return done;
@@ -276,13 +297,13 @@ Result<void> Upkeep::read_history(Revision revision,
   context.run_chores();  // The chores record any new damage as a hole.
   const bool is_old_gap =
       unreadable ? chores_->is_given_up(*unreadable) : !reader.damaged_parts().empty();
-  // A value from such a gap may have been current for longer. The next base then brings it.
-  const bool awaits_base =
-      reader.has_missed_value() && context.history.base_height().next() < context.first_to_keep();
+  const bool awaits_base = reader.has_missed_value() && chores_->awaits_base();
   if (error.code == ErrorCode::damaged && has_old_parts && is_old_gap && !awaits_base) {
+    const char* const keeper =
+        chores_->pruned_by_peers() > Height(0) ? "its peers keep" : "it keeps";
     return chores_->unless_in_hole(
         reader,
-        {ErrorCode::pruned, error.message + ", which are older than the history that it keeps"});
+        {ErrorCode::pruned, error.message + ", which are older than the history that " + keeper});
   }
   return Error{ErrorCode::repairing, error.message};
 }

@@ -25,7 +25,8 @@ namespace paxledger::upkeep {
 //  1. Only pruning removes a block that can be read. A repair syncs the replacement first.
 //  2. A fetched block is stored only if its chain ends at a hash that the node trusts.
 //  3. Of the blocks below a prune mark, it stores only the values that the base needs.
-//  4. A read that meets a hole fails with `repairing`, never with `pruned`.
+//  4. A read that meets a hole fails with `repairing`. Only if all peers have pruned what the hole
+//     lacks, a question about the past gets the same answer as there: `pruned`.
 // All calls come from the one thread that uses the block store.
 class Upkeep {
  public:

@@ -293,6 +293,46 @@ def test_a_subscriber_that_the_pruning_has_overtaken_says_so(make_cluster):
 
 
 @pytest.mark.long
+def test_a_reader_does_not_wait_for_what_one_node_missed_and_the_others_pruned(make_cluster):
+    cluster = make_cluster(settings=SNAPSHOTS + "history: keep\n").start()
+    keeper, *others = cluster.nodes
+    settings = cluster.config.read_text()
+
+    def restart_others():
+        cluster.stop()
+        cluster.config.write_text(settings.replace("history: keep", "history: 1MiB"))
+        for node in others:
+            node.start()
+        cluster.wait_serving(others)
+        cluster.config.write_text(settings)
+
+    with connect(cluster) as db:
+        topic, short = db.topic("t", codec="json"), db.topic("short", codec="json")
+        short.retain(count=1)
+        for each in topic, short:
+            each.add_subscriber("s")
+            each.publish("before")
+        cluster.wait_same_heads()
+        restart_others()
+        for each in topic, short:
+            each.publish_many(["missed", "last"])
+        height = others[0].status()["height"]
+        write_until(
+            db, "blocks are pruned", lambda: all(n.status()["first_block"] > height for n in others)
+        )
+        restart_others()  # Their memory would still have the changes.
+        keeper.start()
+        keeper.wait_status("it knows the loss", lambda status: "lost" in str(status["holes"]))
+
+        assert values(topic.subscribe(subscriber="s"), 3) == ["before", "missed", "last"]
+        with short.subscribe(subscriber="s") as reader:
+            assert reader.next(SOON).value == "before"
+            with pytest.raises(paxledger.Pruned):
+                reader.next(SOON)
+        assert values(short.subscribe(since="all"), 1) == ["last"]
+
+
+@pytest.mark.long
 def test_a_restore_ends_a_reader_and_keeps_the_place(make_cluster):
     cluster = make_cluster(1).start()
     with paxledger.Client(cluster.endpoints, timeout=SOON) as db:

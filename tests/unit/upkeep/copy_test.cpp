@@ -90,6 +90,48 @@ TEST(Copy, OfMissedBlocksIsAProblemForVerifyOnlyIfItIsStuck) {
   EXPECT_EQ(cluster.verify(), 0U);
 }
 
+// Asks as a client does that seeks the start of the history.
+ErrorCode ask_for_start(SmallCluster& cluster, SmallNode& node, Height first) {
+  const kv::Moment moment{Revision(cluster.ledger.revisions[first.value() - 1]), {}};
+  const Revision newest = cluster.ledger.state.store().revision();
+  history::Differ differ({.since = moment, .until = moment, .every_change = true, .limit = 0},
+                         newest);
+  const auto advance = [&differ](history::Reader& reader) -> Result<void> {
+    RETURN_IF_ERROR(differ.advance(reader));
+    return {};
+  };
+  const auto answered = node.upkeep->read_history(newest, advance);
+  return answered ? ErrorCode::ok : answered.error().code;
+}
+
+// A subscriber would wait for ever for a repair that cannot come.
+TEST(Copy, WhatAllPeersHavePrunedMeanwhileIsLostButReadsAsPruned) {
+  SmallCluster cluster;
+  SmallNode& node = cluster.nodes[0];
+  node.stop();
+  for (const std::size_t peer : {1U, 2U}) {
+    cluster.nodes[peer].policy.bytes_max = 1;
+    cluster.nodes[peer].start();
+  }
+  cluster.pass(10);
+  const storage::HeightRange missed = miss_blocks(node);
+  ASSERT_GT(cluster.nodes[1].blocks().first(), missed.first.next());
+
+  cluster.nodes[2].stop();
+  cluster.pass(10);
+  EXPECT_EQ(node.past(Height(1)).error().code, ErrorCode::repairing) << "node 3 may have them";
+  EXPECT_EQ(ask_for_start(cluster, node, Height(1)), ErrorCode::ok);
+
+  cluster.nodes[2].start();
+  cluster.pass(10);
+  EXPECT_EQ(node.status.holes.at(0).state, Hole::State::lost);
+  EXPECT_EQ(node.past(Height(1)).error().code, ErrorCode::pruned) << node.said;
+  EXPECT_EQ(ask_for_start(cluster, node, Height(1)), ErrorCode::pruned);
+  EXPECT_EQ(ask_for_start(cluster, node, missed.first), ErrorCode::pruned);
+  EXPECT_EQ(ask_for_start(cluster, node, cluster.nodes[1].blocks().first()), ErrorCode::ok);
+  EXPECT_TRUE(node.upkeep->read_blocks(Height(1), 0)) << "it keeps its older blocks";
+}
+
 TEST(Copy, StoresNothingBelowAPruneThatOvertakesIt) {
   for (int steps = 0; steps < 600 && !HasFailure(); steps += 13) {
     SCOPED_TRACE(steps);

@@ -53,6 +53,18 @@ Height Peers::pruned_by_mark() const {
   return first;
 }
 
+bool Peers::have_all_pruned(const Hole& hole) const {
+  // A base belongs to the history that begins with the next block.
+  const Height needed = hole.part == Hole::Part::base ? hole.last.next() : hole.last;
+  const auto has_pruned = [needed](const auto& each) {
+    const std::optional<Holdings>& held = each.second.holdings;
+    if (!held || held->is_catching_up || held->first_block <= needed) return false;
+    return std::ranges::none_of(
+        held->gaps, [needed](const Holdings::Gap& gap) { return gap.heights.first <= needed; });
+  };
+  return !peers_.empty() && std::ranges::all_of(peers_, has_pruned);
+}
+
 void Peers::follow_situation() {
   const bool has_it_all =
       context_.history.first() <= std::max(first_vanished(), context_.first_to_keep());

@@ -40,6 +40,8 @@ class Peers {
   }
   // A peer has pruned the blocks below this height because of a logged kv::Prune; 0 if none has.
   [[nodiscard]] Height pruned_by_mark() const;
+  // Tells whether there are peers, and none of them has or wants the part that this hole lacks.
+  [[nodiscard]] bool have_all_pruned(const Hole& hole) const;
   // Returns those that can answer, the best source first. The leader has other work.
   [[nodiscard]] std::vector<NodeId> reachable() const;
 
