@@ -51,6 +51,45 @@ TEST_F(CatchUpTest, WaitsForAnAnswerThatIsOnItsWay) {
   EXPECT_EQ(ask(Height(3), 4150), NodeId(2)) << "what arrived was something else";
 }
 
+// Node 3 leads at height 10. Node 2 was asked for blocks, and its link is slow.
+class SlowAnswerTest : public CatchUpTest {
+ protected:
+  SlowAnswerTest() {
+    hear_leader(Height(10));
+    while (ask(Height(3), 2000) != NodeId(2)) catch_up_.on_blocks(NodeId(3), Height(4), Height(4));
+    links_.on_busy({.peer = NodeId(2), .receiving = true}, at(2300));
+  }
+  void hear_leader(Height head) {
+    paxos::Heartbeat heartbeat{.promised = {.node = NodeId(3)}, .leading = true};
+    heartbeat.head.height = head;
+    election_.on_heard({NodeId(3), kFirstIncarnation}, at(2000));
+    election_.on_heartbeat(NodeId(3), heartbeat, at(2000));
+    election_.on_leader(heartbeat.promised, at(2000));
+  }
+};
+
+TEST_F(SlowAnswerTest, IsAwaitedWhileTheLeaderHasProposedNothing) {
+  EXPECT_EQ(ask(Height(3), 2300), std::nullopt);
+}
+
+TEST_F(SlowAnswerTest, IsAwaitedWhileTheLeaderAdvancesWithoutThisNode) {
+  hear_leader(Height(11));
+  catch_up_.on_skipped(Slot(12));
+  EXPECT_EQ(ask(Height(3), 2300), std::nullopt);
+}
+
+TEST_F(SlowAnswerTest, IsReplacedByAnswersOfALeaderThatNeedsThisNode) {
+  catch_up_.on_skipped(Slot(11));
+  EXPECT_EQ(ask(Height(3), 2299), std::nullopt);
+  for (Height own(3); own < Height(9); own = own.next()) {
+    EXPECT_EQ(ask(own, 2300), NodeId(3));
+    catch_up_.on_progress(at(2300));
+    catch_up_.on_blocks(NodeId(3), own.next(), own.next());
+  }
+  hear_leader(Height(11));
+  EXPECT_EQ(ask(Height(9), 2300), NodeId(2)) << "the leader has other work again";
+}
+
 TEST_F(CatchUpTest, AsksNoPeerWhoseConnectionWasClosed) {
   election_.on_closed(NodeId(2), false, at(2000));
   EXPECT_EQ(ask(Height(3), 2000), std::nullopt);

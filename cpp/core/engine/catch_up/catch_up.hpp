@@ -19,6 +19,9 @@ namespace paxledger::engine {
 //
 // An answer is overdue after half of `answer_timeout`, and after all of it if the last one was slow
 // or lost. So a single loss costs little, and distant or slow peers are not asked twice.
+//
+// It waits longer for an answer that is arriving, unless the leader needs this node's vote. Then a
+// slow link to another peer must not hold up the cluster, so it turns to the leader.
 class CatchUp {
  public:
   CatchUp(Duration retry_interval, Duration answer_timeout, Seed seed, Instant now)
@@ -45,6 +48,7 @@ class CatchUp {
     Instant sent_at;
     bool useless = false;      // the answer did not bring the node further
     bool is_repeated = false;  // the fetch before it has had no answer
+    Height leader_head{};      // at `sent_at`
   };
   [[nodiscard]] const std::optional<Fetch>& fetch() const { return fetch_; }
 
@@ -78,6 +82,10 @@ class CatchUp {
   void hash_into(StateHasher& hasher) const;
 
  private:
+  // Tells whether the leader is still at this head, and has proposed more than this node could
+  // take.
+  [[nodiscard]] bool holds_up_leader(const paxos::Election& election, Height head) const;
+
   Duration retry_interval_;
   Duration answer_timeout_;
   Prng prng_;
@@ -90,6 +98,7 @@ class CatchUp {
   std::map<NodeId, int> tried_;  // how often pick_instead_of() has named each, for the next block
   Instant rests_until_;
   std::map<NodeId, Instant> avoided_until_;  // after a fetch without an answer, if others are ahead
+  std::optional<Height> turned_at_;  // the leader's head, while this node asks only the leader
 };
 
 }  // namespace paxledger::engine
