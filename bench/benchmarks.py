@@ -48,6 +48,7 @@ class Benchmark:
     driver: str = "turns.in_new_folders"  # the function that runs the chosen parts
     operands: Option | None = None  # Without this, the words of the command line name parts.
     takes_against: bool = False
+    compared_part: str | None = None  # If this is set, the other parts ignore `--against`.
     in_all: str | None = ""  # `--all` runs it with these options. None leaves it out.
     # Returns a message if the options do not fit together.
     objection: Callable[[Options], str | None] = lambda _: None
@@ -156,6 +157,7 @@ LEADER = Benchmark(
     (ROUNDS, SECONDS),
     needs="programs etcd",
     takes_against=True,
+    compared_part="silent",
 )
 
 TRACE = Benchmark(
@@ -369,6 +371,7 @@ PAST = Benchmark(
     (ROUNDS, SECONDS, Option("--writes", positive, 1_000_000, WRITES.help, tiny=50_000)),
     needs="python",
     takes_against=True,
+    compared_part="disk",
 )
 
 KUBE = Benchmark(
@@ -405,6 +408,7 @@ BUS = Benchmark(
     (*COMMON, Option("--messages", positive, 1_000_000, "messages of `native`", tiny=2000)),
     needs="python",
     takes_against=True,
+    compared_part="native",
 )
 
 ZEROMQ = Benchmark(

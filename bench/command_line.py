@@ -98,6 +98,9 @@ def run_of(benchmark: Benchmark, words: list[str], general: Options) -> Run:
     if general.write and (problem := objection_to_writing(options)):
         parser.error(problem)
 
+    if benchmark.compared_part not in (None, *options.parts):
+        options.against = None
+
     parts = [part for part in benchmark.parts if part.name in options.parts]
     named = [] if benchmark is SPEED and not words else [f"--{benchmark.name}"]
     against = ["--against", options.against] if options.against else []
@@ -136,4 +139,7 @@ def parse(arguments: list[str]) -> tuple[Options, list[Run]]:
     if general.against and not benchmark.takes_against:
         able = ", ".join(f"--{each.name}" for each in BENCHMARKS.values() if each.takes_against)
         parser.error(f"--{benchmark.name} cannot take --against; these can: {able}")
-    return general, [run_of(benchmark, words, general)]
+    run = run_of(benchmark, words, general)
+    if general.against and not run.options.against:
+        parser.error(f"of --{benchmark.name}, only `{benchmark.compared_part}` can take --against")
+    return general, [run]

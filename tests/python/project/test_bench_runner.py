@@ -161,6 +161,7 @@ def test_an_option_overrides_its_tiny_value():
         ("--all --features", "--all takes no benchmark"),
         ("--against no-such-commit", "has no commit"),
         ("--backup --against HEAD", "cannot take --against"),
+        ("--past undo --against HEAD", "only `disk` can take --against"),
         ("--write --tiny", "trial run"),
         ("--write --speed --allow-unoptimised", "trial run"),
         ("--write --quick", "at least 5 rounds"),
