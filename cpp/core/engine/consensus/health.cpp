@@ -40,7 +40,7 @@ std::vector<paxos::Envelope> HealthWatch::judge(const Own& own, const Links& lin
                                                 const Step& step) {
   tests_.forget_if(
       [&](NodeId peer) { return health_of(peer, step.election, step.now) == nullptr; });
-  // Not for a stall timeout, which grows with the resend interval: that says nothing of disks.
+  // A disk that has lagged counts as slow for a time that does not grow with the resend interval.
   if (own.disk_lags) disk_slow_until_ = step.now + 3 * step.settings.timing.election_timeout;
   if (own.is_late) watch_own_links(step);
   std::vector<paxos::Envelope> probes = losses_.take_due(links, step);

@@ -57,7 +57,8 @@ class Log {
   // Works towards a log that has none of the records from before the first call with this `mark`,
   // and returns whether it is there. It starts a new segment, so that trim() can remove the others.
   Result<bool> forget(Height mark);
-  // The highest slot that is accepted in those others. They stay until its block is synced.
+  // The highest slot that is accepted in the segments that forget() waits to remove. They stay
+  // until the block of that slot is synced.
   [[nodiscard]] Slot awaited_slot() const;
 
   // From now on, trim() keeps a few files, and new segments overwrite them. That saves writing
