@@ -273,6 +273,25 @@ TEST(Detour, AFollowerThatIsCutOffFromTheLeaderServesThroughAPeer) {
   }
 }
 
+// A firewall can forget one of the two connections. Probes and writes then still arrive.
+TEST(Detour, ReadsGoAroundALinkThatCarriesOnlyData) {
+  for (const Link link : {Link{kOne, kThree}, Link{kThree, kOne}}) {
+    Serving play(nodes(3));
+    play.loses = [link](const InFlight& flight) {
+      return flight.from == link.from && flight.to == link.to &&
+             wire::lane_of(flight.message) == wire::Lane::control;
+    };
+    std::uint64_t sequence = 0;
+    const RequestKey read =
+        play.world().read(kThree, "key", kv::Consistency::linearizable, seconds(5));
+    const auto is_done = [&] { return play.code_of(read) == ErrorCode::ok; };
+    EXPECT_TRUE(write_until(play, kThree, sequence, is_done, seconds(2)));
+    EXPECT_EQ(play.world().status(kThree).detour, kTwo);
+    EXPECT_EQ(play.leader(), kOne);
+    play.expect_no_violations();
+  }
+}
+
 TEST(Detour, LargeCommandsGoAroundALinkThatLosesThem) {
   Serving play(nodes(3));
   play.loses = [](const InFlight& flight) {

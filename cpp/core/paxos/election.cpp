@@ -52,6 +52,7 @@ void Election::on_heard(Member from, Instant now) {
   if (found == peers_.end()) return;
   Peer& peer = found->second;
   if (!peer.ever_heard || peer.incarnation != from.incarnation) peer.incarnation_since = now;
+  if (!hears(from.node, now)) peer.heartbeat_at = now;
   peer.incarnation = from.incarnation;
   peer.ever_heard = true;
   peer.heard_at = now;
@@ -88,6 +89,7 @@ void Election::on_heartbeat(NodeId from, const Heartbeat& heartbeat, Instant now
   const auto peer = peers_.find(from);
   if (peer == peers_.end()) return;
   peer->second.last = heartbeat;
+  peer->second.heartbeat_at = now;
   on_round(heartbeat.promised.round);
   if (leader_ == from && !heartbeat.leading) on_leader_gone(now);
 }
@@ -127,6 +129,10 @@ bool Election::hears(NodeId node, Instant now) const {
   const auto peer = peers_.find(node);
   return peer != peers_.end() && peer->second.ever_heard &&
          now - peer->second.heard_at < timing_.election_timeout;
+}
+
+bool Election::hears_only_data(NodeId node, Instant now) const {
+  return hears(node, now) && now - peers_.at(node).heartbeat_at >= 3 * timing_.election_timeout;
 }
 
 std::optional<Incarnation> Election::incarnation_of(NodeId node, Instant now) const {
@@ -255,12 +261,13 @@ void Election::hash_into(StateHasher& hasher) const {
                asked_at, started, failed_candidacies, refused, refused_at, standing, vacant_since] =
       *this;
   // Connections never close in an exploration, so a refused pre-vote has no effect. Nor do its
-  // heartbeats tell of health, so no node challenges or yields. A repeated PreVote does only what a
-  // late one would.
+  // heartbeats tell of health, so no node challenges, yields or takes a detour. A repeated PreVote
+  // does only what a late one would.
   hasher.add(self, membership, timing.heartbeat_interval.count(), timing.election_timeout.count());
   hasher.add_jitter(prng);
   for (const auto& [node, peer] : peers) {
-    const auto& [ever_heard, heard_at, incarnation, incarnation_since, last, closed_at] = peer;
+    const auto& [ever_heard, heard_at, incarnation, incarnation_since, last, closed_at,
+                 heartbeat_at] = peer;
     hasher.add(ever_heard, last, closed_at);
     if (!ever_heard) continue;
     hasher.add(heard_at, incarnation, incarnation_since);

@@ -63,6 +63,7 @@ class Election {
     Heartbeat last;             // the newest heartbeat
     // When its connection was closed, unless it was heard well after that.
     std::optional<Instant> closed_at;
+    Instant heartbeat_at;  // or when it was heard again after a silence, if that is later
   };
   void on_heard(Member from, Instant now);
   void on_heartbeat(NodeId from, const Heartbeat& heartbeat, Instant now);
@@ -83,6 +84,9 @@ class Election {
 
   [[nodiscard]] Epoch epoch() const { return membership_.epoch(); }
   [[nodiscard]] bool hears(NodeId node, Instant now) const;
+  // Whether the peer has been heard for three election timeouts, but none of its heartbeats. Then
+  // the connection for data works, and the one for all other messages does not.
+  [[nodiscard]] bool hears_only_data(NodeId node, Instant now) const;
   [[nodiscard]] bool is_closed(NodeId node) const;
   // The incarnation of a peer that is heard, if no other one was heard for an election timeout.
   [[nodiscard]] std::optional<Incarnation> incarnation_of(NodeId node, Instant now) const;

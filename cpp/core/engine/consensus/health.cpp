@@ -176,6 +176,7 @@ bool HealthWatch::reaches_leader(const Step& step) const {
   const paxos::Heartbeat* leader = heartbeat_of_leader(step);
   if (leader == nullptr) return false;
   if (leader->health && !leader->health->hears_you) return false;
+  if (step.election.hears_only_data(step.election.leader(), step.now)) return false;
   return tests_.lost_bytes(step.election.leader()) == 0 &&
          !losses_.is_lossy(step.election.leader());
 }
@@ -223,7 +224,7 @@ void HealthWatch::on_peers_changed(const paxos::Election& election) {
 paxos::Health HealthWatch::told_to(NodeId peer, const paxos::Election& election,
                                    Instant now) const {
   paxos::Health health = own_;
-  health.hears_you = election.hears(peer, now);
+  health.hears_you = election.hears(peer, now) && !election.hears_only_data(peer, now);
   health.loses_data = tests_.lost_bytes(peer) > 0;
   return health;
 }
