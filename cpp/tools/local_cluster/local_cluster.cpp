@@ -205,7 +205,19 @@ Result<void> LocalCluster::end(const std::set<NodeId>& nodes, bool kill) {
   return {};
 }
 
+// No pid file names these any more, because their folder was deleted.
+Result<void> LocalCluster::end_orphans(bool kill) {
+  const std::vector<Process> orphans = find_orphans(configuration_.data_dir);
+  RETURN_IF_ERROR(
+      signal_until_ended(orphans, "a process without data", kill, [this] { return sleep(); }));
+  for (const Process& orphan : orphans) {
+    tell(fmt::format("stopped process {}, whose files were deleted", orphan.pid));
+  }
+  return {};
+}
+
 Result<void> LocalCluster::end_all(bool kill) {
+  RETURN_IF_ERROR(end_orphans(kill));
   Result<void> fronts_ended;
   if (kill) {
     fronts_ended = companions().stop(true);
@@ -238,12 +250,7 @@ Result<std::size_t> LocalCluster::down() {
       (in_use->data_dir != configuration_.data_dir || configuration_.nodes_here().empty())) {
     configuration_ = *in_use;
   }
-  const std::vector<Process> orphans = find_orphans(configuration_.data_dir);
-  RETURN_IF_ERROR(
-      signal_until_ended(orphans, "a process without data", false, [this] { return sleep(); }));
-  for (const Process& orphan : orphans) {
-    tell(fmt::format("stopped process {}, whose files were deleted", orphan.pid));
-  }
+  RETURN_IF_ERROR(end_orphans(false));
   std::error_code ignored;
   if (!std::filesystem::exists(configuration_.data_dir, ignored)) return std::size_t{0};
   ASSIGN_OR_RETURN(control, lock("control.lock"));

@@ -252,6 +252,7 @@ class LocalCluster {
   [[nodiscard]] Result<std::vector<NodeReport>> ask_nodes() const;
   // As end_all(), for these nodes and no fronts.
   Result<void> end(const std::set<NodeId>& nodes, bool kill);
+  Result<void> end_orphans(bool kill);
   [[nodiscard]] Supervisor companions() const;
   [[nodiscard]] Supervisor companions_but_zeromq() const;
   [[nodiscard]] Supervisor companions(std::vector<CompanionKind> kinds) const;

@@ -8,6 +8,7 @@ import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+import psutil
 import pytest
 
 import paxledger
@@ -76,6 +77,16 @@ def test_down_stops_a_node_whose_folder_was_deleted_but_not_one_whose_folder_was
         done = subprocess.run([COMMAND, "-f", file, "down"], capture_output=True, text=True)
         assert f"stopped process {pid}, whose files were deleted" in done.stdout + done.stderr
         assert cluster.node(1).state == "stopped"
+
+
+def test_close_stops_a_node_whose_folder_was_deleted(tmp_path):
+    file = tmp_path / "project" / "cluster.yaml"
+    file.parent.mkdir()
+    file.write_text("nodes: 1\n")
+    with paxledger.Cluster(file) as cluster:
+        node = psutil.Process(cluster.node(1).pid)
+        shutil.rmtree(file.parent)
+    assert not node.is_running() or node.status() == psutil.STATUS_ZOMBIE
 
 
 @pytest.mark.parametrize("number", ["0", "10", "2.5"])
