@@ -4,14 +4,8 @@ import re
 
 import pytest
 
-from old_programs import ROOT, run_notebook, run_page, run_python, source
+from old_programs import run_notebook, run_page, run_python, source
 from waiting import scaled
-
-# {(file, number of the block or code cell): (pattern of its traceback, call in the upgrade guide)}
-CONFLICTS: dict[tuple[str, int], tuple[str, str]] = {
-    # Its write goes through a node that cannot reach the leader, and gets no answer.
-    ("examples/05_paxos_step_by_step.ipynb", 10): (r"put\.latency(?s:.*)NoneType", "World.put"),
-}
 
 
 def long(*values):
@@ -32,16 +26,11 @@ def long(*values):
         long("examples/05_paxos_step_by_step.ipynb", 11),
     ],
 )
-def test_a_page_or_notebook_fails_only_where_the_releases_conflict(path, blocks, tmp_path):
+def test_a_page_or_notebook_runs_unchanged(path, blocks, tmp_path):
     run = run_notebook if path.endswith(".ipynb") else run_page
     count, failures = run(path, tmp_path, scaled(900))
     assert count == blocks
-    expected = {number: found for (file, number), found in CONFLICTS.items() if file == path}
-    assert failures.keys() == expected.keys(), "\n".join(f"{n}: {t}" for n, t in failures.items())
-    conflicts = (ROOT / "docs/old-releases.md").read_text(encoding="utf-8")
-    for number, (pattern, call) in expected.items():
-        assert re.search(pattern, failures[number]), failures[number]
-        assert f"`{call}`" in conflicts
+    assert not failures, "\n".join(f"{number}: {text}" for number, text in failures.items())
 
 
 @pytest.mark.parametrize(
