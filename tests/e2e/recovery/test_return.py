@@ -38,7 +38,11 @@ def test_a_node_skips_the_blocks_that_the_others_keep(make_cluster, is_new):
     assert node.metric("snapshots_received_total") == 1
     (snapshot,) = map(int, re.findall(r"received the snapshot of height (\d+)", node.log_text()))
     assert snapshot > 40
-    assert node.metric("blocks_applied_total") <= node.status()["height"] - snapshot
+    # Proposals that waited in the queue of a peer can bring a few blocks before the snapshot.
+    missed = re.search(r"has missed the blocks (\d+)", node.log_text())
+    early = 0 if is_new else int(missed[1]) - 1
+    assert early < 10
+    assert node.metric("blocks_applied_total") <= early + node.status()["height"] - snapshot
     assert node.status()["first_block"] == 1
     assert "derives the history" not in node.log_text()
     check_kept(cluster, promise)
