@@ -51,43 +51,57 @@ TEST_F(CatchUpTest, WaitsForAnAnswerThatIsOnItsWay) {
   EXPECT_EQ(ask(Height(3), 4150), NodeId(2)) << "what arrived was something else";
 }
 
-// Node 3 leads at height 10. Node 2 was asked for blocks, and its link is slow.
-class SlowAnswerTest : public CatchUpTest {
+// Nodes 2 and 3 are at height 100. An answer of node 2 takes 100 ms, and one of node 3 takes 5.
+class UnequalPeersTest : public CatchUpTest {
  protected:
-  SlowAnswerTest() {
-    hear_leader(Height(10));
-    while (ask(Height(3), 2000) != NodeId(2)) catch_up_.on_blocks(NodeId(3), Height(4), Height(4));
-    links_.on_busy({.peer = NodeId(2), .receiving = true}, at(2300));
-  }
-  void hear_leader(Height head) {
-    paxos::Heartbeat heartbeat{.promised = {.node = NodeId(3)}, .leading = true};
+  UnequalPeersTest() { hear_peers(Height(100)); }
+
+  void hear_peers(Height head) {
+    paxos::Heartbeat heartbeat;
     heartbeat.head.height = head;
-    election_.on_heard({NodeId(3), kFirstIncarnation}, at(2000));
-    election_.on_heartbeat(NodeId(3), heartbeat, at(2000));
-    election_.on_leader(heartbeat.promised, at(2000));
+    for (const NodeId peer : {NodeId(2), NodeId(3)}) {
+      election_.on_heard({peer, kFirstIncarnation}, at(now_));
+      election_.on_heartbeat(peer, heartbeat, at(now_));
+    }
   }
+  // Fetches 20 blocks, and returns how many of them came from node 2.
+  int fetch_blocks() {
+    int from_slow_peer = 0;
+    for (int block = 0; block < 20; ++block) {
+      const NodeId peer = ask(own_, now_).value_or(kNobody);
+      from_slow_peer += peer == NodeId(2) ? 1 : 0;
+      now_ += peer == NodeId(2) ? 100 : 5;
+      own_ = own_.next();
+      catch_up_.on_progress(at(now_));
+      EXPECT_TRUE(catch_up_.on_blocks(peer, own_, own_));
+    }
+    return from_slow_peer;
+  }
+
+  Height own_;
+  std::int64_t now_ = 2000;
 };
 
-TEST_F(SlowAnswerTest, IsAwaitedWhileTheLeaderHasProposedNothing) {
-  EXPECT_EQ(ask(Height(3), 2300), std::nullopt);
+TEST_F(UnequalPeersTest, TakeTurnsWhileNobodyWaitsForThisNode) {
+  EXPECT_EQ(fetch_blocks(), 10);
+  EXPECT_EQ(fetch_blocks(), 10);
 }
 
-TEST_F(SlowAnswerTest, IsAwaitedWhileTheLeaderAdvancesWithoutThisNode) {
-  hear_leader(Height(11));
-  catch_up_.on_skipped(Slot(12));
-  EXPECT_EQ(ask(Height(3), 2300), std::nullopt);
+TEST_F(UnequalPeersTest, TheFasterOneServesWhileTheClusterWaitsForThisNode) {
+  catch_up_.on_skipped(Slot(101));
+  fetch_blocks();
+  EXPECT_EQ(fetch_blocks(), 0);
+  hear_peers(Height(101));
+  EXPECT_EQ(fetch_blocks(), 10);
 }
 
-TEST_F(SlowAnswerTest, IsReplacedByAnswersOfALeaderThatNeedsThisNode) {
-  catch_up_.on_skipped(Slot(11));
-  EXPECT_EQ(ask(Height(3), 2299), std::nullopt);
-  for (Height own(3); own < Height(9); own = own.next()) {
-    EXPECT_EQ(ask(own, 2300), NodeId(3));
-    catch_up_.on_progress(at(2300));
-    catch_up_.on_blocks(NodeId(3), own.next(), own.next());
-  }
-  hear_leader(Height(11));
-  EXPECT_EQ(ask(Height(9), 2300), NodeId(2)) << "the leader has other work again";
+TEST_F(UnequalPeersTest, AnAnswerThatCrawlsDoesNotHoldUpTheCluster) {
+  fetch_blocks();
+  const NodeId slow = ask(own_, now_).value_or(kNobody);
+  links_.on_busy({.peer = slow, .receiving = true}, at(now_ + 500));
+  EXPECT_EQ(ask(own_, now_ + 500), std::nullopt);
+  catch_up_.on_skipped(Slot(101));
+  EXPECT_EQ(ask(own_, now_ + 500), slow == NodeId(2) ? NodeId(3) : NodeId(2));
 }
 
 TEST_F(CatchUpTest, AsksNoPeerWhoseConnectionWasClosed) {

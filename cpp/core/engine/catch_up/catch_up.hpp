@@ -20,8 +20,8 @@ namespace paxledger::engine {
 // An answer is overdue after half of `answer_timeout`, and after all of it if the last one was slow
 // or lost. So a single loss costs little, and distant or slow peers are not asked twice.
 //
-// It waits longer for an answer that is arriving, unless the leader needs this node's vote. Then a
-// slow link to another peer must not hold up the cluster, so it turns to the leader.
+// The peers take turns, to share the work. But while the cluster waits for this node's vote, a slow
+// link must not set the pace. The node then leaves out peers that are far slower than the fastest.
 class CatchUp {
  public:
   CatchUp(Duration retry_interval, Duration answer_timeout, Seed seed, Instant now)
@@ -48,7 +48,6 @@ class CatchUp {
     Instant sent_at;
     bool useless = false;      // the answer did not bring the node further
     bool is_repeated = false;  // the fetch before it has had no answer
-    Height leader_head{};      // at `sent_at`
   };
   [[nodiscard]] const std::optional<Fetch>& fetch() const { return fetch_; }
 
@@ -74,6 +73,7 @@ class CatchUp {
       if (fetch_->peer == from) fetch_->useless = true;
       return false;
     }
+    if (fetch_->peer == from) answer_times_[from] = progressed_at_ - fetch_->sent_at;
     was_slow_ = fetch_->is_repeated || progressed_at_ - fetch_->sent_at > answer_timeout_ / 4;
     fetch_.reset();
     return true;
@@ -82,9 +82,9 @@ class CatchUp {
   void hash_into(StateHasher& hasher) const;
 
  private:
-  // Tells whether the leader is still at this head, and has proposed more than this node could
-  // take.
-  [[nodiscard]] bool holds_up_leader(const paxos::Election& election, Height head) const;
+  // Returns how long an answer may take. There is a limit only while the cluster waits for this
+  // node: no head has moved for a while, and the node has skipped a proposal above them all.
+  Duration answer_time_max(const paxos::Election& election, Height own, Instant now);
 
   Duration retry_interval_;
   Duration answer_timeout_;
@@ -98,7 +98,9 @@ class CatchUp {
   std::map<NodeId, int> tried_;  // how often pick_instead_of() has named each, for the next block
   Instant rests_until_;
   std::map<NodeId, Instant> avoided_until_;  // after a fetch without an answer, if others are ahead
-  std::optional<Height> turned_at_;  // the leader's head, while this node asks only the leader
+  std::map<NodeId, Duration> answer_times_;  // of each peer's last fetch, unless that has failed
+  Height highest_head_;
+  Instant highest_head_since_;
 };
 
 }  // namespace paxledger::engine
