@@ -176,7 +176,6 @@ bool HealthWatch::reaches_leader(const Step& step) const {
   const paxos::Heartbeat* leader = heartbeat_of_leader(step);
   if (leader == nullptr) return false;
   if (leader->health && !leader->health->hears_you) return false;
-  if (step.election.hears_only_data(step.election.leader(), step.now)) return false;
   return tests_.lost_bytes(step.election.leader()) == 0 &&
          !losses_.is_lossy(step.election.leader());
 }
