@@ -119,9 +119,9 @@ std::size_t HealthWatch::begin_tests(const Links& links, const Step& step) {
                           !leader->health->is_preferred;
   for (const paxos::Member& voter : step.membership.voters()) {
     if (bytes > 0) losses_.watch(voter.node, step);
-    if (bytes > 0 || wants_lead || links.is_stuck(voter.node, step.now)) {
-      suspect(voter.node, bytes, step);
-    }
+    const bool is_stuck = links.is_stuck(voter.node, step.now);
+    if (is_stuck) tests_.doubt(voter.node);
+    if (bytes > 0 || wants_lead || is_stuck) suspect(voter.node, bytes, step);
   }
   return bytes;
 }
