@@ -13,6 +13,7 @@
 
 #include "network/wire/peer/peer_lanes.hpp"
 #include "scenario/play.hpp"
+#include "sim/faults/fault.hpp"
 
 namespace paxledger::sim {
 namespace {

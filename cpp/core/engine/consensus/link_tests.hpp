@@ -35,7 +35,8 @@ class LinkTests {
 
   // Tests the link with at least `bytes`, unless such a test is open or has just passed.
   void begin(NodeId peer, std::size_t bytes, Instant now);
-  // Data was lost or is stuck on the link, so a slow probe is no reason to wait longer with the next test.
+  // Data was lost or is stuck on the link, so a slow probe is no reason to wait longer with the
+  // next test.
   void doubt(NodeId peer);
   // Ends the tests of peers with which not even heartbeats pass.
   template <class IsGone>
