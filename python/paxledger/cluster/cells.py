@@ -68,7 +68,8 @@ def _after_cell(outcome: Any) -> None:
     global _cells_ended
     _cells_ended += 1
     shell = _shell()
-    error = getattr(outcome, "error_in_exec", None)
+    # An interrupt between two statements of the cell counts as an error before it.
+    error = getattr(outcome, "error_in_exec", None) or getattr(outcome, "error_before_exec", None)
     if isinstance(error, KeyboardInterrupt) and _watched:
         _clear_own_frames(error)
     if _release_unnamed(shell):

@@ -96,6 +96,20 @@ def test_only_what_the_user_holds_keeps_running(kernel):
     assert not kernel.programs()
 
 
+def test_an_interrupt_between_two_statements_is_noticed_too(kernel):
+    kernel.run("import paxledger\ncluster = paxledger.Cluster(nodes=1).start()")
+    cell = """
+def interrupt(*arguments, **options):
+    del get_ipython().run_code
+    raise KeyboardInterrupt
+
+cluster.pause(1)
+get_ipython().run_code = interrupt
+print("IPython is about to run this")
+"""
+    assert "until cluster.heal(): pause 1" in kernel.run(cell, "KeyboardInterrupt")
+
+
 @pytest.mark.long
 def test_a_cell_that_starts_a_workload_runs_twice(kernel):
     kernel.run(cells_of("02")[0])
