@@ -40,7 +40,8 @@ def test_a_node_skips_the_blocks_that_the_others_keep(make_cluster, is_new):
     assert snapshot > 40
     # Proposals that waited in the queue of a peer can bring a few blocks before the snapshot.
     missed = re.search(r"has missed the blocks (\d+)", node.log_text())
-    early = 0 if is_new else int(missed[1]) - 1
+    stopped = re.search(r"stopped at height (\d+)", node.log_text())
+    early = 0 if is_new else int(missed[1]) - 1 - int(stopped[1])
     assert early < 10
     assert node.metric("blocks_applied_total") <= early + node.status()["height"] - snapshot
     assert node.status()["first_block"] == 1

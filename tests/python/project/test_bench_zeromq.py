@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import subprocess
 import sys
 import threading
@@ -21,19 +20,16 @@ from native_load import ZEROMQ_LOAD, command_of, seconds_of  # noqa: E402
 
 pytestmark = pytest.mark.long  # They build programs in C++, and NATS.
 
-PROCESSOR_TIME = re.compile(r"processor time|(servers|nodes)' µs")
 
-
-@pytest.mark.parametrize("words", ["--zeromq", "--bus native"])
+# The kernel counts processor time in ticks, and a replay of fewer messages may take less than one.
+@pytest.mark.parametrize("words", ["--zeromq", "--bus native --messages 100000"])
 def test_every_part_yields_its_figures(words):
     _, (run,) = command_line.parse([*words.split(), "--tiny"])
     prerequisites.prepare(run)
     for part in run.parts:
         with new_folder() as folder:
             figures = list(runner.function_named(part.function)(folder, run.options))
-        # The kernel counts processor time in ticks, and so small a load may take less than one.
-        counted = [figure for figure in figures if not PROCESSOR_TIME.search(figure.row)]
-        assert counted and all(figure.value > 0 for figure in counted), part.name
+        assert figures and all(figure.value > 0 for figure in figures), part.name
 
 
 @pytest.mark.parametrize(("copies", "complaint"), [(0, "6 came after 4"), (2, "5 came after 5")])
