@@ -53,7 +53,8 @@ def start(mirror: Mirror, container: Container) -> None:
 
 
 def promote(mirror: Mirror) -> None:
-    mirror.wait_for(2)
+    # The follower compares the keys a while after it has copied them, and a promotion needs that.
+    wait_until("the keys have been compared", lambda: mirror.status()["comparison"])
     mirror.run("mirror", "promote", "--yes", "--still", "10ms")
 
 
