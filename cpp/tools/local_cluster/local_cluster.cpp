@@ -217,7 +217,8 @@ Result<void> LocalCluster::end_orphans(bool kill) {
 }
 
 Result<void> LocalCluster::end_all(bool kill) {
-  RETURN_IF_ERROR(end_orphans(kill));
+  // A process that stays must not keep the others running.
+  const Result<void> orphans_ended = end_orphans(kill);
   Result<void> fronts_ended;
   if (kill) {
     fronts_ended = companions().stop(true);
@@ -227,6 +228,7 @@ Result<void> LocalCluster::end_all(bool kill) {
   }
   const auto nodes = own_nodes();
   RETURN_IF_ERROR(end({nodes.begin(), nodes.end()}, kill));
+  RETURN_IF_ERROR(orphans_ended);
   return fronts_ended;
 }
 
