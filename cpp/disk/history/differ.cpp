@@ -40,9 +40,11 @@ Result<std::optional<kv::DiffPage>> Differ::advance(Reader& reader) {
   if (!page_) RETURN_IF_ERROR(begin(reader));
   if (query_.tally_depth && query_.limit > 0) return list_tallies(reader);
   RETURN_IF_ERROR(reader.check_kept(page_->since));
-  // With this question, a client seeks the revision from which it can follow every change.
-  if (query_.limit == 0 && query_.every_change)
+  // A client that seeks the start of the history asks for every change with a limit of 0. The
+  // blocks before a gap that nothing will fill are no start, so they count as pruned here.
+  if (query_.limit == 0 && query_.every_change) {
     RETURN_IF_ERROR(reader.check_unbroken(page_->since));
+  }
   if (query_.limit > 0) {
     ASSIGN_OR_RETURN(is_page,
                      query_.every_change ? list_changes(reader) : list_differences(reader));

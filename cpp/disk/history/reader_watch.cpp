@@ -38,7 +38,7 @@ Result<kv::ChangePage> Reader::follow(const kv::ChangeQuery& query, Revision new
       }
       if (!before) return before.error();
       const auto described = describe_in_order(each.whole());
-      // So do the changes before a hole.
+      // If this change lies in a hole, the page ends before it, and the next page gets the error.
       if (!described && described.error().code == ErrorCode::damaged && !writer.empty()) {
         writer.end_before(each.change.revision, each.key);
         break;
