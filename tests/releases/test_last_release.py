@@ -1,6 +1,7 @@
 """Nodes and clients of 0.2.0 to 0.5.0, built from the history, work with those of today."""
 
 import json
+import os
 
 import pytest
 
@@ -19,7 +20,7 @@ from rolling import (
     restart,
     wait_newest_version,
 )
-from waiting import scaled
+from waiting import scaled, wait_until
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 
@@ -99,6 +100,27 @@ def test_sessions_watches_locks_and_groups_outlast_a_rolling_upgrade(make_cluste
         use_all()
     cluster.verify()
     assert not any("another state" in node.log_text() for node in cluster.nodes)
+
+
+def test_a_replay_finds_where_the_history_of_a_released_node_starts(make_cluster):
+    cluster = old_cluster(make_cluster, programs_of(LAST_RELEASE, "node"))
+    with paxledger.Client(cluster.config, timeout=scaled(20)) as db:
+        topic = db.topic("t", codec="json")
+        topic.retain(count=1)
+        topic.publish_many(["pruned", "pruned too"])
+        height = cluster.leader().status()["height"]
+
+        def write_and_look():
+            db.put("filler", os.urandom(100_000))
+            return all(node.status()["first_block"] > height for node in cluster.nodes)
+
+        wait_until("blocks are pruned", write_and_look, 60, 0.005)
+        cluster.stop()  # The memory of the nodes would still have the changes.
+        cluster.start()
+        topic.publish_many(["only in the history", "kept"])
+        with topic.subscribe(since="all") as replay:
+            found = [replay.next(scaled(20)).value for _ in range(2)]
+        assert found == ["only in the history", "kept"]
 
 
 def test_the_released_node_comes_back_only_to_a_version_that_it_knows(make_cluster, release, old):
