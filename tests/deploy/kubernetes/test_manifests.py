@@ -134,8 +134,10 @@ def test_the_static_pod_brings_a_deleted_object_back(guest, network):
     )
     guest.copy(network.folder / "pki/etcd", "/etc/kubernetes/pki/etcd")
     guest.copy(ROOT / "deploy/kubeadm-mirror.yaml", "/etc/kubernetes/manifests/mirror.yaml")
-    network.until(status, "behind, no gap", timeout=400)
+    said = network.until(status, "behind, no gap", timeout=400)
 
     network.run("kubectl -n shop delete configmap phones")
-    network.run(f"{undelete} --yes --timeout 30s")
+    # This mirror is younger than ten minutes, and does not know the times from before its start.
+    (revision,) = re.findall(r"revision (\d+), .* behind", said)
+    network.run(f"{undelete.replace('10m', revision)} --yes --timeout 30s")
     network.until("kubectl -n shop get configmap phones -o yaml", "555-0100")

@@ -46,7 +46,7 @@ def test_a_named_subscriber_gets_what_was_sent_before_and_after_a_new_pod(ledger
     (network.folder / "zeromq.yaml").write_text(GUIDE.block("entries:"))
     values = f"--values zeromq.yaml --set size=1,users.app.role=write {SLOW}"
     ledger.follow("helm install", f"{values} --timeout 10m")
-    network.until(GUIDE.command("paxledger status"), "5577 +lab/scans .* listening")
+    network.until(GUIDE.command("paxledger status"), "5577 .* lab/scans .* listening")
     service = network.run("kubectl get service ledger-zeromq -o jsonpath='{.spec.clusterIP}'")
     send(network, f"tcp://{service}:5577", "before")
     wait_until_stored(network, "lab/scans", "before")
