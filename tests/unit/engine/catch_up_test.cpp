@@ -104,6 +104,24 @@ TEST_F(UnequalPeersTest, AnAnswerThatCrawlsDoesNotHoldUpTheCluster) {
   EXPECT_EQ(ask(own_, now_ + 500), slow == NodeId(2) ? NodeId(3) : NodeId(2));
 }
 
+// Node 4 has pruned the next block, and node 2 comes first among those that may have it.
+TEST_F(UnequalPeersTest, InsteadOfAPeerThatHasPrunedTheOneThatDidNotAnswerComesLast) {
+  const auto ask_instead = [this] {
+    return catch_up_.pick_instead_of(NodeId(4), election_, own_, at(now_));
+  };
+  ASSERT_EQ(ask_instead(), NodeId(2));
+  now_ += 300;
+  ASSERT_EQ(ask(own_, now_), NodeId(3)) << "the answer of node 2 was lost";
+  for (int attempt = 0; attempt < 3; ++attempt) EXPECT_EQ(ask_instead(), NodeId(3));
+  EXPECT_EQ(ask_instead(), NodeId(2)) << "it may be the only one that has the block";
+}
+
+TEST_F(UnequalPeersTest, InsteadOfAPeerThatHasPrunedTheFasterOneServesWhileTheClusterWaits) {
+  catch_up_.on_skipped(Slot(101));
+  fetch_blocks();
+  EXPECT_EQ(catch_up_.pick_instead_of(NodeId(4), election_, own_, at(now_)), NodeId(3));
+}
+
 TEST_F(CatchUpTest, AsksNoPeerWhoseConnectionWasClosed) {
   election_.on_closed(NodeId(2), false, at(2000));
   EXPECT_EQ(ask(Height(3), 2000), std::nullopt);

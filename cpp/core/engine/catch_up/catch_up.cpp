@@ -43,6 +43,18 @@ Duration CatchUp::answer_time_max(const paxos::Election& election, Height own, I
   return std::max(kSlowerMax * fastest, retry_interval_);
 }
 
+void CatchUp::leave_out_bad_links(std::vector<NodeId>& peers, Duration time_max,
+                                  Instant now) const {
+  const auto is_avoided = [&](NodeId peer) {
+    return avoided_until_.contains(peer) && now < avoided_until_.at(peer);
+  };
+  if (!std::ranges::all_of(peers, is_avoided)) std::erase_if(peers, is_avoided);
+  const auto is_slow = [&](NodeId peer) {
+    return answer_times_.contains(peer) && answer_times_.at(peer) > time_max;
+  };
+  if (!std::ranges::all_of(peers, is_slow)) std::erase_if(peers, is_slow);
+}
+
 std::optional<NodeId> CatchUp::pick(const paxos::Election& election, const Links& links, Height own,
                                     Instant now, bool urgent) {
   if (fetch_ && election.is_closed(fetch_->peer)) fetch_.reset();
@@ -63,12 +75,7 @@ std::optional<NodeId> CatchUp::pick(const paxos::Election& election, const Links
   if (!urgent && now - progressed_at_ < retry_interval_) return std::nullopt;
   if (now < rests_until_ || !may_begin(election, now)) return std::nullopt;
   std::vector<NodeId> ahead = peers_ahead(election, own, now);
-  const auto is_avoided = [&](NodeId peer) { return now < avoided_until_[peer]; };
-  if (!std::ranges::all_of(ahead, is_avoided)) std::erase_if(ahead, is_avoided);
-  const auto is_slow = [&](NodeId peer) {
-    return answer_times_.contains(peer) && answer_times_.at(peer) > time_max;
-  };
-  if (!std::ranges::all_of(ahead, is_slow)) std::erase_if(ahead, is_slow);
+  leave_out_bad_links(ahead, time_max, now);
   if (ahead.size() > 1 && last_asked_) std::erase(ahead, *last_asked_);
   if (ahead.empty()) return std::nullopt;
   const NodeId peer = ahead[prng_.below(ahead.size())];
@@ -81,13 +88,14 @@ std::optional<NodeId> CatchUp::pick_instead_of(NodeId pruned, const paxos::Elect
                                                Height own, Instant now) {
   constexpr int kTriesMax = 3;
   tried_[pruned] = kTriesMax;
-  for (const NodeId peer : peers_ahead(election, own, now)) {
-    if (tried_[peer] == kTriesMax) continue;
-    ++tried_[peer];
-    fetch_ = Fetch{peer, own.next(), now};
-    return last_asked_ = peer;
-  }
-  return std::nullopt;
+  std::vector<NodeId> others = peers_ahead(election, own, now);
+  std::erase_if(others, [&](NodeId peer) { return tried_[peer] == kTriesMax; });
+  leave_out_bad_links(others, answer_time_max(election, own, now), now);
+  if (others.empty()) return std::nullopt;
+  const NodeId peer = others.front();
+  ++tried_[peer];
+  fetch_ = Fetch{peer, own.next(), now};
+  return last_asked_ = peer;
 }
 
 void CatchUp::hash_into(StateHasher& hasher) const {

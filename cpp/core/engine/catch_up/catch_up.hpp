@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "base/ids.hpp"
 #include "base/prng.hpp"
@@ -85,6 +86,8 @@ class CatchUp {
   // Returns how long an answer may take. There is a limit only while the cluster waits for this
   // node: no head has moved for a while, and the node has skipped a proposal above them all.
   Duration answer_time_max(const paxos::Election& election, Height own, Instant now);
+  // Removes the peers whose last answer was lost or too slow, unless no other would remain.
+  void leave_out_bad_links(std::vector<NodeId>& peers, Duration time_max, Instant now) const;
 
   Duration retry_interval_;
   Duration answer_timeout_;
