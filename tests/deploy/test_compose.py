@@ -128,8 +128,6 @@ def test_a_backup_is_restored_with_its_users(host):
     assert configuration(host).splitlines()[0] != before.splitlines()[0]
     assert "555-0100" in host(f"{ADMIN} get alice --verify")
     assert host(GUIDE.command("etcdctl")) == "alice\n555-0100\n"
-    update = "paxledger user update access/app.credentials -f /dev/stdin"
-    host(f"docker compose exec -T paxledger-1 cat cluster.yaml | {update}")
     assert host(GUIDE.block("docker run")) == "555-0100\n"
 
 
