@@ -19,8 +19,11 @@
 namespace paxledger::local_cluster {
 namespace {
 
-// A node that has just got ready needs a moment until it votes, and all others hear it.
-constexpr auto kReserveTimeout = std::chrono::seconds(3);
+// A node that has just got ready needs a moment until it votes, and all others hear it. If one peer
+// stays silent, the node first waits three election timeouts for it.
+Duration reserve_timeout(const Timing& timing) {
+  return 3 * timing.election_timeout + std::chrono::seconds(2);
+}
 
 // The cause comes from the reports before the restart, because a new process has not noticed it
 // yet.
@@ -119,7 +122,7 @@ Result<void> LocalCluster::restart_unhealthy(const std::vector<NodeReport>& repo
 }
 
 Result<std::string> LocalCluster::await_reserve(const std::vector<NodeId>& nodes) const {
-  const auto until = std::chrono::steady_clock::now() + kReserveTimeout;
+  const auto until = std::chrono::steady_clock::now() + reserve_timeout(configuration_.timing);
   for (;;) {
     ASSIGN_OR_RETURN(reports, ask_nodes());
     RETURN_IF_ERROR(sleep());

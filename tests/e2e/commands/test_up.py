@@ -86,7 +86,8 @@ def test_restart_starts_a_stopped_node_first(make_cluster: MakeCluster) -> None:
 
 
 def test_a_node_with_a_detour_is_ready_and_restarts_first(make_cluster: MakeCluster) -> None:
-    cluster = make_cluster(fault_injection=True)
+    # After its start, node 3 waits three such timeouts for node 1. So must the command.
+    cluster = make_cluster(fault_injection=True, settings="timing: {election_timeout: 1200ms}\n")
     cluster.json("up")
     cluster.json("member", "lead", 1)
     cluster.json("fault", "cut", 1, 3)
