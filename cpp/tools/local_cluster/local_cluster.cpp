@@ -228,7 +228,7 @@ Result<void> LocalCluster::end_all(bool kill) {
   }
   const auto nodes = own_nodes();
   RETURN_IF_ERROR(end({nodes.begin(), nodes.end()}, kill));
-  RETURN_IF_ERROR(orphans_ended);
+  if (!orphans_ended) return orphans_ended.error();
   return fronts_ended;
 }
 
