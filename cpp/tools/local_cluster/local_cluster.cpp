@@ -252,7 +252,17 @@ Result<std::size_t> LocalCluster::down() {
       (in_use->data_dir != configuration_.data_dir || configuration_.nodes_here().empty())) {
     configuration_ = *in_use;
   }
-  RETURN_IF_ERROR(end_orphans(false));
+  // A process that stays must not keep the others running.
+  const Result<void> orphans_ended = end_orphans(false);
+  if (!orphans_ended && orphans_ended.error().code == ErrorCode::shutting_down) {
+    return orphans_ended.error();
+  }
+  ASSIGN_OR_RETURN(count, end_recorded());
+  if (!orphans_ended) return orphans_ended.error();
+  return count;
+}
+
+Result<std::size_t> LocalCluster::end_recorded() {
   std::error_code ignored;
   if (!std::filesystem::exists(configuration_.data_dir, ignored)) return std::size_t{0};
   ASSIGN_OR_RETURN(control, lock("control.lock"));

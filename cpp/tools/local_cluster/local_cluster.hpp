@@ -253,6 +253,8 @@ class LocalCluster {
   // As end_all(), for these nodes and no fronts.
   Result<void> end(const std::set<NodeId>& nodes, bool kill);
   Result<void> end_orphans(bool kill);
+  // The rest of down(): the processes that pid files name. Returns how many nodes ran.
+  Result<std::size_t> end_recorded();
   [[nodiscard]] Supervisor companions() const;
   [[nodiscard]] Supervisor companions_but_zeromq() const;
   [[nodiscard]] Supervisor companions(std::vector<CompanionKind> kinds) const;
