@@ -132,6 +132,28 @@ TEST(Copy, WhatAllPeersHavePrunedMeanwhileIsLostButReadsAsPruned) {
   EXPECT_TRUE(node.upkeep->read_blocks(Height(1), 0)) << "it keeps its older blocks";
 }
 
+// The gap below the prune is never filled, but values from it were still current at the prune.
+TEST(Copy, AValueFromAPrunedGapIsNotCalledPrunedWhileTheBaseIsOnItsWay) {
+  SmallCluster cluster;
+  SmallNode& node = cluster.nodes[0];
+  node.stop();
+  cluster.prune(50);
+  ASSERT_LT(miss_blocks(node).first.next(), cluster.first);
+
+  int refusals = 0;
+  for (int seconds = 0; seconds < 10; ++seconds) {
+    cluster.tick();
+    do {
+      const auto past = node.past(cluster.first);
+      if (past) continue;
+      ASSERT_EQ(past.error().code, ErrorCode::repairing) << past.error().message;
+      ++refusals;
+    } while (cluster.step());
+  }
+  EXPECT_GT(refusals, 0);
+  cluster.expect_whole();
+}
+
 TEST(Copy, StoresNothingBelowAPruneThatOvertakesIt) {
   for (int steps = 0; steps < 600 && !HasFailure(); steps += 13) {
     SCOPED_TRACE(steps);
