@@ -140,7 +140,7 @@ class StateHasher {
   void add_compound(const Value& value) {
     if constexpr (requires { std::variant_size<Value>::value; }) {
       word(value.index());
-      std::visit([this](const auto& alternative) { add_one(alternative); }, value);
+      std::visit([this](const auto& alternative) { this->add_one(alternative); }, value);
     } else if constexpr (requires { value.has_value(); }) {
       word(value.has_value() ? 1 : 0);
       if (value) add_one(*value);
