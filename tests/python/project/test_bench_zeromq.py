@@ -32,13 +32,13 @@ def test_every_part_yields_its_figures(words):
         assert figures and all(figure.value > 0 for figure in figures), part.name
 
 
-@pytest.mark.parametrize(("copies", "complaint"), [(0, "6 came after 4"), (2, "5 came after 5")])
-def test_a_flood_fails_unless_each_message_arrives_once(copies, complaint, capfd):
+@pytest.mark.parametrize(("copies", "wrong", "before"), [(0, 6, 4), (2, 5, 5)])
+def test_a_flood_fails_unless_each_message_arrives_once(copies, wrong, before, capfd):
     subprocess.run([ROOT / "scripts/build", "release", ZEROMQ_LOAD.name], check=True)
 
     def forward(inward, outward):
         number = 0
-        while number < 10:
+        while number < wrong:  # The load ends there, and may never send the rest.
             message = inward.recv()
             number = int.from_bytes(message[:8], "big")
             for _ in range(copies if number == 5 else 1):
@@ -60,4 +60,4 @@ def test_a_flood_fails_unless_each_message_arrives_once(copies, complaint, capfd
         with pytest.raises(RuntimeError, match="has ended with 1"):
             seconds_of(flood)
         relay.join()
-    assert complaint in capfd.readouterr().err
+    assert f"{wrong} came after {before}" in capfd.readouterr().err
