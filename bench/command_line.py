@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from benchmarks import BENCHMARKS, COMPARE, SPEED, THIS_BUILD, Benchmark, Part
+from doc_tables import PUBLISHED
 from option_types import Options
 
 PROGRAM = "scripts/bench"
@@ -37,8 +38,11 @@ def general_parser() -> argparse.ArgumentParser:
     """Return the parser of the options of all benchmarks, which scripts/bench describes."""
     parser = argparse.ArgumentParser(prog=PROGRAM, add_help=False, allow_abbrev=False)
     parser.add_argument("--against", metavar="COMMIT")
-    for switch in ("--list", "--all", "--write", "--tiny", "--no-build"):
+    for switch in ("--list", "--write", "--tiny", "--no-build"):
         parser.add_argument(switch, action="store_true")
+    selection = parser.add_mutually_exclusive_group()
+    for switch in ("--all", "--published"):
+        selection.add_argument(switch, action="store_true")
     return parser
 
 
@@ -135,6 +139,12 @@ def parse(arguments: list[str]) -> tuple[Options, list[Run]]:
             for each in BENCHMARKS.values()
             if each.in_all is not None
         ]
+    if general.published:
+        if words:
+            parser.error(f"--published takes no benchmark, and no option of one: {words[0]}")
+        if general.tiny:
+            parser.error("--published has fixed sizes; use --all --tiny")
+        return general, [run_of(*chosen_benchmark(line.split()), general) for line in PUBLISHED]
     benchmark, words = chosen_benchmark(words)
     if general.against and not benchmark.takes_against:
         able = ", ".join(f"--{each.name}" for each in BENCHMARKS.values() if each.takes_against)

@@ -1,4 +1,4 @@
-"""The tables of the docs: which figures each shows, and under which labels.
+"""The tables of the docs: which figures each shows, under which labels, and what measures them.
 
 A figure's name has the sizes of its load, so a run with other sizes does not fit a table.
 """
@@ -32,15 +32,32 @@ def rows_of(title: str, against: str, *labels: str) -> tuple[Row, ...]:
     return tuple(Row(f"{title}: {label}", against, label) for label in labels)
 
 
+# `scripts/bench --published` runs these. Together they measure every table, and little else.
+PUBLISHED = (
+    "",
+    "--compare --seconds 2 --keys 300000 --key-rounds 5 --restarts 1",
+    "--clients processes python blocking --seconds 2 --warm-up 1",
+    "--secured",
+    "--features etcd --seconds 2",
+    "--coordination etcd memory --seconds 2",
+    "--idle --seconds 5",
+    "--leader silent",
+    "--faults mtu",
+    "--loss",
+    "--values",
+    "--large",
+    "--large-node",
+    "--bus native nats",
+    "--zeromq",
+    "--celery speed",
+    "--kubernetes --seconds 12",
+    "--mirror following catching-up",
+)
+
 PUTS = "puts per second, 64 outstanding"
 NATIVE = "32 processes in C++ or Go: requests per second"
 PYTHON = "32 processes in Python: requests per second"
-CONNECTIONS = "one process, 256 connections × 1 outstanding: requests per second"
 BLOCKING = "one blocking client in Python: requests per second"
-IDLE = "5,000 idle clients alone"
-BESIDE_IDLE = "puts on 64 connections beside 5,000 idle clients"
-DEAD_NODE = "5,000 idle clients with a dead node"
-PATIENT = "5,000 idle clients with watch_failover=30"
 SIZES = ("4 KiB", "64 KiB", "1 MB")
 LARGE = "250,000 values of 4 KiB"
 UNLISTED = "memory of all servers before a full list, MiB"
@@ -49,8 +66,6 @@ PLACES = (
     *("at the leader", "at a follower"),
     *("at the leader of a bare majority", "at a follower of a bare majority"),
 )
-UPKEEP = "600 s with upkeep"
-ELSEWHERE = "ms, with 1,000,000 changes elsewhere"
 WRONG_MTU = "wrong MTU, values of 256 bytes"
 FLOOD = "a flood of 200,000"
 SUBSCRIBERS = "the nodes' µs for a message with 100 subscribers"
@@ -75,7 +90,6 @@ TABLES = (
         (
             Row("puts per second, 1 outstanding", "etcd"),
             Row("puts per second, 1,000 outstanding", "etcd"),
-            Row(f"{PUTS}, through a follower", "etcd"),
             Row("linearizable gets per second, 64 outstanding", "etcd"),
             Row("memory of a node with 300,000 keys after a full list, MiB", "etcd"),
             Row("restart of all nodes with 300,000 keys, ms", "etcd"),
@@ -88,71 +102,8 @@ TABLES = (
             Row(f"gets, {NATIVE}", "etcd", "gets per second of 32 processes"),
             Row(f"puts, {PYTHON}", "etcd", "puts of 32 Python processes"),
             Row(f"gets, {PYTHON}", "etcd", "their gets"),
-            Row(f"puts, {CONNECTIONS}", "etcd", "puts of one process with 256 connections"),
-            Row(f"gets, {CONNECTIONS}", "etcd", "its gets"),
             Row(f"puts, {BLOCKING}", "etcd", "puts of one blocking Python client"),
             Row(f"gets, {BLOCKING}", "etcd", "its gets"),
-        ),
-    ),
-    Table(
-        "idle",
-        "clients",
-        (
-            Row(f"{IDLE}: servers, % of a core", "etcd", "servers, % of a core"),
-            Row(f"{IDLE}: clients, % of a core", "etcd", "clients, % of a core"),
-            Row(f"{IDLE}: memory of a node, MiB", "etcd", "memory of a node, MiB"),
-            Row(f"{BESIDE_IDLE}: requests per second", "etcd", "puts per second beside them"),
-            Row(f"{BESIDE_IDLE}: rate, × without", "etcd", "the same, × without them"),
-            Row(
-                f"{DEAD_NODE}: clients, × without",
-                "etcd",
-                "clients' time with a dead node, × without",
-            ),
-        ),
-    ),
-    Table(
-        "patient",
-        "clients",
-        rows_of(PATIENT, "etcd", "servers, % of a core", "clients, % of a core"),
-    ),
-    Table(
-        "first-node",
-        "leader",
-        (
-            Row("puts per second, 1 outstanding, first node follows", "at the leader"),
-            Row(f"{PUTS}, at the leader", "etcd"),
-        ),
-    ),
-    Table(
-        "silent",
-        "leader",
-        (
-            Row("longest write with a silent leader, ms", "etcd"),
-            Row("longest write with a silent leader, through a follower, ms", "etcd"),
-        ),
-    ),
-    Table(
-        "trace",
-        "trace",
-        (
-            Row(f"traced {PUTS}", "not traced"),
-            Row("traced puts per second, 1 outstanding", "not traced"),
-            Row("memory of a node, MiB", "not traced"),
-            Row("memory of `paxledger trace`, MiB"),
-            Row("events dropped"),
-        ),
-    ),
-    Table("mtu", "faults", rows_of(f"{WRONG_MTU}, 3 of 3 nodes", "etcd", *WRITERS)),
-    Table("mtu-majority", "faults", rows_of(f"{WRONG_MTU}, 4 of 5 nodes", "etcd", *WRITERS)),
-    Table(
-        "lead",
-        "faults",
-        rows_of(
-            "during `member lead`",
-            "silent leader",
-            *WRITERS,
-            "longest write at the leader of a bare majority, ms",
-            "longest write at a follower of a bare majority, ms",
         ),
     ),
     Table(
@@ -163,6 +114,63 @@ TABLES = (
             Row("secured puts per second, 1 outstanding", "etcd"),
             Row("secured gets per second, 64 outstanding", "etcd"),
             Row("secured puts of 64 KiB per second, 16 outstanding", "etcd"),
+        ),
+    ),
+    Table(
+        "features",
+        "features",
+        (
+            Row("transactions per second, 64 outstanding", "etcd"),
+            Row("ranges of 1,000 keys per second, 16 outstanding", "etcd"),
+        ),
+    ),
+    Table(
+        "coordination",
+        "coordination",
+        (
+            Row(
+                "events per second to 100 watchers of one prefix, 64 puts outstanding",
+                "etcd",
+                "events per second to 100 watchers",
+            ),
+            Row("99th percentile from put to event at 1,000 puts/s, ms", "etcd"),
+            Row("the same for lone puts, watched through a follower, ms", "etcd"),
+            Row("hand-overs of one lock among 16 clients per second", "etcd"),
+            Row("renewals per second, 10,000 leases of 16 clients", "etcd"),
+            Row("the same with one lease per request, 64 outstanding", "etcd"),
+            Row("bytes of memory for each of 100,000 watches", "a tenth"),
+            Row("bytes of memory for each of 1,000,000 leases", "a tenth"),
+        ),
+    ),
+    Table(
+        "idle-nodes",
+        "idle",
+        (
+            Row("processor time of three idle nodes, ms per second", "etcd"),
+            Row("the same with keys, ms per second", "etcd"),
+        ),
+    ),
+    Table(
+        "silent",
+        "leader",
+        (
+            Row("longest write with a silent leader, ms", "etcd"),
+            Row("longest write with a silent leader, through a follower, ms", "etcd"),
+        ),
+    ),
+    Table("mtu", "faults", rows_of(f"{WRONG_MTU}, 3 of 3 nodes", "etcd", *WRITERS)),
+    Table(
+        "brief-loss",
+        "loss",
+        tuple(Row(f"slowest write after 20 ms of loss, {place}, ms") for place in PLACES),
+    ),
+    Table(
+        "steady-loss",
+        "loss",
+        rows_of(
+            "99.9th percentile of 10,000 writes, ms",
+            "",
+            *(f"{share} % loss, 100 a second, {place}" for share in (2, 10) for place in PLACES),
         ),
     ),
     Table(
@@ -229,92 +237,6 @@ TABLES = (
             "peak memory of that start, MiB",
         ),
     ),
-    Table(
-        "latency",
-        "clients",
-        (
-            Row(f"{UPKEEP}: puts per second", label="puts per second"),
-            Row(f"{UPKEEP}: p50, ms", label="median, ms", shows_range=True),
-            Row(f"{UPKEEP}: p99, ms", label="99th percentile, ms", shows_range=True),
-            Row(f"{UPKEEP}: p99.9, ms", label="99.9th percentile, ms", shows_range=True),
-            Row(f"{UPKEEP}: max, ms", label="maximum, ms", shows_range=True),
-        ),
-    ),
-    Table(
-        "features",
-        "features",
-        (
-            Row("transactions per second, 64 outstanding", "etcd"),
-            Row("ranges of 1,000 keys per second, 16 outstanding", "etcd"),
-            Row("history of ten changes among 10,000,000 writes, ms", "a tenth"),
-            Row("keys per second of put_many in Python", "C++"),
-            Row("bytes on disk per put", label="bytes on disk per put of one repeated value"),
-        ),
-    ),
-    Table(
-        "coordination",
-        "coordination",
-        (
-            Row(
-                "events per second to 100 watchers of one prefix, 64 puts outstanding",
-                "etcd",
-                "events per second to 100 watchers",
-            ),
-            Row("99th percentile from put to event at 1,000 puts/s, ms", "etcd"),
-            Row("the same for lone puts, watched through a follower, ms", "etcd"),
-            Row("hand-overs of one lock among 16 clients per second", "etcd"),
-            Row("renewals per second, 10,000 leases of 16 clients", "etcd"),
-            Row("the same with one lease per request, 64 outstanding", "etcd"),
-            Row("puts per second with 10,000 idle watchers", "without"),
-            Row("slowest put while 100,000 leases expire, ms", "before"),
-            Row("bytes of memory for each of 100,000 watches", "a tenth"),
-            Row("bytes of memory for each of 1,000,000 leases", "a tenth"),
-        ),
-    ),
-    Table(
-        "front",
-        "etcd-front",
-        (
-            Row(
-                "Kubernetes-style transactions of etcd's client per second, 64 outstanding",
-                "etcd",
-                "Kubernetes-style transactions per second",
-            ),
-            Row("5,000 ConfigMap updates: processor time, s", "etcd"),
-        ),
-    ),
-    Table(
-        "kubernetes",
-        "kubernetes",
-        (
-            Row("20,000 objects: writes per second", "etcd", "writes per second with 20,000 pods"),
-            Row(f"20,000 objects: {UNLISTED}", "etcd", UNLISTED),
-            Row(f"200,000 objects: {UNLISTED}", "etcd", "the same with 200,000 pods"),
-            Row(f"20,000 objects: {LISTED}", "etcd", LISTED),
-            Row(f"200,000 objects: {LISTED}", "etcd", "the same with 200,000 pods"),
-        ),
-    ),
-    Table(
-        "undelete",
-        "kube",
-        (
-            Row("undelete of 1,000 objects among 100,000, ms", "kubectl apply"),
-            Row(
-                "undelete of 1,000 objects among 100,000 into etcd, ms",
-                "kubectl apply",
-                "the same from a mirror into etcd",
-            ),
-            Row(
-                f"kube undelete --dry-run --no-wait, {ELSEWHERE}",
-                "a tenth",
-                "its plan after 1,000,000 changes, ms",
-            ),
-            Row(f"kube changes, {ELSEWHERE}", "a tenth", "`kube changes` after as many, ms"),
-            Row("warning of a disk among 100,000 objects with -n shop, ms"),
-            Row("warning of a disk among 100,000 objects with -A, ms"),
-        ),
-    ),
-    Table("activity", "past", (Row("activity over 1,000,000 changes, ms", "a tenth"),)),
     Table(
         "bus",
         "bus",
@@ -384,22 +306,17 @@ TABLES = (
             Row("tasks run per second", "Redis"),
             Row("ms of delay().get(), median", "Redis"),
             Row("ms to send a message without Celery", "Redis"),
-            Row("seconds until a killed worker's task runs again", "ttl"),
-            Row("MiB of a node after 100,000 tasks", "a tenth"),
         ),
     ),
     Table(
-        "upkeep",
-        "upkeep",
+        "kubernetes",
+        "kubernetes",
         (
-            Row("bytes fetched for a flipped bit, × the damaged file"),
-            Row("extra disk, × the damaged file", shows_range=True),
-            Row("memory of a node that scrubs, MiB", "a tenth"),
-            Row("memory of a node that copies, MiB", "a tenth"),
-            Row("puts per second during a scrub", "without"),
-            Row("pace of that scrub, MB/s"),
-            Row("puts per second during a copy", "without"),
-            Row("pace of that copy, MB/s"),
+            Row("20,000 objects: writes per second", "etcd", "writes per second with 20,000 pods"),
+            Row(f"20,000 objects: {UNLISTED}", "etcd", UNLISTED),
+            Row(f"200,000 objects: {UNLISTED}", "etcd", "the same with 200,000 pods"),
+            Row(f"20,000 objects: {LISTED}", "etcd", LISTED),
+            Row(f"200,000 objects: {LISTED}", "etcd", "the same with 200,000 pods"),
         ),
     ),
     Table(
@@ -420,72 +337,5 @@ TABLES = (
             Row("revisions per second on loopback", "etcdctl watch"),
             Row("revisions per second at 20 Mbit/s", "etcdctl watch"),
         ),
-    ),
-    Table(
-        "mirror-comparison",
-        "mirror",
-        (
-            Row("etcd's processor time for a comparison of 1,000,000 keys, s", "a tenth"),
-            Row("the same for all these keys, s", "one get"),
-            Row("the same for the tenth, s", "one get"),
-        ),
-    ),
-    Table(
-        "mirror-promotion",
-        "mirror",
-        (Row("memory with 1 GB, MiB", "a tenth"), Row("promotion of 1 GB, s", "a snapshot")),
-    ),
-    Table(
-        "brief-loss",
-        "loss",
-        tuple(Row(f"slowest write after 20 ms of loss, {place}, ms") for place in PLACES),
-    ),
-    Table(
-        "steady-loss",
-        "loss",
-        rows_of(
-            "99.9th percentile of 10,000 writes, ms",
-            "",
-            *(
-                f"{share} % loss, {rate} a second, {place}"
-                for share in (2, 10)
-                for rate in (10, 100)
-                for place in PLACES
-            ),
-        ),
-    ),
-    Table(
-        "slider",
-        "slider",
-        tuple(
-            Row(f"jump in a run of 60 s, {load}, ms", "simulating it")
-            for load in ("with the user's writes", "with four clients")
-        ),
-    ),
-    Table(
-        "new-node",
-        "new-node",
-        (Row("block files of a node, MB"), Row("time until a new node votes, s", "a tenth")),
-    ),
-    Table(
-        "idle-nodes",
-        "idle",
-        (
-            Row("processor time of three idle nodes, ms per second", "etcd"),
-            Row("the same with keys, ms per second", "etcd"),
-        ),
-    ),
-    Table(
-        "retention",
-        "retention",
-        (
-            Row("blocks before a pruning with `history: 100MB`, MiB", shows_range=True),
-            Row("the bound, MiB"),
-        ),
-    ),
-    Table(
-        "backup",
-        "backup",
-        (Row("processor time of a new file with 200,000 changes, pruned, s", "unpruned"),),
     ),
 )

@@ -68,5 +68,5 @@ def write(benchmark: str, results: Results, command: str, machine: Mapping[str, 
             if after:
                 text = text_of(table, results, command, machine)
                 page.write_text(f"{before}\n{text}\n{after[0]}", "utf-8")
-                written.append(f"{table.name} in {page.relative_to(ROOT)}")
+                written.append(table.name)
     return written

@@ -18,6 +18,7 @@ import doc_writer
 import prerequisites
 from benchmarks import BENCHMARKS
 from command_line import Run
+from doc_tables import TABLES
 from option_types import Options
 from results import FOLDER, ROOT, Results, machine, save_json
 
@@ -47,32 +48,37 @@ def measure(run: Run) -> Results:
     return results
 
 
-def complete(run: Run, general: Options) -> None:
-    """Build, measure, and write the tables if that is wanted."""
+def complete(run: Run, general: Options) -> list[str]:
+    """Build, measure, and write the tables if that is wanted. Return the names of those."""
     if not general.no_build:
         prerequisites.prepare(run)
     results = measure(run)
-    if general.write:
-        written = doc_writer.write(run.benchmark.name, results, run.command, machine())
-        if written:
-            print(f"Written: {', '.join(written)}")
-        elif not general.all:
-            sys.exit("--write: this run has measured no whole table of the docs")
+    if not general.write:
+        return []
+    written = doc_writer.write(run.benchmark.name, results, run.command, machine())
+    if written:
+        print(f"Written: {', '.join(written)}")
+    elif not general.all:
+        sys.exit("--write: this run has measured no whole table of the docs")
+    return written
 
 
 def complete_all(runs: list[Run], general: Options) -> None:
     """Continue after a failure, and name the failed benchmarks at the end."""
     failed = []
+    written = []
     for run in runs:
         print(f"\n## {run.command}", flush=True)
         try:
-            complete(run, general)
+            written += complete(run, general)
         except SystemExit as failure:
             print(failure, file=sys.stderr)
             failed.append(run.command)
         except Exception:
             traceback.print_exc()
             failed.append(run.command)
+    if general.published and general.write:
+        failed += [f"the table {table.name}" for table in TABLES if table.name not in written]
     if failed:
         sys.exit("\n  ".join(["These have failed:", *failed]))
 
@@ -84,7 +90,7 @@ def main(arguments: list[str]) -> None:
         print("\n".join(map(command_line.description, BENCHMARKS.values())))
         return
     FOLDER.mkdir(parents=True, exist_ok=True)
-    if general.all:
+    if general.all or general.published:
         complete_all(runs, general)
     else:
         complete(runs[0], general)
