@@ -104,6 +104,11 @@ def test_the_page_has_a_command_for_every_benchmark():
     assert {run.benchmark.name for run in runs} == BENCHMARKS.keys()
 
 
+def test_all_tables_are_of_one_version_and_one_kind_of_machine():
+    origins = re.findall(r"(?m)^`scripts/bench[^`]*`, (version .*)", PAGE)
+    assert origins == origins[:1] * len(TABLES)
+
+
 def test_a_table_is_written_only_as_a_whole_and_by_its_own_benchmark(page):
     (speed,) = (table for table in TABLES if table.name == "speed")
     without_etcd = made_up(speed.rows)
