@@ -98,6 +98,18 @@ Result<void> check_still(etcd::Client& etcd, Revision revision) {
                            revision.value(), now.value())};
 }
 
+// A follower that is starting can take the mirror back, and a new leader ends an attempt too.
+Result<Revision> catch_up(Replicator& replicator) {
+  constexpr int kAttemptsMax = 5;
+  for (int attempt = 1;; ++attempt) {
+    auto reached = replicator.follow(Replicator::Until::caught_up);
+    if (reached || reached.error().code != ErrorCode::compare_failed || attempt == kAttemptsMax) {
+      return reached;
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(200));
+  }
+}
+
 Result<Promoted> end_mirror(client::Client& ledger, Revision revision) {
   ASSIGN_OR_RETURN(accounts, read_accounts(ledger));
   const client::Outcome ended = ledger.execute(kv::PromoteMirror{revision}).get();
@@ -176,7 +188,7 @@ Result<Promoted> promote(etcd::Client& etcd, client::Client& ledger,
   // Catch up here, in case no replicator runs. That also checks again that etcd was not restored.
   Replicator replicator(etcd, ledger, {.reserve = options.reserve}, std::random_device()(),
                         [](const std::string& /*line*/) {});
-  RETURN_IF_ERROR(replicator.follow(Replicator::Until::caught_up));
+  RETURN_IF_ERROR(catch_up(replicator));
   RETURN_IF_ERROR(read_compared_mirror(ledger));
   ASSIGN_OR_RETURN(leases, copy_leases(etcd, ledger));
   RETURN_IF_ERROR(check_accounts(etcd, ledger));
