@@ -166,6 +166,17 @@ TEST(Sampling, FindsAnEighthOfTextAnywhereInAFile) {
   }
 }
 
+TEST(Sampling, FindsTextThatAlternatesWithRandomBytes) {
+  for (const std::uint64_t run : {1U, 2U, 4U, 8U, 16U}) {
+    for (const std::uint64_t phase : {0U, 1U}) {
+      const auto is_text = [run, phase](std::uint64_t offset) {
+        return offset / kSampledPiece / run % 2 == phase;
+      };
+      EXPECT_TRUE(sample_shrinks(is_text)) << run << " pieces each, phase " << phase;
+    }
+  }
+}
+
 TEST(Sampling, AFileThatWasLeftPlainIsOfferedAgainAfterAStart) {
   const auto node = plain_node();
   const Height first = node->files().front();

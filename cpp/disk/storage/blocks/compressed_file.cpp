@@ -157,6 +157,14 @@ class PieceCompressor {
   std::string decompressed_;
 };
 
+// Chooses one piece of a stretch: 0, 1, 3, 6, 10, ... pieces before its last one. With even gaps,
+// a writer that alternates between a picture and a text could have only its pictures sampled.
+std::uint64_t sampled_piece(std::uint64_t stretch, std::uint64_t stretches, std::uint64_t pieces) {
+  const std::uint64_t last = (stretch + 1) * pieces / stretches - 1;
+  const std::uint64_t back = stretch * (stretch + 1) / 2;
+  return last - back % (pieces / stretches);
+}
+
 Result<OpenBlockFile> as_block_file(std::unique_ptr<File> file, const std::string& path,
                                     std::shared_ptr<PieceCache> cache) {
   ASSIGN_OR_RETURN(size, file->size());
@@ -206,10 +214,9 @@ Result<bool> would_shrink(Disk& disk, const std::string& path, std::uint64_t pie
   PieceCompressor compressor(*source.file, pieces);
   std::uint64_t saved = 0;
   for (std::uint64_t stretch = 0; stretch < count && saved <= enough; ++stretch) {
-    const std::uint64_t middle = (2 * stretch + 1) * pieces.count() / (2 * count);
-    ASSIGN_OR_RETURN(piece, compressor.compress(middle));
-    saved +=
-        pieces.bytes_of(middle) - std::min<std::uint64_t>(pieces.bytes_of(middle), piece.size());
+    const std::uint64_t index = sampled_piece(stretch, count, pieces.count());
+    ASSIGN_OR_RETURN(piece, compressor.compress(index));
+    saved += pieces.bytes_of(index) - std::min<std::uint64_t>(pieces.bytes_of(index), piece.size());
   }
   return saved > enough;
 }

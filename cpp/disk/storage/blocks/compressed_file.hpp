@@ -66,7 +66,7 @@ struct OpenBlockFile {
 [[nodiscard]] std::optional<Digest> read_previous_hash(Disk& disk, const std::string& path);
 
 // Tells whether compression would save a tenth of a plain file. It judges by at most eight pieces,
-// which are spread evenly over the file. Errors: io.
+// one from each eighth of the file. Errors: io.
 [[nodiscard]] Result<bool> would_shrink(Disk& disk, const std::string& path,
                                         std::uint64_t piece_bytes = kCompressedPieceBytes);
 
