@@ -15,10 +15,14 @@ from option_types import (
     Options,
     connection_shapes,
     count,
+    existing_folder,
     names,
     positive,
     positive_float,
+    positive_value_size,
     positives,
+    value_size,
+    value_sizes,
     window_seconds,
     workloads,
 )
@@ -63,7 +67,7 @@ PROCESSES = Option("--processes", positive, 32, "processes with one request each
 UNOPTIMISED = Option("--allow-unoptimised", bool, False, "mark such builds, do not refuse them")
 SYSTEMS = Option("systems", str, [THIS_BUILD, "etcd"], "etcd, a commit, or a folder of programs")
 NAMED_SYSTEMS = Option("--systems", names, f"{THIS_BUILD},etcd", "these, commits, or folders")
-FOLDER = Option("--folder", Path, Path("build"), "folder for the data")
+FOLDER = Option("--folder", existing_folder, Path("build"), "folder for the data")
 FRESH_VALUES = Option("--fresh-values", bool, False, "each timed put has new random bytes")
 # Many benchmarks have always taken these three, although some of their parts need none.
 COMMON = (ROUNDS, SECONDS, WRITES)
@@ -178,7 +182,7 @@ FAULTS = Benchmark(
     (
         ROUNDS,
         Option("--seconds", positive_float, 14, "length of a load with a wrong MTU", tiny=5),
-        Option("--value-bytes", positive, 256, "size of a value of that load"),
+        Option("--value-bytes", positive_value_size, 256, "size of a value of that load"),
     ),
     objection=lambda options: (
         "--seconds must be at least 3, so that the fault begins during the load"
@@ -208,7 +212,7 @@ VALUES = Benchmark(
         NAMED_SYSTEMS,
         ROUNDS,
         Option("--seconds", positive_float, 1.5, "length of each load", tiny=0.3),
-        Option("--value-bytes", positives, "4096,65536,1000000", "sizes of values", tiny="4096"),
+        Option("--value-bytes", value_sizes, "4096,65536,1000000", "sizes of values", tiny="4096"),
         FRESH_VALUES,
     ),
     needs="",
@@ -229,7 +233,7 @@ LARGE = Benchmark(
         ROUNDS,
         Option("--seconds", positive_float, 15, "length of each load of `puts`", tiny=0.5),
         Option("--keys", positive, 250_000, "number of values", tiny=1000),
-        Option("--value-bytes", positive, 4096, "size of a value"),
+        Option("--value-bytes", positive_value_size, 4096, "size of a value"),
         FRESH_VALUES,
         FOLDER,
     ),
@@ -550,7 +554,7 @@ BACKUP = Benchmark(
     (
         Option("--changes", positive, 200_000, "changes in the history", tiny=2000),
         Option("--keys", positive, 10_000, "keys that are changed", tiny=1000),
-        Option("--value-bytes", count, 256, "size of a value"),
+        Option("--value-bytes", value_size, 256, "size of a value"),
         Option("--same-values", bool, False, "each write repeats the value"),
         ROUNDS,
         PROGRAMS,

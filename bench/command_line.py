@@ -87,7 +87,9 @@ def objection_to_writing(options: Options) -> str | None:
 def run_of(benchmark: Benchmark, words: list[str], general: Options) -> Run:
     """Parse the words that follow the name of a benchmark."""
     parser = parser_of(benchmark, general.tiny)
-    options = parser.parse_intermixed_args(words)
+    options, unknown_words = parser.parse_known_intermixed_args(words)
+    if unknown_words:
+        parser.error(f"unknown option {unknown_words[0]!r}; `{PROGRAM} --list` has the benchmarks")
     options.tiny = general.tiny
     options.against = general.against if benchmark.takes_against else None
     if getattr(options, "quick", False):

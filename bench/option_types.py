@@ -6,8 +6,10 @@ import argparse
 import math
 from collections.abc import Callable
 from dataclasses import dataclass
+from pathlib import Path
 
 WINDOW_SECONDS_MAX = 300  # The generators of bench/clients.py must outlast a warm-up and a window.
+VALUE_BYTES_MAX = 2 << 20  # the largest value that a node accepts
 
 Options = argparse.Namespace
 
@@ -72,6 +74,31 @@ def names(text: str) -> list[str]:
 def positives(text: str) -> list[int]:
     """Parse whole numbers above zero, separated by commas."""
     return [positive(each) for each in names(text)]
+
+
+def value_size(text: str) -> int:
+    """Parse the size of a value that may be empty."""
+    if count(text) > VALUE_BYTES_MAX:
+        raise argparse.ArgumentTypeError(f"a value has at most {VALUE_BYTES_MAX:,} bytes")
+    return count(text)
+
+
+def positive_value_size(text: str) -> int:
+    """Parse the size of a value that has at least one byte."""
+    value_size(text)
+    return positive(text)
+
+
+def value_sizes(text: str) -> list[int]:
+    """Parse such sizes, separated by commas."""
+    return [positive_value_size(each) for each in names(text)]
+
+
+def existing_folder(text: str) -> Path:
+    """Parse the path of a folder that exists."""
+    if not Path(text).is_dir():
+        raise argparse.ArgumentTypeError(f"there is no folder {text!r}")
+    return Path(text)
 
 
 def workloads(text: str) -> list[str]:
