@@ -39,11 +39,10 @@ def lose_second_block_file(cluster, archive):
     node.wait_status("it knows the loss", lambda status: "lost" in str(status["holes"]))
 
 
-def read_until_it_waits(reader):
-    revisions = []
-    while message := reader.next(timeout=scaled(2)):
-        revisions.append(message.revision)
-    return revisions
+def revisions_of(reader, patience):
+    """Ends when no message has come for `patience` seconds."""
+    while message := reader.next(timeout=scaled(patience)):
+        yield message.revision
 
 
 @pytest.mark.parametrize("decision", ["put back", "prune"])
@@ -56,14 +55,15 @@ def test_a_subscriber_waits_at_lost_history_for_a_decision(make_cluster, tmp_pat
         paxledger.Client(cluster.config) as db,
         db.topic("scans").subscribe(subscriber="archive") as reader,
     ):
-        received = read_until_it_waits(reader)
+        received = list(revisions_of(reader, patience=2))
         assert len(received) < MESSAGES and received == published[: len(received)]
         assert "history_lost" in [each["kind"] for each in cluster.json("status")["attention"]]
 
         if decision == "prune":
             cluster.json("prune", "--before", "now", "--yes")
             with pytest.raises(paxledger.Pruned):
-                reader.next(timeout=scaled(30))
+                received += revisions_of(reader, patience=30)  # A slow reader has some left.
+            assert received == published[: len(received)]
         else:
             node = cluster.node(1)
             assert node.stop() == 0
