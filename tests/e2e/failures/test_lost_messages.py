@@ -1,4 +1,4 @@
-"""A subscriber skips nothing in silence when a range of the history is lost on all nodes."""
+"""A subscriber or a replay skips nothing in silence when all nodes have lost some history."""
 
 import os
 import shutil
@@ -45,16 +45,15 @@ def revisions_of(reader, patience):
         yield message.revision
 
 
+@pytest.mark.parametrize("kind", ["subscriber", "replay"])
 @pytest.mark.parametrize("decision", ["put back", "prune"])
-def test_a_subscriber_waits_at_lost_history_for_a_decision(make_cluster, tmp_path, decision):
+def test_a_reader_waits_at_lost_history_for_a_decision(make_cluster, tmp_path, decision, kind):
     cluster = make_cluster(1, settings=SMALL_FILES).start()
     published = publish_backlog(cluster)
     lose_second_block_file(cluster, tmp_path / "archive")
+    start = {"subscriber": "archive"} if kind == "subscriber" else {"since": published[0] - 1}
 
-    with (
-        paxledger.Client(cluster.config) as db,
-        db.topic("scans").subscribe(subscriber="archive") as reader,
-    ):
+    with paxledger.Client(cluster.config) as db, db.topic("scans").subscribe(**start) as reader:
         received = list(revisions_of(reader, patience=2))
         assert len(received) < MESSAGES and received == published[: len(received)]
         assert "history_lost" in [each["kind"] for each in cluster.json("status")["attention"]]
