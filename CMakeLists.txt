@@ -5,7 +5,7 @@ cmake_minimum_required(VERSION 3.25)
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG" CACHE STRING "Flags of release builds")
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-Og -g1" CACHE STRING "Flags of sanitizer builds")
 set(CMAKE_CXX_EXTENSIONS OFF)
-project(paxledger VERSION 0.6.0 LANGUAGES CXX
+project(paxledger VERSION 0.7.0 LANGUAGES CXX
         DESCRIPTION "Replicated, tamper-evident key-value database")
 
 if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)

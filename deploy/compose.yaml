@@ -15,7 +15,7 @@ x-settings: &settings
   PAXLEDGER_ETCD_USER: ${PAXLEDGER_ETCD_USER:-etcd}
 
 x-image: &image
-  image: paxledger:0.6.0
+  image: paxledger:0.7.0
   pull_policy: never
   environment: *settings
 
@@ -127,7 +127,7 @@ services:
   lab:
     <<: *server
     profiles: [lab]
-    image: paxledger-lab:0.6.0
+    image: paxledger-lab:0.7.0
     build: {context: .., dockerfile: deploy/Containerfile, target: lab}
     pull_policy: build
     depends_on: {users: {condition: service_completed_successfully}}

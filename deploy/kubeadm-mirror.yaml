@@ -11,7 +11,7 @@ spec:
   securityContext: {runAsUser: 0, seccompProfile: {type: RuntimeDefault}}
   initContainers:
     - name: prepare
-      image: &image paxledger:0.6.0
+      image: &image paxledger:0.7.0
       command:
         - sh
         - -euc

@@ -32,7 +32,7 @@ spec:
       terminationGracePeriodSeconds: 1
       containers:
         - name: files
-          image: paxledger:0.6.0
+          image: paxledger:0.7.0
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}, readOnlyRootFilesystem: true}
           workingDir: /var/backups/paxledger
@@ -71,7 +71,7 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           containers:
             - name: backup
-              image: paxledger:0.6.0
+              image: paxledger:0.7.0
               terminationMessagePolicy: FallbackToLogsOnError
               securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}, readOnlyRootFilesystem: true}
               workingDir: /run/paxledger

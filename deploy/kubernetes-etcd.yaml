@@ -36,7 +36,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: front
-          image: paxledger:0.6.0
+          image: paxledger:0.7.0
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}, readOnlyRootFilesystem: true}
           workingDir: /run/paxledger-etcd  # in memory, so that the front starts on a full disk

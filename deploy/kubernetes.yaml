@@ -311,7 +311,7 @@ spec:
               podAffinityTerm: {topologyKey: "kubernetes.io/hostname", labelSelector: {matchLabels: {app: "paxledger"}}}
       initContainers:
         - name: prepare
-          image: paxledger:0.6.0
+          image: paxledger:0.7.0
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}, readOnlyRootFilesystem: true}
           command: [bash, /scripts/prepare-node]
@@ -332,7 +332,7 @@ spec:
             - {name: account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
       containers:
         - name: paxledger
-          image: paxledger:0.6.0
+          image: paxledger:0.7.0
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}, readOnlyRootFilesystem: true}
           command: [sh, -euc]

@@ -764,5 +764,5 @@ def read_configuration(file: os.PathLike[str] | str | bytes) -> dict[str, typing
 
 def transaction_text(transaction: bytes) -> str: ...
 
-__version__: str = "0.6.0"
+__version__: str = "0.7.0"
 _How: typing.TypeAlias = tuple[CompletionQueue | None, float, int, bool]
