@@ -12,10 +12,12 @@ from celery import exceptions, states
 from celery.backends.base import KeyValueStoreBackend
 from celery.result import GroupResult
 from celery.utils.functional import _regen
+from kombu.exceptions import EncodeError
 
 from paxledger.celery.chords import Chord
+from paxledger.celery.options import check_backend_settings
 from paxledger.celery.store import OUTAGES, RETRY_PAUSE_S, store_of
-from paxledger.errors import CompareFailed, NotFound, Pruned, TooLarge
+from paxledger.errors import CompareFailed, DataLimit, NotFound, Pruned, TooLarge
 
 Meta = dict[str, Any]  # Celery's record of a task, with "status" and "result".
 
@@ -23,6 +25,10 @@ _TTL_MIN_S = 0.1
 _TTL_MAX_S = 365 * 86400
 _INTERVAL_S = 0.5
 _READ_MIN_S = 1.0  # lets a `get` with a tiny timeout find a result that exists
+
+
+class ResultDoesNotFit(DataLimit, EncodeError):
+    """The cluster has no room for a state of a task. As an EncodeError, this fails the task."""
 
 
 class Backend(KeyValueStoreBackend):  # type: ignore[misc]
@@ -34,6 +40,7 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
     supports_result_compression = True
 
     def __init__(self, app: Any, url: str | None = None, **options: Any) -> None:
+        check_backend_settings(app.conf)
         self.store = store_of(url or "")
         self.task_keyprefix = self.store.key("result", "")
         self.group_keyprefix = self.store.key("group", "")
@@ -47,9 +54,6 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
     def __reduce__(self, args: tuple[Any, ...] = (), kwargs: Any = None) -> Any:
         options = {**(kwargs or {}), "url": self.url, "expires": self.expires}
         return super().__reduce__(args, options)
-
-    def _add_global_keyprefix(self) -> None:
-        """Ignore `global_keyprefix`, which would move the keys out of the user's prefix."""
 
     def as_uri(self, include_password: bool = False) -> str:
         """Return the URL, which has no secret to hide."""
@@ -92,11 +96,23 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
         key = self.get_key_for_task(task_id)
         try:
             revision = self._put_unless_succeeded(key, self.encode(meta), ttl)
+        except DataLimit as error:
+            if state != states.FAILURE:
+                raise ResultDoesNotFit(f"cannot store the result of the task: {error}") from None
+            revision = self._put_short_failure(key, meta["task_id"], ttl)
         except TooLarge as error:
             raise type(error)(f"cannot store the result of the task: {error}") from None
         if revision is not None and state != states.SUCCESS:
             self._replaceable = key, revision
         return result
+
+    def _put_short_failure(self, key: bytes, task_id: str, ttl: float | None) -> int | None:
+        """Store a failure that needs less room than the task's message has freed."""
+        error = DataLimit("the cluster had no room for the result or the error of the task")
+        result = self.encode_result(error, states.FAILURE)
+        meta = {"task_id": task_id, "status": states.FAILURE, "result": result, "traceback": None}
+        value = self.encode(meta)
+        return self.store.call_until_it_fits(self._put_unless_succeeded, key, value, ttl)
 
     def _put_unless_succeeded(
         self, key: bytes, value: str | bytes, ttl: float | None

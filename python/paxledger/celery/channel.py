@@ -17,7 +17,8 @@ from paxledger.celery.envelope import Envelope, describe, pack
 from paxledger.celery.outbox import publish_or_collect, refuse_in_transaction
 from paxledger.celery.queues import Queue, publication_for
 from paxledger.celery.receiver import Delivery, Receiver
-from paxledger.celery.store import OUTAGES, Store, log
+from paxledger.celery.store import OUTAGES, Store
+from paxledger.errors import BadRequest
 from paxledger.transport.calls import P, T
 
 
@@ -195,9 +196,11 @@ class Channel(virtual.Channel):
         if not queues and self.deadletter_queue:
             queues = {self.deadletter_queue}
         if not queues:
-            cause = f"no queue is bound to the exchange {exchange!r} for the key {routing_key!r}"
-            refuse_in_transaction(f"{cause}, so {describe(message)}")
-            log.warning("dropped %s: %s", describe(message), cause)
+            raise BadRequest(
+                f"cannot send {describe(message)}: no queue is bound to the exchange {exchange!r} "
+                f"for the key {routing_key!r}; declare its queue first, or name a queue for such "
+                "messages in the transport option deadletter_queue"
+            )
         for queue in sorted(queues):
             self._put(queue, message, timeout)
 

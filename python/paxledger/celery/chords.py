@@ -26,7 +26,7 @@ from paxledger.celery.outbox import Outbox
 from paxledger.celery.queues import Publication
 from paxledger.celery.store import Store, log
 from paxledger.client.transactions import Transaction
-from paxledger.errors import TooLarge
+from paxledger.errors import DataLimit, TooLarge
 from paxledger.keys.entries import Entry
 
 # Early parts must outlast the slowest one, even if results expire within minutes. Only a chord that
@@ -74,7 +74,15 @@ class Chord:
             op.count(f"{self._prefix}added/"),
             op.get(f"{self._prefix}size"),
         ]
-        _, ended, added, size = self._store.call(self._store.db.commit, then=steps).results
+        try:
+            _, ended, added, size = self._store.call(self._store.db.commit, then=steps).results
+        except DataLimit as error:
+            # Without this part, the chord would never end.
+            failure = ChordError(f"cannot store the result of the part {request.id}: {error}")
+            body = self._backend.app.signature(request.chord)
+            self._delete()
+            self._backend.chord_error_from_stack(body, failure)
+            return
         if size is not None and ended == int(size.value) + added:
             self._complete(self._backend.app.signature(request.chord))
 

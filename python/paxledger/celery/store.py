@@ -40,6 +40,7 @@ OUTAGES = (
     errors.Repairing,
 )
 RETRY_PAUSE_S = 0.2
+_ROOM_PAUSE_S = 1.0
 
 
 class Store:
@@ -97,6 +98,23 @@ class Store:
                     log.warning("waiting for the cluster: %s", error)
                     next_warning = time.monotonic() + self.url.timeout
             time.sleep(RETRY_PAUSE_S)
+
+    def call_until_it_fits(self, request: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
+        """Make a write that is safe to repeat. A running task waits for room in the cluster.
+
+        The rest of a worker must not wait, because its acknowledgements are what makes room.
+        """
+        has_warned = False
+        while True:
+            try:
+                return request(*args, **kwargs)
+            except errors.DataLimit as error:
+                if not (self.is_worker and current_task) or _is_terminating():
+                    raise
+                if not has_warned:
+                    log.warning("waiting for room in the cluster: %s", error)
+                    has_warned = True
+            time.sleep(_ROOM_PAUSE_S)
 
     def _with_remedy(self, error: errors.Unauthorized) -> errors.Unauthorized:
         return errors.Unauthorized(

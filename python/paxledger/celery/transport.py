@@ -12,6 +12,7 @@ from kombu.transport import virtual
 
 from paxledger.celery.broadcasts import Broadcaster
 from paxledger.celery.channel import Channel, reports_outages
+from paxledger.celery.options import check_broker_settings
 from paxledger.celery.receiver import Receiver
 from paxledger.celery.store import store_with_timeout
 from paxledger.errors import ConfigurationError, NotFound, Pruned
@@ -40,6 +41,7 @@ class Transport(virtual.Transport):
             raise ConfigurationError(
                 "invalid URL: name all nodes in one URL, as in paxledger://host:port,host:port"
             )
+        check_broker_settings(client)
         self.store = store_with_timeout(client.hostname or "", _request_timeout(client))
         ttl = client.transport_options.get("ttl", self.store.url.ttl)
         self.receiver = Receiver(self.store, ttl)

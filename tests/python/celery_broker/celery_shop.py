@@ -30,6 +30,10 @@ def note(name, until=None):
     return 1
 
 
+def text(length):
+    return "x" * length
+
+
 def second_time(task):
     if not task.request.retries:
         raise task.retry(countdown=0.1)
@@ -39,7 +43,7 @@ def second_time(task):
 def make_app(url, **settings):
     app = Celery("shop", broker=url, backend=url, set_as_current=False)
     app.conf.update(settings)
-    for function in (add, total, note):
+    for function in (add, total, note, text):
         app.task(function, name=function.__name__, shared=False)
     app.task(note, name="late", acks_late=True, shared=False)
     app.task(second_time, name="second_time", bind=True, shared=False)

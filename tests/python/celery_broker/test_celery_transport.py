@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import functools
 import threading
 
 import pytest
@@ -78,17 +79,45 @@ def test_closing_gives_back_only_what_is_not_acknowledged(shop, connection):
     assert (again.payload, again.delivery_info["redelivered"]) == ("open", True)
 
 
-def test_a_sender_uses_the_bindings_that_another_has_made(shop, connection, caplog):
+def test_a_sender_uses_the_bindings_that_another_has_made(shop, connection):
     news = Exchange("news", "topic")
     sport = Queue("sport", news, "sport.#")(connection)
     sport.declare()
     with shop.app.connection() as other:
-        for key in ("sport.ball", "weather"):
-            other.Producer().publish(key, exchange="news", routing_key=key)
+        publish = functools.partial(other.Producer().publish, exchange="news")
+        publish("sport.ball", routing_key="sport.ball")
+        with pytest.raises(paxledger.BadRequest, match="exchange 'news' for the key 'weather'"):
+            publish("weather", routing_key="weather")
         sport.unbind_from(news, "sport.#")
-        other.Producer().publish("late", exchange="news", routing_key="sport.ball")
+        with pytest.raises(paxledger.BadRequest, match="no queue is bound"):
+            publish("late", routing_key="sport.ball")
     assert take_all(connection, "sport") == ["sport.ball"]
-    assert "no queue is bound to the exchange 'news' for the key 'weather'" in caplog.text
+
+
+def test_a_task_without_a_binding_is_refused_unless_a_queue_takes_such_tasks(shop, connection):
+    task = shop.s("note", "stray", exchange=Exchange("news", "topic"), routing_key="weather")
+    with pytest.raises(paxledger.BadRequest, match="the task note: no queue .* deadletter_queue"):
+        task.delay()
+    with shop.app.connection(transport_options={"deadletter_queue": "strays"}) as lenient:
+        task.apply_async(connection=lenient)
+    assert [args for args, _, _ in take_all(connection, "strays")] == [["stray"]]
+
+
+@pytest.mark.parametrize(
+    ("settings", "said"),
+    [
+        ({"broker_transport_options": {"global_keyprefix": "a:"}}, r"\?prefix="),
+        ({"result_backend_transport_options": {"global_keyprefix": "a:"}}, r"\?prefix="),
+        ({"broker_transport_options": {"visibility_timeout": 60}}, "'visibility_timeout' in"),
+        ({"result_backend_transport_options": {"master_name": "a"}}, "'master_name' in"),
+        ({"broker_use_ssl": {"ca_certs": "ca.pem"}}, "secured cluster"),
+    ],
+)
+def test_a_setting_without_effect_is_refused(make_shop, serving, settings, said):
+    shop = make_shop(url_of(serving.config), **settings)
+    with pytest.raises(paxledger.ConfigurationError, match=said):
+        shop.s("add", 1, 2).delay()
+    assert shop.db.count(shop.store.root) == 0
 
 
 def test_deleting_a_queue_leaves_no_key(shop, connection):

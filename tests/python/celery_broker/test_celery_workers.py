@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import itertools
 import json
 import socket
 import time
@@ -12,6 +13,7 @@ from functools import partial
 
 import pytest
 from celery import chord, group
+from celery.exceptions import ChordError
 from celery_fixtures import QUICK_START, SOON, make_shop, shop, url_of, wait_for_version_4
 
 import paxledger
@@ -254,6 +256,36 @@ def test_a_new_worker_drains_a_full_cluster(make_cluster, make_shop):
             results.append(shop.s("late", len(results)).delay())
     shop.worker()
     assert shop.app.ResultSet(results).get(SOON) == [1] * len(results)
+
+
+def fill(db):
+    """Leaves no room for any further key."""
+    names = (f"fill/{number}" for number in itertools.count())
+    for size in (100_000, 10_000, 1000, 100, 0):
+        with contextlib.suppress(paxledger.DataLimit):
+            while True:
+                db.put(next(names), bytes(size))
+
+
+def test_a_result_that_does_not_fit_fails_its_task_and_its_chord(make_cluster, make_shop):
+    cluster = make_cluster(1, settings="limits: {data_bytes: 1MiB}").start()
+    wait_for_version_4(cluster)
+    shop = make_shop(url_of(cluster.config))
+    worker = shop.worker("--without-heartbeat", *QUICK_START)
+    with pytest.raises(paxledger.DataLimit, match="cannot store the result"):
+        shop.s("text", 1_500_000).delay().get(SOON)
+    # The result fits once, but not again as a part.
+    with pytest.raises(ChordError, match="cannot store the result of the part"):
+        chord([shop.s("text", 600_000), shop.s("add", 1, 2)], shop.s("note"))().get(SOON)
+
+    result = shop.s("late", "last", str(shop.folder / "end")).delay()
+    shop.wait_for_start("last")
+    fill(shop.db)
+    (shop.folder / "end").touch()
+    shop.wait_for_log(worker, "waiting for room")
+    shop.db.delete("fill/0")
+    with pytest.raises(paxledger.DataLimit, match="no room for the result"):
+        result.get(SOON)
 
 
 @long
