@@ -49,11 +49,14 @@ runAs: 900
 settings: {}
 
 # Each user gets the Secret RELEASE-user-NAME. For example, `app: {role: write, prefix: app/}`.
+# A user that you take out is revoked.
 users: {}
 
 # Fronts serve the API of etcd at https://RELEASE-etcd:2379, to clients with the Secret RELEASE-etcd-client.
 fronts:
   enabled: false
+  # Set it once etcd's authentication is on. A new pod cannot know that it was, as after the restore of an older backup.
+  requireAuth: false
   replicas: 2
   resources:
     requests: {cpu: 100m, memory: 256Mi}

@@ -93,14 +93,17 @@ def test_another_size_is_refused_before_a_node_stops(ledger, network):
     assert (network.run(PODS), all_secrets(ledger)) == before
 
 
-def test_a_rollback_keeps_all_keys(ledger, network):
+def test_a_rollback_keeps_all_keys_and_revokes_a_newer_user(ledger, network):
+    def prefixes():
+        listed = json.loads(network.until("kubectl exec ledger-1 -- paxledger user list -o json"))
+        return {user["name"]: user["prefix"] for user in listed["users"]}
+
     before = all_secrets(ledger)
     ledger.follow("helm upgrade", "--set users.odd.role=read,users.odd.prefix='$(RELEASE) \"$$'")
+    assert prefixes() == {"app": "", "etcd": "", "odd": '$(RELEASE) "$$'}
     ledger.follow("helm rollback")
     assert all_secrets(ledger) == before
-    listed = json.loads(network.until("kubectl exec ledger-1 -- paxledger user list -o json"))
-    prefixes = {user["name"]: user["prefix"] for user in listed["users"]}
-    assert prefixes == {"app": "", "etcd": "", "odd": '$(RELEASE) "$$'}
+    assert prefixes() == {"app": "", "etcd": ""}
 
 
 def test_a_new_installation_continues_on_kept_volumes_even_without_the_secret(ledger, network):

@@ -90,3 +90,26 @@ def test_a_user_is_added_again_only_if_nobody_got_its_credentials(api, make_clus
     shutil.rmtree(api.secrets / "user-app")
     assert "does not have its credentials" in add("write", 1)
     assert cluster.json("user", "list") == users
+
+
+def test_a_user_that_leaves_the_values_is_revoked_and_returns_with_a_new_key(api, make_cluster):
+    cluster = make_cluster(1, with_keys=True).start()
+    (api.secrets / "paxledger").mkdir()
+    for file in (cluster.config, cluster.data_dir / "node-1.key"):
+        shutil.copy(file, api.secrets / "paxledger")
+    cluster.add_user("by-hand", "--role=read")
+    app = ["app", "paxledger-user-app", "write", ""]
+    front = ["zeromq", "paxledger-zeromq", "write", ""]
+
+    def provide(*arguments):
+        subprocess.run([*api.command("add-users"), *arguments], check=True)
+        return {user["name"]: user["key"] for user in cluster.json("user", "list")["users"]}
+
+    first = provide(*app, *front)
+    # An earlier release of the chart has kept no record.
+    shutil.rmtree(api.secrets / "paxledger-users")
+    assert provide(*app, *front) == first
+    assert provide().keys() == provide().keys() == {"by-hand", "zeromq"}
+    again = provide(*app)
+    assert again["app"] != first["app"] and provide(*app) == again
+    assert "app" not in provide()

@@ -97,6 +97,19 @@ def test_values_that_an_earlier_release_lacks_keep_their_defaults():
     assert pods("--set=enabled=null,runAs=null,podLabels=null,podAnnotations=null") == pods()
 
 
+def test_the_last_user_can_be_revoked():
+    objects = render(parts="size=3")
+    (rule,) = objects["Role", "ledger-users"]["rules"]
+    assert ("Deployment", "ledger-users") in objects and "ledger-users" in rule["resourceNames"]
+
+
+@pytest.mark.parametrize("is_required", [False, True])
+def test_the_fronts_can_require_authentication(is_required):
+    objects = render(f"--set=fronts.requireAuth={is_required}")
+    (front,) = objects["Deployment", "ledger-etcd"]["spec"]["template"]["spec"]["containers"]
+    assert front["args"][0].endswith(" --client-cert-auth --require-auth\n") == is_required
+
+
 def test_a_parent_chart_turns_it_on_and_off(tmp_path):
     shutil.copytree(CHART, tmp_path / "charts/paxledger")
     dependency = {"name": "paxledger", "version": "*", "condition": "paxledger.enabled"}

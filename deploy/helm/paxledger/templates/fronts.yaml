@@ -24,6 +24,7 @@ spec:
                 --listen-client-urls https://0.0.0.0:2379 --listen-metrics-urls http://0.0.0.0:2381 \
                 --cert-file /etc/paxledger-etcd/tls.crt --key-file /etc/paxledger-etcd/tls.key \
                 --trusted-ca-file /etc/paxledger-etcd/ca.crt --client-cert-auth
+                {{- if .Values.fronts.requireAuth }} --require-auth{{ end }}
           ports:
             - {name: metrics, containerPort: 2381}
           livenessProbe: {httpGet: {path: /livez, port: metrics}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}

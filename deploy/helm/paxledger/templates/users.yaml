@@ -1,7 +1,6 @@
-{{- if or .Values.users .Values.fronts.enabled (.Values.zeromq).entries }}
 {{- $release := .Release.Name }}
 {{- $name := print $release "-users" }}
-{{- $secrets := list $release }}
+{{- $secrets := list $release $name }}
 {{- $arguments := list }}
 {{- if .Values.fronts.enabled }}
   {{- $secrets = concat $secrets (list (print $release "-etcd") (print $release "-etcd-client")) }}
@@ -30,8 +29,8 @@
     {{- $arguments = concat $arguments (list $user $secret $rights.role (default "" $rights.prefix)) }}
   {{- end }}
 {{- end }}
-# The init container adds the users, and then the pod sleeps. Unlike a Job, this runs again at each change and each
-# rollback, and `helm --wait` waits for it.
+# The init container adds and revokes users, and then the pod sleeps. Unlike a Job, this runs again at each change and
+# each rollback, and `helm --wait` waits for it. It also runs without any user, so that it revokes the last one.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: {{ $name }}}
@@ -68,4 +67,3 @@ spec:
 ---
 {{- $files := .Files.Glob "files/{secrets.sh,add-users,make-certificates}" }}
 {{ include "paxledger.scripts" (dict "name" $name "files" $files "secrets" $secrets) }}
-{{- end }}
