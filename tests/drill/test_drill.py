@@ -20,7 +20,7 @@ def drill(*arguments: object) -> subprocess.CompletedProcess[str]:
 
 
 def last_release() -> Path:
-    return Path(os.environ.get("PAXLEDGER_LAST_RELEASE") or programs_of("ed69d5f", "node"))
+    return Path(os.environ.get("PAXLEDGER_LAST_RELEASE") or programs_of("7fa5887", "node"))
 
 
 def run_seed_that_begins(steps: str, *options: object) -> subprocess.CompletedProcess[str]:

@@ -13,7 +13,7 @@ from etcd_front import Gateway, Server
 from folder import Folder
 from outside import installed
 from ports import PortBlock
-from sample_content import Object, check_includes
+from sample_json import Object, check_includes
 from sample_keys import values
 from test_samples import HERE, unpack
 from waiting import wait_until

@@ -5,7 +5,8 @@ from collections.abc import Iterator
 
 from cluster import ROOT
 
-HEADERS = [f"paxledger/{name}.hpp" for name in "client coordination errors transaction".split()]
+NAMES = "client coordination errors history topics transaction".split()
+HEADERS = [f"paxledger/{name}.hpp" for name in NAMES]
 
 
 def split(text: str, ends: str) -> Iterator[str]:
@@ -56,7 +57,9 @@ def declarations(text: str, scope: str = "", public: bool = True) -> Iterator[st
             yield from declarations(body, name + "::", kind != "class")
         elif found := re.match(r"using (\w+) =", part):
             yield scope + found[1]
-        elif found := re.fullmatch(r"([^=({]*?) ?(operator[^(]+|~?\w+)(\(.*)", part):
+        elif not part.startswith("std::function<") and (
+            found := re.fullmatch(r"([^=({]*?) ?(operator[^(]+|~?\w+)(\(.*)", part)
+        ):
             yield from function_facts(scope + found[2], found[1], found[3])
         elif found := re.fullmatch(r"([^={]+) (\w+)( = .*|\{.*\})?", part):
             yield f"{scope}{found[2]} has the type {found[1]}"

@@ -20,7 +20,7 @@ from sample_etcd import front_of
 
 # They run in this order, on a mirror that has missed revision 5.
 COMMANDS = [
-    "mirror verify", "status", "history k", "diff --since 2", "activity", "scan --at 5", "put k v",
+    "mirror verify", "status", "history k", "diff --since 4", "activity", "scan --at 5", "put k v",
     "kube changes -n shop --since 3", "kube history cm/settings -n shop",
     "undo --key k --into-etcd --yes",
     "kube undelete -n shop --since 4 --settle 1ms --into-etcd --yes",
@@ -58,9 +58,7 @@ def facts(path: Path) -> Facts:
     """Runs a mirror and its source in `path`."""
     with source_in(path / "source") as source, Mirror(path / "mirror") as mirror:
         for key, value in (kubernetes_files.SHOP | {"k": "copied"}).items():
-            newest = put(source, key, value)
-        # The recorded commands expect a history that begins with a copy of all these keys.
-        source.call("kv/compaction", revision=newest)
+            put(source, key, value)
         answers = answer_facts(mirror, "mirror start --no-start", "--from", source.url)
         mirror.use_own_ports()
         answers += answer_facts(mirror, "mirror start", "--from", source.url)

@@ -3,37 +3,24 @@
 import contextlib
 import json
 import re
-from typing import Any
 
 from folder import Folder
 from plain_client import EXECUTE, Keys, PlainClient
+from sample_json import Object, check_includes, without
+from sample_messages import check_group, client_of, own_keys
 from waiting import scaled
 
-Object = dict[str, Any]
 LOCK_LOST, TIMEOUT, REFUSED = 3, 5, 6  # exit codes
 HOUR_MS = 3_600_000
 
 
-def check_includes(found: Any, expected: Any, path: str) -> None:
-    """Both are equal, except that objects may have gained members."""
-    if isinstance(expected, dict) and isinstance(found, dict):
-        for name, value in expected.items():
-            check_includes(found.get(name), value, f"{path}.{name}")
-    elif isinstance(expected, list) and isinstance(found, list):
-        assert len(found) == len(expected), f"{path}: {len(found)} items, expected {len(expected)}"
-        for place, value in enumerate(expected):
-            check_includes(found[place], value, f"{path}[{place}]")
-    else:
-        assert found == expected, f"{path}: found {found!r:.200}, expected {expected!r:.200}"
-
-
-def without(item: Object, *names: str) -> Object:
-    return {name: value for name, value in item.items() if name not in names}
+def events_of(folder: Folder, count: int, *command: object) -> list[Object]:
+    lines = folder.output(*command, "--limit", count).split("\n")
+    return [json.loads(line) for line in lines if line]
 
 
 def check_events(folder: Folder, expected: list[Object], *command: object) -> None:
-    lines = folder.output(*command, "--limit", len(expected)).split("\n")
-    check_includes([json.loads(line) for line in lines if line], expected, str(command))
+    check_includes(events_of(folder, len(expected), *command), expected, str(command))
 
 
 def check_session(folder: Folder, expected: Object) -> None:
@@ -55,10 +42,11 @@ def check_changes(folder: Folder, expected: Object) -> None:
     after, changes = expected["after"], expected["changes"]
     newest = changes[0]["revision"]
     found = folder.json("history", "--prefix", "", "--after", after, "--revision", newest)
-    check_includes(found["changes"], changes, "history")
-    rising = sorted(changes, key=lambda change: change["revision"])
+    check_includes(own_keys(found["changes"]), own_keys(changes), "history")
+    rising = sorted(own_keys(changes), key=lambda change: change["revision"])
+    watched = events_of(folder, len(found["changes"]), "watch", "", "--after", after)
     events = [without(change, "time", "user", "height") for change in rising]
-    check_events(folder, events, "watch", "", "--after", after)
+    check_includes(own_keys(watched), events, "watch")
     for change in (change for change in changes if change.get("key") == "user/setting"):
         old = folder.json("get", change["key"], "--revision", change["revision"])
         assert old["value"] == change["value"]
@@ -77,14 +65,16 @@ def check_outcomes(folder: Folder, expected: list[Object]) -> None:
 
 
 def check_leases(folder: Folder, expected: list[Object]) -> None:
-    found = folder.json("lease", "list", "--full")["leases"]
-    check_includes(found, expected, "leases")
+    of_topics = [each["lease"] for each in expected if own_keys(each["keys"]) != each["keys"]]
+    listed = folder.json("lease", "list", "--full")["leases"]
+    found = [each for each in listed if each["lease"] not in of_topics]
+    check_includes(found, [each for each in expected if each["lease"] not in of_topics], "leases")
     assert all(lease["ttl_ms"] - lease["left_ms"] < HOUR_MS for lease in found)
     shared = folder.json("get", "user/service/1")["lease"]
     folder.json("lease", "renew", shared)
     folder.json("lease", "revoke", shared)
     assert folder.json("scan", "user/service/")["items"] == []
-    assert folder.json("lease", "grant", "1h")["lease"] not in [each["lease"] for each in found]
+    assert folder.json("lease", "grant", "1h")["lease"] not in [each["lease"] for each in expected]
 
 
 def check_lock(folder: Folder, name: str, expected: Object, *, restored: bool) -> None:
@@ -104,13 +94,11 @@ def check_lock(folder: Folder, name: str, expected: Object, *, restored: bool) -
 
 def check_topic(folder: Folder, name: str, expected: Object) -> None:
     check_includes(folder.json("topic", name), expected["status"], name)
-    for item in folder.json("scan", f"{name}#topic/group/")["items"]:
-        if "#held/" in item["key"]:  # by a member that has crashed
-            folder.json("lease", "revoke", item["lease"])
     new = {"revision": folder.json("publish", name, "new")["revision"], "value": "new"}
     check_events(folder, [*expected["messages"], new], "subscribe", name)
-    for group, pending in expected["pending"].items():
-        check_events(folder, [*pending, new], "subscribe", name, "--group", group)
+    with client_of(folder) as db:
+        for group, pending in expected["pending"].items():
+            check_group(db.topic(name), group, [*pending, new])
 
 
 def check_queue(folder: Folder, name: str, expected: Object) -> None:

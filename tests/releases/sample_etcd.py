@@ -8,7 +8,7 @@ from cluster import COMMAND
 from etcd_front import Gateway, Server, decode
 from folder import Folder
 from ports import PortBlock
-from sample_content import Object, check_includes
+from sample_json import Object, check_includes
 from waiting import wait_until
 
 EVERYTHING = {"key": b"\0", "range_end": b"\0"}

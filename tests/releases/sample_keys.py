@@ -1,23 +1,20 @@
 """Compares the keys of a sample, present and past, with those that its release had."""
 
-import base64
 from collections.abc import Iterable
 
 from folder import Folder
-from sample_content import Object, check_includes
-
-
-def as_bytes(item: Object, name: str) -> bytes:
-    return item[name].encode() if name in item else base64.b64decode(item[f"{name}_base64"])
+from sample_json import Object, as_bytes, check_includes
+from sample_messages import own_keys
 
 
 def values(items: Iterable[Object]) -> dict[bytes, bytes]:
-    return {as_bytes(item, "key"): as_bytes(item, "value") for item in items}
+    return {as_bytes(item, "key"): as_bytes(item, "value") for item in own_keys(items)}
 
 
 def check_items(found: Iterable[Object], expected: Object) -> None:
+    found = own_keys(found)
     assert values(found) == values(expected["items"])
-    revisions = {as_bytes(item, "key"): item["revision"] for item in expected["items"]}
+    revisions = {as_bytes(item, "key"): item["revision"] for item in own_keys(expected["items"])}
     assert {as_bytes(item, "key"): item["revision"] for item in found} == revisions
 
 
@@ -25,7 +22,7 @@ def check_scan(folder: Folder, expected: Object, *options: object) -> None:
     found = folder.json("scan", *options)["items"]
     check_items(found, expected)
     by_key = {as_bytes(item, "key"): item for item in found}
-    for item in expected["items"]:
+    for item in own_keys(expected["items"]):
         for name in item.keys() & {"created", "version", "lease"}:
             assert by_key[as_bytes(item, "key")].get(name) == item[name]
 

@@ -9,7 +9,8 @@ import sample_etcd
 from etcd_front import decode
 from folder import Folder
 from paxledger import audit
-from sample_content import REFUSED, Object, check_includes, check_outcomes
+from sample_content import REFUSED, check_outcomes
+from sample_json import Object, check_includes
 from sample_keys import check_scan, check_undo
 
 

@@ -6,7 +6,7 @@ import yaml
 
 import paxledger
 from folder import Folder
-from sample_content import Object, check_includes
+from sample_json import Object, check_includes
 from waiting import scaled
 
 HTTP_OFFSET = 20  # from the client port of a node

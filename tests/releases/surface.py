@@ -18,6 +18,7 @@ import help_text
 import kubernetes_files
 import mirror_surface
 import paxledger
+import zeromq_surface
 from answer_surface import Facts, fetch, fields, http_facts, metric_types
 from cluster import BIN_DIR
 from etcd_front import FRONT
@@ -25,7 +26,7 @@ from folder import Folder
 from paxledger.celery.url import parse_url
 from waiting import wait_until
 
-SUBMODULES = "aio audit celery errors lab op sim".split()
+SUBMODULES = "celery diagram lab op sim".split()
 MODULES = ["paxledger", *(f"paxledger.{name}" for name in SUBMODULES)]
 NOT_PROMISED = re.compile(
     # Constructors that only the library calls, and other inner parts without an underscore.
@@ -69,6 +70,14 @@ COMMANDS = [
     "delete /registry/clusterroles/web", "import terminating.jsonl",
     "kube undelete -n shop --since INSTALLED --settle 1ms --no-wait --dry-run",
     "sim --seed 1", "sim --seeds 1..2",
+    "publish b/frames --frame a --frame b", "subscribe b/frames --since all --frames --limit 1",
+    "subscribe --prefix b/ --frames --limit 1",
+    "subscribe b/frames --subscriber s --frames --limit 1", "topic b/frames",
+    "topic b/frames --rewind-subscriber s --since all", "topic b/frames --delete-subscriber s",
+    "publish r m", "request r --reply-to REQUEST", "request r m --timeout 100ms",
+    "trace --limit 1", "member lead 2", "fault lead 1", "fault stop 3", "fault start 3",
+    "fault drop 2 100% --above 1400B", "fault reconnect 2 all",
+    "fault kill zeromq", "fault list --output json", "fault start zeromq", "restart --only-zeromq",
     "prune --before now --yes", "down",
 ]  # fmt: skip
 # Words of those commands that are replaced by a field of an earlier answer.
@@ -80,8 +89,13 @@ PLACEHOLDERS = {
     "IMPORTED": ("scan /registry/ --count", "revision"),
     "DELAYED": ("publish o later --delay 2h", "revision"),
     "INSTALLED": ("scan /registry/secrets/ --count", "revision"),
+    "REQUEST": ("publish r m", "revision"),
 }
-STILL_BEING_DELETED = 3  # the exit code of the command with INSTALLED
+# All other commands end with 0.
+EXIT_CODES = {
+    "kube undelete -n shop --since INSTALLED --settle 1ms --no-wait --dry-run": 3,
+    "request r m --timeout 100ms": 5,
+}
 INCREMENT = {"then": [{"op": "increment", "key": "n", "amount": 2}]}
 TRANSACTION = {
     "when": [{"key": "t", "value": "v"}],
@@ -189,9 +203,10 @@ def command_facts() -> Iterator[str]:
     yield from help_facts("paxledgerd")
     if FRONT.exists():
         yield from help_facts(FRONT.name)
-    notebooks = [sys.executable, "-m", "paxledger", "notebooks", "--help"]
-    usage = subprocess.check_output(notebooks, text=True)
-    yield from (f"paxledger notebooks {flag}" for flag in re.findall(r"--\w[\w-]*", usage))
+    for name in ("paxledger notebooks", "python -m paxledger.audit"):
+        module = name.removeprefix("python -m ").split()
+        usage = subprocess.check_output([sys.executable, "-m", *module, "--help"], text=True)
+        yield from (f"{name} {flag}" for flag in re.findall(r"--\w[\w-]*", usage))
 
 
 def yaml_facts(folder: Folder) -> Iterator[str]:
@@ -200,6 +215,7 @@ def yaml_facts(folder: Folder) -> Iterator[str]:
     probes = {"": nodes % "" + "\nzzzzzz: 1", "nodes.": nodes % ", zzzzzz: 1"}
     for section in ("timing", "limits", "ledger", "etcd", "mirror"):
         probes[f"{section}."] = nodes % "" + f"\n{section}: {{zzzzzz: 1}}"
+    probes["zeromq."] = nodes % "" + "\nhistory: keep\nzeromq: [{topic: t, zzzzzz: 1}]"
     probes["sites.*."] = nodes % "" + "\nfault_injection: true\nsites: {east: {zzzzzz: 1}}"
     for prefix, text in probes.items():
         (folder.path / "probe.yaml").write_text(f"cluster: probe\n{text}\n")
@@ -239,16 +255,16 @@ def words_of(command: str, answers: dict[str, Any]) -> list[object]:
     if command == "log":  # which blocks are the last ten depends on elections
         return ["log", "--from", 1, "--to", answers["scan"]["height"]]
     known = {word: answers[of][name] for word, (of, name) in PLACEHOLDERS.items() if of in answers}
-    return [known.get(word, word) for word in command.removesuffix(" -o json").split()]
+    return [known.get(word, word) for word in re.sub(r" (-o|--output) json$", "", command).split()]
 
 
-def cluster_facts(folder: Folder, commands: Sequence[str] = COMMANDS) -> Facts:
+def cluster_facts(folder: Folder) -> Facts:
     nodes = configure(folder)
     node = nodes[0]
     facts: Facts = {"json": []}
     answers: dict[str, Any] = {}
-    for command in commands:
-        code = STILL_BEING_DELETED if "INSTALLED" in command else 0
+    for command in COMMANDS:
+        code = EXIT_CODES.get(command, 0)
         answers[command] = folder.json(*words_of(command, answers), code=code)
         facts["json"] += fields(answers[command], f"{command}: ")
         if command == "up" and "etcd" in node:  # a front raises the revision only before any write
@@ -260,10 +276,14 @@ def cluster_facts(folder: Folder, commands: Sequence[str] = COMMANDS) -> Facts:
             facts |= http_facts(node["http"])
             if "etcd" in node:
                 pages = fetch(node["etcd"], FRONT_ROUTES)
-                facts["front routes"] = list(pages)
-                facts["front metrics"] = metric_types(pages.get("/metrics", ""))
+                facts["etcd routes"] = list(pages)
+                facts["etcd metrics"] = metric_types(pages.get("/metrics", ""))
         if command == "publish o bad":  # A failing worker makes it a dead message.
             folder.run("work", "o", "--group=g", "--max-attempts=1", "--idle=1s", "--", "false")
+        if command == "publish r m":
+            folder.run("work", "r", "--group=g", "--reply", "--idle=1s", "--", "cat")
+        if command == "log --from 1 --to HEIGHT":  # not earlier, or `log` shows the front's writes
+            facts |= zeromq_surface.facts(folder)
         if command == "topic o --dead g":  # The metrics of groups exist only now.
             for each in nodes:
                 facts["metrics"] += http_facts(each["http"])["metrics"]

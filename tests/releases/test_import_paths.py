@@ -1,28 +1,14 @@
 """What a module of a release defined can still be imported from it."""
 
-import importlib
 import pickle
 import subprocess
 import sys
-from pathlib import Path
 
 import pytest
 
 import paxledger
 
-RECORDS = sorted(Path(__file__).parent.glob("*/modules.txt"))
-
 pytestmark = pytest.mark.filterwarnings("ignore:.* is deprecated; :DeprecationWarning")
-
-
-@pytest.mark.parametrize("record", RECORDS, ids=lambda path: path.parent.name)
-@pytest.mark.quick
-def test_every_module_has_its_names(record):
-    gone = []
-    for path, *names in map(str.split, record.read_text().splitlines()):
-        module = importlib.import_module(path)
-        gone += [f"{path}.{name}" for name in names if not hasattr(module, name)]
-    assert not gone, "add to MOVED in compat/hooks/paths.py: " + " ".join(gone)
 
 
 @pytest.mark.quick

@@ -1,4 +1,4 @@
-"""Nodes and clients of 0.2.0 to 0.5.0, built from the history, work with those of today."""
+"""Nodes and clients of 0.2.0 to 0.6.0, built from the history, work with those of today."""
 
 import json
 import os
@@ -24,8 +24,8 @@ from waiting import scaled, wait_until
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 
-CLUSTER_VERSIONS = {"327ff43": 2, "85e0529": 3, "88e8cea": 4, "ed69d5f": 5}
-LAST_RELEASE = "ed69d5f"
+CLUSTER_VERSIONS = {"327ff43": 2, "85e0529": 3, "88e8cea": 4, "ed69d5f": 5, "7fa5887": 5}
+LAST_RELEASE = "7fa5887"
 
 
 @pytest.fixture(params=CLUSTER_VERSIONS)

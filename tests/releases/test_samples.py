@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 
+import sample_bus
 import sample_content
 import sample_etcd
 import sample_mirror
@@ -20,8 +21,10 @@ import sample_sites
 from etcd_front import require_front
 from folder import Folder
 from paxledger import audit
-from sample_keys import as_bytes, check_items, check_scan, check_undo, values
-from waiting import scaled
+from sample_json import as_bytes, check_includes
+from sample_keys import check_items, check_scan, check_undo, values
+from sample_messages import check_messages, own_keys
+from waiting import scaled, wait_until
 
 HERE = Path(__file__).parent
 
@@ -97,11 +100,20 @@ def check_cluster(folder, expected):
         check_scan(folder, expected, "--node", node)
     if "sites" in expected:
         sample_sites.check_cluster(folder, expected)
+    if "voters" in expected:  # after edits of `nodes`, with `prefer_leader`
+        assert folder.json("status")["voters"] == expected["voters"]
+        wait_until(
+            "the preferred node leads",
+            lambda: folder.json("status")["nodes"][0]["leader"] == expected["leader"],
+            timeout=60,
+        )
     (block,) = folder.json(*log)["blocks"]
     assert block["hash"] == expected["head"]
     if "session" in expected:
         sample_content.check_session(folder, expected["session"])
         check_scan(folder, expected)  # nothing ran again
+    history = expected.get("history", {"after": None})
+    check_messages(folder, expected["items"], history["changes"] if history["after"] == 0 else [])
     if "trust_file" in expected:  # the history continues the checkpoint that was kept
         shutil.copy(folder.path / expected["trust_file"], folder.path / "data/client.trust")
         check_scan(folder, expected, "--verify")
@@ -155,7 +167,7 @@ def check_celery(folder, expected):
     assert done.returncode == 0, done.stderr
     assert json.loads(done.stdout) == expected["tasks"]
     for topic, status in expected["left"].items():
-        sample_content.check_includes(folder.json("topic", topic), status, topic)
+        check_includes(folder.json("topic", topic), status, topic)
 
 
 def check_owners(folder, expected):
@@ -191,15 +203,11 @@ def check_etcd_snapshot(folder, expected):
 
 def check_restored(folder, expected):
     assert values(folder.json("scan")["items"]) == values(expected["items"])  # revisions are new
+    check_messages(folder, expected["items"])
     if "ttl_ms" in expected:  # keys with a time to live of their own get it again
         leases = folder.json("lease", "list", "--full")["leases"]
-        found = {key["key"]: lease["ttl_ms"] for lease in leases for key in lease["keys"]}
-        assert found.keys() == expected["ttl_ms"].keys()
-        for key, ttl_ms in expected["ttl_ms"].items():
-            if key.endswith("#topic/timer"):  # It gets the time that was left at the backup.
-                assert ttl_ms - 60_000 < found[key] < ttl_ms
-            else:
-                assert found[key] == ttl_ms, key
+        found = {key["key"]: lease["ttl_ms"] for lease in leases for key in own_keys(lease["keys"])}
+        assert found == {key: ms for key, ms in expected["ttl_ms"].items() if "#topic/" not in key}
     if "accounts" in expected:
         folder.json("up")  # This starts the front.
         sample_etcd.check_accounts(folder, expected["accounts"])
@@ -209,26 +217,62 @@ def check_restored(folder, expected):
 
 def check_history_backup(folder, expected):
     file, keys, past = expected["file"], f"--keys={expected['keys']}", expected["past"]
-    sample_content.check_includes(folder.json("verify", file, keys), expected["report"], "verify")
+    check_includes(folder.json("verify", file, keys), expected["report"], "verify")
     questions = {
         ("history", "--prefix", "", "--after", expected["after"]): expected["changes"],
         ("diff", past["prefix"], "--since", past["revision"]): past["diff"],
     }
     for question, changes in questions.items():
         answer = folder.json(*question, "--backup", file, keys)
-        sample_content.check_includes(answer["changes"], changes, question[0])
+        check_includes(own_keys(answer["changes"]), own_keys(changes), question[0])
     if "within_gap" in expected:  # It is the history of a secured mirror.
         sample_mirror.check_gap(folder, "diff", "--since", expected["within_gap"], "--backup", file)
         make_node_keys(folder)
     folder.json("restore", file, keys, "--at", past["revision"])
     assert values(folder.json("scan", past["prefix"])["items"]) == values(past["items"])
+    if expected["after"] == 0:
+        check_messages(folder, newest_changes(expected["changes"], past["revision"]))
     check_it_serves(folder, expected["report"])
+
+
+def newest_changes(changes, revision):
+    """The last change of each key up to a revision. Within one, a delete follows the put."""
+    rising = sorted(changes, key=lambda each: (each["revision"], each.get("deleted", False)))
+    return {as_bytes(each, "key"): each for each in rising if each["revision"] <= revision}.values()
+
+
+def check_bus(folder, expected):
+    folder.json("up")
+    folder.json("fault", "heal")
+    log = folder.json("log", "--from", expected["height"], "--to", expected["height"])
+    assert [block["hash"] for block in log["blocks"]] == [expected["head"]]
+    check_scan(folder, expected, "outbox", "--verify", "--keys", expected["keys"])
+    sample_bus.check_topics(folder, expected, restored=False)
+    check_it_serves(folder, expected)
+    assert folder.json("verify", "--outcomes")["ok"]
+    folder.json("down")
+    assert audit.main([str(folder.path / "data/node-1")]) == 0
+
+
+def check_bus_backup(folder, expected):
+    """A backup with history is restored twice: at its end, and at an earlier moment."""
+    source = (expected["file"], "--keys", expected["keys"])
+    check_includes(folder.json("verify", *source), expected["report"], "verify")
+    folder.json("restore", *source)
+    assert values(folder.json("scan", "outbox")["items"]) == values(expected["items"])
+    sample_bus.check_topics(folder, expected, restored=True)
+    check_it_serves(folder, expected)
+    if "earlier" in expected:
+        folder.json("down")
+        shutil.rmtree(folder.path / "data")
+        folder.json("restore", *source, "--at", expected["earlier"]["revision"])
+        sample_bus.check_topics(folder, expected["earlier"], restored=True)
 
 
 def check_proofs(folder, expected):
     keys = str(folder.path / expected["keys"])
     for name, content in expected["reports"].items():
-        sample_content.check_includes(folder.json("verify", name, "--keys", keys), content, name)
+        check_includes(folder.json("verify", name, "--keys", keys), content, name)
         assert audit.main([str(folder.path / name), "--keys", keys]) == 0
 
 
@@ -241,7 +285,7 @@ def check_receipt(folder, expected):
     report = folder.json("verify", expected["file"], "--keys", expected["keys"])
     if "writes" in expected:  # of a transaction
         for name in ("writes", "revision"):
-            sample_content.check_includes(report[name], expected[name], name)
+            check_includes(report[name], expected[name], name)
     else:
         check_items([report], expected)
     assert report["height"] == expected["height"]
@@ -266,6 +310,8 @@ def check_lab_result(folder, expected):
 CHECKS = {
     "cluster": check_cluster,
     "backup": check_backup,
+    "bus": check_bus,
+    "bus-backup": check_bus_backup,
     "history-backup": check_history_backup,
     "etcd-snapshot": check_etcd_snapshot,
     "timers": check_timers,
@@ -286,6 +332,8 @@ def unpack(sample, path):
     with tarfile.open(sample) as archive:
         archive.extraction_filter = getattr(tarfile, "data_filter", None)
         archive.extractall(path)
+    for file in path.glob("cluster.yaml"):  # Or a mirror would prune a sample that is a week old.
+        file.write_text(re.sub(r"^history: \d+d\b", "history: keep", file.read_text(), flags=re.M))
 
 
 def check(path):

@@ -19,7 +19,8 @@ from cluster import COMMAND, DAEMON, ROOT
 from folder import Folder
 from format1 import SECOND, accept, begin, close, put
 from paxledger import audit
-from sample_keys import as_bytes, check_items
+from sample_json import as_bytes
+from sample_keys import check_items
 from test_samples import HERE, unpack
 from waiting import scaled
 

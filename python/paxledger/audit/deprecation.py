@@ -63,7 +63,6 @@ def old_keywords(**successors: str | None) -> Callable[[F], F]:
                 kwargs = keywords(function.__qualname__, kwargs, successors)
             return function(*args, **kwargs)
 
-        vars(call)["_old_keywords"] = (*getattr(function, "_old_keywords", ()), *successors)
         return cast(F, call)
 
     return decorate

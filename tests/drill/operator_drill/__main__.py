@@ -17,7 +17,7 @@ from .steps import STEPS
 
 ROOT = Path(__file__).resolve().parents[3]
 PYTHON = ROOT / ".venv/bin/python"
-LAST_RELEASE = "ed69d5f"
+LAST_RELEASE = "7fa5887"
 
 
 def _seeds(text: str) -> range:

@@ -104,8 +104,6 @@ def old_calls(
                 return adapter(path)(function, *args, **kwargs)
             return function(*args, **kwargs)
 
-        vars(call)["_old_keywords"] = (*getattr(function, "_old_keywords", ()), *keywords)
-        vars(call)["_old_calls"] = path  # both for the test of the surface
         return cast(F, call)
 
     return decorate
