@@ -12,27 +12,29 @@ import heapq
 import inspect
 import itertools
 import math
-import warnings
 from collections.abc import Callable, Iterable
 from random import Random
 from typing import Any, NamedTuple, Protocol
 
 from pydantic import BaseModel, ConfigDict, Field, field_serializer, model_validator
 
+from paxledger import _core
 from paxledger.check_runner.strikes import LOSSES
 from paxledger.cluster.faults import Fault
+from paxledger.cluster.local import Cluster
 from paxledger.errors import NoQuorum
 from paxledger.lab.words import ACTIONS as ACTIONS
 from paxledger.lab.words import CHECK_FAULTS as CHECK_FAULTS
 from paxledger.lab.words import CLIENT_FAULTS as CLIENT_FAULTS
 from paxledger.lab.words import FAULTS as FAULTS
-from paxledger.lab.words import doubts_about, is_plain_partition
+from paxledger.lab.words import check_amounts, is_plain_partition
 from paxledger.lab.words import parse as parse
 
 _NODE_PARAMETERS = ("node", "a", "b", "groups")
 _ROLES = ("leader", "follower", "random")
 _OF_ONE_NODE = ("crash", "wipe", "lead", "disk_fault", "clock_fault")
 _OF_THE_FRONT = ("kill", "pause", "resume", "stop", "start", "restart")
+_OF_LINKS = ("cut", "partition", "isolate", "drop", "delay", "duplicate", "reorder", "reconnect")
 _LEADER_WAIT_S = 5.0
 
 
@@ -114,6 +116,25 @@ def every(
     return Action(time=first, action=action, duration=duration, interval=interval, until=until)
 
 
+def actions_within(schedule: Action | Iterable[Action], duration: float) -> list[Action]:
+    """Return a schedule as a list. Raises ValueError if the run ends before an action is due."""
+    actions = [schedule] if isinstance(schedule, Action) else list(schedule)
+    for action in actions:
+        if isinstance(action, Action) and action.time >= duration:
+            raise ValueError(
+                f"{action} would never happen, because the run ends at {duration:g} s; "
+                "give it an earlier time, or the run a longer duration"
+            )
+    return actions
+
+
+def can_disturb_links(cluster: Any) -> bool:
+    """Return whether a live or simulated cluster takes faults of its links."""
+    if not isinstance(cluster, Cluster):
+        return True
+    return bool(_core.read_configuration(cluster._address)["fault_injection"])
+
+
 class Clients(Protocol):
     """The clients that the actions of a schedule can break."""
 
@@ -153,6 +174,8 @@ class Player:
         self._lasting: list[tuple[Action, Fault]] = []  # the faults without a duration
         self._numbers = itertools.count()
         self._gave_up: dict[int, float] = {}  # When each action has last found no leader, by `id`.
+        self._first_done: dict[int, float] = {}  # When each action has first succeeded, by `id`.
+        self._first_failure: dict[int, str] = {}
         self.failures: list[str] = []
         self.performed: dict[int, float] = {}
         self.moves: list[tuple[float, float, int]] = []
@@ -161,7 +184,7 @@ class Player:
         """Add actions to the agenda, and return them as a list.
 
         Raises:
-            ValueError: The cluster lacks a method or a node, or an argument is missing.
+            ValueError: The cluster cannot perform an action, or an argument is missing or unclear.
         """
         actions = [schedule] if isinstance(schedule, Action) else list(schedule)
         for action in actions:
@@ -177,6 +200,14 @@ class Player:
     def due(self) -> float:
         """Return the time of the next action, or infinity."""
         return self._agenda[0].time if self._agenda else math.inf
+
+    def missed(self, actions: Iterable[Action]) -> list[str]:
+        """Return a sentence for each of these actions that has not succeeded once."""
+        return [
+            self._first_failure.get(id(action), f"{action} has not happened")
+            for action in actions
+            if id(action) not in self._first_done
+        ]
 
     def perform_next(self) -> None:
         """Perform the next action."""
@@ -237,6 +268,7 @@ class Player:
         elif isinstance(fault, Fault):
             self._lasting.append((action, fault))
         self.performed[id(action)] = self._now()
+        self._first_done.setdefault(id(action), self._now())
 
     def _end_after(self, duration: float, action: Action, undo: Callable[[], None]) -> None:
         self._at(self._now() + duration, lambda: self._try(action, undo), ends_fault=True)
@@ -248,6 +280,7 @@ class Player:
             if isinstance(failure, NoQuorum):
                 self._gave_up[id(action)] = self._now()
             self.failures.append(f"{action} failed: {type(failure).__name__}: {failure}")
+            self._first_failure.setdefault(id(action), self.failures[-1])
             return None
 
     # --- actions given as text
@@ -294,15 +327,18 @@ class Player:
             elif node is not None and node not in _ROLES and node not in ids:
                 also = f" and the sites {', '.join(sites)}" if sites else ""
                 raise ValueError(f"{text!r}: there is no node {node}, only {ids}{also}")
-        doubts = list(doubts_about(text))
+        check_amounts(text)
         if is_plain_partition(text) and len(bound.args) == 1:
             names = [str(each) for each in bound.args[0]]
-            doubts.append(
-                f"{text!r} cuts these nodes off from all others, but `paxledger fault` cuts them "
-                f"off from each other; write {','.join(names)} or {' | '.join(names)}"
+            raise ValueError(
+                f"{text!r} is ambiguous; write {','.join(names)} to cut these nodes off from all "
+                f"others, or {' | '.join(names)} to cut them off from each other"
             )
-        for doubt in doubts:
-            warnings.warn(doubt, stacklevel=4)
+        if parse(text)[0] in _OF_LINKS and not can_disturb_links(self._cluster):
+            raise ValueError(
+                f"{text!r}: this cluster takes no faults of links; "
+                "set `fault_injection: true` in its cluster.yaml, and restart it"
+            )
 
     def _call(self, action: str | Callable[[Any], Any]) -> Any:
         if not isinstance(action, str):

@@ -1,14 +1,11 @@
 """The texts of actions, such as "delay 1 2 50ms".
 
-Each line of `paxledger fault` is such a text, with the same meaning. Releases have also accepted
-some texts that the command line refuses or reads in another way. Those keep their meaning, and
-`doubts_about` has a warning for each.
+Each line of `paxledger fault` is such a text, with the same meaning.
 """
 
 from __future__ import annotations
 
 import shlex
-from collections.abc import Iterator
 from typing import Any
 
 from paxledger.cluster.faults import parse_amount, parse_size
@@ -91,19 +88,18 @@ def is_plain_partition(text: str) -> bool:
     return name == "partition" and len(words) > 1 and {",", "|"}.isdisjoint("".join(words))
 
 
-def doubts_about(text: str) -> Iterator[str]:
-    """Yield a warning for each amount that may not be read as it was meant.
+def check_amounts(text: str) -> None:
+    """Raise ValueError for an amount that may not be read as it was meant.
 
     Example:
-        >>> list(doubts_about("delay 1 2 50"))
-        ["'delay 1 2 50': 50 is read as 50 seconds; give the time a unit, as in 50ms"]
+        >>> check_amounts("delay 1 2 50")
+        Traceback (most recent call last):
+        ValueError: 'delay 1 2 50': the time 50 needs a unit, as in 50ms
     """
     name, words, options = _split(text)
     if name == "delay":
         for word in (*words[-1:], options.get("jitter", "0")):
-            if (seconds := parse_amount(word)) and not word[-1].isalpha():
-                advice = "give the time a unit, as in 50ms"
-                yield f"{text!r}: {word} is read as {seconds:g} seconds; {advice}"
+            if parse_amount(word) and not word[-1].isalpha():
+                raise ValueError(f"{text!r}: the time {word} needs a unit, as in 50ms")
     elif name in ("drop", "duplicate", "reorder") and words and words[-1][-1:].isalpha():
-        share = parse_amount(words[-1])
-        yield f"{text!r}: {words[-1]} is read as the probability {share}; write one such as 10%"
+        raise ValueError(f"{text!r}: {words[-1]} is not a probability; write one such as 10%")

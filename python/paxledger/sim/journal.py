@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from paxledger import _core
 from paxledger.lab.experiments.result import Result
+from paxledger.lab.experiments.verdicts import withhold_pass
 from paxledger.sim import records
 from paxledger.sim.records import Event
 
@@ -40,10 +41,14 @@ class Journal:
         """A hash of everything that has happened."""
         return f"{self._simulation.trace_hash():016x}"
 
-    def finish(self) -> None:
-        """Heal all faults and judge the run. After Ctrl-C, another call starts over."""
+    def finish(self, missed: Sequence[str]) -> None:
+        """Heal all faults and judge the run. After Ctrl-C, another call starts over.
+
+        Args:
+            missed: A sentence for each action of the schedule that never succeeded.
+        """
         self._healed_at = self.duration
-        self.outcome = json.loads(self._simulation.finish())
+        self.outcome = withhold_pass(json.loads(self._simulation.finish()), missed)
         # C++ counts candidacies, and also the ends of faults.
         self.outcome["elections"] = len(self.leaderships())
         self.outcome["faults"] = len(records.faults_of(self._simulation.faults()))

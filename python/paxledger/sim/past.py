@@ -61,6 +61,7 @@ class RewindingPlayer(Player):
     def rewind(self, time: float) -> None:
         """Make the agenda what it was at a time."""
         self._planned = [each for each in self._planned if each.added <= time]
+        self._first_done = {key: at for key, at in self._first_done.items() if at <= time}
         for each in self._planned:
             if each.performed > time:
                 each.performed = math.inf

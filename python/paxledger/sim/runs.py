@@ -17,7 +17,7 @@ from paxledger.lab.experiments.partial import keep_partial
 from paxledger.lab.experiments.result import Result, gaps_after
 from paxledger.lab.experiments.stalls import find_stalls
 from paxledger.lab.experiments.workload import Workload
-from paxledger.lab.schedule import Action
+from paxledger.lab.schedule import Action, actions_within
 from paxledger.sim.plan import Clients, Network, Timing
 from paxledger.sim.records import WRITES, faults_of, operations_of, sessions_blocked
 from paxledger.sim.world import World
@@ -46,7 +46,8 @@ def run(
     """Run a simulated cluster under load and faults, and return what `paxledger.lab.run` returns.
 
     After `duration` everything is healed and the cluster has to serve again; `metadata["verdict"]`
-    says whether it did, and whether every guarantee was kept.
+    says whether it did, and whether every guarantee was kept. It is "inconclusive" if an action
+    of the schedule never succeeded.
 
     Args:
         seed: Determines everything that is random. `draw_plan` has the runs of `paxledger sim`.
@@ -57,6 +58,7 @@ def run(
 
     Raises:
         TypeError: A `paxledger.lab.Workload` was given; use `clients=Clients(…)`.
+        ValueError: An action is due only after `duration`.
 
     Example:
         >>> from paxledger.lab import at
@@ -87,7 +89,7 @@ def run_world(
             "a simulation takes no lab.Workload; use clients=sim.Clients(count=…, think=…, reads=…)"
         )
     world = World(nodes, seed, events=events, **{"clients": Clients(), **settings})
-    world.play(schedule)
+    world.play(actions_within(schedule, duration))
     try:
         world.run(duration)
         world.finish()

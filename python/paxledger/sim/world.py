@@ -278,8 +278,8 @@ class World(BaseCluster):
 
         Returns:
             "passed", "correctness" (a guarantee was violated), "liveness" (the cluster does not
-            serve although everything was healed) or "assertion" (one in the code failed).
-            `failure` has the details.
+            serve although everything was healed), "assertion" (one in the code failed) or
+            "inconclusive" (an action of the schedule never succeeded). `outcome` has the details.
 
         Example:
             >>> world = World(nodes=3, seed=1)
@@ -290,7 +290,7 @@ class World(BaseCluster):
         if not self._journal.outcome:
             self._simulation.drop_future()
             self._past.follow(self)
-            self._journal.finish()
+            self._journal.finish(self._player.missed(self._schedule))
             self._injector.forget_links()
             self.faults()
         return str(self._journal.outcome["verdict"])
@@ -672,6 +672,7 @@ class World(BaseCluster):
             "plan": self.plan,
             "schedule": [each.model_dump(mode="json") for each in self._schedule],
             "notes": self._player.failures,
+            "missed": self._player.missed(self._schedule),
         }
 
     def diagram(

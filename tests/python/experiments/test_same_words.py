@@ -103,21 +103,16 @@ def test_wipe_deletes_only_the_data_of_one_stopped_node_and_asks_first():
 
 @pytest.mark.quick
 @pytest.mark.parametrize(
-    ("action", "warning", "meaning"),
+    ("action", "advice"),
     [
-        ("delay 1 2 50", "50 is read as 50 seconds", "delay 1 2 50000ms"),
-        ("delay 1 0.5", "give the time a unit", "delay 1 500ms"),
-        ("delay 1 2 10%", "read as 0.1 seconds", "delay 1 2 100ms"),
-        ("delay 1 20ms --jitter=10", "10 seconds", "delay 1 20ms --jitter=10000ms"),
-        ("drop 1 2 50ms", "the probability 0.05", "drop 1 2 0.05"),
-        ("partition 1 2", r"write 1,2 or 1 \| 2", "partition 1 2 | 3"),
+        ("delay 1 2 50", "the time 50 needs a unit"),
+        ("delay 1 0.5", "the time 0.5 needs a unit"),
+        ("delay 1 2 10%", "the time 10% needs a unit"),
+        ("delay 1 20ms --jitter=10", "the time 10 needs a unit"),
+        ("drop 1 2 50ms", "50ms is not a probability"),
+        ("partition 1 2", r"write 1,2 .* or 1 \| 2"),
     ],
 )
-def test_what_the_command_line_reads_otherwise_warns_and_keeps_its_meaning(
-    action, warning, meaning
-):
-    world = sim.World()
-    with pytest.warns(UserWarning, match=warning):
-        world.play(lab.at(0, action))
-    world.run(0.1)
-    assert world.status().faults == (meaning,)
+def test_what_the_command_line_refuses_or_reads_otherwise_is_refused(action, advice):
+    with pytest.raises(ValueError, match=advice):
+        sim.World().play(lab.at(0, action))

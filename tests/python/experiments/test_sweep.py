@@ -105,7 +105,7 @@ def test_simulated_repeats_differ_by_their_seed_or_else_warn():
     assert round(found.table["throughput"][0]) == compared["per second"]
     with pytest.warns(UserWarning, match="the repeats of a simulation are equal"):
         sweep(lambda action: simulate(action), action="drop all 5%", repeats=2)
-    with pytest.warns(UserWarning, match="1 failed, the first with 'drop all 7' at 0.5 s failed"):
+    with pytest.warns(UserWarning, match="1 failed, the first with inconclusive: 'drop all 7' at"):
         sweep(simulate, action=["drop all 7"])
 
 

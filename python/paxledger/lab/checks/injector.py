@@ -30,7 +30,7 @@ from paxledger.lab.client_faults import (
     OPTIONAL_KINDS,
     ClientFault,
 )
-from paxledger.lab.schedule import CLIENT_FAULTS
+from paxledger.lab.schedule import CLIENT_FAULTS, can_disturb_links
 
 _DRAWN = (*CLIENT_FAULTS, LOSE_REQUEST)  # A request with such a name may strike any worker.
 _OVERDUE_S = 1.0
@@ -55,7 +55,7 @@ def _impossible_kinds(cluster: Cluster) -> dict[str, str]:
     reasons = {}
     if _core.has_keys(cluster.file):
         reasons["cut_client"] = "the cluster is secured"
-    if not _core.read_configuration(cluster._address)["fault_injection"]:
+    if not can_disturb_links(cluster):
         reasons.update(dict.fromkeys(["partition", *CLUSTER_FAULTS], "fault_injection is off"))
     if len(cluster.ids) < 3:
         reasons.update(dict.fromkeys([*NODE_FAULTS, *CLUSTER_FAULTS], "fewer than three nodes"))

@@ -9,6 +9,7 @@ import pandas as pd
 
 from paxledger.lab.experiments import plots
 from paxledger.lab.experiments.result import Result
+from paxledger.lab.experiments.verdicts import problem_of
 
 if TYPE_CHECKING:
     from matplotlib.figure import Figure
@@ -21,7 +22,8 @@ class Comparison:
         results: The results by their names.
         table: A row for each: `requests`, how many `failed`, answers `per second`, the latencies
             of reads and writes, the `longest stall s`, and the numbers of `leaders` and `faults`.
-            An answer after the end of the run counts only for the latencies.
+            An answer after the end of the run counts only for the latencies. If a run has missed
+            an action or has not passed its check, the column `error` says so.
     """
 
     def __init__(self, results: Mapping[str, Result]) -> None:
@@ -31,6 +33,8 @@ class Comparison:
             row["per second"] = round(row["per second"])
         table = pd.DataFrame.from_dict(rows, orient="index")
         self.table: pd.DataFrame = table.dropna(axis="columns", how="all").round(2)
+        if any(errors := [problem_of(result.metadata) for result in results.values()]):
+            self.table["error"] = errors
 
     def plot(self, *, title: str = "", by: str | None = None) -> Figure:
         """Draw throughput and latency of each result in a row, all with the same scales.

@@ -18,7 +18,7 @@ from paxledger.cluster.local import Cluster
 from paxledger.lab.experiments.recorder import Recorder
 from paxledger.lab.experiments.result import Result
 from paxledger.lab.experiments.workload import Workload
-from paxledger.lab.schedule import Action
+from paxledger.lab.schedule import Action, actions_within
 
 _INTERRUPTED = "the experiment was interrupted"
 _REPLACED = "an earlier experiment was stopped, because a newer one has replaced its Run"
@@ -48,11 +48,13 @@ def start(
         schedule: What to do when: `at(2, "kill leader")`, `every(5, "cut 1 2", duration=1)`.
         seed: Determines keys, values and random nodes; None for a random one.
         interval: Seconds between samples of the state of the nodes.
-        check: Record the values, and judge at the end whether they are linearizable.
+        check: Record the values, and judge at the end whether they are linearizable. The run does
+            not pass if an action never happened, or if it had other requests than get, put and
+            delete.
 
     Raises:
         TypeError: The cluster is simulated.
-        ValueError: The schedule or the workload names an unknown node.
+        ValueError: The cluster cannot perform an action, or a workload names an unknown node.
         NoQuorum: The cluster does not serve, so that the first keys could not be written.
 
     Example:
@@ -78,12 +80,16 @@ def run(
 
     After Ctrl-C, all faults of the schedule are undone, and `partial_result` has the result.
 
+    Raises:
+        ValueError: An action is due only after `duration`.
+
     Example:
         >>> schedule = [at(0.2, "pause follower", duration=0.2)]
         >>> run(cluster, Workload(rate=100), schedule, duration=0.6).faults["kind"].tolist()
         ['pause']
     """
-    with start(cluster, workload, schedule, seed=seed, interval=interval, check=check) as running:
+    actions = actions_within(schedule, duration)
+    with start(cluster, workload, actions, seed=seed, interval=interval, check=check) as running:
         running.wait(duration)
     return running.result()
 

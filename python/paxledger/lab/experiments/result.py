@@ -15,8 +15,9 @@ from pyarrow import parquet
 from paxledger import display
 from paxledger._paths import typed_path
 from paxledger.lab.experiments import plots, violation_plot
-from paxledger.lab.experiments.linearizability import Seen
+from paxledger.lab.experiments.linearizability import KINDS, Seen
 from paxledger.lab.experiments.stalls import find_stalls
+from paxledger.lab.experiments.verdicts import withhold_pass
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
@@ -93,7 +94,7 @@ class Result:
             `ballot`.
         values: With `check=True`, what each request read or wrote: `start`, `end`, `workload`,
             `kind`, `key`, `value`, `revision`. Else None.
-        metadata: Duration, seed, workloads, schedule and notes.
+        metadata: Duration, seed, workloads, schedule, notes, and the actions that were `missed`.
 
     Example:
         >>> len(result.operations) > 0, result.faults["kind"].tolist()
@@ -117,8 +118,18 @@ class Result:
         self.operations = _frame("operations", operations)
         self.faults = _frame("faults", faults)
         self.heights = _frame("heights", heights)
-        self.metadata = metadata
+        self.metadata = withhold_pass(metadata, [*metadata.get("missed", ()), *self._unjudged()])
         self.leaders = _frame("leaders", self._seen_leaders() if leaders is None else leaders)
+
+    def _unjudged(self) -> list[str]:
+        """Return a sentence for each kind of request that `check=True` has not judged."""
+        if self.values is None:
+            return []
+        return [
+            f"{_count(rows, 'request')} of the kind {kind!r} went unchecked"
+            for kind, rows in self.operations.groupby("kind", observed=True)
+            if kind not in KINDS
+        ]
 
     @property
     def duration(self) -> float:
@@ -242,12 +253,13 @@ class Result:
         return lines
 
     def _verdict_lines(self) -> list[str]:
-        if self.values is None or "verdict" not in self.metadata:
-            return []
-        if self.linearizable:
+        if self.values is not None and self.linearizable:
             return [f"linearizable: {_count(self.values, 'request')} checked"]
-        verdict = "INCONCLUSIVE" if self.linearizable is None else "NOT LINEARIZABLE"
-        return [f"{verdict}: {self.metadata['failure']}"]
+        verdict = self.metadata.get("verdict", "unfinished")
+        if verdict in ("passed", "unfinished"):
+            return []
+        word = "NOT LINEARIZABLE" if self.linearizable is False else verdict.upper()
+        return [f"{word}: {self.metadata['failure']}"]
 
     def _lines(self) -> list[str]:
         outcomes = self.operations["outcome"].value_counts()
@@ -315,6 +327,8 @@ class Result:
         for action in metadata.get("schedule", ()):
             if isinstance(action, dict) and action.get("until", 0) is None:
                 action["until"] = math.inf
+        # Before 0.7.0, only the notes told of an action that had failed.
+        metadata.setdefault("missed", list(metadata.get("notes", ())))
         names = list(SCHEMAS)
         if (path / "values.parquet").exists():
             names.append("values")

@@ -20,12 +20,12 @@ from paxledger import display
 from paxledger.lab.experiments import curves
 from paxledger.lab.experiments.comparison import measures_of
 from paxledger.lab.experiments.result import Result
+from paxledger.lab.experiments.verdicts import problem_of
 
 if TYPE_CHECKING:
     from matplotlib.figure import Figure
 
 _OWN_COLUMNS = ("repeat", "error")
-_PASSING_VERDICTS = ("passed", "unfinished")
 _SHOWN_MEASURES = ("throughput", "latency", "failed", "longest stall s")
 
 # The values of one parameter, by what the table shows for each.
@@ -278,10 +278,8 @@ def _columns_of(result: Result) -> dict[str, Any]:
         **measures,
     }
     # A run whose schedule has failed has measured another experiment than the one that was meant.
-    problems = [note for note in result.metadata.get("notes", ()) if " failed: " in note]
-    if (verdict := result.metadata.get("verdict", "passed")) not in _PASSING_VERDICTS:
-        problems.insert(0, f"{verdict}: {result.metadata.get('failure', '')}")
-    return {**columns, "error": "; ".join(problems)}
+    failures = [note for note in result.metadata.get("notes", ()) if " failed: " in note]
+    return {**columns, "error": problem_of(result.metadata) or "; ".join(failures)}
 
 
 def _row(given: dict[str, Any], columns: dict[str, Any]) -> dict[str, Any]:
