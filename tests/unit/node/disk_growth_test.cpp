@@ -20,7 +20,7 @@ TEST(DiskGrowth, IsThatOfTheLastDayAsItIsStored) {
     return static_cast<double>(growth.bytes_per_day());
   };
   EXPECT_EQ(run(1, 0), 0);
-  EXPECT_NEAR(run(10, 4000), 10'000, 1) << "a burst is not scaled up";
+  EXPECT_EQ(run(10, 4000), 0) << "ten minutes give no rate";
   EXPECT_NEAR(run(120, 4000), 1'440'000, 10);
   EXPECT_NEAR(run(1500, 400), 144'000, 10);
   plain *= 2;

@@ -36,11 +36,12 @@ class DiskGrowth {
   // Forgets the samples. Call it after a pruning, which says nothing about future growth.
   void restart() { samples_.clear(); }
 
-  // In the first hour it is only what has grown so far: a short burst is no rate.
+  // Returns 0 in the first hour: a short burst is no rate.
   [[nodiscard]] std::uint64_t bytes_per_day() const {
     if (samples_.empty() || use_.plain_bytes <= samples_.front().plain_bytes) return 0;
     const std::chrono::duration<double> observed = now_ - samples_.front().time;
-    const double days = observed < std::chrono::hours(1) ? 1.0 : observed / kDay;
+    if (observed < std::chrono::hours(1)) return 0;
+    const double days = observed / kDay;
     const auto grown = static_cast<double>(use_.plain_bytes - samples_.front().plain_bytes);
     const auto stored = static_cast<double>(use_.block_bytes + use_.index_bytes);
     return static_cast<std::uint64_t>(grown * stored / static_cast<double>(use_.plain_bytes) /

@@ -134,8 +134,10 @@ std::string disk_text(std::vector<NodeReport> nodes) {
     return *node.disk_free_bytes / std::max<std::uint64_t>(node.growth_bytes_per_day, 1);
   });
   if (first == nodes.end()) return {};
-  return fmt::format("Node {} has {} of blocks, grows by {} a day, and has {} free.\n", first->node,
-                     format_size(first->history_bytes), format_size(first->growth_bytes_per_day),
+  const std::uint64_t growth = first->growth_bytes_per_day;
+  return fmt::format("Node {} has {} of blocks,{} and has {} free.\n", first->node,
+                     format_size(first->history_bytes),
+                     growth > 0 ? " grows by " + format_size(growth) + " a day," : "",
                      format_size(*first->disk_free_bytes));
 }
 
