@@ -28,6 +28,7 @@ tests:
       - {series: 'paxledger_descriptors_max{job="paxledger", instance="a"}', values: 1000x30}
       - {series: 'paxledger_disk_free_bytes{job="paxledger", instance="a"}', values: 11000000000x30}
       - {series: 'paxledger_disk_full{job="paxledger", instance="a"}', values: 0x30}
+      - {series: 'paxledger_disk_at_reserve{job="paxledger", instance="a"}', values: 0x30}
       - {series: 'paxledger_lost_writes{job="paxledger", instance="a"}', values: 0x30}
       - {series: 'paxledger_data_full{job="paxledger", instance="a"}', values: 0x30}
       - {series: 'paxledger_data_bytes{job="paxledger", instance="a"}', values: 79x30}
@@ -97,7 +98,8 @@ tests:
       - {series: 'paxledger_open_descriptors{job="paxledger", instance="a"}', values: 450x30}
       - {series: 'paxledger_descriptors_max{job="paxledger", instance="a"}', values: 1000x30}
       - {series: 'paxledger_disk_free_bytes{job="paxledger", instance="a"}', values: 9000000000x30}
-      - {series: 'paxledger_growth_bytes_per_day{job="paxledger", instance="a"}', values: 1500000000x30}
+      - {series: 'paxledger_growth_bytes_per_day{job="paxledger", instance="a"}', values: 1000000000x30}
+      - {series: 'paxledger_disk_stop_bytes{job="paxledger", instance="a"}', values: 4000000000x30}
       - {series: 'paxledger_snapshot_failures_total{job="paxledger", instance="a"}', values: 0+1x30}
       - {series: 'paxledger_pruning_failures_total{job="paxledger", instance="a"}', values: 0x30}
     promql_expr_test:
@@ -117,6 +119,7 @@ tests:
     input_series:
       - {series: 'paxledger_lost_writes{job="paxledger", instance="a"}', values: 1x10}
       - {series: 'paxledger_disk_full{job="paxledger", instance="a"}', values: 1x10}
+      - {series: 'paxledger_disk_at_reserve{job="paxledger", instance="b"}', values: 1x10}
       - {series: 'paxledger_data_full{job="paxledger", instance="a"}', values: 1x10}
       - {series: 'paxledger_data_bytes{job="paxledger", instance="a"}', values: 99x10}
       - {series: 'paxledger_data_limit_bytes{job="paxledger", instance="a"}', values: 100x10}
@@ -126,6 +129,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="PaxledgerLostWrites"}', value: 1}
           - {labels: '{alertname="PaxledgerDiskFull"}', value: 1}
+          - {labels: '{alertname="PaxledgerDiskAtReserve"}', value: 1}
           - {labels: '{alertname="PaxledgerDataNearLimit"}', value: 1}
           - {labels: '{alertname="PaxledgerDataFull"}', value: 1}
 

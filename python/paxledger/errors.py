@@ -135,7 +135,7 @@ class TooLarge(Error, ValueError):
 
 
 class DataLimit(TooLarge):
-    """The data is at its limit. The same write may succeed once there is room."""
+    """The data is at its limit, or a disk at its reserve. The write may succeed with more room."""
 
 
 class SessionExpired(Error):

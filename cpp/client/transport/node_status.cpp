@@ -140,7 +140,7 @@ class StatusReader {
     field("comparison", out.comparison);
   }
 
-  void read_fields(NodeStatus::MirrorDisk& out) const {
+  void read_fields(NodeStatus::DiskLimit& out) const {
     field("reserve_bytes", out.reserve_bytes);
     field("stop_bytes", out.stop_bytes);
   }
@@ -175,6 +175,7 @@ class StatusReader {
     field("head", out.head);
     field("non_voting", out.non_voting);
     field("disk_full", out.disk_full);
+    field("disk_at_reserve", out.disk_at_reserve);
     field("preferred", out.preferred);
     field("versions", out.versions);
   }
@@ -226,6 +227,7 @@ class StatusReader {
     field("history_bytes", out.history_bytes);
     field("growth_bytes_per_day", out.growth_bytes_per_day);
     field("disk_free_bytes", out.disk_free_bytes);
+    field("disk_reserve", out.disk_reserve);
     field("mirror_disk", out.mirror_disk);
     field("directory_deleted", out.directory_deleted);
     field("disk_stalled", out.disk_stalled);

@@ -34,6 +34,7 @@ struct NodeBasics {
   std::string head;
   bool non_voting = false;
   std::optional<bool> disk_full;
+  bool disk_at_reserve = false;
   std::optional<bool> preferred;  // as the leader; nodes before version 0.6.0 do not tell
   std::optional<ReportedVersions> versions;
 
@@ -112,9 +113,9 @@ struct NodeStatus : NodeBasics {
     std::vector<Gap> gaps;
     std::optional<Comparison> comparison;
   };
-  struct MirrorDisk {
+  struct DiskLimit {
     std::uint64_t reserve_bytes = 0;
-    std::uint64_t stop_bytes = 0;  // the free space at which the mirror stops following
+    std::uint64_t stop_bytes = 0;  // the free space at which the node or the mirror stops growing
 
     // Returns how far above `stop_bytes` the free space counts as low.
     [[nodiscard]] std::uint64_t margin_bytes() const {
@@ -180,9 +181,10 @@ struct NodeStatus : NodeBasics {
   std::uint64_t pruned = 0;
   std::string archive;
   std::uint64_t history_bytes = 0;
-  std::uint64_t growth_bytes_per_day = 0;
+  std::uint64_t growth_bytes_per_day = 0;  // 0 until the node has measured for an hour
   std::optional<std::uint64_t> disk_free_bytes;
-  std::optional<MirrorDisk> mirror_disk;
+  std::optional<DiskLimit> disk_reserve;
+  std::optional<DiskLimit> mirror_disk;
   bool directory_deleted = false;
   bool disk_stalled = false;
   bool disk_slow = false;

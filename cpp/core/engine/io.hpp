@@ -126,13 +126,17 @@ struct BlocksSynced {
   Height through;
 };
 
-// The state of the disk changed. Both are false at the start.
+// The state of the disk changed. All are false at the start.
 struct DiskChanged {
   // Too many blocks wait to be written: the replica fetches, accepts and proposes nothing.
   bool backlogged = false;
   // The disk is full. The log has some space left for elections. If no majority of the nodes has
   // room, commands are refused.
   bool full = false;
+  // The disk has reached its reserve, and is not full (core/engine/writes/disk_reserve.hpp).
+  bool at_reserve = false;
+
+  [[nodiscard]] bool lacks_room() const { return full || at_reserve; }
   bool operator==(const DiskChanged&) const = default;
 };
 

@@ -333,6 +333,7 @@ void Replica::Impl::send(NodeId to, paxos::Message message) {
   if (auto* heartbeat = std::get_if<paxos::Heartbeat>(&message)) {
     heartbeat->seen = peer_log_positions_.of(to);
     heartbeat->health = health_.told_to(to, election_, now_);
+    heartbeat->health->is_at_reserve = log_.disk().at_reserve;
   }
   if (links_.admit(to, message, now_)) out_->send_now.push_back({to, std::move(message)});
 }

@@ -220,9 +220,13 @@ class Replica::Impl {
   // requests_, and queues or forwards it.
   void answer_or_add(Origin origin, SharedBytes command, Instant expires);
   void propose_queued();
-  // Refuses the commands that do not fit into the memory. Empty if the next one must wait.
+  // Refuses the commands that do not fit into the memory or the disks. Empty if the next one must
+  // wait.
   [[nodiscard]] std::vector<SharedBytes> cut_batch();
-  void refuse_growth(const Origin& origin, bool is_only_copy);
+  // `at_reserve` is the node whose disk is the reason, or kNobody for the data limit.
+  void refuse_growth(const Origin& origin, bool is_only_copy, NodeId at_reserve);
+  // Returns a voter whose disk is at its reserve, or kNobody.
+  [[nodiscard]] NodeId voter_at_reserve() const;
   void refuse_late();
   void answer_late(const Requests::Request& request);
   void resolve(CommandKey key, const kv::CommandResult& result);

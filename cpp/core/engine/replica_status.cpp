@@ -43,6 +43,7 @@ PeerStatus Replica::Impl::status_of(NodeId node, Instant now) const {
   entry.head = peer.last.head;
   entry.conflicting = history_votes_.contradicts(node);
   entry.disk_full = peer.last.disk_full;
+  entry.disk_at_reserve = peer.last.health && peer.last.health->is_at_reserve;
   entry.versions = peer.last.versions;
   entry.snapshot = peer.last.snapshot;
   entry.is_preferred = peer.last.health && peer.last.health->is_preferred;
@@ -92,6 +93,7 @@ Status Replica::Impl::status(Instant now) const {
   if (checkpoints_.verified()) status.checkpoint = checkpoints_.verified()->record;
   status.snapshot = snapshots_.newest();
   status.disk_full = log_.disk().full;
+  status.disk_at_reserve = log_.disk().at_reserve;
   status.versions = gate_.own(version());
   status.awaits_peers = !peer_log_positions_.may_vote();
   status.epoch = membership().epoch();

@@ -33,12 +33,13 @@ struct PeerStatus {
   Duration silent_for{0};  // since it was last heard; meaningful if ever_heard
   bool ever_heard = false;
   bool non_voting = false;
-  paxos::Head head;           // from its last heartbeat
-  bool conflicting = false;   // its chain differs from this node's
-  bool disk_full = false;     // from its last heartbeat
-  paxos::Versions versions;   // the same
-  Height snapshot;            // the same
-  bool is_preferred = false;  // the same
+  paxos::Head head;              // from its last heartbeat
+  bool conflicting = false;      // its chain differs from this node's
+  bool disk_full = false;        // from its last heartbeat
+  bool disk_at_reserve = false;  // the same
+  paxos::Versions versions;      // the same
+  Height snapshot;               // the same
+  bool is_preferred = false;     // the same
   Holdup holdup = Holdup::none;
   bool says_data_is_lost = false;  // its large packets do not reach this node
 };
@@ -78,6 +79,7 @@ struct Status {
   std::optional<ledger::SignedCheckpoint> checkpoint;  // the newest that this node has verified
   Height snapshot;                                     // the newest on disk
   bool disk_full = false;
+  bool disk_at_reserve = false;
   paxos::Versions versions;
   bool awaits_peers = false;  // to tell what they have seen of it; it does not vote until then
   Duration oldest_proposal_age{0};  // at a leader; 0 if no proposal is open

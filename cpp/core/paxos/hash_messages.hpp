@@ -18,9 +18,9 @@ inline void hash_into(StateHasher& hasher, const Head& head) {
 }
 inline void hash_into(StateHasher& hasher, const Health& health) {
   const auto& [is_preferred, can_lead, is_tested, reaches_leader, disk_slow, hears_you, loses_data,
-               stuck_bytes] = health;
+               is_at_reserve, stuck_bytes] = health;
   hasher.add(is_preferred, can_lead, is_tested, reaches_leader, disk_slow, hears_you, loses_data,
-             stuck_bytes);
+             is_at_reserve, stuck_bytes);
 }
 inline void hash_into(StateHasher& hasher, const Heartbeat& heartbeat) {
   const auto& [promised, leading, hears_leader, leader, non_voting, head, confirmed, repairing,

@@ -61,6 +61,7 @@ struct Health {
   bool disk_slow = false;       // a recent write of its log took an election timeout
   bool hears_you = false;       // it hears the receiver
   bool loses_data = false;      // its large packets do not reach the receiver
+  bool is_at_reserve = false;   // its disk has no room beside the reserve, and is not full
   // If the leader fails, the size of the data that does not get through: of the leader's oldest
   // proposal, or of what the sender tried to send to the leader. Otherwise 0.
   std::uint32_t stuck_bytes = 0;

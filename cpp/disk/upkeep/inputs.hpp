@@ -26,10 +26,11 @@ struct Options {
   std::size_t message_bytes = std::size_t{256} << 10;  // about the size of an answer to a peer
   std::size_t snapshot_piece_bytes = storage::kSnapshotPieceBytes;
   std::uint64_t compressed_piece_bytes = storage::kCompressedPieceBytes;
-  std::uint64_t reserve_bytes = 0;     // disk space that a copy of the history leaves free
-  std::uint64_t checkpoint_bytes = 0;  // as in Limits
-  std::uint64_t first_request_id = 1;  // must differ at each start of the node
-  Status::Counters counters;           // initial values, kept when a node reopens its files
+  std::uint64_t reserve_bytes = 0;       // disk space that a repair of the history leaves free
+  std::uint64_t copy_reserve_bytes = 0;  // the same for blocks that the node never had, if more
+  std::uint64_t checkpoint_bytes = 0;    // as in Limits
+  std::uint64_t first_request_id = 1;    // must differ at each start of the node
+  Status::Counters counters;             // initial values, kept when a node reopens its files
 };
 
 // All of them outlive the upkeep.

@@ -15,6 +15,7 @@
 #include "base/result.hpp"
 #include "base/tuning.hpp"
 #include "network/config/address_book.hpp"
+#include "network/config/disk_reserve.hpp"
 #include "network/config/etcd_settings.hpp"
 #include "network/config/mirror_settings.hpp"
 #include "network/config/sites.hpp"
@@ -28,6 +29,7 @@ struct ServiceSettings {
   std::size_t log_segment_bytes = std::size_t{16} << 20;
   std::size_t block_file_bytes = std::size_t{64} << 20;
   std::size_t data_bytes = 0;  // 0: from the memory that the process may use
+  DiskReserve disk_reserve;    // A mirror has MirrorSettings::reserve instead.
 };
 
 // Which blocks a node keeps: all, unless there is a limit.

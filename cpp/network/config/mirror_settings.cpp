@@ -1,7 +1,5 @@
 #include "network/config/mirror_settings.hpp"
 
-#include <algorithm>
-
 #include "base/bytes.hpp"
 #include "base/text.hpp"
 #include "base/try.hpp"
@@ -76,11 +74,6 @@ Result<MirrorStart> MirrorStart::parse(std::string_view text) {
 std::string MirrorStart::text() const {
   if (kind == Kind::revision) return std::to_string(revision.value());
   return kind == Kind::now ? "now" : "recent";
-}
-
-// With its default quota of 2 GiB, etcd can need twice that while it defragments.
-std::uint64_t DiskReserve::on_disk_of(std::uint64_t capacity_bytes) const {
-  return bytes.value_or(std::min(capacity_bytes / 5, std::uint64_t{4} << 30));
 }
 
 }  // namespace paxledger::config

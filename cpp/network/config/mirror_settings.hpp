@@ -11,6 +11,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
+#include "network/config/disk_reserve.hpp"
 #include "network/net/addresses/address.hpp"
 
 namespace paxledger::config {
@@ -58,13 +59,6 @@ struct MirrorStart {
   // Parses `now`, `recent` or a revision. Errors: configuration.
   [[nodiscard]] static Result<MirrorStart> parse(std::string_view text);
   [[nodiscard]] std::string text() const;
-};
-
-// The space that a mirror leaves free on a disk, which etcd may use too.
-struct DiskReserve {
-  std::optional<std::uint64_t> bytes;  // by default a fifth of the disk, and at most 4 GiB
-
-  [[nodiscard]] std::uint64_t on_disk_of(std::uint64_t capacity_bytes) const;
 };
 
 struct MirrorSettings {

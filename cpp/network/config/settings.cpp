@@ -93,6 +93,7 @@ Settings top_settings(const Configuration& of) {
 }
 
 Settings tuning_settings(const Configuration& of) {
+  const auto& disk_reserve = of.service.disk_reserve.bytes;
   return {{"timing.heartbeat", format_duration(of.timing.heartbeat_interval)},
           {"timing.election_timeout", format_duration(of.timing.election_timeout)},
           {"timing.resend", format_duration(of.timing.resend_interval)},
@@ -109,6 +110,7 @@ Settings tuning_settings(const Configuration& of) {
           {"limits.client_outstanding", std::to_string(of.service.client_outstanding)},
           {"limits.log_segment", format_size(of.service.log_segment_bytes)},
           {"limits.block_file", format_size(of.service.block_file_bytes)},
+          {"limits.disk_reserve", disk_reserve ? format_size(*disk_reserve) : ""},
           {"limits.data_bytes", format_size(of.service.data_bytes)}};
 }
 

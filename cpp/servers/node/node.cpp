@@ -161,7 +161,8 @@ void Node::start_replica(NodeStorage::Opened opened) {
   repairs_.first_missing = opened.recovered.applied.height().next();
   const storage::Identity& identity = storage_->identity();
   peers_->set_incarnation(identity.incarnation);
-  room_.capacity_bytes = read_resources(configuration_.node_directory(self_)).disk_bytes;
+  const Resources resources = read_resources(configuration_.node_directory(self_));
+  room_.reserve = ReserveWatch(configuration_, resources.disk_bytes);
   engine::Settings settings{.self = self_,
                             .incarnation = identity.incarnation,
                             .cluster = configuration_.cluster_id,
@@ -285,11 +286,20 @@ void Node::release_durable(engine::Output& out) {
 void Node::report_disk_state(engine::Output& out) {
   engine::DiskChanged state = storage_->disk_state();
   if (is_deleted_) state.full = true;
+  room_.reserve.update(storage_->upkeep().last_free_bytes(),
+                       replica_->applied().store().memory_bytes());
+  state.at_reserve = room_.reserve.is_reached() && !state.full;
   if (state == room_.reported) return;
   if (state.full && !room_.reported.full && !disk_.is_deleted()) {
     logging::error("disk full: {}; serves reads only until there is room",
                    configuration_.node_directory(self_).string());
-  } else if (room_.reported.full && !state.full) {
+  } else if (state.at_reserve && !room_.reported.at_reserve) {
+    logging::error(
+        "the disk of {} has reached its reserve of {} MiB; writes are refused until {} MiB are "
+        "free. Free some space, or see `paxledger prune`",
+        configuration_.node_directory(self_).string(), room_.reserve.limit().reserve_bytes >> 20,
+        (room_.reserve.needed_bytes() >> 20) + 1);
+  } else if (!state.lacks_room() && room_.reported.lacks_room()) {
     logging::info("the disk has room again; serves writes");
   }
   room_.reported = state;

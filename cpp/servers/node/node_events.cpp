@@ -230,10 +230,9 @@ Report Node::report() const {
   }
   fill_in_from_upkeep(report);
   const bool awaits_first_copy = configuration_.mirror && report.status.revision == Revision(0);
-  if (storage_ && (report.mirror || awaits_first_copy)) {
-    report.mirror_disk = MirrorDisk::of(configuration_, room_.capacity_bytes,
-                                        report.status.data_bytes, report.disk.block_bytes);
-  }
+  if (storage_ && (report.mirror || awaits_first_copy)) report.mirror_disk = room_.reserve.limit();
+  report.disk_reserve = {room_.reserve.limit().reserve_bytes, room_.reserve.needed_bytes()};
+  if (storage_) report.disk.free_bytes = storage_->upkeep().last_free_bytes();
   report.growth_per_day = room_.growth.bytes_per_day();
   report.archive = configuration_.archive_directory(self_).string();
   report.pending_sends = log_writes_.under_way();

@@ -10,6 +10,7 @@
 
 #include "tools/local_cluster/advice.hpp"
 #include "tools/local_cluster/data_flow.hpp"
+#include "tools/local_cluster/disk_health.hpp"
 #include "tools/local_cluster/mirror_health.hpp"
 #include "tools/local_cluster/node_report.hpp"
 #include "tools/local_cluster/reserve.hpp"
@@ -24,7 +25,6 @@ using client::PeerView;
 // In blocks. Heights that a node knows from heartbeats are a little old.
 constexpr std::uint64_t kHearsayLagMax = 1000;
 constexpr double kDataNearLimit = 0.8;
-constexpr std::uint64_t kDiskWarningDays = 7;
 
 // The witness is the node whose view of the others counts: the leader, or else a node that hears
 // it or has a detour to it. Such a node vouches for a majority too, since a leader without one
@@ -176,16 +176,7 @@ class Assessment {
     }
     std::ranges::move(upkeep_problems(node, answer), std::back_inserter(health_.attention));
     if (answer.has_full_disk()) add("disk_full", node, "disk full");
-    const std::uint64_t growth = answer.growth_bytes_per_day;
-    const std::uint64_t days =
-        growth > 0 ? answer.disk_free_bytes.value_or(0) / growth : UINT64_MAX;
-    if (const auto warning = mirror_disk_warning(answer, kDiskWarningDays)) {
-      add("disk_fills", node, *warning);
-    } else if (days < kDiskWarningDays && !answer.has_full_disk()) {
-      add("disk_fills", node,
-          fmt::format("disk full within {}, see `paxledger prune`",
-                      days == 0 ? "a day" : fmt::format("{} days", days + 1)));
-    }
+    if (const auto warning = disk_warning(answer)) add("disk_fills", node, *warning);
     if (answer.disk_stalled) add("disk_stalled", node, "disk stalled");
     if (answer.version && !answer.reports_lost_writes) {
       add("old_version", node, "an older version, which reports fewer problems");
@@ -266,6 +257,11 @@ class Assessment {
       add("lost_writes", node, "blocks that the leader lacks, so writes may have been lost");
     }
     if (full == true && !own.has_full_disk()) add("disk_full", node, "disk full");
+    // A mirror says itself that it has stopped.
+    if (best->disk_at_reserve && !answer_of(witness_).mirror_disk) {
+      add("disk_at_reserve", node, describe_disk_at_reserve(own));
+      is_at_disk_reserve_ = true;
+    }
     voting_ += votes ? 1 : 0;
     stalled_ += votes && stalls ? 1 : 0;
     starved_ += is_starved ? 1 : 0;
@@ -359,7 +355,10 @@ class Assessment {
                                     ? "survives no further failure"
                                     : fmt::format("survives {} more failure{}", health_.survives,
                                                   health_.survives == 1 ? "" : "s");
-    if (answer_of(witness_).data_full) {
+    if (is_at_disk_reserve_) {
+      health_.takes_writes = false;
+      health_.verdict = "The cluster takes NO writes that store values, and " + reserve + ".";
+    } else if (answer_of(witness_).data_full) {
       health_.takes_writes = false;
       health_.verdict = "The cluster takes NO writes that grow the data, and " + reserve + ".";
     } else if (with_known_room_ < std::min(quorum, with_room_)) {
@@ -381,6 +380,7 @@ class Assessment {
   std::set<std::uint32_t> only_small_;
   std::map<std::pair<std::uint32_t, std::uint32_t>, PeerView> views_;  // of a node on a peer
   bool all_are_stopped_ = true;
+  bool is_at_disk_reserve_ = false;  // of a voter that is in touch
   std::uint32_t witness_ = 0;
   std::uint32_t leader_ = 0;
   // Numbers of voters that are in touch.

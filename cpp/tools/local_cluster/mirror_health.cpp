@@ -64,16 +64,4 @@ void assess_mirror(const NodeReport& report, WallTime now, Health& health) {
   }
 }
 
-std::optional<std::string> mirror_disk_warning(const NodeReport& report, std::uint64_t days) {
-  if (!report.mirror_disk || !report.disk_free_bytes) return std::nullopt;
-  const NodeReport::MirrorDisk& disk = *report.mirror_disk;
-  const std::uint64_t room = std::max(*report.disk_free_bytes, disk.stop_bytes) - disk.stop_bytes;
-  if (room >= disk.margin_bytes() && room / days >= report.growth_bytes_per_day)
-    return std::nullopt;
-  return fmt::format(
-      "{} MiB until the mirror stops at its reserve of {} MiB, free some space or see `paxledger "
-      "prune`",
-      room >> 20, disk.reserve_bytes >> 20);
-}
-
 }  // namespace paxledger::local_cluster

@@ -13,6 +13,7 @@ inline constexpr auto kProblemKinds = std::to_array<std::string_view>({
     "history_differs",
     "mirror_differs",
     "disk_full",
+    "disk_at_reserve",
     "disk_stalled",
     "loses_data",
     "writes_stalled",

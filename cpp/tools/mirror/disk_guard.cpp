@@ -53,7 +53,7 @@ void DiskGuard::measure() {
 }
 
 Error DiskGuard::refuse(std::uint64_t bytes) {
-  const client::NodeStatus::MirrorDisk& disk = *fullest_->status.mirror_disk;
+  const client::NodeStatus::DiskLimit& disk = *fullest_->status.mirror_disk;
   awaited_bytes_ = std::max({awaited_bytes_, bytes, disk.margin_bytes() / 4});
   return {ErrorCode::disk_full,
           fmt::format("the disk of node {} has no room for another {} MiB beside the reserve of {} "

@@ -183,6 +183,11 @@ delete_file() {
   rm "$1"
 }
 
+# drop_reserve MACHINE: from its next start, the node fills its disk instead of stopping the writes of all.
+drop_reserve() {
+  sed -i '/disk_reserve/!s/^limits: {/&disk_reserve: 0, /' "$1/cluster.yaml"
+}
+
 # shrink_disk MACHINE: leaves little room, so that little memory fills the disk.
 shrink_disk() {
   mount -o "remount,size=$(($(df -k --output=used "$1" | tail -n 1) + 8192))k" --options-source=disable disk "$1"

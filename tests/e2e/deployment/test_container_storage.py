@@ -16,7 +16,7 @@ from cluster import BIN_DIR
 from cluster_fixtures import MakeCluster
 from deployment.secrets_api import SecretsApi, api  # noqa: F401
 from deployment.test_containers import DEPLOY, Containers, container_script, pods  # noqa: F401
-from failures.test_disk_failures import SmallDisk, small_disk  # noqa: F401
+from failures.test_disk_failures import NO_RESERVE, SmallDisk, small_disk  # noqa: F401
 from machines import Machines
 from ports import PortBlock
 from waiting import scaled
@@ -107,7 +107,8 @@ def test_a_pod_starts_its_node_on_a_full_volume(
     small_disk: SmallDisk,  # noqa: F811
     api: SecretsApi,  # noqa: F811
 ) -> None:
-    cluster, secret = make_cluster(1, with_keys=True), api.secrets / "paxledger"
+    cluster = make_cluster(1, with_keys=True, settings=NO_RESERVE)
+    secret = api.secrets / "paxledger"
     secret.mkdir()
     for file in (cluster.config, cluster.data_dir / "node-1.key"):
         shutil.copy(file, secret)

@@ -14,7 +14,12 @@ import pytest
 from chain_files import flip
 from cluster import Cluster, Node
 from cluster_fixtures import MakeCluster
-from failures.test_disk_failures import FIRST_BLOCK_FILE, SmallDisk, small_disk  # noqa: F401
+from failures.test_disk_failures import (
+    FIRST_BLOCK_FILE,
+    NO_RESERVE,
+    SmallDisk,
+    small_disk,  # noqa: F401
+)
 from plain_client import BAD_REQUEST, COMPARE_FAILED, OK, REPAIRING
 from recovery.test_backup_folder import age, rotate
 from recovery.test_history_backup import contents
@@ -35,7 +40,7 @@ def test_nodes_with_full_disks_sign_a_backup_of_all_writes(
     small_disk: SmallDisk,  # noqa: F811
     tmp_path: Path,
 ) -> None:
-    cluster = make_cluster()
+    cluster = make_cluster(settings=NO_RESERVE)
     for node in cluster.nodes:
         small_disk.hold(node)
         node.start("--initialise", wrapper=small_disk.inside)
@@ -92,7 +97,7 @@ def test_a_pruned_cluster_with_a_full_disk_saves_its_data_and_names_the_rest(
     small_disk: SmallDisk,  # noqa: F811
     tmp_path: Path,
 ) -> None:
-    cluster, folder = make_cluster(1), tmp_path / "backups"
+    cluster, folder = make_cluster(1, settings=NO_RESERVE), tmp_path / "backups"
     node = cluster.node(1)
     small_disk.hold(node)
     node.start("--initialise", wrapper=small_disk.inside)

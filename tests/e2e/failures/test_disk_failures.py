@@ -14,7 +14,7 @@ import pytest
 
 import paxledger
 from cluster import COMMAND, Cluster, Node, strace, wait_log
-from cluster_fixtures import MakeCluster
+from cluster_fixtures import SMALL_FILES, MakeCluster
 from load import Load, check_kept
 from namespaces import require_namespaces
 from plain_client import OVERLOADED, REPAIRING
@@ -23,6 +23,14 @@ from waiting import scaled, wait_until
 REFUSED = 65
 UNAVAILABLE = 69
 DISK_FAILED = 74
+
+
+def without_reserve(settings: str) -> str:
+    """Returns settings that have `limits`, with which the nodes may fill their disks."""
+    return settings.replace("limits: {", "limits: {disk_reserve: 0, ")
+
+
+NO_RESERVE = without_reserve(SMALL_FILES)
 
 
 def test_a_failing_disk_ends_the_node_with_clear_words_and_not_the_cluster(
@@ -154,7 +162,7 @@ def small_disk(tmp_path: Path) -> Iterator[SmallDisk]:
 def test_a_node_with_a_full_disk_serves_on_and_recovers_by_itself(
     make_cluster: MakeCluster, small_disk: SmallDisk, make_front
 ) -> None:
-    cluster = make_cluster()
+    cluster = make_cluster(settings=NO_RESERVE)
     node = cluster.node(3)
     small_disk.hold(node)
     for each in cluster.nodes:
@@ -188,7 +196,7 @@ def test_a_node_with_a_full_disk_serves_on_and_recovers_by_itself(
 @pytest.fixture
 def on_small_disk(make_cluster: MakeCluster, small_disk: SmallDisk) -> Iterator[Cluster]:
     """One node that `up` has started, with the whole data directory on the small disk."""
-    cluster = make_cluster(1)
+    cluster = make_cluster(1, settings=NO_RESERVE)
     cluster.data_dir.symlink_to(small_disk.folder)
     try:
         for command in ("up", "put colour blue", "get colour --verify", "put shape round"):
@@ -288,7 +296,7 @@ def test_commands_that_only_read_need_no_writable_disk(
 def test_nodes_with_full_disks_refuse_writes_and_serve_reads(
     make_cluster: MakeCluster, small_disk: SmallDisk, make_front
 ) -> None:
-    cluster = make_cluster()
+    cluster = make_cluster(settings=NO_RESERVE)
     for node in cluster.nodes:
         small_disk.hold(node)
         node.start("--initialise", wrapper=small_disk.inside)
@@ -323,7 +331,7 @@ def test_nodes_with_full_disks_refuse_writes_and_serve_reads(
 def test_a_lagging_node_gets_blocks_that_no_peer_has_room_for(
     make_cluster: MakeCluster, small_disk: SmallDisk
 ) -> None:
-    cluster = make_cluster()
+    cluster = make_cluster(settings=NO_RESERVE)
     *majority, late = cluster.nodes
     for node in majority:
         small_disk.hold(node)

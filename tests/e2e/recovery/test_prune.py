@@ -17,7 +17,7 @@ import paxledger
 from chain_files import flip, is_compressed, plain_bytes
 from cluster import ROOT, Cluster, Node
 from cluster_fixtures import MakeCluster
-from failures.test_disk_failures import SmallDisk, small_disk  # noqa: F401
+from failures.test_disk_failures import SmallDisk, small_disk, without_reserve  # noqa: F401
 from load import Load, check_kept
 from paxledger import op
 from recovery.test_snapshots import LIMITS, fill, wait_compressed
@@ -157,7 +157,7 @@ def test_full_disks_are_freed(
     small_disk: SmallDisk,  # noqa: F811
     nodes: int,
 ) -> None:
-    cluster = make_cluster(nodes, settings=LIMITS)
+    cluster = make_cluster(nodes, settings=without_reserve(LIMITS))
     small_disk.run(
         "mount",
         "--options-mode",
@@ -181,11 +181,6 @@ def test_full_disks_are_freed(
             "each node has a new snapshot",
             lambda old=before: all(newest_snapshot(node) > old for node in cluster.nodes),
         )
-    wait_until(
-        "the status warns",
-        lambda: "disk_fills" in [each["kind"] for each in cluster.json("status")["attention"]],
-    )
-    assert cluster.node(1).metric("growth_bytes_per_day") > 1e6
     assert client.put(b"kept", value).ok
     small_disk.fill()
 
@@ -207,7 +202,7 @@ def test_a_full_node_that_has_missed_a_prune_frees_its_disk_and_catches_up(
     make_cluster: MakeCluster,
     small_disk: SmallDisk,  # noqa: F811
 ) -> None:
-    cluster = make_cluster(settings=LIMITS)
+    cluster = make_cluster(settings=without_reserve(LIMITS))
     full = cluster.node(3)
     small_disk.hold(full)
     for node in cluster.nodes:

@@ -6,7 +6,7 @@ import subprocess
 import pytest
 
 from cluster import COMMAND
-from failures.test_disk_failures import small_disk  # noqa: F401
+from failures.test_disk_failures import small_disk, without_reserve  # noqa: F401
 from failures.test_holes import wait_whole
 from load import check_kept
 from recovery.test_snapshots import LIMITS, PRUNING, fill, wait_compressed, wait_pruned
@@ -99,7 +99,7 @@ def test_a_node_that_returns_to_a_full_disk_is_no_copy(
     small_disk,  # noqa: F811
     settings,
 ):
-    cluster = make_cluster(settings=settings)
+    cluster = make_cluster(settings=without_reserve(settings))
     node = cluster.node(3)
     small_disk.hold(node)
     for each in cluster.nodes:

@@ -105,6 +105,13 @@ TEST_F(HealthTest, CountsTheFailuresThatAreLeft) {
   EXPECT_THAT(health().verdict, HasSubstr("2 of 5 voters can vote, and it needs 3"));
 }
 
+TEST_F(HealthTest, CountsTheDaysUntilTheReserveOfADisk) {
+  constexpr std::uint64_t kGiB = 1 << 30;
+  node(2)["disk_reserve"] = {{"reserve_bytes", 4 * kGiB}, {"stop_bytes", 5 * kGiB}};
+  node(2).update({{"growth_bytes_per_day", kGiB}, {"disk_free_bytes", 10 * kGiB}});
+  EXPECT_THAT(health().summary(), HasSubstr("reserve of 4096 MiB, within 6 days"));
+}
+
 TEST_F(HealthTest, WarnsBeforeAMirrorReachesItsReserve) {
   constexpr std::uint64_t kGiB = 1 << 30;
   node(2)["mirror_disk"] = {{"reserve_bytes", 4 * kGiB}, {"stop_bytes", 5 * kGiB}};

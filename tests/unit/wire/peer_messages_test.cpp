@@ -117,10 +117,10 @@ TEST(PeerMessages, AHeartbeatHasHealthOnlyIfItsSenderToldIt) {
   EXPECT_FALSE(received(sent).health.has_value());
 
   sent.is_watched = false;
-  for (const Health& health :
-       {Health{}, Health{.is_preferred = true, .stuck_bytes = 70'000},
-        Health{.can_lead = true, .disk_slow = true, .loses_data = true},
-        Health{.is_tested = true, .reaches_leader = true, .hears_you = true}}) {
+  for (const Health& health : {Health{}, Health{.is_preferred = true, .stuck_bytes = 70'000},
+                               Health{.can_lead = true, .disk_slow = true, .loses_data = true},
+                               Health{.is_tested = true, .reaches_leader = true, .hears_you = true},
+                               Health{.is_at_reserve = true}}) {
     sent.health = health;
     EXPECT_EQ(received(sent).health, health);
     EXPECT_FALSE(received(sent).is_watched);

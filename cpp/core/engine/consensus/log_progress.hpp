@@ -75,7 +75,7 @@ class LogProgress {
                  disk] = *this;
     hasher.add(distance(last), pending.size());
     for (const auto& [ticket, bytes] : pending) hasher.add(distance(ticket), bytes);
-    hasher.add(pending_bytes, backpressured_since, disk.backlogged, disk.full);
+    hasher.add(pending_bytes, backpressured_since, disk.backlogged, disk.full, disk.at_reserve);
     if (!is_idle()) hasher.add(moved_at);
   }
 

@@ -1,8 +1,10 @@
 #include "core/engine/writes/admission.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
+#include "core/engine/writes/disk_reserve.hpp"
 #include "core/engine/writes/queue_room.hpp"
 #include "core/kv/state_keys.hpp"
 #include "core/kv/user.hpp"
@@ -95,9 +97,17 @@ Requests::Cut Admission::cut_batch(Requests& requests, const Limits& limits,
     before = {before.bytes + load.bytes, before.steps + load.steps};
   }
   Cutting cutting{situation, limits.window_bytes + limits.batch_bytes_max, before, {}};
-  Requests::Cut cut = requests.cut_batch(
-      limits.batch_bytes_max, limits.batch_commands_max, situation.slot,
-      [this, &cutting](const Requests::Request& request) { return judge(request, cutting); });
+  std::function<Requests::Verdict(const Requests::Request&)> verdict_of =
+      [this, &cutting](const Requests::Request& request) { return judge(request, cutting); };
+  if (situation.is_at_disk_reserve) {
+    verdict_of = [this, &situation, with_room = verdict_of](const Requests::Request& request) {
+      if (!needs_disk_room(request.operation)) return with_room(request);
+      const bool is_settled = situation.applied >= situation.unknown_through;
+      return is_settled ? refuse(request) : Requests::Verdict::wait;
+    };
+  }
+  Requests::Cut cut = requests.cut_batch(limits.batch_bytes_max, limits.batch_commands_max,
+                                         situation.slot, verdict_of);
   const kv::Cost load{cutting.total.bytes - before.bytes, cutting.total.steps - before.steps};
   if (!cut.commands.empty() && (load.bytes > 0 || load.steps > 0)) {
     in_flight_.emplace_back(situation.slot, load);
@@ -115,7 +125,8 @@ inline bool Admission::was_refused(const Requests::Request& request, Instant now
 [[gnu::always_inline]] inline Requests::Verdict Admission::judge_growth(
     const Requests::Request& request, Cutting& cutting, std::uint64_t own, std::uint64_t growth) {
   using Verdict = Requests::Verdict;
-  const auto& [store, applied, slot, unknown_through, limit, now, data_bytes] = cutting.situation;
+  const auto& [store, applied, slot, unknown_through, limit, now, data_bytes, is_at_disk_reserve] =
+      cutting.situation;
   if (limit == 0 || growth == 0) return Verdict::propose;
   if (was_refused(request, now))
     return applied >= unknown_through ? Verdict::refuse : Verdict::wait;

@@ -24,6 +24,7 @@ namespace paxledger::engine {
 //     This holds at every node, whichever shortcuts its tree has.
 //  3. After a refusal, other copies of the command are refused until the refused one would have
 //     expired, even if there is room again: its client was told that it had no effect.
+//  4. At the reserve of a disk, no command that needs_disk_room() is proposed.
 class Admission {
  public:
   static constexpr std::uint64_t kStepsMax = 50'000;  // some milliseconds
@@ -40,6 +41,7 @@ class Admission {
     std::uint64_t data_bytes_max = 0;  // 0: no limit
     Instant now;
     std::uint64_t data_bytes = 0;  // as applied
+    bool is_at_disk_reserve = false;
   };
 
   // Takes the next batch from the queue of `requests`. It is empty if the first command must wait

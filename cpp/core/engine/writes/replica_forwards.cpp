@@ -73,7 +73,8 @@ void Replica::Impl::on(NodeId from, const paxos::ForwardReply& message) {
     return;
   }
   if (message.code == ErrorCode::too_large && message.value.empty()) {
-    return refuse_growth(requests_.take(message.id)->origin, definite);
+    const NodeId at_reserve(static_cast<NodeId::rep>(message.revision.value()));
+    return refuse_growth(requests_.take(message.id)->origin, definite, at_reserve);
   }
   kv::CommandResult result{message.code, message.revision, message.value};
   if (result.has_refusal())

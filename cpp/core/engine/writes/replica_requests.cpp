@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/engine/replica_impl.hpp"
+#include "core/engine/writes/disk_reserve.hpp"
 
 namespace paxledger::engine {
 
@@ -99,7 +100,17 @@ void Replica::Impl::propose_queued() {
   }
 }
 
+NodeId Replica::Impl::voter_at_reserve() const {
+  if (log_.disk().at_reserve) return settings_.self;
+  for (const auto& [node, peer] : election_.peers()) {
+    if (!peer.last.health || !peer.last.health->is_at_reserve) continue;
+    if (election_.hears(node, now_) && std::ranges::count(voters_, node) > 0) return node;
+  }
+  return kNobody;
+}
+
 std::vector<SharedBytes> Replica::Impl::cut_batch() {
+  const NodeId at_reserve = voter_at_reserve();
   Requests::Cut cut = admission_.cut_batch(
       requests_, settings_.limits,
       {.store = &applied_.store(),
@@ -108,16 +119,23 @@ std::vector<SharedBytes> Replica::Impl::cut_batch() {
        .unknown_through = std::max(leader_->barrier(), requests_.expired_through()),
        .data_bytes_max = data_limit_.lowest(voters_).bytes,
        .now = now_,
-       .data_bytes = applied_.store().memory_bytes()});
-  for (const auto& request : cut.refused) refuse_growth(request.origin, !request.is_exposed());
+       .data_bytes = applied_.store().memory_bytes(),
+       .is_at_disk_reserve = at_reserve != kNobody});
+  for (const auto& request : cut.refused) {
+    refuse_growth(request.origin, !request.is_exposed(),
+                  needs_disk_room(request.operation) ? at_reserve : kNobody);
+  }
   return std::move(cut.commands);
 }
 
 // A copy that an earlier leader proposed may still be chosen, however the present one decides.
-void Replica::Impl::refuse_growth(const Origin& origin, bool is_only_copy) {
-  const kv::CommandResult refused{.code = ErrorCode::too_large, .reason = Reason::data_limit};
+void Replica::Impl::refuse_growth(const Origin& origin, bool is_only_copy, NodeId at_reserve) {
+  kv::CommandResult refused{.code = ErrorCode::too_large, .reason = Reason::data_limit};
+  // A ForwardReply has no message, so its unused revision names the node.
+  if (std::holds_alternative<RemoteOrigin>(origin)) refused.revision = Revision(at_reserve.value());
   answer(origin, is_only_copy ? refused : kv::CommandResult{ErrorCode::timeout},
-         data_limit_.lowest(voters_).explain(admission_.queue_reserve()));
+         at_reserve == kNobody ? data_limit_.lowest(voters_).explain(admission_.queue_reserve())
+                               : explain_disk_reserve(at_reserve));
 }
 
 // Refuse commands that would be applied after their clients gave up: they have had no effect yet,

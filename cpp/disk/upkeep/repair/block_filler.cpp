@@ -205,9 +205,12 @@ class BlockFiller {
 
   // --- the new file ------------------------------------------------------------------------------
 
-  // A copy must not take the room that the node needs to vote.
+  // No file may take the room that the node needs to vote. Only the repair of a loss may use the
+  // reserve of the disk.
   Result<void> check_room() const {
-    const std::uint64_t needed = context_.options.reserve_bytes + bytes_max();
+    const Options& options = context_.options;
+    const std::uint64_t for_others = need_.is_loss() ? 0 : options.copy_reserve_bytes;
+    const std::uint64_t needed = std::max(options.reserve_bytes, for_others) + bytes_max();
     const bool is_small = need_.damage.is_flawed;
     if (is_small || context_.host.free_bytes() >= needed) return {};
     return Error{ErrorCode::disk_full, "it needs " + std::to_string((needed >> 20) + 1) +

@@ -79,9 +79,9 @@ inline constexpr FieldTable kPeerFields{
 
 // The flags of paxos::Health share one byte. The first has its lowest bit.
 inline constexpr std::array kHealthFlags{
-    &paxos::Health::is_preferred,   &paxos::Health::can_lead,  &paxos::Health::is_tested,
-    &paxos::Health::reaches_leader, &paxos::Health::disk_slow, &paxos::Health::hears_you,
-    &paxos::Health::loses_data};
+    &paxos::Health::is_preferred,   &paxos::Health::can_lead,     &paxos::Health::is_tested,
+    &paxos::Health::reaches_leader, &paxos::Health::disk_slow,    &paxos::Health::hears_you,
+    &paxos::Health::loses_data,     &paxos::Health::is_at_reserve};
 
 // The newer fields of a heartbeat follow it as a forward_reply with this id, which answers no
 // request. Older programs ignore that, whereas an unknown kind or field would cost the whole

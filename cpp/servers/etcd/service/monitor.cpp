@@ -29,6 +29,11 @@ bool is_full(const client::NodeStatus& status) {
   };
   const auto full =
       std::ranges::count_if(status.peers, is_full_voter) + (is_full_voter(status) ? 1 : 0);
+  const auto holds_writes_back = [&status](const client::PeerView& peer) {
+    return peer.disk_at_reserve && peer.is_heard() && status.has_voter(peer.node);
+  };
+  if (status.disk_at_reserve && status.has_voter(status.node)) return true;
+  if (std::ranges::any_of(status.peers, holds_writes_back)) return true;
   return status.data_full || (full > 0 && 2 * full >= std::ssize(status.voters));
 }
 

@@ -240,6 +240,10 @@ void write_storage(MetricsText& text, const Report& report) {
   text.counter("log_bytes_total", "Bytes written to the log.", log.bytes);
   text.counter("block_bytes_total", "Bytes written to the block files.", report.block_bytes);
   text.gauge("disk_full", "1 if the node has no room for writes.", report.status.disk_full);
+  text.gauge("disk_at_reserve", "1 if writes are refused because this disk is at its reserve.",
+             report.status.disk_at_reserve);
+  text.gauge("disk_stop_bytes", "Free space of the disk below which writes are refused.",
+             report.disk_reserve.stop_bytes);
   text.gauge("directory_deleted", "1 if the data directory or the log was deleted or moved.",
              report.directory_deleted);
   text.gauge("disk_stalled", "1 if the thread of the log or the blocks is stalled.",
@@ -257,7 +261,7 @@ void write_storage(MetricsText& text, const Report& report) {
              report.first_block.value());
   text.gauge("history_bytes", "Size of the block files that are not pruned.",
              report.disk.block_bytes);
-  text.gauge("growth_bytes_per_day", "Growth of the blocks and their index on disk.",
+  text.gauge("growth_bytes_per_day", "Growth of the blocks and their index; 0 in the first hour.",
              report.growth_per_day);
   const Counters& counters = report.counters;
   text.counter("snapshots_written_total", "Snapshots written.", counters.snapshots_written);

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <nlohmann/json.hpp>
 
 namespace paxledger::node {
@@ -54,17 +53,6 @@ nlohmann::ordered_json MirrorReport::json() const {
     comparison["differences"] = state.comparison->differences;
   }
   return result;
-}
-
-// To prune, a node writes a snapshot, a base, a segment of its log, and the rest of a block file.
-MirrorDisk MirrorDisk::of(const config::Configuration& configuration, std::uint64_t capacity_bytes,
-                          std::uint64_t data_bytes, std::uint64_t block_bytes) {
-  const auto reserve = configuration.mirror ? configuration.mirror->reserve : config::DiskReserve();
-  const std::uint64_t reserve_bytes = reserve.on_disk_of(capacity_bytes);
-  const std::uint64_t own_bytes =
-      2 * data_bytes + configuration.service.log_segment_bytes +
-      std::min<std::uint64_t>(block_bytes, configuration.service.block_file_bytes);
-  return {reserve_bytes, reserve_bytes + own_bytes};
 }
 
 }  // namespace paxledger::node

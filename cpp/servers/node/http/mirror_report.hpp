@@ -6,7 +6,6 @@
 #include <string>
 
 #include "core/kv/mirror/mirror_state.hpp"
-#include "network/config/configuration.hpp"
 
 namespace paxledger::node {
 
@@ -22,16 +21,6 @@ struct MirrorReport {
   [[nodiscard]] double lag_seconds() const;
   // Returns the member `mirror` of /status (docs/reference/http.md).
   [[nodiscard]] nlohmann::ordered_json json() const;
-};
-
-// How much of the node's disk a mirror must leave free.
-struct MirrorDisk {
-  std::uint64_t reserve_bytes = 0;
-  std::uint64_t stop_bytes = 0;  // the reserve, and what the node may still write after a stop
-
-  [[nodiscard]] static MirrorDisk of(const config::Configuration& configuration,
-                                     std::uint64_t capacity_bytes, std::uint64_t data_bytes,
-                                     std::uint64_t block_bytes);
 };
 
 }  // namespace paxledger::node

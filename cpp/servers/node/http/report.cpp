@@ -57,12 +57,17 @@ Json peer_json(const engine::PeerStatus& peer, const Report& report) {
   json["conflicting"] = peer.conflicting;
   json["non_voting"] = peer.non_voting;
   json["disk_full"] = peer.disk_full;
+  json["disk_at_reserve"] = peer.disk_at_reserve;
   json["preferred"] = peer.is_preferred;
   json["holdup"] = to_string(peer.holdup);
   json["says_data_is_lost"] = peer.says_data_is_lost;
   json["versions"] = peer.ever_heard ? versions_json(peer.versions) : Json(nullptr);
   json["sent"] = sent_json(report, peer.node);
   return json;
+}
+
+Json disk_limit_json(const DiskLimit& limit) {
+  return {{"reserve_bytes", limit.reserve_bytes}, {"stop_bytes", limit.stop_bytes}};
 }
 
 Json checkpoint_json(const ledger::SignedCheckpoint& record) {
@@ -262,6 +267,8 @@ std::string status_json(const Report& report) {
   add_upkeep(json, report.upkeep);
   json["directory_deleted"] = report.directory_deleted;
   json["disk_full"] = status.disk_full;
+  json["disk_at_reserve"] = status.disk_at_reserve;
+  json["disk_reserve"] = disk_limit_json(report.disk_reserve);
   json["disk_stalled"] = report.log.is_disk_stalled();
   json["disk_slow"] = status.disk_slow;
   json["disk_wait_ms"] = milliseconds_in(report.log.disk_wait);
@@ -302,10 +309,7 @@ std::string status_json(const Report& report) {
     json["peers"].push_back(peer_json(peer, report));
   }
   if (report.mirror) json["mirror"] = report.mirror->json();
-  if (const auto& disk = report.mirror_disk) {
-    json["mirror_disk"] = {{"reserve_bytes", disk->reserve_bytes},
-                           {"stop_bytes", disk->stop_bytes}};
-  }
+  if (report.mirror_disk) json["mirror_disk"] = disk_limit_json(*report.mirror_disk);
   json["counters"] = counters_json(report);
   return dump(json);
 }

@@ -19,6 +19,7 @@
 #include "servers/node/http/mirror_report.hpp"
 #include "servers/node/resources.hpp"
 #include "servers/node/storage/disk_growth.hpp"
+#include "servers/node/storage/reserve_watch.hpp"
 
 namespace paxledger::node {
 
@@ -59,7 +60,8 @@ struct Report {
   bool directory_deleted = false;  // `status.disk_full` is then set too
   upkeep::Status upkeep;
   std::optional<MirrorReport> mirror;
-  std::optional<MirrorDisk> mirror_disk;  // also before the first copy
+  std::optional<DiskLimit> mirror_disk;  // also before the first copy
+  DiskLimit disk_reserve;                // with the free space that writes need at present
   Counters counters;
   LogReport log;
   Height first_block;   // on disk; 0 while the directory is read again

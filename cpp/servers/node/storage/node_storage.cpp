@@ -23,6 +23,8 @@
 #include "disk/upkeep/history_recovery.hpp"
 #include "servers/node/clock.hpp"
 #include "servers/node/exit_codes.hpp"
+#include "servers/node/resources.hpp"
+#include "servers/node/storage/reserve_watch.hpp"
 
 namespace paxledger::node {
 namespace {
@@ -98,9 +100,12 @@ storage::SnapshotConsumer snapshot_consumer(ClusterId cluster, engine::AppliedSt
 upkeep::Options upkeep_options(const config::Configuration& configuration, NodeId self,
                                const upkeep::Status::Counters& counters,
                                storage::Disk* archive_disk) {
+  const Resources resources = read_resources(configuration.node_directory(self));
+  const ReserveWatch reserve(configuration, resources.disk_bytes);
   return {.archive = {configuration.archive_directory(self).string(), archive_disk},
           .scrub_interval = configuration.history.scrub_interval,
           .reserve_bytes = 2 * configuration.service.log_segment_bytes,
+          .copy_reserve_bytes = reserve.limit().reserve_bytes,
           .checkpoint_bytes = configuration.limits.checkpoint_bytes,
           .first_request_id = random_number() >> 1,
           .counters = counters};

@@ -119,6 +119,12 @@ upkeep::Status UpkeepHost::status() const {
 // --- for the block thread ------------------------------------------------------------------------
 
 Result<void> UpkeepHost::follow(const storage::BlockStore& blocks) {
+  // Between two ticks, a fast writer could use up the whole reserve of a small disk.
+  constexpr std::uint64_t kUnmeasuredBytesMax = 1 << 20;
+  if (blocks.appended_bytes() - measured_at_bytes_ >= kUnmeasuredBytesMax) {
+    measured_at_bytes_ = blocks.appended_bytes();
+    static_cast<void>(free_bytes());
+  }
   while (upkeep_->history().last() < blocks.height()) {
     std::unique_lock lock(mutex_);
     invariant(!submitted_.empty(), "a record is submitted before its block");
@@ -187,7 +193,7 @@ Slot UpkeepHost::awaited_slot() const {
 std::uint64_t UpkeepHost::free_bytes() const {
   std::error_code error;
   const std::uint64_t bytes = std::filesystem::space(root_, error).available;
-  return error ? 0 : bytes;
+  return last_free_bytes_ = error ? 0 : bytes;
 }
 
 void UpkeepHost::log(storage::Notice notice) {

@@ -42,6 +42,8 @@ class UpkeepHost final : private upkeep::Host {
   void note_backup(RequestKey request, Timestamp time);
   void set_signer_busy(bool is_busy) { is_signer_busy_ = is_busy; }
   [[nodiscard]] upkeep::Status status() const;
+  // The free space of the disk, as measured at each tick and after each MiB of blocks.
+  [[nodiscard]] std::uint64_t last_free_bytes() const { return last_free_bytes_; }
 
   // --- for the block thread
   // Call it after blocks were appended. Errors: io.
@@ -82,6 +84,8 @@ class UpkeepHost final : private upkeep::Host {
   std::optional<upkeep::Situation> situation_;
   upkeep::Status status_;
 
+  std::uint64_t measured_at_bytes_ = 0;  // BlockStore::appended_bytes() when follow() last measured
+  mutable std::atomic<std::uint64_t> last_free_bytes_ = 0;
   std::atomic<int> waiting_messages_ = 0;
   std::atomic<bool> is_signer_busy_ = false;
   std::atomic<bool> is_stopped_ = false;

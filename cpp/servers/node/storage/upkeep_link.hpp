@@ -8,6 +8,7 @@
 #include "base/time.hpp"
 #include "disk/upkeep/upkeep.hpp"
 #include "servers/node/storage/disk_growth.hpp"
+#include "servers/node/storage/reserve_watch.hpp"
 
 namespace paxledger::node {
 
@@ -56,7 +57,7 @@ struct DiskRoom {
   engine::DiskChanged reported;  // The replica was last told this.
   Height urgent_first;  // An operator wants a full disk freed of the blocks below this one.
   DiskGrowth growth;
-  std::uint64_t capacity_bytes = 0;  // of the file system, when the storage was opened
+  ReserveWatch reserve;
 };
 
 }  // namespace paxledger::node

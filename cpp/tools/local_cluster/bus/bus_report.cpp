@@ -121,7 +121,8 @@ BusReport read_topics(client::Client& client, const Health& health, std::optiona
                       std::vector<FrontReport> fronts) {
   BusReport report{.fronts = std::move(fronts)};
   const bool is_full = has_problem(health, "data_full");
-  const bool lacks_room = is_full || has_problem(health, "disk_full");
+  const bool lacks_room =
+      is_full || has_problem(health, "disk_full") || has_problem(health, "disk_at_reserve");
   if (health.takes_writes != true && !(lacks_room && health.serves_reads)) return report;
   if (const auto added = add_visible_topics(client, history, report); !added) {
     report.error = added.error().message;

@@ -81,6 +81,14 @@ groups:
           summary: "The disk of {{ $labels.instance }} is full"
           description: Make room, and the node continues. While a majority is full, the cluster takes no writes.
 
+      - alert: PaxledgerDiskAtReserve
+        expr: paxledger_disk_at_reserve == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is at its reserve, so the cluster refuses writes"
+          description: Make room or run `paxledger prune`, and writes continue. The setting `history` limits what a node keeps.
+
       - alert: PaxledgerDiskStalled
         expr: paxledger_disk_stalled == 1
         for: 30s
@@ -137,11 +145,11 @@ groups:
           description: Without space a node accepts no writes. The setting `history` limits what it keeps.
 
       - alert: PaxledgerDiskFills
-        expr: paxledger_disk_free_bytes / (paxledger_growth_bytes_per_day > 0) < 7 unless paxledger_directory_deleted == 1
+        expr: (paxledger_disk_free_bytes - paxledger_disk_stop_bytes or paxledger_disk_free_bytes) / (paxledger_growth_bytes_per_day > 0) < 7 unless paxledger_directory_deleted == 1
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "The disk of {{ $labels.instance }} is full in {{ $value | humanize }} days"
+          summary: "The disk of {{ $labels.instance }} reaches its reserve in {{ $value | humanize }} days"
           description: Enlarge it, run `paxledger prune`, or limit what the node keeps with the setting `history`.
 
       - alert: PaxledgerCannotPrune

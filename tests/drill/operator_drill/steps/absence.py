@@ -50,7 +50,7 @@ def _prune_without(drill: Drill, absent: str) -> None:
 
 def _return_to_full_disk(drill: Drill, machine: str) -> None:
     """`status` must name the lack of room, and count on the node neither as a voter nor a copy."""
-    drill.shell.run(f"shrink_disk {machine}")
+    drill.shell.run(f"drop_reserve {machine} && shrink_disk {machine}")
     drill.shell.run(f"exits_with 1 cat /dev/zero >>{machine}/ballast")
     drill.cluster.start(machine)
     drill.shell.run(f"eventually lacks_room {machine} {drill.cluster.nodes[machine]}")

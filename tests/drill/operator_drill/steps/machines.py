@@ -49,6 +49,9 @@ def _replace(drill: Drill, machine: str) -> None:
 def fill_disk(drill: Drill) -> None:
     """Fill the disk of one machine, and make room again."""
     machine = drill.random.choice(MACHINES)
+    drill.shell.run(f"stop {machine} && drop_reserve {machine}")
+    drill.cluster.start(machine)
+    drill.cluster.settle()
     with drill.traffic():
         drill.shell.run(f"shrink_disk {machine}")
         # A node that removes an old file has room again, so the ballast keeps growing.

@@ -1,0 +1,31 @@
+#include "servers/node/storage/reserve_watch.hpp"
+
+#include <algorithm>
+
+namespace paxledger::node {
+
+ReserveWatch::ReserveWatch(const config::Configuration& configuration, std::uint64_t capacity_bytes)
+    : service_(configuration.service) {
+  // A restore has an end, and its user needs the data more than the reserve.
+  if (configuration.is_incomplete()) return;
+  const auto& mirror = configuration.mirror;
+  limit_.reserve_bytes =
+      (mirror ? mirror->reserve : service_.disk_reserve).on_disk_of(capacity_bytes);
+}
+
+void ReserveWatch::update(std::uint64_t free_bytes, std::uint64_t data_bytes) {
+  // With less, the disk counts as full. The node cannot grow then, so the others need not stop.
+  constexpr std::uint64_t kUsableBytesMin = 1 << 20;
+  if (limit_.reserve_bytes == 0) return;
+  // To prune, a node writes a snapshot, a base, a segment of its log, and the rest of a block file.
+  const std::uint64_t own_bytes = 2 * data_bytes + service_.log_segment_bytes +
+                                  std::min<std::uint64_t>(block_bytes_, service_.block_file_bytes);
+  limit_.stop_bytes = limit_.reserve_bytes + own_bytes;
+  is_reached_ = free_bytes >= kUsableBytesMin && free_bytes < needed_bytes();
+}
+
+std::uint64_t ReserveWatch::needed_bytes() const {
+  return limit_.stop_bytes + (is_reached_ ? limit_.reserve_bytes / 8 : 0);
+}
+
+}  // namespace paxledger::node
