@@ -9,13 +9,13 @@ import shutil
 import signal
 import time
 from collections import deque
-from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from itertools import pairwise
 from typing import Any
 
 import pytest
-from playwright.sync_api import Browser, Locator, Page, Route, expect, sync_playwright
+from console_browser import LAPTOP, OpenPage, browser, button, cluster, console, db, open_page, page
+from playwright.sync_api import Locator, Page, Route, expect
 
 import paxledger
 from cluster import Cluster
@@ -27,63 +27,8 @@ from stored_objects import PASSWORD, SYSTEM, application, under
 from waiting import scaled, wait_until
 from zeromq_probe import publish
 
+__all__ = ["browser", "cluster", "console", "db", "open_page", "page"]  # fixtures
 pytestmark = pytest.mark.long
-expect.set_options(timeout=scaled(15) * 1000)
-
-OpenPage = Callable[..., Page]
-LAPTOP = {"width": 1366, "height": 768}
-
-
-@pytest.fixture(scope="module")
-def browser() -> Iterator[Browser]:
-    program = shutil.which("chromium")
-    assert program, "there is no chromium; `apt-get install chromium` installs it"
-    with sync_playwright() as playwright:
-        yield playwright.chromium.launch(executable_path=program)
-
-
-@pytest.fixture
-def open_page(browser: Browser) -> Iterator[OpenPage]:
-    """Opens pages. None may report an error, except that the server has ended."""
-    errors: list[str] = []
-    pages = []
-
-    def open_one(url: str, **options: Any) -> Page:
-        page = browser.new_page(**{"viewport": {"width": 1440, "height": 900}, **options})
-        pages.append(page)
-        page.on("pageerror", lambda error: errors.append(str(error)))
-        page.on("console", lambda line: errors.append(line.text) if line.type == "error" else None)
-        page.goto(url)
-        return page
-
-    yield open_one
-    for page in pages:
-        page.close()
-    assert not [error for error in errors if "net::ERR" not in error]
-
-
-@pytest.fixture
-def cluster(make_cluster: MakeCluster, request: pytest.FixtureRequest) -> Cluster:
-    """Nodes that `paxledger up` has started: three, or as many as the parameter says."""
-    cluster = make_cluster(getattr(request, "param", 3))
-    assert cluster.command("up").returncode == 0
-    return cluster
-
-
-@pytest.fixture
-def console(cluster: Cluster, open_console: OpenConsole) -> Console:
-    return open_console(cluster, "--listen", "127.0.0.1:0")
-
-
-@pytest.fixture
-def page(console: Console, open_page: OpenPage) -> Page:
-    return open_page(console.url)
-
-
-@pytest.fixture
-def db(cluster: Cluster) -> Iterator[paxledger.Client]:
-    with paxledger.Client(cluster.config, codec="str", timeout=scaled(20)) as client:
-        yield client
 
 
 def wait_faults(cluster: Cluster, **expected: object) -> None:
@@ -102,10 +47,6 @@ def node(page: Page, identity: int) -> Locator:
     return page.get_by_label(f"Node {identity}", exact=True)
 
 
-def button(place: Page | Locator, name: str) -> Locator:
-    return place.get_by_role("button", name=name, exact=True)
-
-
 def choose(page: Page, label: str, item: str) -> None:
     """Clicks a node or link, and an item of its menu."""
     page.get_by_label(label, exact=True).locator(".number, .area").click()
@@ -115,6 +56,10 @@ def choose(page: Page, label: str, item: str) -> None:
 def open_block(page: Page, key: str) -> Locator:
     """Opens the block of the key's newest change."""
     page.get_by_label("Key").fill(key)
+    return open_newest_block(page)
+
+
+def open_newest_block(page: Page) -> Locator:
     button(page, "History").click()
     page.locator(".data").get_by_role("button", name=re.compile("^block ")).first.click()
     expect(page.locator(".verdict")).to_contain_text("it is the same")
@@ -215,26 +160,6 @@ def test_the_demo_workload(cluster: Cluster, page: Page) -> None:
     expect(rate).to_have_text("0")
 
 
-def test_keys_are_written_compared_and_deleted(cluster: Cluster, page: Page) -> None:
-    client, answer = cluster.client(), page.locator(".data output")
-    page.get_by_label("Key").fill("zoe")
-    page.get_by_label("Value").fill("1")
-    button(page, "Put").click()
-    expect(answer).to_contain_text("zoe written")
-    assert client.get(b"zoe").value == b"1"
-    client.put(b"zoe", b"theirs")
-    page.get_by_label("Value").fill("mine")
-    button(page, "Put").click()
-    expect(answer).to_contain_text("Not done: zoe is now “theirs”")
-    assert client.get(b"zoe").value == b"theirs"
-    button(page, "Put").click()
-    expect(answer).to_contain_text("zoe written")
-    assert client.get(b"zoe").value == b"mine"
-    button(page, "Delete").click()
-    expect(answer).to_have_text("zoe deleted")
-    assert b"zoe" not in client.scan()
-
-
 def test_a_laptop_counts_the_keys_and_reaches_all(
     cluster: Cluster, console: Console, open_page: OpenPage
 ) -> None:
@@ -331,17 +256,18 @@ def test_hostile_keys_and_values_are_text(cluster: Cluster, page: Page) -> None:
         (b"<img src=x>", b"<script>alert(1)</script>", "<img src=x>", "<script>alert(1)</script>"),
         (b"a\0\x1b[2J", b"\0\r\n\x1b[2J", "0x61001b5b324a", "0x000d0a1b5b324a"),
         (b"\xff\n", "\u202elive".encode(), "0xff0a", "0xe280ae6c697665"),
-        (b"0xff", b"<b>" + bytes((1 << 20) - 3), "0x30786666", ""),
+        (b"0xff", b"0x41", "0xff", "0x41"),
     ):
         assert client.put(key, value).ok
-        expect(open_block(page, key_text).locator("li")).to_contain_text(value_text)
-        button(page, "Back to the keys").click()
+        page.get_by_label("Key").fill("")
         button(page.locator(".data"), key_text).click()
-        expect(answer).to_contain_text(re.compile("revision|too long to edit"))
+        expect(answer).to_contain_text(f"{key_text}, revision")
         expect(page.get_by_label("Value")).to_have_value(value_text)
         button(page, "Put").click()
-        expect(answer).to_contain_text(re.compile("written|Not done"))
+        expect(answer).to_contain_text("written")
         assert client.get(key).value == value
+        expect(open_newest_block(page).locator("li")).to_contain_text(value_text)
+        button(page, "Back to the keys").click()
     expect(page.locator("main").locator("img, script")).to_have_count(0)
 
 

@@ -16,20 +16,23 @@ export function fromHex(hex) {
   return bytes;
 }
 
-// Text is shown as it is, other bytes as 0x…. fromText() reads both.
-const BINARY = /^0x((?:[0-9a-f]{2})*)$/;
 const REVERSING = /[\u202a-\u202e\u2066-\u2069]/;               // "evil" would look like "live"
+export const CONTROL_IN_KEY = /\p{Cc}/u;                         // a text field has one line
 
-export function toText(hex, {isCut = false, odd = /[^\P{Cc}\t\n]/u} = {}) {
+// The bytes as text, or null if they are not UTF-8 or have an `odd` character.
+export function plainText(hex, {isCut = false, odd = /[^\P{Cc}\t\n]/u} = {}) {
   try {
     const text = new TextDecoder("utf-8", {fatal: true, ignoreBOM: true}).decode(fromHex(hex), {stream: isCut});
-    if (![odd, REVERSING, BINARY].some(pattern => pattern.test(text))) return text;
-  } catch { /* not UTF-8 */ }
-  return `0x${hex}`;
+    return odd.test(text) || REVERSING.test(text) ? null : text;
+  } catch {
+    return null;
+  }
 }
 
-export const fromText = text => BINARY.exec(text)?.[1] ?? toHex(new TextEncoder().encode(text));
-export const keyText = hex => toText(hex, {odd: /\p{Cc}/u});              // a text field has one line
+// Text is shown as it is, other bytes as 0x….
+export const toText = (hex, options) => plainText(hex, options) ?? `0x${hex}`;
+export const fromText = text => toHex(new TextEncoder().encode(text));
+export const keyText = hex => toText(hex, {odd: CONTROL_IN_KEY});
 export const preview = hex => hex.length > 400 ? `${toText(hex.slice(0, 400), {isCut: true})}…` : toText(hex);
 
 // Reads a little-endian number of `size` bytes.
