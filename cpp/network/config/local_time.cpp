@@ -2,6 +2,7 @@
 
 #include <langinfo.h>
 
+#include <algorithm>
 #include <array>
 #include <clocale>
 #include <ctime>
@@ -42,6 +43,21 @@ std::optional<std::chrono::minutes> local_zone_offset(std::string_view lower_nam
   }
   if (offsets.size() != 1) return std::nullopt;
   return std::chrono::minutes(*offsets.begin() / 60);
+}
+
+bool is_local_zone_utc(std::chrono::seconds around) {
+  // London is on UTC in winter, but a script must not stop working in summer.
+  return std::ranges::all_of(std::array{-120, 0, 120}, [around](int days) {
+    return local_fields(around.count() + days * kSecondsPerDay).tm_gmtoff == 0;
+  });
+}
+
+std::chrono::minutes offset_of_local_clock(std::chrono::seconds shown) {
+  const std::time_t as_utc = shown.count();
+  std::tm fields{};
+  ::gmtime_r(&as_utc, &fields);
+  fields.tm_isdst = -1;
+  return std::chrono::minutes((as_utc - std::mktime(&fields)) / 60);
 }
 
 // strptime() is lenient, and ignores the zone. So it only proposes seconds, and one counts if

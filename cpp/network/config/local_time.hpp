@@ -12,6 +12,12 @@ namespace paxledger::config {
 [[nodiscard]] std::optional<std::chrono::minutes> local_zone_offset(std::string_view lower_name,
                                                                     std::chrono::days day);
 
+// Tells whether the local zone is UTC all year round, at a time since 1970.
+[[nodiscard]] bool is_local_zone_utc(std::chrono::seconds around);
+
+// Returns the offset from UTC while the local clock shows this, counted from 1970-01-01 00:00.
+[[nodiscard]] std::chrono::minutes offset_of_local_clock(std::chrono::seconds shown);
+
 // Returns the one second since 1970 at which `date` or `date -u` prints this text here.
 [[nodiscard]] std::optional<std::chrono::seconds> parse_output_of_date(std::string_view text);
 

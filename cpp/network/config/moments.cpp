@@ -74,6 +74,9 @@ class TimeReader {
 
   // Tells after read() whether the zone has two meanings on this machine.
   [[nodiscard]] bool is_contradicted() const { return is_contradicted_; }
+  // Tell after read() which parts the text has. A calendar time without a zone was read as UTC.
+  [[nodiscard]] bool lacks_zone() const { return is_calendar_time_ && !zone_ && !offset_; }
+  [[nodiscard]] bool has_clock() const { return clock_.has_value(); }
 
  private:
   void require(bool holds, std::string_view problem) {
@@ -117,6 +120,7 @@ class TimeReader {
   }
 
   chrono::microseconds calendar_time() {
+    is_calendar_time_ = true;
     while (problem_.empty() && !rest_.empty()) {
       read_part();
       take(" \t,");
@@ -227,9 +231,26 @@ class TimeReader {
   std::optional<int> days_ago_;
   std::optional<chrono::microseconds> clock_;
   std::optional<std::string_view> zone_;
+  bool is_calendar_time_ = false;
   bool is_contradicted_ = false;
   std::optional<chrono::minutes> offset_;  // wins over the zone, as in GMT+0100
 };
+
+// Returns a text such as "-05:00".
+std::string offset_text(chrono::minutes offset) {
+  const chrono::hh_mm_ss parts(offset);
+  const auto two_digits = [](auto part) { return std::to_string(100 + part.count()).substr(1); };
+  return (parts.is_negative() ? "-" : "+") + two_digits(parts.hours()) + ":" +
+         two_digits(parts.minutes());
+}
+
+Error missing_zone(std::string_view text, bool has_clock, chrono::seconds shown) {
+  // An offset needs a clock before it.
+  const std::string time = printable(text) + (has_clock ? "" : " 00:00");
+  const std::string local = time + " " + offset_text(offset_of_local_clock(shown));
+  return {ErrorCode::configuration, "it has no zone, and this machine is not on UTC. Write \"" +
+                                        local + "\" for local time, or \"" + time + " UTC\""};
+}
 
 Result<chrono::microseconds> time_since_1970(std::string_view text, chrono::microseconds now) {
   const std::string lower = lower_ascii(text);
@@ -237,6 +258,10 @@ Result<chrono::microseconds> time_since_1970(std::string_view text, chrono::micr
   if (!has_sign && !lower.ends_with("ago")) {
     TimeReader reader(lower, now);
     auto time = reader.read();
+    if (time && reader.lacks_zone()) {
+      const auto shown = chrono::floor<chrono::seconds>(*time);
+      if (!is_local_zone_utc(shown)) return missing_zone(text, reader.has_clock(), shown);
+    }
     if (time || reader.is_contradicted()) return time;
     if (is_bare_duration(text))
       return now - chrono::floor<chrono::microseconds>(*parse_duration(text));
@@ -259,11 +284,10 @@ Result<Timestamp> parse_time(std::string_view text, chrono::system_clock::time_p
   const auto time =
       time_since_1970(trimmed(text), chrono::floor<chrono::microseconds>(now.time_since_epoch()));
   if (time) return Timestamp(static_cast<std::uint64_t>(std::max<std::int64_t>(time->count(), 0)));
-  return Error{
-      ErrorCode::configuration,
-      "found \"" + printable(text) +
-          R"(", expected a time such as "2026-02-01 12:00" (UTC), "10m ago" or @1770000000: )" +
-          time.error().message};
+  return Error{ErrorCode::configuration,
+               "found \"" + printable(text) +
+                   R"(", expected a time such as "2026-02-01 12:00Z", "10m ago" or @1770000000: )" +
+                   time.error().message};
 }
 
 Result<kv::Moment> parse_moment(std::string_view text) {

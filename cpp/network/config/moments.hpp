@@ -7,8 +7,9 @@
 //   clock  := 12:00 [ :00 [ .123456 ] ] [ "AM" | "PM" ]
 //   zone   := "Z" | "UTC" | "CET" | … | +01 | +0100 | +01:00 | the name of the local zone
 //
-// A time without a zone is UTC. One with whole seconds is the end of that second, so that it
-// includes the changes that `history` shows with it. A time before 1970 is 0.
+// A time without a zone is refused unless this machine is on UTC, since people mean local time by
+// it, and servers UTC. One with whole seconds is the end of that second, so that it includes the
+// changes that `history` shows with it. A time before 1970 is 0.
 #pragma once
 
 #include <chrono>

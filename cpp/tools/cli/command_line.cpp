@@ -94,8 +94,8 @@ Option& add_ttl(Command& command, std::string_view name, std::uint64_t& target,
 Option& add_moment(Command& command, std::string_view name, std::optional<std::string>& target,
                    std::string_view help) {
   command.notes =
-      "A MOMENT is a revision, an age such as 10m or 1h, a time such as \"2026-02-01 12:00\" "
-      "(UTC), or what `date` prints.";
+      "A MOMENT is a revision, an age such as 10m or 1h, a time such as \"2026-02-01 12:00Z\", "
+      "or what `date` prints.";
   return command.option(name, target, help).shown_as("MOMENT");
 }
 

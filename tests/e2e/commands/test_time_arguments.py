@@ -1,6 +1,8 @@
 """Options take moments and durations; tests/unit/config has their spellings."""
 
 import json
+import re
+import sys
 from pathlib import Path
 
 import pytest
@@ -17,6 +19,28 @@ def test_options_take_moments_and_bare_seconds(make_cluster):
     assert one.json("get", "k", "--at", "@9999999999")["value"] == "new"
     one.json("get", "k", "--at", "1w ago", code=1)
     assert "the unit is missing" in one.command("fault", "delay", 1, 2, 50).stderr
+
+
+@pytest.mark.parametrize(
+    ("text", "offset"),
+    [
+        ("2026-02-01 12:00:01", "-05:00"),
+        ("2026-07-01", "-04:00"),
+        ("Feb 1 2026 1:30 PM", "-05:00"),
+        ("yesterday 14:00", ":00"),
+    ],
+)
+def test_a_time_without_a_zone_is_refused_with_both_spellings(tmp_path, text, offset):
+    def in_new_york(line, code=0):
+        return shell(tmp_path, f"TZ=EST5EDT,M3.2.0,M11.1.0 {line}", code)
+
+    said = in_new_york(f"paxledger undo --prefix k --since '{text}' --yes", 2).stderr
+    local, utc = re.search(r'Write "(.*)" for local time, or "(.*)"', said).groups()
+    assert local.endswith(offset) and utc.endswith(" UTC")
+    program = "import sys; from paxledger import _core; print(_core.parse_time(sys.argv[1]))"
+    parse = f"{sys.executable} -c '{program}'"
+    assert "it has no zone" in in_new_york(f"{parse} '{text}'", 1).stderr
+    assert in_new_york(f"{parse} '{local}'").stdout != in_new_york(f"{parse} '{utc}'").stdout
 
 
 def test_since_until_prefix_and_limit_mean_the_same_everywhere(make_cluster):

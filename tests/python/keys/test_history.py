@@ -275,7 +275,7 @@ def test_a_time_may_be_a_text(db):
     db.put("as text", "v")
     assert db.get("as text", at="1w ago") is None
     with pytest.warns(UserWarning, match="in the future"):
-        assert db.get("as text", at="2126-02-01 12:00") == b"v"
+        assert db.get("as text", at="2126-02-01 12:00Z") == b"v"
     with pytest.raises(paxledger.BadRequest, match="invalid at"):
         db.get("as text", at="01/02/2026")
 

@@ -18,24 +18,6 @@ void expect_time(std::uint64_t expected, std::initializer_list<const char*> text
   }
 }
 
-TEST(Moments, AWholeSecondIncludesItsEndInEverySpelling) {
-  expect_time(kMonday + 999'999, {"2026-02-02T02:40:00Z", "2026-02-02 02:40:00",
-                                  "2026-02-02T03:40:00+0100", "2026-02-02 03:40:00 +01",
-                                  "2026-02-01T23:10:00-03:30", "Mon 2026-02-02 03:40:00 CET",
-                                  "Mon Feb  2 02:40:00 UTC 2026", "Sun Feb  1 09:40:00 PM EST 2026",
-                                  "Mon Feb 2 03:40:00 2026 +0100", "Mon, 02 Feb 2026 02:40:00 GMT",
-                                  "2026-02-02 08:10:00 +0530 IST", "02:40:00Z", " @1770000000\n"});
-}
-
-TEST(Moments, OtherTimesAreExact) {
-  expect_time(kMonday, {"now", "2026-02-02 02:40", "2026/2/2 2:40", "2026-02-02T02:40:00.Z"});
-  expect_time(kMonday + 120'000, {"@1770000000.12", "2026-02-02T02:40:00,120000999+00:00"});
-  expect_time(kMonday - 9'600'000'000,
-              {"2026-02-02", "today", "12:00 AM", "2h 40m ago", "2h40m", "-160min"});
-  expect_time(kMonday - 86'400'000'000, {"yesterday 02:40", "1 day ago"});
-  expect_time(0, {"1969-12-31", "0000-01-01", "9000w ago"});
-}
-
 // Sets the zone of this process while it lives.
 class LocalZone {
  public:
@@ -52,14 +34,34 @@ class LocalZone {
   std::optional<std::string> before_;
 };
 
+TEST(Moments, AWholeSecondIncludesItsEndInEverySpelling) {
+  const LocalZone utc("UTC0");
+  expect_time(kMonday + 999'999, {"2026-02-02T02:40:00Z", "2026-02-02 02:40:00",
+                                  "2026-02-02T03:40:00+0100", "2026-02-02 03:40:00 +01",
+                                  "2026-02-01T23:10:00-03:30", "Mon 2026-02-02 03:40:00 CET",
+                                  "Mon Feb  2 02:40:00 UTC 2026", "Sun Feb  1 09:40:00 PM EST 2026",
+                                  "Mon Feb 2 03:40:00 2026 +0100", "Mon, 02 Feb 2026 02:40:00 GMT",
+                                  "2026-02-02 08:10:00 +0530 IST", "02:40:00Z", " @1770000000\n"});
+}
+
+TEST(Moments, OtherTimesAreExact) {
+  const LocalZone utc("UTC0");
+  expect_time(kMonday, {"now", "2026-02-02 02:40", "2026/2/2 2:40", "2026-02-02T02:40:00.Z"});
+  expect_time(kMonday + 120'000, {"@1770000000.12", "2026-02-02T02:40:00,120000999+00:00"});
+  expect_time(kMonday - 9'600'000'000,
+              {"2026-02-02", "today", "12:00 AM", "2h 40m ago", "2h40m", "-160min"});
+  expect_time(kMonday - 86'400'000'000, {"yesterday 02:40", "1 day ago"});
+  expect_time(0, {"1969-12-31", "0000-01-01", "9000w ago"});
+}
+
 TEST(Moments, TheLocalZoneHasItsLocalMeaning) {
   const LocalZone india("IST-5:30");
-  expect_time(kMonday + 999'999, {"Mon Feb  2 08:10:00 IST 2026", "08:10:00 IST", "02:40:00",
+  expect_time(kMonday + 999'999, {"Mon Feb  2 08:10:00 IST 2026", "08:10:00 IST", "02:40:00Z",
                                   "2026-02-01 18:40:00 PST"});
   // The name tells the two halves of a repeated hour apart.
   const LocalZone chicago("CST6CDT,M3.2.0,M11.1.0");
-  EXPECT_EQ(*parse_time("2026-11-01 01:30 CDT"), *parse_time("2026-11-01 06:30"));
-  EXPECT_EQ(*parse_time("2026-11-01 01:30 CST"), *parse_time("2026-11-01 07:30"));
+  EXPECT_EQ(*parse_time("2026-11-01 01:30 CDT"), *parse_time("2026-11-01 06:30Z"));
+  EXPECT_EQ(*parse_time("2026-11-01 01:30 CST"), *parse_time("2026-11-01 07:30Z"));
   EXPECT_FALSE(parse_time("2026-07-01 12:00 CST").ok());
 }
 

@@ -93,8 +93,7 @@ Result<Request> with_revisions(Store& store, Request request) {
   if (request.since && request.since->time &&
       time_between(store.now(), *request.since->time) > std::chrono::seconds(1)) {
     return Error{ErrorCode::configuration,
-                 fmt::format("--since is in the future: {}. A time without a zone is UTC",
-                             to_utc_text(*request.since->time))};
+                 fmt::format("--since is in the future: {}", to_utc_text(*request.since->time))};
   }
   if (request.since) {
     ASSIGN_OR_RETURN(since, store.revision_at(*request.since));
