@@ -43,12 +43,23 @@ Result<bool> ImportFilter::admit(std::string_view key, std::string_view value, b
     ++skipped_;
     return false;
   }
-  if (kind.is_of_topic && choices_.topics.empty()) {
-    RETURN_IF_ERROR(check_message_number(key, kind.message));
-    topics_.add(key);
+  if (kind.is_of_topic) RETURN_IF_ERROR(check_topic_key(key, kind.message));
+  if (has_lease && choices_.leased.empty()) {
+    return Error{ErrorCode::bad_request,
+                 fmt::format("{} has a lease or a time to live, which a file does not keep. Pass "
+                             "--leased skip, or --leased keep to make such keys permanent",
+                             shorten(key))};
   }
-  if (has_lease && choices_.leased.empty()) leased_.add(key);
   return true;
+}
+
+Result<void> ImportFilter::check_topic_key(std::string_view key, Revision message) {
+  if (!choices_.topics.empty()) return check_message_number(key, message);
+  return Error{
+      ErrorCode::bad_request,
+      fmt::format("{} belongs to a topic. If this cluster has one of that name, its groups "
+                  "can miss or repeat messages. Pass --topics skip, or --topics keep",
+                  shorten(key))};
 }
 
 // A new message is numbered by its revision, and must sort after all messages and cursors.
@@ -66,16 +77,11 @@ Result<void> ImportFilter::check_message_number(std::string_view key, Revision n
 }
 
 void ImportFilter::warn(const Observer& observer) const {
-  const auto tell = [&observer](const Tally& keys, const char* text) {
-    if (keys.count == 0) return;
-    const std::string more = keys.count == 1 ? "" : fmt::format(" and {} more", keys.count - 1);
-    observer.warn(fmt::format("{}{}: {}", shorten(keys.first), more, text));
-  };
-  tell(claims_, "skipped, because a lock or a message would stay held for ever without its lease");
-  tell(leased_, "imported keys lose their lease, and never expire; pass --leased keep or skip");
-  tell(topics_,
-       "if this cluster has a topic of the same name, its groups can miss or repeat messages; pass "
-       "--topics keep or skip");
+  if (claims_.count == 0) return;
+  const std::string more = claims_.count == 1 ? "" : fmt::format(" and {} more", claims_.count - 1);
+  observer.warn(fmt::format(
+      "{}{}: skipped, because a lock or a message would stay held for ever without its lease",
+      shorten(claims_.first), more));
 }
 
 }  // namespace paxledger::importer

@@ -27,10 +27,10 @@ class ImportFilter {
   ImportFilter(ReadRevision read_revision, Choices choices)
       : read_revision_(std::move(read_revision)), choices_(std::move(choices)) {}
 
-  // Whether to write the key. Errors: bad_request, if its topic would lose later messages; those of
-  // a read.
+  // Whether to write the key. Errors: bad_request, if the user did not choose for such a key, or if
+  // its topic would lose later messages; those of a read.
   [[nodiscard]] Result<bool> admit(std::string_view key, std::string_view value, bool has_lease);
-  // Warns of each kind of key for which the user did not choose.
+  // Tells of the locks and claims that were skipped unasked.
   void warn(const Observer& observer) const;
   [[nodiscard]] std::uint64_t skipped() const { return skipped_; }
 
@@ -44,6 +44,7 @@ class ImportFilter {
     }
   };
 
+  [[nodiscard]] Result<void> check_topic_key(std::string_view key, Revision message);
   [[nodiscard]] Result<void> check_message_number(std::string_view key, Revision number);
 
   ReadRevision read_revision_;
@@ -51,8 +52,6 @@ class ImportFilter {
   Revision reached_;  // by the cluster, at least
   std::uint64_t skipped_ = 0;
   Tally claims_;
-  Tally leased_;
-  Tally topics_;
 };
 
 }  // namespace paxledger::importer

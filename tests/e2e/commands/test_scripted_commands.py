@@ -66,30 +66,33 @@ def test_import_refuses_a_topic_that_is_ahead_of_the_cluster(one, make_cluster):
     keys = one.command("scan", "-o", "jsonl").stdout
     new = make_cluster(1).start()
     for line in keys.splitlines()[:2]:  # the cursor, and a message
-        run = new.command("import", "-", input_text=line)
+        run = new.command("import", "-", "--topics", "keep", input_text=line)
         assert run.returncode == 6 and "line 1: the topic t" in run.stderr
-    for choice, said in (("skip", "imported 1 key, skipped 5\n"), ("keep", "imported 6 keys\n")):
-        run = new.command("import", "-", "--topics", choice, input_text=keys)
-        assert (run.stdout, run.stderr) == (said, "")
+    run = new.command("import", "-", "--topics", "skip", input_text=keys)
+    assert (run.stdout, run.stderr) == ("imported 1 key, skipped 5\n", "")
 
     # It can return to its own cluster. A message that a member held is given out again.
     one.json("delete", "--all")
     for kind in ("held", "open"):
         keys += json.dumps({"key": f"t#topic/group/g#{kind}/{1:020}", "value": "true"}) + "\n"
-    assert "--topics" in one.command("import", "-", input_text=keys).stderr
+    run = one.command("import", "-", input_text=keys)
+    assert run.returncode == 6 and "--topics keep" in run.stderr
+    assert one.command("import", "-", "--topics", "keep", input_text=keys).returncode == 0
     one.json("publish", "t", "d")
     assert one.command("subscribe", "t", "--group", "g", "--limit", 4).stdout == "a\nb\nc\nd\n"
 
 
-def test_import_skips_locks_and_warns_of_leases(one):
+def test_import_skips_locks_and_refuses_leases(one):
     one.json("put", "code", "v", "--ttl", "1h")
     one.json("put", "page#lock/0", "an ordinary key")
     keys = shell(one.root, "paxledger lock l -- paxledger scan -o jsonl").stdout
-    for choice, imported in (((), 2), (("--leased", "keep"), 2), (("--leased", "skip"), 1)):
-        run = one.command("import", "-", "-o", "json", *choice, input_text=keys)
+    run = one.command("import", "-", input_text=keys)
+    assert run.returncode == 6 and "code has a lease" in run.stderr
+    assert "no key was written" in run.stderr
+    for choice, imported in (("keep", 2), ("skip", 1)):
+        run = one.command("import", "-", "-o", "json", "--leased", choice, input_text=keys)
         assert json.loads(run.stdout) == {"imported": imported, "skipped": 3 - imported}
-        assert ("warning: code: " in run.stderr) == (not choice)
-        assert ("warning: l#lock/" in run.stderr) == ("skip" not in choice)
+        assert ("warning: l#lock/" in run.stderr) == (choice == "keep")
         one.json("leader", "l", code=1)
 
 

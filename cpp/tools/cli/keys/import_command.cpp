@@ -137,11 +137,11 @@ void add_import_command(CommandLine& line) {
                  "Write while reading, up to the first wrong line");
   command
       .option("--leased", arguments->choices.leased,
-              "Keys with a lease: make them permanent, or skip them")
+              "Keys with a lease: make them permanent, or skip them [refuse]")
       .one_of({"keep", "skip"});
   command
       .option("--topics", arguments->choices.topics,
-              "Keys of topics: write them unchecked, or skip them")
+              "Keys of topics: write them, or skip them [refuse]")
       .one_of({"keep", "skip"});
   command.example("See how a file would be read", "paxledger import settings.csv --dry-run");
   command.example("Import a table that Excel saved",
