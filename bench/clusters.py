@@ -340,6 +340,8 @@ class Paxledger(System):
         command = [str(self.programs / "paxledger"), "bench", "-o", "json"]
         if self.has_default_clients:
             command.append("--default-clients")
+        if generator_has(self.programs, "--overwrite"):
+            command.append("--overwrite")  # Later loads and checks read the same keys.
         return [*command, *self.connection_options(nodes)]
 
 

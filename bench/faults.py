@@ -86,7 +86,7 @@ class OwnOnSwitch:
         """The load generator, connected to these nodes."""
         endpoints = ",".join(f"10.0.0.{node}:7101" for node in nodes)
         options = ["--default-clients", "-o", "json", "-f", "app.yaml", "--endpoints", endpoints]
-        return [str(PROGRAMS / "paxledger"), "bench", *options]
+        return [str(PROGRAMS / "paxledger"), "bench", "--overwrite", *options]
 
 
 class EtcdOnSwitch:

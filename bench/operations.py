@@ -66,7 +66,9 @@ def replace_leader(machines: Machines, keys: int) -> Figures:
 
     def load(when: str) -> Figures:
         options = f"--rate 1000 --value-size 1000 --keys {keys} --duration 5s --warm-up 0s"
-        command = f"paxledger bench -o json -f alice.credentials {options} 2>log || true"
+        command = (
+            f"paxledger bench --overwrite -o json -f alice.credentials {options} 2>log || true"
+        )
         found: dict[str, Any] = json.loads(machines.run("laptop", command))
         yield Figure(f"{when}: failed writes", found["failed"] + found["unfinished"])
         yield Figure(f"{when}: 99th percentile, ms", found["latency_ms"]["p99"])
@@ -98,6 +100,6 @@ def replace(folder: Path, options: Options) -> Figures:
         machines.run("m1", "paxledger user add alice --role write > ../laptop/alice.credentials")
         # Before a load of gets, the generator writes every key.
         fill = f"--workload get --value-size 1000 --keys {count} --duration 1ms --warm-up 0s"
-        machines.start("m1", f"paxledger bench {fill}").communicate()
+        machines.start("m1", f"paxledger bench --overwrite {fill}").communicate()
         print(machines.run("m1", "paxledger status"))
         yield from replace_leader(machines, count)

@@ -3,12 +3,17 @@
 
 #include <algorithm>
 #include <array>
+#include <csignal>
 #include <iostream>
 #include <memory>
+#include <random>
 #include <utility>
 #include <vector>
 
 #include "base/try.hpp"
+#include "client/keys/reads.hpp"
+#include "cmdline/terminal/end_signals.hpp"
+#include "core/kv/transactions/transaction.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/connection.hpp"
 #include "tools/cli/load/load.hpp"
@@ -29,6 +34,7 @@ struct BenchArguments {
   std::size_t connections = 1;
   bool any_node = false;
   bool default_clients = false;
+  bool overwrites = false;
 
   [[nodiscard]] const char* via() const {
     if (default_clients) return "default";
@@ -148,8 +154,7 @@ void print_progress(const LoadProgress& progress) {
                            sum_text(progress.counts));
 }
 
-Result<ExitCode> bench(const CommonOptions& options, Connection& connection,
-                       const BenchArguments& arguments) {
+Result<LoadPlan> load_plan_of(const BenchArguments& arguments) {
   LoadPlan plan = arguments.plan;
   plan.workload =
       static_cast<Workload>(std::ranges::find(kWorkloads, arguments.workload) - kWorkloads.begin());
@@ -161,16 +166,79 @@ Result<ExitCode> bench(const CommonOptions& options, Connection& connection,
                  fmt::format("--workload {} needs at least {} keys, and values of at most {} bytes",
                              arguments.workload, kBatchKeys, kManyValueBytesMax)};
   }
-  // A cluster that cannot serve fails here, before the load.
-  const client::Outcome first = fill(*connection.client, plan);
-  if (!first.ok()) return report(options, first.error(), first.outcome_unknown);
-  ASSIGN_OR_RETURN(clients, open_clients(connection, arguments));
-  const LoadResult result = run_load(clients, plan, print_progress);
-  for (const auto& client : clients) client->begin_close();  // all at the same time
+  return plan;
+}
+
+// Draws a prefix that has no keys. Another run at the same time draws another one.
+Result<std::string> unused_prefix(client::Client& db) {
+  for (std::random_device random;;) {
+    std::string prefix = fmt::format("bench/{:08x}/", random());
+    const client::Outcome found = client::await([&](const auto& done) {
+      client::count(db, kv::KeyRange::of_prefix(prefix), kv::Consistency::linearizable, {}, {},
+                    done);
+    });
+    if (!found.ok()) return found.error();
+    if (found.count == 0) return prefix;
+  }
+}
+
+struct Measurement {
+  client::Outcome start;  // If it is a failure, there was no load.
+  LoadResult result;
+};
+
+// The clients of the load end with this function, so no late put follows the deletion of the keys.
+Measurement measure(Connection& connection, const BenchArguments& arguments, const LoadPlan& plan) {
+  client::Outcome filled = fill(*connection.client, plan);
+  if (!filled.ok() || plan.should_stop()) return {std::move(filled)};
+  const Result<Clients> clients = open_clients(connection, arguments);
+  if (!clients) return {client::Outcome::of(clients.error())};
+  LoadResult result = run_load(*clients, plan, print_progress);
+  for (const auto& client : *clients) client->begin_close();  // all at the same time
+  return {.result = std::move(result)};
+}
+
+ExitCode delete_bench_keys(client::Client& db, const std::string& prefix) {
+  const kv::Step remove{kv::Step::Kind::remove, kv::Keys::of(kv::KeyRange::of_prefix(prefix))};
+  const client::Outcome outcome = client::await([&](const auto& done) {
+    db.commit(kv::TransactionWriter().then(remove).encode(), {}, done);
+  });
+  // A user who may not delete the keys could not write them either.
+  if (outcome.ok() || outcome.code == ErrorCode::unauthorized) return exit_code_of(outcome.code);
+  say(fmt::format("cannot delete the keys of the benchmark: {}. Run `paxledger delete --prefix {}`",
+                  outcome.error().message, prefix));
+  return exit_code_of(outcome.code);
+}
+
+// A shell ends its script only if the step died of the signal.
+void die_of_signal(int signal) {
+  sigset_t signals;
+  sigemptyset(&signals);
+  sigaddset(&signals, signal);
+  ::pthread_sigmask(SIG_UNBLOCK, &signals, nullptr);
+  std::raise(signal);
+}
+
+Result<ExitCode> bench(const CommonOptions& options, const BenchArguments& arguments) {
+  ASSIGN_OR_RETURN(plan, load_plan_of(arguments));
+  terminal::EndSignals signals{SIGINT, SIGTERM, SIGHUP};
+  plan.should_stop = [&signals] { return signals.arrived() != 0; };
+  ASSIGN_OR_RETURN(connection, connect(options));
+  client::Client& db = *connection.client;
+  ASSIGN_OR_RETURN(prefix,
+                   arguments.overwrites ? Result<std::string>("bench/") : unused_prefix(db));
+  plan.prefix = std::move(prefix);
+  const auto [start, result] = measure(connection, arguments, plan);
+  const ExitCode deleted = arguments.overwrites ? ExitCode::ok : delete_bench_keys(db, plan.prefix);
+  if (const int signal = signals.arrived()) {
+    db.close();
+    die_of_signal(signal);
+  }
+  if (!start.ok()) return report(options, start.error(), start.outcome_unknown);
   print(options, result_json(arguments, result), result_text(arguments, result));
   print_errors(" in the warm-up", result.warm_up);
   print_errors("", result.counts);
-  return result.exit_code();
+  return result.all_completed() ? deleted : result.exit_code();
 }
 
 }  // namespace
@@ -208,6 +276,8 @@ void add_bench_command(CommandLine& line) {
               "Let each client choose its node, as that of a program does")
       .excludes({"--any-node"});
   command.option("--fresh-values", plan.has_fresh_values, "Put new random bytes each time");
+  command.option("--overwrite", arguments->overwrites,
+                 "Overwrite the keys bench/00000000 and so on, and leave them there");
   command.example("Measure the latency of 200 writes a second",
                   "paxledger bench --rate 200 --duration 1s");
 }

@@ -22,10 +22,10 @@ namespace {
 using Clock = std::chrono::steady_clock;
 using std::chrono::milliseconds;
 
-std::string key_of(std::uint64_t number) {
+std::string key_of(const LoadPlan& plan, std::uint64_t number) {
   char text[32];
-  std::snprintf(text, sizeof text, "bench/%08llu", static_cast<unsigned long long>(number));
-  return text;
+  std::snprintf(text, sizeof text, "%08llu", static_cast<unsigned long long>(number));
+  return plan.prefix + text;
 }
 
 std::string random_value(Prng& prng, std::size_t bytes) {
@@ -78,7 +78,7 @@ class Run : public std::enable_shared_from_this<Run> {
     for (std::uint64_t number = 0;; ++number) {
       const Instant due = begin_ + std::chrono::nanoseconds(static_cast<std::int64_t>(
                                        static_cast<double>(number) * interval_ns));
-      if (due >= end_) return;
+      if (due >= end_ || is_stopped_) return;
       // Sleeping for each request of a high rate would cost more than the request: what falls
       // into the same millisecond begins together, and is measured from its own due time.
       if (due > now_instant() + milliseconds(1)) {
@@ -109,7 +109,7 @@ class Run : public std::enable_shared_from_this<Run> {
     auto done = [run = shared_from_this(), &db, index](const client::Outcome& outcome) {
       run->finished(db, index, outcome);
     };
-    const std::string key = key_of(number);
+    const std::string key = key_of(plan_, number);
     const std::string& value = plan_.has_fresh_values ? fresh : value_;
     if (plan_.workload > Workload::mixed) {
       begin_many(db, number, value, std::move(done));
@@ -123,7 +123,9 @@ class Run : public std::enable_shared_from_this<Run> {
   // Starts a request for several keys, of which `number` is the first.
   void begin_many(client::Client& db, std::uint64_t number, std::string_view value,
                   client::Client::Callback done) const {
-    const auto key = [&](std::uint64_t step) { return key_of((number + step) % plan_.keys); };
+    const auto key = [&](std::uint64_t step) {
+      return key_of(plan_, (number + step) % plan_.keys);
+    };
     kv::TransactionWriter writer;
     if (plan_.workload == Workload::txn) {
       writer.when(
@@ -134,7 +136,7 @@ class Run : public std::enable_shared_from_this<Run> {
     }
     if (plan_.workload == Workload::range) {
       const std::uint64_t first = number % (plan_.keys - kRangeKeys + 1);
-      writer.then({.keys = {key_of(first), key_of(first + kRangeKeys)}});
+      writer.then({.keys = {key_of(plan_, first), key_of(plan_, first + kRangeKeys)}});
       return db.commit(writer.encode(), {}, [done = std::move(done)](client::Outcome outcome) {
         const SharedBytes entries = kv::first_entries(outcome.value);
         if (outcome.ok() && client::items_of(entries.view(), entries).size() < kRangeKeys)
@@ -167,7 +169,7 @@ class Run : public std::enable_shared_from_this<Run> {
   // Waits until `until` or until `enough()`, and reports the progress every second.
   template <class Enough>
   void wait_until(Instant until, const LoadListener& listener, Enough enough) {
-    for (;;) {
+    while (!is_stopped_) {
       const Instant next = std::min(until, next_report_);
       {
         std::unique_lock lock(mutex_);
@@ -181,6 +183,7 @@ class Run : public std::enable_shared_from_this<Run> {
 
   void report(const LoadListener& listener) {
     next_report_ = next_report_ + std::chrono::seconds(1);
+    is_stopped_ = plan_.should_stop();
     if (!listener) return;
     LoadProgress progress;
     {
@@ -195,7 +198,8 @@ class Run : public std::enable_shared_from_this<Run> {
   const Instant begin_;
   const Instant measured_from_;
   const Instant end_;
-  Instant next_report_;  // of the thread that runs go()
+  Instant next_report_;      // of the thread that runs go()
+  bool is_stopped_ = false;  // the same
 
   std::mutex mutex_;  // guards what follows
   std::condition_variable ended_;
@@ -215,7 +219,7 @@ client::Outcome fill(client::Client& db, const LoadPlan& plan) {
   const std::size_t keys =
       plan.workload == Workload::put || plan.workload == Workload::batch ? 1 : plan.keys;
   for (std::size_t number = 0; number < keys; ++number) {
-    const std::string key = key_of(number);
+    const std::string key = key_of(plan, number);
     if (plan.has_fresh_values) value = random_value(prng, plan.value_bytes);
     puts.push_back(db.execute(kv::Put{key, value}));
     if (puts.size() < kAtOnce && number + 1 < keys) continue;
@@ -224,6 +228,7 @@ client::Outcome fill(client::Client& db, const LoadPlan& plan) {
       if (!outcome.ok()) return outcome;
     }
     puts.clear();
+    if (plan.should_stop()) break;
   }
   return {};
 }

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "base/prng.hpp"
@@ -40,7 +41,10 @@ struct LoadPlan {
   Duration grace = std::chrono::seconds(10);     // for what is under way then
   std::size_t value_bytes = 256;
   bool has_fresh_values = false;  // Otherwise all puts have the same value, which compresses well.
-  std::size_t keys = 10'000;      // bench/00000000 …, drawn uniformly
+  std::size_t keys = 10'000;      // drawn uniformly
+  std::string prefix;             // of all keys; a number of eight digits follows it
+  // Is asked about once a second, on the caller's thread. True ends the filling or the load early.
+  std::function<bool()> should_stop = [] { return false; };
   Seed seed{1};
 };
 
