@@ -22,6 +22,14 @@ struct TallyPage {
   std::optional<kv::PastPlace> next;
 };
 
+kv::DiffQuery tally_question(const ActivityQuery& query, Revision since, Revision until) {
+  return {.range = kv::KeyRange::of_prefix(query.prefix),
+          .since = {since, {}},
+          .until = {until, {}},
+          .from = kv::PastPlace{until, {}},
+          .tally_depth = query.depth};
+}
+
 Result<TallyPage> ask_for_tallies(Client& client, const kv::DiffQuery& query,
                                   const CallOptions& call) {
   ASSIGN_OR_RETURN(
@@ -48,6 +56,39 @@ Result<TallyPage> count_history_page(Client& client, const kv::DiffQuery& query,
     sheet.add(second, {change.key.view(), kind, change.revision, change.time, change.user});
   }
   return TallyPage{sheet.finish(), std::move(reply.page.next)};
+}
+
+using ReadTallies = std::function<Result<TallyPage>(const kv::DiffQuery&)>;
+
+// Counts the changes of the user and the group of `whole` again, for a part of its revisions.
+Result<kv::Tally> count_part(const ReadTallies& read, const ActivityQuery& query,
+                             const kv::Tally& whole, Revision since, Revision until) {
+  const kv::Grouping grouping{query.prefix.size(), query.depth};
+  kv::DiffQuery question = tally_question(query, since, until);
+  kv::Tally sum;
+  while (question.from) {
+    ASSIGN_OR_RETURN(page, read(question));
+    for (const kv::Tally& each : page.tallies) {
+      const bool is_of_group = grouping.group_of(each.prefix) == grouping.group_of(whole.prefix);
+      if (is_of_group && each.user == whole.user) sum.add(each);
+    }
+    question.from = std::move(page.next);
+  }
+  return sum;
+}
+
+// A failure leaves the tally whole. It is kept in `failure`, since Bursts takes no errors.
+DividedTally divide_tally(const ReadTallies& read, const ActivityQuery& query,
+                          const kv::Tally& whole, std::optional<Error>& failure) {
+  if (failure) return {{}, whole};
+  auto parts = divide_at_deletion(whole, [&](Revision since, Revision until) {
+    return count_part(read, query, whole, since, until);
+  });
+  if (parts) return std::move(*parts);
+  // Revisions that are pruned, or within a mirror's gap, cannot be told apart.
+  const Error& error = parts.error();
+  if (error.code != ErrorCode::pruned && error.reason != Reason::gap) failure = error;
+  return {{}, whole};
 }
 
 // Turns the moments into revisions. A pruned beginning becomes that of the cluster.
@@ -82,21 +123,23 @@ Result<ActivityProgress> read_activity(Client& client, const ActivityQuery& quer
                               [&](const auto& done) { read_cluster_marks(client, tied, done); }));
   ASSIGN_OR_RETURN(progress, begin_activity(client, query, marks.origin, tied));
   const auto read_page = marks.version >= Version(4) ? ask_for_tallies : count_history_page;
-  kv::DiffQuery question{.range = kv::KeyRange::of_prefix(query.prefix),
-                         .since = {progress.since, {}},
-                         .until = {progress.until, {}},
-                         .from = kv::PastPlace{progress.until, {}},
-                         .tally_depth = query.depth};
-  Bursts bursts({query.prefix.size(), query.depth}, query.gap, visit.burst);
+  const ReadTallies read = [&](const kv::DiffQuery& asked) -> Result<TallyPage> {
+    ASSIGN_OR_RETURN(page, read_page(client, asked, tied));
+    if (page.next != asked.from) return page;
+    return Error{ErrorCode::bad_request, "the node gave the same page again"};
+  };
+  std::optional<Error> failure;
+  const auto divide = [&](const kv::Tally& whole) {
+    return divide_tally(read, query, whole, failure);
+  };
+  Bursts bursts({query.prefix.size(), query.depth}, query.gap, visit.burst, divide);
+  kv::DiffQuery question = tally_question(query, progress.since, progress.until);
   while (question.from) {
-    auto page = read_page(client, question, tied);
+    auto page = read(question);
     if (!page && page.error().code != ErrorCode::pruned) return page.error();
     if (!page) {
       progress.is_cut = true;
       break;
-    }
-    if (page->next == question.from) {
-      return Error{ErrorCode::bad_request, "the node gave the same page again"};
     }
     if (visit.needs_all_folders && *question.tally_depth < kDepthOfAllFolders &&
         std::ranges::any_of(page->tallies, visit.needs_all_folders)) {
@@ -108,12 +151,14 @@ Result<ActivityProgress> read_activity(Client& client, const ActivityQuery& quer
       if (visit.tally && !visit.tally(tally)) continue;
       progress.changes += tally.count();
       bursts.add(tally);
+      if (failure) return *failure;
     }
     question.from = std::move(page->next);
     progress.reached = question.from ? question.from->revision : progress.since;
     if (visit.progress && !visit.progress(progress) && question.from) return progress;
   }
   bursts.finish();
+  if (failure) return *failure;
   return progress;
 }
 

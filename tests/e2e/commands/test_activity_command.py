@@ -33,17 +33,21 @@ def test_a_burst_gives_the_revision_to_undo_from(make_cluster: MakeCluster, sett
         db.put_many({f"config/app/{number}": "good" for number in range(1200)})
         db.put("/registry/secrets/shop/db", "")
         db.put("/registry/secrets/\x1b[2J/db", "")
-        deploy.put("config/app/0", "bad")
+        deploy.put("config/app/0", "better")
         deploy.delete_prefix("config/app/1")
 
-        incident = ("deploy", "config/app/", 0, 1, 311)
+        # The deletion has a row of its own, although a write came within the same second.
+        incident = ("deploy", "config/app/", 0, 0, 311)
+        write = ("deploy", "config/app/", 0, 1, 0)
         assert bursts(cluster) == [
             incident,
+            write,
             ("node 1", "/registry/secrets/\x1b[2J/", 1, 0, 0),
             ("node 1", "/registry/secrets/shop/", 1, 0, 0),
             ("node 1", "config/app/", 1200, 0, 0),
         ]
-        assert bursts(cluster, "--user", "deploy") == bursts(cluster, "--limit", 1) == [incident]
+        assert bursts(cluster, "--user", "deploy") == [incident, write]
+        assert bursts(cluster, "--limit", 1) == [incident]
         for command in ("activity", "diff", "undo"):
             for user in ("depoly", "deploy", "node 1"):
                 empty = cluster.command(command, "--prefix", "x/", "--since", "1h", "--user", user)
@@ -55,7 +59,7 @@ def test_a_burst_gives_the_revision_to_undo_from(make_cluster: MakeCluster, sett
         table = cluster.command("activity", "--gap", "1h").stdout
         assert "\x1b" not in table
         deploy.undo(prefix="config/app/", since=table.splitlines()[1].split()[-1])
-        assert [entry.value for entry in db.scan("config/")] == [b"good"] * 1200
+        assert [entry.value for entry in db.scan("config/")] == [b"better"] + [b"good"] * 1199
 
 
 @pytest.mark.parametrize("prefix", ["/registry/", "/clusters/a/"])
