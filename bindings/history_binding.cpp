@@ -47,10 +47,11 @@ void find_revision(ClientBinding& self, const Call& call, const kv::Moment& mome
 
 void plan_undo(ClientBinding& self, const Call& call, std::optional<Revision> revision,
                MaybeText key, MaybeText prefix, MaybeMoment since, const kv::Moment& until,
-               MaybeText user, Texts only, Texts exclude) {
-  client::plan_undo(self.client(),
-                    {revision, key, prefix, since, until, user, false, only, exclude}, call,
-                    call.done);
+               MaybeText user, Texts only, Texts exclude, bool allow_partial, bool as_plain_keys) {
+  client::UndoQuery query{revision, key, prefix, since, until, user, false, only, exclude};
+  query.allows_partial = allow_partial;
+  query.takes_objects = as_plain_keys;
+  client::plan_undo(self.client(), query, call, call.done);
 }
 
 void carry_out_undo(ClientBinding& self, const Call& call, const PlannedUndo& planned) {
@@ -68,6 +69,11 @@ void define_plan(py::module_& module) {
   py::class_<PlannedUndo>(module, "Undo", "cpp/client/keys/undo.hpp.")
       .def("steps", [](const PlannedUndo& self) { return self.undo->plan.steps.size(); })
       .def("warnings", [](const PlannedUndo& self) { return client::warnings_of(*self.undo); })
+      .def("refusal",
+           [](const PlannedUndo& self) {
+             const std::optional<Error>& refusal = self.undo->refusal;
+             return refusal ? std::optional(refusal->message) : std::nullopt;
+           })
       .def("changes", [](const PlannedUndo& self) { return rows_of(self.undo->plan.changes); })
       .def("left_alone", [](const PlannedUndo& self) {
         std::vector<std::pair<py::bytes, std::string_view>> keys;
@@ -94,7 +100,7 @@ void define_history(py::module_& module, ClientClass& client) {
   define_call(client, "verify_diff", verify_differences, "diff", "proof");
   define_call(client, "find_revision", find_revision, "moment");
   define_call(client, "plan_undo", plan_undo, "revision", "key", "prefix", "since", "until", "user",
-              "only", "exclude");
+              "only", "exclude", "allow_partial", "as_plain_keys");
   define_call(client, "undo", carry_out_undo, "plan");
 }
 

@@ -165,6 +165,8 @@ UndoPlan Client::plan_undo(const Undo& what, const CallOptions& options) {
                           what.user};
   query.only = what.only;
   query.exclude = what.exclude;
+  query.allows_partial = what.allow_partial;
+  query.takes_objects = what.as_plain_keys;
   if (what.since) query.since = core_moment(what.since);
   const auto undo = fetch<std::shared_ptr<const client::Undo>>("undo: ", [&](const auto& done) {
     client::plan_undo(state()->core(), query, call_of(options), done);
@@ -172,6 +174,7 @@ UndoPlan Client::plan_undo(const Undo& what, const CallOptions& options) {
   UndoPlan plan;
   plan.state_ = std::make_shared<UndoPlan::State>(UndoPlan::State{undo});
   plan.warnings = client::warnings_of(*undo);
+  if (undo->refusal) plan.refusal = undo->refusal->message;
   plan.steps = undo->plan.steps.size();
   for (const kv::Difference& each : undo->plan.changes) plan.changes.push_back(difference_of(each));
   for (const auto& [each, why] : undo->plan.left_alone)

@@ -17,7 +17,7 @@
 #pragma GCC visibility push(default)
 namespace paxledger {
 
-// A revision, a time, or a text such as "10m ago" or "2026-02-01 12:00" (UTC).
+// A revision, a time, or a text such as "10m ago" or "2026-02-01 12:00Z".
 struct Moment {
   template <class Number, class = std::enable_if_t<std::is_integral_v<Number>>>
   Moment(Number number) : revision(static_cast<std::uint64_t>(number)) {}  // NOLINT: implicit
@@ -76,6 +76,10 @@ struct Undo {
   // Both as in DiffOptions.
   std::vector<std::string> only{};
   std::vector<std::string> exclude{};
+  // Takes the other keys back although some must be left alone. Otherwise that is a BadRequest.
+  bool allow_partial = false;
+  // Writes objects of Kubernetes too, which is otherwise a BadRequest.
+  bool as_plain_keys = false;
 };
 
 class UndoPlan {
@@ -88,6 +92,8 @@ class UndoPlan {
   std::size_t steps = 0;
   // What an undo without a plan writes to standard error.
   std::vector<std::string> warnings;
+  // Why undo() would throw BadRequest for this plan.
+  std::optional<std::string> refusal;
 
  private:
   friend class Client;

@@ -125,7 +125,9 @@ def test_a_key_whose_lease_has_ended_stays_away(site, tmp_path):
     site.etcd.call("lease/revoke", ID=lease)
     for source in (("--since", site.since), ("--backup", snapshot)):
         site.damage()
-        result = site.cluster.json(*UNDO, *source, *WRITE)
+        refused = site.cluster.json(*UNDO, *source, *WRITE, code=REFUSED)
+        assert "cannot go back" in refused["message"] and site.content() != FIRST
+        result = site.cluster.json(*UNDO, *source, *WRITE, "--allow-partial")
         assert result["left_alone"] == [{"key": "config/leader", "reason": "it belongs to a lease"}]
         assert site.content() == FIRST
 

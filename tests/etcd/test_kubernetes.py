@@ -215,6 +215,7 @@ def test_deleted_objects_come_back_without_a_restart(make_store, tmp_path):
         good, since = objects(), store.cluster.json("scan", "--count")["revision"]
         kubectl("-n", "shop", "delete", "configmaps,deployments", "--all")
         assert (len(good), objects()) == (2, [])
-        store.cluster.json("undo", "--prefix", "/registry/", "--since", since, "--yes")
+        plain = ("--as-plain-keys", "--allow-partial", "--yes")
+        store.cluster.json("undo", "--prefix", "/registry/", "--since", since, *plain)
         wait_until("kubectl lists them again", lambda: objects() == good)
         kubectl("-n", "shop", "scale", "deployment", "web", "--replicas=2")

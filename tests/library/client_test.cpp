@@ -102,7 +102,9 @@ TEST(InstalledClient, LooksBackAndUndoes) {
   EXPECT_EQ(db.diff(op::prefix("u/"), good, {.limit = 1, .only = {"created"}}).at(0).key, "u/b");
   EXPECT_EQ(db.plan_undo({.revision = bad, .only = {"deleted"}}).changes.size(), 1U);
   EXPECT_EQ(db.undo({.revision = bad, .exclude = {"u/?"}}), 0U);
-  EXPECT_THROW(db.undo({.prefix = "u/", .since = "2126-01-01"}), BadRequest);
+  EXPECT_THROW(db.undo({.prefix = "u/", .since = "2126-01-01 UTC"}), BadRequest);
+  EXPECT_TRUE(db.plan_undo({.revision = bad, .exclude = {"u/"}}).refusal);
+  EXPECT_THROW(db.undo({.revision = bad, .exclude = {"u/"}}), BadRequest);
   const std::uint64_t undone = db.undo(bad);
   EXPECT_THAT(db.get_many({"u/a", "u/b"}), testing::ElementsAre("1", std::nullopt));
   EXPECT_THROW(db.undo(plan), CompareFailed);

@@ -57,10 +57,7 @@ void rank_dependents(std::vector<RankedObject>& objects) {
 
 std::vector<std::string> kubernetes_warnings(const std::vector<kv::Difference>& changes,
                                              const std::vector<RankedObject>& objects) {
-  std::vector<std::string> warnings{
-      "the plan has objects of Kubernetes. It sets their keys back whoever changed them, and "
-      "controllers may delete them again. Prefer `paxledger kube undelete` or `paxledger kube "
-      "undo`, which check the result"};
+  std::vector<std::string> warnings;
   const auto warn_of = [&](bool (*has_problem)(const RankedObject&), const char* problem) {
     const auto count = std::ranges::count_if(objects, has_problem);
     if (count == 0) return;
@@ -98,20 +95,21 @@ std::optional<KubernetesMeta> read_kubernetes_meta(std::string_view key, std::st
   return meta;
 }
 
+bool is_change_of_object(const kv::Difference& change) {
+  const std::string_view key = change.last.key.view();
+  if (change.before) return read_kubernetes_meta(key, change.before->value.view()).has_value();
+  return change.last.value && read_kubernetes_meta(key, change.last.value->view());
+}
+
 std::vector<std::string> order_owners_first(std::vector<kv::Difference>& changes) {
-  const auto meta_of = [](const kv::Difference& change) {
-    const SharedBytes& value = change.before ? change.before->value : *change.last.value;
-    return read_kubernetes_meta(change.last.key.view(), value.view());
-  };
-  const auto is_object = [&](const kv::Difference& change) {
-    return (change.before || change.last.value) && meta_of(change).has_value();
-  };
-  if (std::ranges::none_of(changes, is_object)) return {};
+  if (std::ranges::none_of(changes, is_change_of_object)) return {};
 
   std::vector<RankedObject> objects(changes.size());
   for (std::size_t i = 0; i < changes.size(); ++i) {
-    if (!changes[i].before) continue;
-    objects[i].meta = meta_of(changes[i]).value_or(KubernetesMeta());
+    const auto& [before, last] = changes[i];
+    if (!before) continue;
+    objects[i].meta =
+        read_kubernetes_meta(last.key.view(), before->value.view()).value_or(KubernetesMeta());
     objects[i].rank = own_rank(objects[i].meta);
   }
   rank_dependents(objects);

@@ -23,9 +23,12 @@ struct KubernetesMeta {
 [[nodiscard]] std::optional<KubernetesMeta> read_kubernetes_meta(std::string_view key,
                                                                  std::string_view value);
 
+// Tells whether an undo of this change writes or deletes such an object.
+[[nodiscard]] bool is_change_of_object(const kv::Difference& change);
+
 // Sorts the changes of an undo: deletions, then namespaces and definitions, then owners before
 // their dependents, and last the values that it cannot read. Otherwise the order stays.
-// Returns warnings, which are none if no key belongs to Kubernetes.
+// Returns warnings about objects that may not stay.
 [[nodiscard]] std::vector<std::string> order_owners_first(std::vector<kv::Difference>& changes);
 
 }  // namespace paxledger::client

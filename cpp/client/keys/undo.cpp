@@ -14,6 +14,7 @@
 #include "client/keys/read_mirror.hpp"
 #include "client/keys/reads.hpp"
 #include "client/keys/scan.hpp"
+#include "client/keys/undo_refusal.hpp"
 #include "client/keys/undo_start.hpp"
 #include "client/keys/writes.hpp"
 #include "client/transport/async_calls.hpp"
@@ -118,20 +119,13 @@ Result<void> compare_with_present(recipes::UndoPlan& plan, const Entries& presen
 // Gives the undo its plan, for the differences that the filter selects.
 void fill_plan(Undo& undo, Diff::Page differences, const DiffFilter& filter,
                const UndoQuery& query) {
-  // A mistyped pattern would protect nothing.
-  for (const KeyPattern& pattern : filter.exclude) {
-    const auto matches = [&pattern](const kv::Difference& each) {
-      return pattern.matches(each.last.key.view());
-    };
-    if (differences.empty() || std::ranges::any_of(differences, matches)) continue;
-    undo.warnings.push_back("the pattern " + in_quotes(pattern.text()) +
-                            " excludes nothing; it must match whole keys, as in 'config/tmp/*'");
-  }
+  undo.refusal = refusal_of_patterns(filter, differences);
   std::erase_if(differences, [&](const kv::Difference& each) { return !filter.selects(each); });
   undo.plan = recipes::UndoPlan::of(std::move(differences), query.user);
   undo.plan.limits = query.limits;
   std::ranges::move(order_owners_first(undo.plan.changes), std::back_inserter(undo.warnings));
   undo.plan.divide();
+  if (!undo.refusal) undo.refusal = refusal_of_plan(undo.plan, query);
 }
 
 // Returns the revision of the last change of a key, up to the moment `until`.
@@ -280,8 +274,7 @@ Async<Result<std::shared_ptr<const Undo>>> make_undo_plan(Client& client, UndoQu
     CO_ASSIGN_OR_RETURN(found, co_await fit_to_gaps(client, question, call));
     unknowns = std::move(found);
   }
-  std::ranges::move(unknowns.warnings, std::back_inserter(start.warnings));
-  Undo undo{{}, diff->since(), diff->until(), call.tie, std::move(start.warnings)};
+  Undo undo{{}, diff->since(), diff->until(), call.tie, std::move(unknowns.warnings)};
   undo.outages = std::move(unknowns.outages);
   if (is_last_change && !differences.empty() && !differences.front().last.value) {
     kv::Difference& deleted = differences.front();
@@ -351,6 +344,7 @@ Error first_conflict(std::span<const kv::Difference> keys, const Result<Entries>
 }
 
 Async<Outcome> run_undo_steps(Client& client, std::shared_ptr<const Undo> undo, CallOptions call) {
+  if (undo->refusal) co_return Outcome::of(*undo->refusal);
   const AsyncCalls calls(client);
   const recipes::UndoPlan& plan = undo->plan;
   invariant(plan.begin_of(plan.steps.size()) == plan.changes.size(),
@@ -422,8 +416,11 @@ Result<Undo> plan_undo_of_scan(const PresentScan& scan_present, const UndoQuery&
   Diff::Page differences;
   ASSIGN_OR_RETURN(until, add_differences_from(wanted, scan_present, range, differences));
   Undo undo{.since = since, .until = until};
-  fill_plan(undo, std::move(differences), filter, {.limits = query.limits});
-  if (wanted.empty()) undo.warnings.emplace_back("the backup has none of the selected keys");
+  UndoQuery of_any_user = query;
+  of_any_user.user.reset();
+  fill_plan(undo, std::move(differences), filter, of_any_user);
+  const bool only_deletes = filter.only == std::vector{kv::ChangeKind::created};
+  if (wanted.empty() && !only_deletes) undo.refusal = refusal_of_empty_backup(query);
   return undo;
 }
 
@@ -450,6 +447,7 @@ std::vector<std::string> warnings_of(const Undo& undo) {
   constexpr std::size_t kNamedMax = 5;
   const recipes::UndoPlan& plan = undo.plan;
   std::vector<std::string> warnings = undo.warnings;
+  if (undo.refusal) return warnings;
   for (std::size_t i = 0; i < std::min(plan.left_alone.size(), kNamedMax); ++i) {
     const auto& [difference, why] = plan.left_alone[i];
     warnings.push_back("the undo leaves " + in_quotes(difference.last.key.view()) +

@@ -32,6 +32,8 @@ struct UndoQuery {
   std::vector<std::string> exclude;  // the same
   // Leaves the keys alone that have changed after `until`, instead of failing.
   bool skips_conflicts = false;
+  bool allows_partial = false;  // Without this, a plan that leaves keys alone is refused.
+  bool takes_objects = false;   // Without this, a plan with objects of Kubernetes is refused.
   recipes::UndoPlan::Limits limits;
 };
 
@@ -43,6 +45,7 @@ struct Undo {
   std::shared_ptr<ClusterTie> tie;    // a plan holds in one cluster only
   std::vector<std::string> warnings;  // The user should read them before the undo runs.
   Outages outages;                    // of a mirror, within the period
+  std::optional<Error> refusal;       // The plan may be shown, but not written (undo_refusal.hpp).
 
   // Returns the plan for those of its changes that `keeps` accepts, in the same order.
   [[nodiscard]] std::shared_ptr<const Undo> subset(
@@ -80,12 +83,12 @@ using PresentScan = std::function<Result<Revision>(
 [[nodiscard]] Outcome with_undo_progress(Outcome failed, const recipes::UndoPlan& plan,
                                          std::size_t step);
 
-// Returns all warnings for a caller that does not show the plan. They also say which keys the undo
-// leaves alone, and whether it needs several transactions.
+// Returns all warnings for a caller that does not show the plan. Unless it is refused, they also
+// say which keys the undo leaves alone, and whether it needs several transactions.
 [[nodiscard]] std::vector<std::string> warnings_of(const Undo& undo);
 
 // Outcome::revision is that of the last step, or 0 for an empty plan. Outcome::count is the number
-// of keys that were written, also after an error.
+// of keys that were written, also after an error. A plan with a refusal fails with that.
 void undo(Client& client, const std::shared_ptr<const Undo>& undo, const CallOptions& call,
           const Client::Callback& done);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <utility>
+#include <vector>
 
 #include "base/os/wall_clock.hpp"
 #include "base/try.hpp"
@@ -94,11 +95,11 @@ Async<Result<void>> check_after_restore(Client& client, const UndoStartQuery& qu
 
 // --- times --------------------------------------------------------------------------------------
 
-// A warning must not stop an undo, so a failure becomes a warning too.
-Async<std::optional<std::string>> check_named_second(Client& client, const UndoStartQuery& query,
-                                                     const CallOptions& call) {
+// `end` is the revision at the end of that second.
+Async<Result<void>> check_named_second(Client& client, const UndoStartQuery& query, Revision end,
+                                       const CallOptions& call) {
   const auto before = before_named_second(query.since);
-  if (!before) co_return std::nullopt;
+  if (!before) co_return {};
   const auto diff = std::make_shared<Diff>(
       kv::DiffQuery{query.range, *before, query.since, query.user}, call.tie);
   const auto next = [&](const auto& done) { diff->next(client, call, done); };
@@ -107,16 +108,17 @@ Async<std::optional<std::string>> check_named_second(Client& client, const UndoS
   while (diff->has_more()) {
     const auto page = co_await result_of<Result<Diff::Page>>(next);
     if (!page) {
-      co_return "changes within the named second stay, and cannot be listed: " +
-          page.error().message;
+      co_return Error{page.error().code,
+                      "cannot list the changes within the named second: " + page.error().message +
+                          ". To keep them, undo since revision " + std::to_string(end.value())};
     }
     for (const kv::Difference& each : *page) {
       if (query.selects && !query.selects(each)) continue;
       if (count++ == 0) first_key = each.last.key.view();
     }
   }
-  if (count == 0) co_return std::nullopt;
-  co_return named_second_warning(first_key, count, diff->since());
+  if (count == 0) co_return {};
+  co_return ambiguous_second(first_key, count, diff->since(), end);
 }
 
 Async<Result<UndoStart>> check_undo_start(Client& client, UndoStartQuery query, CallOptions call) {
@@ -127,10 +129,9 @@ Async<Result<UndoStart>> check_undo_start(Client& client, UndoStartQuery query, 
   const auto future = describe_future("since", query.since);
   if (future && span.since == span.until) co_return Error{ErrorCode::bad_request, *future};
 
-  UndoStart start{span.since, {}};
+  UndoStart start{span.since};
   CO_RETURN_IF_ERROR(co_await check_after_restore(client, query, start, call));
-  const auto warning = co_await check_named_second(client, query, call);
-  if (warning) start.warnings.push_back(*warning);
+  CO_RETURN_IF_ERROR(co_await check_named_second(client, query, start.revision, call));
   co_return start;
 }
 
@@ -146,7 +147,7 @@ std::optional<std::string> describe_future(std::string_view name, const kv::Mome
     return text.substr(0, text.find('.')) + "Z";
   };
   return std::string(name) + " " + text_of(*moment.time) + " is in the future: it is now " +
-         text_of(Timestamp(now)) + ". A text without a zone, such as +01:00, is read as UTC";
+         text_of(Timestamp(now));
 }
 
 std::optional<kv::Moment> before_named_second(const kv::Moment& moment) {
@@ -155,12 +156,13 @@ std::optional<kv::Moment> before_named_second(const kv::Moment& moment) {
   return kv::Moment{moment.revision, Timestamp(end - kMicrosecondsOfSecond)};
 }
 
-std::string named_second_warning(std::string_view first_key, std::uint64_t count, Revision before) {
+Error ambiguous_second(std::string_view first_key, std::uint64_t count, Revision before,
+                       Revision after) {
   const std::string others = count > 1 ? " and " + std::to_string(count - 1) + " more" : "";
-  return in_quotes(first_key) + others +
-         " changed within the named second, and that is NOT undone: a time means the end of its "
-         "second. To include it, undo since revision " +
-         std::to_string(before.value());
+  return {ErrorCode::bad_request,
+          in_quotes(first_key) + others + " changed within the named second. Undo since revision " +
+              std::to_string(before.value()) + " to take that back too, or since revision " +
+              std::to_string(after.value()) + " to keep it"};
 }
 
 void find_undo_start(Client& client, UndoStartQuery query, const CallOptions& call,

@@ -17,7 +17,8 @@ std::optional<LeftAlone> reason_to_leave(const kv::Difference& difference,
   if (rest.starts_with("#lock/")) return LeftAlone::lock;
   if (rest.starts_with("#topic/")) return LeftAlone::topic;
   if (rest.starts_with("#subscriber/") || rest.starts_with("#reply/")) return LeftAlone::topic;
-  if (last.lease != kNoLease || (before && before->lease != kNoLease)) return LeftAlone::lease;
+  // A lease cannot be brought back, and a new key with one belongs to the process that renews it.
+  if ((before ? before->lease : last.lease) != kNoLease) return LeftAlone::lease;
   if (user && !kv::Author::parse(last.user).matches(*user)) return LeftAlone::other_user;
   return std::nullopt;
 }

@@ -114,6 +114,8 @@ client::UndoQuery undo_query(const Json& command) {
                           .until = {revision_in(command, "until"), {}}};
   query.prefix = bytes_of(command, "prefix");
   query.takes_all_keys = command.value("all", false);
+  query.allows_partial = command.value("allow_partial", false);
+  query.takes_objects = command.value("as_plain_keys", false);
   return query;
 }
 

@@ -118,6 +118,7 @@ Result<Json> plan_json(client::Client& db, const client::UndoQuery& query) {
             {"changes", Json::array()},     {"left_alone_count", plan.left_alone.size()},
             {"left_alone", Json::array()}};
   if (!undo->warnings.empty()) json["warnings"] = undo->warnings;
+  if (undo->refusal) json["refusal"] = undo->refusal->message;
   std::size_t compared_bytes = 0;
   for (std::size_t i = 0; i < std::min(plan.changes.size(), kDifferencesShown); ++i) {
     Json& row = json["changes"].emplace_back(difference_json(plan.changes[i], compared_bytes));

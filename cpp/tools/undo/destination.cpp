@@ -189,6 +189,7 @@ Result<Destination::SharedUndo> Destination::plan_undo_to(client::UndoQuery quer
 }
 
 client::Outcome Destination::undo(const SharedUndo& planned) {
+  if (planned->refusal) return client::Outcome::of(*planned->refusal);
   if (const auto allowed = check_writable(); !allowed) return client::Outcome::of(allowed.error());
   if (etcd_) return write_steps(*store_without_history(), planned->plan);
   return client::await([&](const auto& done) { client::undo(*cluster_, planned, {}, done); });

@@ -75,7 +75,7 @@ Result<void> plan_from_history(client::Client& cluster, Destination& destination
 std::string left_leases_warning(const client::Undo& undo) {
   const std::size_t count = undo.plan.left_alone.size();
   return fmt::format(
-      "NOT undone: {} key{} with a lease, now or then. `paxledger get KEY --at {}` has the old "
+      "NOT undone: {} key{} with a lease. `paxledger get KEY --at {}` has the old "
       "value, for `etcdctl put`",
       count, count == 1 ? "" : "s", undo.since.value());
 }

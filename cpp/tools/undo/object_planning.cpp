@@ -140,7 +140,6 @@ Result<void> ObjectPlanning::fix_start(const kv::Moment& since, const kv::Moment
   ASSIGN_OR_RETURN(start, client::await<Result<client::UndoStart>>([&](const auto& done) {
                      client::find_undo_start(*cluster_, query, {}, done);
                    }));
-  for (const std::string& warning : start.warnings) dialog_.tell("warning: " + warning);
   request_.since = kv::Moment{start.revision, {}};
   return {};
 }

@@ -52,7 +52,6 @@ Result<ReadBackup> mirror_as_backup(client::Client& cluster, const kv::MirrorSta
   remarks.has_moved_start = period.since != *since;
   remarks.saved_revision = start.revision;
   std::ranges::move(period.warnings, std::back_inserter(remarks.warnings));
-  std::ranges::move(start.warnings, std::back_inserter(remarks.warnings));
   remarks.warnings.push_back("the mirror's revision " + std::to_string(start.revision.value()) +
                              " serves as a backup, so the plan also takes back what was written "
                              "into etcd since then");

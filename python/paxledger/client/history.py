@@ -204,6 +204,8 @@ class HistoryCalls(Operations):
         user: str | None = None,
         only: str | Iterable[str] | None = None,
         exclude: Key | Iterable[Key] | None = None,
+        allow_partial: bool = False,
+        as_plain_keys: bool = False,
         codec: str | Codec | None = None,
         timeout: float | None = None,
     ) -> Steps[UndoPlan]:
@@ -218,7 +220,7 @@ class HistoryCalls(Operations):
         start = None if since is None else moment_of(since, "since", warn=False)
         kinds, patterns = _filter_of(only, exclude)
         query = revision_of(revision), *keys, start, _until(until), _user_of(user), kinds, patterns
-        send = partial(self._core.plan_undo, *query)
+        send = partial(self._core.plan_undo, *query, allow_partial, as_plain_keys)
         named = key or prefix
         core = yield self._read_call("undo", named, send, _its_value, timeout)
         return UndoPlan(core, named or "", self._choose(codec))
@@ -235,12 +237,14 @@ class HistoryCalls(Operations):
         user: str | None = None,
         only: str | Iterable[str] | None = None,
         exclude: Key | Iterable[Key] | None = None,
+        allow_partial: bool = False,
+        as_plain_keys: bool = False,
         timeout: float | None = None,
     ) -> Steps[int | None]:
         """Take changes back with a new write, which can be undone too.
 
-        It leaves the keys of leases, locks and topics alone. It is atomic up to 8,192 keys and
-        2 MiB, and works in steps beyond that. It warns of both, unless it gets a plan.
+        It is atomic up to 8,192 keys and 2 MiB. Beyond that it works in steps, and warns unless it
+        gets a plan.
 
         Args:
             revision: The changes of this revision; or what `plan_undo` returned.
@@ -250,7 +254,10 @@ class HistoryCalls(Operations):
             until: Only up to this moment; by default now.
             user: Only the changes of this user.
             only: See `diff`. With `"deleted"`, keys return, and none changes or is deleted.
-            exclude: See `diff`.
+            exclude: See `diff`. Each pattern must match a key that differs.
+            allow_partial: Take the other keys back although some cannot go back, such as those
+                of leases, locks and topics.
+            as_plain_keys: Write objects of Kubernetes too, without the checks of `paxledger kube`.
             timeout: Seconds for each request.
 
         Returns:
@@ -258,7 +265,8 @@ class HistoryCalls(Operations):
 
         Raises:
             CompareFailed: One of the keys has changed since.
-            BadRequest: `since` is in the future.
+            BadRequest: A selected key cannot go back, or a pattern excludes nothing; or `since` is
+                in the future, or a whole second within which keys have changed.
             Error: As `diff` and `commit`. `.written` keys were taken back by earlier steps; run it
                 again for the others.
 
@@ -277,11 +285,14 @@ class HistoryCalls(Operations):
             "only": only,
             "exclude": exclude,
         }
+        consents: dict[str, Any] = {"allow_partial": allow_partial, "as_plain_keys": as_plain_keys}
         if not isinstance(revision, UndoPlan):
-            plan = yield from HistoryCalls.plan_undo(self, revision, **terms, timeout=timeout)
+            plan = yield from HistoryCalls.plan_undo(
+                self, revision, **terms, **consents, timeout=timeout
+            )
             for sentence in plan.warnings:
                 warn_caller(sentence)
-        elif any(each is not None for each in terms.values()):
+        elif any(each is not None for each in terms.values()) or any(consents.values()):
             raise BadRequest("a plan takes no further arguments; pass them to plan_undo()")
         else:
             plan = revision

@@ -112,8 +112,13 @@ class UndoPlan:
 
     @property
     def warnings(self) -> list[str]:
-        """What `undo` warns of if it gets no plan, such as changes within the named second."""
+        """What `undo` warns of if it gets no plan, such as that it is not atomic."""
         return self._core.warnings()
+
+    @property
+    def refusal(self) -> str | None:
+        """Why `undo` would refuse this plan, such as a key that cannot go back; or None."""
+        return self._core.refusal()
 
     def __repr__(self) -> str:
         keys = len(self._core.changes())

@@ -74,6 +74,37 @@ def test_undo_shows_its_plan_and_writes_only_after_a_yes(cluster: Cluster) -> No
     assert (again["revision"], again["written"], values(cluster)) == (7, 3, broken)
 
 
+def test_an_undo_fails_unless_all_selected_keys_go_back(cluster: Cluster) -> None:
+    cluster.json("put", "config/session", "", "--ttl", "1h")
+    undo, broken = ("undo", "--prefix", "config/", "--since", 2), values(cluster)
+    assert "This undo would be refused" in cluster.command(*undo, "--dry-run").stdout
+    assert "--allow-partial" in cluster.json(*undo, "--dry-run")["refusal"]
+    for selection in (undo, ("undo", "--key", "config/session")):
+        assert "cannot go back" in cluster.json(*selection, "--yes", code=REFUSED)["message"]
+        asked = cluster.command(*selection, input_text="y\n")
+        assert asked.returncode == REFUSED and "Continue?" not in asked.stderr
+    assert values(cluster) == broken
+    assert cluster.json(*undo, "--yes", "--allow-partial")["written"] == 3
+
+
+def test_an_evidently_wrong_selection_writes_nothing(cluster: Cluster) -> None:
+    backup = cluster.root / "early"
+    cluster.json("backup", backup)
+    cluster.json("put", "customer/1", "")
+    cluster.json("put", "/registry/secrets/shop/db", "k8s:enc:aescbc:v1:key:secret")
+    before = values(cluster)
+    for selection, problem in (
+        (("config/", "--since", 2, "--exclude", "config/time"), "excludes nothing"),
+        (("customer/", "--backup", backup), "the backup has no key that begins with 'customer/'"),
+        (("/registry/", "--since", 2), "is an object of Kubernetes"),
+    ):
+        refused = cluster.json("undo", "--prefix", *selection, "--yes", code=REFUSED)
+        assert problem in refused["message"] and values(cluster) == before
+    cluster.json("undo", "--prefix", "customer/", "--backup", backup, "--only", "created", "--yes")
+    cluster.json("undo", "--prefix", "/registry/", "--since", 2, "--as-plain-keys", "--yes")
+    assert len(values(cluster)) == len(before) - 2
+
+
 def test_a_repeated_undo_says_that_it_is_undone_already(cluster: Cluster) -> None:
     def refusal(*selection: object) -> str:
         return str(cluster.json("undo", *selection, "--yes", code=COMPARE_FAILED)["message"])
@@ -121,8 +152,8 @@ def test_a_time_is_shown_as_it_was_understood(cluster: Cluster) -> None:
     assert re.search(summary, cluster.command(*undo, "12m").stdout)
     assert cluster.command(*undo, "now").stdout.startswith("nothing to undo since ")
     future = "2126-01-01T10:00:00Z is in the future"
-    assert future in cluster.json(*undo, "2126-01-01 10:00", code=REFUSED)["message"]
-    read = cluster.command("get", "config/timeout", "--at", "2126-01-01 10:00")
+    assert future in cluster.json(*undo, "2126-01-01 10:00Z", code=REFUSED)["message"]
+    read = cluster.command("get", "config/timeout", "--at", "2126-01-01 10:00Z")
     assert read.returncode == 0 and f"warning: --at {future}" in read.stderr
 
 
@@ -157,7 +188,7 @@ def test_a_backup_gives_a_prefix_back_to_the_running_cluster(cluster: Cluster) -
         ((plain, "--since", 2), "one moment only"),
         ((whole, "--since", "1w ago"), "before the cluster"),
         ((whole, "--since", 6), "after the end"),
-        ((whole, "--since", "2126-01-01"), "in the future"),
+        ((whole, "--since", "2126-01-01 UTC"), "in the future"),
     ):
         refused = cluster.command(*undo, *arguments)
         assert refused.returncode != 0 and reason in refused.stderr

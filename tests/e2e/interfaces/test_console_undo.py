@@ -88,6 +88,31 @@ def test_a_plan_says_what_it_does_and_writes_only_ticked_rows(
     assert "already used" in console.undo(**ticked)["error"]
 
 
+def test_the_undo_of_a_deletion_keeps_the_writes_just_before_it(
+    db: paxledger.Client, console: Console
+) -> None:
+    db.put_many({f"live/{number}": b"old" for number in range(30)})
+    db.delete("live/0")
+    db.put_many({"live/1": b"good", "live/new": b"good"})
+    before = {entry.key: entry.value for entry in db.scan("live/")}
+    db.delete_prefix("live/")
+    bursts = console.order("activity", span_ms=HOUR_MS)["bursts"]
+    (deletion,) = (each for each in bursts if each["deleted"] == len(before))
+    plan = console.order("plan", **deletion)
+    console.undo(**tick(plan, before))
+    assert {entry.key: entry.value for entry in db.scan("live/")} == before
+
+
+def test_keys_that_cannot_go_back_need_consent(db: paxledger.Client, console: Console) -> None:
+    db.put_many({"c/a": b"", "c/b": b""})
+    period = {"prefix": b"c/".hex(), "since": 0, "until": db.put("c/session", b"", ttl=600)}
+    assert "cannot go back" in console.order("undo", **period)["error"]
+    shown = console.order("plan_command", **tick(console.order("plan", **period), ["c/a", "c/b"]))
+    assert "1 key of the plan cannot go back" in shown["remark"]
+    run_copied(shown["command"])
+    assert [entry.key for entry in db.scan("c/")] == ["c/session"]
+
+
 def test_the_command_undoes_exactly_the_ticked_rows(db: paxledger.Client, console: Console) -> None:
     odd = [b"it's", b"$HOME", b"`echo`", b"*", b"?", b"[a]", b"a,b", b"\\", b"\n", b"\xff", b"\0"]
     keys = [b"-a b/" + name for name in odd] + [b"k/1", b"k/10", b"k/11", b"k/2", "é/!".encode()]

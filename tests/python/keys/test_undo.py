@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import re
 import warnings
 from datetime import datetime, timedelta
 
@@ -105,20 +106,22 @@ def test_only_and_exclude_choose_what_goes_back(db):
         assert rows(db.diff("c/", **choice, limit=1, verify=verify)) == [("c/y", b"1", None)]
     both = db.diff("c/", since=since, only=("created", "changed"))
     assert [each.key for each in both] == ["c/a", "c/b"]
-    (warning,) = db.plan_undo(prefix="c/", since=since, exclude="c/tmp/").warnings
-    assert "'c/tmp/' excludes nothing" in warning
+    with pytest.raises(paxledger.BadRequest, match="'c/tmp/' excludes nothing"):
+        db.undo(prefix="c/", since=since, exclude="c/tmp/")
     db.put("c/tmp/x", "later")  # An excluded key is no conflict.
     db.undo(prefix="c/", **choice)
     assert state(db) == {"c/a": b"2", "c/b": b"2", "c/tmp/x": b"later", "c/y": b"1", "c/z": b"1"}
 
 
-def test_an_undo_warns_of_changes_within_the_named_second(db):
-    db.put("same-second", "bad")
+def test_an_undo_refuses_a_second_within_which_its_keys_have_changed(db):
+    bad = db.put("same-second", "bad")
     shown = next(db.history("same-second")).time.strftime("%Y-%m-%d %H:%M:%SZ")
-    assert not db.plan_undo(prefix="same-", since=shown, only="deleted").warnings
-    with pytest.warns(UserWarning, match="'same-second' changed within the named") as caught:
-        assert db.undo(prefix="same-", since=shown) is None
-    db.undo(prefix="same-", since=str(caught[0].message).split()[-1])
+    assert db.undo(prefix="same-", since=shown, only="deleted") is None
+    with pytest.raises(paxledger.BadRequest, match="'same-second' changed within") as refusal:
+        db.undo(prefix="same-", since=shown)
+    before, after = map(int, re.findall(r"since revision (\d+)", str(refusal.value)))
+    assert before < bad == after
+    db.undo(prefix="same-", since=before)
     assert "same-second" not in db
 
 
@@ -149,8 +152,10 @@ def test_objects_of_kubernetes_return_after_their_owners(db):
     db.delete_prefix("/other/")
     plan = db.plan_undo(prefix="/other/", since=since)
     assert [each.before for each in plan.changes] == list(objects.values())
-    advice, circle, encrypted = plan.warnings
-    assert "paxledger kube undelete" in advice
+    with pytest.raises(paxledger.BadRequest, match=r"paxledger kube undelete.*as_plain_keys"):
+        db.undo(plan)
+    assert db.count("/other/") == 0
+    circle, encrypted = plan.warnings
     assert circle.startswith("'/other/circle'") and encrypted.startswith("'/other/secret'")
 
 
@@ -161,12 +166,23 @@ def test_the_writes_that_delete_an_object_count_as_its_last_change(db):
         ending = kubernetes_object("namespace", deletionTimestamp="now", finalizers=finalizers)
         last = db.put(key, ending)
     db.delete(key)
-    assert "as being deleted" in db.plan_undo(last + 1).warnings[1]
-    db.undo(db.plan_undo(key=key))
+    assert "as being deleted" in db.plan_undo(last + 1).warnings[0]
+    db.undo(key=key, as_plain_keys=True)
     assert db[key] == live
 
 
-def test_keys_of_leases_locks_and_topics_are_left_alone(db):
+def test_a_key_that_got_a_lease_by_mistake_becomes_permanent_again(db):
+    db.put_many({"c/timed": "good", "c/leased": "good"})
+    since = db.entry("c/timed").revision
+    lease = db.grant(600)
+    db.put("c/timed", "bad", ttl=600)
+    db.put("c/leased", "good", lease=lease)
+    db.undo(prefix="c/", since=since)
+    lease.revoke()
+    assert [(each.value, bool(each.lease)) for each in db.scan("c/")] == [(b"good", False)] * 2
+
+
+def test_keys_of_leases_locks_and_topics_are_left_alone_only_if_that_is_allowed(db):
     since = db.put("c/expiring", "", ttl=600)
     db.delete("c/expiring")
     db.put("c/leased", "", lease=db.grant(600))
@@ -181,8 +197,13 @@ def test_keys_of_leases_locks_and_topics_are_left_alone(db):
             "topic",
             "topic",  # the time of the message
         ]
+        assert "nor can 4 more" in plan.refusal
+        for refused in (lambda: db.undo(plan), lambda: db.undo(key="c/leased")):
+            with pytest.raises(paxledger.BadRequest, match=r"cannot go back.*allow_partial"):
+                refused()
+        assert "c/plain" in db
         with pytest.warns(UserWarning, match="leaves 'c/.*' alone") as caught:
-            db.undo(prefix="c/", since=since)
+            db.undo(prefix="c/", since=since, allow_partial=True)
         assert (len(caught), caught[0].filename) == (5, __file__)
         assert lock.held and "c/plain" not in db and db.count("c/") == 4
 
@@ -222,7 +243,7 @@ def test_the_changes_of_one_user_are_undone_with_the_right_to_write_them(make_cl
         for key, writers in (("a", "dd"), ("b", "dad"), ("c", "da"), ("d", "a")):
             for number, writer in enumerate(writers, 1):
                 bad = (deploy if writer == "d" else alice).put(f"c/{key}", str(number))
-        plan = guest.plan_undo(since=since, user="deploy")
+        plan = guest.plan_undo(since=since, user="deploy", allow_partial=True)
         assert rows(plan.changes) == [("c/a", "0", "2"), ("c/b", "2", "3")]
         assert plan.left_alone == {"c/c": "another user changed it later"}
         for refused in (
@@ -235,7 +256,7 @@ def test_the_changes_of_one_user_are_undone_with_the_right_to_write_them(make_cl
         assert deploy.as_of(since).get("c/a") == "0"
         with warnings.catch_warnings():
             warnings.simplefilter("ignore")
-            alice.undo(since=since, user="deploy")
+            alice.undo(since=since, user="deploy", allow_partial=True)
         assert state(alice) == {"c/a": "0", "c/b": "2", "c/c": "2", "c/d": "1"}
         assert next(alice.history("c/a")).user == "alice"
         assert deploy.undo(bad, prefix="c/")
@@ -289,7 +310,7 @@ def test_an_old_value_outlives_its_block_until_its_replacement_is_pruned(make_cl
         ({"prefix": "a", "since": "tuesday week"}, "invalid since"),
         ({"prefix": "a", "since": 1, "until": 0}, "is after the second"),
         ({"prefix": b"\xffpaxledger/user/", "since": 0}, "system keys"),
-        ({"prefix": "a", "since": "2126-01-01"}, "2126-01-01T00:00:00Z is in the future"),
+        ({"prefix": "a", "since": "2126-01-01 UTC"}, "2126-01-01T00:00:00Z is in the future"),
         ({"revision": 1, "only": "removed"}, "expected deleted, changed or created"),
         ({"revision": 1, "only": []}, "only: must not be empty"),
         ({"revision": 1, "exclude": ["a[b"]}, "is not closed"),

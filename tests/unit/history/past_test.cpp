@@ -152,8 +152,8 @@ void check_undo(HistoryNode& node) {
     for (const auto& [key, value] : values_of(*state, query.range)) {
       const auto old = item(then, key);
       const auto seen = item(planned, key);
-      if ((old && old->lease != 0) || (seen && seen->lease != 0)) continue;
-      if (old && seen && old->value == seen->value) continue;
+      if ((old ? old->lease : seen->lease) != 0) continue;
+      if (old && seen && old->value == seen->value && seen->lease == 0) continue;
       has_changed |= seen != item(present, key);
       old ? void(expected[key] = old->value) : void(expected.erase(key));
     }

@@ -38,8 +38,8 @@ Result<Revision> visit_history_backup(os::InputFile& file, const KeysQuery& quer
   std::erase_if(state.changed,
                 [&query](const std::string& key) { return !is_selected(query, key); });
   if (!state.changed.empty()) {
-    observer.note("warning: " + client::named_second_warning(*state.changed.begin(),
-                                                             state.changed.size(), state.since));
+    return client::ambiguous_second(*state.changed.begin(), state.changed.size(), state.since,
+                                    state.until);
   }
   for (auto cursor = state.tree.walk(query.range); const auto entry = cursor.next();) {
     RETURN_IF_ERROR(visit(*entry));

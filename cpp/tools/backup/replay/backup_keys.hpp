@@ -26,7 +26,7 @@ struct BackupKeys {
   std::vector<kv::ScanItem> items;  // by rising keys, without system keys
 };
 
-// Verifies the whole file. The observer gets a warning if keys changed within the named second.
+// Verifies the whole file. It refuses a whole second within which selected keys have changed.
 // Errors: io; unverified; configuration (the file has no history, or no signatures); pruned;
 // bad_request (a future time, or a revision after the end).
 [[nodiscard]] Result<BackupKeys> read_backup_keys(const KeysQuery& query, const Observer& observer);

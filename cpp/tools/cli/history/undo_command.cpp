@@ -68,6 +68,7 @@ std::string summary_of(const UndoArguments& arguments, const client::UndoQuery& 
   std::string when = moment_text(since, undo.since);
   if (!query.until.is_present()) when += " up to " + moment_text(query.until, undo.until);
   if (query.user) when += ", by " + escape(*query.user);
+  if (undo.plan.changes.empty() && !undo.plan.left_alone.empty()) return "no key can go back";
   if (undo.plan.changes.empty())
     return since.time ? "nothing to undo since " + when : "nothing to undo";
 
@@ -82,11 +83,17 @@ std::string summary_of(const UndoArguments& arguments, const client::UndoQuery& 
                     undo.plan.steps.size(), advice_for_interruption(query, undo));
 }
 
+std::string refusal_line(const Error& refusal) {
+  return fmt::format("This undo would be refused: {}\n", terminal::escape_message(refusal.message));
+}
+
 Json undo_members(const client::Undo& undo, const std::vector<std::string>& warnings) {
   const recipes::UndoPlan::Counts counts = undo.plan.counts();
-  return {{"since", undo.since.value()},   {"steps", undo.plan.steps.size()},
-          {"returning", counts.returning}, {"changing", counts.changing},
-          {"deleting", counts.deleting},   {"warnings", warnings}};
+  Json members{{"since", undo.since.value()},   {"steps", undo.plan.steps.size()},
+               {"returning", counts.returning}, {"changing", counts.changing},
+               {"deleting", counts.deleting},   {"warnings", warnings}};
+  if (undo.refusal) members["refusal"] = undo.refusal->message;
+  return members;
 }
 
 Result<client::UndoQuery> query_of(const CommonOptions& options, const UndoArguments& arguments) {
@@ -165,11 +172,13 @@ Result<ExitCode> undo(const CommonOptions& options, const UndoArguments& argumen
   }
   std::string summary = summary_of(arguments, query, *planned);
   if (!plan.changes.empty()) summary += destination_sentence(destination);
-  const bool writes = !plan.changes.empty() && !arguments.dry_run;
-  const std::optional<Error> refusal = planner->refusal_of(made);
-  const bool asks = writes && !arguments.yes && !refusal;
+  const std::optional<Error> refusal =
+      planned->refusal ? planned->refusal : planner->refusal_of(made);
+  const bool only_shows = arguments.dry_run || (plan.changes.empty() && !planned->refusal);
+  const bool asks = !only_shows && !arguments.yes && !refusal;
   if (!asks) listing.add_text(summary + "\n");
-  if (!writes) {
+  if (only_shows) {
+    if (planned->refusal) listing.add_text(refusal_line(*planned->refusal));
     listing.close(members);
     return listing.finish();
   }
@@ -219,6 +228,10 @@ void add_undo_command(CommandLine& line) {
       .excludes({"revision"});
   command.option("--user", arguments->query.user, "Only the changes of this user");
   add_filter_options(command, arguments->query.only, arguments->query.exclude);
+  command.option("--allow-partial", arguments->query.allows_partial,
+                 "Take the other keys back if some cannot go back");
+  command.option("--as-plain-keys", arguments->query.takes_objects,
+                 "Write objects of Kubernetes too, without the checks of `paxledger kube`");
   command
       .option("--backup", arguments->backup,
               "Take the keys from this backup; with --since, as they were then")
@@ -235,7 +248,7 @@ void add_undo_command(CommandLine& line) {
   command.example("See what undoing ten minutes would do",
                   "paxledger undo --prefix config/ --since 10m --dry-run");
   command.example("Bring back only what was deleted",
-                  "paxledger undo --prefix config/ --since 10m --only deleted --exclude '*/tmp/*'");
+                  "paxledger undo --prefix config/ --since 10m --only deleted");
   command.synonyms = {"revert", "rollback"};
 }
 

@@ -85,6 +85,10 @@ class KeyPlan final : public Plan {
     const std::size_t steps = subset(ticked)->plan.steps.size();
     std::string remark = steps == 1 ? "It is one new write, which can be undone too."
                                     : fmt::format("It takes {} steps, and is not atomic.", steps);
+    if (const std::size_t staying = undo_->plan.left_alone.size(); staying > 0) {
+      remark +=
+          fmt::format(" {} key{} of the plan cannot go back.", staying, staying == 1 ? "" : "s");
+    }
     if (by_first_byte.size() > 1) remark += " In a shell, each command writes separately.";
     return Json{{"command", commands}, {"remark", remark}};
   }
@@ -130,13 +134,18 @@ class KeyPlan final : public Plan {
     const std::string prefix = prefix_of(keys);
     std::set<std::string_view> kinds;
     std::vector<const PlanRow*> others;
+    bool leaves_keys_alone = false;
     for (const PlanRow& row : rows) {
+      if (!row.key.starts_with(prefix)) continue;
       if (keys.contains(row.key)) {
         kinds.insert(only_word_of(row));
-      } else if (row.effect != PlanRow::Effect::none && row.key.starts_with(prefix)) {
+      } else if (row.effect == PlanRow::Effect::none) {
+        leaves_keys_alone = true;
+      } else {
         others.push_back(&row);
       }
     }
+    if (leaves_keys_alone) command.add("--allow-partial");
     const auto has_other_kind = [&](const PlanRow* row) {
       return !kinds.contains(only_word_of(*row));
     };
@@ -169,11 +178,15 @@ Result<NewPlan> plan_keys(const SharedPlanner& planner, const PlanQuery& query) 
                                    .until = {query.until},
                                    .user = query.user,
                                    .takes_all_keys = true,
-                                   .skips_conflicts = true};
+                                   .skips_conflicts = true,
+                                   .allows_partial = true};  // The user selects by ticking rows.
   ASSIGN_OR_RETURN(made, planner->plan_keys({.query = question, .check_size = check_plan_size}));
   const auto plan = std::make_shared<KeyPlan>(planner, query, made.undo);
   plan->kubernetes_prefixes = std::move(made.kubernetes_prefixes);
   add_remarks(planner->destination(), made, *plan);
+  if (const auto& refusal = made.undo->refusal) {
+    plan->notes.push_back("This undo would be refused: " + refusal->message + ".");
+  }
   return NewPlan(plan);
 }
 

@@ -182,10 +182,11 @@ Result<void> note_foreign_objects(Store& store, const Selector& selector, Plan& 
       continue;
     }
     plan.notes.push_back(
-        {fmt::format("Another API server stores more of the selection under {}/, which stays as it "
-                     "is. `paxledger undo --prefix` takes such keys back, but knows no owners; "
-                     "restart their controllers afterwards.",
-                     folder),
+        {fmt::format(
+             "Another API server stores more of the selection under {}/, which stays as it "
+             "is. `paxledger undo --as-plain-keys --prefix` takes such keys back, but knows "
+             "no owners; restart their controllers afterwards.",
+             folder),
          std::move(rows)});
   }
   if (of_openshift.rows.empty()) return {};
