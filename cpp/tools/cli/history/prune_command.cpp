@@ -345,7 +345,7 @@ void add_prune_command(CommandLine& line) {
   };
   command
       .option("--before", arguments->before,
-              R"(A revision, "30d ago", "2026-02-01 12:00" (UTC) or now)")
+              R"(A revision, "30d ago", "2026-02-01 12:00Z" or now)")
       .shown_as("MOMENT")
       .check(says_ago)
       .required();
