@@ -1,6 +1,7 @@
 #include "base/os/sync.hpp"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -27,9 +28,9 @@ Result<void> make_folder_durably(const std::filesystem::path& folder) {
   std::error_code error;
   if (folder.empty() || std::filesystem::exists(folder, error)) return {};
   RETURN_IF_ERROR(make_folder_durably(folder.parent_path()));
-  std::filesystem::create_directory(folder, error);
-  if (!error) return sync_folder_of(folder);
-  return Error{ErrorCode::io, "cannot create " + folder.string() + ": " + error.message()};
+  if (::mkdir(folder.c_str(), S_IRWXU) == 0 || errno == EEXIST) return sync_folder_of(folder);
+  const int reason = errno;
+  return Error{ErrorCode::io, "cannot create " + folder.string() + ": " + std::strerror(reason)};
 }
 
 }  // namespace paxledger::os

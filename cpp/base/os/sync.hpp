@@ -11,7 +11,7 @@ namespace paxledger::os {
 [[nodiscard]] Result<void> sync_path(const std::filesystem::path& path);
 // Syncs the name of a file.
 [[nodiscard]] Result<void> sync_folder_of(const std::filesystem::path& file);
-// Creates a folder with the parents that it lacks, and syncs their names.
+// Creates a private folder with the parents that it lacks, and syncs their names.
 [[nodiscard]] Result<void> make_folder_durably(const std::filesystem::path& folder);
 
 }  // namespace paxledger::os

@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <array>
+#include "base/os/privacy.hpp"
 #include "client/transport/client.hpp"
 #include "cmdline/arguments/completion.hpp"
 #include "cmdline/arguments/parser.hpp"
@@ -170,6 +171,7 @@ int parse_and_run(const std::vector<std::string>& arguments) {
   const auto is_output_taken = claim_streams(command);
   if (!is_output_taken) return refuse_usage(is_output_taken.error());
   common.is_output_taken = *is_output_taken;
+  if (common.is_output_taken) os::make_standard_output_private();
   // An error must not pass for an item.
   const bool has_items = common.output == "jsonl" && prints_items(command);
   const auto fail = [&](const Error& error) {

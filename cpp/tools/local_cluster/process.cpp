@@ -101,7 +101,7 @@ class SpawnPlan {
     const int steps[] = {
         posix_spawn_file_actions_addopen(&actions_, 0, "/dev/null", O_RDONLY, 0),
         posix_spawn_file_actions_addopen(&actions_, 1, log.c_str(), O_WRONLY | O_CREAT | O_APPEND,
-                                         0644),
+                                         0600),
         posix_spawn_file_actions_adddup2(&actions_, 1, 2),
         posix_spawn_file_actions_addclosefrom_np(&actions_, 3),
         posix_spawnattr_setsigmask(&attributes_, &none),

@@ -85,7 +85,7 @@ def test_an_update_keeps_the_secret_the_owner_and_added_settings(make_cluster, a
 
 
 @needs_root
-def test_an_update_warns_if_it_cannot_keep_the_owner(make_cluster):
+def test_an_update_is_refused_if_it_cannot_keep_the_owner(make_cluster):
     cluster = make_cluster(1, with_keys=True).start()
     credentials = cluster.add_user("app", "--role", "write")
     os.chown(credentials, 0, 1000)
@@ -93,9 +93,11 @@ def test_an_update_warns_if_it_cannot_keep_the_owner(make_cluster):
     credentials.parent.chmod(0o777)
     command = [*AS_USER, COMMAND, "user", "update", credentials, "-f", cluster.config]
 
-    first = subprocess.run(command, capture_output=True, text=True, check=True)
-    assert "belonged to 0:1000" in first.stderr
-    assert (credentials.stat().st_uid, credentials.stat().st_mode & 0o777) == (1000, 0o600)
+    first = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert first.returncode == 2 and "belongs to 0:1000" in first.stderr
+    assert (credentials.stat().st_uid, credentials.stat().st_mode & 0o777) == (0, 0o640)
+    os.chown(credentials, 1000, 1000)
+    credentials.chmod(0o600)
     assert subprocess.run(command, capture_output=True, text=True, check=True).stderr == ""
 
 

@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "base/os/descriptor.hpp"
+#include "base/os/privacy.hpp"
 #include "base/try.hpp"
 #include "base/watchdog/watchdog.hpp"
 
@@ -156,7 +157,7 @@ class PosixLock final : public FileLock {
 
 // Waits for a descriptor, because connections may use the last ones until excess ones are closed.
 os::Descriptor open_descriptor(const std::string& path, int flags) {
-  const auto open = [&] { return ::open(path.c_str(), flags | O_CLOEXEC, 0644); };
+  const auto open = [&] { return ::open(path.c_str(), flags | O_CLOEXEC, 0600); };
   const auto deadline = std::chrono::steady_clock::now() + kDescriptorTimeout;
   int descriptor = uninterrupted(open);
   while (descriptor < 0 && (errno == EMFILE || errno == ENFILE) &&
@@ -251,11 +252,14 @@ Result<void> PosixDisk::remove(const std::string& path) {
 Result<void> PosixDisk::make_directories(const std::string& path) {
   for (std::size_t end = path.find('/', 1);; end = path.find('/', end + 1)) {
     const std::string part = path.substr(0, end);
-    if (returned(::mkdir(part.c_str(), 0755)) != 0 && errno != EEXIST) {
+    if (returned(::mkdir(part.c_str(), 0700)) != 0 && errno != EEXIST) {
       return io_error("creation of directory", part, errno);
     }
-    if (end == std::string::npos) return {};
+    if (end == std::string::npos) break;
   }
+  // It may be an archive that existed before. Some file systems of archives have no modes.
+  (void)os::make_private(path);
+  return {};
 }
 
 Result<void> PosixDisk::sync_directory(const std::string& path) {

@@ -11,10 +11,12 @@
 #include <memory>
 #include <utility>
 
+#include "base/os/privacy.hpp"
 #include "base/os/sync.hpp"
 #include "base/try.hpp"
 #include "client/keys/scan.hpp"
 #include "client/membership/keeps_owners.hpp"
+#include "cmdline/terminal/cluster_options.hpp"
 #include "core/kv/user.hpp"
 #include "network/config/credentials.hpp"
 #include "network/net/key_file.hpp"
@@ -28,17 +30,8 @@
 namespace paxledger::cli {
 namespace {
 
-// If standard output is a file, lets only its owner read it, and returns true.
-bool make_output_private() {
-  struct stat output {};
-  const bool is_file = ::fstat(STDOUT_FILENO, &output) == 0 && S_ISREG(output.st_mode);
-  if (is_file) ::fchmod(STDOUT_FILENO, 0600);
-  return is_file;
-}
-
 Result<net::KeyPair> write_key_to_stream(const std::string& file) {
   net::KeyPair keys = net::draw_key_pair();
-  if (is_standard_output(file)) make_output_private();
   RETURN_IF_ERROR(write_output(file, keys.secret_key + "\n"));
   return keys;
 }
@@ -150,7 +143,7 @@ Result<ExitCode> add_user(const CommonOptions& options, const kv::User& user) {
   const auto outcome = connection.client->execute(kv::Put{key, value}).get();
   if (!outcome.ok()) return outcome.error();
   const std::string text = credentials(*connection.configuration, user, keys.secret_key);
-  const bool is_file = make_output_private();
+  const bool is_file = os::make_standard_output_private();
   Json json{{"name", user.name},
             {"credentials", text},
             {"role", kv::to_string(user.role)},
@@ -181,11 +174,18 @@ Result<ExitCode> add_user(const CommonOptions& options, const kv::User& user) {
   return ExitCode::ok;
 }
 
-// Returns the user and the group in the form that chown takes, or nothing if there is no such file.
-std::string owner_of_file(const std::string& file) {
+// Only root can give the new file to another user, or to a group that the caller is not in.
+Result<void> check_keeps_readers(const std::string& file) {
   struct stat status {};
-  if (::stat(file.c_str(), &status) != 0) return {};
-  return fmt::format("{}:{}", status.st_uid, status.st_gid);
+  if (::geteuid() == 0 || ::stat(file.c_str(), &status) != 0) return {};
+  const bool keeps_group = (status.st_mode & S_IRGRP) == 0 || status.st_gid == ::getegid() ||
+                           ::group_member(status.st_gid) != 0;
+  if (status.st_uid == ::geteuid() && keeps_group) return {};
+  return Error{
+      ErrorCode::configuration,
+      fmt::format("{} belongs to {}:{}, and afterwards only you could read it; run this as "
+                  "root, or update a copy",
+                  file, status.st_uid, status.st_gid)};
 }
 
 // Asks no node, so it also works while the cluster is down.
@@ -205,13 +205,8 @@ Result<ExitCode> update_credentials(const CommonOptions& options, const std::str
     return Error{ErrorCode::configuration,
                  file + " has no line `secret:`; expected what `paxledger user add` printed"};
   }
-  const std::string owner = owner_of_file(file);
+  RETURN_IF_ERROR(check_keeps_readers(file));
   RETURN_IF_ERROR(config::move_credentials(old, cluster));
-  if (owner_of_file(file) != owner) {
-    std::cerr << fmt::format(
-        "warning: {} belonged to {}, and only root can give it back; now only you can read it\n",
-        escape_message(file), owner);
-  }
   return print(options, {{"file", file}, {"cluster", cluster.cluster}},
                fmt::format("{} now names the nodes of the cluster {}", escape_message(file),
                            cluster.cluster));
