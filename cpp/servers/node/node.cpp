@@ -11,8 +11,10 @@
 #include "base/os/wall_clock.hpp"
 #include "disk/storage/disk/archive_disk.hpp"
 #include "network/config/memory.hpp"
+#include "network/config/shared_settings.hpp"
 #include "servers/node/clock.hpp"
 #include "servers/node/exit_codes.hpp"
+#include "servers/node/storage/private_data.hpp"
 
 namespace paxledger::node {
 namespace {
@@ -78,6 +80,8 @@ std::unique_ptr<storage::Disk> archive_disk_for(const config::Configuration& con
 std::variant<std::unique_ptr<Node>, StartFailure> Node::start(
     config::Configuration configuration, NodeId self, storage::OpenMode mode, int stop_descriptor,
     const std::vector<FaultRequest>& faults, Extensions extensions) {
+  make_data_private(configuration.data_dir);
+  std::string shared_settings = config::shared_settings(configuration);
   fit_into_memory(configuration);
   auto context = net::Context::create();
   if (!context.ok()) return StartFailure{kExitUnavailable, context.error().message};
@@ -89,6 +93,7 @@ std::variant<std::unique_ptr<Node>, StartFailure> Node::start(
   std::unique_ptr<Node> node(new Node(std::move(configuration), self, stop_descriptor,  // NOLINT
                                       std::move(*context), std::move(*log_durable_event),
                                       std::move(*events), std::move(extensions)));
+  node->shared_settings_ = std::move(shared_settings);
   if (auto failure = node->open(mode)) return std::move(*failure);
   // Nothing is sent or taken in before run().
   for (const FaultRequest& fault : faults) {

@@ -243,6 +243,7 @@ class Node {
 
   // Members are destroyed from the last to the first, so each comes after those that it uses.
   config::Configuration configuration_;  // only its nodes change
+  std::string shared_settings_;          // as the file has them, for machines that join
   const NodeId self_;
   const int stop_descriptor_;
   const Instant started_;

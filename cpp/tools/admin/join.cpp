@@ -15,6 +15,7 @@
 #include "base/text.hpp"
 #include "base/try.hpp"
 #include "client/membership/node_list.hpp"
+#include "cmdline/terminal/json.hpp"
 #include "core/kv/user.hpp"
 #include "core/ledger/block.hpp"
 #include "network/net/key_file.hpp"
@@ -33,14 +34,15 @@ Error exists_already(const config::Configuration& configuration) {
                       configuration.file.string())};
 }
 
-// `note` is one more line of comment, or empty.
+// `note` is one more line of comment, and `settings` has further lines of YAML. Both may be empty.
 Result<void> write_configuration(const config::Configuration& configuration,
-                                 const std::string& note = {}) {
+                                 const std::string& note = {}, const std::string& settings = {}) {
   std::string text =
       "# The nodes of the cluster. When they change, this machine keeps the newest in "
       "data/nodes.yaml.\n" +
       (note.empty() ? "" : note + "\n") + configuration.nodes_text();
   if (!configuration.listen.empty()) text += "listen: \"" + configuration.listen + "\"\n";
+  text += settings;
   // Parse the text before writing it, because the name of the cluster may be invalid.
   ASSIGN_OR_RETURN(valid, config::parse_configuration(text, configuration.file));
   const config::AddressBook book{.seen = valid.nodes, .seen_version = valid.nodes_version};
@@ -128,6 +130,21 @@ Result<Voters> ask_for_voters(client::Client& client, const net::Address& server
   return Voters(voters.begin(), voters.end());
 }
 
+// Returns the lines that the new cluster.yaml takes from the node at `server`.
+Result<std::string> ask_for_settings(client::Client& client, const net::Address& server,
+                                     const backup::Observer& observer) {
+  const auto answer = client.admin("settings").get();
+  if (answer.code == ErrorCode::bad_request) {
+    observer.note(fmt::format(
+        "warning: the release at {} cannot tell its settings; copy your own lines of its "
+        "cluster.yaml, such as `history`",
+        server.text()));
+    return std::string();
+  }
+  if (!answer.ok()) return answer.error();
+  return terminal::get_or(terminal::parse(answer.value.view()), "yaml", std::string());
+}
+
 // Returns the line of cluster.yaml by which a repeated join knows its own folder.
 std::string note_of(const net::KeyPair& token) {
   return "# Joined with the token whose public key is " + token.public_key;
@@ -137,14 +154,15 @@ std::string note_of(const net::KeyPair& token) {
 // cluster.yaml.
 Result<void> register_machine(config::Configuration configuration, const Machine& machine,
                               const net::Address& server, const Token& token,
-                              const net::KeyPair& token_keys, const Progress& progress) {
+                              const net::KeyPair& token_keys, const backup::Observer& observer) {
   RETURN_IF_ERROR(check_no_node(configuration, true));
   ASSIGN_OR_RETURN(address, own_address(machine.listen, machine.advertise, server));
   configuration.cluster = token.cluster;
   configuration.listen = address.listen;
   ASSIGN_OR_RETURN(client, connect_with_token(server, token));
-  progress("asking " + server.text());
+  observer.progress("asking " + server.text());
   ASSIGN_OR_RETURN(voters, ask_for_voters(*client, server));
+  ASSIGN_OR_RETURN(settings, ask_for_settings(*client, server, observer));
   ASSIGN_OR_RETURN(keys, net::read_or_make_key(joining_key_file(configuration)));
   const config::NodeEntry own = machine.entry(address.host, keys.public_key);
   const config::Configuration alone{.nodes = {own}, .listen = address.listen};
@@ -154,7 +172,7 @@ Result<void> register_machine(config::Configuration configuration, const Machine
         return add_this_machine(list, token, voters, own);
       }));
   const bool checks = machine.starts || machine.wait_for_peers() > Duration::zero();
-  progress("waiting until the cluster reaches " + own.peer.text());
+  observer.progress("waiting until the cluster reaches " + own.peer.text());
   if (checks && !probe.is_reached(machine.wait_for_peers())) {
     return give_up(*client, joined, *joined.find_key(own.key));
   }
@@ -162,7 +180,7 @@ Result<void> register_machine(config::Configuration configuration, const Machine
   const std::string user = std::string(kv::kUserPrefix) + token_keys.public_key;
   const auto removed = client->execute(kv::Remove{user}).get();
   if (!removed.ok() && removed.code != ErrorCode::unauthorized) return removed.error();
-  return write_configuration(joined, note_of(token_keys));
+  return write_configuration(joined, note_of(token_keys), settings);
 }
 
 // Renames joining.key to the key file of its node, and returns that node.
@@ -258,10 +276,10 @@ Result<config::Configuration> found_cluster(config::Configuration place, const M
 
 Result<NodeId> join_cluster(const config::Configuration& place, const Machine& machine,
                             const net::Address& server, const Token& token,
-                            const Progress& progress) {
+                            const backup::Observer& observer) {
   ASSIGN_OR_RETURN(token_keys, net::key_pair_of(token.secret_key));
   if (!std::filesystem::exists(place.file)) {
-    RETURN_IF_ERROR(register_machine(place, machine, server, token, token_keys, progress));
+    RETURN_IF_ERROR(register_machine(place, machine, server, token, token_keys, observer));
   }
   // After an earlier try with this token, only the rest is left to do.
   ASSIGN_OR_RETURN(written, os::read_whole_file(place.file));

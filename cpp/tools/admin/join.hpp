@@ -2,7 +2,8 @@
 //
 // A token (token.hpp) holds the key of a temporary administrator. With it, join_cluster() adds this
 // machine to the replicated list of nodes, waits until the cluster reaches its port, withdraws the
-// token, and writes cluster.yaml. The caller then starts the node, and finish_join() lets it vote.
+// token, and writes cluster.yaml, with the shared settings of the node that it has asked. The
+// caller then starts the node, and finish_join() lets it vote.
 // Every step can be repeated, so the same calls continue an interrupted join.
 #pragma once
 
@@ -12,6 +13,7 @@
 #include "tools/admin/connection.hpp"
 #include "tools/admin/ports.hpp"
 #include "tools/admin/token.hpp"
+#include "tools/backup/observer.hpp"
 #include "tools/local_cluster/voters.hpp"
 
 namespace paxledger::admin {
@@ -52,7 +54,7 @@ struct Machine {
 // does not reach this machine); those of the client.
 [[nodiscard]] Result<NodeId> join_cluster(const config::Configuration& place,
                                           const Machine& machine, const net::Address& server,
-                                          const Token& token, const Progress& progress);
+                                          const Token& token, const backup::Observer& observer);
 
 // Waits for the node, and returns the voters afterwards. Precondition: the node runs.
 // Errors: io (it and the leader do not hear each other); those of the client.

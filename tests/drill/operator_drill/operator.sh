@@ -78,9 +78,13 @@ destroy() {
   crash "$1" && find "$1" -mindepth 1 -delete
 }
 
-# prepare MACHINE init|join ARGUMENT…
+# prepare MACHINE init|join ARGUMENT…: adds the settings that `join` has not copied.
 prepare() {
-  on "$@" --listen "10.0.0.${1#m}" --http-port "730${1#m}" --no-start -o json && cat settings.yaml >>"$1/cluster.yaml"
+  local line
+  on "$@" --listen "10.0.0.${1#m}" --http-port "730${1#m}" --no-start -o json || return
+  while read -r line; do
+    grep -q "^${line%%:*}:" "$1/cluster.yaml" || echo "$line" >>"$1/cluster.yaml"
+  done <settings.yaml
 }
 
 # join_by MACHINE COMMAND…: joins with the invitation that the command prints.

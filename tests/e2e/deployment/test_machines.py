@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
+import yaml
 
 from cluster import ROOT
 from machines import Machines, finish, joins
@@ -94,6 +95,32 @@ def test_the_guide_to_several_machines(machines: Machines, tmp_path: Path) -> No
     machines.pull_cable("m1")
     read = "paxledger get greeting --timeout 20s --credentials alice.credentials"
     assert machines.run("laptop", read) == "hello\n"
+
+
+def test_join_reads_its_token_from_a_pipe_and_copies_the_shared_settings(
+    machines: Machines, tmp_path: Path
+) -> None:
+    shared = {
+        "history": "30d",
+        "archive_dir": "./archive",
+        "scrub": "1d",
+        "prefer_leader": [1],
+        "timing": {"election_timeout": "2s"},
+        "limits": {"block_file": "1MiB"},
+    }
+    machines.run("m1", "paxledger init --listen 10.0.0.1 --no-start")
+    first = tmp_path / "m1/cluster.yaml"
+    own = {"fault_injection": True}
+    first.write_text(yaml.safe_dump(yaml.safe_load(first.read_text()) | shared | own))
+    (command,) = joins(machines.run("m1", "paxledger up && paxledger member add"))
+    start, token = command.rsplit(" ", 1)
+
+    assert "invalid token" in machines.fail("m2", f"{start} - </dev/null")
+    machines.run("m2", f"echo {token} | {start} -")
+
+    written = yaml.safe_load((tmp_path / "m2/cluster.yaml").read_text())
+    assert {key: written[key] for key in shared} == shared
+    assert "fault_injection" not in written
 
 
 def test_machines_join_at_once_and_the_first_one_is_replaced(machines: Machines) -> None:

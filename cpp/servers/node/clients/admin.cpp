@@ -136,6 +136,10 @@ Result<NodeId> parse_lead(std::string_view json) {
   return NodeId(node.get<std::uint32_t>());
 }
 
+std::string settings_json(const std::string& yaml) {
+  return json::to_text(Json{{"yaml", yaml}});
+}
+
 std::string faults_json(const std::map<NodeId, net::LinkFault>& faults) {
   Json list = Json::array();
   for (const auto& [peer, fault] : faults) {

@@ -38,6 +38,9 @@ struct FaultRequest {
 // Returns {"faults": [{"peer": N, …}, …]}, with each fault as the request that would set it.
 [[nodiscard]] std::string faults_json(const std::map<NodeId, net::LinkFault>& faults);
 
+// Returns {"yaml": "…"}, with the lines of config::shared_settings().
+[[nodiscard]] std::string settings_json(const std::string& yaml);
+
 // The progress of a node that restores lost blocks from its peers.
 struct RepairProgress {
   bool under_way = false;

@@ -137,6 +137,8 @@ void Node::serve(net::ConnectionId connection, const wire::AdminRequest& request
     answer_json(connection, request.id, status_json(report()));
   } else if (request.action == "queue") {
     answer_json(connection, request.id, queue_json(replica_->queue(kQueueItemsMax)));
+  } else if (request.action == "settings") {
+    answer_json(connection, request.id, settings_json(shared_settings_));
   } else if (request.action == "trace") {
     answer_trace(connection, request);
   } else if (request.action == "verify") {
@@ -162,7 +164,7 @@ void Node::serve(net::ConnectionId connection, const wire::AdminRequest& request
         connection, request.id,
         Error{ErrorCode::bad_request,
               "unknown action \"" + printable(request.action) +
-                  "\", expected status, queue, trace, verify, history, fault, "
+                  "\", expected status, queue, settings, trace, verify, history, fault, "
                   "faults, voters, lead, prune, prove, backup, dismiss, leader or pulse"});
   }
 }

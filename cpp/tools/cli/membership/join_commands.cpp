@@ -2,9 +2,11 @@
 // (tools/admin/join.hpp).
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
+#include <iostream>
 #include <memory>
 #include <thread>
 #include <utility>
@@ -74,9 +76,18 @@ std::jthread show_catching_up(const CommonOptions& options, std::uint32_t id) {
   });
 }
 
+// Every user of the machine can see an argument, but not standard input.
+Result<admin::Token> read_join_token(const std::string& argument) {
+  if (argument != "-") return admin::Token::parse(argument);
+  if (::isatty(STDIN_FILENO) == 1) std::cerr << "token: " << std::flush;
+  std::string line;
+  std::getline(std::cin, line);
+  return admin::Token::parse(line);
+}
+
 Result<ExitCode> join(const CommonOptions& options, const Machine& machine,
                       std::string_view server_text, const std::string& token_text) {
-  const auto token = admin::Token::parse(token_text);
+  const auto token = read_join_token(token_text);
   if (!token && admin::Token::parse(server_text)) {
     return Error{ErrorCode::configuration, "the address comes first: paxledger join HOST TOKEN"};
   }
@@ -89,7 +100,8 @@ Result<ExitCode> join(const CommonOptions& options, const Machine& machine,
                  fmt::format("invalid address '{}': {}", server_text, server.error().message)};
   }
   ASSIGN_OR_RETURN(place, new_configuration(options));
-  ASSIGN_OR_RETURN(own, admin::join_cluster(place, machine, *server, *token, show_progress));
+  ASSIGN_OR_RETURN(own, admin::join_cluster(place, machine, *server, *token,
+                                            {.note = say, .progress = show_progress}));
   const std::uint32_t id = own.value();
   if (!machine.starts) {
     return print(
@@ -142,7 +154,8 @@ void add_join_commands(CommandLine& line) {
   const auto token = std::make_shared<std::string>();
   Command& next = line.add("join", "Join a cluster as a new node", join, machine, server, token);
   next.option("address", *server, "The client address of a node: HOST:7101").required();
-  next.option("token", *token, "The token that `init` or `member add` printed").required();
+  next.option("token", *token, "The token that `init` or `member add` printed; - is standard input")
+      .required();
   add_common(next);
   next.example("Start another node, in an empty folder",
                R"(paxledger join 10.0.0.1:7101 "$TOKEN")");
