@@ -102,4 +102,6 @@ def test_removing_a_last_copy_asks_a_person_and_warns_a_script(make_cluster: Mak
     assert damaged[0].status()["voters"] == [1, 2, 3]
 
     script = cluster.command("member", "remove", 3)
-    assert script.returncode == 0 and "warning: node 3 may have the last copy" in script.stderr
+    assert script.returncode == 6 and "node 3 may have the last copy" in script.stderr
+    assert "add --yes" in script.stderr and damaged[0].status()["voters"] == [1, 2, 3]
+    assert cluster.json("member", "remove", 3, "--yes")["voters"] == [1, 2]

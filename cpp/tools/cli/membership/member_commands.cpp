@@ -195,8 +195,7 @@ struct LeavingNode {
   bool is_confirmed = false;
 };
 
-// Warns if history may leave the cluster with the node. Only a person at a terminal is asked: a
-// script, which may be revoking a stolen key, goes ahead.
+// Refuses if history may leave the cluster with the node, unless the user confirms that.
 Result<void> check_last_copy(Connection& connection, const LeavingNode& leaving) {
   local_cluster::NodeReports reports;
   for (const auto& answer : connection.ask("status", *connection.select(std::nullopt))) {
@@ -206,10 +205,16 @@ Result<void> check_last_copy(Connection& connection, const LeavingNode& leaving)
   }
   const auto warning = local_cluster::last_copy_warning(reports, leaving.id);
   if (!warning) return {};
-  std::cerr << "warning: " << escape_message(*warning) << "; keep its data directory\n";
+  const std::string advice =
+      "To keep the history, let all nodes run until `paxledger status` shows 2 copies.";
   const bool is_attended = ::isatty(STDIN_FILENO) == 1 && ::isatty(STDERR_FILENO) == 1;
-  if (leaving.is_confirmed || !is_attended) return {};
-  return confirm("To keep the history, let all nodes run until `paxledger status` shows 2 copies.");
+  if (!leaving.is_confirmed && !is_attended) {
+    return Error{ErrorCode::bad_request,
+                 fmt::format("{}. {} To give it up, add --yes", *warning, advice)};
+  }
+  std::cerr << "warning: " << escape_message(*warning) << "; keep its data directory\n";
+  if (leaving.is_confirmed) return {};
+  return confirm(advice);
 }
 
 Result<ExitCode> replace(const CommonOptions& options, const LeavingNode& leaving) {
@@ -343,7 +348,7 @@ void add_member_commands(CommandLine& line) {
   for (Command* const each : {&replacing, &removing}) {
     each->option("node", leaving->id, "Its id").required();
     each->option("-y,--yes", leaving->is_confirmed,
-                 "Do not ask if it has the last copy of history");
+                 "Go on even if it has the last copy of some history");
   }
 
   add_move_command(line);
