@@ -7,9 +7,9 @@
 
 #include "base/try.hpp"
 #include "client/keys/diff.hpp"
+#include "client/proofs/proof_file.hpp"
 #include "client/transport/async_calls.hpp"
 #include "client/transport/background.hpp"
-#include "client/transport/files.hpp"
 #include "core/kv/state_keys.hpp"
 
 namespace paxledger::client {
@@ -211,10 +211,13 @@ Async<Result<VerifiedDiff>> run_verified_diff(std::shared_ptr<Verifier> verifier
     verifier->prove(kv::KeyRange::of_prefix(kv::kSignerPrefix), call, done);
   };
   CO_RETURN_IF_ERROR(co_await result_of<Result<Proven>>(prove_keys));
-  DiffVerification verification(verifier->client(), *verifier->trust().keys, std::move(question),
-                                call);
+  const ledger::ClusterKeys keys = *verifier->trust().keys;
+  DiffVerification verification(verifier->client(), keys, std::move(question), call);
   CO_ASSIGN_OR_RETURN(verified, co_await verification.run());
-  if (file) CO_RETURN_IF_ERROR(write_atomically(*file, verified.answer.encode()));
+  if (file) {
+    CO_RETURN_IF_ERROR(
+        save_proof_file(*file, ProofKind::answer, keys.cluster, verified.answer.encode()));
+  }
   co_return std::move(verified);
 }
 

@@ -1,14 +1,12 @@
 #include "client/proofs/receipt.hpp"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "base/byte_reader.hpp"
 #include "base/try.hpp"
+#include "client/proofs/proof_file.hpp"
 #include "client/transport/async_calls.hpp"
-#include "client/transport/files.hpp"
 #include "client/transport/request.hpp"
 #include "core/kv/state_keys.hpp"
 #include "core/kv/transactions/transaction_results.hpp"
@@ -16,15 +14,6 @@
 
 namespace paxledger::client {
 namespace {
-
-Result<void> check_writable(const std::filesystem::path& file) {
-  std::error_code ignored;
-  if (std::filesystem::exists(file, ignored) && !std::filesystem::is_regular_file(file, ignored)) {
-    return Error{ErrorCode::io, "cannot write " + file.string() + ": not a regular file"};
-  }
-  if (::access((file.parent_path() / ".").c_str(), W_OK) == 0) return {};
-  return io_error("write " + file.string());
-}
 
 bool changes_keys(const kv::StepResult& result) {
   if (result.step.kind == kv::Step::Kind::remove) return result.count > 0;
@@ -57,8 +46,12 @@ struct WantedReceipt {
 
   // Checks that the receipt can be saved, and returns the height of the newest known checkpoint.
   [[nodiscard]] Result<Height> prepare() const {
-    if (file) RETURN_IF_ERROR(check_writable(*file));
-    return verifier->remembered_height();
+    ASSIGN_OR_RETURN(known, verifier->remembered_height());
+    if (!file) return known;
+    const auto keys = verifier->trust().keys;
+    const auto cluster = keys ? std::optional(keys->cluster) : verifier->client().options().cluster;
+    RETURN_IF_ERROR(check_proof_file(*file, ProofKind::receipt, cluster));
+    return known;
   }
 
   // Builds the receipt, checks it, and writes it to the file. `known` is the result of prepare().
@@ -77,7 +70,10 @@ struct WantedReceipt {
     if (write.height <= known) {
       return Error{ErrorCode::unverified, "the receipt is for an earlier write of the same value"};
     }
-    if (file) RETURN_IF_ERROR(write_atomically(*file, receipt));
+    if (file) {
+      RETURN_IF_ERROR(
+          save_proof_file(*file, ProofKind::receipt, write.checkpoint.cluster, receipt));
+    }
     return receipt;
   }
 };

@@ -85,7 +85,7 @@ class BackupCalls(Caller):
 
         Raises:
             IncompleteBackup: A file was written, but something is missing.
-            ConfigurationError: The existing file is of the wrong kind, or of another cluster.
+            ConfigurationError: The existing file is no earlier backup of this cluster.
             Pruned: The nodes no longer have the blocks that continue the file; name a new one.
             VerificationError: The existing file is damaged, or a proof of the nodes is wrong.
             ProcessError: The file cannot be written.

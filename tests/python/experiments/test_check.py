@@ -283,7 +283,12 @@ def test_keys_values_names_and_tracebacks_stay_text(tmp_path: Path) -> None:
             raise ValueError(markup)
 
     report = check({"<script>\x00": write}, always=refuse)
-    report.save(tmp_path / "report.html")
+    (tmp_path / "notes.html").write_text("mine", encoding="utf-8")
+    with pytest.raises(FileExistsError, match="is not a report"):
+        report.save(tmp_path / "notes.html")
+    for _ in range(2):
+        report.save(tmp_path / "report.html")
+    assert (tmp_path / "report.html").stat().st_mode & 0o077 == 0
     page = (tmp_path / "report.html").read_text(encoding="utf-8")
     assert "<script" not in page and "$x$" not in page and page.count("&lt;script&gt;") >= 6
     assert "\x1b" not in page + str(report) and str(report).encode()

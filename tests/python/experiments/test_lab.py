@@ -218,6 +218,17 @@ def test_a_saved_result_is_the_same_when_it_is_loaded(tmp_path: Path) -> None:
     assert pd.read_parquet(tmp_path / "killed/faults.parquet")["kind"].tolist() == ["kill"]
 
 
+def test_a_result_is_private_and_replaces_only_a_result(tmp_path: Path) -> None:
+    saved, folder = simulated(lab.at(2, "kill leader")), tmp_path / "killed"
+    for _ in range(2):
+        saved.save(folder)
+    assert {path.stat().st_mode & 0o077 for path in (folder, *folder.iterdir())} == {0}
+    pd.DataFrame({"mine": [1]}).to_parquet(folder / "values.parquet")
+    with pytest.raises(FileExistsError, match=r"values\.parquet is not a table of a result"):
+        saved.save(folder)
+    assert pd.read_parquet(folder / "values.parquet")["mine"].tolist() == [1]
+
+
 def test_a_gap_ends_with_the_first_write_that_started_after_the_fault() -> None:
     def put(start: float, end: float, outcome: str = "ok") -> tuple[Any, ...]:
         return start, end, "w", 0, "put", "k", outcome

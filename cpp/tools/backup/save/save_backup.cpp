@@ -3,6 +3,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "base/os/existing_file.hpp"
 #include "base/os/input_file.hpp"
 #include "base/try.hpp"
 #include "cmdline/terminal/streams.hpp"
@@ -27,12 +28,11 @@ Result<FileKind> kind_at(const std::string& path) {
 }
 
 Result<Destination> prepare_plain_file(const BackupRequest& request) {
-  // A file that cannot be read can still be replaced.
-  const auto kind = kind_at(request.path);
-  if (!kind) return Destination{request, FileKind::unknown};
-  if (*kind != FileKind::history_backup) return Destination{request, *kind};
+  ASSIGN_OR_RETURN(kind, kind_at(request.path));
+  if (kind == FileKind::backup || kind == FileKind::empty) return Destination{request, kind};
+  if (kind != FileKind::history_backup) return os::not_replaced(request.path, describe(kind));
   return Error{ErrorCode::configuration,
-               concat(request.path, " is ", describe(*kind),
+               concat(request.path, " is ", describe(kind),
                       "; continue it with --history, or name another file")};
 }
 
@@ -48,7 +48,28 @@ Result<Destination> prepare_history_file(const BackupRequest& request) {
                concat(request.path, " is ", describe(kind), "; name another file")};
 }
 
-Result<SavedBackup> save_state(BackupSource& source, const std::string& path) {
+// Checks that the backup in `path` is an earlier one of this cluster. A cluster that began again
+// without data has the old name, but a lower revision.
+Result<void> check_is_earlier_backup(BackupSource& source, const std::string& path) {
+  ASSIGN_OR_RETURN(file, os::InputFile::open(path));
+  const auto old = read_backup(file, std::nullopt, source.observer());
+  if (!old && old.error().code != ErrorCode::unverified) return old.error();
+  if (!old) return os::not_replaced(path, concat("no intact backup (", old.error().message, ")"));
+  if (old->checkpoint.cluster != source.cluster()) {
+    return os::not_replaced(path, "a backup of another cluster, or of one before a restore");
+  }
+  ASSIGN_OR_RETURN(proof, source.fetch_seal());
+  ASSIGN_OR_RETURN(present, Seal::of(proof));
+  if (old->revision <= present.revision) return {};
+  return os::not_replaced(path, concat("a backup of revision ", old->revision.value(),
+                                       ", but the cluster is only at ", present.revision.value()));
+}
+
+Result<SavedBackup> save_state(BackupSource& source, const Destination& destination) {
+  const std::string& path = destination.request.path;
+  if (destination.earlier == FileKind::backup) {
+    RETURN_IF_ERROR(check_is_earlier_backup(source, path));
+  }
   ASSIGN_OR_RETURN(pages, source.fetch_state());
   ASSIGN_OR_RETURN(summary, write_backup(path, *pages, source.observer()));
   return SavedBackup{.file = path, .state = std::move(summary)};
@@ -89,7 +110,7 @@ Result<SavedBackup> save_backup(const Nodes& nodes, std::shared_ptr<client::Veri
   const BackupRequest& request = destination.request;
   ASSIGN_OR_RETURN(source, BackupSource::open(nodes, std::move(verifier), observer));
   ASSIGN_OR_RETURN(saved, request.with_history ? save_history(source, destination)
-                                               : save_state(source, request.path));
+                                               : save_state(source, destination));
   saved.is_history_checked = source.is_history_checked();
   if (!source.is_current()) saved.lacks.emplace_back(kMayLackLastWrites);
   // Nodes of earlier releases refuse this, and others may be down. The backup is good all the same.

@@ -23,8 +23,8 @@ struct Destination {
   FileKind earlier = FileKind::empty;  // The file is of this kind now.
 };
 
-// Checks the path, and creates it if it must be a folder. It needs no cluster. A file with history
-// is never replaced, and a history never replaces a file that is no backup.
+// Checks the path, and creates it if it must be a folder. It needs no cluster. It refuses a
+// file that is no backup, and one with history unless the request continues that.
 // Errors: configuration, io.
 [[nodiscard]] Result<Destination> prepare_destination(const BackupRequest& request);
 
@@ -44,8 +44,8 @@ struct SavedBackup {
 
 // Writes the backup, and tells the nodes if it is complete. A result that is not complete has a
 // usable file, but the caller must not report it as a success.
-// Errors: pruned, if the file cannot be continued; configuration, if it is of another cluster;
-// shutting_down, if the observer cancels; unverified; io; those of calls.
+// Errors: pruned, if the file cannot be continued; configuration, if it is no earlier backup of
+// this cluster; shutting_down, if the observer cancels; unverified; io; those of calls.
 [[nodiscard]] Result<SavedBackup> save_backup(const Nodes& nodes,
                                               std::shared_ptr<client::Verifier> verifier,
                                               const Destination& destination,

@@ -7,6 +7,7 @@
 #include <ostream>
 
 #include "base/bytes.hpp"
+#include "base/os/existing_file.hpp"
 #include "base/text.hpp"
 #include "base/try.hpp"
 #include "compat/old_export.hpp"
@@ -70,6 +71,17 @@ Result<std::uint64_t> append_line(ledger::Chain& chain, verify::OutcomeCheck* ch
 }
 
 }  // namespace
+
+Result<void> check_export_file(const std::string& file, std::string_view cluster) {
+  constexpr std::size_t kHeaderBytesMax = 1024;
+  ASSIGN_OR_RETURN(start, os::read_existing_start(file, kHeaderBytesMax));
+  if (start.empty()) return {};
+  const Json header = parse(start.substr(0, start.find('\n')));
+  if (!header.contains("paxledger_chain")) return os::not_replaced(file, "not an export");
+  const auto origin = get_or(header, "cluster", std::string());
+  if (origin == cluster) return {};
+  return os::not_replaced(file, fmt::format("an export of the cluster \"{}\"", printable(origin)));
+}
 
 void write_export_header(std::ostream& out, std::string_view cluster, Height first, Height last,
                          ExportVersion version) {

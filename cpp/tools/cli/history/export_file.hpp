@@ -25,6 +25,9 @@ namespace paxledger::cli {
 
 enum class ExportVersion : std::uint8_t { old_commands = 2, new_commands = 3 };
 
+// Checks that the file is missing, empty, or an export of this cluster. Errors: configuration; io.
+[[nodiscard]] Result<void> check_export_file(const std::string& file, std::string_view cluster);
+
 void write_export_header(std::ostream& out, std::string_view cluster, Height first, Height last,
                          ExportVersion version = ExportVersion::old_commands);
 void write_export_block(std::ostream& out, const ledger::Block& block,

@@ -3,10 +3,12 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <functional>
 #include <iostream>
 #include <memory>
 
+#include "base/os/replace_file.hpp"
 #include "base/try.hpp"
 #include "client/keys/block_reader.hpp"
 #include "compat/old_directory.hpp"
@@ -192,12 +194,16 @@ void raise_export_version(std::ostream& file, std::string_view cluster, Height f
   file.seekp(0, std::ios::end);
 }
 
-Result<ExitCode> export_chain(const CommonOptions& options, const std::string& file,
-                              const std::optional<std::uint32_t>& node) {
-  ASSIGN_OR_RETURN(connection, connect(options));
+// All blocks of an export come from one node, so that they belong to one history.
+struct ExportSource {
+  client::CallOptions call;
+  std::string cluster;
+};
+
+Result<ExportSource> choose_export_source(Connection& connection,
+                                          const std::optional<std::uint32_t>& node) {
   ASSIGN_OR_RETURN(any, connection.call_to(node));
   ASSIGN_OR_RETURN(endpoints, connection.select(node));
-  // All blocks come from one node, so that they belong to one history.
   const client::CallOptions source = fresh_source(*connection.client, any);
   if (source.endpoint) endpoints = {*source.endpoint};
   const auto answers = connection.ask(
@@ -206,21 +212,26 @@ Result<ExitCode> export_chain(const CommonOptions& options, const std::string& f
   const auto found = std::find_if(answers.begin(), answers.end(),
                                   [](const client::Outcome& answer) { return answer.ok(); });
   if (found == answers.end()) return answers.front().error();
-  const client::CallOptions call{.endpoint =
-                                     endpoints[static_cast<std::size_t>(found - answers.begin())]};
-  const std::string cluster = status_in(*found).cluster;
-  ASSIGN_OR_RETURN(head, read_height(*connection.client, call));
-  ASSIGN_OR_RETURN(oldest, first_to_export(*connection.client, call, head));
+  return ExportSource{{.endpoint = endpoints[static_cast<std::size_t>(found - answers.begin())]},
+                      status_in(*found).cluster};
+}
+
+// Writes a file in place, or a stream.
+Result<ExportSummary> write_export(client::Client& client, const ExportSource& source,
+                                   const std::string& file) {
+  const client::CallOptions& call = source.call;
+  ASSIGN_OR_RETURN(head, read_height(client, call));
+  ASSIGN_OR_RETURN(oldest, first_to_export(client, call, head));
 
   ASSIGN_OR_RETURN(output, Output::open(file));
-  const bool fills_terminal = options.is_output_taken && ::isatty(STDOUT_FILENO) == 1;
-  ASSIGN_OR_RETURN(version, output.can_seek() ? Result<ExportVersion>(ExportVersion::old_commands)
-                                              : find_export_version(*connection.client, call,
-                                                                    oldest, head, !fills_terminal));
+  const bool fills_terminal = is_standard_output(file) && ::isatty(STDOUT_FILENO) == 1;
+  ASSIGN_OR_RETURN(version, output.can_seek()
+                                ? Result<ExportVersion>(ExportVersion::old_commands)
+                                : find_export_version(client, call, oldest, head, !fills_terminal));
   // The node may have pruned meanwhile.
-  ASSIGN_OR_RETURN(first, first_to_export(*connection.client, call, head));
-  write_export_header(output.stream(), cluster, first, head, version);
-  ledger::Chain chain(ledger::cluster_id(cluster));
+  ASSIGN_OR_RETURN(first, first_to_export(client, call, head));
+  write_export_header(output.stream(), source.cluster, first, head, version);
+  ledger::Chain chain(ledger::cluster_id(source.cluster));
   const auto write = [&](const ledger::Block& block,
                          const client::Outcomes& outcomes) -> Result<void> {
     RETURN_IF_ERROR(link_exported(chain, first, block));
@@ -230,22 +241,50 @@ Result<ExitCode> export_chain(const CommonOptions& options, const std::string& f
     const bool may_rise = output.can_seek() && version == ExportVersion::old_commands;
     if (may_rise && backup::exceeds_cluster_version_3(block)) {
       version = ExportVersion::new_commands;
-      raise_export_version(output.stream(), cluster, first, head);
+      raise_export_version(output.stream(), source.cluster, first, head);
     }
     write_export_block(output.stream(), block, outcomes);
     return output.check();
   };
-  RETURN_IF_ERROR(read_blocks(*connection.client, call, first, head, write));
+  RETURN_IF_ERROR(read_blocks(client, call, first, head, write));
   RETURN_IF_ERROR(output.finish());
-  const std::string pruned =
-      first > Height(1) ? fmt::format("; those below {} are pruned", first.value()) : "";
-  return print(options,
-               {{"file", file},
-                {"first_block", first.value()},
-                {"height", chain.height().value()},
-                {"head", chain.hash().hex()}},
-               fmt::format("exported {} blocks to {}{}; head {}", head.value() + 1 - first.value(),
-                           output.name(), pruned, chain.hash().hex()));
+  return ExportSummary{.first = first, .height = chain.height(), .hash = chain.hash()};
+}
+
+// An earlier export stays until the new one is complete.
+Result<ExportSummary> replace_export(client::Client& client, const ExportSource& source,
+                                     const std::string& file) {
+  RETURN_IF_ERROR(check_export_file(file, source.cluster));
+  ExportSummary summary;
+  const auto write = [&](const std::string& partial) -> Result<void> {
+    ASSIGN_OR_RETURN(written, write_export(client, source, partial));
+    summary = std::move(written);
+    return {};
+  };
+  const std::filesystem::path target =
+      std::filesystem::is_symlink(file) ? std::filesystem::weakly_canonical(file).string() : file;
+  RETURN_IF_ERROR(os::replace_file_with(
+      target, write, {.sync = os::Sync::file_and_readable_folder, .is_private = true}));
+  return summary;
+}
+
+Result<ExitCode> export_chain(const CommonOptions& options, const std::string& file,
+                              const std::optional<std::uint32_t>& node) {
+  ASSIGN_OR_RETURN(connection, connect(options));
+  ASSIGN_OR_RETURN(source, choose_export_source(connection, node));
+  const bool is_in_place = is_stream(file) || options.is_output_taken;
+  ASSIGN_OR_RETURN(made, is_in_place ? write_export(*connection.client, source, file)
+                                     : replace_export(*connection.client, source, file));
+  const std::uint64_t first = made.first.value();
+  const std::string pruned = first > 1 ? fmt::format("; those below {} are pruned", first) : "";
+  return print(
+      options,
+      {{"file", file},
+       {"first_block", first},
+       {"height", made.height.value()},
+       {"head", made.hash.hex()}},
+      fmt::format("exported {} blocks to {}{}; head {}", made.height.value() + 1 - first,
+                  options.is_output_taken ? "standard output" : file, pruned, made.hash.hex()));
 }
 
 }  // namespace

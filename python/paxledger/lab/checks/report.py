@@ -6,10 +6,12 @@ import os
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import Literal
 
 from paxledger import display
 from paxledger._paths import typed_path
+from paxledger._private_files import not_replaced, replace_privately
 from paxledger.keys.entries import Change
 from paxledger.lab.checks import timeline
 from paxledger.lab.checks.findings import Call, Calls, Span, Strike, plural, printable
@@ -28,6 +30,14 @@ td, th {{ padding: 1px 1em 1px 0; vertical-align: top }} img {{ max-width: 100% 
 {body}
 </html>
 """
+
+
+def _is_report_or_empty(path: Path) -> bool:
+    if not path.is_file():
+        return False
+    start = _PAGE.partition("{verdict}")[0].encode()
+    with path.open("rb") as stream:
+        return stream.read(len(start)) in (start, b"")
 
 
 @dataclass(repr=False, eq=False)
@@ -119,9 +129,19 @@ class Report:
         return self._shrink(seconds(timeout, "timeout"))
 
     def save(self, file: str | os.PathLike[str]) -> None:
-        """Write it as one HTML file, which needs no other file and no network."""
+        """Write it as one HTML file, which needs no other file and no network.
+
+        Only you can read the file, since it shows keys and values.
+
+        Raises:
+            FileExistsError: The file exists, and is no report.
+        """
+        path = typed_path(file, "file")
+        if path.exists() and not _is_report_or_empty(path):
+            raise not_replaced(path, "a report")
         page = _PAGE.format(verdict=self.verdict, body=self._repr_html_())
-        typed_path(file, "file").write_text(page, encoding="utf-8")
+        with replace_privately(path) as stream:
+            stream.write(page.encode())
 
     def __bool__(self) -> bool:
         return self.ok

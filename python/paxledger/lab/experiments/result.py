@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import math
 import os
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -14,6 +15,7 @@ from pyarrow import parquet
 
 from paxledger import display
 from paxledger._paths import typed_path
+from paxledger._private_files import not_replaced, replace_privately
 from paxledger.lab.experiments import plots, violation_plot
 from paxledger.lab.experiments.linearizability import KINDS, Seen
 from paxledger.lab.experiments.stalls import find_stalls
@@ -77,6 +79,20 @@ _VALUES = pa.schema(
 _METADATA_KEY = b"paxledger"
 _VERSION_KEY, _VERSION = b"paxledger.version", b"2"  # Files without the key have this version too.
 _STOPPING_FAULTS = ("kill", "stop", "crash", "lose_disk", "pause")
+
+
+def _check_replaceable(folder: Path) -> None:
+    """Raise FileExistsError if a table in the folder has a name of ours, and another origin."""
+    for name in (*SCHEMAS, "values"):
+        file = folder / f"{name}.parquet"
+        if not file.exists():
+            continue
+        try:
+            stored = parquet.read_schema(file).metadata or {}
+        except pa.ArrowInvalid:
+            stored = {}
+        if _METADATA_KEY not in stored:
+            raise not_replaced(file, "a table of a result")
 
 
 class Result:
@@ -289,6 +305,11 @@ class Result:
     def save(self, directory: str | os.PathLike[str]) -> None:
         """Save each data frame as a Parquet file. Replaces an earlier result.
 
+        Only you can read the files, since they hold keys and values.
+
+        Raises:
+            FileExistsError: A file that it would replace is not of a result.
+
         Example:
             >>> result.save("killed")
             >>> Result.load("killed").duration == result.duration
@@ -297,14 +318,16 @@ class Result:
         path = typed_path(directory, "directory")
         text = json.dumps(_finite(self.metadata), allow_nan=False)
         metadata = {_METADATA_KEY: text.encode(), _VERSION_KEY: _VERSION}
-        path.mkdir(exist_ok=True)
+        path.mkdir(mode=0o700, exist_ok=True)
+        _check_replaceable(path)
         (path / "values.parquet").unlink(missing_ok=True)
         schemas = dict(SCHEMAS)
         if self.values is not None:
             schemas["values"] = _VALUES
         for name, schema in schemas.items():
             table = pa.Table.from_pandas(getattr(self, name), schema, preserve_index=False)
-            parquet.write_table(table.replace_schema_metadata(metadata), path / f"{name}.parquet")
+            with replace_privately(path / f"{name}.parquet") as stream:
+                parquet.write_table(table.replace_schema_metadata(metadata), stream)
 
     @classmethod
     def load(cls, directory: str | os.PathLike[str]) -> Result:

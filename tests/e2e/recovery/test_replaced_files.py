@@ -1,0 +1,80 @@
+"""A command replaces only a file of its own kind and cluster."""
+
+from __future__ import annotations
+
+import shutil
+
+import pytest
+
+import paxledger
+from cluster_fixtures import MakeCluster
+from typed_input import shell
+
+USAGE = 2
+WRITERS = {
+    "backup": ["backup"],
+    "export": ["export"],
+    "receipt": ["put", "k", "v", "--receipt"],
+    "proof": ["history", "k", "--verify", "--save"],
+}
+EMPTY_ZSTD_FILE = bytes.fromhex("28b52ffd240001000099e9d851")
+
+
+@pytest.mark.quick
+def test_only_a_file_of_the_same_kind_and_cluster_is_replaced(make_cluster: MakeCluster) -> None:
+    own, other = make_cluster(1).start(), make_cluster(1, name="other").start()
+    for cluster in (own, other):
+        cluster.json("put", "k", "v")
+        for kind, words in WRITERS.items():
+            (cluster.root / kind).touch()
+            cluster.json(*words, cluster.root / kind)
+    (own.root / "notes").write_text("mine\n")
+    (own.root / "notes.zst").write_bytes(EMPTY_ZSTD_FILE)
+
+    for kind, words in WRITERS.items():
+        revision = own.json("put", "k", kind)["revision"]
+        for name in (*WRITERS, "notes", "notes.zst"):
+            file = (other if name == kind else own).root / name
+            before = file.read_bytes()
+            refused = own.command(*words, file)
+            assert refused.returncode == USAGE, (kind, name, refused)
+            assert "name another file" in refused.stderr and file.read_bytes() == before
+        assert own.json("get", "k")["revision"] == revision
+
+        before = (own.root / kind).read_bytes()
+        own.json(*words, own.root / kind)
+        assert (own.root / kind).read_bytes() != before
+
+
+def test_python_refuses_the_same_files(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster(1).start()
+    notes = cluster.root / "notes"
+    notes.write_text("mine\n")
+    with paxledger.Client(cluster.config) as db:
+        with pytest.raises(paxledger.ConfigurationError, match="is not replaced"):
+            db.backup(notes)
+        with pytest.raises(paxledger.ConfigurationError, match="nothing was written"):
+            db.put("k", "v", receipt=notes)
+        assert "k" not in db
+    assert notes.read_text() == "mine\n"
+
+
+def test_an_empty_cluster_of_the_same_name_keeps_the_old_backup(make_cluster: MakeCluster) -> None:
+    lost, empty = make_cluster(1).start(), make_cluster(1).start()
+    lost.json("put", "k", "v")
+    file = lost.root / "nightly.backup"
+    lost.json("backup", file)
+    copy = shutil.copy(file, empty.root)
+    assert "but the cluster is only at" in empty.command("backup", copy).stderr
+    assert empty.json("verify", copy)["keys"] == 1
+
+
+def test_a_failed_export_keeps_the_earlier_one(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster(1).start()
+    file = cluster.root / "export"
+    cluster.json("export", file)
+    before = file.read_bytes()
+    cluster.json("put", "k", "v" * 100_000)
+    shell(cluster.root, "trap '' XFSZ; ulimit -f 64; paxledger export export", 8)
+    assert file.read_bytes() == before
+    assert list(cluster.root.glob("export.*")) == []
