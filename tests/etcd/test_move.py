@@ -28,10 +28,11 @@ class Move:
         [self.etcd] = store.servers
         self.data = self.etcd.log_file.with_suffix("")
 
-    def follow(self, heading, server, **variables):
+    def follow(self, heading, server, restore_options="", **variables):
         """Runs the commands of a section of the guide."""
         section = GUIDE.split(f"## {heading}\n")[1].split("\n##")[0]
         commands = "".join(re.findall(r"```text\n(.*?)```", section, re.S))
+        commands = commands.replace("paxledger restore", f"paxledger restore {restore_options}")
         variables |= {"PATH": f"{self.programs}:{BIN_DIR}:{os.environ['PATH']}"}
         variables |= {"ETCD": server.url, "FRONT": server.url, "DATA": str(self.data)}
         variables |= {"NAME": self.etcd.name, "PEER": self.store.peers[self.etcd.name]}
@@ -83,7 +84,7 @@ def test_keys_leases_and_users_move_in_and_out(move, make_front):
     root = move.etcd.enable_auth()
     use(root, 1)
     before = content_of(root)
-    move.move_in(ETCDCTL_USER="root:secret")
+    move.move_in(restore_options="--insecure", ETCDCTL_USER="root:secret")
     front = make_front(move.cluster)
     root = front.log_in("root")
     assert content_of(root) == before
@@ -102,7 +103,7 @@ def test_keys_leases_and_users_move_in_and_out(move, make_front):
     move.etcd.stop()
     move.cluster.json("down")
     shutil.rmtree(move.cluster.data_dir)
-    move.cluster.json("restore", move.data / "member/snap/db")
+    move.cluster.json("restore", move.data / "member/snap/db", "--insecure", "--keep-revision")
     front.start()
     assert content_of(front.log_in("root")) == before
 

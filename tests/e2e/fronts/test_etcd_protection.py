@@ -234,11 +234,11 @@ def test_a_new_cluster_keeps_accounts_and_their_owners_but_no_token(
     assert_locked(site.add_front("blog", "blog/"))
 
 
-def test_a_restore_without_keys_locks_the_front_and_warns(site, make_cluster, make_front):
+def test_a_restore_without_keys_locks_the_front(site, make_cluster, make_front):
     protect(site.add_front("shop"))
     plain = make_cluster(1)
-    said = plain.command("restore", back_up(site.cluster))
-    assert "is LOCKED" in said.stdout and "is not secured" in said.stderr
+    said = plain.command("restore", back_up(site.cluster), "--insecure")
+    assert "is LOCKED" in said.stdout
     front = listening(make_front(plain, wait=False))
     assert_locked(front)
     plain.json("user", "accounts", "anybody", "--adopt", "shop", "--yes")
@@ -272,7 +272,36 @@ def test_restore_at_takes_the_last_accounts_of_a_revision_that_protect(make_clus
     assert_protected(front)
 
 
-def test_restore_at_locks_a_user_whose_successor_has_authentication(site):
+@pytest.mark.parametrize("by_time", [False, True])
+def test_restore_at_keeps_later_authentication_and_deletions(make_cluster, make_front, by_time):
+    cluster = make_cluster(1).start()
+    front = make_front(cluster, QUICK)
+    front.add_user("leaked")
+    front.add_user("kept")
+    revision = front.call("kv/put", key=KEY)["header"]["revision"]
+    moment = datetime.now(timezone.utc).isoformat() if by_time else revision
+    protect(front).call("auth/user/delete", name="leaked")
+    front.stop()
+    (said,) = restore(cluster, back_up_history(cluster), "--at", moment)["etcd"]
+    assert (said["authentication"], said["users"]) == ("on", ["alice", "kept", "root"])
+
+
+def test_restore_at_leaves_out_an_account_that_a_successor_has_deleted(site):
+    old = site.add_front("shop")
+    revision = protect(old).call("kv/put", key=KEY)["header"]["revision"]
+    old.log_in("root").call("kv/put", key=KEY)
+    old.stop()
+    site.cluster.json("user", "remove", "shop")
+    new = site.add_front("next")
+    site.accounts("next", "--adopt", "shop", "--yes")
+    assert_protected(new)
+    new.log_in("root").call("auth/user/delete", name="alice")
+    new.stop()
+    restore(site.cluster, back_up_history(site.cluster), "--at", revision)
+    assert [(each["name"], each["users"]) for each in site.removed()] == [("shop", ["root"])]
+
+
+def test_restore_at_keeps_the_accounts_of_a_removed_users_successor(site):
     old = site.add_front("shop")
     site.await_records(1)
     revision = old.call("kv/put", key=KEY)["header"]["revision"]
@@ -280,10 +309,9 @@ def test_restore_at_locks_a_user_whose_successor_has_authentication(site):
     site.cluster.json("user", "remove", "shop")
     protect(site.add_front("next"))
     assert states(restore(site.cluster, back_up_history(site.cluster), "--at", revision)) == {
-        "node 1": "locked",
-        "shop": "locked",
+        "node 1": "locked"
     }
-    front = site.start_front("shop")
+    front = site.add_front("shop")
     assert_locked(front)
     site.accounts("shop", "--adopt", "next", "--yes")
     assert_protected(front)
@@ -321,7 +349,7 @@ def test_require_auth_serves_only_while_authentication_is_on(make_cluster, make_
     cluster.json("backup", protected)
     cluster.stop()
     shutil.rmtree(cluster.data_dir)
-    assert "EVERY program" in cluster.command("restore", protected).stderr
+    assert "has authentication on" in cluster.command("restore", protected).stdout
     cluster.json("down")
     shutil.rmtree(cluster.data_dir)
     assert "has authentication off" in cluster.command("restore", unprotected).stdout

@@ -30,8 +30,8 @@ def file_of(cluster, content):
 @pytest.mark.quick
 def test_a_snapshot_moves_in_whole(make_cluster, make_front):
     cluster = make_cluster(3, with_keys=True)
-    run = cluster.command("restore", file_of(cluster, SNAPSHOT))
-    assert "283 keys, 4 leases" in run.stdout and "writers were stopped" in run.stderr
+    run = cluster.command("restore", file_of(cluster, SNAPSHOT), "--keep-revision")
+    assert "283 keys, 4 leases" in run.stdout
     front = make_front(cluster, credentials=credentials_of(cluster, "etcd", "--role", "write"))
     assert front.call("kv/range", **ALL, revision=574)["kvs"] == KEYS
     assert "compacted" in front.refusal("kv/range", **ALL, revision=573)
@@ -57,7 +57,7 @@ def test_a_user_moves_out_with_options_even_if_they_are_empty(front):
 
 def test_the_history_begins_with_what_etcd_had(make_cluster):
     cluster = make_cluster(1)
-    cluster.json("restore", file_of(cluster, SNAPSHOT))
+    cluster.json("restore", file_of(cluster, SNAPSHOT), "--keep-revision")
     old = max((each for each in KEYS if "lease" not in each), key=lambda each: each["version"])
     with paxledger.Client(cluster.config) as db:
         assert "refused" not in {each.kind for block in db.chain() for each in block.operations}
@@ -111,7 +111,7 @@ def test_an_undo_tells_new_keys_from_restored_ones_after_a_compaction(make_clust
 
 def test_moved_keys_are_audited_backed_up_and_pruned_as_any(make_cluster, make_front):
     cluster = make_cluster(1)
-    cluster.json("restore", file_of(cluster, SNAPSHOT))
+    cluster.json("restore", file_of(cluster, SNAPSHOT), "--keep-revision")
     front = make_front(cluster)
     front.call("kv/deleterange", **ALL)
     shell(cluster.root, "paxledger export all.jsonl && paxledger verify all.jsonl")
@@ -124,11 +124,12 @@ def test_moved_keys_are_audited_backed_up_and_pruned_as_any(make_cluster, make_f
 @pytest.mark.parametrize(
     ("command", "revisions"),
     [
-        ("head -c -32 etcd.db | paxledger restore -", [574]),
+        ("head -c -32 etcd.db | paxledger restore - --keep-revision", [574]),
+        ("paxledger restore etcd.db", range(10**12, 10**15)),
         ("paxledger restore --bump-revision etcd.db", range(10**12, 10**15)),
     ],
 )
-def test_the_revision_continues_or_is_bumped(make_cluster, make_front, command, revisions):
+def test_the_revision_is_bumped_unless_it_is_kept(make_cluster, make_front, command, revisions):
     cluster = make_cluster(1)
     file_of(cluster, SNAPSHOT)
     shell(cluster.root, command)
@@ -237,8 +238,8 @@ def test_a_snapshot_above_the_data_limit_writes_nothing(front, make_cluster):
 
 def test_the_stored_snapshot_of_a_front_restores(make_cluster, make_front):
     cluster = make_cluster(1)
-    cluster.json(
-        "restore",
-        file_of(cluster, gzip.decompress((SAMPLES.parent / "format-5/front.db.gz").read_bytes())),
-    )
+    file = file_of(cluster, gzip.decompress((SAMPLES.parent / "format-5/front.db.gz").read_bytes()))
+    assert "has etcd's authentication on" in cluster.command("restore", file).stderr
+    assert not cluster.data_dir.exists()
+    cluster.json("restore", file, "--insecure")
     assert make_front(cluster).log_in("root").call("kv/range", key=b"k")["kvs"][0]["value"] == b"v"

@@ -69,11 +69,13 @@ TEST_F(Replay, StopsAtTheLastBlockThatIsNotYoungerThanATime) {
   EXPECT_THAT(notes_, testing::IsEmpty());
 }
 
-TEST_F(Replay, RefusesALaterRevisionAndWarnsOfALaterTime) {
+TEST_F(Replay, RestoresNoLaterMomentAndWarnsOfOneInAQuestion) {
   const Revision last = ledger_.put({{"a", "1"}});
   write_history();
   EXPECT_EQ(code_of(values_at({.revision = last.next()})), ErrorCode::bad_request);
-  EXPECT_EQ(*values_at({.time = ledger_.time()}), (Values{{"a", "1"}}));
+  const kv::Moment later{.time = Timestamp(ledger_.time().microseconds() + 1'000'000)};
+  EXPECT_EQ(code_of(values_at(later)), ErrorCode::bad_request);
+  EXPECT_THAT(rows_of(ask({.since = later})), testing::IsEmpty());
   EXPECT_THAT(notes_, testing::ElementsAre(testing::HasSubstr("ends earlier")));
 }
 

@@ -12,6 +12,7 @@
 #include "client/proofs/trust.hpp"
 #include "client/transport/files.hpp"
 #include "cmdline/terminal/streams.hpp"
+#include "core/kv/commands/owners.hpp"
 #include "core/kv/state_keys.hpp"
 #include "core/kv/state_machine.hpp"
 #include "core/kv/tree/proof.hpp"
@@ -117,6 +118,7 @@ Result<void> add_entries(const kv::Proof& page, BackupSummary& summary, const En
       summary.time = kv::StateMachine::time_in(entry.value);
     }
     if (entry.key == kv::kOriginKey) summary.origin = kv::Origin::parse(entry.value);
+    if (shows_secured_cluster(entry.key)) summary.is_secured = true;
     if (visit) RETURN_IF_ERROR(visit(entry));
   }
   return {};
@@ -148,6 +150,12 @@ Result<BackupSummary> write_pages(const std::string& file, client::Spool& pages,
 }
 
 }  // namespace
+
+bool shows_secured_cluster(std::string_view key) {
+  // In an unsecured cluster, the owner of the etcd fronts has an empty public key.
+  const bool is_owner = key.starts_with(kv::kOwnerPrefix) && key != kv::kOwnerPrefix;
+  return is_owner || key.starts_with(kv::kUserPrefix) || key == kv::kNodesKey;
+}
 
 Error invalid_backup(const std::string& problem) {
   return {ErrorCode::unverified, "invalid backup: " + problem};

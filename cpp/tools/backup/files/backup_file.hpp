@@ -30,7 +30,12 @@ struct BackupSummary {
   kv::Origin origin;
   std::map<LeaseId, kv::Lease> leases;
   ClusterTime time;
+  bool is_secured = false;  // See shows_secured_cluster().
 };
+
+// Tells whether only a secured cluster makes this key: a user, present or removed, or the list of
+// nodes. A secured cluster without any of them admits only those who can read its files.
+[[nodiscard]] bool shows_secured_cluster(std::string_view key);
 
 using EntryVisitor = std::function<Result<void>(const kv::Entry&)>;
 using PageVisitor = std::function<Result<void>(std::string_view proof)>;

@@ -5,6 +5,7 @@
 #include "base/try.hpp"
 #include "core/kv/commands/front_lock.hpp"
 #include "core/kv/commands/outcome.hpp"
+#include "etcd/store/settings.hpp"
 
 namespace paxledger::backup {
 namespace {
@@ -28,22 +29,53 @@ bool has_user(const kv::Tree& tree, std::string_view owner) {
   return tree.find(std::string(kv::kUserPrefix).append(owner)).has_value();
 }
 
-// Returns whether an owner with this prefix has authentication on.
-bool protects_prefix(const kv::Tree& tree, const std::string& prefix) {
-  return std::ranges::any_of(owners_below(tree, kv::kFrontsPrefix), [&](const std::string& owner) {
+// Returns an owner with this prefix that has authentication on.
+std::optional<std::string> protector_of_prefix(const kv::Tree& tree, const std::string& prefix) {
+  for (const std::string& owner : owners_below(tree, kv::kFrontsPrefix)) {
     const auto user = kv::find_owner(tree, owner);
-    return user && user->prefix == prefix && has_protection(tree, owner);
-  });
+    if (user && user->prefix == prefix && has_protection(tree, owner)) return owner;
+  }
+  return std::nullopt;
 }
 
-// The restore brings back users that were removed later. Those that the owner of later accounts
-// may have replaced count as new again, which locks their fronts.
-void lock_replaced_users(kv::Tree& state, const kv::Tree& last, const kv::User& successor) {
+// Does what `user remove` has done later, which leaves a record for the user's accounts.
+void remove_later_removed_users(kv::Tree& state, const kv::Tree& last) {
   for (const std::string& key : owners_below(state, kv::kUserPrefix)) {
-    if (has_user(last, key) || has_protection(state, key)) continue;
-    if (!kv::share_keys(kv::user_of_front(state, key), successor)) continue;
-    state.remove(kv::owner_key(key));
-    state.remove(kv::fronts_key(key));
+    if (has_user(last, key)) continue;
+    if (state.find(kv::fronts_key(key))) {
+      state.put({kv::owner_key(key), kv::encode_user(kv::user_of_front(state, key))});
+    }
+    state.remove(std::string(kv::kUserPrefix).append(key));
+  }
+}
+
+// Returns the owner in `last` of the accounts that `owner` has in `state`. A new user with the same
+// prefix may have adopted them.
+std::optional<std::string> later_owner(const kv::Tree& state, const kv::Tree& last,
+                                       const std::string& owner) {
+  if (last.find(kv::fronts_key(owner))) return owner;
+  const auto user = kv::find_owner(state, owner);
+  return user ? protector_of_prefix(last, user->prefix) : std::nullopt;
+}
+
+std::optional<etcd::Settings> accounts_in(const kv::Tree& tree, std::string_view owner) {
+  const auto settings = tree.find(kv::fronts_key(owner));
+  return settings ? etcd::Settings::parse(settings->value) : std::nullopt;
+}
+
+// Removes the users of etcd fronts that were deleted later. Without root, nobody could administer a
+// front, so that one stays.
+void remove_later_removed_accounts(kv::Tree& state, const kv::Tree& last) {
+  for (const std::string& owner : owners_below(state, kv::kFrontsPrefix)) {
+    const auto heir = later_owner(state, last, owner);
+    const auto later = heir ? accounts_in(last, *heir) : std::nullopt;
+    auto accounts = accounts_in(state, owner);
+    if (!accounts || !later) continue;
+    const auto is_removed = [&later](const auto& user) {
+      return user.first != etcd::Settings::kRoot && later->find_user(user.first) == nullptr;
+    };
+    if (std::erase_if(accounts->users, is_removed) == 0) continue;
+    state.put({kv::fronts_key(owner), accounts->encode()});
   }
 }
 
@@ -83,29 +115,28 @@ void AccountsAt::apply(const kv::Command& command, Revision revision) {
   }
 }
 
-void AccountsAt::write_into(kv::Tree& state, const kv::Tree& last, const Observer& observer) const {
+void AccountsAt::write_into(kv::Tree& state) const {
   state.cut(kv::KeyRange::of_prefix(kv::kFrontsPrefix));
   for (auto cursor = settings_.seek({}); const auto entry = cursor.next();) state.put(*entry);
+}
 
+void keep_later_protection(kv::Tree& state, const kv::Tree& last, const Observer& observer) {
+  remove_later_removed_users(state, last);
+  remove_later_removed_accounts(state, last);
   bool takes_later_ones = false;
   for (const std::string& owner : owners_below(last, kv::kFrontsPrefix)) {
     if (!has_protection(last, owner) || has_protection(state, owner)) continue;
     const auto user = kv::find_owner(last, owner);
     if (!owner.empty() && !has_user(state, owner) && user) {
-      if (protects_prefix(state, user->prefix)) continue;
+      if (protector_of_prefix(state, user->prefix)) continue;
       state.put({kv::owner_key(owner), kv::encode_user(*user)});
     }
     state.put(*last.find(kv::fronts_key(owner)));
     takes_later_ones = true;
   }
-  // Lock users last, so that each user who took later settings above keeps them.
-  for (const std::string& owner : owners_below(last, kv::kFrontsPrefix)) {
-    if (!has_protection(last, owner)) continue;
-    lock_replaced_users(state, last, kv::find_owner(last, owner).value_or(kv::User()));
-  }
   if (takes_later_ones) {
     observer.note(
-        "note: an etcd front got authentication after that revision; it keeps the accounts that it "
+        "note: an etcd front got authentication after that moment; it keeps the accounts that it "
         "had at the end of the backup");
   }
 }

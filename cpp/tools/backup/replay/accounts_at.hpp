@@ -1,4 +1,4 @@
-// Finds the settings of etcd fronts that a restore to a revision gets.
+// Finds the users, and the settings of etcd fronts, that a restore to a past moment gets.
 //
 // Settings take no revision, so one revision may have seen many. The restore takes those from just
 // before the next revision. It never turns authentication off: it keeps the last settings of the
@@ -23,8 +23,8 @@ class AccountsAt {
   // Takes each block of the backup, with its encoded outcomes.
   [[nodiscard]] Result<void> follow(const ledger::Block& block, std::string_view outcomes);
 
-  // Replaces the settings in `state`, which is that of the revision. `last` is that of the end.
-  void write_into(kv::Tree& state, const kv::Tree& last, const Observer& observer) const;
+  // Replaces the settings in `state`, which is that of the revision.
+  void write_into(kv::Tree& state) const;
 
  private:
   void apply(const kv::Command& command, Revision revision);
@@ -32,5 +32,9 @@ class AccountsAt {
   Revision wanted_;
   kv::Tree settings_;
 };
+
+// Removes from `state` the users that `last`, the state at the backup's end, lacks. Fronts that
+// have authentication on only in `last` get its settings.
+void keep_later_protection(kv::Tree& state, const kv::Tree& last, const Observer& observer);
 
 }  // namespace paxledger::backup

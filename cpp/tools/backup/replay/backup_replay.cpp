@@ -78,12 +78,15 @@ class BackupReplay {
       observer_.note(concat("warning: ", backup.damage->message, "; using its intact part, up to ",
                             backup.end_text()));
     }
+    return {};
+  }
+
+  void warn_if_it_ends_earlier() const {
     const Timestamp end = backup.end_time;
     if (std::max(since.asked.time, until.asked.time) > end && end > Timestamp(0)) {
       observer_.note("warning: the backup ends earlier, at " +
                      terminal::format_time(end.microseconds()));
     }
-    return {};
   }
 
   // If the moment is before the first state, moves it there. Returns the revision that it had then,
@@ -114,10 +117,10 @@ class BackupReplay {
       // In a damaged file, no seal vouches for the last blocks.
       if (block.header.height > backup.end.checkpoint.height) return {};
       RETURN_IF_ERROR(begin());
-      // After `until`, only the accounts, the end of a restore and gaps need further blocks.
+      // After `until`, only a restore, the end of an earlier one and gaps need further blocks.
       const bool was_restoring = is_restoring();
       const bool is_mirror = state_->store().mirroring() != kv::Mirroring::off;
-      if (until.revision && !accounts_ && !was_restoring && !is_mirror) return {};
+      if (until.revision && !is_for_restore_ && !was_restoring && !is_mirror) return {};
       RETURN_IF_ERROR(apply(block, range, visit));
       if (was_restoring) restored = state_->store().revision();
       return {};
@@ -149,13 +152,17 @@ class BackupReplay {
     return kv::Gaps::of(state_ ? state_->store().tree() : tree).check(moment);
   }
 
-  // Runs up to the end of the backup if the moment is a revision, to give `tree` its accounts.
+  // Runs up to the end of the backup, to give `tree` its users and accounts.
   Result<void> run_for_restore() {
-    finds_accounts_ = since.asked.revision.has_value();
+    is_for_restore_ = true;
     RETURN_IF_ERROR(run({}, {}));
-    if (accounts_) accounts_->write_into(tree, state_->store().tree(), observer_);
+    if (accounts_) accounts_->write_into(tree);
+    if (state_) keep_later_protection(tree, end_tree(), observer_);
     return {};
   }
+
+  // Precondition: run_for_restore() has ended.
+  [[nodiscard]] const kv::Tree& end_tree() const { return state_ ? state_->store().tree() : tree; }
 
   HistoryBackup backup;
   BackupMoment since;
@@ -205,7 +212,9 @@ class BackupReplay {
     if (!first) return invalid_backup(first.error().message);
     state_ = std::move(*first);
     state_->keep_recent_changes(0);
-    if (finds_accounts_) accounts_.emplace(*since.asked.revision, state_->store().tree());
+    if (is_for_restore_ && since.asked.revision) {
+      accounts_.emplace(*since.asked.revision, state_->store().tree());
+    }
     note_moments();
     return {};
   }
@@ -275,7 +284,7 @@ class BackupReplay {
   const Observer& observer_;
   std::optional<ledger::ClusterKeys> keys_;
   std::optional<engine::AppliedState> state_;
-  bool finds_accounts_ = false;
+  bool is_for_restore_ = false;
   std::optional<AccountsAt> accounts_;
   std::optional<kv::Tree> until_tree_;  // Set once the replay has gone past `until`.
 };
@@ -288,6 +297,28 @@ std::string name_of_user(const kv::Tree& tree, const std::string& user,
   if (!nodes) return name_node ? name_node(user) : user;
   const auto configuration = config::parse_configuration(nodes->value, "nodes.yaml");
   return configuration ? configuration->user_name(user) : user;
+}
+
+// A time includes its whole second, so the second in which the backup ends is still in it.
+Result<void> check_reaches_time(const HistoryBackup& backup, const kv::Moment& moment) {
+  constexpr std::uint64_t kMicrosecondsPerSecond = 1'000'000;
+  const auto second_of = [](Timestamp time) {
+    return time.microseconds() / kMicrosecondsPerSecond;
+  };
+  if (!moment.time || backup.end_time == Timestamp(0)) return {};
+  if (second_of(*moment.time) <= second_of(backup.end_time)) return {};
+  return Error{ErrorCode::bad_request,
+               concat(terminal::format_time(moment.time->microseconds()),
+                      " is after the end of the backup, which is ", backup.end_text(),
+                      "; use a newer backup, or leave out --at to restore that end")};
+}
+
+bool is_of_secured_cluster(const kv::Tree& tree) {
+  const kv::KeyRange range = kv::KeyRange::of_prefix(kv::kSystemPrefix);
+  for (auto cursor = tree.walk(range); const auto entry = cursor.next();) {
+    if (shows_secured_cluster(entry->key)) return true;
+  }
+  return false;
 }
 
 // The part of a question that is before the first state.
@@ -320,11 +351,13 @@ Result<BackupState> state_in_backup(os::InputFile& file,
                                     const kv::Moment& moment, const Observer& observer) {
   BackupReplay replay(file, moment, moment, observer);
   RETURN_IF_ERROR(replay.verify(keys));
+  RETURN_IF_ERROR(check_reaches_time(replay.backup, moment));
   RETURN_IF_ERROR(replay.run_for_restore());
   RETURN_IF_ERROR(replay.check_gaps(moment));
   BackupState state{replay.backup, *replay.since.revision, replay.tree,
                     kv::Origin::of(replay.last_tree())};
   state.time = replay.since.cluster_time;
+  state.is_secured = is_of_secured_cluster(replay.end_tree());
   const Revision first = state.origin.revision.plus(state.origin.has_older_keys ? 0 : 1);
   if (!moment.is_present() && state.revision < first) {
     return Error{ErrorCode::pruned, "that moment is before the first write of the cluster"};
@@ -344,6 +377,7 @@ Result<BackupRange> range_in_backup(os::InputFile& file,
                                     const kv::DiffQuery& query, const Observer& observer) {
   BackupReplay replay(file, query.since, query.until, observer);
   RETURN_IF_ERROR(replay.verify(keys));
+  replay.warn_if_it_ends_earlier();
   if (query.since.time && replay.since.height == Height(0)) {
     replay.since = {.asked = {.revision = replay.backup.start_revision}};
   }
@@ -369,6 +403,7 @@ Result<BackupAnswer> query_backup(os::InputFile& file,
                                   const NodeNamer& name_node) {
   BackupReplay replay(file, query.since, query.until, observer);
   RETURN_IF_ERROR(replay.verify(keys));
+  replay.warn_if_it_ends_earlier();
   ASSIGN_OR_RETURN(early, split_off_early_part(replay, query));
 
   BackupAnswer answer{replay.backup};

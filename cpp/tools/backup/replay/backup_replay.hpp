@@ -16,7 +16,8 @@
 namespace paxledger::backup {
 
 // Errors of the questions: those of read_history_backup(); pruned, for a moment before the backup
-// begins; bad_request, for a revision after its end. A later time is its end, with a warning.
+// begins; bad_request, for a revision after its end. For a later time, state_in_backup() fails in
+// the same way, and the others take the end, with a warning.
 // A damaged file answers, with a warning, only if each moment is named and is in its intact part.
 
 [[nodiscard]] Error before_backup(Revision floor);
@@ -28,8 +29,10 @@ struct BackupState {
   kv::Origin origin;
   std::map<LeaseId, kv::Lease> leases;
   ClusterTime time;
+  bool is_secured = false;  // at the end of the backup
 };
-// Returns the state at a moment. Precondition: `file` is kept, and nothing was read from it.
+// Returns the state at a moment, without the users that were removed later (accounts_at.hpp).
+// Precondition: `file` is kept, and nothing was read from it.
 [[nodiscard]] Result<BackupState> state_in_backup(os::InputFile& file,
                                                   const std::optional<ledger::ClusterKeys>& keys,
                                                   const kv::Moment& moment,

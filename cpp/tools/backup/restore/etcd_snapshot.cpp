@@ -99,21 +99,21 @@ Result<void> adopt_snapshot(client::Client& client, const etcd::SnapshotReader& 
   return writes.wait_until_left(0);
 }
 
+// etcd may have gone on after the snapshot, and its clients must never see a revision twice.
+Result<Revision> skip_revisions(const etcd::SnapshotHead& head) {
+  if (auto raised = first_revision({.revision = head.revision})) return raised;
+  return Error{ErrorCode::configuration,
+               concat("etcd has reached revision ", head.revision.value(),
+                      ", which cannot be raised further. If its writers were stopped before the "
+                      "snapshot, add --keep-revision")};
+}
+
 Result<RestoredSnapshot> migrate_from_etcd(const config::Configuration& configuration,
-                                           const etcd::SnapshotReader& snapshot, bool bump,
-                                           const Observer& observer) {
+                                           const etcd::SnapshotReader& snapshot,
+                                           bool keeps_revision, const Observer& observer) {
   const etcd::SnapshotHead& head = snapshot.head();
   RETURN_IF_ERROR(check_data_limit(configuration, snapshot.memory_bytes()));
-  Revision last = head.revision;
-  if (bump) {
-    ASSIGN_OR_RETURN(bumped, first_revision({.revision = head.revision}));
-    last = bumped;
-  } else {
-    observer.note(
-        "note: the revision continues. That is right only if etcd's writers were stopped before "
-        "this file was made. Otherwise clients have seen later revisions: restore it again, with "
-        "--bump-revision");
-  }
+  ASSIGN_OR_RETURN(last, keeps_revision ? Result<Revision>(head.revision) : skip_revisions(head));
   if (!snapshot.has_digest()) {
     observer.note(
         "note: a member's file has no hash, and lacks the last writes unless that member was up to "
@@ -182,14 +182,22 @@ Result<etcd::SnapshotReader> open_snapshot(os::InputFile& file,
 }
 
 Result<RestoredSnapshot> restore_etcd_snapshot(const config::Configuration& configuration,
-                                               os::InputFile& file, const RevisionChoice& revisions,
+                                               os::InputFile& file, const RestoreChoice& choice,
                                                const Observer& observer) {
   observer.progress("checking the snapshot");
   ASSIGN_OR_RETURN(snapshot, open_snapshot(file, etcd::SnapshotReader::Purpose::restore));
-  if (snapshot.head().origin) {
-    return restore_front_snapshot(configuration, snapshot, revisions.may_be_lower, observer);
+  if (snapshot.head().settings.is_enabled()) {
+    RETURN_IF_ERROR(check_stays_protected(configuration, choice, "has etcd's authentication on"));
   }
-  return migrate_from_etcd(configuration, snapshot, revisions.bump, observer);
+  if (snapshot.head().origin) {
+    if (choice.keeps_revision) {
+      return Error{
+          ErrorCode::configuration,
+          "--keep-revision is only for a snapshot of etcd itself, and a front wrote this one"};
+    }
+    return restore_front_snapshot(configuration, snapshot, choice.lower_revisions, observer);
+  }
+  return migrate_from_etcd(configuration, snapshot, choice.keeps_revision, observer);
 }
 
 }  // namespace paxledger::backup

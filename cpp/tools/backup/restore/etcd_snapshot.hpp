@@ -8,6 +8,7 @@
 #include "etcd/store/snapshot.hpp"
 #include "network/config/configuration.hpp"
 #include "tools/backup/observer.hpp"
+#include "tools/backup/restore/restore_choice.hpp"
 
 namespace paxledger::backup {
 
@@ -15,11 +16,6 @@ namespace paxledger::backup {
 // Preconditions: `file` is kept, nothing was read from it, and it outlives the result.
 [[nodiscard]] Result<etcd::SnapshotReader> open_snapshot(os::InputFile& file,
                                                          etcd::SnapshotReader::Purpose purpose);
-
-struct RevisionChoice {
-  bool bump = false;          // The revision rises as far as after any other restore.
-  bool may_be_lower = false;  // See EarlierData::lower_revisions.
-};
 
 struct RestoredSnapshot {
   std::string cluster;
@@ -37,7 +33,7 @@ struct RestoredSnapshot {
 
 // Preconditions: those of create_cluster(); keep() was called for the file, and nothing was read.
 [[nodiscard]] Result<RestoredSnapshot> restore_etcd_snapshot(
-    const config::Configuration& configuration, os::InputFile& file,
-    const RevisionChoice& revisions, const Observer& observer);
+    const config::Configuration& configuration, os::InputFile& file, const RestoreChoice& choice,
+    const Observer& observer);
 
 }  // namespace paxledger::backup

@@ -72,7 +72,8 @@ Result<RestoreSource> open_history_backup(os::InputFile& file,
                         .revision = state.backup.end.revision,
                         .origin = state.origin,
                         .leases = std::move(state.leases),
-                        .time = state.time};
+                        .time = state.time,
+                        .is_secured = state.is_secured};
   for (const kv::KeyRange& part : kv::KeyRange().visible_parts())
     summary.keys += state.tree.totals(part).keys;
   const auto visit = [tree = state.tree](const EntryVisitor& each) -> Result<void> {
@@ -103,8 +104,11 @@ Result<std::uint64_t> copy_restored_entries(const RestoreSource& source,
 }
 
 Result<RestoredBackup> restore_backup(const config::Configuration& configuration,
-                                      const RestoreSource& source, bool lower_revisions,
+                                      const RestoreSource& source, const RestoreChoice& choice,
                                       const Observer& observer) {
+  if (source.summary.is_secured) {
+    RETURN_IF_ERROR(check_stays_protected(configuration, choice, "is of a secured cluster"));
+  }
   RestoredBackup restored;
   const auto copy = [&](const EarlierData::Put& put) -> Result<void> {
     ASSIGN_OR_RETURN(left_out, copy_restored_entries(source, put));
@@ -115,7 +119,7 @@ Result<RestoredBackup> restore_backup(const config::Configuration& configuration
                          .origin = source.summary.origin,
                          .time = source.summary.time,
                          .keys = source.summary.keys,
-                         .lower_revisions = lower_revisions,
+                         .lower_revisions = choice.lower_revisions,
                          .copy = copy};
   ASSIGN_OR_RETURN(name, create_cluster(configuration, data, observer));
   restored.cluster = std::move(name);

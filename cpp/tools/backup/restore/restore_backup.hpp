@@ -13,6 +13,7 @@
 #include "core/kv/changes/moment.hpp"
 #include "tools/backup/files/backup_file.hpp"
 #include "tools/backup/restore/new_cluster.hpp"
+#include "tools/backup/restore/restore_choice.hpp"
 #include "tools/local_cluster/local_cluster.hpp"
 
 namespace paxledger::backup {
@@ -46,9 +47,11 @@ struct RestoredBackup {
   std::uint64_t leased_keys_left_out = 0;
 };
 
-// Precondition: check_unused() has passed. Errors: those of create_cluster().
+// Precondition: check_unused() has passed. Errors: those of check_stays_protected() and of
+// create_cluster().
 [[nodiscard]] Result<RestoredBackup> restore_backup(const config::Configuration& configuration,
                                                     const RestoreSource& source,
-                                                    bool lower_revisions, const Observer& observer);
+                                                    const RestoreChoice& choice,
+                                                    const Observer& observer);
 
 }  // namespace paxledger::backup

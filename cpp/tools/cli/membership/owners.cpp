@@ -186,13 +186,11 @@ void mention_accounts(const config::Configuration& configuration, Json& json, st
   const std::string caller = owners->caller().key;
   json["etcd"] = Json::array();
   std::vector<std::string> users;
-  bool has_passwords = false;
   for (const Owner& owner : owners->all()) {
     const bool is_node = owner.key == caller || configuration.find_key(owner.key) != nullptr;
     // The ZeroMQ front renews its user at each start.
     const bool is_own_front = owner.name() == local_cluster::zeromq_user_name(configuration);
     if (!owner.is_removed && !is_node && !is_own_front) users.push_back(owner.name());
-    if (owner.authentication == Authentication::on) has_passwords = true;
     const bool matters = owner.is_removed ? owner.has_own_settings && owner.has_accounts()
                                           : owner.has_front || owner.key == caller ||
                                                 owner.authentication == Authentication::locked;
@@ -212,11 +210,6 @@ void mention_accounts(const config::Configuration& configuration, Json& json, st
         "\nThese users can connect, even if you had removed them later: {}. For the credentials of "
         "each, run `paxledger user update FILE -f NODES`, where NODES has the contents of {}",
         fmt::join(users, ", "), escape_message(configuration.nodes_file().string()));
-  }
-  if ((has_passwords || !users.empty()) && !configuration.has_keys()) {
-    say("warning: the backup has users, but this cluster is not secured. EVERY program of this "
-        "machine may read and write its data; docs/guide/machines.md says how to make a secured "
-        "cluster");
   }
 }
 

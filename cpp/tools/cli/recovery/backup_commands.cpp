@@ -25,7 +25,8 @@ struct BackupArguments {
   bool history = false;
   backup::Rotation rotation;
   std::optional<std::string> at;
-  backup::RevisionChoice revisions;
+  backup::RestoreChoice choice;
+  bool bumps_revision = false;  // names the default
 };
 
 const char* signatures_text(bool are_checked) {
@@ -126,7 +127,7 @@ Result<ExitCode> restore_from_snapshot(const CommonOptions& options,
   if (arguments.at || !arguments.keys.empty()) {
     return Error{ErrorCode::configuration, "--at and --keys are not for a snapshot of etcd"};
   }
-  ASSIGN_OR_RETURN(restored, backup::restore_etcd_snapshot(configuration, file, arguments.revisions,
+  ASSIGN_OR_RETURN(restored, backup::restore_etcd_snapshot(configuration, file, arguments.choice,
                                                            backup_observer()));
   Json json{{"ok", true},
             {"cluster", restored.cluster},
@@ -160,6 +161,9 @@ Result<backup::RestoreSource> open_backup(os::InputFile& file, backup::FileKind 
     return backup::invalid_backup(fmt::format("{} is {}, not a file of `paxledger backup`",
                                               file.name(), backup::describe(kind)));
   }
+  if (arguments.choice.keeps_revision) {
+    return Error{ErrorCode::configuration, "--keep-revision is only for a snapshot of etcd"};
+  }
   if (!has_history && arguments.at) {
     return Error{ErrorCode::configuration,
                  file.name() + " has one moment only; --at needs a file of `backup --history`"};
@@ -191,9 +195,8 @@ Result<ExitCode> run_restore(const CommonOptions& options, const BackupArguments
     return restore_from_snapshot(options, arguments, configuration, file);
   }
   ASSIGN_OR_RETURN(source, open_backup(file, kind, arguments));
-  const bool may_be_lower = arguments.revisions.may_be_lower;
-  ASSIGN_OR_RETURN(restored,
-                   backup::restore_backup(configuration, source, may_be_lower, backup_observer()));
+  ASSIGN_OR_RETURN(
+      restored, backup::restore_backup(configuration, source, arguments.choice, backup_observer()));
 
   const bool is_checked = !arguments.keys.empty();
   Json json = backup_json(source.summary, is_checked);
@@ -284,10 +287,15 @@ void add_backup_commands(CommandLine& line) {
   add_keys_option(command, arguments->keys, kSignersHelp);
   add_moment(command, "--at", arguments->at,
              "The point in time, in a file of `backup --history` [its end]");
-  command.option("--lower-revisions", arguments->revisions.may_be_lower, kLowerRevisionsHelp);
-  command.option(
-      "--bump-revision", arguments->revisions.bump,
-      "etcd went on after its snapshot: begin far above all revisions that it can have used");
+  command.option("--lower-revisions", arguments->choice.lower_revisions, kLowerRevisionsHelp);
+  command.option("--bump-revision", arguments->bumps_revision,
+                 "Begin far above all revisions that etcd can have used, which is the default");
+  command
+      .option("--keep-revision", arguments->choice.keeps_revision,
+              "etcd's writers were stopped before its snapshot: continue at that revision")
+      .excludes({"--bump-revision"});
+  command.option("--insecure", arguments->choice.is_insecure,
+                 "Restore a secured cluster's data, or etcd's passwords, into an unsecured one");
   command.example("Fill the nodes of cluster.yaml, which have no data yet",
                   "paxledger restore monday.backup");
 }

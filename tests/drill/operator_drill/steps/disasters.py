@@ -6,7 +6,7 @@ import json
 
 from ..checks import check_bus, check_jobs, expect
 from ..cluster import MACHINES, others
-from ..drill import Drill
+from ..drill import USERS, Drill
 from ..model import Backup, Moment
 from .damage import HARMS, list_files
 
@@ -133,7 +133,20 @@ def _restore(drill: Drill, chosen: Backup, at: Moment | None) -> None:
     drill.model = chosen.model.successor(at or chosen.end)
     for user, file in drill.model.facts.credentials.items():
         drill.shell.run(f"cp {file} {user}.credentials")
+    _replace_removed_users(drill, chosen.end, first)
     _resume(drill, first)
+
+
+def _replace_removed_users(drill: Drill, end: Moment, machine: str) -> None:
+    """A restore leaves out the users whose removal is in the backup."""
+    facts = drill.model.facts
+    if facts.guest != end.facts.guest:
+        facts.guest = ""
+    removed = [user for user in USERS if facts.credentials[user] != end.facts.credentials[user]]
+    for user in removed:
+        drill.add_user(user)
+    if "front" in removed and drill.front_has_prefix:
+        drill.shell.run(f"adopt_accounts {machine}")
 
 
 def recover(drill: Drill) -> None:
