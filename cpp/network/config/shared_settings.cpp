@@ -25,7 +25,10 @@ std::string shared_settings(const Configuration& configuration) {
 
   YAML::Node shared;
   for (const char* const key : kSharedKeys) {
-    if (const YAML::Node value = all[key]) shared[key] = value;
+    YAML::Node value = all[key];
+    if (!value) continue;
+    if (value.IsMap()) value.SetStyle(YAML::EmitterStyle::Flow);  // one line for each key
+    shared[key] = value;
   }
   return shared.size() == 0 ? std::string() : YAML::Dump(shared) + "\n";
 }
