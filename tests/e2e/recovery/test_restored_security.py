@@ -52,5 +52,10 @@ def test_a_time_after_the_end_of_the_backup_is_refused(make_cluster: MakeCluster
     old.json("backup", old.root / "backup", "--history")
     later = datetime.now(timezone.utc) + timedelta(seconds=2)
     refused = new.command("restore", old.root / "backup", "--at", later.isoformat())
-    assert refused.returncode == REFUSED and "leave out --at" in refused.stderr
+    assert refused.returncode == REFUSED and "name that revision" in refused.stderr
     assert not new.data_dir.exists()
+
+    old.json("put", "k", "newer")
+    undo = ["undo", "--key", "k", "--backup", old.root / "backup", "--yes"]
+    assert "name that revision" in old.command(*undo, "--since", later.isoformat()).stderr
+    assert old.json("get", "k")["value"] == "newer"

@@ -310,7 +310,7 @@ Result<void> check_reaches_time(const HistoryBackup& backup, const kv::Moment& m
   return Error{ErrorCode::bad_request,
                concat(terminal::format_time(moment.time->microseconds()),
                       " is after the end of the backup, which is ", backup.end_text(),
-                      "; use a newer backup, or leave out --at to restore that end")};
+                      "; use a newer backup, or name that revision")};
 }
 
 bool is_of_secured_cluster(const kv::Tree& tree) {
@@ -377,7 +377,7 @@ Result<BackupRange> range_in_backup(os::InputFile& file,
                                     const kv::DiffQuery& query, const Observer& observer) {
   BackupReplay replay(file, query.since, query.until, observer);
   RETURN_IF_ERROR(replay.verify(keys));
-  replay.warn_if_it_ends_earlier();
+  RETURN_IF_ERROR(check_reaches_time(replay.backup, query.until));
   if (query.since.time && replay.since.height == Height(0)) {
     replay.since = {.asked = {.revision = replay.backup.start_revision}};
   }

@@ -16,8 +16,8 @@
 namespace paxledger::backup {
 
 // Errors of the questions: those of read_history_backup(); pruned, for a moment before the backup
-// begins; bad_request, for a revision after its end. For a later time, state_in_backup() fails in
-// the same way, and the others take the end, with a warning.
+// begins; bad_request, for a revision after its end. A later time fails too, except in
+// query_backup(), whose answer changes nothing: that takes the end, with a warning.
 // A damaged file answers, with a warning, only if each moment is named and is in its intact part.
 
 [[nodiscard]] Error before_backup(Revision floor);
