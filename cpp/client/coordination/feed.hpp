@@ -56,9 +56,9 @@ class Feed : public std::enable_shared_from_this<Feed> {
   void start(const Client::Callback& done);
 
   // Returns the next batch, or null if none has arrived. A batch without messages only moves the
-  // place. An error is final: pruned, unauthorized, bad_request (a place in the future),
-  // Reason::node_too_old, Reason::closed, or that of the start. With `skips_gaps`, pruned means
-  // that the cluster was wiped, so that places have lost their meaning.
+  // place. An error is final: pruned, damaged (lost_history.hpp), unauthorized, bad_request (a
+  // place in the future), Reason::node_too_old, Reason::closed, or that of the start. With
+  // `skips_gaps`, pruned means that the cluster was wiped, so that places have lost their meaning.
   [[nodiscard]] Result<std::shared_ptr<const FeedBatch>> take();
   // Calls `ready` once, when take() may have something. It runs under the lock of the Background,
   // on any thread, and perhaps within this call.

@@ -4,6 +4,7 @@
 
 #include "base/try.hpp"
 #include "client/coordination/all_messages.hpp"
+#include "client/coordination/lost_history.hpp"
 #include "client/coordination/watch.hpp"
 #include "core/kv/topics/keys.hpp"
 #include "network/wire/unpack.hpp"
@@ -123,6 +124,12 @@ Async<Result<FeedBatch>> FeedReader::next() {
     }
   }
   if (batch || batch.error().code == ErrorCode::repairing) missing_since_.reset();
+  // The sockets of a ZeroMQ front cannot be told of an error, so their feeds wait for the operator.
+  if (!batch && !query_.skips_gaps) {
+    const kv::ChangeQuery query{range_, kv::PastPlace{place_.next(), {}}};
+    const Error cause = batch.error();
+    batch = co_await explain_failed_poll(*background_, query, call_, cause);
+  }
   if (batch || (!is_patient && !is_retryable(batch.error().code))) co_return batch;
   co_await calls_.sleep(kFeedRetryPause);
   co_return FeedBatch{.through = place_};

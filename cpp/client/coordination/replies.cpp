@@ -4,6 +4,7 @@
 
 #include "base/try.hpp"
 #include "client/coordination/history_start.hpp"
+#include "client/coordination/lost_history.hpp"
 #include "client/coordination/topics.hpp"
 #include "network/wire/unpack.hpp"
 
@@ -155,6 +156,9 @@ Detached Replies::watch() {
     if (!handled && handled.error().code == ErrorCode::pruned) {
       const Error cause = handled.error();
       handled = co_await skip_gap(poll.after, cause);
+    } else if (!handled) {
+      const Error cause = handled.error();
+      handled = co_await explain_failed_poll(*background_, query, call, cause);
     }
     if (!still_counts()) co_return;
     if (!handled && background_->client() == nullptr) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/try.hpp"
+#include "client/coordination/lost_history.hpp"
 #include "client/keys/reads.hpp"
 #include "client/keys/scan.hpp"
 #include "client/transport/async_calls.hpp"
@@ -129,6 +130,10 @@ Detached Watch::poll() {
     self.reset();
     Result<wire::ChangesReply> reply = co_await calls.changes(query, wait, call);
     self = weak.lock();
+    if (self && !reply) {
+      const Error cause = reply.error();
+      reply = co_await explain_failed_poll(*background, query, call, cause);
+    }
     if (!self || state_ != State::polling) co_return;
 
     if (reply) {

@@ -66,7 +66,12 @@ void NodeServer::receive(net::ConnectionId connection, const std::string& key,
   for (wire::ClientRequest& request : packet->requests) {
     const bool is_for_node =
         service_->take(connection, key, request, {world.clock(id_), cluster_time()});
-    invariant(!is_for_node, "programs ask neither for blocks nor about the node itself");
+    if (!is_for_node) continue;
+    // A reader that has long been refused asks for the status, which a simulated node lacks.
+    const auto* const admin = std::get_if<wire::AdminRequest>(&request);
+    invariant(admin != nullptr && admin->action == "status",
+              "programs ask the node itself for nothing but its status");
+    service_->refuse(connection, admin->id, {ErrorCode::bad_request, "this node has no status"});
   }
 
   std::vector<engine::ClientCommand> commands = service_->take_commands();

@@ -1,7 +1,8 @@
-"""A subscriber or a replay skips nothing in silence when all nodes have lost some history."""
+"""A reader gets an error, and skips nothing, when all nodes have lost history that it needs."""
 
 import os
 import shutil
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -39,34 +40,49 @@ def lose_second_block_file(cluster, archive):
     node.wait_status("it knows the loss", lambda status: "lost" in str(status["holes"]))
 
 
-def revisions_of(reader, patience):
-    """Ends when no message has come for `patience` seconds."""
-    while message := reader.next(timeout=scaled(patience)):
-        yield message.revision
+def read_until_error(reader, received):
+    while True:
+        received.append(reader.next(timeout=scaled(60)).revision)
 
 
-@pytest.mark.parametrize("kind", ["subscriber", "replay"])
 @pytest.mark.parametrize("decision", ["put back", "prune"])
-def test_a_reader_waits_at_lost_history_for_a_decision(make_cluster, tmp_path, decision, kind):
+def test_a_reader_fails_at_lost_history_until_a_decision(make_cluster, tmp_path, decision):
     cluster = make_cluster(1, settings=SMALL_FILES).start()
     published = publish_backlog(cluster)
     lose_second_block_file(cluster, tmp_path / "archive")
-    start = {"subscriber": "archive"} if kind == "subscriber" else {"since": published[0] - 1}
+    before = published[0] - 1
 
-    with paxledger.Client(cluster.config) as db, db.topic("scans").subscribe(**start) as reader:
-        received = list(revisions_of(reader, patience=2))
-        assert len(received) < MESSAGES and received == published[: len(received)]
+    with paxledger.Client(cluster.config, timeout=scaled(3)) as db, ThreadPoolExecutor() as pool:
+        scans = db.topic("scans")
+        with (
+            scans.subscribe(subscriber="archive") as archive,
+            scans.subscribe(since=before) as replay,
+            db.watch("scans#topic/message/", after=before) as watch,
+        ):
+            received = [[], [], []]
+            readers = zip([archive, replay, watch], received, strict=True)
+            waits = [pool.submit(read_until_error, *each) for each in readers]
+            waits.append(pool.submit(scans.reply_to, published[0], timeout=scaled(60)))
+            for wait in waits:
+                with pytest.raises(paxledger.CorruptionError, match="all nodes have lost"):
+                    wait.result()
+        for revisions in received[:2]:
+            assert len(revisions) < MESSAGES and revisions == published[: len(revisions)]
         assert "history_lost" in [each["kind"] for each in cluster.json("status")["attention"]]
 
+    if decision == "prune":
+        cluster.json("prune", "--before", "now", "--yes", "--accept-data-loss")
+    node = cluster.node(1)
+    assert node.stop() == 0
+    if decision == "put back":
+        shutil.copytree(tmp_path / "archive", node.directory / "detached", dirs_exist_ok=True)
+    cluster.start()
+    with (
+        paxledger.Client(cluster.config) as db,
+        db.topic("scans").subscribe(subscriber="archive") as archive,
+    ):
         if decision == "prune":
-            cluster.json("prune", "--before", "now", "--yes")
             with pytest.raises(paxledger.Pruned):
-                received += revisions_of(reader, patience=30)  # A slow reader has some left.
-            assert received == published[: len(received)]
+                archive.next(timeout=scaled(30))
         else:
-            node = cluster.node(1)
-            assert node.stop() == 0
-            shutil.copytree(tmp_path / "archive", node.directory / "detached", dirs_exist_ok=True)
-            node.start()
-            for revision in published[len(received) :]:
-                assert reader.next(timeout=scaled(30)).revision == revision
+            assert [archive.next(timeout=scaled(30)).revision for _ in published] == published
