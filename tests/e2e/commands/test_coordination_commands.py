@@ -210,8 +210,8 @@ def test_leader_follows_the_candidates_of_elect(one, start):
 def test_publish_subscribe_and_topic(one, start):
     shell(one.root, "paxledger publish t a && printf 'b\\nb' | paxledger publish t -")
     revision = one.json("publish", "t", "c")["revision"]
-    assert lines(one, "paxledger subscribe t --limit 3") == ["a", "b\\nb", "c"]
-    assert lines(one, "paxledger subscribe t --group g --limit 2") == ["a", "b\\nb"]
+    assert lines(one, "paxledger subscribe t --escape --limit 3") == ["a", "b\\nb", "c"]
+    assert lines(one, "paxledger subscribe t --group g --escape --limit 2") == ["a", "b\\nb"]
     status = one.json("topic", "t")
     (group,) = status["groups"]
     assert (status["messages"], group["name"], group["backlog"], group["open"]) == (3, "g", 1, 0)

@@ -2,6 +2,7 @@
 
 #include "core/recipes/frames.hpp"
 #include "tools/cli/keys/key_options.hpp"
+#include "tools/cli/keys/value_output.hpp"
 
 namespace paxledger::cli {
 
@@ -37,14 +38,29 @@ void set_message(Json& json, std::string_view value, bool has_frames) {
   }
 }
 
-std::string message_text(std::string_view value, bool has_frames) {
-  if (!has_frames) return escape(value);
+std::vector<std::string_view> fields_of(std::string_view value, bool has_frames) {
+  if (!has_frames) return {value};
   std::vector<std::string_view> frames;
   recipes::decode_frames(value, frames);
-  std::string text;
-  for (const std::string_view frame : frames) text += escape(frame) + '\t';
-  text.pop_back();
-  return text;
+  return frames;
+}
+
+std::optional<std::string> line_of(const std::vector<std::string_view>& fields, bool has_frames,
+                                   bool escapes) {
+  std::string line;
+  for (const std::string_view& field : fields) {
+    const bool is_last = &field == &fields.back();
+    // Without frames, the last field is the rest of the line, so it may have tabs.
+    const std::string_view separators = is_last && !has_frames ? "\n" : "\n\t";
+    std::optional<std::string> text = escapes ? escape(field) : field_text(field, separators);
+    // A final newline, as from `echo`, ends the line.
+    if (!text && is_last && field.ends_with('\n'))
+      text = field_text(field.substr(0, field.size() - 1), separators);
+    if (!text) return std::nullopt;
+    line += *text;
+    if (!is_last) line += '\t';
+  }
+  return line;
 }
 
 }  // namespace paxledger::cli

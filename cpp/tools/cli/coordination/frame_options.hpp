@@ -21,7 +21,11 @@ void add_message_input(Command& command, MessageInput& input);
 void add_frames_option(Command& command, bool& has_frames);
 // Adds `value`, or with `has_frames` the list `frames`.
 void set_message(Json& json, std::string_view value, bool has_frames);
-// Returns the escaped value, or with `has_frames` its escaped frames with tabs between them.
-[[nodiscard]] std::string message_text(std::string_view value, bool has_frames);
+// Returns the value, or with `has_frames` its frames.
+[[nodiscard]] std::vector<std::string_view> fields_of(std::string_view value, bool has_frames);
+// Returns the fields with tabs between them, without a final newline. They are escaped for a
+// terminal, or with `escapes`. Returns nothing if a field would look like two, or like two lines.
+[[nodiscard]] std::optional<std::string> line_of(const std::vector<std::string_view>& fields,
+                                                 bool has_frames, bool escapes);
 
 }  // namespace paxledger::cli

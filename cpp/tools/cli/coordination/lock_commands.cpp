@@ -11,6 +11,7 @@
 #include "tools/cli/coordination/supervisor.hpp"
 #include "tools/cli/coordination/waiting.hpp"
 #include "tools/cli/keys/key_options.hpp"
+#include "tools/cli/keys/value_output.hpp"
 #include "tools/cli/terminal.hpp"
 
 namespace paxledger::cli {
@@ -110,7 +111,7 @@ void print_leader(const CommonOptions& options, std::optional<std::string_view> 
                   Revision token, Json json = Json::object()) {
   json["token"] = value ? Json(token.value()) : Json(nullptr);
   if (value) set_bytes(json, "value", *value);
-  print(options, json, value ? escape(*value) : "(nobody)");
+  print(options, json, value ? field_text(*value).value_or(escape(*value)) : "(nobody)");
 }
 
 Result<ExitCode> show_leader(const CommonOptions& options, const LockArguments& arguments) {

@@ -8,6 +8,7 @@
 #include "base/try.hpp"
 #include "client/coordination/subscription.hpp"
 #include "tools/cli/coordination/frame_options.hpp"
+#include "tools/cli/coordination/output_reader.hpp"
 #include "tools/cli/coordination/topic_arguments.hpp"
 #include "tools/cli/coordination/topic_subscribers.hpp"
 #include "tools/cli/coordination/waiting.hpp"
@@ -30,6 +31,7 @@ struct SubscribeArguments : TopicArguments {
   std::optional<std::string> subscriber;
   std::optional<std::size_t> limit;
   bool has_frames = false;
+  bool escapes = false;
   bool has_ttl = false;
 };
 
@@ -94,21 +96,32 @@ Result<ExitCode> publish(const CommonOptions& options, const MessageArguments& a
 }
 
 // `attempt` is 0 without a group.
-void print_message(const CommonOptions& options, const SubscribeArguments& arguments,
-                   const client::FeedMessage& message, std::uint64_t attempt = 0) {
+Result<void> print_message(const CommonOptions& options, const SubscribeArguments& arguments,
+                           const client::FeedMessage& message, std::uint64_t attempt = 0) {
   if (!options.json()) {
-    if (arguments.prefix) std::cout << escape(message.topic) << '\t';
-    std::cout << message_text(message.value, arguments.has_frames) << '\n';
-    return;
+    std::vector<std::string_view> fields = fields_of(message.value, arguments.has_frames);
+    if (arguments.prefix) fields.insert(fields.begin(), message.topic);
+    const auto line = line_of(fields, arguments.has_frames, arguments.escapes);
+    if (!line) {
+      return Error{
+          ErrorCode::bad_request,
+          fmt::format(
+              "message {} has a line break{}, so it would look like two; use -o json, or --escape",
+              message.number.value(),
+              fields.size() > 1 || arguments.has_frames ? " or a tab" : "")};
+    }
+    std::cout << *line << '\n';
+    return {};
   }
   Json json{{"revision", message.number.value()}};
   if (arguments.prefix) set_bytes(json, "topic", message.topic);
   set_message(json, message.value, arguments.has_frames);
   if (attempt != 0) json["attempt"] = attempt;
   std::cout << dump(json) << '\n';
+  return {};
 }
 
-// A message is acknowledged once it is written out.
+// A message is acknowledged once it is written out, and the reader of a pipe has taken it.
 Result<void> read_in_group(const CommonOptions& options, const SubscribeArguments& arguments,
                            client::Member& member, EndSignals& signals) {
   for (std::size_t left = arguments.limit.value_or(SIZE_MAX); left > 0; --left) {
@@ -123,32 +136,54 @@ Result<void> read_in_group(const CommonOptions& options, const SubscribeArgument
     client::Message& message = *fetch->messages.front();
     const recipes::Claim claim = message.claim();
     RETURN_IF_ERROR(flush_output());
-    print_message(options, arguments, {claim.message, arguments.name, claim.value}, claim.attempt);
-    RETURN_IF_ERROR(flush_output());
+    RETURN_IF_ERROR(print_message(options, arguments, {claim.message, arguments.name, claim.value},
+                                  claim.attempt));
+    ASSIGN_OR_RETURN(is_read, await_output_read(signals));
+    if (!is_read) return {};
     const auto acked = client::await([&](const auto& done) { message.settle({}, done); });
     if (!acked.ok()) release_hold(message);  // the message comes again
   }
   return {};
 }
 
-// The place of a subscriber passes a message once that is written out.
+// Prints up to `count` of the messages that have arrived, and moves a subscriber's place once they
+// are read. Returns their number.
+Result<std::size_t> print_arrived(const CommonOptions& options, const SubscribeArguments& arguments,
+                                  client::Subscription& subscription, std::size_t count,
+                                  EndSignals& signals) {
+  std::size_t printed = 0;
+  std::optional<client::Subscription::Delivery> last;
+  auto next = subscription.wait(std::chrono::milliseconds(50));
+  for (; next && *next; next = subscription.take()) {
+    if (const auto written = print_message(options, arguments, **next); !written) {
+      next = written.error();
+      break;
+    }
+    last = std::move(*next);
+    if (++printed == count) break;
+  }
+  if (last && arguments.subscriber) {
+    ASSIGN_OR_RETURN(is_read, await_output_read(signals));
+    if (is_read) RETURN_IF_ERROR(subscription.ack(last->number, last->round));
+  } else {
+    RETURN_IF_ERROR(flush_output());
+  }
+  if (!next) return next.error();
+  return printed;
+}
+
 Result<void> print_subscription(const CommonOptions& options, const SubscribeArguments& arguments,
                                 client::Subscription& subscription, EndSignals& signals) {
   auto started =
       client::as_future<client::Outcome>([&](const auto& done) { subscription.start(done); });
   if (!await_unless_signalled(started, signals)) return {};
   if (const client::Outcome outcome = started.get(); !outcome.ok()) return outcome.error();
+  // A program such as `head -1` takes all lines that are in its pipe, and then uses only the first.
+  const std::size_t at_once = arguments.subscriber && can_output_lose_bytes() ? 1 : 1024;
   for (std::size_t left = arguments.limit.value_or(SIZE_MAX); left > 0 && signals.arrived() == 0;) {
-    std::optional<client::Subscription::Delivery> last;
-    auto next = subscription.wait(std::chrono::milliseconds(50));
-    for (; next && *next; next = subscription.take()) {
-      last = std::move(*next);
-      print_message(options, arguments, *last);
-      if (--left % 1024 == 0) break;
-    }
-    RETURN_IF_ERROR(flush_output());
-    if (last) RETURN_IF_ERROR(subscription.ack(last->number, last->round));
-    if (!next) return next.error();
+    ASSIGN_OR_RETURN(
+        printed, print_arrived(options, arguments, subscription, std::min(left, at_once), signals));
+    left -= printed;
   }
   return {};
 }
@@ -218,6 +253,8 @@ void add_subscribe_command(CommandLine& line) {
       .may_be_empty()
       .excludes({"topic", "--group", "--subscriber"});
   add_frames_option(command, reader->has_frames);
+  command.option("--escape", reader->escapes,
+                 "Write escapes such as \\n into a file or a pipe, too");
   add_limit(command, reader->limit, "messages");
   command.example("Take the next message of a consumer group",
                   "paxledger subscribe jobs --group audit --limit 1");

@@ -5,6 +5,7 @@
 #include "client/coordination/replies.hpp"
 #include "tools/cli/coordination/frame_options.hpp"
 #include "tools/cli/coordination/topic_arguments.hpp"
+#include "tools/cli/keys/value_output.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -16,8 +17,8 @@ struct RequestArguments : TopicArguments {
   bool raw = false;
 };
 
-ExitCode print_reply(const CommonOptions& options, const RequestArguments& arguments,
-                     const client::Answer& answer) {
+Result<ExitCode> print_reply(const CommonOptions& options, const RequestArguments& arguments,
+                             const client::Answer& answer) {
   const std::string_view value = answer.value.view();
   if (arguments.raw && !options.json()) {
     std::cout << value;
@@ -25,10 +26,16 @@ ExitCode print_reply(const CommonOptions& options, const RequestArguments& argum
   }
   Json json{{"request", answer.request.value()}};
   set_message(json, value, arguments.has_frames);
-  // As with `get`, text is printed as it is, and anything else escaped.
-  const bool is_text = !arguments.has_frames && escape_message(value) == value;
-  return print(options, json,
-               is_text ? std::string(value) : message_text(value, arguments.has_frames));
+  if (options.json()) return print(options, json, {});
+  if (!arguments.has_frames) {
+    print_value(value);
+    return ExitCode::ok;
+  }
+  const auto line = line_of(fields_of(value, true), /*has_frames=*/true, /*escapes=*/false);
+  if (line) return print(options, json, *line);
+  return Error{ErrorCode::bad_request,
+               "a frame of the reply has a tab or a line break; read it with -o json --reply-to " +
+                   std::to_string(answer.request.value())};
 }
 
 ExitCode report_no_reply(CommonOptions options, const client::Answer& answer) {

@@ -8,6 +8,7 @@
 #include "base/try.hpp"
 #include "client/keys/reads.hpp"
 #include "tools/cli/keys/key_options.hpp"
+#include "tools/cli/keys/value_output.hpp"
 #include "tools/cli/terminal.hpp"
 
 namespace paxledger::cli {
@@ -139,9 +140,9 @@ Result<ExitCode> get(const CommonOptions& options, const KeyArguments& arguments
   if (arguments.read.consistency == "local" && !options.json()) {
     std::cerr << fmt::format("local read at height {}; it may be stale\n", outcome.height.value());
   }
-  // Text is printed as it is, anything else escaped.
-  const bool is_text = escape_message(value) == value;
-  return print(options, json, (is_text ? std::string(value) : escape(value)) + "\n");
+  if (options.json()) return print(options, json, {});
+  print_value(value);
+  return ExitCode::ok;
 }
 
 // The client refuses an empty key, with its own exit code.

@@ -7,6 +7,7 @@
 #include "client/keys/reads.hpp"
 #include "client/keys/scan.hpp"
 #include "tools/cli/keys/key_options.hpp"
+#include "tools/cli/keys/value_output.hpp"
 #include "tools/cli/terminal.hpp"
 
 namespace paxledger::cli {
@@ -38,16 +39,26 @@ Result<ExitCode> count_keys(const CommonOptions& options, const ScanArguments& a
                std::to_string(counted.count));
 }
 
-void list_item(const CommonOptions& options, const ScanArguments& arguments,
-               const kv::ScanItem& item, Listing& listing) {
+Result<void> list_item(const CommonOptions& options, const ScanArguments& arguments,
+                       const kv::ScanItem& item, Listing& listing) {
   if (options.json()) {
     Json json;
     set_bytes(json, "key", item.key.view());
     if (!arguments.keys_only) set_bytes(json, "value", item.value.view());
     add_revisions(json, item.revision, item.created, item.version, item.lease);
-    return listing.add_item(json);
+    listing.add_item(json);
+    return {};
   }
-  if (arguments.keys_only) return listing.add_text(escape(item.key.view()) + "\n");
+  if (arguments.keys_only) {
+    const std::optional<std::string> key = field_text(item.key.view());
+    if (!key) {
+      return Error{ErrorCode::bad_request,
+                   "the key " + escape(item.key.view()) +
+                       " has a line break, so it would look like two keys; use -o jsonl"};
+    }
+    listing.add_text(*key + "\n");
+    return {};
+  }
   const auto cell = [&](const SharedBytes& bytes) {
     return arguments.full ? escape(bytes.view()) : shorten(bytes.view());
   };
@@ -56,6 +67,7 @@ void list_item(const CommonOptions& options, const ScanArguments& arguments,
   };
   listing.add_row({cell(item.key), cell(item.value), std::to_string(item.revision.value()),
                    known(item.created.value()), known(item.version)});
+  return {};
 }
 
 Result<ExitCode> scan_keys(const CommonOptions& options, Connection& connection,
@@ -90,7 +102,8 @@ Result<ExitCode> scan_keys(const CommonOptions& options, Connection& connection,
     const auto page = scanned.pages->pop();
     if (!page) return listing.fail(page.error());
     for (const kv::ScanItem& item : page->items) {
-      list_item(options, arguments, item, listing);
+      if (auto listed = list_item(options, arguments, item, listing); !listed)
+        return listing.fail(listed.error());
       if (auto flushed = listing.flush_if_large(); !flushed) return listing.fail(flushed.error());
     }
   }
