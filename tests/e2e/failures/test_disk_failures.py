@@ -226,7 +226,7 @@ def test_status_and_prune_name_a_subscriber_on_a_full_disk(
     (late,) = json.loads(run("status -o json").stdout)["subscribers"]
     assert (late["lag"], late["lag_exact"], late["pruning"]) == (1, False, "unknown")
     plan = run("prune --before now --dry-run")
-    assert plan.returncode == 0 and "subscriber late of the topic t" in plan.stderr
+    assert plan.returncode == 6 and "subscriber late of the topic t" in plan.stderr
 
 
 def test_up_restart_and_down_manage_a_node_on_a_full_disk(

@@ -414,7 +414,7 @@ def test_status_and_metrics_warn_before_and_after_the_pruning_reaches_a_subscrib
     assert "subscriber away" in bus.await_problem("subscriber_near_pruning")
     sample = 'paxledger_subscriber_pruning{topic="of python",subscriber="away"} '
     wait_until("it is exported", lambda: f"{sample}1" in fetch(bus.http, "/metrics")[1], 60, 0.2)
-    bus.cluster.json("prune", "--before", "now", "--yes")
+    bus.cluster.json("prune", "--before", "now", "--yes", "--accept-data-loss")
     bus.await_problem("subscriber_overtaken")
 
 
@@ -427,7 +427,7 @@ def test_status_after_a_prune_says_what_a_reader_would_get(make_bus):
         topic.retain(count=1)
         topic.add_subscriber("before")
         topic.publish_many([1, 2])
-        bus.cluster.json("prune", "--before", "now", "--yes")
+        bus.cluster.json("prune", "--before", "now", "--yes", "--accept-data-loss")
         topic.add_subscriber("after", new=True)
         for number in range(3, 30):
             topic.publish(number)

@@ -1,6 +1,7 @@
 #include "tools/cli/coordination/topic_subscribers.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "base/try.hpp"
 #include "client/coordination/all_messages.hpp"
@@ -25,6 +26,25 @@ std::string reader_cell(const client::SubscriberStatus& subscriber) {
   const std::string holder = shorten(subscriber.holder);
   return subscriber.waiting == 0 ? holder
                                  : fmt::format("{} ({} waiting)", holder, subscriber.waiting);
+}
+
+// Returns those whose unread messages are not all kept by their topics.
+Result<Subscribers> find_endangered_subscribers(client::Client& client, const kv::Moment& before) {
+  client::SubscriberQuery query{.planned_prune = before.revision.value_or(Revision(UINT64_MAX))};
+  if (before.time) {
+    // Without an answer, as on full disks, assume that all history goes.
+    const client::CallOptions call{.deadline = std::chrono::seconds(2)};
+    const auto revision = client::await<Result<Revision>>(
+        [&](const auto& done) { client::find_revision(client, before, call, done); });
+    if (revision) query.planned_prune = *revision;
+  }
+  ASSIGN_OR_RETURN(all, client::await<Result<Subscribers>>([&](const auto& done) {
+                     client::list_subscribers(client, query, {}, done);
+                   }));
+  std::erase_if(all, [](const client::SubscriberStatus& each) {
+    return each.pruning == client::SubscriberStatus::Pruning::safe || each.is_lag_exact;
+  });
+  return all;
 }
 
 }  // namespace
@@ -66,7 +86,14 @@ client::Outcome edit_subscriber(client::Client& client, const std::string& topic
   });
   if (!outcome.ok() || outcome.count > 0) return outcome;
   if (edit.deleted) return client::Outcome::of(keys.missing());
-  if (*start) warn_once("the subscriber exists, and keeps its place; use --rewind-subscriber");
+  // --new leaves it alone, so that a script can run twice.
+  if (edit.since || first) {
+    return client::Outcome::of(
+        {ErrorCode::bad_request,
+         fmt::format(
+             "the subscriber {} exists, and keeps its place; to move it, use --rewind-subscriber",
+             shorten(*name))});
+  }
   return outcome;
 }
 
@@ -116,35 +143,31 @@ std::string subscribers_text(const Subscribers& subscribers, bool names_topic) {
   return "\n" + format_table(rows);
 }
 
-void warn_of_passed_subscribers(client::Client& client, const kv::Moment& before) {
-  using Pruning = client::SubscriberStatus::Pruning;
+Result<void> check_prune_spares_subscribers(client::Client& client, const kv::Moment& before) {
   constexpr std::size_t kNamesMax = 20;
-  // A prune must not wait long for this, since it may have to free a full disk.
-  const client::CallOptions call{.deadline = std::chrono::seconds(2)};
-  client::SubscriberQuery query{.planned_prune = before.revision.value_or(Revision(UINT64_MAX))};
-  if (before.time) {
-    const auto revision = client::await<Result<Revision>>(
-        [&](const auto& done) { client::find_revision(client, before, call, done); });
-    if (revision) query.planned_prune = *revision;
+  const auto endangered = find_endangered_subscribers(client, before);
+  if (!endangered) {
+    if (client::is_too_old(endangered.error())) return {};
+    return Error{endangered.error().code,
+                 "cannot check whether named subscribers would lose messages: " +
+                     endangered.error().message +
+                     ". To prune without that check, add --accept-data-loss"};
   }
-  auto all = client::await<Result<Subscribers>>(
-      [&](const auto& done) { client::list_subscribers(client, query, call, done); });
-  if (!all) {
-    if (client::is_too_old(all.error())) return;
-    return say("warning: could not check whether named subscribers would miss messages: " +
-               all.error().message);
+  if (endangered->empty()) return {};
+
+  std::vector<std::string> names;
+  for (const client::SubscriberStatus& each : *endangered) {
+    if (names.size() == kNamesMax) {
+      names.push_back(fmt::format("{} more", endangered->size() - kNamesMax));
+      break;
+    }
+    names.push_back(
+        fmt::format("the subscriber {} of the topic {}", escape(each.name), escape(each.topic)));
   }
-  std::erase_if(*all, [](const client::SubscriberStatus& each) {
-    return each.pruning == Pruning::safe || each.is_lag_exact;
-  });
-  for (std::size_t i = 0; i < std::min(all->size(), kNamesMax); ++i) {
-    say(
-        fmt::format("warning: the subscriber {} of the topic {} is behind, and may miss messages "
-                    "that the topic no longer keeps",
-                    escape((*all)[i].name), escape((*all)[i].topic)));
-  }
-  if (all->size() > kNamesMax)
-    say(fmt::format("warning: so may {} more subscribers", all->size() - kNamesMax));
+  return Error{ErrorCode::bad_request,
+               fmt::format("this prune may delete unread messages of {}. Let the readers catch up, "
+                           "or prune less. To give these messages up, add --accept-data-loss",
+                           fmt::join(names, ", "))};
 }
 
 std::string seconds_cell(std::uint64_t seconds) {

@@ -34,9 +34,10 @@ void add_subscriber_options(Command& command, SubscriberEdit& edit, arguments::W
 // Returns a newline and a table, or nothing without subscribers.
 [[nodiscard]] std::string subscribers_text(const Subscribers& subscribers, bool names_topic);
 
-// Warns of each subscriber that may miss messages after a prune of the history before this moment.
-// If it cannot find out, it says that.
-void warn_of_passed_subscribers(client::Client& client, const kv::Moment& before);
+// Errors: bad_request, if a subscriber may lose messages by a prune of the history before this
+// moment; those of a read, if that cannot be found out.
+[[nodiscard]] Result<void> check_prune_spares_subscribers(client::Client& client,
+                                                          const kv::Moment& before);
 
 // Returns "90s", "15m" or "3h".
 [[nodiscard]] std::string seconds_cell(std::uint64_t seconds);

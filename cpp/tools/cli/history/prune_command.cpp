@@ -34,6 +34,7 @@ struct PruneArguments {
   std::optional<std::string> before;
   bool yes = false;
   bool dry_run = false;
+  bool accepts_loss = false;
 };
 
 // A future moment is a mistake, and would prune everything.
@@ -316,11 +317,17 @@ Result<ExitCode> prune(const CommonOptions& options, const PruneArguments& argum
                     moment.revision ? fmt::format("revision {} or ", moment.revision->value()) : "",
                     moment_text({{}, horizon.end}, {})));
   }
-  warn_of_passed_subscribers(*connection.client, moment);
+  const auto check_subscribers = [&client = *connection.client, &arguments, before = moment] {
+    return arguments.accepts_loss ? Result<void>() : check_prune_spares_subscribers(client, before);
+  };
+  RETURN_IF_ERROR(check_subscribers());
   if (arguments.dry_run) {
     return print(options, {{"ok", true}, {"first_block", horizon.first.value()}}, summary);
   }
-  if (!arguments.yes) RETURN_IF_ERROR(confirm(summary));
+  if (!arguments.yes) {
+    RETURN_IF_ERROR(confirm(summary));
+    RETURN_IF_ERROR(check_subscribers());  // One may have fallen behind while the question waited.
+  }
 
   const auto until =
       Clock::now() + (options.timeout == Duration::zero() ? kWaitMax : options.timeout);
@@ -350,6 +357,8 @@ void add_prune_command(CommandLine& line) {
       .check(says_ago)
       .required();
   command.option("-y,--yes", arguments->yes, "Do not ask");
+  command.option("--accept-data-loss", arguments->accepts_loss,
+                 "Also delete messages that named subscribers have not read");
   command.option("--dry-run", arguments->dry_run, "Only say what would be deleted")
       .excludes({"--yes"});
   command.example("See what keeping 30 days would delete",

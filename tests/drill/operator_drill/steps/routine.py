@@ -56,16 +56,16 @@ def erase(drill: Drill) -> None:
     drill.erased.append(secret)
 
 
-def prune_everything(drill: Drill) -> None:
+def prune_everything(drill: Drill, options: str = "") -> None:
     """Prune the history up to now."""
-    first_block = _prune(drill, "now")
+    first_block = _prune(drill, "now", options)
     note_pruning(drill, drill.mark(), first_block)
 
 
-def _prune(drill: Drill, before: str) -> int:
+def _prune(drill: Drill, before: str, options: str = "") -> int:
     """Prune, at times while a node is down. Return the first block that is kept."""
     absent = drill.random.choice(MACHINES)
-    command = f"on {others(absent)[0]} prune --before {before} --yes -o json"
+    command = f"on {others(absent)[0]} prune --before {before} --yes -o json {options}"
     if drill.random.random() < 0.7:
         return int(json.loads(drill.shell.run(command))["first_block"])
     drill.shell.run(f"stop {absent}")

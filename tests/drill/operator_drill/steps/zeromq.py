@@ -43,6 +43,6 @@ def zeromq(drill: Drill) -> None:
 def _overtake(drill: Drill) -> None:
     """Leave the messages that the subscriber lacks neither in the topic nor in the history."""
     drill.bus.trim_news(drill.model, drill.name("trim"))
-    prune_everything(drill)
+    prune_everything(drill, "--accept-data-loss")
     drill.bus.note(Kind.PRUNE)
     drill.cluster.await_status("m1", '"kind":"subscriber_overtaken"')
