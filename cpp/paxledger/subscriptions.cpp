@@ -216,6 +216,7 @@ void Topic::work(const std::function<void(Message&)>& handler, const WorkOptions
                                     options.max_attempts,  options.backoff,  options.ack_within,
                                     options.keep_in_outage};
   client::MemberSettings settings = settings_of(subscribed, options.concurrency);
+  settings.keeps_overdue = true;
   if (const auto idle = duration_of(options.idle))
     settings.idle_ms = std::chrono::ceil<std::chrono::milliseconds>(*idle).count();
   const auto member =

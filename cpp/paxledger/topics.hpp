@@ -109,11 +109,12 @@ struct WorkOptions {
   std::chrono::duration<double> ttl = std::chrono::seconds(10);
   std::optional<std::uint32_t> max_attempts = 5;
   Backoff backoff{std::chrono::seconds(1), std::chrono::seconds(60)};
-  std::optional<std::chrono::duration<double>> ack_within = std::chrono::seconds(300);
+  // After this time, another thread takes further jobs. The message stays with its handler.
+  std::optional<std::chrono::duration<double>> ack_within{};
   // Asked often. Let it read a flag that your handler of SIGTERM sets.
   std::function<bool()> stop{};
   std::optional<std::chrono::duration<double>> idle{};  // stop after this time without a message
-  bool keep_in_outage = false;
+  bool keep_in_outage = true;
   // Gets a sentence when a handler hangs, or the worker cannot work. By default it is printed to
   // standard error.
   std::function<void(const std::string&)> warn{};
@@ -233,6 +234,7 @@ class Topic {
   // Deletes all messages that are neither held nor dead, also delayed ones. Returns how many.
   std::uint64_t purge() const;
 
+  // Throws BadRequest if a count or an age would replace `until_acked`; retain({}) ends that rule.
   void retain(const Retention& retention) const;
   [[nodiscard]] std::uint64_t count() const;
   // Deletes its messages, its groups, its subscribers and its retention.

@@ -421,6 +421,7 @@ class MemberSettings:
         arg6: int,
         arg7: bool,
         arg8: int | None,
+        arg9: bool,
     ) -> None: ...
 
 class Fetch:

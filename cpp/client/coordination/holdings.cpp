@@ -494,7 +494,8 @@ void Holdings::tick() {
       if (message->verdicts_under_way_ > 0) continue;
       if (message->state() == Message::State::settling) {
         if (message->resend_at_ <= now) due.push_back(message);
-      } else if (message->ack_deadline_ && *message->ack_deadline_ <= now) {
+      } else if (!settings.keeps_overdue && message->ack_deadline_ &&
+                 *message->ack_deadline_ <= now) {
         message->has_timed_out_ = true;
         due.push_back(message);
       }

@@ -50,6 +50,12 @@ struct MemberSettings {
   std::uint32_t concurrency = 0;    // Above 0, the member is a *worker*, which keeps no order.
   bool keeps_in_outage = false;
   std::optional<std::uint64_t> idle_ms;  // See Member::is_idle().
+  // An overdue message stays held until the program settles it. work() sets this, so that a job
+  // does not run again before its handler has ended.
+  bool keeps_overdue = false;
+  // A member that creates its group ends a provisional retention (topic_edits.hpp). The simulator
+  // has no such retention, and turns this off, because its stored cases depend on each request.
+  bool reviews_retention = true;
 };
 
 // Callers hold the lock of the Background. Only settle() takes it itself.

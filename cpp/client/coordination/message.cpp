@@ -7,6 +7,7 @@ namespace paxledger::client {
 Result<void> Message::extend(std::uint64_t milliseconds) {
   const auto held = background_->lock();
   if (ending()) return guard_of(claim_).lost;
+  if (is_past_deadline()) return {};  // Its worker has replaced the handler already.
   if (milliseconds == 0) milliseconds = holdings_->settings.ack_within_ms;
   if (ack_deadline_) ack_deadline_ = background_->now() + std::chrono::milliseconds(milliseconds);
   return {};
@@ -19,7 +20,8 @@ bool Message::is_overdue() const {
 
 bool Message::is_past_deadline() const {
   const auto held = background_->lock();
-  return stage_ == Stage::ended && ack_deadline_ && *ack_deadline_ <= background_->now();
+  const bool is_final = stage_ == Stage::ended || holdings_->settings.keeps_overdue;
+  return is_final && ack_deadline_ && *ack_deadline_ <= background_->now();
 }
 
 void Message::give_back_after(Duration delay) {

@@ -40,7 +40,8 @@ class Message final : public Hold {
   // Returns whether the visibility timeout has expired before the program settled the message. That
   // also happens to a message that was lost meanwhile.
   [[nodiscard]] bool is_overdue() const;
-  // Returns whether the message has ended in any way, and its visibility timeout is in the past.
+  // Returns whether its visibility timeout is in the past, and can no longer be extended. That
+  // needs a message that has ended in any way, or MemberSettings::keeps_overdue.
   [[nodiscard]] bool is_past_deadline() const;
   void settle(const Verdict& verdict, Client::Callback done);
   // Acknowledges the message, and stores the reply in the same transaction (replies.hpp). That is a

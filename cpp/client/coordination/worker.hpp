@@ -28,8 +28,8 @@ struct Work {
 };
 
 // Blocks until it must stop or the member is idle, and all handlers have returned. Then it closes
-// the member. A handler whose time is up no longer counts against the concurrency. Errors: those of
-// Member::fetch().
+// the member. A handler whose time is up no longer counts against the concurrency. Open the member
+// with `keeps_overdue`. Errors: those of Member::fetch().
 [[nodiscard]] Result<void> work(Member& member, const Work& work);
 
 }  // namespace paxledger::client

@@ -39,6 +39,7 @@ class Retries(NamedTuple):
     concurrency: int = 0  # Above 0, the member keeps no order.
     keep_in_outage: bool = False
     idle_ms: int | None = None
+    keeps_overdue: bool = False
 
 
 def retries_of(

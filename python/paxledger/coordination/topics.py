@@ -41,6 +41,7 @@ def _for_worker(retries: Retries, concurrency: int, idle: Ttl | None) -> Retries
     return retries._replace(
         concurrency=whole(concurrency, "concurrency", 1, _CONCURRENCY_MAX),
         idle_ms=None if idle is None else delay_ms(idle, "idle"),
+        keeps_overdue=True,
     )
 
 
@@ -104,12 +105,12 @@ class Topic(BaseTopic):
         concurrency: int = 1,
         max_attempts: int | None = 5,
         backoff: Backoff | None = (1, 60),
-        ack_within: Ttl | None = 300,
+        ack_within: Ttl | None = None,
         new: bool = False,
         ttl: Ttl = 10,
         stop: Flag | None = None,
         idle: Ttl | None = None,
-        keep_in_outage: bool = False,
+        keep_in_outage: bool = True,
     ) -> None:
         """Call `handler(message)` in threads. A return acknowledges, and an exception retries.
 
@@ -122,12 +123,13 @@ class Topic(BaseTopic):
             concurrency: Messages at a time.
             max_attempts: See `subscribe`; None is no limit.
             backoff: See `subscribe`.
-            ack_within: See `subscribe`. A thread that takes longer runs on, beside a new one.
+            ack_within: Seconds after which a new thread takes further jobs. The late handler keeps
+                its message until it ends.
             new: See `subscribe`.
             ttl: See `subscribe`.
             stop: An event that ends it as SIGTERM does.
             idle: Seconds without a message after which it ends. An outage does not count.
-            keep_in_outage: See `subscribe`.
+            keep_in_outage: See `subscribe`. With False, a job may come again while it still runs.
         """
         retries = retries_of(max_attempts, backoff, ack_within, keep_in_outage)
         retries = _for_worker(retries, concurrency, idle)
@@ -142,12 +144,12 @@ class Topic(BaseTopic):
         concurrency: int = 1,
         max_attempts: int | None = 5,
         backoff: Backoff | None = (1, 60),
-        ack_within: Ttl | None = 300,
+        ack_within: Ttl | None = None,
         new: bool = False,
         ttl: Ttl = 10,
         stop: Flag | None = None,
         idle: Ttl | None = None,
-        keep_in_outage: bool = False,
+        keep_in_outage: bool = True,
     ) -> None:
         """Work as `work` does, and store each result of the handler as the reply for `request`.
 
@@ -203,12 +205,12 @@ class AsyncTopic(BaseTopic):
         concurrency: int = 1,
         max_attempts: int | None = 5,
         backoff: Backoff | None = (1, 60),
-        ack_within: Ttl | None = 300,
+        ack_within: Ttl | None = None,
         new: bool = False,
         ttl: Ttl = 10,
         stop: Flag | None = None,
         idle: Ttl | None = None,
-        keep_in_outage: bool = False,
+        keep_in_outage: bool = True,
     ) -> None:
         """Await `handler(message)` in tasks; see `Topic.work`. It cancels overdue ones."""
         retries = retries_of(max_attempts, backoff, ack_within, keep_in_outage)
@@ -224,12 +226,12 @@ class AsyncTopic(BaseTopic):
         concurrency: int = 1,
         max_attempts: int | None = 5,
         backoff: Backoff | None = (1, 60),
-        ack_within: Ttl | None = 300,
+        ack_within: Ttl | None = None,
         new: bool = False,
         ttl: Ttl = 10,
         stop: Flag | None = None,
         idle: Ttl | None = None,
-        keep_in_outage: bool = False,
+        keep_in_outage: bool = True,
     ) -> None:
         """Await `handler(message)` in tasks, and reply with its result; see `Topic.serve`."""
         retries = retries_of(max_attempts, backoff, ack_within, keep_in_outage)

@@ -4,12 +4,13 @@ Each *runner* is a thread or a task that fetches a message, calls the handler, a
 message, in a loop. The caller of `work` supervises: it keeps `concurrency` runners going, and looks
 whether it is time to stop.
 
-A runner is *overdue* when its handler exceeds `ack_within`. The message then counts as failed.
-Python cannot interrupt a thread, so a new runner starts beside the overdue one, which ends when its
-handler returns. An overdue task is cancelled.
+A runner is *overdue* when its handler exceeds `ack_within`. Its message stays held until the
+handler ends, so that no second copy of the job starts. Python cannot interrupt a thread, so a new
+runner starts beside the overdue one, and the handler's result counts as usual. An overdue task is
+cancelled, and its attempt fails once it has ended.
 
 A handler that has settled its message itself is replaced at the same limit. But nobody would repeat
-its job, so it is never cancelled, and a worker that stops waits for it.
+its job, so it is never cancelled.
 
 A lost connection does not interrupt a handler. If the lease expires meanwhile, the group delivers
 the message again, so a handler can run more than once for it.
@@ -17,8 +18,8 @@ the message again, so a handler can run more than once for it.
 A worker works, or logs why not: a handler that fails or is overdue, an outage, the data limit, or
 too many overdue runners. cpp/client/coordination/worker.cpp does the same for C++.
 
-To stop, the worker fetches nothing more, waits for the runners that are not overdue, and gives back
-all messages that it still holds.
+To stop, the worker fetches nothing more, waits for all runners, and gives back all messages that it
+still holds.
 """
 
 from __future__ import annotations
@@ -217,6 +218,8 @@ class Worker:
                         if inspect.isawaitable(result := self._handler(message)):
                             result = await result
                     except asyncio.CancelledError as cancelled:
+                        if runner.is_overdue:
+                            message.release_nowait(error="it was not acknowledged in time")
                         if runner.task is None or self._is_stopping:
                             raise
                         runner.has_ended = True
@@ -293,7 +296,7 @@ class Worker:
         self._is_stopping = True
         self._member.stop()
         self._report_jobs()
-        return any(not each.has_ended and not each.is_overdue for each in self._runners)
+        return any(not each.has_ended for each in self._runners)
 
     def _next_message(self, runner: _Runner) -> Steps[Any]:
         """Wait for the next message of a runner. Return None if the runner should end."""

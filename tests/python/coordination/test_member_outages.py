@@ -128,11 +128,30 @@ def test_a_busy_worker_names_the_jobs_that_may_run_again(one, caplog, style):
     handler = handle if style == "threads" else lambda message: asyncio.to_thread(handle, message)
     with connect(one) as db:
         db.topic("jobs").publish_many(["runs on", "ends"])
-        with working(db, handler, style, concurrency=2, ttl=TTL):
+        with working(db, handler, style, concurrency=2, ttl=TTL, keep_in_outage=False):
             for text in ("was lost while its job ran", "the end of its job is not confirmed"):
                 wait_until(text, lambda text=text: text in caplog.text)
             released.set()
             one.start()
+
+
+def test_an_outage_does_not_start_a_running_job_again(one, caplog):
+    attempts, released = [], threading.Event()
+
+    def handle(message):
+        attempts.append(message.attempt)
+        released.wait(2 * SOON)
+
+    with connect(one) as db:
+        db.topic("jobs").publish("job")
+        with working(db, handle, concurrency=2, ttl=TTL):
+            wait_until("it runs", lambda: attempts)
+            one.kill()
+            wait_until("the lease is in doubt", lambda: "is in doubt" in caplog.text)
+            one.start()
+            released.set()
+        group = db.topic("jobs").groups()["g"]
+    assert (attempts, group.waiting, group.held) == ([1], 0, 0)
 
 
 def test_an_outage_is_logged_and_is_not_idleness(one, caplog):
@@ -145,7 +164,7 @@ def test_an_outage_is_logged_and_is_not_idleness(one, caplog):
 
     with paxledger.Client(one.config, timeout=scaled(2)) as db:
         db.topic("jobs").publish_many(["a", "b"])
-        with working(db, handle, idle=0.1, ttl=TTL, keep_in_outage=True) as future:
+        with working(db, handle, idle=0.1, ttl=TTL) as future:
             wait_until("it warns", lambda: "is held up" in caplog.text)
             assert not future.done()
             one.start()

@@ -26,11 +26,12 @@ def test_bad_jobs_end_dead_and_block_no_other(db, style):
     jobs, done, stop = db.topic("jobs", codec="json"), [], threading.Event()
     jobs.add_group("g")
     db.topic("jobs").publish(b"{")
-    jobs.publish_many([0, "hangs", 1, 2])
+    # Only a task can be stopped. The next test has a thread that hangs.
+    jobs.publish_many([0, 1, 2] if style == "threads" else [0, "hangs", 1, 2])
     options = {"max_attempts": 2, "backoff": 0.1, "ack_within": SHORT, "stop": stop}
 
     def handle(message):
-        stop.wait() if message.value == "hangs" else done.append(2 // message.value)
+        done.append(2 // message.value)
 
     async def handle_async(message):
         await asyncio.sleep(SOON) if message.value == "hangs" else handle(message)
@@ -50,10 +51,38 @@ def test_bad_jobs_end_dead_and_block_no_other(db, style):
         working.result()
     dead = list(jobs.dead("g"))
     assert done == [2, 1] and isinstance(dead[0].value, paxledger.Undecodable)
-    errors = ["CodecError", "ZeroDivisionError", "it was not acknowledged in time"]
+    errors = ["CodecError", "ZeroDivisionError"]
+    if style == "tasks":
+        errors.append("it was not acknowledged in time")
     assert [(each.error.partition(":")[0], each.attempt) for each in dead] == [
         (error, 2) for error in errors
     ]
+
+
+@pytest.mark.parametrize("style", ["threads", "tasks"])
+def test_an_overdue_job_does_not_run_again_before_its_handler_has_ended(db, style):
+    jobs, begun, stop = db.topic("jobs"), [], threading.Event()
+    jobs.publish_many(["slow", "next", "last"])
+    options = {"ack_within": SHORT, "backoff": None, "stop": stop}
+
+    def handle(message):
+        begun.append(message.value)
+        if message.value == b"slow":
+            stop.wait(SOON)
+        elif message.value == b"last":
+            stop.set()
+
+    async def handle_async(message):
+        thread = asyncio.create_task(asyncio.to_thread(handle, message))
+        with contextlib.suppress(asyncio.CancelledError):
+            await asyncio.shield(thread)
+        await thread
+
+    if style == "threads":
+        jobs.work(handle, "g", **options)
+    else:
+        with_async(db, lambda adb: adb.topic("jobs").work(handle_async, "g", **options))
+    assert begun == [b"slow", b"next", b"last"] and left(jobs) == 0
 
 
 @pytest.mark.parametrize("style", ["threads", "tasks"])

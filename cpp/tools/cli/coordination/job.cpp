@@ -146,6 +146,7 @@ std::optional<std::string> run_job(std::vector<std::string> command, client::Mes
   extensions.writer.reset();
   std::string tail;
   std::optional<std::string> lost;
+  bool is_overdue = false;
   int status = 0;
   for (bool runs = true; runs;) {
     std::array<pollfd, 2> pipes{
@@ -153,7 +154,8 @@ std::optional<std::string> run_job(std::vector<std::string> command, client::Mes
     ::poll(pipes.data(), pipes.size(),
            !errors.reader.is_open() && !extensions.reader.is_open() ? 1 : 50);
     lost = message.ending();
-    if (lost || output.size() > client::kReplyBytesMax) ::kill(-pid, SIGKILL);
+    is_overdue = !lost && message.is_overdue();
+    if (lost || is_overdue || output.size() > client::kReplyBytesMax) ::kill(-pid, SIGKILL);
     runs = ::waitpid(pid, &status, WNOHANG) == 0;
     if (!extensions.read().empty()) std::ignore = message.extend(0);
     const std::string said = errors.read();
@@ -162,6 +164,7 @@ std::optional<std::string> run_job(std::vector<std::string> command, client::Mes
     tail.erase(0, tail.size() - std::min(tail.size(), kTailBytes));
   }
   if (lost) return "the command was stopped: " + *lost;
+  if (is_overdue && status != 0) return "it was not acknowledged in time";
   if (output.size() > client::kReplyBytesMax) return reject_large_reply(message);
   if (status == 0 && replies) {
     const auto reply = output.read();

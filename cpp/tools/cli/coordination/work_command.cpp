@@ -86,8 +86,8 @@ void add_work_command(CommandLine& line) {
   member = {.attempts_max = 5,
             .backoff_ms = 1000,
             .backoff_ms_max = 60'000,
-            .ack_within_ms = 300'000,
-            .concurrency = 1};
+            .concurrency = 1,
+            .keeps_overdue = true};
   Command& command =
       line.add("work", "Run a command for each message of a topic", work_on_topic, work);
   command.option("topic", work->name, "The name of the topic").required();
