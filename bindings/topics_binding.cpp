@@ -1,6 +1,7 @@
 // The calls of the client for topics and their groups.
 #include "client/coordination/inbox.hpp"
 #include "client/coordination/member.hpp"
+#include "client/coordination/topic_edits.hpp"
 #include "client_binding.hpp"
 #include "errors.hpp"
 
@@ -32,12 +33,13 @@ void send_messages(client::MessageBatch& self, const Call& call, ClientBinding& 
 
 void retain(client::Topic& self, const Call& call, ClientBinding& owner, std::uint64_t keep,
             std::uint64_t keep_for_ms, bool until_acked) {
-  self.retain(owner.client(), {keep, keep_for_ms, until_acked}, call.done);
+  client::change_retention(owner.client(), self, {keep, keep_for_ms, until_acked}, call.done);
 }
 
 void edit_group(client::Topic& self, const Call& call, ClientBinding& owner, Key group,
                 std::uint8_t action, std::uint64_t first, std::uint64_t second) {
-  self.edit_group(owner.client(), group, {client::Topic::Action{action}, first, second}, call.done);
+  client::change_group(owner.client(), self, group, {client::Topic::Action{action}, first, second},
+                       call.done);
 }
 
 void list_dead(client::Topic& self, const Call& call, ClientBinding& owner, Key group,
@@ -136,7 +138,7 @@ void define_member(py::module_& module, py::class_<HeldMessage>& hold) {
   using Number = std::uint64_t;
   py::class_<client::MemberSettings>(module, "MemberSettings")
       .def(py::init<Number, bool, std::uint32_t, Number, Number, Number, std::uint32_t, bool,
-                    std::optional<Number>>());
+                    std::optional<Number>, bool>());
   py::class_<Fetch>(module, "Fetch")
       .def(py::init([](std::size_t count) {
         return Fetch(std::make_shared<client::Fetch>(client::Fetch{count}));

@@ -1,6 +1,7 @@
 // The calls for topics.
 #include <cmath>
 
+#include "client/coordination/topic_edits.hpp"
 #include "paxledger/client_state.hpp"
 
 namespace paxledger {
@@ -129,7 +130,9 @@ std::uint64_t Topic::State::edit(std::string_view call, std::string_view group,
                                  const kv::EditTopic::Edit& wanted) const {
   check_name("group", group);
   return run(context_of(call, name),
-             [&](const auto& done) { core.edit_group(owner->core(), group, wanted, done); })
+             [&](const auto& done) {
+               client::change_group(owner->core(), core, group, wanted, done);
+             })
       .count;
 }
 
@@ -184,8 +187,9 @@ void Topic::retain(const Retention& retention) const {
   const kv::Retention kept{retention.count.value_or(0),
                            retention.age ? milliseconds_of(*retention.age) : 0,
                            retention.until_acked};
-  run("retain: ",
-      [&](const auto& done) { state_->core.retain(state_->owner->core(), kept, done); });
+  run("retain: ", [&](const auto& done) {
+    client::change_retention(state_->owner->core(), state_->core, kept, done);
+  });
 }
 
 std::uint64_t Topic::count() const {

@@ -5,6 +5,7 @@
 #include "client/coordination/compat/old_topics.hpp"
 #include "client/coordination/inbox.hpp"
 #include "client/coordination/overview.hpp"
+#include "client/coordination/topic_edits.hpp"
 
 namespace paxledger::client {
 namespace {
@@ -317,8 +318,14 @@ Async<Member::Next> Member::join() {
   const Outcome outcome = co_await calls_.execute(command, call_);
   if (!accept(outcome)) co_return handle_failure(outcome);
 
+  const auto edited = kv::EditTopic::Edited::of(outcome.value.view());
+  if (edited.count > 0 && holdings_->settings.reviews_retention) {
+    const Result<bool> reviewed =
+        co_await review_provisional_retention(calls_, holdings_->group.topic, call_);
+    if (!reviewed) co_return handle_failure(Outcome::of(reviewed.error()));
+  }
   const bool is_worker = holdings_->settings.concurrency > 0;
-  joined_at_ = is_worker ? ClusterTime(0) : kv::EditTopic::Edited::of(outcome.value.view()).time;
+  joined_at_ = is_worker ? ClusterTime(0) : edited.time;
   if (stage_ == Stage::starting) stage_ = Stage::running;
   const auto waiting = fetches_;
   for (const auto& each : waiting) {

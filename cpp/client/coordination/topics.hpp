@@ -60,6 +60,7 @@ class Topic {
   // The revision of the outcome is the number of the message. It sets Publication::topic.
   void publish(Client& client, kv::Publication message, const CallOptions& call,
                Client::Callback done) const;
+  // retain() and edit_group() send the bare commands. topic_edits.hpp has them with their checks.
   void retain(Client& client, const kv::Retention& retention, Client::Callback done) const;
   // Outcome::count is the number of groups or dead messages that it has changed.
   void edit_group(Client& client, std::string_view group, const kv::EditTopic::Edit& edit,

@@ -38,7 +38,8 @@ Async<void> prepare_topic(Program& program, const client::Topic& topic) {
 }
 
 client::MemberSettings draw_member_settings(Prng& prng, std::string_view group) {
-  client::MemberSettings settings{.ttl_ms = prng.between(kTtlMsMin, 900)};
+  client::MemberSettings settings{.ttl_ms = prng.between(kTtlMsMin, 900),
+                                  .reviews_retention = false};
   settings.keeps_in_outage = prng.chance(1, 2);
   if (group == kSingleGroup) return settings;
   if (prng.chance(1, 2)) settings.attempts_max = 3;
@@ -195,7 +196,7 @@ Async<void> work_through_inbox(Program& program) {
 Async<void> finish_with_long_lease(Program& program, std::string_view group) {
   if (program.observations().is_topic_drained) co_return;
   program.count_excuse(Excuse::tiny_window);
-  const client::MemberSettings settings{.ttl_ms = kLongLeaseMs};
+  const client::MemberSettings settings{.ttl_ms = kLongLeaseMs, .reviews_retention = false};
   co_await work_in(program, group, settings);
 }
 

@@ -128,7 +128,8 @@ Async<void> serve_requests(Program& program) {
       .ttl_ms = has_tiny_window(program) ? kLongLeaseMs : prng.between(300, 900),
       .attempts_max = 2,
       .concurrency = prng.chance(1, 2) ? 2U : 0U,
-      .keeps_in_outage = prng.chance(1, 2)};
+      .keeps_in_outage = prng.chance(1, 2),
+      .reviews_retention = false};
   const auto member =
       client::Member::open(program.client(), kRequestTopic, kServingGroup, settings);
   while (program.observations().answered_programs.size() < program.profile().programs.count) {

@@ -43,6 +43,7 @@ ClusterNews ClusterWatch::ask() {
     const Result<void> prepared = prepare_topic(client_, entry.topic, entries_);
     if (prepared) {
       prepared_.insert(entry.topic);
+      to_review_.push_back(entry.topic);
       continue;
     }
     news.error = prepared.error();
@@ -51,7 +52,17 @@ ClusterNews ClusterWatch::ask() {
   if (prepared_.empty()) return news;
   const Result<Revision> revision = read_revision(client_, *prepared_.begin());
   if (!revision) return {.error = news.error.value_or(revision.error())};
+  review_next_retention();
   return {*revision, prepared_, news.error};
+}
+
+// One topic in each turn bounds the load. After a failure, that topic's turn comes again.
+void ClusterWatch::review_next_retention() {
+  if (to_review_.empty()) return;
+  std::string topic = std::move(to_review_.front());
+  to_review_.pop_front();
+  const Result<bool> is_provisional = review_retention(client_, topic);
+  if (!is_provisional || *is_provisional) to_review_.push_back(std::move(topic));
 }
 
 }  // namespace paxledger::zeromq

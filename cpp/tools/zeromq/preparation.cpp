@@ -6,13 +6,13 @@
 #include "base/text.hpp"
 #include "base/try.hpp"
 #include "client/coordination/subscribers.hpp"
-#include "client/coordination/topics.hpp"
+#include "client/coordination/topic_edits.hpp"
 #include "tools/zeromq/subscribers/since.hpp"
 
 namespace paxledger::zeromq {
 namespace {
 
-// Subscribers read older messages from the history.
+// The retention until the topic has a group. Subscribers read older messages from the history.
 constexpr std::uint64_t kMessagesKept = 1000;
 
 Result<void> result_of(const client::Outcome& outcome) {
@@ -47,9 +47,11 @@ Result<void> choose_retention(client::Client& client, const std::string& topic, 
 
   const auto is_empty = [](const kv::StepResult& step) { return step.entries.empty(); };
   if (std::ranges::all_of(found.results, is_empty)) {
-    const kv::Retention retention{.keep = has_group ? 0 : kMessagesKept, .until_acked = has_group};
-    return result_of(client::await(
-        [&](const auto& done) { client::Topic(topic).retain(client, retention, done); }));
+    const client::Topic fresh(topic);
+    return result_of(client::await([&](const auto& done) {
+      if (has_group) return client::change_retention(client, fresh, {.until_acked = true}, done);
+      return client::set_provisional_retention(client, fresh, kMessagesKept, done);
+    }));
   }
 
   bool has_limit = !is_empty(found.results[1]);
@@ -60,7 +62,7 @@ Result<void> choose_retention(client::Client& client, const std::string& topic, 
   if (!has_limit) {
     logging::warn("the topic {} grows without a limit; `paxledger topic {} {}` gives it one",
                   printable(topic), shell_word(printable(topic, topic.size())),
-                  has_group ? "--until-acked" : "--keep 1000");
+                  has_group || !is_empty(found.results[3]) ? "--until-acked" : "--keep 1000");
   }
   return {};
 }
@@ -72,8 +74,8 @@ Result<void> create_reader(client::Client& client, const config::ZeromqEntry& en
       if (entry.group.empty()) {
         client::create_subscriber(client, {entry.topic, entry.subscriber}, start, done);
       } else {
-        client::Topic(entry.topic)
-            .edit_group(client, entry.group, {client::Topic::Action::add_group}, done);
+        client::change_group(client, client::Topic(entry.topic), entry.group,
+                             {client::Topic::Action::add_group}, done);
       }
     }));
   };
@@ -103,6 +105,14 @@ Result<void> prepare_topic(client::Client& client, const std::string& topic,
       return error_of(entry, created.error());
   }
   return {};
+}
+
+Result<bool> review_retention(client::Client& client, const std::string& topic) {
+  return client::await<Result<bool>>([&](const auto& done) {
+    spawn(
+        client::review_provisional_retention(client::AsyncCalls(client), kv::TopicKeys(topic), {}),
+        done);
+  });
 }
 
 }  // namespace paxledger::zeromq

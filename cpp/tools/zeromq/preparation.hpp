@@ -14,4 +14,9 @@ namespace paxledger::zeromq {
 [[nodiscard]] Result<void> prepare_topic(client::Client& client, const std::string& topic,
                                          const std::vector<config::ZeromqEntry>& entries);
 
+// Replaces the provisional retention (topic_edits.hpp) if the topic has a group. The client that
+// adds a group does that too, unless it is of version 0.6.0, or fails in between. Returns whether
+// the retention is still provisional. It blocks.
+[[nodiscard]] Result<bool> review_retention(client::Client& client, const std::string& topic);
+
 }  // namespace paxledger::zeromq

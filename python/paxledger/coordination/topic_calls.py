@@ -194,7 +194,11 @@ class BaseTopic(SubscriberCalls):
 
     @waits
     def rewind(self, group: Key, to: int = 0) -> Steps[None]:
-        """Give a group the kept messages from the revision `to` on, as if they were new."""
+        """Give a group the kept messages from the revision `to` on, as if they were new.
+
+        Raises:
+            BadRequest: `to` is in the future.
+        """
         yield from self._edit("rewind", group, whole(to, "to", 0, U64_MAX))
 
     @waits
@@ -243,6 +247,9 @@ class BaseTopic(SubscriberCalls):
             count: Keep this many of the newest messages, and at times a sixteenth more.
             age: Keep each message that is published from now on for this many seconds.
             until_acked: Keep each message until every group has acknowledged it.
+
+        Raises:
+            BadRequest: A count or an age would replace `until_acked`. Call `retain()` first.
         """
         newest = 0 if count is None else whole(count, "count", 1, U64_MAX)
         age_ms = 0 if age is None else ttl_ms(age, "age")

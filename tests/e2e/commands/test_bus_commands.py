@@ -28,7 +28,7 @@ def keys(cluster, prefix):
 def prune(cluster):
     """Prunes all history, and waits until the nodes no longer answer from their memory."""
     cluster.json("put", "other", "value")
-    cluster.json("prune", "--before", "now", "--yes")
+    cluster.json("prune", "--before", "now", "--yes", "--accept-data-loss")
     wait_until("the prune", lambda: cluster.command("diff", "--since", 1).returncode == REFUSED)
     wait_until("the pruned blocks", lambda: cluster.node(1).status()["pruned"] > 0)
     cluster.stop()
@@ -44,7 +44,9 @@ def test_replay_goes_beyond_the_retention_and_across_topics(one):
     assert lines(one, "paxledger subscribe s/b --since 1h --limit 4") == ["1", "2", "3", "4"]
     # The number of the second message is a place within a batch.
     place = one.json("subscribe", "s/b", "--since", "1h", "--limit", 1)["revision"] + 1
-    assert lines(one, f"paxledger subscribe --prefix s/ --since {place} --frames --limit 3") == [
+    replay = f"paxledger subscribe --prefix s/ --since {place} --frames --limit 3"
+    assert "or a tab" in shell(one.root, replay, REFUSED).stderr
+    assert lines(one, f"{replay} --escape") == [
         "s/b\t3",
         "s/a\tx\\ty\t",
         "s/b\t4",
@@ -112,6 +114,37 @@ def test_a_request_gets_its_reply_or_the_reason_why_not(one, start):
     waiting = start(one, "request", "idle", "--reply-to", purged)
     one.json("topic", "idle", "--purge", "--yes")
     assert end(waiting)[0] == NOT_FOUND
+
+
+@pytest.mark.quick
+def test_a_prune_deletes_unread_messages_only_if_told_so(one):
+    shell(one.root, "paxledger topic t --add-subscriber s --keep 1")
+    shell(one.root, "for n in 1 2 3; do paxledger publish t $n; done")
+    for option in ("--yes", "--dry-run"):
+        refusal = shell(one.root, f"paxledger prune --before now {option}", REFUSED).stderr
+        assert "the subscriber s of the topic t" in refusal and "--accept-data-loss" in refusal
+    assert lines(one, "paxledger subscribe t --subscriber s --limit 3") == ["1", "2", "3"]
+    one.json("prune", "--before", "now", "--yes")
+
+    shell(one.root, "for n in 4 5; do paxledger publish t $n; done")
+    one.json("prune", "--before", "now", "--yes", "--accept-data-loss")
+
+
+def test_an_edit_of_a_topic_that_cannot_do_what_was_asked_fails(one):
+    shell(one.root, "paxledger topic t --add-group g --until-acked && paxledger publish t job")
+    shell(one.root, "paxledger topic t --add-subscriber s")
+    for line, code in {
+        "topic t --keep 5": REFUSED,
+        "topic t --rewind g --message 1800000000": REFUSED,
+        "topic t --retry-dead g --message 1": NOT_FOUND,
+        "topic t --drop-dead g --message 1": NOT_FOUND,
+        "topic t --add-subscriber s --since all": REFUSED,
+        "topic t --add-subscriber s --new": 0,
+        "topic typo": NOT_FOUND,
+    }.items():
+        shell(one.root, f"paxledger {line}", code)
+    topic = one.json("topic", "t")
+    assert (topic["keep"], topic["until_acked"], topic["groups"][0]["waiting"]) == (0, True, 1)
 
 
 def test_bad_input_is_refused(one):
@@ -203,8 +236,8 @@ def test_a_prune_overtakes_only_a_subscriber_that_has_missed_something(one):
         shell(one.root, f"for n in 4 5 6; do paxledger publish {topic} $n; done")
     assert subscriber(one, "lost")["lag_exact"] is False
     answered = subscriber(one, "acked")["place"]
-    (warning,) = shell(one.root, "paxledger prune --before now --dry-run").stderr.splitlines()
-    assert "subscriber s of the topic lost" in warning
+    (refusal,) = shell(one.root, "paxledger prune --before now --yes", REFUSED).stderr.splitlines()
+    assert "unread messages of the subscriber s of the topic lost." in refusal
     assert "subscriber" not in shell(one.root, "paxledger prune --before 5 --dry-run").stderr
     prune(one)
 

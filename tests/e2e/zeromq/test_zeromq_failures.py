@@ -186,7 +186,7 @@ def test_after_a_prune_a_subscriber_counts_the_gap_and_continues(own_bus, make_c
     pusher = own_bus.connect(zmq.PUSH, front.address)
     send_all(pusher, numbered(5000))
     front.wait_stored(5000)
-    cluster.json("prune", "--before", "now", "--yes")
+    cluster.json("prune", "--before", "now", "--yes", "--accept-data-loss")
     cluster.stop()
     cluster.start()  # The node forgets the recent changes that it has in memory.
     pusher.send(b"5000")
@@ -233,7 +233,7 @@ def test_messages_that_only_resend_would_repeat_are_no_gap(own_bus, make_cluster
     reader.close()
     front.stop()
     if cause == "prune":
-        assert "subscriber" not in cluster.command("prune", "--before", "now", "--yes").stderr
+        cluster.json("prune", "--before", "now", "--yes")
         cluster.stop()
         cluster.start()
     else:
@@ -301,6 +301,32 @@ def test_only_a_new_topic_gets_a_retention(bus):
         assert not stored("old#topic/retention") and not stored("limited#topic/until_acked")
     assert front.log_text().count("grows without a limit") == 1
     wait_until("the front logs it", lambda: "topic old grows" in front.log_text())
+
+
+@pytest.mark.parametrize("way", ["add_group", "subscribe", "old client"])
+def test_the_first_group_ends_the_retention_that_the_front_chose(bus, way):
+    front = bus.front({}).start()
+    with paxledger.Client(bus.cluster.config) as db:
+        jobs = db.topic(front.topic)
+        if way == "add_group":
+            jobs.add_group("g")
+        elif way == "subscribe":
+            jobs.subscribe("g").close()
+        else:
+            db.put(f"{front.topic}#topic/group/g#cursor", f'"{0:020}"')
+            wait_until("the front sees it", lambda: db.get(f"{front.topic}#topic/until_acked"))
+        jobs.publish_many([b"job"] * 3000)
+        assert jobs.groups()["g"].waiting == 3000
+
+
+def test_a_group_leaves_the_retention_that_a_user_chose(bus):
+    front = bus.front({}).start()
+    with paxledger.Client(bus.cluster.config) as db:
+        jobs = db.topic(front.topic)
+        jobs.retain(count=1000)  # the number that the front has chosen
+        jobs.add_group("g")
+    topic = bus.cluster.json("topic", front.topic)
+    assert (topic["keep"], topic["until_acked"]) == (1000, False)
 
 
 def test_a_rewind_reaches_a_connected_subscriber(bus):

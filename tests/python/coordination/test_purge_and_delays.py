@@ -67,7 +67,7 @@ def test_the_command_line_lists_cancels_and_purges(db, serving):
     assert serving.json("topic", "mail", "--purge", "--dry-run") == {"would_purge": 1}
     for options in ([], ["--delayed"], ["--purge", "--yes"]):
         typo = serving.command("topic", "mial", *options)
-        assert "there is no topic mial" in typo.stderr and bool(typo.returncode) == bool(options)
+        assert "there is no topic mial" in typo.stderr and typo.returncode == 1
     assert serving.json("topic", "mail", "--purge", "--yes") == {"purged": 1}
     assert "edit mail: purge" in serving.command("log").stdout
 

@@ -156,6 +156,27 @@ def test_a_transaction_acknowledges_writes_and_publishes_all_or_nothing(db, jobs
     assert {name: each.messages for name, each in db.topics().items()} == {"jobs": 2, "mail": 1}
 
 
+def test_a_rewind_to_the_future_is_refused(jobs):
+    jobs.add_group("g")
+    jobs.retain(until_acked=True)
+    last = jobs.publish(0)
+    with pytest.raises(paxledger.BadRequest, match="is in the future"):
+        jobs.rewind("g", to=1_800_000_000)
+    assert jobs.groups()["g"].waiting == 1
+    jobs.rewind("g", to=last + 1)
+    assert jobs.groups()["g"].waiting == 0
+
+
+def test_a_limit_does_not_end_until_acked_unasked(jobs):
+    jobs.retain(until_acked=True)
+    for limit in ({"count": 5}, {"age": LONG}):
+        with pytest.raises(paxledger.BadRequest, match="--keep-all"):
+            jobs.retain(**limit)
+        jobs.retain(**limit, until_acked=True)
+    jobs.retain()
+    jobs.retain(count=5)
+
+
 def test_a_group_is_rewound_and_deleted_under_its_members(jobs):
     numbers = [jobs.publish(n) for n in range(3)]
     with jobs.subscribe("g") as member, ThreadPoolExecutor(1) as pool:

@@ -4,6 +4,7 @@
 #include <iostream>
 
 #include "base/try.hpp"
+#include "client/coordination/topic_edits.hpp"
 #include "network/config/quantities.hpp"
 #include "tools/cli/coordination/topic_arguments.hpp"
 #include "tools/cli/coordination/topic_subscribers.hpp"
@@ -217,19 +218,28 @@ client::Outcome edit_topic(const CommonOptions& options, client::Client& client,
     const std::uint64_t first =
         arguments.message.value_or(arguments.member.skips_old ? UINT64_MAX : 0);
     outcome = client::await([&](const auto& done) {
-      topic.edit_group(client, *arguments.group,
-                       {*arguments.action, first, arguments.message.value_or(UINT64_MAX)}, done);
+      client::change_group(client, topic, *arguments.group,
+                           {*arguments.action, first, arguments.message.value_or(UINT64_MAX)},
+                           done);
     });
     if (outcome.ok() && outcome.count == 0 &&
         arguments.action == client::Topic::Action::delete_group)
       return client::Outcome::of(kv::Refusal{Reason::no_group, {}, *arguments.group}.error());
+    // Only --retry-dead and --drop-dead can miss the message that they name.
+    if (outcome.ok() && outcome.count == 0 && arguments.message) {
+      return client::Outcome::of(
+          {ErrorCode::not_found, fmt::format("the group {} has no dead letter {}",
+                                             shorten(*arguments.group), *arguments.message)});
+    }
     if (outcome.ok() && arguments.action == client::Topic::Action::drop_dead)
       note_on_topic(options, "dropped " + topic_count_text(outcome.count, "dead letter"));
   }
   const auto [keep, keep_for_ms, until_acked] = arguments.retention;
   if (!outcome.ok() || (keep == 0 && keep_for_ms == 0 && !until_acked && !arguments.keeps_all))
     return outcome;
-  return client::await([&](const auto& done) { topic.retain(client, arguments.retention, done); });
+  return client::await([&](const auto& done) {
+    client::change_retention(client, topic, arguments.retention, done);
+  });
 }
 
 // The parser cannot say that an option needs one of several others.
@@ -268,7 +278,7 @@ Result<ExitCode> show_topic(const CommonOptions& options, const TopicEdits& argu
   if (lists) return print_topics(options, page.topics, subscribers);
   const bool has_edited = arguments.action || arguments.keeps_all || arguments.subscriber.deleted;
   if (page.topics.empty() && !has_edited)
-    note_on_topic(options, missing_topic_text(arguments.name));
+    return Error{ErrorCode::not_found, missing_topic_text(arguments.name)};
   return print_topic(options,
                      page.topics.empty() ? kv::TopicStatus{arguments.name} : page.topics.front(),
                      subscribers);
