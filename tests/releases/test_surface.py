@@ -16,10 +16,13 @@ from paxledger.compat.renamed import OldNames
 RECORD = Path(__file__).parent / "7fa5887/surface.json"
 # The operation with a revision is the one that a front logs in an empty cluster.
 NEEDS_FRONT = re.compile(r"etcd|^mirror |operations\[\]\.revision$")
+# The changelog lists these defaults, which could run a job twice at once.
+CHANGED = re.compile(r"Topic\.(work|serve)\((ack_within|keep_in_outage) defaults to ")
 
 
 def test_nothing_that_the_newest_release_offered_is_gone(tmp_path):
     gone = surface.missing(json.loads(RECORD.read_text()), surface.record(tmp_path))
+    gone = [fact for fact in gone if not CHANGED.search(fact)]
     if gone and all(NEEDS_FRONT.search(fact) for fact in gone):
         require_front()
     assert not gone, "\n".join(gone)
