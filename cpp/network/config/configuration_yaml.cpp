@@ -271,11 +271,6 @@ void read_folders(YamlDocument& document, const YamlSection& top, Configuration&
   const auto base = target.file.parent_path();
   target.data_dir =
       top.at("data_dir") ? read_folder(document, top, "data_dir", base) : base / "data";
-  if (top.is_null("data_dir")) {
-    document.warn(top.mark_of("data_dir"),
-                  "data_dir has no value (~ alone is null in YAML), so the data is in " +
-                      target.data_dir.string());
-  }
   if (!top.at("archive_dir")) return;
   target.history.archive_dir = read_folder(document, top, "archive_dir", base);
   if (target.history.archive_dir / "" == target.data_dir / "") {
@@ -356,6 +351,14 @@ void read_experiment(YamlDocument& document, const YamlSection& top, Configurati
                 "delay messages on purpose, for experiments");
 }
 
+void read_user_secret(YamlDocument& document, const YamlSection& top, Configuration& target) {
+  read_key(document, top, "secret", target.secret_key);
+  if (document.failed() || target.secret_key.empty() || target.has_keys()) return;
+  document.fail(top.mark_of("secret"),
+                "found `secret`, expected it only in a secured cluster: these nodes have no keys, "
+                "so they know no users; remove it");
+}
+
 void read_document(YamlDocument& document, const YAML::Node& root, Configuration& configuration) {
   if (root.IsNull()) {
     document.fail_at_line_one("found an empty file, expected at least the keys cluster and nodes");
@@ -399,8 +402,9 @@ void read_document(YamlDocument& document, const YAML::Node& root, Configuration
   std::size_t held = 0;
   top.read_count("cluster_version", held, 1, UINT32_MAX);
   if (held > 0) configuration.cluster_version = Version(static_cast<Version::rep>(held));
-  read_key(document, top, "secret", configuration.secret_key);
+  read_user_secret(document, top, configuration);
   check_old_top_key(document, top);
+  document.refuse_empty_values();
 }
 
 // Fails if there is a second document, which yaml-cpp would ignore. Reports the line `---`, because

@@ -8,6 +8,7 @@
 #include "base/text.hpp"
 #include "base/try.hpp"
 #include "core/kv/user.hpp"
+#include "network/config/pasted_marks.hpp"
 #include "network/config/yaml_documents.hpp"
 #include "network/net/key_file.hpp"
 
@@ -21,7 +22,12 @@ Result<std::string> added_settings(const std::filesystem::path& file) {
     YAML::Node settings = load_yaml_documents(decode_text(bytes)).at(0);
     for (const char* key : {"secret", "cluster", "nodes_version", "nodes"}) settings.remove(key);
     settings.SetStyle(YAML::EmitterStyle::Block);
-    return settings.size() == 0 ? std::string() : YAML::Dump(settings) + "\n";
+    if (settings.size() == 0) return std::string();
+    YAML::Emitter out;
+    // The parser takes such a mark only as an escape.
+    if (find_pasted_mark(YAML::Dump(settings))) out.SetOutputCharset(YAML::EscapeNonAscii);
+    out << settings;
+    return std::string(out.c_str()) + "\n";
   } catch (const std::exception&) {
     return Error{ErrorCode::io, file.string() + " has changed while it was read"};
   }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "network/config/pasted_marks.hpp"
 #include "network/config/quantities.hpp"
 #include "network/config/zeromq_since.hpp"
 
@@ -13,6 +14,7 @@ namespace {
 
 std::string yaml_text(const std::string& text) {
   YAML::Emitter out;
+  if (find_pasted_mark(text)) out << YAML::EscapeNonAscii;  // The parser refuses it otherwise.
   out << YAML::DoubleQuoted << text;
   return out.c_str();
 }

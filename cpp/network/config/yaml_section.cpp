@@ -10,6 +10,7 @@
 #include "base/bytes.hpp"
 #include "base/text.hpp"
 #include "network/config/letters.hpp"
+#include "network/config/pasted_marks.hpp"
 #include "network/config/quantities.hpp"
 #include "network/config/typed_path.hpp"
 
@@ -104,6 +105,17 @@ void YamlDocument::fail_at_line_one(const std::string& text) {
 
 void YamlDocument::warn(const YAML::Mark& mark, const std::string& text) {
   warnings_.push_back(place(mark) + ": " + text);
+}
+
+void YamlDocument::note_empty_value(const YAML::Mark& mark, const std::string& key,
+                                    const std::string& section) {
+  if (empty_value_) return;
+  empty_value_.emplace(mark, "found no value for \"" + key + "\" in " + section +
+                                 ", expected one; for the default, remove the key");
+}
+
+void YamlDocument::refuse_empty_values() {
+  if (empty_value_) fail(empty_value_->first, empty_value_->second);
 }
 
 std::string found(const YAML::Node& node) {
@@ -205,6 +217,9 @@ std::vector<YAML::Node> YamlSection::add_entries(const YAML::Node& node,
     } else if (!at(key) && !is_null(key)) {
       entries_.emplace_back(key, entry.second);
       if (entry.second.IsNull()) empty_keys_.emplace_back(key, mark);
+      const bool is_empty =
+          entry.second.IsNull() || (entry.second.IsScalar() && entry.second.Scalar().empty());
+      if (is_empty && key != unlisted_) document_->note_empty_value(mark, key, name_);
     }
   }
   return merged;
@@ -314,6 +329,15 @@ void YamlSection::read_duration(std::string_view key, Duration& target, Duration
   if (!duration) return document_->fail(mark_of(key), duration.error().message);
   if (*duration < min || *duration > max) return refuse(key, expected);
   target = *duration;
+}
+
+void YamlSection::refuse_pasted_marks(std::string_view key) const {
+  const auto text = scalar(key, "a text");
+  if (!text || !document_->has_verbatim(*text)) return;
+  const auto pasted = find_pasted_mark(*text);
+  if (!pasted) return;
+  refuse(key, "a value without " + std::string(pasted->kind) + ". If that is meant, write it as " +
+                  pasted->escape + " between double quotes");
 }
 
 void YamlSection::refuse(std::string_view key, std::string_view expected) const {

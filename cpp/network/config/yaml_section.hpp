@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/result.hpp"
@@ -29,11 +30,19 @@ class YamlDocument {
   void fail(const YAML::Mark& mark, const std::string& text);
   void fail_at_line_one(const std::string& text);
   void warn(const YAML::Mark& mark, const std::string& text);
+  // Remembers the first key without a value.
+  void note_empty_value(const YAML::Mark& mark, const std::string& key, const std::string& section);
+  // Fails if there was one. Call it last, because a key that is required has a better message.
+  void refuse_empty_values();
 
   [[nodiscard]] bool failed() const { return error_.has_value(); }
   // Precondition: failed().
   [[nodiscard]] const Error& error() const { return *error_; }
   [[nodiscard]] const std::vector<std::string>& warnings() const { return warnings_; }
+  // Whether the text has `value` as it is, and not with escapes.
+  [[nodiscard]] bool has_verbatim(std::string_view value) const {
+    return text_.find(value) != std::string_view::npos;
+  }
   [[nodiscard]] std::string place(const YAML::Mark& mark) const;  // "file:line:column"
 
  private:
@@ -41,6 +50,7 @@ class YamlDocument {
   std::string_view text_;
   std::optional<Error> error_;
   std::vector<std::string> warnings_;
+  std::optional<std::pair<YAML::Mark, std::string>> empty_value_;  // with the message
 };
 
 // What a node is, for messages: `the list`, `"abc"`, …
@@ -79,6 +89,9 @@ class YamlSection {
   // Returns the absolute path of a file, which need not exist, or an empty one without the key.
   [[nodiscard]] std::filesystem::path read_path(std::string_view key,
                                                 const std::filesystem::path& base) const;
+
+  // Refuses a value with a typographic quote or an invisible character, unless that is escaped.
+  void refuse_pasted_marks(std::string_view key) const;
 
   [[nodiscard]] const YAML::Mark& mark() const { return mark_; }
   // Where the value of `key` stands; where the section starts if it is not there.

@@ -60,7 +60,7 @@ std::optional<ZeromqEntry> read_zeromq_entry(YamlDocument& document, const YamlS
         std::pair{"connect", &text.connect}, std::pair{"group", &text.group},
         std::pair{"subscriber", &text.subscriber}, std::pair{"since", &text.since},
         std::pair{"resend", &text.resend}}) {
-    // A subscriber that had lost its name to a comment would silently miss messages.
+    // The parser of the entry would take it for a missing key.
     if (section.is_null(key)) (void)section.required(key, "a value, or no such key");
     if (section.at(key)) section.read(key, value->emplace());
   }
@@ -68,9 +68,14 @@ std::optional<ZeromqEntry> read_zeromq_entry(YamlDocument& document, const YamlS
   if (document.failed()) return std::nullopt;
   std::string_view wrong_key;
   auto entry = text.parse(ZeromqEntryText::Source::file, folder, &wrong_key);
-  if (entry) return std::move(*entry);
-  document.fail(section.mark_of(wrong_key), entry.error().message);
-  return std::nullopt;
+  if (!entry) {
+    document.fail(section.mark_of(wrong_key), entry.error().message);
+    return std::nullopt;
+  }
+  for (const char* key : {"topic", "group", "subscriber", "bind", "connect"}) {
+    section.refuse_pasted_marks(key);
+  }
+  return std::move(*entry);
 }
 
 void read_zeromq_http(YamlDocument& document, const YamlSection& top, Configuration& target,

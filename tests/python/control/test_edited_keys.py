@@ -157,6 +157,7 @@ class Running:
                 place["east"][last] = value
             else:
                 place[last] = self.address() if value is FREE else value
+        settings = {key: value for key, value in settings.items() if value is not None}
         self.file.touch(0o600)
         self.file.write_text(json.dumps(settings))
 

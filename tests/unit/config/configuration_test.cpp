@@ -160,8 +160,8 @@ TEST(Configuration, TakesAddressesWithAndWithoutTheirScheme) {
   EXPECT_EQ(configuration->nodes[0].http, (Address{"127.3.2.1", 7301}));
 }
 
-TEST(Configuration, AnEmptySectionMeansItsDefaults) {
-  EXPECT_TRUE(parse_with("timing:\nlimits: {}\nledger:\n").ok());
+TEST(Configuration, AnEmptyMappingMeansItsDefaults) {
+  EXPECT_TRUE(parse_with("timing: {}\nlimits: {}\nledger: {}\n").ok());
 }
 
 TEST(Configuration, RefusesAnUnknownKeyAndNamesTheNearestKnownOne) {

@@ -99,7 +99,7 @@ TEST_F(TypedYaml, ExpandsTheHomeFolder) {
     EXPECT_EQ(with("data_dir: ./" + start + "/d")->data_dir, folder_ / start / "d");
   }
   EXPECT_EQ(with("data_dir: ~root/d")->data_dir, std::string(getpwnam("root")->pw_dir) + "/d");
-  EXPECT_EQ(with("data_dir: ~")->warnings.size(), 1U);
+  EXPECT_FALSE(with("data_dir: ~").ok()) << "that is null in YAML";
 }
 
 TEST_F(TypedYaml, DataUnderTheLiteralNameStillOpens) {
