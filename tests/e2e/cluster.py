@@ -30,6 +30,7 @@ COMMAND = BIN_DIR / "paxledger"
 _SANITIZER = re.compile(
     r"ERROR: (Address|Leak)Sanitizer|WARNING: ThreadSanitizer|: runtime error: |invariant broken"
 )
+NO_QUORUM = 4
 Status = dict[str, Any]
 
 
@@ -386,6 +387,13 @@ class Cluster:
         run = self.command(*arguments, "-o", "json")
         assert run.returncode == code, f"{arguments}: {run.returncode}\n{run.stdout}\n{run.stderr}"
         return json.loads(run.stdout)
+
+    def verdict(self) -> Any:
+        """What `status` says, whether the cluster takes writes or not."""
+        run = self.command("status", "-o", "json")
+        said = json.loads(run.stdout)
+        assert said["takes_writes"] or run.returncode == NO_QUORUM, run
+        return said
 
     # --- conditions
 

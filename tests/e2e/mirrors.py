@@ -80,7 +80,8 @@ class Mirror:
 
     def attention(self) -> dict[str, str]:
         """The problems that `paxledger status` names, by their kinds."""
-        return {each["kind"]: each["text"] for each in self.json("status")["attention"]}
+        said = json.loads(self.run("status", "-o", "json", code=None).splitlines()[0])
+        return {each["kind"]: each["text"] for each in said["attention"]}
 
     def http(self, path: str) -> str:
         (port,) = re.findall(r'http: "127\.0\.0\.1:(\d+)', self.config.read_text())

@@ -90,7 +90,7 @@ def test_a_new_client_works_with_an_old_cluster(make_cluster, old):
     cluster = old_cluster(make_cluster, old)
     assert cluster.json("put", "k", "v")["revision"] == 1
     assert cluster.json("get", "k", "--verify")["value"] == "v"
-    assert cluster.json("status")["cluster_version"] == 1
+    assert cluster.verdict()["cluster_version"] == 1
     assert cluster.json("verify")["ok"]
     refused = cluster.command("put", "large", "-", input_text="x" * (2 << 20))
     assert refused.returncode != 0 and "the limit is" in refused.stderr

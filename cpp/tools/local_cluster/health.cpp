@@ -63,6 +63,7 @@ class Assessment {
       if (std::ranges::count(health_.voters, node) > 0) continue;
       add("non_voting", node, "new in the file and not voting yet, run `paxledger up`");
     }
+    check_lone_voter();
     check_data_flow();
     check_data();
     assess_versions(answers_, health_);
@@ -271,6 +272,17 @@ class Assessment {
     with_room_ += votes && full != true ? 1 : 0;
     with_known_room_ += votes && full == false ? 1 : 0;
     if (works) health_.working.push_back(node);
+  }
+
+  // A second node looks like a reserve, but cannot take over without a vote.
+  void check_lone_voter() {
+    if (health_.voters.size() != 1) return;
+    const std::uint32_t voter = health_.voters.front();
+    for (const auto& [node, answer] : answers_) {
+      if (node == voter || joining_.contains(node)) continue;
+      add("non_voting", node,
+          fmt::format("no vote, so the cluster stops with node {}, and needs three voters", voter));
+    }
   }
 
   void check_data_flow() {

@@ -237,8 +237,11 @@ def test_up_restart_and_down_manage_a_node_on_a_full_disk(
         assert run.returncode == 0, run.stderr
         return run.stdout
 
+    def status(*options: str) -> str:
+        return small_disk.command(on_small_disk, "status", *options).stdout
+
     def process() -> tuple[str, int | None]:
-        node = json.loads(small_disk.command(on_small_disk, "status", "-o", "json").stdout)
+        node = json.loads(status("-o", "json"))
         return node["nodes"][0]["process"], node["nodes"][0].get("pid")
 
     said("down")
@@ -247,9 +250,9 @@ def test_up_restart_and_down_manage_a_node_on_a_full_disk(
     said("up")
     first = process()
     assert first[0] == "running" and said("get", "colour") == "blue\n"
-    verdict = wait_until("status tells", lambda: "NO writes" in (text := said("status")) and text)
-    assert "node 1: disk full" in verdict.splitlines()[-1]
-    assert json.loads(said("status", "-o", "json"))["takes_writes"] is False
+    wait_until("status tells", lambda: "NO writes" in status())
+    assert "node 1: disk full" in status().splitlines()[-1]
+    assert json.loads(status("-o", "json"))["takes_writes"] is False
     assert on_small_disk.node(1).metric("disk_full") == 1
     said("up")
     assert process() == first

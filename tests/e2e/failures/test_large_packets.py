@@ -29,7 +29,7 @@ def lose_large_packets(cluster: Cluster, where: object) -> None:
 
 def wait_attention(cluster: Cluster, kinds: set[str]) -> dict[str, Any]:
     def look() -> dict[str, Any] | None:
-        status = cluster.json("status")
+        status = cluster.verdict()
         return status if {each["kind"] for each in status["attention"]} == kinds else None
 
     return wait_until(f"status reports {kinds}", look)

@@ -89,7 +89,7 @@ def test_fronts_start_and_stop_with_the_cluster(make_cluster, add_fronts):
 
 def test_status_shows_a_front_that_does_not_run(make_cluster, add_fronts, open_console):
     def problems():
-        return [(each["kind"], each["text"]) for each in cluster.json("status")["attention"]]
+        return [(each["kind"], each["text"]) for each in cluster.verdict()["attention"]]
 
     cluster = make_cluster(1)
     add_fronts(cluster, 1)
@@ -100,7 +100,7 @@ def test_status_shows_a_front_that_does_not_run(make_cluster, add_fronts, open_c
     wait_until("it is paused", lambda: problems() == [("front_down", "etcd front paused")])
     os.kill(pid, signal.SIGKILL)
     wait_until("it is dead", lambda: problems() == [("front_down", "etcd front stopped")])
-    assert "node 1: etcd front stopped" in cluster.command("status").stdout
+    assert "node 1: etcd front stopped" in cluster.json("status", code=OTHER)["summary"]
     assert "etcd front stopped" in paxledger.Cluster(cluster.config).status().summary
     open_console(cluster).events().wait("health", lambda event: "front" in str(event["warning"]))
     cluster.json("up")
@@ -142,7 +142,7 @@ def test_the_advice_after_a_restore_replaces_a_leaked_user(make_cluster, add_fro
 def test_status_knows_a_front_that_a_service_runs_by_its_port(make_cluster, add_fronts):
     cluster = make_cluster(1).start()
     (port,) = add_fronts(cluster, 1)
-    assert cluster.json("status")["nodes"][0]["etcd_front"] == "stopped"
+    assert cluster.json("status", code=OTHER)["nodes"][0]["etcd_front"] == "stopped"
     with socket.create_server(("127.0.0.1", port)):
         assert cluster.json("status")["attention"] == []
 

@@ -186,7 +186,7 @@ def test_full_disks_are_freed(
 
     def takes_no_writes() -> bool:
         client.put(b"key", os.urandom(100_000), deadline=1)
-        return cluster.json("status")["takes_writes"] is False
+        return cluster.verdict()["takes_writes"] is False
 
     wait_until("the disks are full", takes_no_writes, 60)
 

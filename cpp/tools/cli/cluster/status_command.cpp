@@ -220,6 +220,14 @@ void compare_with_file(const CommonOptions& options, std::vector<NodeReport>& no
   }
 }
 
+// All other problems are advice, since the cluster does its work.
+ExitCode exit_code_of(const local_cluster::Health& health, const local_cluster::BusReport& bus) {
+  if (!health.serves_reads || !health.takes_writes.value_or(false)) return ExitCode::no_quorum;
+  const bool has_etcd_fronts = std::ranges::count(health.attention, "front_down",
+                                                  &local_cluster::Health::Problem::kind) == 0;
+  return has_etcd_fronts && all_fronts_run(bus) ? ExitCode::ok : ExitCode::other;
+}
+
 struct StatusArguments {
   Duration wait{};
   BusArguments bus;
@@ -262,8 +270,7 @@ Result<ExitCode> show_status(const CommonOptions& options, Connection& connectio
     std::cout.flush();
     hint_at_halted_nodes(nodes);
   }
-  if (std::ranges::none_of(nodes, &NodeReport::is_ready)) return ExitCode::no_quorum;
-  return all_fronts_run(bus) ? ExitCode::ok : ExitCode::other;
+  return exit_code_of(health, bus);
 }
 
 }  // namespace
