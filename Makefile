@@ -5,6 +5,7 @@
 
 help:
 	@echo "make up                 install what is missing, build, start the nodes of cluster.yaml"
+	@echo "make up NEW=1           the same after data/ was deleted: begin an empty cluster"
 	@echo "make demo               run a Kubernetes with a small shop on Paxledger, to try the undo"
 	@echo "make demo MIRROR=1      the same on a real etcd, which Paxledger mirrors"
 	@echo "make etcd               build the etcd front, and serve etcd's API at 127.0.0.1:2379"
@@ -30,7 +31,7 @@ help:
 	@echo "make clean              stop the nodes, remove build/ and .venv/; data/ stays"
 
 up:
-	@scripts/up
+	@scripts/up $(if $(filter-out 0,$(NEW)),--new)
 
 demo:
 	@scripts/demo $(if $(filter-out 0,$(MIRROR)),mirror)

@@ -1,6 +1,7 @@
 # Five nodes on this machine, for `make up`. docs/reference/configuration.md lists every key.
 cluster: demo
 data_dir: data            # counts from the folder of this file
+history: keep             # every change stays on disk; a limit such as 30d or 100GB frees space
 
 nodes:
   - {id: 1, peer: "tcp://127.0.0.1:7201", client: "tcp://127.0.0.1:7101", http: "127.0.0.1:7301"}

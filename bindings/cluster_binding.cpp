@@ -182,7 +182,7 @@ class ClusterBinding {
       const std::lock_guard alone(observer_mutex_);
       if (std::ranges::count(warnings_, text) == 0) warnings_.push_back(text);
     });
-    cluster_.override_settings(overrides);
+    value_or_raise(cluster_.override_settings(overrides));
     observe(cluster_.configuration());
     cluster_.interrupt_when([this] { return is_interrupted(); });
     cluster_.on_spawn([this](NodeId, pid_t) {
@@ -192,13 +192,15 @@ class ClusterBinding {
 
   [[nodiscard]] bool is_owned() const { return owner_ == Owner::here; }
 
+  void allow_empty_start(bool allowed) { may_start_empty_ = allowed; }
+
   // Starts all nodes. It applies the edits of the file, unless the nodes are somebody else's.
-  void up(Duration timeout, bool is_new) {
+  void up(Duration timeout) {
     start([&](LocalCluster& cluster) {
       const bool is_ours =
           cluster.foreign_nodes().empty() && (!cluster.is_running() || cluster.has_child());
       cluster.allow_restarts(is_ours);
-      return is_ours && !is_new ? cluster.apply(timeout) : cluster.up(timeout, is_new);
+      return is_ours ? cluster.apply(timeout) : cluster.up(timeout);
     });
   }
 
@@ -226,6 +228,7 @@ class ClusterBinding {
         const std::lock_guard alone(observer_mutex_);
         cluster_.assume(observer_.configuration());
       }
+      cluster_.allow_empty_start(may_start_empty_);
       if (owner_ == Owner::unknown) {
         const bool any_runs = cluster_.is_running();
         if (any_runs) owner_ = Owner::elsewhere;
@@ -351,6 +354,7 @@ class ClusterBinding {
   }
 
   std::atomic<bool> ended_ = false;
+  std::atomic<bool> may_start_empty_ = false;
   std::atomic<Owner> owner_ = Owner::unknown;
   std::timed_mutex mutex_;  // never waited for with the GIL
   std::atomic<std::thread::id> whose_turn_;
@@ -498,8 +502,10 @@ void define_cluster(py::module_& module) {
           "The configuration that the nodes run with, as read_configuration gives it.")
       .def("file_for_clients", &file_for_clients, "A file that has this configuration.")
       .def("joining", &joining, "The nodes that are new in the file, and are to get a vote.")
-      .def("take_warnings", &take_warnings, "The edits and overrides that did not take effect.")
-      .def("up", &ClusterBinding::up, py::arg("patience"), py::arg("is_new") = false)
+      .def("take_warnings", &take_warnings, "The edits that did not take effect.")
+      .def("allow_empty_start", &ClusterBinding::allow_empty_start, py::arg("allowed"),
+           "Whether a start without any data begins an empty cluster, even if one has run.")
+      .def("up", &ClusterBinding::up, py::arg("patience"))
       .def("down", &ClusterBinding::down)
       .def("start", starting(&LocalCluster::start), py::arg("node"))
       .def("stop", changing(&LocalCluster::stop), py::arg("node"))

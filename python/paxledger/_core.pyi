@@ -534,6 +534,10 @@ class LocalCluster:
         progress: collections.abc.Callable[[str], None],
         overrides: collections.abc.Mapping[str, str],
     ) -> None: ...
+    def allow_empty_start(self, allowed: bool) -> None:
+        """
+        Whether a start without any data begins an empty cluster, even if one has run.
+        """
     def assess_bus(self, client: Client, reports: str) -> tuple[str, list[list[list[str]]]]:
         """
         As assess(), with the front and the subscribers; and the tables of both.
@@ -588,9 +592,9 @@ class LocalCluster:
     def stop(self, node: int) -> None: ...
     def take_warnings(self) -> list[typing.Any]:
         """
-        The edits and overrides that did not take effect.
+        The edits that did not take effect.
         """
-    def up(self, patience: float, is_new: bool = False) -> None: ...
+    def up(self, patience: float) -> None: ...
     def wipe(self, node: int) -> None: ...
     def zeromq_has_run(self) -> bool:
         """

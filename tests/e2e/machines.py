@@ -217,7 +217,8 @@ class Machines:
         try:
             for name, folder in self._folders.items():
                 if (folder / "cluster.yaml").exists():
-                    self.run(name, "paxledger down")
+                    # It exits with 6 if a test has started the node itself.
+                    self.run(name, "paxledger down || test $? = 6")
         finally:
             self._end_processes()
 

@@ -2,11 +2,14 @@
 
 #include <utility>
 
+#include "base/try.hpp"
 #include "client/membership/node_list.hpp"
+#include "network/config/copied_folder.hpp"
 
 namespace paxledger::membership {
 
 Result<client::Options> client_options(const config::Configuration& configuration) {
+  RETURN_IF_ERROR(config::check_not_served_from_elsewhere(configuration));
   client::Options options = options_to_reach(configuration);
   if (!configuration.has_keys()) return options;
   options.secret_key = configuration.secret_key;

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <cstdio>
+#include <filesystem>
 #include <memory>
 #include <string>
 #include <utility>
@@ -19,6 +20,7 @@
 #include "compat/old_node.hpp"
 #include "network/config/configuration.hpp"
 #include "network/config/memory.hpp"
+#include "network/config/run_record.hpp"
 #include "network/net/polling/descriptors.hpp"
 #include "network/net/service_manager.hpp"
 #include "servers/node/clients/admin.hpp"
@@ -152,6 +154,16 @@ node::TraceLog trace_log_of(const Options& options) {
   return node::TraceLog::nothing;
 }
 
+// A service starts the node without `paxledger up`, which must still know that it has run. A file
+// within data_dir is one that `up` has written, and a record there would vanish with the data.
+void record_own_run(const config::Configuration& configuration) {
+  std::error_code unknown;
+  if (!std::filesystem::equivalent(configuration.file.parent_path(), configuration.data_dir,
+                                   unknown)) {
+    config::record_run(configuration);
+  }
+}
+
 int run(Options options) {
   if (options.parent != 0) {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -201,13 +213,14 @@ int run(Options options) {
   node::Extensions extensions = for_old_programs(*configuration);
   extensions.trace_log = trace_log_of(options);
   auto progress = std::make_optional<node::StartProgress>();
-  auto started = node::Node::start(std::move(*configuration), self, mode_of(options), stop.get(),
-                                   *faults, std::move(extensions));
+  auto started = node::Node::start(*configuration, self, mode_of(options), stop.get(), *faults,
+                                   std::move(extensions));
   progress.reset();
   if (const auto* failure = std::get_if<node::StartFailure>(&started)) {
     logging::critical("{}", failure->message);
     return failure->exit_code;
   }
+  record_own_run(*configuration);
   // Report the start without waiting for the peers, whose machines may wait for this one.
   net::notify_started();
   std::get<std::unique_ptr<node::Node>>(started)->run();

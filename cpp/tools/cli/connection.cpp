@@ -59,7 +59,9 @@ Result<config::Configuration> read_as_written(const CommonOptions& options) {
                file.error().message + "\nThe nodes still run, with their earlier settings."};
 }
 
-Result<config::Configuration> read_in_use(const CommonOptions& options) {
+// If the file is wrong, the settings of the running nodes replace it. A client of a secured cluster
+// would then act with the key of a node, although the wrong line may be the `secret` of a user.
+Result<config::Configuration> read_or_take_running(const CommonOptions& options, bool is_client) {
   auto file = read_configuration(options);
   if (is_piped(options)) return file;
   if (file) {
@@ -68,10 +70,18 @@ Result<config::Configuration> read_in_use(const CommonOptions& options) {
     return std::move(in_use.configuration);
   }
   auto running = read_running(options);
-  if (!running) return file;
+  if (!running || (is_client && running->has_keys())) return file;
   warn_once("this command uses the settings that the nodes run with, because the file is wrong: " +
             file.error().message);
   return std::move(*running);
+}
+
+Result<config::Configuration> read_in_use(const CommonOptions& options) {
+  return read_or_take_running(options, /*is_client=*/true);
+}
+
+Result<config::Configuration> read_to_stop(const CommonOptions& options) {
+  return read_or_take_running(options, /*is_client=*/false);
 }
 
 Result<std::unique_ptr<local_cluster::LocalCluster>> open_local_cluster(
@@ -176,6 +186,10 @@ Result<std::unique_ptr<local_cluster::LocalCluster>> local_cluster(const CommonO
 
 Result<std::unique_ptr<local_cluster::LocalCluster>> cluster_in_use(const CommonOptions& options) {
   return open_local_cluster(options, read_in_use);
+}
+
+Result<std::unique_ptr<local_cluster::LocalCluster>> cluster_to_stop(const CommonOptions& options) {
+  return open_local_cluster(options, read_to_stop);
 }
 
 }  // namespace paxledger::cli

@@ -55,5 +55,8 @@ using admin::status_in;
 // Does the same with the nodes that connect() reaches, for commands that apply no edit.
 [[nodiscard]] Result<std::unique_ptr<local_cluster::LocalCluster>> cluster_in_use(
     const CommonOptions& options);
+// Does the same for `down`, which also works with a mistake in the file of a secured cluster.
+[[nodiscard]] Result<std::unique_ptr<local_cluster::LocalCluster>> cluster_to_stop(
+    const CommonOptions& options);
 
 }  // namespace paxledger::cli

@@ -14,6 +14,7 @@
 #include "base/text.hpp"
 #include "base/try.hpp"
 #include "disk/storage/directory.hpp"
+#include "network/config/copied_folder.hpp"
 #include "tools/local_cluster/companions/supervisor.hpp"
 #include "tools/local_cluster/companions/zeromq_front.hpp"
 #include "tools/local_cluster/edits/records.hpp"
@@ -272,6 +273,7 @@ Result<std::size_t> LocalCluster::end_recorded() {
     RETURN_IF_ERROR(check_identity(node));
     running.insert(node);
   }
+  record_run_if_any_data(configuration_);
   if (protects_messages_) RETURN_IF_ERROR(check_zeromq_can_end());
   // Fronts first, so that they can close their sessions. One that stays must not keep the nodes up.
   Result<void> fronts_ended;
@@ -281,7 +283,7 @@ Result<std::size_t> LocalCluster::end_recorded() {
   if (!fronts_ended) return fronts_ended.error();
   RETURN_IF_ERROR(write_fault_record(fault_file(), {}));
   if (const auto ours = check_not_foreign(configuration_.nodes_here()); !ours) {
-    tell("warning: not all nodes are stopped: " + ours.error().message);
+    return Error{ours.error().code, "not all nodes are stopped: " + ours.error().message};
   }
   return running.size();
 }
@@ -328,6 +330,7 @@ Result<StartPlan> LocalCluster::plan(const std::set<NodeId>& wanted, bool is_new
   auto plan = plan_start(nodes, wanted, serves);
   if (!plan.lost.empty() && has_majority()) return plan_start(nodes, wanted, true);
   if (!plan.is_new) return plan;
+  if (!is_new) RETURN_IF_ERROR(check_never_ran(configuration_));
   RETURN_IF_ERROR(mark_uninitialized(configuration_));
   return plan;
 }
@@ -395,10 +398,11 @@ Result<void> LocalCluster::record_running() const {
 Result<void> LocalCluster::up(Duration timeout, bool is_new) {
   Survey survey;
   ASSIGN_OR_RETURN(control, take_control(survey));
+  RETURN_IF_ERROR(check_overrides_count());
   if (!is_running()) RETURN_IF_ERROR(write_fault_record(fault_file(), {}));
   std::vector<NodeId> stopped = survey.leaving();
   std::erase_if(stopped, [this](NodeId node) { return state_of(node) != ProcessState::stopped; });
-  auto served = bring_up(survey, timeout, is_new);
+  auto served = bring_up(survey, timeout, is_new, Unapplied::warn);
   if (!served && served.error().code == ErrorCode::shutting_down) return served;
   // Only a cluster that serves can tell that it did not need them.
   if (served && !stopped.empty()) RETURN_IF_ERROR(retire_spare(survey, stopped));
@@ -406,11 +410,12 @@ Result<void> LocalCluster::up(Duration timeout, bool is_new) {
   return served;
 }
 
-Result<void> LocalCluster::bring_up(Survey& survey, Duration timeout, bool is_new) {
+Result<void> LocalCluster::bring_up(Survey& survey, Duration timeout, bool is_new,
+                                    Unapplied unapplied) {
   if (may_restart_) announce(survey);
   auto served = start_all(nodes_to_start(survey), Need::ready, timeout, is_new);
   const bool was_to_grow = !joining_.empty();
-  if (served) served = grow(survey, timeout, /*may_stop_writes=*/false);
+  if (served) served = grow(survey, timeout, unapplied);
   // Fronts are of use if only some of the nodes have a problem.
   const bool may_serve = served || (served.error().code == ErrorCode::io && is_running());
   if (!has_fronts_ || !may_serve) return served;
@@ -453,7 +458,8 @@ Result<void> LocalCluster::start_all(const std::vector<NodeId>& nodes, Need need
     tell(fmt::format("{} is already {} (process {})", name(node), to_string(now.state), now.pid));
   }
   (void)take_ended();
-  ASSIGN_OR_RETURN(planned, plan(startable, is_new));
+  RETURN_IF_ERROR(config::check_not_served_from_elsewhere(configuration_));
+  ASSIGN_OR_RETURN(planned, plan(startable, is_new || may_start_empty_));
   if (!planned.lost.empty()) problems.push_back(planned.problem(configuration_));
   ASSIGN_OR_RETURN(record, faults());
   for (const StartPlan::Step& step : planned.steps) {
@@ -462,6 +468,7 @@ Result<void> LocalCluster::start_all(const std::vector<NodeId>& nodes, Need need
     }
   }
   const auto served = wait_for(nodes, need, timeout, std::min<Duration>(timeout, kAllReadyTimeout));
+  record_run_if_any_data(configuration_);
   for (std::string& ended : take_ended()) problems.push_back(std::move(ended));
   for (const Started& each : started_) {
     if (find_recorded(each.node) || each.process.state() == ProcessState::stopped) continue;

@@ -11,6 +11,7 @@
 // Threads: one at a time.
 #pragma once
 
+#include <cstdint>
 #include <filesystem>
 #include <functional>
 #include <future>
@@ -54,6 +55,7 @@ struct ProcessStatus {
 //  1. Only processes that a LocalCluster has started are signalled, and only if their data belongs
 //     to the cluster that the configuration names.
 //  2. A node with an empty directory gets --initialise only if it has never voted.
+//  3. A cluster that has run begins empty only if the caller says that it is new.
 class LocalCluster {
  public:
   // Called with a line of text for people who wait.
@@ -78,26 +80,30 @@ class LocalCluster {
   // Makes down(), restart_all() and restart_zeromq() fail with `io` rather than end a ZeroMQ front
   // that holds messages which the cluster does not take. apply() never ends such a front.
   void protect_held_messages() { protects_messages_ = true; }
-  // Called, in place of `progress`, for each edit or override that does not take effect.
+  // Whether each start counts as that of a new cluster, as `is_new` of up() does.
+  void allow_empty_start(bool allowed) { may_start_empty_ = allowed; }
+  // Called, in place of `progress`, for each edit that does not take effect.
   void on_warning(Progress warned) { warned_ = std::move(warned); }
-  // Sets values that take precedence over those of the file, which is never written.
-  void override_settings(config::Settings settings);
+  // Sets values that take precedence over those of the file, which is never written. Errors:
+  // configuration.
+  [[nodiscard]] Result<void> override_settings(config::Settings settings);
   // Counts until the file is read again.
   void assume(config::Configuration configuration) { configuration_ = std::move(configuration); }
 
   [[nodiscard]] const config::Configuration& configuration() const { return configuration_; }
 
   // Starts every node of this machine that does not run, and waits until they are ready. `is_new`:
-  // no node of the cluster has ever run, which cannot be seen if some are on other machines. Errors
-  // name every node with a problem: io (nodes ended, or lost their data), no_quorum (not ready
-  // within `timeout`), bad_request (nodes of another cluster answer). It makes the nodes that are
-  // new in the file voters, unless the restarts for that would stop the writes. It warns of all
-  // edits that running processes do not have.
+  // without any data, an empty cluster begins. Errors name every node with a problem: io (nodes
+  // ended, or lost their data), no_quorum (not ready within `timeout`), bad_request (nodes of
+  // another cluster or folder answer), configuration (all data is missing, or a running node lacks
+  // an override). It makes the nodes that are new in the file voters, unless the restarts for that
+  // would stop the writes. It warns of all edits that running processes do not have.
   [[nodiscard]] Result<void> up(Duration timeout, bool is_new = false);
-  // Does the same, but applies all edits. Processes with other settings stop at the same time, so
-  // this also works for a cluster that cannot serve with those.
+  // Does the same, but applies all edits, or fails. Processes with other settings stop at the same
+  // time, so this also works for a cluster that cannot serve with those.
   [[nodiscard]] Result<void> apply(Duration timeout);
-  // Stops every node and clears all faults. Returns how many nodes ran.
+  // Stops every node and clears all faults. Returns how many nodes ran. Errors: io; bad_request, if
+  // foreign nodes run on.
   [[nodiscard]] Result<std::size_t> down();
   // Stops every node, without down()'s lock: SIGTERM, and SIGKILL after 10 s, or at once with
   // `kill`.
@@ -109,10 +115,10 @@ class LocalCluster {
   [[nodiscard]] Result<void> stop(NodeId node);
   [[nodiscard]] Result<void> restart(NodeId node);
   // Restarts all nodes, each once the one before is ready, and stopped or unhealthy ones first. It
-  // warns if writes will stop. Before that, it adds and removes nodes as the file says. Returns
-  // false, after a warning, if the file cannot be applied. Errors: io, no_quorum; they name the
-  // nodes that were left alone.
-  [[nodiscard]] Result<bool> restart_all(Duration timeout);
+  // warns if writes will stop. Before that, it adds and removes nodes as the file says. Errors:
+  // configuration, if the file cannot be applied; io and no_quorum, which name the nodes that were
+  // left alone.
+  [[nodiscard]] Result<void> restart_all(Duration timeout);
   // Stops a node as a fault: heal() starts it again.
   [[nodiscard]] Result<void> halt(NodeId node);
   // SIGKILL. heal() starts the node again.
@@ -151,7 +157,7 @@ class LocalCluster {
   [[nodiscard]] Result<FaultRecord> faults() const;
 
   // A foreign node is one that no LocalCluster has started, such as a service. It is left alone: a
-  // call that would stop, signal or wipe it fails with bad_request, and down() warns of it.
+  // call that would stop, signal or wipe it fails with bad_request.
   [[nodiscard]] bool is_foreign(NodeId node) const;
   [[nodiscard]] std::vector<NodeId> foreign_nodes() const;
   // A foreign node counts as running here, but not in the next three.
@@ -181,14 +187,18 @@ class LocalCluster {
     ready,   // a linearizable read: the node knows the leader and has all decided blocks
   };
 
+  // What a call does about an edit that cannot be applied.
+  enum class Unapplied : std::uint8_t { warn, fail };
+
   // --- Edits of the file (local_cluster_edits.cpp). The second half needs the lock. ---
-  [[nodiscard]] config::Configuration with_overrides(config::Configuration file) const;
-  // Returns the keys of the overrides that a running node may not have.
-  [[nodiscard]] config::Keys ignored_overrides() const;
+  [[nodiscard]] Result<config::Configuration> with_overrides(config::Configuration file) const;
+  // Errors: configuration, if a running node may lack an override.
+  [[nodiscard]] Result<void> check_overrides_count() const;
   // Reads the file again, and takes on the configuration of the survey.
   Result<void> survey_file(Survey& survey);
-  // Takes the lock, surveys the file, and warns of what cannot be applied.
-  [[nodiscard]] Result<ControlLock> take_control(Survey& survey);
+  // Takes the lock, and surveys the file.
+  [[nodiscard]] Result<ControlLock> take_control(Survey& survey,
+                                                 Unapplied unapplied = Unapplied::warn);
   [[nodiscard]] std::vector<NodeId> nodes_to_start(const Survey& survey) const;
   // Returns the nodes that run or vote although the file lacks them.
   [[nodiscard]] std::vector<NodeId> surplus_nodes(const Survey& survey) const;
@@ -199,12 +209,13 @@ class LocalCluster {
   // Stores the roster. This must precede the first start of a new node.
   void announce(const Survey& survey) const;
   // Starts nodes and companions, and gives the new nodes their votes.
-  Result<void> bring_up(Survey& survey, Duration timeout, bool is_new);
+  Result<void> bring_up(Survey& survey, Duration timeout, bool is_new, Unapplied unapplied);
   Result<void> stop_outdated(Survey& survey);
-  // Applies the edits of `nodes`. Like shrink(), it returns false if nodes cannot leave.
-  Result<bool> change_nodes(Survey& survey, Duration timeout);
-  Result<void> grow(Survey& survey, Duration timeout, bool may_stop_writes);
-  Result<bool> shrink(Survey& survey, Duration timeout);
+  // Applies the edits of `nodes`.
+  Result<void> change_nodes(Survey& survey, Duration timeout);
+  // With Unapplied::fail, it also restarts nodes that the cluster cannot spare.
+  Result<void> grow(Survey& survey, Duration timeout, Unapplied unapplied);
+  Result<void> shrink(Survey& survey, Duration timeout);
   Result<void> take_votes(Survey& survey, const std::vector<NodeId>& leaving, Duration timeout);
   // Stops nodes for good. Precondition: they do not vote.
   Result<void> retire(Survey& survey, const std::vector<NodeId>& nodes);
@@ -296,6 +307,7 @@ class LocalCluster {
   bool die_with_parent_ = false;
   bool has_fronts_ = true;
   bool may_restart_ = true;
+  bool may_start_empty_ = false;
   bool protects_messages_ = false;
   std::uint64_t lost_messages_ = 0;
   std::vector<NodeId> joining_;  // new in the file, and no voters yet

@@ -2,8 +2,8 @@
 //
 // Each command that starts nodes reads the file again and surveys it (edits/survey.hpp). `up` then
 // adds nodes, and warns of the other edits. `restart_all` and `apply` also replace processes and
-// remove nodes. Nodes are added before others leave, and the voters change only while every running
-// node knows all of them.
+// remove nodes, or else fail. Nodes are added before others leave, and the voters change only while
+// every running node knows all of them.
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -36,40 +36,50 @@ bool has_node(const std::vector<NodeId>& nodes, NodeId node) {
 
 // --- The file -----------------------------------------------------------------------------------
 
-config::Configuration LocalCluster::with_overrides(config::Configuration file) const {
+Result<config::Configuration> LocalCluster::with_overrides(config::Configuration file) const {
   if (overrides_.empty()) return file;
-  // Some settings are valid only together.
-  if (auto all = config::with_settings(file, overrides_)) return std::move(*all);
-  for (const auto& [key, value] : overrides_) {
-    if (auto changed = config::with_settings(file, {{key, value}})) {
-      file = std::move(*changed);
-    } else {
-      warn(fmt::format("the argument for `{}` is not applied: {}", key, changed.error().message));
-    }
-  }
-  return file;
+  auto changed = config::with_settings(file, overrides_);
+  if (changed) return changed;
+  config::Keys keys;
+  for (const auto& [key, value] : overrides_) keys.insert(key);
+  return Error{ErrorCode::configuration, fmt::format("cannot apply the argument for {}: {}",
+                                                     key_list(keys), changed.error().message)};
 }
 
-void LocalCluster::override_settings(config::Settings settings) {
+Result<void> LocalCluster::override_settings(config::Settings settings) {
   overrides_ = std::move(settings);
-  configuration_ = with_overrides(configuration_);
+  ASSIGN_OR_RETURN(changed, with_overrides(configuration_));
+  configuration_ = std::move(changed);
+  return {};
 }
 
-config::Keys LocalCluster::ignored_overrides() const {
+Result<void> LocalCluster::check_overrides_count() const {
+  if (overrides_.empty()) return {};
+  ASSIGN_OR_RETURN(wanted, with_overrides(configuration_));
   config::Keys ignored;
   for (const NodeId node : configuration_.nodes_here()) {
     if (state_of(node) == ProcessState::stopped) continue;
-    const auto changed = changes_since_start(pid_file(node), process(node).pid, configuration_);
+    auto changed = changes_since_start(pid_file(node), process(node).pid, wanted);
+    if (!changed) {
+      // A service has no record, and reads the file itself.
+      ASSIGN_OR_RETURN(file, config::read_configuration(configuration_.file));
+      changed = config::changed_keys(file, wanted);
+    }
     for (const auto& [key, value] : overrides_) {
-      if (!changed || changed->contains(key)) ignored.insert(key);
+      if (changed->contains(key)) ignored.insert(key);
     }
   }
-  return ignored;
+  if (ignored.empty()) return {};
+  return Error{ErrorCode::configuration,
+               fmt::format("cannot apply the argument for {} to nodes that another program has "
+                           "started; stop them first, or leave the argument out",
+                           key_list(ignored))};
 }
 
 Result<void> LocalCluster::survey_file(Survey& survey) {
   if (auto file = config::read_configuration(configuration_.file)) {
-    ASSIGN_OR_RETURN(fresh, survey_edits(with_overrides(std::move(*file))));
+    ASSIGN_OR_RETURN(wanted, with_overrides(std::move(*file)));
+    ASSIGN_OR_RETURN(fresh, survey_edits(wanted));
     survey = std::move(fresh);
     configuration_ = survey.configuration;
   } else {
@@ -80,22 +90,18 @@ Result<void> LocalCluster::survey_file(Survey& survey) {
   return {};
 }
 
-Result<ControlLock> LocalCluster::take_control(Survey& survey) {
+Result<ControlLock> LocalCluster::take_control(Survey& survey, Unapplied unapplied) {
   const std::filesystem::path folder = configuration_.data_dir;
-  const bool had_data = std::ranges::any_of(configuration_.node_ids(), [this](NodeId node) {
-    return read_identity(configuration_, node).has_value();
-  });
   ASSIGN_OR_RETURN(control, lock("control.lock"));
   RETURN_IF_ERROR(survey_file(survey));
+  const std::string& reason = survey.obstacle.empty() ? survey.futile_edit : survey.obstacle;
+  if (unapplied == Unapplied::fail && !reason.empty()) {
+    return Error{ErrorCode::configuration, reason};
+  }
   for (const std::string& remark : survey.remarks) warn(remark);
   if (!survey.obstacle.empty()) warn(survey.obstacle);
   std::error_code missing;
   if (std::filesystem::equivalent(folder, configuration_.data_dir, missing)) return control;
-  // The survey finds only an earlier folder that is nearby.
-  if (survey.obstacle.empty() && had_data && survey.remarks.empty()) {
-    warn(fmt::format("`data_dir` is {} now, and the earlier data stays in {}",
-                     configuration_.data_dir.string(), folder.string()));
-  }
   return lock("control.lock");
 }
 
@@ -124,17 +130,7 @@ void LocalCluster::warn_of_unapplied_edits(const Survey& survey) const {
   if (!survey.obstacle.empty()) return;
   if (!survey.needs_stop.empty()) return warn(stop_warning(survey));
   const std::vector<NodeId> foreign = foreign_nodes();
-  Outdated outdated = find_outdated(configuration_, foreign);
-  const config::Keys ignored = may_restart_ ? config::Keys() : ignored_overrides();
-  if (!ignored.empty()) {
-    warn(
-        fmt::format("the argument for {} is not applied to nodes that another program has "
-                    "started; stop them first",
-                    key_list(ignored)));
-  }
-  const auto explained =
-      std::erase_if(outdated.keys, [&](const std::string& key) { return ignored.contains(key); });
-  if (!outdated.empty() && (explained == 0 || !outdated.keys.empty())) {
+  if (const Outdated outdated = find_outdated(configuration_, foreign); !outdated.empty()) {
     warn(outdated.text(configuration_) + (foreign.empty() ? "; `paxledger restart` applies it"
                                                           : "; restart the services to apply it"));
   }
@@ -154,16 +150,15 @@ void LocalCluster::warn_of_unapplied_edits(const Survey& survey) const {
 
 Result<void> LocalCluster::apply(Duration timeout) {
   Survey survey;
-  ASSIGN_OR_RETURN(control, take_control(survey));
+  ASSIGN_OR_RETURN(control, take_control(survey, Unapplied::fail));
   if (!is_running()) RETURN_IF_ERROR(write_fault_record(fault_file(), {}));
   if (!survey.needs_stop.empty()) RETURN_IF_ERROR(check_zeromq_can_end());
   RETURN_IF_ERROR(stop_outdated(survey));
-  RETURN_IF_ERROR(bring_up(survey, timeout, false));
+  RETURN_IF_ERROR(bring_up(survey, timeout, false, Unapplied::fail));
   if (!surplus_nodes(survey).empty()) {
-    ASSIGN_OR_RETURN(has_shrunk, shrink(survey, timeout));
-    if (!has_shrunk) return {};
+    RETURN_IF_ERROR(shrink(survey, timeout));
     RETURN_IF_ERROR(stop_outdated(survey));
-    RETURN_IF_ERROR(bring_up(survey, timeout, false));
+    RETURN_IF_ERROR(bring_up(survey, timeout, false, Unapplied::fail));
   }
   const CompanionKind zeromq = zeromq_front_kind();
   if (survey.obstacle.empty() &&
@@ -172,7 +167,7 @@ Result<void> LocalCluster::apply(Duration timeout) {
     RETURN_IF_ERROR(replace_zeromq(timeout));
   }
   warn_of_unapplied_edits(survey);
-  return {};
+  return check_overrides_count();
 }
 
 Result<void> LocalCluster::stop_outdated(Survey& survey) {
@@ -191,30 +186,33 @@ Result<void> LocalCluster::stop_outdated(Survey& survey) {
   return survey_file(survey);
 }
 
-Result<bool> LocalCluster::change_nodes(Survey& survey, Duration timeout) {
+Result<void> LocalCluster::change_nodes(Survey& survey, Duration timeout) {
   const bool needs_stop = !survey.needs_stop.empty();
   if (needs_stop && protects_messages_) RETURN_IF_ERROR(check_zeromq_can_end());
   if (needs_stop) RETURN_IF_ERROR(stop_outdated(survey));
   announce(survey);
-  if (!needs_stop && joining_.empty() && surplus_nodes(survey).empty()) return true;
+  if (!needs_stop && joining_.empty() && surplus_nodes(survey).empty()) return {};
   const auto served = start_all(nodes_to_start(survey), Need::ready, timeout);
   if (!served) {
     // A node may be leaving because it no longer starts.
     if (is_interrupt(served.error()) || survey.leaving().empty()) return served.error();
     tell("warning: " + served.error().message);
   }
-  RETURN_IF_ERROR(grow(survey, timeout, /*may_stop_writes=*/true));
-  if (surplus_nodes(survey).empty()) return true;
+  RETURN_IF_ERROR(grow(survey, timeout, Unapplied::fail));
+  if (surplus_nodes(survey).empty()) return {};
   return shrink(survey, timeout);
 }
 
 // --- More nodes ---------------------------------------------------------------------------------
 
-Result<void> LocalCluster::grow(Survey& survey, Duration timeout, bool may_stop_writes) {
+Result<void> LocalCluster::grow(Survey& survey, Duration timeout, Unapplied unapplied) {
   if (joining_.empty()) return {};
-  const auto postpone = [this](const std::string& reason) {
-    warn(fmt::format("`nodes` is not applied yet, so {} cannot vote: {}", names(joining_), reason));
-    return Result<void>();
+  const auto postpone = [&](const std::string& reason) -> Result<void> {
+    const std::string text =
+        fmt::format("`nodes` is not applied yet, so {} cannot vote: {}", names(joining_), reason);
+    if (unapplied == Unapplied::fail) return Error{ErrorCode::no_quorum, text};
+    warn(text);
+    return {};
   };
   if (!may_restart_) return postpone("run `paxledger up`");
   auto answered = wait_for(joining_, Need::answer, timeout, timeout);
@@ -225,7 +223,7 @@ Result<void> LocalCluster::grow(Survey& survey, Duration timeout, bool may_stop_
   if (!check_not_foreign(unaware)) {
     return postpone("restart the services of " + names(unaware) + ", and run `paxledger up`");
   }
-  if (!unaware.empty() && !may_stop_writes) {
+  if (!unaware.empty() && unapplied == Unapplied::warn) {
     ASSIGN_OR_RETURN(lack, await_reserve(unaware));
     if (!lack.empty()) {
       return postpone("the other nodes must restart first, and " + lack +
@@ -267,20 +265,15 @@ std::vector<NodeId> LocalCluster::surplus_nodes(const Survey& survey) const {
   return surplus;
 }
 
-Result<bool> LocalCluster::shrink(Survey& survey, Duration timeout) {
+Result<void> LocalCluster::shrink(Survey& survey, Duration timeout) {
   const std::vector<NodeId> leaving = surplus_nodes(survey);
-  auto removed = joining_.empty() ? check_not_foreign(leaving)
-                                  : Error{ErrorCode::no_quorum, "the new nodes must vote first"};
+  auto removed = check_not_foreign(leaving);
   if (removed) removed = take_votes(survey, leaving, timeout);
-  if (removed) {
-    RETURN_IF_ERROR(retire(survey, leaving));
-    return true;
-  }
+  if (removed) return retire(survey, leaving);
   if (is_interrupt(removed.error())) return removed.error();
-  warn(fmt::format(
-      "`nodes` is not applied, and the cluster keeps {}: {}. See `paxledger status`, and try again",
-      names(leaving), removed.error().message));
-  return false;
+  return Error{removed.error().code, fmt::format("`nodes` is not applied, and the cluster keeps "
+                                                 "{}: {}. See `paxledger status`, and try again",
+                                                 names(leaving), removed.error().message)};
 }
 
 Result<void> LocalCluster::take_votes(Survey& survey, const std::vector<NodeId>& leaving,

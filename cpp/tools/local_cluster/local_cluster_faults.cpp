@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/try.hpp"
+#include "network/config/run_record.hpp"
 #include "tools/local_cluster/local_cluster.hpp"
 
 namespace paxledger::local_cluster {
@@ -96,6 +97,10 @@ Result<void> LocalCluster::wipe(NodeId node) {
                  names({node}) + " is running; stop it before its data is removed"};
   }
   RETURN_IF_ERROR(check_identity(node));
+  std::vector<NodeId> with_data = configuration_.nodes_here();
+  std::erase_if(with_data, [this](NodeId each) { return !read_identity(configuration_, each); });
+  // The caller deletes the last data on purpose, so the next start may begin empty.
+  if (with_data == std::vector{node}) config::forget_run(configuration_);
   std::error_code error;
   const auto directory = configuration_.node_directory(node);
   std::filesystem::remove_all(directory, error);

@@ -1,32 +1,14 @@
 // Nodes of this machine that somebody else runs: systemd, a container, or a person.
-#include <fcntl.h>
-#include <sys/file.h>
-#include <unistd.h>
-
-#include <cerrno>
-
-#include "base/os/descriptor.hpp"
+#include "base/os/open_files.hpp"
 #include "disk/storage/directory.hpp"
 #include "tools/local_cluster/local_cluster.hpp"
 
 namespace paxledger::local_cluster {
-namespace {
 
-// Unlike a pid, the lock can be seen from another container. A node that starts in this moment
-// waits for it (disk/storage/disk/posix_disk.cpp).
-bool is_locked_for_writing(const std::string& file) {
-  const os::Descriptor descriptor(::open(file.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
-  if (!descriptor.is_open()) return false;
-  const bool is_locked = ::flock(descriptor.get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
-  ::flock(descriptor.get(), LOCK_UN);  // A fork may have the descriptor too.
-  return is_locked;
-}
-
-}  // namespace
-
+// A node that starts during the test of its lock waits for it (disk/storage/disk/posix_disk.cpp).
 bool LocalCluster::is_foreign(NodeId node) const {
   const storage::DirectoryPaths paths{configuration_.node_directory(node).string()};
-  return !find_process(node) && is_locked_for_writing(paths.lock());
+  return !find_process(node) && os::is_locked_for_writing(paths.lock());
 }
 
 std::vector<NodeId> LocalCluster::foreign_nodes() const {

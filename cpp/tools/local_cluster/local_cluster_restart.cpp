@@ -7,9 +7,11 @@
 
 #include <algorithm>
 #include <chrono>
+#include <filesystem>
 #include <utility>
 
 #include "base/try.hpp"
+#include "disk/storage/directory.hpp"
 #include "tools/local_cluster/companions/supervisor.hpp"
 #include "tools/local_cluster/edits/survey.hpp"
 #include "tools/local_cluster/health.hpp"
@@ -37,22 +39,40 @@ Error explain_failure(Error error, const std::vector<NodeReport>& before,
   return error;
 }
 
+// A node whose directory was deleted has its data only in memory, and needs the others afterwards.
+Result<void> check_survives_restart(const config::Configuration& configuration,
+                                    const std::vector<NodeReport>& reports) {
+  std::vector<NodeId> deleted;
+  for (const NodeReport& report : reports) {
+    // A node reports the same if its folder was moved, and a restart mends that.
+    const storage::DirectoryPaths paths{configuration.node_directory(NodeId(report.node)).string()};
+    std::error_code unknown;
+    if (report.directory_deleted && !std::filesystem::exists(paths.log(), unknown)) {
+      deleted.emplace_back(report.node);
+    }
+  }
+  if (2 * deleted.size() < reports.size()) return {};
+  return Error{ErrorCode::bad_request,
+               "no node was restarted, because the files of " + names(deleted) +
+                   " were deleted, and no majority would have the data afterwards. Save it with "
+                   "`paxledger backup`. Then `paxledger down` stops the nodes"};
+}
+
 }  // namespace
 
-Result<bool> LocalCluster::restart_all(Duration timeout) {
+Result<void> LocalCluster::restart_all(Duration timeout) {
   // Before a node is stopped.
   RETURN_IF_ERROR(check_not_foreign(configuration_.nodes_here()));
   Survey survey;
-  ASSIGN_OR_RETURN(control, take_control(survey));
-  if (!survey.obstacle.empty()) return false;
+  ASSIGN_OR_RETURN(control, take_control(survey, Unapplied::fail));
   ASSIGN_OR_RETURN(reports, ask_nodes());
+  RETURN_IF_ERROR(check_survives_restart(configuration_, reports));
   for (const NodeReport& report : reports) {
     RETURN_IF_ERROR(check_peer_protocol(NodeId(report.node), report));
   }
   started_.clear();
   const std::vector<NodeId> before = configuration_.node_ids();
-  ASSIGN_OR_RETURN(has_its_nodes, change_nodes(survey, timeout));
-  if (!has_its_nodes) return false;
+  RETURN_IF_ERROR(change_nodes(survey, timeout));
   if (!started_.empty() || before != configuration_.node_ids()) {
     ASSIGN_OR_RETURN(newer, ask_nodes());
     reports = std::move(newer);
@@ -73,7 +93,7 @@ Result<bool> LocalCluster::restart_all(Duration timeout) {
     return replaced.error();
   }
   warn_of_unapplied_edits(survey);
-  return true;
+  return {};
 }
 
 Result<void> LocalCluster::restart_nodes(const std::vector<NodeReport>& reports,
@@ -81,7 +101,8 @@ Result<void> LocalCluster::restart_nodes(const std::vector<NodeReport>& reports,
   const std::vector<NodeId> all = left;
   auto early = restart_unhealthy(reports, left, timeout);
   if (!early) {
-    if (early.error().code == ErrorCode::shutting_down) return early;
+    const ErrorCode code = early.error().code;
+    if (code == ErrorCode::shutting_down || code == ErrorCode::configuration) return early;
     tell("warning: " + early.error().message);
   }
   // A restart does not mend a lossy link, but the nodes forget it until the next large write.

@@ -118,7 +118,8 @@ Result<void> LocalCluster::start_zeromq(Duration timeout) {
 
 Result<void> LocalCluster::restart_zeromq(Duration timeout) {
   Survey survey;
-  ASSIGN_OR_RETURN(control, take_control(survey));
+  ASSIGN_OR_RETURN(control, take_control(survey, Unapplied::fail));
+  if (!survey.needs_stop.empty()) return Error{ErrorCode::configuration, stop_warning(survey)};
   RETURN_IF_ERROR(check_has_zeromq(configuration_));
   RETURN_IF_ERROR(replace_zeromq(timeout));
   warn_of_unapplied_edits(survey);

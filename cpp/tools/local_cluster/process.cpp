@@ -16,11 +16,11 @@
 #include <fstream>
 #include <future>
 #include <iterator>
-#include <set>
 #include <sstream>
 #include <system_error>
 #include <thread>
 
+#include "base/os/open_files.hpp"
 #include "base/os/replace_file.hpp"
 
 extern char** environ;  // NOLINT: of POSIX
@@ -77,6 +77,34 @@ struct ProcessStat {
     start_time = std::stoull(words[19]);
   }
 };
+
+std::optional<Process> parse_pid_file(const std::filesystem::path& file) {
+  std::istringstream in(read_all(file));
+  Process process;
+  std::string boot;
+  std::string mark;
+  if (!(in >> process.pid >> process.start_time >> boot) || process.pid <= 0) return std::nullopt;
+  if (boot != boot_id()) return std::nullopt;
+  process.stopping = in >> mark && mark == "stopping";
+  return process;
+}
+
+// Returns the present path of the log, which follows a folder that is moved; or an empty one.
+std::filesystem::path log_of(pid_t pid) {
+  std::error_code ignored;
+  return std::filesystem::read_symlink(fmt::format("/proc/{}/fd/1", pid), ignored);
+}
+
+// Whether the process has its log, and a pid file, in another folder than this one.
+bool runs_in_other_folder(const Process& process, const std::filesystem::path& folder) {
+  const std::filesystem::path home = log_of(process.pid).parent_path();
+  std::error_code unknown;
+  if (home.empty() || std::filesystem::equivalent(home, folder, unknown)) return false;
+  return std::ranges::any_of(find_pid_files(home, ""), [&](const std::filesystem::path& file) {
+    const auto named = parse_pid_file(file);
+    return named && named->pid == process.pid && named->start_time == process.start_time;
+  });
+}
 
 // RAII around the C interface of posix_spawn.
 class SpawnPlan {
@@ -184,33 +212,9 @@ bool Process::is_stopping() const {
   return stopping || ProcessStat(pid).exiting;
 }
 
-std::vector<std::string> listening_sockets(pid_t pid, std::uint16_t port) {
-  std::vector<std::string> sockets;
-  for (const char* table : {"net/tcp", "net/tcp6"}) {
-    std::ifstream in(fmt::format("/proc/{}/{}", pid, table));
-    for (std::string line; std::getline(in, line);) {
-      // `slot local remote state queues timer retransmits uid timeout inode …`
-      std::istringstream row(line);
-      const std::vector<std::string> words{std::istream_iterator<std::string>(row), {}};
-      if (words.size() < 10 || words[3] != "0A") continue;  // TCP_LISTEN
-      if (words[1].ends_with(fmt::format(":{:04X}", port))) {
-        sockets.push_back("socket:[" + words[9] + "]");
-      }
-    }
-  }
-  return sockets;
-}
-
 bool Process::listens_on(std::uint16_t port) const {
-  const std::string folder = fmt::format("/proc/{}/", pid);
-  std::set<std::string> opened;  // e.g. "socket:[1362]"
-  std::error_code error;
-  for (std::filesystem::directory_iterator each(folder + "fd", error), end; !error && each != end;
-       each.increment(error)) {
-    std::error_code closed;
-    opened.insert(std::filesystem::read_symlink(each->path(), closed));
-  }
-  return std::ranges::any_of(listening_sockets(pid, port),
+  const auto opened = os::open_files(pid);
+  return std::ranges::any_of(os::listening_sockets(pid, port),
                              [&](const std::string& each) { return opened.contains(each); });
 }
 
@@ -234,13 +238,8 @@ std::optional<std::string> Process::reap() const {
 }
 
 std::optional<Process> read_pid_file(const std::filesystem::path& file) {
-  std::istringstream in(read_all(file));
-  Process process;
-  std::string boot;
-  std::string mark;
-  if (!(in >> process.pid >> process.start_time >> boot) || process.pid <= 0) return std::nullopt;
-  if (boot != boot_id()) return std::nullopt;
-  process.stopping = in >> mark && mark == "stopping";
+  const auto process = parse_pid_file(file);
+  if (process && runs_in_other_folder(*process, file.parent_path())) return std::nullopt;
   return process;
 }
 
@@ -272,11 +271,9 @@ std::vector<std::pair<Process, std::filesystem::path>> find_spawned() {
   std::vector<std::pair<Process, fs::path>> spawned;
   std::error_code ignored;
   const fs::path mounts = fs::read_symlink("/proc/self/ns/mnt", ignored);
-  for (const auto& entry : fs::directory_iterator("/proc", ignored)) {
-    pid_t pid = 0;
-    if (!(std::istringstream(entry.path().filename()) >> pid)) continue;
+  for (const pid_t pid : os::process_ids()) {
     // In a container, the same path names another folder.
-    if (fs::read_symlink(entry.path() / "ns/mnt", ignored) != mounts) continue;
+    if (fs::read_symlink(fmt::format("/proc/{}/ns/mnt", pid), ignored) != mounts) continue;
     const std::string variable = first_variable(pid);
     if (!variable.starts_with(kPidFileVariable)) continue;
     spawned.emplace_back(Process::find(pid), variable.substr(kPidFileVariable.size()));
@@ -290,10 +287,7 @@ std::vector<Process> find_orphans(const std::filesystem::path& data_dir) {
     const std::filesystem::path pid_file = data_dir / its_pid_file.filename();
     if (pid_file_entry(pid_file) != std::string(kPidFileVariable) + its_pid_file.string()) continue;
     // The nodes of a folder that was only moved still have their logs.
-    std::error_code ignored;
-    const auto log =
-        std::filesystem::read_symlink(fmt::format("/proc/{}/fd/1", process.pid), ignored);
-    if (!log.string().ends_with(" (deleted)")) continue;
+    if (!log_of(process.pid).string().ends_with(" (deleted)")) continue;
     const auto recorded = read_pid_file(pid_file);
     if (!recorded || recorded->pid != process.pid) orphans.push_back(process);
   }

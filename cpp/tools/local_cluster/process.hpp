@@ -48,10 +48,8 @@ struct Process {
   [[nodiscard]] std::optional<std::string> reap() const;
 };
 
-// All that listen on this TCP port in the network namespace of a process, as /proc names them.
-[[nodiscard]] std::vector<std::string> listening_sockets(pid_t pid, std::uint16_t port);
-
-// Nothing if there is no valid file of this boot.
+// Returns nothing if there is no valid file of this boot, or if it came with a copy of the folder
+// in which the process runs.
 [[nodiscard]] std::optional<Process> read_pid_file(const std::filesystem::path& file);
 // Returns the files PREFIX*.pid of a folder.
 [[nodiscard]] std::vector<std::filesystem::path> find_pid_files(const std::filesystem::path& folder,

@@ -9,7 +9,9 @@
 #include "base/try.hpp"
 #include "disk/storage/directory.hpp"
 #include "disk/storage/disk/posix_disk.hpp"
+#include "network/config/run_record.hpp"
 #include "network/wire/peer/peer_messages.hpp"
+#include "tools/local_cluster/edits/records.hpp"
 #include "tools/local_cluster/process.hpp"
 
 namespace paxledger::local_cluster {
@@ -80,6 +82,42 @@ Result<void> mark_uninitialized(const config::Configuration& configuration) {
     RETURN_IF_ERROR(file->sync());
   }
   return disk.sync_directory(configuration.data_dir.string());
+}
+
+Result<void> check_never_ran(const config::Configuration& configuration) {
+  // `init`, `restore` and a first start that has failed leave these marks.
+  const auto is_founder = [&](NodeId node) { return is_marked(configuration, node); };
+  if (std::ranges::all_of(configuration.nodes_here(), is_founder)) return {};
+  auto earlier = config::recorded_data_dir(configuration);
+  if (!earlier) earlier = earlier_data_dir(configuration);
+  if (!earlier && config::can_record_run(configuration)) return {};
+
+  std::string reason = "it has run before. If a disk is not mounted, mount it";
+  std::error_code unknown;
+  if (!earlier) {
+    reason = fmt::format(
+        "it may have run before: {} is read-only, so no start is recorded there. If a disk is not "
+        "mounted, mount it",
+        configuration.file.parent_path().string());
+  } else if (std::filesystem::exists(*earlier, unknown) &&
+             !std::filesystem::equivalent(*earlier, configuration.data_dir, unknown)) {
+    reason =
+        fmt::format("it has run in {}. Set `data_dir` back, or move the content of that folder",
+                    earlier->string());
+  }
+  return Error{ErrorCode::configuration,
+               fmt::format("the cluster has no data in {}, but {}. To begin an empty cluster, use "
+                           "`paxledger up --new`, or `Cluster(file, new=True)` in Python",
+                           configuration.data_dir.string(), reason)};
+}
+
+void record_run_if_any_data(const config::Configuration& configuration) {
+  const auto has_identity = [&](NodeId node) {
+    return read_identity(configuration, node).has_value();
+  };
+  if (std::ranges::any_of(configuration.nodes_here(), has_identity)) {
+    config::record_run(configuration);
+  }
 }
 
 Result<void> check_peer_protocol(NodeId node, const client::NodeStatus& status) {

@@ -67,6 +67,13 @@ struct StartPlan {
 [[nodiscard]] StartPlan plan_start(const std::vector<NodeData>& nodes,
                                    const std::set<NodeId>& wanted, bool serves = false);
 
+// Decides whether a cluster without any data may begin empty, although nobody has said that it is
+// new. Errors: configuration, if it has run before, or if that is unknown.
+[[nodiscard]] Result<void> check_never_ran(const config::Configuration& configuration);
+
+// Records that the cluster has run, if a node of this machine has data.
+void record_run_if_any_data(const config::Configuration& configuration);
+
 // Whether a node that is started now understands one that runs, whose `status` this is. Errors:
 // configuration.
 [[nodiscard]] Result<void> check_peer_protocol(NodeId node, const client::NodeStatus& status);

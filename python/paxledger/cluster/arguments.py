@@ -44,14 +44,13 @@ def overrides_of(passed: Mapping[str, Any]) -> dict[str, str]:
     return {key: json.dumps(_as_text(key, value)) for key, value in given.items()}
 
 
-def give_name(file: str, name: object) -> list[str]:
-    """Name the cluster of a file that leaves that open. Return a warning if that fails."""
-    _core.read_configuration(file)  # An invalid file is an error, and no warning.
+def give_name(file: str, name: object) -> None:
+    """Name the cluster of a file that leaves that open. Raises ConfigurationError."""
+    _core.read_configuration(file)  # A mistake in the file is not one of the argument.
     try:
         _core.choose_name(file, str(name).encode("ascii", "replace").decode())
     except ConfigurationError as refusal:
-        return [f"the argument name={name!r} is not applied: {refusal}"]
-    return []
+        raise ConfigurationError(f"cannot apply the argument name={name!r}: {refusal}") from None
 
 
 def warnings_on(file: str) -> list[str]:

@@ -105,12 +105,12 @@ class Cluster(BaseCluster):
         prefer_leader: int | str | Iterable[int | str] = (),
         zeromq: Iterable[Mapping[str, Any]] = (),
         history: str | timedelta | None = None,
+        new: bool = False,
     ) -> None:
         """Open or create a cluster, without starting it.
 
         If you pass `fault_injection`, `heartbeat`, `election_timeout` or `work_bits` beside a file,
-        they count instead of its settings. The file is never written. An argument that cannot be
-        applied gets a warning.
+        they count instead of its settings. The file is never written.
 
         Args:
             file: A cluster.yaml (docs/reference/configuration.md). Without it, a new cluster is
@@ -131,10 +131,13 @@ class Cluster(BaseCluster):
             zeromq: The entries of a ZeroMQ front, with the keys of cluster.yaml. An entry without
                 an address, or with the port `*`, gets a free port; see the attribute `zeromq`.
             history: How much of the ledger to keep: "keep" (the default), "7d" or "100GB".
+            new: Let the first start begin an empty cluster if the data of `file` is missing, as
+                `paxledger up --new` does. It never deletes data.
 
         Raises:
             BadRequest: The directory already has a cluster.
-            ConfigurationError: The file or an argument is invalid.
+            ConfigurationError: The file or an argument is invalid, or an argument cannot be
+                applied to the file.
             ProcessError: A file cannot be read or written.
         """
         super().__init__()
@@ -170,10 +173,13 @@ class Cluster(BaseCluster):
             )
         path = os.fspath(file)  # type: ignore[arg-type]
         passed = self._passed if ports is None else {}
-        refusals = [] if passed.get("name") is None else arguments.give_name(path, name)
+        if passed.get("name") is not None:
+            arguments.give_name(path, name)
         self._core = _core.LocalCluster(
             path, find_program("paxledgerd"), _log.info, arguments.overrides_of(passed)
         )
+        self._is_temporary = ports is not None and folder is None
+        self._core.allow_empty_start(bool(new) or ports is not None)
         self._shown: Mapping[str, Any] = {}
         self._show(self._core.refresh())
         self._process = os.getpid()
@@ -188,8 +194,8 @@ class Cluster(BaseCluster):
         _open_clusters[id(self)] = self
         cells.watch(self)
         # `start` does not repeat these.
-        self._refusals = refusals + self._core.take_warnings() + arguments.warnings_on(path)
-        for text in self._refusals:
+        self._first_warnings = arguments.warnings_on(path)
+        for text in self._first_warnings:
             warn_caller(text)
 
     def _show(self, configuration: Mapping[str, Any]) -> None:
@@ -218,7 +224,7 @@ class Cluster(BaseCluster):
         for cluster in (self, *self._siblings()):
             cluster._show(cluster._core.refresh())
         for text in self._core.take_warnings() + arguments.warnings_on(self.file):
-            if text not in self._refusals:
+            if text not in self._first_warnings:
                 warn_caller(text)
 
     @staticmethod
@@ -243,8 +249,8 @@ class Cluster(BaseCluster):
         """Start all nodes, or one, and wait until they serve requests.
 
         For all nodes, it also applies the edits of the file: it restarts nodes with other settings,
-        and adds or removes voters. It warns of each edit that it cannot apply, and of all edits if
-        another program has started the nodes. After an interrupt, call it again.
+        and adds or removes voters. If another program has started the nodes, it only warns of the
+        edits. After an interrupt, call it again.
 
         Args:
             node: A node, a site or "zeromq"; by default all that do not run.
@@ -254,8 +260,11 @@ class Cluster(BaseCluster):
             The cluster itself.
 
         Raises:
+            ConfigurationError: An edit or an argument cannot be applied, or the data of a cluster
+                that has run is missing.
             ProcessError: A node ended; the message has the last lines of its log.
-            NoQuorum: The cluster does not serve in time. The nodes continue to run.
+            NoQuorum: The cluster does not serve, or cannot change its voters, in time. The nodes
+                continue to run.
 
         Example:
             >>> cluster.stop(2)
@@ -273,6 +282,7 @@ class Cluster(BaseCluster):
                     self._order("resume" if self._states()[each] == "paused" else "start", each)
         finally:
             self._show_start()
+        self._core.allow_empty_start(self._is_temporary)
         self.faults()
         return self
 
@@ -295,6 +305,9 @@ class Cluster(BaseCluster):
 
         The ZeroMQ front stops with all nodes. If it holds messages that the cluster does not take,
         they are lost, and a warning says how many.
+
+        Raises:
+            BadRequest: A node runs as a service, or was started by hand.
 
         Example:
             >>> cluster.stop()

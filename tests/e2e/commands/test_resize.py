@@ -10,9 +10,11 @@ import subprocess
 
 import pytest
 
-from cluster import COMMAND
+from cluster import COMMAND, NO_QUORUM
 from etcd_front import Gateway, require_front
 from waiting import scaled, wait_until
+
+USAGE = 2
 
 
 class Folder:
@@ -32,11 +34,11 @@ class Folder:
     def command(self, words):
         return [COMMAND, "-f", self.file, *words.split()]
 
-    def run(self, words):
+    def run(self, words, code=0):
         done = subprocess.run(
             self.command(words), capture_output=True, text=True, timeout=scaled(120)
         )
-        assert done.returncode == 0, done.stdout + done.stderr
+        assert done.returncode == code, done.stdout + done.stderr
         return done.stdout + done.stderr
 
     def status(self):
@@ -123,8 +125,8 @@ def test_no_voter_leaves_while_one_that_stays_is_unhealthy(folder):
     folder.start(5)
     folder.run("fault isolate 3")
     folder.edit(3)
-    said = folder.run("restart --wait 3s")
-    assert "`nodes` is not applied" in said and "unlike node 3" in said and "restarted 0" in said
+    said = folder.run("restart --wait 3s", code=NO_QUORUM)
+    assert "`nodes` is not applied" in said and "unlike node 3" in said
     assert folder.status()["voters"] == folder.running() == [1, 2, 3, 4, 5]
     folder.run("fault heal")
     folder.run("restart")
@@ -145,6 +147,7 @@ def test_a_node_whose_disk_is_gone_can_leave(folder):
 def test_up_lets_go_of_a_node_that_was_removed_from_the_voters_and_the_file(folder):
     folder.start(2)
     folder.run("member remove 2")
+    assert "node 2: no vote, so the cluster stops with node 1" in folder.run("status")
     folder.run("down")
     folder.edit(1)
     assert "node 2 has left" in folder.run("up")
@@ -208,7 +211,8 @@ def test_the_file_does_not_change_a_list_of_nodes_that_the_cluster_replicates(ma
     cluster.json("member", "add")  # An invitation stores the list.
     wait_until("the list is stored", (cluster.data_dir / "nodes.yaml").exists)
     cluster.config.write_text(re.sub(r"  - \{id: 3,.*\n", "", cluster.config.read_text()))
-    assert "`nodes` has no effect" in cluster.command("restart").stderr
+    refused = cluster.command("restart")
+    assert refused.returncode == USAGE and "`nodes` has no effect" in refused.stderr
     assert cluster.json("status")["voters"] == [1, 2, 3]
 
 
@@ -217,10 +221,11 @@ def test_commands_reach_the_nodes_of_the_data_folder_that_the_file_named_before(
     folder.file.write_text("nodes: 1\ndata_dir: other\n")
     for words in ("up", "status", "get kept"):
         assert folder.run(words).count("`data_dir` was changed") == 1
+    assert folder.run("restart", code=USAGE).count("`data_dir` was changed") == 1
     assert folder.status()["takes_writes"]
     assert "stopped 1 node" in folder.run("down")
-    assert f"The earlier data stays in {folder.data};" in folder.run("up")
-    assert "warning" not in folder.run("up")
+    assert f"it has run in {folder.data}." in folder.run("up", code=USAGE)
+    assert "warning" not in folder.run("up --new")
 
 
 def test_a_mistake_in_the_file_blocks_only_the_commands_that_apply_it(folder):
@@ -240,11 +245,11 @@ def test_a_wrong_file_that_names_a_user_does_not_get_the_rights_of_a_node(make_c
     cluster.json("up", "--new")
     text = cluster.config.read_text()
     codes = []
-    for key in ("secret", "'secret'", '"secret"', "secret "):
+    for key in ("secret", "'secret'", "secert", "Secret"):
         cluster.config.write_text(f"{text}{key}: short\n")
         codes.append(cluster.command("put", "k", "v").returncode)
-    cluster.config.write_text(text)
     assert codes == [2, 2, 2, 2]
+    assert cluster.json("down")["stopped"] == 1
 
 
 @pytest.mark.long

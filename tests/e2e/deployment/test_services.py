@@ -87,7 +87,7 @@ def test_no_command_claims_the_node_of_a_service(make_cluster):
     assert up.returncode == 0 and "1 of 1 nodes" in up.stdout
     assert "already running" in up.stderr and "started" not in up.stderr
     down = cluster.command("down")
-    assert "stopped 0 nodes" in down.stdout and "not all nodes are stopped" in down.stderr
+    assert down.returncode == 6 and "not all nodes are stopped" in down.stderr
 
     node.pause()
     status = cluster.command("status")

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster import Cluster, Node
+from cluster import NO_QUORUM, Cluster, Node
 from cluster_fixtures import MakeCluster
 from waiting import wait_until
 
@@ -17,7 +17,7 @@ def wait_noticed(node: Node) -> None:
 
 
 def attention(cluster: Cluster) -> list[tuple[str, int]]:
-    return [(each["kind"], each["node"]) for each in cluster.json("status")["attention"]]
+    return [(each["kind"], each["node"]) for each in cluster.verdict()["attention"]]
 
 
 @pytest.mark.parametrize(
@@ -61,7 +61,9 @@ def test_a_backup_saves_a_cluster_whose_directories_are_all_deleted(
     for node in cluster.nodes:
         wait_noticed(node)
     assert cluster.command("put", "after", "refused", "--timeout", "500ms").returncode != 0
-    assert "NO writes: the files of 3 of 3 voters were deleted" in cluster.command("status").stdout
+    status = cluster.command("status")
+    assert "NO writes: the files of 3 of 3 voters were deleted" in status.stdout
+    assert status.returncode == NO_QUORUM
     for chain in cluster.json("verify", code=7)["chains"]:
         assert "paxledger backup" in chain["problems"][0]["text"]
 
@@ -76,3 +78,14 @@ def test_a_backup_saves_a_cluster_whose_directories_are_all_deleted(
     restored = make_cluster(1)
     restored.json("restore", tmp_path / "last.backup")
     assert restored.json("get", "before")["value"] == "kept"
+
+
+def test_restart_does_not_end_the_last_copy_of_the_data(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster(1)
+    cluster.json("up")
+    cluster.json("put", "k", "v")
+    shutil.rmtree(cluster.node(1).directory / "log")
+    wait_noticed(cluster.node(1))
+    refused = cluster.command("restart")
+    assert refused.returncode == 6 and "`paxledger backup`" in refused.stderr
+    assert cluster.json("get", "k")["value"] == "v"

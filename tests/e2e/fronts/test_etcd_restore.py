@@ -89,7 +89,7 @@ def test_a_running_front_ends_its_watches_and_serves_the_new_cluster(
         cluster.json("recover", "--yes")
     else:
         shutil.rmtree(cluster.data_dir)
-        cluster.json(*(["restore", backup] if event == "restore" else ["up"]))
+        cluster.json(*(["restore", backup] if event == "restore" else ["up", "--new"]))
     front.resume()
 
     last = next(watch)

@@ -650,7 +650,7 @@ def test_the_cluster_ends_and_begins_anew(cluster: Cluster, page: Page) -> None:
     expect(stopped).to_have_count(3)
     expect(headline).to_have_text("No majority: writes wait.")
     shutil.rmtree(cluster.data_dir)
-    cluster.command("up")
+    cluster.command("up", "--new")
     expect(headline).to_contain_text("3 nodes, node")
     cluster.client().put(b"a", b"new")
     expect(open_block(page, "a")).to_contain_text("put a new")

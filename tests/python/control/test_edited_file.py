@@ -118,20 +118,19 @@ def test_fault_injection_is_an_argument_too(file):
         ({"name": "\udcff"}, "name=.*letters"),
     ],
 )
-def test_an_argument_that_cannot_be_applied_gets_a_warning(file, arguments, said):
+def test_an_argument_that_cannot_be_applied_is_refused(file, arguments, said):
     file.write_text("nodes: 1\ncluster: named\n")
-    with pytest.warns(UserWarning, match=said) as warned:
-        cluster = Cluster(file, **arguments)
-    assert warned[0].filename == __file__ and (cluster.name, cluster.ids) == ("named", (1,))
+    with pytest.raises(paxledger.ConfigurationError, match=said):
+        Cluster(file, **arguments)
 
 
-def test_nodes_of_the_command_line_stay_as_they_are_with_a_warning(file):
+def test_nodes_of_the_command_line_stay_as_they_are(file):
     file.write_text("nodes: 1\n")
     subprocess.run([COMMAND, "-f", file, "up"], check=True, capture_output=True)
     before = pids(Cluster(file))
-    with pytest.warns(UserWarning, match="argument for `ledger.work_bits`") as warned:
+    with pytest.raises(paxledger.ConfigurationError, match="argument for `ledger.work_bits`"):
         Cluster(file, work_bits=2).start()
-    assert [each.filename for each in warned] == [__file__]
+    assert pids(Cluster(file, work_bits=0).start()) == before
     file.write_text("nodes: 2\n" + SITES)
     with pytest.warns(UserWarning, match="`nodes`"):
         guest = Cluster(file).start()
@@ -151,8 +150,9 @@ def test_after_an_edit_that_cannot_be_applied_the_nodes_run_as_before(file, text
         cluster.client().put("kept", "yes")
         before = pids(cluster)
         file.write_text(text)
-        with pytest.warns(UserWarning, match=said):
-            assert pids(cluster.start()) == before
+        with pytest.raises(paxledger.ConfigurationError, match=said):
+            cluster.start()
+        assert pids(cluster) == before
         with pytest.warns(UserWarning, match=said):
             cluster.restart(1)
         assert cluster.client().get("kept") == b"yes"
@@ -167,8 +167,9 @@ def test_a_port_that_is_taken_stops_no_node(tmp_path):
         file, before = Path(cluster.file), pids(cluster)
         address = json.dumps(f"127.0.0.1:{taken.getsockname()[1]}")
         file.write_text(file.read_text().replace(json.dumps(cluster.node(1).endpoint), address))
-        with pytest.warns(UserWarning, match="`nodes.client` is in use"):
-            assert pids(cluster.start()) == before
+        with pytest.raises(paxledger.ConfigurationError, match="`nodes.client` is in use"):
+            cluster.start()
+        assert pids(cluster) == before
 
 
 @pytest.mark.long

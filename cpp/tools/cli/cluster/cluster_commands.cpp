@@ -8,6 +8,7 @@
 
 #include "base/text.hpp"
 #include "base/try.hpp"
+#include "network/config/history_line.hpp"
 #include "network/config/quantities.hpp"
 #include "tools/cli/cluster/bus_status.hpp"
 #include "tools/cli/cluster/first_configuration.hpp"
@@ -54,8 +55,11 @@ struct UpArguments {
 Result<ExitCode> up(const CommonOptions& options, const UpArguments& arguments) {
   bool wrote = false;
   if (arguments.nodes && options.endpoints.empty()) {
-    ASSIGN_OR_RETURN(is_written,
-                     write_local_configuration(options, *arguments.nodes, arguments.is_secure));
+    const std::string settings =
+        std::string(config::kHistoryLine) +
+        "fault_injection: true  # allows `paxledger fault`; remove it where data matters\n";
+    ASSIGN_OR_RETURN(is_written, write_local_configuration(options, *arguments.nodes,
+                                                           arguments.is_secure, settings));
     wrote = is_written;
   }
   if (wrote) say("wrote " + (options.file.empty() ? "cluster.yaml" : options.file));
@@ -63,9 +67,7 @@ Result<ExitCode> up(const CommonOptions& options, const UpArguments& arguments) 
   const auto& configuration = cluster->configuration();
   for (const auto& warning : configuration.warnings) std::cerr << "warning: " << warning << "\n";
   RETURN_IF_ERROR(upgrade_if_due(configuration));
-  // No node can have run with keys that were drawn just now.
-  const bool is_new = arguments.is_new || (wrote && arguments.is_secure);
-  RETURN_IF_ERROR(cluster->up(arguments.wait, is_new));
+  RETURN_IF_ERROR(cluster->up(arguments.wait, arguments.is_new || wrote));
   Json nodes = Json::array();
   std::size_t running = 0;
   const client::NodeStatus status = cluster->newest_status();
@@ -113,7 +115,7 @@ void add_loss_option(Command& command, bool& accepts_loss) {
 }
 
 Result<ExitCode> down(const CommonOptions& options, bool accepts_loss) {
-  ASSIGN_OR_RETURN(cluster, cluster_in_use(options));
+  ASSIGN_OR_RETURN(cluster, cluster_to_stop(options));
   if (!accepts_loss) cluster->protect_held_messages();
   ASSIGN_OR_RETURN(stopped, cluster->down());
   return print_with_losses(options, *cluster, {{"stopped", stopped}},
@@ -138,8 +140,8 @@ Result<ExitCode> restart(const CommonOptions& options, const RestartArguments& a
     return print_with_losses(options, *cluster, {{"restarted", 0}},
                              "restarted no node" + entry_lines(cluster->configuration()));
   }
-  ASSIGN_OR_RETURN(is_applied, cluster->restart_all(arguments.wait));
-  const std::size_t nodes = is_applied ? cluster->processes().size() : 0;
+  RETURN_IF_ERROR(cluster->restart_all(arguments.wait));
+  const std::size_t nodes = cluster->processes().size();
   const std::string fronts = report_front_access(cluster->configuration());
   return print_with_losses(
       options, *cluster, {{"restarted", nodes}},
@@ -201,9 +203,9 @@ void add_cluster_commands(CommandLine& line) {
               "Encrypt and authenticate all connections, which users need")
       .needs("--nodes");
   starting.option("--wait", arguments->wait, "How long to wait");
-  starting.option(
-      "--new", arguments->is_new,
-      "No node of the cluster has ever run: needed once if they are on several machines");
+  starting.option("--new", arguments->is_new,
+                  "Without data, begin an empty cluster: after its data was deleted, or at the "
+                  "first start of a secured one");
   starting.example("Create a cluster in this folder", "paxledger up --nodes 3 --secure");
   starting.example("Start the nodes that do not run", "paxledger up");
   starting.synonyms = {"start"};

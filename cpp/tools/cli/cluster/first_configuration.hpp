@@ -13,15 +13,12 @@ namespace paxledger::cli {
 // (-f is a pipe).
 [[nodiscard]] Result<config::Configuration> new_configuration(const CommonOptions& options);
 
-inline constexpr std::string_view kLaboratorySettings =
-    "fault_injection: true  # allows `paxledger fault`; remove it where data matters\n";
-
 // Describes a cluster of `nodes` nodes on free ports of this machine, unless the file exists.
 // Returns whether it wrote the file. Errors: configuration (the file has another number of nodes,
 // is not secured as asked, or the folder has data), io. A secured cluster also gets its secret
 // keys. `settings` are the last lines of the file.
-[[nodiscard]] Result<bool> write_local_configuration(
-    const CommonOptions& options, std::size_t nodes, bool is_secure,
-    std::string_view settings = kLaboratorySettings);
+[[nodiscard]] Result<bool> write_local_configuration(const CommonOptions& options,
+                                                     std::size_t nodes, bool is_secure,
+                                                     std::string_view settings);
 
 }  // namespace paxledger::cli

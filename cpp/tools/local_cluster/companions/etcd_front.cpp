@@ -8,6 +8,7 @@
 #include <chrono>
 #include <system_error>
 
+#include "base/os/open_files.hpp"
 #include "base/text.hpp"
 #include "base/try.hpp"
 #include "client/keys/scan.hpp"
@@ -202,7 +203,7 @@ std::map<NodeId, ProcessState> front_states(const config::Configuration& configu
     if (const auto process = read_pid_file(configuration.data_dir / (front_name(node) + ".pid"))) {
       states[node] = process->state();
     } else {
-      const bool is_open = !listening_sockets(::getpid(), address->second.port).empty();
+      const bool is_open = !os::listening_sockets(::getpid(), address->second.port).empty();
       states[node] = is_open ? ProcessState::running : ProcessState::stopped;
     }
   }

@@ -164,15 +164,7 @@ std::optional<config::Configuration> running_configuration_of(const fs::path& fi
   auto data_dir = find_data_dir_in_use(resolved);
   if (!data_dir) data_dir = find_data_dir_beside(resolved);
   if (!data_dir) return std::nullopt;
-  auto running = read_oldest_record(*data_dir, resolved);
-  // A file that may name a user must not fall back to the key of a node.
-  std::string text = read_all(resolved);
-  // YAML allows quotes around a key, and white space before its colon.
-  constexpr std::string_view kSkipped = "'\" \t\r\n";
-  std::erase_if(text, [&](char sign) { return kSkipped.find(sign) != std::string_view::npos; });
-  const bool has_secret = text.find("secret:") != std::string::npos;
-  if (running && running->has_keys() && has_secret) return std::nullopt;
-  return running;
+  return read_oldest_record(*data_dir, resolved);
 }
 
 bool was_started_for(const config::Configuration& file, NodeId node) {

@@ -43,7 +43,8 @@ namespace paxledger::local_cluster {
 [[nodiscard]] std::optional<config::Configuration> running_configuration(
     const config::Configuration& file);
 
-// Does the same for a file that cannot be read.
+// Does the same for a file that cannot be read. That may name a user, so a client of a secured
+// cluster must not use the result: it would act with the key of a node.
 [[nodiscard]] std::optional<config::Configuration> running_configuration_of(
     const std::filesystem::path& file);
 

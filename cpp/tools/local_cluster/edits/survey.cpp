@@ -9,6 +9,7 @@
 #include <set>
 #include <utility>
 
+#include "base/os/open_files.hpp"
 #include "disk/storage/directory.hpp"
 #include "network/net/sockets/curve.hpp"
 #include "tools/local_cluster/companions/supervisor.hpp"
@@ -59,20 +60,11 @@ std::optional<Configuration> earlier_configuration(const Configuration& file,
 std::vector<std::string> remarks_on(const Configuration& file,
                                     const std::optional<Configuration>& earlier) {
   std::vector<std::string> remarks;
-  if (!file.secret_key.empty() && !file.has_keys()) {
-    remarks.emplace_back("`secret` has no effect, because the nodes have no keys; remove it");
-  }
   for (const NodeId node : file.nodes_here()) {
     const auto identity = read_identity(file, node);
     if (identity && identity->cluster != file.cluster_id) {
       return {fmt::format("{} has data of the cluster \"{}\". {}, or move that folder away",
                           file.node_directory(node).string(), identity->cluster_name, kNameAdvice)};
-    }
-  }
-  const auto has_data = [&](NodeId node) { return read_identity(file, node).has_value(); };
-  if (std::ranges::none_of(file.node_ids(), has_data) && !file.is_incomplete()) {
-    if (const auto folder = earlier_data_dir(file)) {
-      remarks.push_back(earlier_data_warning(file, *folder));
     }
   }
   if (!earlier) return remarks;
@@ -82,17 +74,26 @@ std::vector<std::string> remarks_on(const Configuration& file,
         "`mirror.since` counts only for the first copy. To begin elsewhere, start a mirror in an "
         "empty folder");
   }
-  const Keys members = common_keys(changed, {"nodes", "nodes.key"});
-  if (!members.empty() && file.written_version < file.nodes_version) {
-    remarks.push_back(
-        fmt::format("the edit of {} has no effect, because this cluster replicates its list of "
-                    "nodes. Use `paxledger member add`, `remove` or `renew-key`",
-                    key_list(members)));
-  }
   if (changed.contains("nodes_version") && !file.has_keys()) {
     remarks.emplace_back("`nodes_version` counts only in a secured cluster; remove it");
   }
   return remarks;
+}
+
+// An edit that only follows the replicated list is harmless.
+std::string find_futile_edit(const Configuration& file, const Configuration& earlier) {
+  const Keys members = common_keys(config::changed_keys(earlier, file), {"nodes", "nodes.key"});
+  const auto is_same = [](const config::NodeEntry& written, const config::NodeEntry& listed) {
+    return written.id == listed.id && written.key == listed.key;
+  };
+  if (members.empty() || file.written_version >= file.nodes_version ||
+      std::ranges::equal(file.written_nodes, file.nodes, is_same)) {
+    return {};
+  }
+  return fmt::format(
+      "the edit of {} has no effect, because this cluster replicates its list of nodes. Set it "
+      "back, and use `paxledger member add`, `remove` or `renew-key`",
+      key_list(members));
 }
 
 // Returns why the nodes could not start with their new keys, or an empty text.
@@ -117,7 +118,7 @@ std::string check_new_ports(const Configuration& running, const Configuration& f
     if (const auto process = read_pid_file(pid_file)) own.push_back(*process);
   }
   const auto is_taken = [&](std::uint16_t port) {
-    return !listening_sockets(::getpid(), port).empty() &&
+    return !os::listening_sockets(::getpid(), port).empty() &&
            std::ranges::none_of(own, [port](const Process& each) { return each.listens_on(port); });
   };
   for (const NodeId id : file.nodes_here()) {
@@ -194,6 +195,8 @@ Result<Survey> survey_edits(const Configuration& file) {
   survey.roster = read_roster(file);
   const auto earlier = running ? running : earlier_configuration(file, survey.roster);
   survey.remarks = remarks_on(file, earlier);
+  if (earlier) survey.futile_edit = find_futile_edit(file, *earlier);
+  if (!survey.futile_edit.empty()) survey.remarks.push_back(survey.futile_edit);
   if (!survey.leaving().empty()) {
     auto all = config::with_nodes(file, survey.roster->leaving);
     if (!all) {
@@ -290,13 +293,6 @@ std::vector<std::string> unapplied_edits(const Configuration& file) {
 
 std::string key_list(const Keys& keys) {
   return fmt::format("`{}`", fmt::join(keys, "`, `"));
-}
-
-std::string earlier_data_warning(const Configuration& file, const std::filesystem::path& earlier) {
-  return fmt::format(
-      "`data_dir` is {} now, where a new, empty cluster begins. The earlier data stays in {}; to "
-      "use it, stop the nodes and set `data_dir` back",
-      file.data_dir.string(), earlier.string());
 }
 
 std::string stop_warning(const Survey& survey) {

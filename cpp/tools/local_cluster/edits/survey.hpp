@@ -4,8 +4,8 @@
 //   most keys                             a restart of each node and companion
 //   keys, and addresses without keys      a stop of all nodes, since they must agree on those
 //   more or fewer nodes                   a change of the voters (roster.hpp)
-//   `data_dir`, and what cannot work      nothing; the user gets a warning
-//   `cluster`                             nothing; the command fails
+//   `data_dir`, and what cannot work      nothing; `restart` fails, and other commands warn
+//   `cluster`                             nothing; each command fails
 #pragma once
 
 #include <optional>
@@ -28,6 +28,7 @@ struct Survey {
   std::string obstacle;                 // why no edit can be applied, and what to do; or empty
   config::Keys needs_stop;              // changed keys that all nodes must get at the same time
   std::vector<std::string> remarks;     // on single keys that have no effect
+  std::string futile_edit;              // the remark on `nodes` of a replicated list; or empty
   std::optional<Roster> roster;
 
   [[nodiscard]] std::vector<NodeId> joining() const;
@@ -65,9 +66,7 @@ struct Outdated {
 
 // Returns "`a`, `b`".
 [[nodiscard]] std::string key_list(const config::Keys& keys);
-// Each of the next three functions returns a warning with advice.
-[[nodiscard]] std::string earlier_data_warning(const config::Configuration& file,
-                                               const std::filesystem::path& earlier);
+// Each of the next two functions returns a warning with advice.
 [[nodiscard]] std::string stop_warning(const Survey& survey);
 [[nodiscard]] std::string leaving_warning(const config::Configuration& configuration,
                                           const std::vector<NodeId>& leaving);
