@@ -18,6 +18,7 @@
 #include "cmdline/terminal/json.hpp"
 #include "core/kv/user.hpp"
 #include "core/ledger/block.hpp"
+#include "network/config/history_line.hpp"
 #include "network/net/key_file.hpp"
 #include "tools/admin/own_address.hpp"
 #include "tools/local_cluster/start_plan.hpp"
@@ -270,7 +271,7 @@ Result<config::Configuration> found_cluster(config::Configuration place, const M
   ASSIGN_OR_RETURN(keys, net::read_or_make_key(configuration.secret_key_file(NodeId(1))));
   configuration.nodes = {machine.entry(address.host, keys.public_key)};
   RETURN_IF_ERROR(local_cluster::mark_uninitialized(configuration));
-  RETURN_IF_ERROR(write_configuration(configuration));
+  RETURN_IF_ERROR(write_configuration(configuration, {}, std::string(config::kHistoryLine)));
   return configuration;
 }
 

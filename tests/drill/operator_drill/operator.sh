@@ -82,6 +82,7 @@ destroy() {
 prepare() {
   local line
   on "$@" --listen "10.0.0.${1#m}" --http-port "730${1#m}" --no-start -o json || return
+  sed -i '/^history: keep/d' "$1/cluster.yaml"
   while read -r line; do
     grep -q "^${line%%:*}:" "$1/cluster.yaml" || echo "$line" >>"$1/cluster.yaml"
   done <settings.yaml
