@@ -146,12 +146,9 @@ node::Extensions for_old_programs(const config::Configuration& configuration) {
 }
 
 node::TraceLog trace_log_of(const Options& options) {
-  if (options.log_level == "trace") {
-    return options.log_heartbeats ? node::TraceLog::with_heartbeats
-                                  : node::TraceLog::without_heartbeats;
-  }
-  if (options.log_heartbeats) logging::warn("--log-heartbeats needs --log-level trace");
-  return node::TraceLog::nothing;
+  if (options.log_level != "trace") return node::TraceLog::nothing;
+  return options.log_heartbeats ? node::TraceLog::with_heartbeats
+                                : node::TraceLog::without_heartbeats;
 }
 
 // A service starts the node without `paxledger up`, which must still know that it has run. A file
@@ -181,6 +178,10 @@ int run(Options options) {
     return node::kExitConfiguration;
   }
   for (const std::string& warning : configuration->warnings) logging::warn("{}", warning);
+  if (options.log_heartbeats && options.log_level != "trace") {
+    logging::critical("--log-heartbeats needs --log-level trace; add that, or leave it out");
+    return node::kExitUsage;
+  }
   if (options.node == 0) {
     logging::critical("{} has several nodes on this machine, or none; choose one with --node",
                       options.config);

@@ -98,3 +98,9 @@ def test_a_log_level_for_a_command_points_to_the_trace(make_cluster, command):
     run = make_cluster().command(command, "--log-level", "trace")
     assert run.returncode == 2
     assert "`paxledgerd`" in run.stderr and "`paxledger trace`" in run.stderr
+
+
+def test_a_node_refuses_to_log_heartbeats_without_a_trace(make_cluster):
+    node = make_cluster(1).node(1).start("--log-heartbeats")
+    assert node.wait_exit() == 64
+    assert "--log-heartbeats needs --log-level trace" in node.log_text()
