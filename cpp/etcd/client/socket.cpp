@@ -66,9 +66,12 @@ Error explain_tls_failure(const SSL* tls) {
                                           std::string(X509_verify_cert_error_string(verdict)) +
                                           "); check --etcd-cacert and the host in the URL"};
   }
-  const bool is_alert = ERR_GET_REASON(ERR_peek_error()) >= SSL_AD_REASON_OFFSET;
-  if (!is_alert) {
-    return unreachable("TLS has failed (" + first_tls_error() + ")");
+  const int alert = ERR_GET_REASON(ERR_peek_error()) - SSL_AD_REASON_OFFSET;
+  if (alert < 0) return unreachable("TLS has failed (" + first_tls_error() + ")");
+  if (alert == SSL_AD_DECODE_ERROR || alert == SSL_AD_UNRECOGNIZED_NAME ||
+      alert == SSL_AD_PROTOCOL_VERSION) {
+    return {ErrorCode::configuration, "it refuses the handshake (" + first_tls_error() +
+                                          "); check the host in the URL, and its versions of TLS"};
   }
   const std::string what = SSL_get_certificate(tls) == nullptr ? "it wants a" : "it refuses the";
   return {ErrorCode::configuration, what + " client certificate (" + first_tls_error() +
@@ -136,8 +139,11 @@ Result<void> Socket::shake_hands(const net::Address& address, const config::Etcd
   invariant(tls_ != nullptr, "there is memory");
   SSL_set_bio(tls_, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
   SSL_set_alpn_protos(tls_, kHttp2.data(), kHttp2.size());
-  if (address.is_name()) SSL_set_tlsext_host_name(tls_, address.host.c_str());
-  if (SSL_set1_host(tls_, address.host.c_str()) != 1) {
+  // A final dot is for the name server alone (RFC 6066, section 3).
+  std::string host = address.host;
+  if (host.ends_with('.')) host.pop_back();
+  if (address.is_name()) SSL_set_tlsext_host_name(tls_, host.c_str());
+  if (SSL_set1_host(tls_, host.c_str()) != 1) {
     return Error{ErrorCode::configuration, "no certificate can be for " + address.host};
   }
   for (;;) {

@@ -120,6 +120,29 @@ def test_the_user_of_etcdctl_is_kept_for_a_service(
     mirror.wait_for(root.call("kv/put", key=b"k")["header"]["revision"])
 
 
+def with_hosts(file: Path, text: str) -> list[object]:
+    """The start of a command line for which `text` is /etc/hosts."""
+    require_namespaces()
+    file.write_text(text)
+    script = 'mount --bind "$0" /etc/hosts && exec "$@"'
+    return ["unshare", "--map-root-user", "--mount", "sh", "-c", script, file]
+
+
+def test_a_name_with_a_final_dot_matches_the_certificate(
+    make_cluster: MakeCluster, make_front: MakeFront, mirror: Mirror, tmp_path: Path
+) -> None:
+    line = with_hosts(tmp_path / "hosts", "127.0.0.1 etcd.test.\n")
+    root = certify(tmp_path, "root", "", *AUTHORITY)
+    server = certify(tmp_path, "server", "root", LEAF[0], "subjectAltName=DNS:etcd.test")
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
+    files = ("--cert-file", server, "--key-file", tmp_path / "server.key")
+    front = make_front(make_cluster(1).start(), *files, tls=tls)
+    line += [COMMAND, "mirror", "start", "--no-start", "--etcd-cacert", root]
+    line += ["--from", f"https://etcd.test.:{front.port}"]
+    subprocess.run(line, cwd=mirror.folder, check=True)
+
+
 def is_healthy(host: str, port: int) -> bool:
     with contextlib.closing(http.client.HTTPConnection(host, port, timeout=10)) as connection:
         connection.request("GET", "/health")
@@ -130,9 +153,7 @@ def is_healthy(host: str, port: int) -> bool:
 def test_another_address_of_a_name_serves(
     make_cluster: MakeCluster, mirror: Mirror, tmp_path: Path, machine: str
 ) -> None:
-    require_namespaces()
-    hosts = tmp_path / "hosts"
-    hosts.write_text("127.0.0.1 etcd.test\n127.0.0.9 etcd.test\n")
+    line = with_hosts(tmp_path / "hosts", "127.0.0.1 etcd.test\n127.0.0.9 etcd.test\n")
     with contextlib.ExitStack() as stack:
         front = stack.enter_context(contextlib.closing(Front(make_cluster(1).start())))
         front.arguments[-1] = f"127.0.0.9:{front.port}"
@@ -142,9 +163,14 @@ def test_another_address_of_a_name_serves(
         first = stack.enter_context(socket.create_server(("127.0.0.1", front.port), backlog=0))
         if machine == "is off":  # A port whose queue is full ignores further attempts.
             stack.enter_context(socket.create_connection(first.getsockname()))
-        script = 'mount --bind "$0" /etc/hosts && exec "$@"'
-        line = ["unshare", "--map-root-user", "--mount", "sh", "-c", script, hosts, COMMAND]
-        line += ["mirror", "start", "--no-start", "--from", f"http://etcd.test:{front.port}"]
+        line += [
+            COMMAND,
+            "mirror",
+            "start",
+            "--no-start",
+            "--from",
+            f"http://etcd.test:{front.port}",
+        ]
         start = stack.enter_context(subprocess.Popen(line, cwd=mirror.folder))
         stack.callback(start.kill)
 
