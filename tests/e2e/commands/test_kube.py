@@ -136,6 +136,8 @@ def test_bad_input_is_named_and_changes_nothing(shop):
         ("undo secret/db -n shop", 1, "kube undelete"),
     ):
         assert message in kube(shop, f"{line} --yes", code), line
+    line = "undelete -n shop --since 4 --no-wait --exclude secret/bd --dry-run"
+    assert "excludes nothing" in kube(shop, line, 2)
     assert shop.json("diff", "--since", last)["changes"] == []
 
 

@@ -62,7 +62,7 @@ std::optional<KubeDeletion> find_kube_deletion(kube::Store& store, const std::st
   return deletion;
 }
 
-Result<void> check_kube_exclusions(kube::Store& store, const kube::Plan& plan, bool refuses) {
+Result<void> check_kube_exclusions(kube::Store& store, const kube::Plan& plan) {
   const kube::Request& request = plan.request;
   if (request.selection.excluded.empty() || std::ranges::none_of(plan.rows, &kube::Row::writes))
     return {};
@@ -72,10 +72,10 @@ Result<void> check_kube_exclusions(kube::Store& store, const kube::Plan& plan, b
   for (const std::string& word : request.selection.excluded) {
     ASSIGN_OR_RETURN(is_known, is_known_exclusion(store, plan, kinds, word));
     if (is_known) continue;
-    const std::string problem = fmt::format("the pattern '{}' excludes nothing", word);
-    if (refuses)
-      return Error{ErrorCode::configuration, problem + "; correct or drop it. Nothing was written"};
-    say("warning: " + problem);
+    return Error{
+        ErrorCode::configuration,
+        fmt::format("the pattern '{}' excludes nothing; correct or drop it. Nothing was written",
+                    word)};
   }
   return {};
 }

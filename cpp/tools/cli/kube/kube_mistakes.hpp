@@ -15,10 +15,9 @@ struct KubeDeletion {
 [[nodiscard]] std::optional<KubeDeletion> find_kube_deletion(kube::Store& store,
                                                              const std::string& key);
 
-// Warns of each name in --exclude that no object has or had. What an earlier run has written makes
-// no difference to that. Errors: configuration instead of the warning, if `refuses`.
-[[nodiscard]] Result<void> check_kube_exclusions(kube::Store& store, const kube::Plan& plan,
-                                                 bool refuses);
+// Errors: configuration, for a name in --exclude that no object has or had. What an earlier run has
+// written makes no difference to that.
+[[nodiscard]] Result<void> check_kube_exclusions(kube::Store& store, const kube::Plan& plan);
 
 // Errors: not_found, if the namespace was deleted before the moment of the plan.
 [[nodiscard]] Result<void> explain_empty_kube_plan(kube::Store& store, const kube::Plan& plan);

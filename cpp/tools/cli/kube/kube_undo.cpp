@@ -137,7 +137,7 @@ Result<ExitCode> take_objects_back(const CommonOptions& options,
   ASSIGN_OR_RETURN(made, planner->plan_objects(std::move(wanted), rescue.dialog()));
   const kube::Plan& plan = made.plan;
   if (plan.rows.empty()) RETURN_IF_ERROR(explain_empty_kube_plan(planner->store(), plan));
-  RETURN_IF_ERROR(check_kube_exclusions(planner->store(), plan, arguments.yes));
+  RETURN_IF_ERROR(check_kube_exclusions(planner->store(), plan));
 
   Json json = options.json() ? kube_plan_json(arguments, made, rescue) : Json::object();
   if (arguments.into_etcd.is_on) json["target"] = destination.etcd_text();
