@@ -52,7 +52,7 @@ def test_a_mistake_before_the_start_can_be_undone(etcd, mirror):
     assert "the 2 revisions after 1" in said and "deleted Secrets" in said
     mirror.run("undo", "--prefix", "routes/", "--since", good, "--into-etcd", "--yes")
     assert etcd.call("kv/range", key=b"routes/a")["kvs"][0]["value"] == b"route"
-    assert "has no effect" in mirror.run("mirror", "start", "--since", good, code=None)
+    mirror.run("mirror", "start", "--since", good)
 
 
 @pytest.mark.parametrize("etcd", ["bin", "3.6/bin", "3.5/bin"], indirect=True)

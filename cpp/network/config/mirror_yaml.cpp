@@ -76,11 +76,6 @@ void read_mirror_section(YamlDocument& document, const YamlSection& top, Configu
                   "found mirror without history, expected also a line such as `history: 7d`: a "
                   "mirror keeps each old value of etcd for that long");
   }
-  if (!target.has_keys()) {
-    document.warn(section.mark(),
-                  "this cluster is not secured, so every user of this machine can read the data of "
-                  "etcd in it; `paxledger mirror start` in an empty folder makes a secured one");
-  }
 }
 
 std::string mirror_section_text(const EtcdAccess& etcd, const MirrorStart& since) {

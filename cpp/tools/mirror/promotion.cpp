@@ -197,6 +197,7 @@ Result<Promoted> promote(etcd::Client& etcd, client::Client& ledger,
   ASSIGN_OR_RETURN(promoted, end_mirror(ledger, revision));
   promoted.leases = leases;
   if (const auto afterwards = etcd.revision(); afterwards && *afterwards != revision) {
+    promoted.lacks_writes = true;
     promoted.warnings.push_back(
         fmt::format("etcd has taken writes since, which this cluster LACKS. `etcdctl watch "
                     "--prefix '' --rev {}` "

@@ -25,6 +25,7 @@ struct Promoted {
   std::size_t leases = 0;
   etcd::Settings accounts;
   std::vector<std::string> warnings;
+  bool lacks_writes = false;  // etcd took a write during the promotion
 };
 
 // Returns what would make a promotion fail, after a comparison that found all keys equal, even if

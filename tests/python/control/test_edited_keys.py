@@ -196,14 +196,16 @@ def clusters(tmp_path_factory):
         made = {}
         plain = make("plain", fault_injection=True)
         plain.settings["nodes"][0]["etcd"] = front = plain.address()
-        make("mirror", history="7d", mirror={"from": [f"http://{front}"], "reserve": "1MiB"})
+        source = {"from": [f"http://{front}"], "reserve": "1MiB"}
+        mirror = make("mirror", history="7d", mirror=source)
         sites = {"east": {"nodes": [1], "round_trip": {"west": "2ms"}}, "west": {"nodes": [2]}}
         make("pair", 2, fault_injection=True, sites=sites)
         bus = make("bus", history="7d")
         bus.settings["zeromq"] = [{"topic": "scans", "bind": f"tcp://{bus.address()}"}]
         secured = make("secured")
-        keygen = [COMMAND, "keygen", root / "secured/data/node-1.key"]
-        secured.settings["nodes"][0]["key"] = subprocess.check_output(keygen, text=True).strip()
+        for cluster in (mirror, secured):
+            keygen = [COMMAND, "keygen", cluster.file.parent / "data/node-1.key"]
+            cluster.settings["nodes"][0]["key"] = subprocess.check_output(keygen, text=True).strip()
         for cluster in made.values():
             cluster.write({})
             cluster.run("up", "--new")

@@ -159,13 +159,14 @@ Result<ExitCode> promote_mirror(const CommonOptions& options, Connection& connec
   const Json json{{"revision", promoted.revision.value()},   {"leases", promoted.leases},
                   {"users", accounts.users.size()},          {"roles", accounts.roles.size()},
                   {"authentication", accounts.is_enabled()}, {"warnings", promoted.warnings}};
-  return print(
-      options, json,
-      fmt::format("promoted at revision {}, with its history; leases: {}, users: {}, roles: "
-                  "{}, authentication: {}\n{}",
-                  promoted.revision.value(), promoted.leases, accounts.users.size(),
-                  accounts.roles.size(), accounts.is_enabled() ? "on" : "off",
-                  steps_after_promotion(connection)));
+  const ExitCode printed =
+      print(options, json,
+            fmt::format("promoted at revision {}, with its history; leases: {}, users: {}, roles: "
+                        "{}, authentication: {}\n{}",
+                        promoted.revision.value(), promoted.leases, accounts.users.size(),
+                        accounts.roles.size(), accounts.is_enabled() ? "on" : "off",
+                        steps_after_promotion(connection)));
+  return promoted.lacks_writes ? ExitCode::other : printed;
 }
 
 }  // namespace

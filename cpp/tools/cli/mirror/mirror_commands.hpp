@@ -5,6 +5,9 @@
 
 namespace paxledger::cli {
 
+// The error of a command that would copy etcd into a cluster without keys.
+[[nodiscard]] Error mirror_lacks_keys();
+
 void add_mirror_start(CommandLine& line);
 void add_mirror_run(CommandLine& line);
 

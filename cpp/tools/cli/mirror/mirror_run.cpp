@@ -21,6 +21,7 @@ namespace {
 struct MirrorRunArguments {
   config::EtcdAccess etcd;
   std::int32_t parent = 0;
+  bool is_insecure = false;
 };
 
 // A folder has one process at a time. With the name of the last one, a new process need not wait
@@ -52,6 +53,8 @@ Result<ExitCode> run_mirror(const CommonOptions& options, const MirrorRunArgumen
   if (configuration && configuration->mirror) settings = *configuration->mirror;
   ASSIGN_OR_RETURN(access, mirror::complete_access(arguments.etcd, configuration, {}));
   settings.etcd = access;
+  const bool has_keys = !connection.client->options().secret_key.empty();
+  if (!has_keys && !arguments.is_insecure) return mirror_lacks_keys();
 
   std::uint32_t name = std::random_device()();
   std::optional<local_cluster::ControlLock> lock;
@@ -76,11 +79,19 @@ Result<ExitCode> run_mirror(const CommonOptions& options, const MirrorRunArgumen
 
 }  // namespace
 
+Error mirror_lacks_keys() {
+  return {ErrorCode::configuration,
+          "this cluster is not secured, so it would give the data of etcd to clients without a "
+          "key. `paxledger mirror start` in an empty folder makes a secured mirror, and `paxledger "
+          "mirror run --insecure` allows this one"};
+}
+
 void add_mirror_run(CommandLine& line) {
   const auto arguments = std::make_shared<MirrorRunArguments>();
   Command& command = line.add("mirror run", "Follow etcd in the foreground, as a service does",
                               run_mirror, arguments);
   add_etcd_options(command, arguments->etcd);
+  command.option("--insecure", arguments->is_insecure, "Copy etcd into a cluster without keys too");
   command.option("--die-with-parent", arguments->parent, "End with this process").hidden();
   command.example("Follow the etcd of cluster.yaml", "paxledger mirror run");
 }

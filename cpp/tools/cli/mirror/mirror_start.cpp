@@ -73,6 +73,7 @@ Result<void> check_mirror_section(const CommonOptions& options,
                                   const config::Configuration& present,
                                   const config::EtcdAccess& access,
                                   const config::MirrorStart& since) {
+  if (!present.has_keys()) return mirror_lacks_keys();
   const std::string file = present.file.string();
   if (present.mirror) {
     ASSIGN_OR_RETURN(configured, mirror::complete_access({}, present, {}));
@@ -102,10 +103,10 @@ Result<config::MirrorStart> choose_start(const MirrorStartArguments& arguments,
   if (!arguments.since) return present->mirror->since;
   ASSIGN_OR_RETURN(since, config::MirrorStart::parse(*arguments.since));
   if (!arguments.starts && since != present->mirror->since) {
-    say(
-        fmt::format("warning: --since has no effect with --no-start, because {} exists; set "
-                    "mirror.since there",
-                    present->file.string()));
+    return Error{ErrorCode::configuration,
+                 fmt::format("--since {} would have no effect with --no-start, because {} exists; "
+                             "set mirror.since there",
+                             since.text(), present->file.string())};
   }
   return since;
 }
@@ -128,17 +129,27 @@ Result<std::optional<Revision>> make_first_copy(client::Client& ledger,
   return error;
 }
 
-// Tells the user if the mirror begins later than it was asked to, or than it could.
-void say_what_is_left_out(const config::MirrorSettings& settings, Revision first) {
+// Fails if the mirror, which was `begun` so and starts at `first`, lacks revisions that are
+// `wanted`.
+Result<void> check_reaches_back(const config::MirrorStart& wanted, const config::MirrorStart& begun,
+                                Revision first) {
   using Kind = config::MirrorStart::Kind;
-  const config::MirrorStart& since = settings.since;
-  if (since.kind == Kind::revision && first > since.revision) {
-    say(
-        fmt::format("warning: the mirror begins with revision {}, not {}: etcd has compacted the "
-                    "earlier ones meanwhile, or they have a key that a mirror cannot hold",
-                    first.value(), since.revision.value()));
-  }
-  if (since.kind != Kind::recent) return;
+  const bool is_late = wanted.kind == Kind::revision
+                           ? first > wanted.revision
+                           : wanted.kind == Kind::recent && begun.kind == Kind::now;
+  if (!is_late) return {};
+  return Error{
+      ErrorCode::io,
+      fmt::format("the mirror runs, but it begins with revision {}, despite --since {}. It "
+                  "had begun before, etcd has compacted the earlier revisions, or they "
+                  "have a key that a mirror cannot hold. For another start, use an empty "
+                  "folder",
+                  first.value(), wanted.text())};
+}
+
+// Tells the user if the mirror begins later than it could.
+void say_what_is_left_out(const config::MirrorSettings& settings, Revision first) {
+  if (settings.since.kind != config::MirrorStart::Kind::recent) return;
   etcd::Client etcd(settings.etcd);
   const auto oldest = mirror::find_oldest_revision(etcd, first);
   if (!oldest || *oldest == first) return;
@@ -169,19 +180,20 @@ Result<ExitCode> bring_up(const CommonOptions& options, const MirrorStartArgumen
   ASSIGN_OR_RETURN(connection, connect(options));
   config::MirrorSettings settings =
       nodes->configuration().mirror.value_or(config::MirrorSettings());
+  const config::MirrorStart configured = settings.since;
   settings.etcd = access;
   settings.since = since;
   ASSIGN_OR_RETURN(copied, make_first_copy(*connection.client, settings));
-  if (!copied && arguments.since) {
-    say("warning: --since has no effect, because this mirror has begun; for another start, use an "
-        "empty folder");
-  }
   // The nodes run, so this starts only the mirror, and need not report them again.
   RETURN_IF_ERROR(local_cluster::LocalCluster(nodes->configuration(), {}).up(arguments.wait));
   ASSIGN_OR_RETURN(view, client::read_mirror(*connection.client));
   if (!view.progress.problem.empty()) {
     return Error{ErrorCode::io, "the mirror runs in the background, and keeps trying, but " +
                                     view.progress.problem};
+  }
+  const Revision first = view.gaps.all.front().until;
+  if (copied || arguments.since) {
+    RETURN_IF_ERROR(check_reaches_back(since, copied ? since : configured, first));
   }
   const client::Outcome keys = client::await([&](const auto& done) {
     client::count(*connection.client, {}, kv::Consistency::linearizable, view.revision, {}, done);
@@ -192,7 +204,6 @@ Result<ExitCode> bring_up(const CommonOptions& options, const MirrorStartArgumen
       "{} {} key{} at revision {}. The mirror runs in the background, and only reads.",
       copied ? "copied" : "it has", keys.count, keys.count == 1 ? "" : "s", view.revision.value());
   if (copied) {
-    const Revision first = view.gaps.all.front().until;
     say_what_is_left_out(settings, first);
     json.update(
         {{"first_revision", first.value()}, {"recent_revisions", copied->value() - first.value()}});
