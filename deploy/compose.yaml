@@ -53,7 +53,8 @@ x-node: &node
 x-front: &front
   <<: *server
   depends_on: {etcd-user: {condition: service_completed_successfully}}
-  volumes: ["etcd:/var/lib/paxledger:ro", /var/tmp]  # a snapshot waits in the second
+  # A snapshot waits in the second volume, and the fronts remember there that authentication is on.
+  volumes: ["etcd:/var/lib/paxledger:ro", "etcd-state:/var/tmp"]
 
 # Every container of the network can use these until you enable authentication. Never publish them.
 x-open-front: &open-front
@@ -62,7 +63,7 @@ x-open-front: &open-front
   command:
     - |
       exec paxledger etcd --credentials credentials --insecure --listen 0.0.0.0:2379 --name "$$HOSTNAME" \
-        --advertise-client-urls http://etcd-1:2379,http://etcd-2:2379
+        --advertise-client-urls http://etcd-1:2379,http://etcd-2:2379 --auth-record /var/tmp/etcd-auth
   healthcheck: {<<: *health, test: [CMD, compose-probe, "2379", /readyz]}
 
 services:
@@ -118,7 +119,7 @@ services:
       - |
         exec paxledger etcd --credentials credentials --listen 0.0.0.0:2379 --listen-metrics-urls http://127.0.0.1:2381 \
           --cert-file tls/server.crt --key-file tls/server.key --trusted-ca-file tls/ca.crt --client-cert-auth \
-          --advertise-client-urls "https://127.0.0.1:$$PAXLEDGER_PORT_ETCD"
+          --advertise-client-urls "https://127.0.0.1:$$PAXLEDGER_PORT_ETCD" --auth-record /var/tmp/etcd-auth
     healthcheck: {<<: *health, test: [CMD, compose-probe, "2381", /readyz]}
     ports: ["127.0.0.1:${PAXLEDGER_PORT_ETCD:-2379}:2379"]
   etcd-1: {<<: *open-front, hostname: etcd-1}
@@ -142,4 +143,4 @@ services:
     volumes: ["lab:/var/lib/paxledger", "admin:/etc/paxledger:ro", /tmp, /var/tmp]
     ports: ["127.0.0.1:${PAXLEDGER_PORT_LAB:-8888}:8888"]
 
-volumes: {data-1: {}, data-2: {}, data-3: {}, keys: {}, admin: {}, console: {}, etcd: {}, lab: {}}
+volumes: {data-1: {}, data-2: {}, data-3: {}, keys: {}, admin: {}, console: {}, etcd: {}, etcd-state: {}, lab: {}}

@@ -9,13 +9,16 @@
 #include <cstdlib>
 #include <filesystem>
 #include <future>
+#include <string>
 #include <thread>
+#include <vector>
 
 #include "base/logging/log.hpp"
 #include "base/os/input_file.hpp"
 #include "base/try.hpp"
 #include "cmdline/terminal/cluster_options.hpp"
 #include "cmdline/terminal/streams.hpp"
+#include "network/config/etcd_auth_file.hpp"
 #include "network/net/service_manager.hpp"
 #include "network/net/sockets/curve.hpp"
 #include "servers/etcd/program/flags.hpp"
@@ -51,6 +54,13 @@ bool is_replaced(const terminal::CommonOptions& common, const client::Options& u
   return name && *name != used.cluster_name;
 }
 
+// Returns an empty path for a front that has no file.
+std::filesystem::path auth_record_of(const Flags& flags, const terminal::NamedCluster& named) {
+  if (!flags.auth_record.empty()) return flags.auth_record;
+  if (!named.configuration || has_piped_file(flags.common)) return {};
+  return config::etcd_auth_file_of(named.configuration->file);
+}
+
 // Returns a descriptor that is readable after SIGINT or SIGTERM. Nobody reads it, so the signal
 // stays pending, also across start_anew(). Precondition: no other thread takes signals.
 int block_end_signals() {
@@ -63,11 +73,20 @@ int block_end_signals() {
 }
 
 // A new process image has nothing of the old cluster, but the same pid for `up` and for services.
-[[noreturn]] void start_anew(const Flags& flags, char** arguments) {
+[[noreturn]] void start_anew(const Flags& flags, char** given, bool has_seen_auth) {
   std::error_code unknown;
+  std::vector<char*> arguments;
+  for (char** each = given; *each != nullptr; ++each) arguments.push_back(*each);
+  // A front without a record on a disk would forget that it demands authentication.
+  std::string requirement = "--require-auth";
+  if (has_seen_auth && !flags.front.require_auth &&
+      !std::filesystem::exists(flags.front.auth_record, unknown)) {
+    arguments.push_back(requirement.data());
+  }
+  arguments.push_back(nullptr);
   const auto program = std::filesystem::read_symlink("/proc/self/exe", unknown);
   logging::flush();
-  if (!has_piped_file(flags.common)) ::execv(program.c_str(), arguments);
+  if (!has_piped_file(flags.common)) ::execv(program.c_str(), arguments.data());
   logging::critical("cannot read its configuration or its program again; start the front anew");
   logging::flush();
   std::_Exit(static_cast<int>(terminal::ExitCode::other));
@@ -78,6 +97,7 @@ Error run_front(Flags& flags, char** arguments) {
   RETURN_IF_ERROR(settle(flags));
   ASSIGN_OR_RETURN(named, terminal::find_cluster(flags.common));
   find_member_nodes(flags, named.configuration);
+  flags.front.auth_record = auth_record_of(flags, named);
   client::Options& cluster = named.options;
   if (flags.common.timeout == Duration::zero()) cluster.deadline = kRequestTime;
   // The server limits the calls, and is fair about it.
@@ -120,7 +140,7 @@ Error run_front(Flags& flags, char** arguments) {
   }).detach();
   loop.run();
   front.close();
-  if (!is_told_to_end) start_anew(flags, arguments);
+  if (!is_told_to_end) start_anew(flags, arguments, front.demands_authentication());
   logging::flush();
   // Coroutines still wait for the loop, and hold parts of the front.
   std::_Exit(EXIT_SUCCESS);

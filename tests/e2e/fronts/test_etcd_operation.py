@@ -35,7 +35,7 @@ def test_it_takes_the_options_and_variables_of_etcd(front, spare, monkeypatch):
     second, metrics = spare(), spare()
     monkeypatch.setenv("ETCD_LISTEN_CLIENT_URLS", f"{front.url},{second.url}")
     monkeypatch.setenv("ETCD_MAX_TXN_OPS", "3")
-    monkeypatch.setenv("ETCD_MAX_REQUEST_BYTES", "10485760")
+    monkeypatch.setenv("ETCD_MAX_REQUEST_BYTES", "2097152")
     monkeypatch.setenv("ETCD_CLIENT_CERT_AUTH", "false")
     monkeypatch.setenv("ETCD_DISCOVERY_PASSWORD", "hunter2")
     others = ("--data-dir", "/x", "--peer-client-cert-auth=true", "--peer-auto-tls", "--name=a")
@@ -50,7 +50,7 @@ def test_it_takes_the_options_and_variables_of_etcd(front, spare, monkeypatch):
     with channel(metrics) as link, pytest.raises(grpc.RpcError, match="only metrics"):
         link.unary_unary("/etcdserverpb.KV/Range")(b"\n\1k")
     log = front.log_text()
-    assert "ignores --data-dir" in log and "counts as 2 MiB" in log and "hunter2" not in log
+    assert "ignores --data-dir" in log and "hunter2" not in log
 
 
 @pytest.mark.parametrize(
@@ -60,6 +60,7 @@ def test_it_takes_the_options_and_variables_of_etcd(front, spare, monkeypatch):
         ("LISTEN_CLIENT_URLS", "https://127.0.0.1:1", "needs --cert-file"),
         ("LISTEN_METRICS_URLS", "unix://x", "expected a URL"),
         ("MAX_TXN_OPS", "many", "whole number"),
+        ("MAX_REQUEST_BYTES", "10485760", "from 1 to 2097152"),
         ("TLS_MIN_VERSION", "TLS1.4", "TLS1.2 or TLS1.3"),
         ("ROOT_PASSWORD", "hunter2", "--require-auth"),
     ],
@@ -70,7 +71,7 @@ def test_it_does_not_start_with_a_bad_setting(make_cluster, make_front, variable
 
 
 def test_up_passes_options_but_no_variables(make_cluster, add_fronts, monkeypatch):  # noqa: F811
-    monkeypatch.setenv("ETCD_CERT_FILE", "/of/some/client")
+    monkeypatch.setenv("ETCD_MAX_TXN_OPS", "many")
     cluster = make_cluster(1)
     front = Gateway(*add_fronts(cluster, 1, settings="etcd: {options: [--max-request-bytes=99]}\n"))
     cluster.json("up")

@@ -81,13 +81,14 @@ def test_the_table_has_the_options_of_etcd_and_the_reference_names_those_that_ma
 def test_it_serves_with_all_harmless_options(front):
     harmless = [f"{name}=1" for name, (verdict, _) in check().items() if verdict == "harmless"]
     harmless += ["--enable-v2=false", "--auto-tls=0", "--auth-token=simple", "--cors=*"]
+    harmless += ["--quota-backend-bytes=0", "--auto-compaction-retention=0"]
     restart(front, "--listen", front.address, *harmless)
     assert front.call("kv/put", key=b"k")["header"]["revision"] == 2
     assert front.log_text().count("ignores --") == len(harmless) > 100
 
 
 def test_arguments_are_read_as_etcd_reads_them():
-    words = "-max-txn-ops 9 --wal-dir= --quota-backend-bytes -1 --pre-vote --name=a --name=b"
+    words = "-max-txn-ops 9 --wal-dir= --snapshot-count -1 --pre-vote --name=a --name=b"
     found = check(*words.split(), "--data-dir", "--bcrypt-cost=5", ETCD_NAME="c")
     obeyed = {label: note for label, (verdict, note) in found.items() if verdict == "obeyed"}
     assert obeyed == {"-max-txn-ops": "9", "--bcrypt-cost": "5"}
@@ -99,6 +100,9 @@ def test_arguments_are_read_as_etcd_reads_them():
     [
         ("--auto-tls", "give --cert-file"),
         ("--enable-v2", "lacks the v2 API"),
+        ("--auto-compaction-retention=1h", "set `history`"),
+        ("--quota-backend-bytes=8589934592", "set `limits.data_bytes`"),
+        ("--max-txn-ops=20000", "from 2 to 16384"),
         ("--require-auht", 'did you mean "require-auth"'),
         ("--trusted-ca-file=", "must not be empty"),
         ("--client-cert-auth=", "must not be empty"),
@@ -134,7 +138,10 @@ def test_the_check_also_judges_the_options_together(words, said):
 
 def test_only_protective_variables_stop_a_start():
     protective = "ROOT_PASSWORD ROOT_PASSWORD_FILE REQUIRE_AUTH AUTO_TLS AUTH_TOKEN PROXY".split()
+    protective += "QUOTA_BACKEND_BYTES AUTO_COMPACTION_RETENTION".split()
+    protective += "CLIENT_CERT_AUHT CRET_FILE KEYFILE TRUSTED_CA ROOT_PASWORD CONFIG".split()
     others = "PORT SERVICE_HOST PORT_2379_TCP VERSION ENABLE_V2 DISCOVERY_PASSWORD".split()
+    others += "TLS_SERVICE_HOST ENDPOINTS UNSUPPORTED_ARCH".split()
     variables = {f"ETCD_{name}": "hunter2" for name in protective + others}
     found, started = check(**variables), run(**variables)
     assert started.returncode == USAGE and "hunter2" not in f"{found} {started.stderr}"

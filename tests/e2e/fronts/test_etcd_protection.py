@@ -357,6 +357,35 @@ def test_require_auth_serves_only_while_authentication_is_on(make_cluster, make_
     assert_locked(listening(strict), "--require-auth")
 
 
+def test_a_front_follows_auth_disable_also_if_it_was_stopped_meanwhile(make_cluster, make_front):
+    cluster = make_cluster(1).start()
+    first = make_front(cluster, QUICK)
+    second = make_front(cluster, "--auth-record", cluster.root / "second")
+    root = protect(first)
+    assert_protected(second)
+    second.stop()
+    assert (cluster.root / "second").exists()
+    root.call("auth/disable")
+    second.start()
+    for front in (first, second):
+        assert front.call("kv/range", key=KEY)["kvs"]
+    assert not (cluster.root / "second").exists()
+
+
+@pytest.mark.parametrize("record", ["record", "no/such/folder"])
+def test_a_running_front_keeps_demanding_authentication_of_a_restored_cluster(
+    make_cluster, make_front, record
+):
+    cluster = make_cluster(1).start()
+    front = make_front(cluster, QUICK, "--auth-record", cluster.root / record)
+    front.call("kv/put", key=KEY)
+    unprotected = back_up(cluster)
+    front.enable_auth()
+    restore(cluster, unprotected)
+    wait_until("it has restarted itself", lambda: front.log_text().count("serves http") == 2, 60)
+    assert_locked(front, "this etcd front is locked")
+
+
 def test_the_auditor_and_python_read_the_commands_for_owners(site):
     front = site.add_front("shop")
     site.await_records(1)

@@ -110,14 +110,47 @@ def test_status_shows_a_front_that_does_not_run(make_cluster, add_fronts, open_c
 def test_up_and_status_say_whom_the_fronts_let_in(make_cluster, add_fronts):
     cluster = make_cluster(1)
     add_fronts(cluster, 1)
-    started = shell(cluster.root, "ETCD_ROOT_PASSWORD=hunter2 paxledger up")
-    assert "authentication OFF" in started.stdout
-    assert "IGNORE ETCD_ROOT_PASSWORD" in started.stderr and "hunter2" not in started.stderr
+    assert "authentication OFF" in shell(cluster.root, "ETCD_AUTO_TLS=false paxledger up").stdout
 
     cluster.json("down")
     cluster.config.write_text(cluster.config.read_text() + "etcd: {options: [--require-auth]}\n")
     assert "serve NOBODY" in cluster.command("up").stdout
     assert "node 1: etcd front locked" in cluster.command("status").stdout
+
+
+def test_no_front_starts_if_the_environment_asks_for_a_protection(
+    make_cluster, add_fronts, monkeypatch
+):
+    cluster = make_cluster(1)
+    add_fronts(cluster, 1)
+    monkeypatch.setenv("ETCD_CLIENT_CERT_AUTH", "true")
+    monkeypatch.setenv("ETCD_ROOT_PASSWORD", "hunter2")
+    refusal = pytest.raises(paxledger.ConfigurationError, match="unset ETCD_")
+    with refusal, paxledger.Cluster(cluster.config):
+        pass
+    refused = cluster.command("up")
+    assert refused.returncode == USAGE and "hunter2" not in refused.stderr
+    assert "ETCD_CLIENT_CERT_AUTH" in refused.stderr and "ETCD_ROOT_PASSWORD" in refused.stderr
+    assert not fronts_of(cluster)
+
+
+def test_fronts_that_had_passwords_serve_nobody_after_an_older_backup(make_cluster, add_fronts):
+    cluster = make_cluster(1)
+    front = Gateway(*add_fronts(cluster, 1))
+    cluster.json("up")
+    front.call("kv/put", key=b"k")
+    shell(cluster.root, "paxledger backup older")
+    front.enable_auth()
+    cluster.json("down")
+    shutil.rmtree(cluster.data_dir)
+    shell(cluster.root, "paxledger restore older")
+    assert "has served with authentication" in front.refusal("kv/range", key=b"k")
+    assert not front.healthy()
+
+    said = cluster.command("up").stdout
+    Path(re.search(r"serve NOBODY.* delete (\S+) and", said)[1]).unlink()
+    cluster.json("restart")
+    assert front.call("kv/range", key=b"k")["count"] == 1
 
 
 def test_the_advice_after_a_restore_replaces_a_leaked_user(make_cluster, add_fronts):

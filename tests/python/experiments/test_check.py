@@ -221,7 +221,7 @@ def test_a_run_without_progress_or_without_a_requested_fault_is_inconclusive() -
 def test_a_command_gets_the_nodes_and_an_etcd_front_and_is_named_as_the_writer(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setenv("ETCD_CERT_FILE", "/no/such/file")  # The fronts must not read it.
+    monkeypatch.setenv("ETCD_MAX_TXN_OPS", "many")  # The fronts must not read it.
     put = (
         "import json, os, urllib.request as u; "
         "u.build_opener(u.ProxyHandler({})).open(os.environ['ETCD_ENDPOINTS'] + '/v3/kv/put', "

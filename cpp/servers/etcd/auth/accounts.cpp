@@ -168,7 +168,7 @@ Async<Result<Response>> edit_accounts(Context& context, const Request& request,
     return refuse(Refusal::unknown_service);
   };
   CO_ASSIGN_OR_RETURN(response, std::visit(edit, request));
-  if (!context.backend.check_protection(editor.settings)) {
+  if (context.backend.requires_auth() && !editor.settings.is_enabled()) {
     co_return Error{ErrorCode::bad_request,
                     "this front has --require-auth, and does not turn authentication off"};
   }

@@ -25,6 +25,10 @@ void add_own_flags(arguments::Command& program, Flags& flags) {
                  "Serve clients without certificates off loopback too, also over plain HTTP");
   program.option("--require-auth", flags.front.require_auth,
                  "Serve nobody while authentication is off");
+  program
+      .option("--auth-record", flags.auth_record,
+              "Where the front remembers that authentication was on [FILE.etcd-auth]")
+      .shown_as("PATH");
   program.option("--check", flags.checks,
                  "Say which of etcd's options are obeyed, harmless or refused, and start nothing");
   program.option("--describe-api", flags.describes, "").hidden();

@@ -19,7 +19,8 @@ struct Flags {
   terminal::CommonOptions common;
   FrontOptions front;
   ServerOptions server;
-  std::string listen;  // empty unless --listen was given
+  std::string listen;       // empty unless --listen was given
+  std::string auth_record;  // empty unless --auth-record was given
   bool checks = false;
   bool describes = false;
   int parent = 0;

@@ -6,6 +6,7 @@
 #include "base/bytes.hpp"
 #include "base/text.hpp"
 #include "base/try.hpp"
+#include "network/config/etcd_variables.hpp"
 #include "servers/etcd/program/option_file.hpp"
 #include "servers/etcd/program/option_values.hpp"
 
@@ -29,6 +30,13 @@ std::string comparable_value(const GivenOption& given) {
   return std::string(trimmed(given.value));
 }
 
+Finding review_unknown_variable(const GivenOption& given) {
+  if (!config::asks_etcd_for_protection(given.label, given.value))
+    return {Verdict::harmless, given.label, "etcd has no such option"};
+  return {Verdict::refused, given.label,
+          "etcd has no such option, and the name looks like a protection; correct it, or unset it"};
+}
+
 Finding review_unknown(const GivenOption& given, const Flags& flags) {
   if (given.source == Source::file) return {Verdict::refused, given.label, given.value};
   if (given.source == Source::argument) {
@@ -36,8 +44,7 @@ Finding review_unknown(const GivenOption& given, const Flags& flags) {
         suggest_option(given.label.substr(2), {flags.own_names.begin(), flags.own_names.end()});
     return {Verdict::refused, given.label, "unknown option" + advice};
   }
-  if (std::ranges::count(kAuthVariables, given.label) == 0)
-    return {Verdict::harmless, given.label, "etcd has no such option"};
+  if (std::ranges::count(kAuthVariables, given.label) == 0) return review_unknown_variable(given);
   if (flags.front.require_auth)
     return {Verdict::harmless, given.label, "it sets no password, but --require-auth is given"};
   return {Verdict::refused, given.label,

@@ -4,6 +4,7 @@
 
 #include "base/text.hpp"
 #include "base/try.hpp"
+#include "etcd/api/codec.hpp"
 #include "network/config/yaml_section.hpp"
 #include "servers/etcd/program/flags.hpp"
 #include "servers/etcd/program/option_values.hpp"
@@ -140,11 +141,13 @@ Rows request_options() {
              "The name of that option in etcd 3.5", set_progress_interval),
       obeyed("max-txn-ops", Type::number, "Limit for each list of a transaction [128]",
              [](const GivenOption& given, Flags& flags) {
-               return store(flags.front.operations_max, parse_bounded(given.value, 2));
+               return store(flags.front.operations_max,
+                            parse_bounded(given.value, 2, kElementsMax));
              }),
       obeyed("max-request-bytes", Type::number, "Limit for a write; nodes take 2 MiB [1572864]",
              [](const GivenOption& given, Flags& flags) {
-               return store(flags.front.request_bytes_max, parse_bounded(given.value, 1));
+               return store(flags.front.request_bytes_max,
+                            parse_bounded(given.value, 1, kv::kValueBytesMax));
              }),
       obeyed("auth-token-ttl", Type::duration, "How long an unused token lasts [5min]",
              [](const GivenOption& given, Flags& flags) {
@@ -180,6 +183,12 @@ Rows refused_options() {
       protective(
           lacking("proxy", Type::text, "off",
                   "the front is not a v2 proxy; give it a user with the rights that you want")),
+      protective(lacking("auto-compaction-retention", Type::text, "0",
+                         "the nodes would keep the history for ever; set `history` in "
+                         "cluster.yaml, and remove this")),
+      protective(lacking("quota-backend-bytes", Type::text, "0",
+                         "the nodes limit the data; set `limits.data_bytes` and `history` in "
+                         "cluster.yaml, and remove this")),
       lacking("enable-v2", Type::boolean, "false", kNoV2),
       lacking("experimental-enable-v2v3", Type::text, "", kNoV2),
       lacking("cors", Type::list, "*",
@@ -221,9 +230,8 @@ constexpr HarmlessGroup kHarmlessGroups[] = {
      "snapshot-catchup-entries experimental-bootstrap-defrag-threshold-megabytes "
      "experimental-snapshot-catchup-entries experimental-snapshot-catch-up-entries",
      "unsafe-no-fsync memory-mlock experimental-memory-mlock"},
-    {"`limits.data_bytes` in cluster.yaml limits the data", "quota-backend-bytes", ""},
     {"the nodes keep the history for as long as cluster.yaml says",
-     "auto-compaction-mode auto-compaction-retention compaction-batch-limit "
+     "auto-compaction-mode compaction-batch-limit "
      "compaction-sleep-interval experimental-compaction-batch-limit "
      "experimental-compaction-sleep-interval",
      ""},

@@ -10,7 +10,6 @@
 #include "base/text.hpp"
 #include "base/try.hpp"
 #include "cmdline/terminal/streams.hpp"
-#include "etcd/api/codec.hpp"
 #include "servers/etcd/program/option_review.hpp"
 #include "servers/etcd/program/option_values.hpp"
 #include "servers/etcd/server/server.hpp"
@@ -77,12 +76,6 @@ Result<void> derive_settings(Flags& flags) {
   RETURN_IF_ERROR(add_listeners(flags));
   if (front.own_url.empty()) front.own_url = find_own_url(flags);
 
-  if (front.request_bytes_max > kv::kValueBytesMax) {
-    log_line("warning: --max-request-bytes counts as 2 MiB, which is the limit of the nodes");
-    front.request_bytes_max = kv::kValueBytesMax;
-  }
-  if (front.operations_max > kElementsMax)
-    log_line("warning: despite --max-txn-ops, a transaction has at most 16384 parts in all");
   server.limits.message_bytes = front.request_bytes_max + kGrpcSpareBytes;
   front.certificates_name_users = server.tls.client_cert_auth;
   front.log = server.log = log_line;

@@ -52,12 +52,14 @@ Result<void> Present::check(Revision wanted) const {
   return {};
 }
 
-Backend::Backend(Loop& loop, client::Client& client, std::string_view own_key, bool requires_auth)
+Backend::Backend(Loop& loop, client::Client& client, std::string_view own_key, bool requires_auth,
+                 AuthRecord auth_record)
     : loop_(&loop),
       client_(&client),
       own_key_(own_key),
       own_mark_(kv::compaction_key(own_key)),
-      requires_auth_(requires_auth) {}
+      requires_auth_(requires_auth),
+      auth_record_(std::move(auth_record)) {}
 
 ResponseHeader Backend::header(Revision revision) const {
   ResponseHeader header = identity;
@@ -106,7 +108,11 @@ Async<Result<void>> Backend::begin(bool is_local) {
 }
 
 Result<void> Backend::check_protection(const Settings& settings) const {
-  if (!requires_auth_ || settings.is_enabled()) return {};
+  if (settings.is_enabled()) return {};
+  if (!requires_auth_) {
+    if (!auth_record_.demands_authentication()) return {};
+    return Error{ErrorCode::unauthorized, auth_record_.refusal(), Reason::front_locked};
+  }
   return Error{ErrorCode::unauthorized,
                "this etcd front is locked: it has --require-auth, and authentication is off. Run "
                "`etcdctl auth enable` at a front with the same credentials and without that option",
@@ -133,6 +139,9 @@ Async<Result<void>> Backend::load_rules(bool is_local) {
     if (is_local && !rules.are_kept()) co_return co_await load_rules(false);
     if (!rules_ || rules.are_newer_than(*rules_))
       rules_ = std::make_shared<Rules>(std::move(rules));
+    const auto saving =
+        auth_record_.note(client_->options().cluster.value_or(ClusterId()), *rules_);
+    if (saving) co_await off_loop(saving);
     co_return {};
   }
   const client::Outcome node = co_await status(std::nullopt);

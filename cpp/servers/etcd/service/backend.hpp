@@ -17,6 +17,7 @@
 
 #include "client/transport/client.hpp"
 #include "etcd/api/messages.hpp"
+#include "servers/etcd/auth/auth_record.hpp"
 #include "servers/etcd/auth/rules.hpp"
 #include "servers/etcd/service/async.hpp"
 #include "servers/etcd/service/memory.hpp"
@@ -52,7 +53,8 @@ struct Present {
 class Backend {
  public:
   // `own_key`: the public key of the client, or empty.
-  Backend(Loop& loop, client::Client& client, std::string_view own_key, bool requires_auth);
+  Backend(Loop& loop, client::Client& client, std::string_view own_key, bool requires_auth,
+          AuthRecord auth_record);
 
   [[nodiscard]] Loop& loop() const { return *loop_; }
   [[nodiscard]] Memory& memory() { return memory_; }
@@ -67,8 +69,10 @@ class Backend {
   // The rules are at least as new as the state of the last present(). Precondition: has_begun().
   [[nodiscard]] const std::shared_ptr<const Rules>& rules() const { return rules_; }
 
-  // Fails if the front requires authentication, and these settings turn it off.
+  // Fails if these settings have no authentication, although the front requires it or has seen it.
   [[nodiscard]] Result<void> check_protection(const Settings& settings) const;
+  [[nodiscard]] bool requires_auth() const { return requires_auth_; }
+  [[nodiscard]] const AuthRecord& auth_record() const { return auth_record_; }
 
   // Another cluster has replaced this one. Calls `on_abandon`; all later requests fail.
   void abandon();
@@ -123,6 +127,7 @@ class Backend {
   std::string own_key_;
   std::string own_mark_;
   bool requires_auth_;
+  AuthRecord auth_record_;
   std::shared_ptr<const Rules> rules_;
   Memory memory_;
   std::atomic<std::size_t> arrived_bytes_ = 0;  // of reads that wait for the loop

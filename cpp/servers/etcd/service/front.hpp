@@ -30,6 +30,9 @@ class Front final : public Service {
   }
   void on_opened(Method method) override { metrics_.count_start(method); }
   void on_closed(const CallReport& report) override { metrics_.count_end(report); }
+  [[nodiscard]] bool demands_authentication() const {
+    return parts_.backend.auth_record().demands_authentication();
+  }
   // Call this after the loop has stopped.
   void close() { parts_.backend.close(); }
 

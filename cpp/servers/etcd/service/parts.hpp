@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <filesystem>
 #include <functional>
 #include <map>
 #include <string>
@@ -31,7 +32,8 @@ struct FrontOptions {
   Duration token_ttl = std::chrono::minutes(5);
   unsigned bcrypt_cost = 10;
   bool certificates_name_users = false;
-  bool require_auth = false;  // The front serves nobody while authentication is off.
+  bool require_auth = false;          // The front serves nobody while authentication is off.
+  std::filesystem::path auth_record;  // the file of the AuthRecord, or empty
 
   std::function<void(const std::string& line)> log;
   // Whether a new front would serve another cluster than this client. It is asked on another
@@ -46,7 +48,8 @@ struct Parts {
   Parts(Loop& loop, client::Client& client, FrontOptions its_options,
         std::function<void(const Error&)> on_failure)
       : options(std::move(its_options)),
-        backend(loop, client, options.own_key, options.require_auth),
+        backend(loop, client, options.own_key, options.require_auth,
+                AuthRecord(options.auth_record, options.log)),
         monitor(backend, std::move(on_failure)) {}
 
   FrontOptions options;

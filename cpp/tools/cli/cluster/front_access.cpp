@@ -4,8 +4,11 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <climits>
+#include <filesystem>
 
 #include "base/try.hpp"
+#include "network/config/etcd_auth_file.hpp"
 #include "network/net/sockets/curve.hpp"
 #include "tools/cli/membership/owners.hpp"
 #include "tools/local_cluster/companions/etcd_front.hpp"
@@ -57,6 +60,14 @@ Result<FrontAccess> read_front_access(const Connection& connection) {
     return FrontAccess{true,
                        "The etcd fronts serve NOBODY, because they have --require-auth and "
                        "authentication is off; see docs/guide/security.md"};
+  }
+  std::error_code unknown;
+  if (const auto record = config::etcd_auth_file_of(configuration.file);
+      std::filesystem::exists(record, unknown)) {
+    return FrontAccess{true, fmt::format("The etcd fronts serve NOBODY, because they have served "
+                                         "with authentication, which is off now. To serve without "
+                                         "passwords, delete {} and run `paxledger restart`",
+                                         printable(record.string(), PATH_MAX))};
   }
   return FrontAccess{false, "The etcd fronts have authentication OFF: clients need no password"};
 }

@@ -15,6 +15,8 @@
 #include "client/membership/client_options.hpp"
 #include "core/kv/user.hpp"
 #include "network/config/credentials.hpp"
+#include "network/config/etcd_auth_file.hpp"
+#include "network/config/etcd_variables.hpp"
 
 namespace paxledger::local_cluster {
 namespace {
@@ -58,6 +60,7 @@ std::vector<std::string> front_flags(const config::Configuration& configuration,
   if (!etcd.trusted_ca_file.empty()) {
     flags.insert(flags.end(), {"--trusted-ca-file", etcd.trusted_ca_file, "--client-cert-auth"});
   }
+  flags.insert(flags.end(), {"--auth-record", config::etcd_auth_file_of(configuration.file)});
   if (etcd.insecure) flags.emplace_back("--insecure");
   flags.insert(flags.end(),
                {"--ignore-environment", "--member-url", etcd_url(configuration, node)});
@@ -68,6 +71,22 @@ std::vector<std::string> front_flags(const config::Configuration& configuration,
   }
   flags.insert(flags.end(), etcd.options.begin(), etcd.options.end());
   return flags;
+}
+
+// The fronts read no variables, so that they are the same whichever shell starts them.
+Result<void> check_etcd_variables(const config::Configuration& configuration) {
+  std::vector<std::string> names;
+  for (char** each = environ; *each != nullptr; ++each) {
+    std::string_view value = *each;
+    const std::string_view name = take_until(value, '=');
+    if (config::asks_etcd_for_protection(name, value)) names.push_back(printable(name));
+  }
+  if (names.empty()) return {};
+  return Error{ErrorCode::configuration,
+               fmt::format("the etcd fronts of {} would ignore a protection that the environment "
+                           "asks for. Put what you need into the section etcd of that file, and "
+                           "run `unset {}`",
+                           configuration.file.string(), fmt::join(names, " "))};
 }
 
 // ok, not_found, or why the cluster does not tell.
@@ -158,6 +177,7 @@ Result<std::vector<Companion>> describe_fronts(const CompanionHost& host, Durati
   std::erase_if(nodes, [&](NodeId node) { return !configuration.etcd.addresses.contains(node); });
   std::vector<Companion> fronts;
   if (nodes.empty()) return fronts;
+  RETURN_IF_ERROR(check_etcd_variables(configuration));
   const auto program = host.program(kEtcdProgram);
   if (!program) {
     return Error{ErrorCode::io,

@@ -30,7 +30,7 @@ inline constexpr const char* kEtcdBuildCommand = "make etcd";
     const config::Configuration& configuration);
 
 // Errors of its `describe`: io (the program is not built), configuration (no credentials for this
-// cluster).
+// cluster, or a variable ETCD_* that asks for a protection).
 [[nodiscard]] CompanionKind etcd_front_kind();
 
 }  // namespace paxledger::local_cluster
