@@ -75,14 +75,15 @@ ROWS = {
     "net/clients/connection_id.hpp node/counters.hpp",
     "local_cluster": "base os json client kv/user.hpp net/addresses config membership "
     "storage/directory.hpp storage/disk/posix_disk.hpp wire/peer/peer_messages.hpp "
-    "net/key_file.hpp net/sockets/curve.hpp kv/topics",
+    "net/key_file.hpp net/sockets/curve.hpp net/sockets/local_guard.hpp kv/topics",
     "tracer": "base os trace client",
     "zeromq": f"base os json logging {NET} ledger kv recipes client config",
     "zeromq/logic": "base kv recipes client/coordination/feed_batch.hpp zeromq/zmtp",
     "zeromq/zmtp": "base",
     "paxledger": "base kv client ledger config membership recipes/frames.hpp",
     "console": "base os json client local_cluster ledger kv kubernetes recipes net/addresses "
-    "config membership value_diff kube undo terminal/shell_command.hpp arguments/words.hpp",
+    "config membership value_diff kube undo terminal/shell_command.hpp arguments/words.hpp "
+    "net/sockets/local_guard.hpp",
     "sim": "base json ledger paxos kv recipes engine trace wire storage history upkeep client "
     "node/service",
     "compat": "base json logging ledger kv engine wire storage net/clients/translator.hpp "

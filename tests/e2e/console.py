@@ -40,7 +40,8 @@ class Console:
         self.audience_url: str = urls.get("audience_url", "")
         self.undo_url: str = urls.get("undo_url", "")
         self.token_url: str = urls.get("token_url", "")
-        self.token = ""  # order() sends it
+        # order() sends it. A test decides by itself when it takes the token that may undo.
+        self.token = "" if self.undo_url else self.token_url.partition("token=")[2]
 
     @property
     def port(self) -> int:

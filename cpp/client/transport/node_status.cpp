@@ -204,6 +204,7 @@ class StatusReader {
     field("awaits_peers", out.awaits_peers);
     field("oldest_proposal_ms", out.oldest_proposal_ms);
     field("writes_stalled", out.writes_stalled);
+    field("refused_users", out.refused_users);
   }
 
   void read_state(NodeStatus& out) const {

@@ -163,6 +163,9 @@ struct NodeStatus : NodeBasics {
   std::uint64_t oldest_proposal_ms = 0;
   bool writes_stalled = false;
 
+  // --- Its ports ---
+  std::vector<std::string> refused_users;  // of its machine, such as "daq (1004)"
+
   // --- The replicated state ---
   std::uint64_t revision = 0;
   std::uint64_t keys = 0;

@@ -115,6 +115,7 @@ Result<NamedCluster> find_cluster(const CommonOptions& options, ReadConfiguratio
     ASSIGN_OR_RETURN(configuration, read(options));
     ASSIGN_OR_RETURN(its_options, membership::client_options(configuration));
     to = std::move(its_options);
+    cluster.local_users = configuration.local_users;
     if (configuration.secret_key.empty()) cluster.data_dir = configuration.data_dir;
     if (options.endpoints.empty()) cluster.configuration = std::move(configuration);
   }

@@ -11,6 +11,7 @@ struct NamedCluster {
   client::Options options;
   std::optional<config::Configuration> configuration;  // none with --endpoint
   std::filesystem::path data_dir;  // if the configuration has nodes of this machine
+  net::LocalUsers local_users;     // of the file, also with --endpoint
 };
 
 // Reads the file that -f names, or cluster.yaml. It ignores the other options.

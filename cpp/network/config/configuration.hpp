@@ -20,6 +20,7 @@
 #include "network/config/mirror_settings.hpp"
 #include "network/config/sites.hpp"
 #include "network/config/zeromq_settings.hpp"
+#include "network/net/sockets/local_users.hpp"
 
 namespace paxledger::config {
 
@@ -71,6 +72,7 @@ struct Configuration {
   EtcdSettings etcd;
   std::optional<MirrorSettings> mirror;
   ZeromqSettings zeromq;
+  net::LocalUsers local_users;
   std::uint8_t work_bits = 0;
   std::optional<Version> cluster_version;  // the cluster rises no higher
   bool fault_injection = false;

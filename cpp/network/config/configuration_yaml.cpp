@@ -12,6 +12,7 @@
 #include "network/config/configuration.hpp"
 #include "network/config/counted_nodes.hpp"
 #include "network/config/etcd_yaml.hpp"
+#include "network/config/local_users_yaml.hpp"
 #include "network/config/mirror_yaml.hpp"
 #include "network/config/preferred_leaders.hpp"
 #include "network/config/quantities.hpp"
@@ -366,10 +367,10 @@ void read_document(YamlDocument& document, const YAML::Node& root, Configuration
   }
   const YamlSection top(
       document, root, "the configuration",
-      {"cluster",       "data_dir", "history",         "archive_dir", "nodes",
-       "nodes_version", "timing",   "limits",          "ledger",      "fault_injection",
-       "secret",        "listen",   "cluster_version", "etcd",        "scrub",
-       "mirror",        "sites",    "prefer_leader",   "zeromq",      "zeromq_http"},
+      {"cluster",         "data_dir",    "history",    "archive_dir",     "nodes",  "nodes_version",
+       "timing",          "limits",      "ledger",     "fault_injection", "secret", "listen",
+       "cluster_version", "etcd",        "scrub",      "mirror",          "sites",  "prefer_leader",
+       "zeromq",          "zeromq_http", "local_users"},
       kOldTopKey);
   if (document.failed()) return;
   read_cluster_name(document, top, configuration);
@@ -389,6 +390,7 @@ void read_document(YamlDocument& document, const YAML::Node& root, Configuration
   settle_etcd_credentials(document, top, configuration);
   read_mirror_section(document, top, configuration);
   read_zeromq_section(document, top, configuration);
+  read_local_users(document, top, configuration);
   if (const auto timing = top.at("timing")) read_timing(document, *timing, configuration);
   if (const auto limits = top.at("limits")) read_limits(document, *limits, configuration);
   if (const auto yaml = top.at("ledger")) {

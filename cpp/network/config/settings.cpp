@@ -89,6 +89,7 @@ Settings top_settings(const Configuration& of) {
           {"prefer_leader", yaml_list(of.preferred_leaders, yaml_id)},
           {"nodes_version", std::to_string(of.written_version)},
           {"listen", yaml_text(of.listen)},
+          {"local_users", yaml_list(of.local_users.words(), yaml_text)},
           {"cluster_version", std::to_string(of.cluster_version.value_or(Version(0)).value())},
           {"fault_injection", yaml_flag(of.fault_injection)},
           {"ledger.work_bits", std::to_string(of.work_bits)}};

@@ -25,6 +25,10 @@ struct ZeromqAddress {
   [[nodiscard]] bool is_ipc() const { return !ipc_path.empty(); }
   // Whether only programs of this machine can be at the other end.
   [[nodiscard]] bool is_private() const { return is_ipc() || tcp.is_loopback(); }
+  // Whether it is private, and no socket file with permissions keeps other users away.
+  [[nodiscard]] bool needs_guard() const {
+    return is_ipc() ? ipc_path.starts_with('@') : tcp.is_loopback();
+  }
   [[nodiscard]] std::string text() const { return is_ipc() ? "ipc://" + ipc_path : tcp.tcp(); }
 };
 

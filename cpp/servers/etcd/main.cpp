@@ -98,6 +98,7 @@ Error run_front(Flags& flags, char** arguments) {
   ASSIGN_OR_RETURN(named, terminal::find_cluster(flags.common));
   find_member_nodes(flags, named.configuration);
   flags.front.auth_record = auth_record_of(flags, named);
+  if (flags.local_users.empty()) flags.server.local_users = named.local_users;
   client::Options& cluster = named.options;
   if (flags.common.timeout == Duration::zero()) cluster.deadline = kRequestTime;
   // The server limits the calls, and is fair about it.

@@ -279,6 +279,7 @@ class Node {
   std::unique_ptr<Signer> signer_;
 
   // --- The network ---
+  std::shared_ptr<net::LocalGuard> guard_;  // null if each port has a key or a token
   std::optional<net::PeerTransport> peers_;
   std::optional<ClientServer> clients_;
   // Only a secured cluster has it. It closes first, because sockets would wait for its answers.

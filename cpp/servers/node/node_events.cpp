@@ -247,6 +247,7 @@ Report Node::report() const {
   report.threads = watchdog::threads();
   report.dropped_log_lines = logging::dropped_lines();
   if (http_) report.http_requests = http_->requests();
+  if (guard_) report.refused_users = guard_->refused_users();
   return report;
 }
 

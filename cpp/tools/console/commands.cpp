@@ -366,11 +366,11 @@ const std::map<std::string, Action>& actions() {
 
 }  // namespace
 
-bool Commands::gives_values(const Json& command) {
+bool Commands::touches_values(const Json& command, Rights rights) {
   const auto name = command.find("action");
   if (name == command.end() || !name->is_string()) return false;
   const auto action = actions().find(name->get<std::string>());
-  return action != actions().end() && action->second.needs == Rights::watch &&
+  return action != actions().end() && action->second.needs <= rights &&
          action->second.gives == Gives::values;
 }
 

@@ -26,8 +26,9 @@ class Commands {
   // The answer, with an "error" if the command failed or needs more rights.
   [[nodiscard]] Json run(const Json& command, Rights rights);
 
-  // Tells whether the answer to a command may have values of keys. An invalid command has none.
-  [[nodiscard]] static bool gives_values(const Json& command);
+  // Tells whether these rights let the command read values or change something. An invalid command
+  // does neither.
+  [[nodiscard]] static bool touches_values(const Json& command, Rights rights);
 
   // Ends all waits for processes and for Kubernetes.
   void end() {

@@ -4,7 +4,6 @@
 
 #include "base/try.hpp"
 #include "client/membership/client_options.hpp"
-#include "client/transport/node_status.hpp"
 
 namespace paxledger::console {
 
@@ -36,23 +35,12 @@ void Console::close() {
   db_->begin_close();
 }
 
-Result<bool> Console::is_secured_mirror(std::optional<Duration> deadline) {
-  if (!configuration_.has_keys() || has_own_data_) return false;
-  if (configuration_.mirror) return true;
-  const client::Outcome status = db_->admin("status", {}, {deadline}).get();
-  if (!status.ok()) return status.error();
-  const auto node = client::NodeStatus::parse(status.value.view());
-  if (!node.mirror && node.revision > 0) has_own_data_ = true;
-  return node.mirror.has_value();
-}
-
 std::optional<std::string> Console::refusal_without_token(const Json& command) {
-  if (!Commands::gives_values(command)) return std::nullopt;
-  const Result<bool> is_guarded = is_secured_mirror();
-  if (!is_guarded) return is_guarded.error().message;
-  if (!*is_guarded) return std::nullopt;
-  return "this is a secured mirror, so values need the link with the token that `paxledger "
-         "console` prints. If it has printed none, start it again";
+  if (!configuration_.has_keys() || !Commands::touches_values(command, granted(Rights::all))) {
+    return std::nullopt;
+  }
+  return "this cluster is secured, so values and changes need the link with the token that "
+         "`paxledger console` prints";
 }
 
 std::shared_ptr<EventLog::Reader> Console::read_events(Rights rights) {

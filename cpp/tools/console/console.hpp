@@ -1,7 +1,6 @@
 // Watches a cluster on this machine, and does what a page orders (docs/spec/console.md).
 #pragma once
 
-#include <atomic>
 #include <memory>
 
 #include "base/result.hpp"
@@ -26,12 +25,9 @@ class Console final : public Source {
   [[nodiscard]] Json run(const Json& command, Rights rights) override {
     return commands_.run(command, granted(rights));
   }
-  // A secured mirror has the Secrets of its etcd, and other users of a machine can reach a console.
+  // The console of a secured cluster acts with a key, whose rights a visitor must not get for free.
   [[nodiscard]] std::optional<std::string> refusal_without_token(const Json& command) override;
   void close() override;
-
-  // Asks a node, unless the configuration tells. Errors: those of that request.
-  [[nodiscard]] Result<bool> is_secured_mirror(std::optional<Duration> deadline = {});
 
  private:
   Console(const config::Configuration& configuration, std::unique_ptr<client::Client> db,
@@ -46,7 +42,6 @@ class Console final : public Source {
   EventLog events_;
   Watcher watcher_;
   Commands commands_;
-  std::atomic<bool> has_own_data_ = false;  // Such a cluster can never become a mirror.
 };
 
 }  // namespace paxledger::console

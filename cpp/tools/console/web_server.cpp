@@ -57,6 +57,10 @@ const std::array<File, 3> kFiles = {{
     {"/console.css", "text/css; charset=utf-8", kConsoleCss},
 }};
 
+bool is_same_for_everybody(std::string_view path) {
+  return path == "/console.js" || path == "/console.css";
+}
+
 std::string_view header(MHD_Connection* connection, const char* name) {
   const char* value = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, name);
   return value == nullptr ? std::string_view() : value;
@@ -119,12 +123,14 @@ struct Stream {
 // The server's callbacks run in the threads of connections.
 class WebServer::Impl {
  public:
-  Impl(Source& source, config::Address address, Rights rights, std::string token, bool is_published)
+  Impl(Source& source, config::Address address, Rights rights, std::string token,
+       std::shared_ptr<net::LocalGuard> guard)
       : source_(source),
         address_(std::move(address)),
         rights_(rights),
         token_(std::move(token)),
-        is_published_(is_published) {}
+        guard_(std::move(guard)),
+        is_published_(!guard_) {}
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
   ~Impl() { source_.close(); }  // ends what the connections wait for
@@ -136,11 +142,11 @@ class WebServer::Impl {
       unsigned flags =
           MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_THREAD_PER_CONNECTION | MHD_USE_POLL;
       if (local.is_ipv6()) flags |= MHD_USE_DUAL_STACK;
-      daemon_.reset(MHD_start_daemon(flags, address_.port, nullptr, nullptr, &on_request, this,
-                                     MHD_OPTION_SOCK_ADDR, name->raw(), MHD_OPTION_CONNECTION_LIMIT,
-                                     kConnectionsMax, MHD_OPTION_CONNECTION_TIMEOUT,
-                                     kConnectionTimeoutSeconds, MHD_OPTION_NOTIFY_COMPLETED,
-                                     &on_completed, this, MHD_OPTION_END));
+      daemon_.reset(MHD_start_daemon(
+          flags, address_.port, nullptr, nullptr, &on_request, this, MHD_OPTION_SOCK_ADDR,
+          name->raw(), MHD_OPTION_CONNECTION_LIMIT, kConnectionsMax, MHD_OPTION_CONNECTION_TIMEOUT,
+          kConnectionTimeoutSeconds, MHD_OPTION_NOTIFY_COMPLETED, &on_completed, this,
+          MHD_OPTION_NOTIFY_CONNECTION, &on_connection, this, MHD_OPTION_END));
     }
     if (!daemon_) {
       return Error{ErrorCode::io, fmt::format("cannot listen on {}: the port is in use or not "
@@ -180,6 +186,21 @@ class WebServer::Impl {
     }
   }
 
+  // The context of a connection is why the guard refuses it, or null.
+  static void on_connection(void* self, MHD_Connection* connection, void** context,
+                            MHD_ConnectionNotificationCode code) noexcept {
+    if (code == MHD_CONNECTION_NOTIFY_CLOSED) {
+      const std::unique_ptr<std::string> ended(static_cast<std::string*>(*context));
+      return;
+    }
+    const std::shared_ptr<net::LocalGuard>& guard = static_cast<Impl*>(self)->guard_;
+    const int socket =
+        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+    if (const auto refused = guard ? guard->refusal(socket) : std::nullopt) {
+      *context = std::make_unique<std::string>(*refused + "\n").release();
+    }
+  }
+
   static void on_completed(void* /*self*/, MHD_Connection* /*connection*/, void** context,
                            MHD_RequestTerminationCode /*code*/) noexcept {
     delete static_cast<std::string*>(std::exchange(*context, nullptr));
@@ -189,6 +210,11 @@ class WebServer::Impl {
                     const std::string& body) const {
     if (is_published_ && path == "/" && !has_token(connection)) {
       return send(connection, 403, kHtml, kTokenForm);
+    }
+    const auto* refused_user = static_cast<const std::string*>(
+        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context);
+    if (refused_user != nullptr && !is_same_for_everybody(path) && !has_token(connection)) {
+      return send(connection, 403, kText, *refused_user);
     }
     if (const char* problem = refusal(connection, path)) {
       return send(connection, 403, kText, problem);
@@ -228,8 +254,7 @@ class WebServer::Impl {
       if (!is_here) return "the console has another address\n";
       if (rights_ == Rights::all || token_of(connection) == nullptr) return nullptr;
     }
-    if (path == "/console.js" || path == "/console.css") return nullptr;  // the same for everybody
-    if (has_token(connection)) return nullptr;
+    if (is_same_for_everybody(path) || has_token(connection)) return nullptr;
     return "open the link that `paxledger console` printed, with its token\n";
   }
 
@@ -258,6 +283,7 @@ class WebServer::Impl {
   config::Address address_;
   const Rights rights_;
   const std::string token_;
+  const std::shared_ptr<net::LocalGuard> guard_;  // null if it is published
   const bool is_published_;
   // Last, so that its threads end before what they use.
   std::unique_ptr<MHD_Daemon, decltype(&MHD_stop_daemon)> daemon_{nullptr, &MHD_stop_daemon};
@@ -267,8 +293,10 @@ WebServer::WebServer(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 WebServer::~WebServer() = default;
 
 Result<std::unique_ptr<WebServer>> WebServer::open(Source& source, const config::Address& address,
-                                                   Rights rights) {
-  auto impl = std::make_unique<Impl>(source, address, rights, make_token(), false);
+                                                   Rights rights,
+                                                   std::shared_ptr<net::LocalGuard> guard) {
+  invariant(guard != nullptr, "a console on loopback has a guard");
+  auto impl = std::make_unique<Impl>(source, address, rights, make_token(), std::move(guard));
   RETURN_IF_ERROR(impl->open());
   return std::unique_ptr<WebServer>(new WebServer(std::move(impl)));
 }
@@ -277,7 +305,7 @@ Result<std::unique_ptr<WebServer>> WebServer::publish(Source& source,
                                                       const config::Address& address, Rights rights,
                                                       std::string token) {
   invariant(!token.empty(), "a published console has a token");
-  auto impl = std::make_unique<Impl>(source, address, rights, std::move(token), true);
+  auto impl = std::make_unique<Impl>(source, address, rights, std::move(token), nullptr);
   RETURN_IF_ERROR(impl->open());
   return std::unique_ptr<WebServer>(new WebServer(std::move(impl)));
 }

@@ -6,6 +6,7 @@
 
 #include "base/result.hpp"
 #include "network/config/configuration.hpp"
+#include "network/net/sockets/local_guard.hpp"
 #include "tools/console/source.hpp"
 
 namespace paxledger::console {
@@ -18,6 +19,7 @@ namespace paxledger::console {
 //     localhost.
 //  2. At most kConnectionsMax connections are open.
 //  3. A body is at most kBodyBytesMax long.
+//  4. Without the token, only a user whom the guard admits gets more than the script and the style.
 class WebServer {
  public:
   static constexpr unsigned kConnectionsMax = 500;
@@ -29,7 +31,8 @@ class WebServer {
   // In both cases, the source may refuse a command that lacks the token.
   // Errors: io, if it cannot listen there.
   static Result<std::unique_ptr<WebServer>> open(Source& source, const config::Address& address,
-                                                 Rights rights);
+                                                 Rights rights,
+                                                 std::shared_ptr<net::LocalGuard> guard);
   // For an address that others reach: every request needs the token, and may name any host.
   static Result<std::unique_ptr<WebServer>> publish(Source& source, const config::Address& address,
                                                     Rights rights, std::string token);

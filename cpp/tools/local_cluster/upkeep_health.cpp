@@ -134,6 +134,16 @@ std::string history_line(const NodeReports& reports, const Health::Upkeep& upkee
 }
 
 // The scrub is as old as that of the node which completed it longest ago.
+std::string refused_users_line(const NodeReports& reports) {
+  std::set<std::string> users;
+  for (const auto& [node, report] : reports) {
+    users.insert(report.refused_users.begin(), report.refused_users.end());
+  }
+  if (users.empty()) return {};
+  return fmt::format("the local user{} {}; `local_users` in cluster.yaml admits more users",
+                     users.size() == 1 ? "" : "s", fmt::join(users, ", "));
+}
+
 std::string scrub_line(const NodeReports& reports, WallTime now) {
   std::set<std::string> completed;
   std::vector<std::string> without;
@@ -216,6 +226,9 @@ Health::Upkeep summarize_upkeep(const NodeReports& reports, WallTime now) {
   upkeep.lines.push_back({"scrub", scrub_line(reports, now)});
   upkeep.lines.push_back(
       {"backup", upkeep.last_backup ? age_text(*upkeep.last_backup, now) : "never"});
+  if (const std::string line = refused_users_line(reports); !line.empty()) {
+    upkeep.lines.push_back({"refused", line});
+  }
   return upkeep;
 }
 

@@ -50,7 +50,9 @@ Entry::Entry(Services& services, config::ZeromqEntry settings, SharedFeed& feed,
     replies_ = std::make_shared<client::Replies>(services.client, settings_.topic, settings_.group);
 }
 
-Result<void> Entry::open(const std::filesystem::path& lock_folder) {
+Result<void> Entry::open(const std::filesystem::path& lock_folder,
+                         std::shared_ptr<net::LocalGuard> guard) {
+  if (settings_.address.needs_guard()) guard_ = std::move(guard);
   const auto add = [this](os::Descriptor socket) { add_connection(std::move(socket)); };
   if (settings_.connects) {
     const auto hang_up = [this] {
@@ -84,7 +86,9 @@ void Entry::add_connection(os::Descriptor socket) {
     if (dialer_) dialer_->note_closed();
     connections_.erase(id);
   };
-  const auto make = [this](Connection& connection) { return make_role(connection); };
+  const auto make = [this, descriptor = socket.get()](Connection& connection) {
+    return make_role(connection, descriptor);
+  };
   connections_.emplace(
       id, std::make_unique<Connection>(services_.loop, tally_, std::move(socket), make, closed));
 }
@@ -108,7 +112,13 @@ std::string Entry::misfit_of(SocketType type) const {
   }
 }
 
-std::unique_ptr<Role> Entry::make_role(Connection& connection) {
+// The user is checked here, because a program that binds owns its connection only once it has
+// accepted it. No message has passed yet, and the peer still waits for the front's READY.
+std::unique_ptr<Role> Entry::make_role(Connection& connection, int socket) {
+  if (const auto refused = guard_ ? guard_->refusal(socket) : std::nullopt) {
+    connection.refuse(PeerRefusal::local_user, *refused);
+    return nullptr;
+  }
   const SocketType type = connection.peer().type;
   if (const std::string misfit = misfit_of(type); !misfit.empty()) {
     connection.refuse(PeerRefusal::socket_type, misfit);

@@ -5,6 +5,7 @@
 
 #include "base/os/descriptor.hpp"
 #include "client/coordination/replies.hpp"
+#include "network/net/sockets/local_guard.hpp"
 #include "tools/zeromq/senders/publisher.hpp"
 #include "tools/zeromq/sockets/address_lock.hpp"
 #include "tools/zeromq/sockets/connection.hpp"
@@ -30,8 +31,9 @@ class Entry {
   Entry(Services& services, config::ZeromqEntry settings, SharedFeed& feed, Hooks hooks);
 
   // Listens or connects. Without a `lock_folder`, it shares its address with no other front. The
-  // message of an error names the entry.
-  [[nodiscard]] Result<void> open(const std::filesystem::path& lock_folder);
+  // message of an error names the entry. Precondition: `guard` is set if the address needs one.
+  [[nodiscard]] Result<void> open(const std::filesystem::path& lock_folder,
+                                  std::shared_ptr<net::LocalGuard> guard);
   // Begins to store and to take messages. Idempotent. Precondition: its topic is prepared.
   void start();
   void tick();
@@ -54,7 +56,7 @@ class Entry {
 
  private:
   void add_connection(os::Descriptor socket);
-  [[nodiscard]] std::unique_ptr<Role> make_role(Connection& connection);
+  [[nodiscard]] std::unique_ptr<Role> make_role(Connection& connection, int socket);
   // Returns why the entry cannot serve this type, or an empty text.
   [[nodiscard]] std::string misfit_of(zmtp::SocketType type) const;
   [[nodiscard]] bool is_paused() const;
@@ -65,6 +67,7 @@ class Entry {
   SharedFeed& feed_;
   const Hooks hooks_;
   Tally tally_;
+  std::shared_ptr<net::LocalGuard> guard_;  // null unless the address needs one
 
   Publisher publisher_;
   std::shared_ptr<client::Replies> replies_;  // if it has a group

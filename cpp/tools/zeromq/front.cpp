@@ -19,6 +19,16 @@ constexpr std::size_t kCacheBytes = std::size_t{16} << 20;  // for the pages of 
 // All connections together hold at most this much of unfinished messages, prefixes and replies.
 constexpr std::size_t kConnectionBytesMax = std::size_t{256} << 20;
 
+// Returns null if no address of the front needs a guard.
+Result<std::shared_ptr<net::LocalGuard>> open_guard(const FrontOptions& options) {
+  const auto needs_guard = [](const auto& entry) { return entry.address.needs_guard(); };
+  const bool has_open_pages = options.monitor.http && options.monitor.token.empty();
+  if (!has_open_pages && std::ranges::none_of(options.entries, needs_guard)) {
+    return std::shared_ptr<net::LocalGuard>();
+  }
+  return net::LocalGuard::open(options.local_users, net::LocalGuard::Setting::file_or_option);
+}
+
 class Front {
  public:
   Front(const FrontOptions& options, net::Loop& loop, client::Client& client);
@@ -75,8 +85,9 @@ Result<void> Front::open() {
       cluster_error_->reason != Reason::data_limit) {
     return *cluster_error_;
   }
-  for (Entry& entry : entries_) RETURN_IF_ERROR(entry.open(options_.lock_folder));
-  ASSIGN_OR_RETURN(monitor, Monitor::open(options_.monitor, report()));
+  ASSIGN_OR_RETURN(guard, open_guard(options_));
+  for (Entry& entry : entries_) RETURN_IF_ERROR(entry.open(options_.lock_folder, guard));
+  ASSIGN_OR_RETURN(monitor, Monitor::open(options_.monitor, report(), guard));
   monitor_ = std::move(monitor);
   if (options_.monitor.http) monitor_->show_subscribers(services_.client);
   for (const Entry& entry : entries_) logging::info("serving {}", entry.settings().label());

@@ -31,6 +31,7 @@ struct FrontOptions {
   // Fronts with the same folder may share their addresses during a restart. It may be empty.
   std::filesystem::path lock_folder;
   MonitorOptions monitor;
+  net::LocalUsers local_users;
   Duration worker_silence_max = std::chrono::seconds(300);
 };
 
@@ -39,6 +40,7 @@ struct FrontOptions {
 //
 // Errors: io, or a refusal of the cluster, if an entry cannot start; the message names the entry.
 // timeout, if it stops with messages that the cluster has not confirmed.
+// configuration, as net::LocalGuard::open().
 [[nodiscard]] Result<void> serve(const FrontOptions& options, client::Client& client,
                                  const std::function<bool()>& must_stop);
 

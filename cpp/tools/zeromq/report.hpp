@@ -32,10 +32,11 @@ enum class PeerRefusal : std::uint8_t {
   too_many_prefixes,
   too_many_connections,
   silent_worker,
+  local_user,  // The program runs as a user of this machine who is not admitted.
 };
-inline constexpr auto kPeerRefusalNames =
-    std::to_array<std::string_view>({"not_zmtp", "no_greeting", "mechanism", "socket_type",
-                                     "too_many_prefixes", "too_many_connections", "silent_worker"});
+inline constexpr auto kPeerRefusalNames = std::to_array<std::string_view>(
+    {"not_zmtp", "no_greeting", "mechanism", "socket_type", "too_many_prefixes",
+     "too_many_connections", "silent_worker", "local_user"});
 
 enum class EntryState : std::uint8_t {
   listening,

@@ -111,7 +111,7 @@ class ConsoleWidget(_PageWidget):
         assert self._process.stdout is not None
         urls = json.loads(self._process.stdout.readline())
         self._url: str = urls["url"]
-        # The console of a secured mirror gives values only with its token.
+        # The console of a secured cluster gives values only with its token.
         self._query: str = "".join(urls.get("token_url", "").partition("?")[1:])
         # The console is on this machine, whatever `http_proxy` says.
         self._http = urllib.request.build_opener(urllib.request.ProxyHandler({}))

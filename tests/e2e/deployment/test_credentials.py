@@ -9,14 +9,10 @@ import pytest
 import yaml
 
 from cluster import COMMAND
+from local_users import as_user, needs_root
 from namespaces import require_namespaces
 
-needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can act as another user")
-# The capability lets that user pass the folders of the test.
-AS_USER = [
-    *("setpriv", "--reuid=1000", "--regid=1000", "--clear-groups"),
-    *("--inh-caps=+dac_read_search", "--ambient-caps=+dac_read_search"),
-]
+AS_USER = as_user(1000)
 
 
 def put(credentials, *options, wrapper=()):

@@ -51,6 +51,7 @@ def test_values_need_the_token_of_a_secured_mirror(mirror: Mirror) -> None:
     reads = {"get": {"key": key}, "history": {"key": key}, "scan": {}, "block": {"height": 1}}
     reads |= {"verify": {"key": key}, "diff": {"since": 1}, "changes": {}, "plan_row": {}}
     with contextlib.closing(Console(mirror)) as console:
+        console.token = ""
         for action, fields in reads.items():
             assert "need the link with the token" in console.order(action, **fields)["error"]
         assert console.order("activity", span_ms=60_000)["mirror"]
@@ -64,4 +65,5 @@ def test_values_need_the_token_of_a_secured_mirror(mirror: Mirror) -> None:
     assert section
     mirror.config.write_text(before + "\n")
     with contextlib.closing(Console(mirror)) as console:
+        console.token = ""
         assert "need the link with the token" in console.order("get", key=key)["error"]

@@ -48,6 +48,7 @@ ROWS = {
     "nodes.key": row(KEY, "`paxledger member renew-key`", on="secured"),
     "nodes_version": row(3, "remove it"),
     "listen": row("127.0.0.1", on="secured"),
+    "local_users": row([1004]),
     "cluster_version": row(1, "set it to that"),
     "fault_injection": row(False, also={"sites": None}),
     "secret": row(KEY, "remove it"),

@@ -190,8 +190,12 @@ TEST(EtcdLimits, TimeEndsWhatStallsButNoIdleWatch) {
 
 TEST(EtcdServer, RefusesUnsafeOrUnusableOptions) {
   Rig rig;
+  const auto listen = [&](ServerOptions options) {
+    options.local_users.is_all = true;  // qemu cannot tell users
+    return Server::listen(rig.loop, rig.service, std::move(options));
+  };
   const auto error = [&](const ServerOptions& options) {
-    const auto server = Server::listen(rig.loop, rig.service, options);
+    const auto server = listen(options);
     return server ? "" : server.error().message;
   };
   using testing::HasSubstr;
@@ -200,7 +204,7 @@ TEST(EtcdServer, RefusesUnsafeOrUnusableOptions) {
   EXPECT_THAT(error({local, false, {.client_cert_auth = true}}),
               HasSubstr("needs --trusted-ca-file"));
   EXPECT_THAT(error({local, false, {"/no/cert", "/no/key"}}), HasSubstr("/no/cert: No such file"));
-  const auto first = Server::listen(rig.loop, rig.service, {local});
+  const auto first = listen({local});
   EXPECT_THAT(error({{Listener{{"127.0.0.1", (*first)->port()}}}}),
               HasSubstr("Address already in use"));
 }

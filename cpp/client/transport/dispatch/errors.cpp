@@ -17,6 +17,9 @@ struct Trouble {
 
 Trouble trouble_of(const Link& link, bool has_key) {
   using Kind = net::DialEvent::Kind;
+  if (link.obstacle() && link.obstacle()->kind == Kind::user_refused) {
+    return {"refused by ", " (" + link.obstacle()->detail + ")"};
+  }
   if (link.is_key_refused() && !link.is_unreachable()) {
     return {has_key ? "this key is not known to " : "only clients with a key may use ", ""};
   }

@@ -41,9 +41,10 @@ void Link::note_obstacle(const net::DialEvent& event) {
                  event.kind != Kind::local_failure;
   // While a handshake is under way, how the one before it failed says more.
   const bool repeats_handshake = obstacle_ && (obstacle_->kind == Kind::not_zeromq ||
-                                               obstacle_->kind == Kind::handshake_closed);
+                                               obstacle_->kind == Kind::handshake_closed ||
+                                               obstacle_->kind == Kind::user_refused);
   if (event.kind != Kind::accepted || !repeats_handshake) obstacle_ = event;
-  if (event.kind == Kind::key_refused) is_key_refused_ = true;
+  if (event.kind == Kind::key_refused || event.kind == Kind::user_refused) is_key_refused_ = true;
   if (event.kind == Kind::not_zeromq) is_key_refused_ = false;
 }
 

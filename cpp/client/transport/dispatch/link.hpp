@@ -38,7 +38,7 @@ class Link {
   [[nodiscard]] bool is_up() const { return state_ == State::up; }
   [[nodiscard]] bool is_down() const { return state_ == State::down; }
   [[nodiscard]] bool is_unreachable() const { return is_down() && !is_accepted_; }
-  // Whether the last handshake was refused for want of a known key.
+  // Whether the last handshake was refused for want of a known key, or of an admitted local user.
   [[nodiscard]] bool is_key_refused() const { return is_key_refused_; }
   // Returns why the connection is not up.
   [[nodiscard]] const std::optional<net::DialEvent>& obstacle() const { return obstacle_; }

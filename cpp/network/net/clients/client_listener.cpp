@@ -16,13 +16,14 @@ constexpr int kReplyPacketsMax = 256;
 }  // namespace
 
 Result<ClientListener> ClientListener::open(Context& context, const std::string& endpoint,
-                                            const std::optional<KeyPair>& keys) {
+                                            const std::optional<KeyPair>& keys,
+                                            std::shared_ptr<LocalGuard> guard) {
   SocketBounds bounds;
   bounds.messages_received_max = kRequestPacketsMax;
   bounds.messages_to_send_max = kReplyPacketsMax;
   bounds.frame_bytes_max = kFrameBytesMax;
   ASSIGN_OR_RETURN(listener, Listener::open(context, {endpoint, keys, kClientDomain, bounds,
-                                                      descriptor_limit() / 2}));
+                                                      descriptor_limit() / 2, std::move(guard)}));
   return ClientListener(std::move(listener));
 }
 

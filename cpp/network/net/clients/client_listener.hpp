@@ -60,7 +60,8 @@ class ClientListener {
   // they are encrypted; without, they stay on this machine. Errors: configuration (not loopback),
   // io (address in use, …).
   static Result<ClientListener> open(Context& context, const std::string& endpoint,
-                                     const std::optional<KeyPair>& keys = std::nullopt);
+                                     const std::optional<KeyPair>& keys = std::nullopt,
+                                     std::shared_ptr<LocalGuard> guard = nullptr);
 
   // The next packet, or nothing. An Error explains why a packet was dropped; call again after it.
   Result<std::optional<ClientFrame>> receive();

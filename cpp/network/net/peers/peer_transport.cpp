@@ -52,7 +52,8 @@ Result<PeerTransport> PeerTransport::open(Context& context, PeerTransportSetting
                                             .keys = settings.keys,
                                             .domain = kPeerDomain,
                                             .bounds = {.messages_received_max = kUnreadPacketsMax},
-                                            .first_refused = descriptor_limit() / 8 * 5}));
+                                            .first_refused = descriptor_limit() / 8 * 5,
+                                            .guard = settings.guard}));
   ASSIGN_OR_RETURN(connections, Alarm::create());
   const std::vector<PeerAddress> peers = settings.peers;
   PeerTransport transport(context, std::move(settings), std::move(listener),
@@ -77,7 +78,8 @@ Result<Dialer> PeerTransport::dial(const PeerAddress& peer) {
                                                     .keys = settings_.keys,
                                                     .server_key = peer.key,
                                                     .loopback_only = !settings_.keys,
-                                                    .resolver = resolve_watched}));
+                                                    .resolver = resolve_watched,
+                                                    .guard = settings_.guard}));
   RETURN_IF_ERROR(connections_.watch(dialer.descriptor()));
   return dialer;
 }

@@ -50,7 +50,8 @@ struct PeerTransportSettings {
   std::string listen_endpoint;     // without keys on this machine, as are the peers'
   std::vector<PeerAddress> peers;  // without this node itself
   Seed fault_seed;
-  std::optional<KeyPair> keys;  // of this node; the connections are encrypted
+  std::optional<KeyPair> keys;        // of this node; the connections are encrypted
+  std::shared_ptr<LocalGuard> guard;  // without keys: checks the connections in both directions
 };
 
 // For an Authenticator: the socket for peers.

@@ -1,6 +1,7 @@
 #include "network/net/sockets/dialer.hpp"
 
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <utility>
@@ -137,6 +138,9 @@ std::optional<DialEvent> Dialer::on_monitor_event(MonitorEvent event, Clock::tim
       enter(Phase::handshaking, now, OutageDetector::kInterval);
       return DialEvent{Kind::accepted, {}};
     case ZMQ_EVENT_HANDSHAKE_SUCCEEDED:
+      if (auto refused = settings_.guard ? settings_.guard->refusal(attempt_->tcp) : std::nullopt) {
+        return fail(Kind::user_refused, now, std::move(*refused));
+      }
       attempt_->was_up = true;
       // Lets the socket see its new connection; send() may put that off for a millisecond.
       static_cast<void>(attempt_->dealer.is_writable());
@@ -149,7 +153,10 @@ std::optional<DialEvent> Dialer::on_monitor_event(MonitorEvent event, Clock::tim
     case ZMQ_EVENT_CONNECT_RETRIED:
       return fail(Kind::refused, now);
     case ZMQ_EVENT_HANDSHAKE_FAILED_AUTH:
-      return fail(Kind::key_refused, now);
+      if (settings_.keys) return fail(Kind::key_refused, now);
+      return fail(Kind::user_refused, now,
+                  "it does not admit the user " + std::to_string(::geteuid()) +
+                      " of this machine; `local_users` in its cluster.yaml admits more users");
     case ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL:
       if (is_up()) return fail(Kind::closed, now);
       return fail(event.value == ZMQ_PROTOCOL_ERROR_ZMTP_MECHANISM_MISMATCH ? Kind::key_refused

@@ -17,6 +17,7 @@
 #include "network/net/sockets/context.hpp"
 #include "network/net/sockets/curve.hpp"
 #include "network/net/sockets/frames.hpp"
+#include "network/net/sockets/local_guard.hpp"
 #include "network/net/sockets/monitor.hpp"
 #include "network/net/sockets/tcp_state.hpp"
 
@@ -31,6 +32,8 @@ struct DialerSettings {
   Resolver resolver = resolve;
   Duration handshake_timeout = kHandshakeTimeout;
   Duration unneeded_pause{};  // see Dialer::set_needed()
+  // Checks who has answered, because any user can listen at the port of a stopped node.
+  std::shared_ptr<LocalGuard> guard{};
 };
 
 struct DialEvent {
@@ -47,10 +50,11 @@ struct DialEvent {
     handshake_closed,  // by a node with another key than `server_key`, or by a proxy
     handshake_slow,    // a paused process, a slow link, or a server that waits for something else
     key_refused,       // this side's key is not known there, or only one side has keys
+    user_refused,      // the LocalGuard of one side does not admit the user of the other
     local_failure,     // too many open files, …
   };
   Kind kind = Kind::up;
-  std::string detail;  // for people, with `unresolved` and `local_failure`
+  std::string detail;  // for people, with `unresolved`, `user_refused` and `local_failure`
   // For an event that is_down(), this is when its round began. The other side may have started
   // since.
   std::chrono::steady_clock::time_point began = std::chrono::steady_clock::time_point::max();

@@ -7,6 +7,8 @@
 #include <atomic>
 #include <cerrno>
 #include <mutex>
+#include <string>
+#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -33,6 +35,17 @@ Instant intake_time() {
   return Instant(std::chrono::steady_clock::now().time_since_epoch());
 }
 
+// Sends ZMTP's greeting and the command ERROR (https://rfc.zeromq.org/spec/23). libzmq reports the
+// reason 400 as a failed authentication, so a Dialer can tell it from a broken connection.
+void tell_refused_user(int connection) {
+  using namespace std::string_view_literals;
+  constexpr std::size_t kGreetingBytes = 64;
+  std::string bytes("\xff\0\0\0\0\0\0\0\x01\x7f\x03\x01NULL"sv);
+  bytes.resize(kGreetingBytes);
+  bytes += "\x04\x0a\005ERROR\003400"sv;
+  ::send(connection, bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
 }  // namespace
 
 struct Listener::State {
@@ -41,7 +54,8 @@ struct Listener::State {
         router(std::move(socket)),
         intake(static_cast<std::size_t>(router.raw().get(zmq::sockopt::maxmsgsize)),
                static_cast<std::size_t>(settings.bounds.messages_received_max)),
-        first_refused(settings.first_refused) {
+        first_refused(settings.first_refused),
+        guard(settings.guard) {
     const std::lock_guard lock(listeners().mutex);
     listeners().all.push_back(this);
     listeners().ever_used = true;
@@ -59,8 +73,10 @@ struct Listener::State {
     while (const auto event = monitor.next()) {
       if (event->kind == ZMQ_EVENT_ACCEPTED) {
         intake.add(event->value, event->value >= first_refused);
+        if (guard) unchecked.insert(event->value);
       } else if (event->kind == ZMQ_EVENT_DISCONNECTED) {
         intake.remove(event->value);
+        unchecked.erase(event->value);
       } else {
         return;
       }
@@ -69,6 +85,11 @@ struct Listener::State {
 
   // Only on libzmq's I/O thread, which cannot close a descriptor meanwhile.
   Intake::Verdict before_read(int connection) {
+    // libzmq reads from a new connection before it writes to it.
+    if (!unchecked.empty() && unchecked.erase(connection) > 0 && guard->refusal(connection)) {
+      tell_refused_user(connection);
+      intake.add(connection, /*refused=*/true);
+    }
     if (intake.writes_first(connection)) return Intake::Verdict::wait;
     const Instant now = intake_time();
     const Intake::Verdict verdict = intake.before_read(connection, now);
@@ -82,6 +103,8 @@ struct Listener::State {
   PolledSocket router;
   Intake intake;
   int first_refused;
+  std::shared_ptr<LocalGuard> guard;
+  std::unordered_set<int> unchecked;  // connections that the guard has not seen yet
 };
 
 namespace {

@@ -10,6 +10,7 @@
 #include "network/net/polling/polled_socket.hpp"
 #include "network/net/sockets/context.hpp"
 #include "network/net/sockets/curve.hpp"
+#include "network/net/sockets/local_guard.hpp"
 
 namespace paxledger::net {
 
@@ -21,6 +22,7 @@ struct ListenerSettings {
   // The system assigns the lowest free descriptor. Connections from this one on are closed at once,
   // so that descriptors are left for files.
   int first_refused = 0;
+  std::shared_ptr<LocalGuard> guard;  // for a listener without keys
 };
 
 // libzmq keeps a message in memory until its last frame has come, and has no limit on the number of

@@ -6,6 +6,7 @@
 #include "cmdline/arguments/parser.hpp"
 #include "cmdline/terminal/connection_options.hpp"
 #include "cmdline/terminal/escape.hpp"
+#include "cmdline/terminal/local_users_option.hpp"
 #include "network/config/quantities.hpp"
 #include "servers/etcd/program/option_sources.hpp"
 
@@ -23,6 +24,7 @@ void add_own_flags(arguments::Command& program, Flags& flags) {
   listen.default_text = kDefaultListen;
   program.option("--insecure", flags.server.is_insecure,
                  "Serve clients without certificates off loopback too, also over plain HTTP");
+  terminal::add_local_users_option(program, flags.local_users);
   program.option("--require-auth", flags.front.require_auth,
                  "Serve nobody while authentication is off");
   program

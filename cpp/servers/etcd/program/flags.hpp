@@ -21,6 +21,7 @@ struct Flags {
   ServerOptions server;
   std::string listen;       // empty unless --listen was given
   std::string auth_record;  // empty unless --auth-record was given
+  std::vector<std::string> local_users;
   bool checks = false;
   bool describes = false;
   int parent = 0;

@@ -9,6 +9,7 @@
 #include "base/logging/log.hpp"
 #include "base/text.hpp"
 #include "base/try.hpp"
+#include "cmdline/terminal/local_users_option.hpp"
 #include "cmdline/terminal/streams.hpp"
 #include "servers/etcd/program/option_review.hpp"
 #include "servers/etcd/program/option_values.hpp"
@@ -74,6 +75,8 @@ Result<void> derive_settings(Flags& flags) {
   FrontOptions& front = flags.front;
   ServerOptions& server = flags.server;
   RETURN_IF_ERROR(add_listeners(flags));
+  ASSIGN_OR_RETURN(local_users, terminal::chosen_local_users(flags.local_users));
+  server.local_users = std::move(local_users);
   if (front.own_url.empty()) front.own_url = find_own_url(flags);
 
   server.limits.message_bytes = front.request_bytes_max + kGrpcSpareBytes;

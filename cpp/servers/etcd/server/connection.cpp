@@ -21,6 +21,7 @@ Connection::Connection(ConnectionPool& pool, os::Descriptor descriptor, ssl_ctx_
       idle_since_(pool.loop().now()) {}
 
 void Connection::start() {
+  if (listener_.guard) user_refusal_ = listener_.guard->refusal(channel_.descriptor());
   events_ = Selector::kReadable | Selector::kHungUp;
   if (!pool_.loop().watch(channel_.descriptor(), events_, *this)) drop("epoll refuses it");
 }
@@ -28,6 +29,10 @@ void Connection::start() {
 Exchange& Connection::open(const RequestHead& head) {
   is_established_ = true;
   Route target = route(head, pool_.options(), listener_);
+  if (user_refusal_ && !is_health_probe(head)) {
+    pool_.note("refused a request: " + *user_refusal_);
+    target = {.status = {Code::permission_denied, "paxledger: " + *user_refusal_}};
+  }
   Exchange& exchange = *exchanges_.emplace_back(std::make_shared<Exchange>(*this, head, target));
   exchange.slot.index = exchanges_.size() - 1;
   exchange.slot.omits_body = head.method == "HEAD";

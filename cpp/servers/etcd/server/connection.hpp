@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -49,8 +50,10 @@ class Connection final : public Loop::Watcher {
   void close();
   // Closes, and logs why.
   void drop(const std::string& reason);
-  // Anybody may reach the port for metrics, so its connections always make room for others.
-  [[nodiscard]] bool is_established() const { return is_established_ && !listener_.is_for_metrics; }
+  // Connections that anybody can make always make room for others.
+  [[nodiscard]] bool is_established() const {
+    return is_established_ && !listener_.is_for_metrics && !user_refusal_;
+  }
   // Returns since when it has had no exchange, or never() if it has one.
   [[nodiscard]] Instant idle_since() const;
 
@@ -76,6 +79,7 @@ class Connection final : public Loop::Watcher {
   ConnectionPool& pool_;
   Listener listener_;
   Channel channel_;
+  std::optional<std::string> user_refusal_;  // If it is set, only health probes are served.
   std::shared_ptr<Account> account_;
   std::vector<std::shared_ptr<Exchange>> exchanges_;
   std::vector<std::shared_ptr<Exchange>> woken_;

@@ -5,11 +5,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "base/time.hpp"
 #include "network/net/addresses/address.hpp"
+#include "network/net/sockets/local_guard.hpp"
 
 namespace paxledger::etcd {
 
@@ -75,6 +77,8 @@ struct Listener {
   bool is_for_metrics = false;  // and for probes; it serves no data
   bool serves_grpc = true;
   bool serves_http = true;  // That is all but gRPC.
+  // The server sets it, for a listener on loopback that demands no certificates.
+  std::shared_ptr<net::LocalGuard> guard;
 
   [[nodiscard]] std::string url() const {
     return (has_tls ? "https://" : "http://") + address.text();
@@ -92,6 +96,7 @@ struct ServerOptions {
   bool serves_json = true;
   // Requests in plain HTTP must name one of these hosts, unless the list is empty or has "*".
   std::vector<std::string> allowed_hosts;
+  net::LocalUsers local_users;
 };
 
 }  // namespace paxledger::etcd

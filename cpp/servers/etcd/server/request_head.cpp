@@ -5,7 +5,6 @@
 #include <cstdint>
 
 #include "base/text.hpp"
-#include "network/net/addresses/address.hpp"
 
 namespace paxledger::etcd {
 namespace {
@@ -61,15 +60,6 @@ void RequestHead::clear() {
   path.clear();
   authority.clear();
   token.clear();
-}
-
-bool is_foreign_host(std::string_view authority, std::string_view own_host) {
-  if (authority.empty()) return false;  // no browser leaves it out
-  const Result<net::Address> address = net::parse_address(authority, 80);
-  if (!address) return true;
-  const std::string& host = address->host;
-  return address->is_name() && host != "localhost" && !host.ends_with(".localhost") &&
-         host != own_host;
 }
 
 }  // namespace paxledger::etcd

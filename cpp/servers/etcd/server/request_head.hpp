@@ -29,7 +29,4 @@ struct RequestHead {
   void clear();
 };
 
-// Returns whether a web page could have pointed this name at the loopback address (DNS rebinding).
-[[nodiscard]] bool is_foreign_host(std::string_view authority, std::string_view own_host);
-
 }  // namespace paxledger::etcd

@@ -1,10 +1,12 @@
 #include "servers/etcd/server/routes.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <string_view>
 
 #include "base/bytes.hpp"
 #include "base/text.hpp"
+#include "network/net/addresses/foreign_host.hpp"
 
 namespace paxledger::etcd {
 namespace {
@@ -139,7 +141,7 @@ std::string_view advice_for_host(std::string_view authority, const ServerOptions
   const std::vector<std::string>& hosts = options.allowed_hosts;
   if (hosts.empty() || std::ranges::count(hosts, std::string_view("*")) != 0) {
     const bool is_allowed =
-        options.is_insecure || !is_foreign_host(authority, listener.address.host);
+        options.is_insecure || !net::is_foreign_host(authority, listener.address.host);
     return is_allowed ? "" : "use localhost or an IP address";
   }
   const auto address = net::parse_address(authority, 80);
@@ -149,7 +151,23 @@ std::string_view advice_for_host(std::string_view authority, const ServerOptions
   return address && std::ranges::any_of(hosts, is_named) ? "" : "use one of --host-whitelist";
 }
 
+std::optional<Route> refusal_of_host(const RequestHead& head, const ServerOptions& options,
+                                     const Listener& listener) {
+  const std::string_view advice =
+      listener.has_tls ? "" : advice_for_host(head.authority, options, listener);
+  if (advice.empty()) return std::nullopt;
+  return refusal(Code::permission_denied, "paxledger: the host name " + printable(head.authority) +
+                                              " is refused without TLS; " + std::string(advice));
+}
+
 }  // namespace
+
+bool is_health_probe(const RequestHead& head) {
+  const std::string_view target = head.path;
+  if (head.is_grpc) return target.starts_with("/grpc.health.v1.Health/");
+  const std::string_view first_part = target.substr(0, target.find_first_of("/?", 1));
+  return first_part == "/health" || first_part == "/livez" || first_part == "/readyz";
+}
 
 Route route(const RequestHead& head, const ServerOptions& options, const Listener& listener) {
   if (head.bytes > options.limits.header_bytes) {
@@ -163,8 +181,11 @@ Route route(const RequestHead& head, const ServerOptions& options, const Listene
   }
   if (head.has_bad_timeout) return refusal(Code::invalid_argument, "malformed grpc-timeout");
   if (listener.is_for_metrics) {
-    return head.is_grpc ? refusal(Code::unimplemented, "paxledger: this port serves only metrics")
-                        : Route{Route::Kind::page};
+    if (head.is_grpc)
+      return refusal(Code::unimplemented, "paxledger: this port serves only metrics");
+    // Off loopback, this port is open to all, and Prometheus may use any name for it.
+    if (!listener.guard || is_health_probe(head)) return {Route::Kind::page};
+    return refusal_of_host(head, options, listener).value_or(Route{Route::Kind::page});
   }
   if (head.is_grpc && !listener.serves_grpc)
     return refusal(Code::unimplemented, "paxledger: this port serves no gRPC");
@@ -172,13 +193,7 @@ Route route(const RequestHead& head, const ServerOptions& options, const Listene
     return refusal(Code::not_found, "paxledger: this port serves only gRPC");
   // Browsers speak HTTP/2 only over TLS, where the certificate must match the name.
   if (head.is_grpc) return grpc_route(head.path);
-  const std::string_view advice =
-      listener.has_tls ? "" : advice_for_host(head.authority, options, listener);
-  if (!advice.empty()) {
-    return refusal(Code::permission_denied, "paxledger: the host name " +
-                                                printable(head.authority) +
-                                                " is refused without TLS; " + std::string(advice));
-  }
+  if (auto refused = refusal_of_host(head, options, listener)) return std::move(*refused);
   const std::string_view target = head.path;
   return http_route(target.substr(0, target.find('?')), head.method == "POST", options.serves_json);
 }

@@ -20,4 +20,7 @@ struct Route {
 [[nodiscard]] Route route(const RequestHead& head, const ServerOptions& options,
                           const Listener& listener);
 
+// Returns whether the request asks only for the health of the front.
+[[nodiscard]] bool is_health_probe(const RequestHead& head);
+
 }  // namespace paxledger::etcd

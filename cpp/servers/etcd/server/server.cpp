@@ -53,13 +53,16 @@ Result<os::Descriptor> open_listener(const net::Address& address) {
   return Error{ErrorCode::io, "cannot listen on " + address.text() + ": " + reason};
 }
 
+bool demands_certificates(const ServerOptions& options, const Listener& listener) {
+  return listener.has_tls && !options.tls.trusted_ca_file.empty();
+}
+
 Result<void> check_listener(const ServerOptions& options, const Listener& listener,
                             bool is_loopback) {
   if (listener.has_tls && options.tls.cert_file.empty()) {
     return Error{ErrorCode::configuration, listener.url() + " needs --cert-file and --key-file"};
   }
-  const bool knows_clients = listener.has_tls && !options.tls.trusted_ca_file.empty();
-  if (is_loopback || knows_clients || listener.is_for_metrics) return {};
+  if (is_loopback || demands_certificates(options, listener) || listener.is_for_metrics) return {};
   if (!options.is_insecure) {
     return Error{ErrorCode::configuration,
                  "refusing to listen on " + listener.address.text() +
@@ -72,6 +75,16 @@ Result<void> check_listener(const ServerOptions& options, const Listener& listen
               " can read and write, unless authentication is enabled" +
               (listener.has_tls ? "" : "; data and passwords are not encrypted"));
   return {};
+}
+
+// Returns null if certificates protect the listener, or if it is open to other machines anyway.
+Result<std::shared_ptr<net::LocalGuard>> guard_of(const ServerOptions& options,
+                                                  const Listener& listener,
+                                                  const net::Address& address) {
+  if (!address.is_loopback() || demands_certificates(options, listener)) {
+    return std::shared_ptr<net::LocalGuard>();
+  }
+  return net::LocalGuard::open(options.local_users, net::LocalGuard::Setting::file_or_option);
 }
 
 // Returns the address to bind, if the options allow this listener.
@@ -136,11 +149,14 @@ class Acceptors final : public Server {
   Acceptors(Loop& loop, Service& service, ServerOptions options, TlsContext tls)
       : tls_(std::move(tls)), pool_(loop, service, std::move(options)) {}
 
-  Result<void> add(const Listener& listener) {
+  Result<void> add(Listener listener) {
     ASSIGN_OR_RETURN(address, allowed_address(pool_.options(), listener));
+    ASSIGN_OR_RETURN(guard, guard_of(pool_.options(), listener, address));
+    listener.guard = std::move(guard);
     ASSIGN_OR_RETURN(socket, open_listener(address));
     const int descriptor = socket.get();
-    Acceptor& acceptor = acceptors_.emplace_back(pool_, tls_, listener, std::move(socket));
+    Acceptor& acceptor =
+        acceptors_.emplace_back(pool_, tls_, std::move(listener), std::move(socket));
     net::SocketAddress local;
     local.length = sizeof local.storage;
     getsockname(descriptor, local.raw(), &local.length);
@@ -168,8 +184,10 @@ class Acceptors final : public Server {
 
 Result<void> Server::check(const ServerOptions& options) {
   RETURN_IF_ERROR(TlsContext::load(options));
-  for (const Listener& listener : options.listeners)
-    RETURN_IF_ERROR(allowed_address(options, listener));
+  for (const Listener& listener : options.listeners) {
+    ASSIGN_OR_RETURN(address, allowed_address(options, listener));
+    RETURN_IF_ERROR(guard_of(options, listener, address));
+  }
   return {};
 }
 

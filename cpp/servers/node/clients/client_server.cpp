@@ -44,9 +44,10 @@ void refuse_during_restore(wire::RequestPacket& packet) {
 Result<ClientServer> ClientServer::open(net::Context& context,
                                         const config::Configuration& configuration, NodeId self,
                                         const std::optional<net::KeyPair>& keys,
+                                        std::shared_ptr<net::LocalGuard> guard,
                                         Counters& counters) {
-  auto listener =
-      net::ClientListener::open(context, configuration.listening(self).client.tcp(), keys);
+  auto listener = net::ClientListener::open(context, configuration.listening(self).client.tcp(),
+                                            keys, std::move(guard));
   if (!listener.ok()) return listener.error();
   return ClientServer(std::move(*listener), configuration, self, counters);
 }

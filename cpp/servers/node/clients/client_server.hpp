@@ -32,7 +32,8 @@ class ClientServer final : public ReplySink {
   // `counters` must outlive the server. Errors: io, configuration; the message names the address.
   static Result<ClientServer> open(net::Context& context,
                                    const config::Configuration& configuration, NodeId self,
-                                   const std::optional<net::KeyPair>& keys, Counters& counters);
+                                   const std::optional<net::KeyPair>& keys,
+                                   std::shared_ptr<net::LocalGuard> guard, Counters& counters);
 
   // Packets of another version go to `translator`. Its requests reach the handler of drain().
   void translate_with(std::unique_ptr<net::Translator> translator) {

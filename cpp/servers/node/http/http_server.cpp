@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "network/net/polling/descriptors.hpp"
+#include "network/net/sockets/page_refusal.hpp"
 #include "servers/node/clock.hpp"
 
 namespace paxledger::node {
@@ -82,8 +83,13 @@ class HttpServer::Impl {
     open_.reserve(connections_max_ + 1);
   }
 
-  Result<void> open(const net::Address& address, const std::string& token) {
-    if (!token.empty()) authorization_ = "Bearer " + token;
+  Result<void> open(const net::Address& address, const std::string& token,
+                    std::shared_ptr<net::LocalGuard> guard) {
+    if (token.empty()) {
+      guard_ = std::move(guard);
+    } else {
+      authorization_ = "Bearer " + token;
+    }
     if (const auto name = net::SocketAddress::of(address)) {
       unsigned flags = MHD_USE_EPOLL_INTERNAL_THREAD;
       if (address.is_ipv6()) flags |= MHD_USE_DUAL_STACK;
@@ -121,6 +127,10 @@ class HttpServer::Impl {
         ++server.other_;
         return send(connection, {401, kText, "the header Authorization lacks this node's token\n"});
       }
+      if (auto refused = is_probe(path) ? std::nullopt : server.refusal_of_guard(connection)) {
+        ++server.other_;
+        return send(connection, {403, kText, std::move(*refused)});
+      }
       return send(connection, server.answer(path, method));
     } catch (...) {
       return MHD_NO;  // ends the connection
@@ -137,6 +147,13 @@ class HttpServer::Impl {
     const std::string_view given = header == nullptr ? "" : header;
     return given.size() == authorization_.size() &&
            CRYPTO_memcmp(given.data(), authorization_.data(), given.size()) == 0;
+  }
+
+  [[nodiscard]] std::optional<std::string> refusal_of_guard(MHD_Connection* connection) const {
+    if (!guard_) return std::nullopt;
+    return net::page_refusal(
+        *guard_, MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd,
+        MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_HOST));
   }
 
   // Disables unescaping: the library would end a path at an escaped NUL.
@@ -197,6 +214,7 @@ class HttpServer::Impl {
   PageFilters filters_;
   // /status and /metrics need this header, unless it is empty.
   std::string authorization_;
+  std::shared_ptr<net::LocalGuard> guard_;  // protects them without a token
   std::optional<Report> report_;
   Instant report_until_;
   std::vector<int> open_;  // sockets of connections, the oldest first
@@ -209,8 +227,9 @@ class HttpServer::Impl {
 HttpServer::HttpServer(Ask ask, PageFilters filters)
     : impl_(std::make_unique<Impl>(std::move(ask), std::move(filters))) {}
 HttpServer::~HttpServer() = default;
-Result<void> HttpServer::open(const net::Address& address, const std::string& token) {
-  return impl_->open(address, token);
+Result<void> HttpServer::open(const net::Address& address, const std::string& token,
+                              std::shared_ptr<net::LocalGuard> guard) {
+  return impl_->open(address, token, std::move(guard));
 }
 void HttpServer::close() {
   impl_->close();

@@ -9,6 +9,7 @@
 
 #include "base/result.hpp"
 #include "network/config/configuration.hpp"
+#include "network/net/sockets/local_guard.hpp"
 #include "servers/node/extensions.hpp"
 #include "servers/node/http/report.hpp"
 
@@ -36,8 +37,10 @@ class HttpServer {
   HttpServer& operator=(const HttpServer&) = delete;
 
   // If `token` is not empty, /status and /metrics need the header `Authorization: Bearer TOKEN`.
+  // Otherwise `guard` protects them, and their header Host is checked.
   // Errors: io; the message names the address.
-  Result<void> open(const net::Address& address, const std::string& token = {});
+  Result<void> open(const net::Address& address, const std::string& token = {},
+                    std::shared_ptr<net::LocalGuard> guard = nullptr);
   // Waits for a running Ask, but not for connections.
   void close();
 

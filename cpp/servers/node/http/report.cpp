@@ -301,6 +301,7 @@ std::string status_json(const Report& report) {
   json["uptime_s"] = static_cast<double>(milliseconds_in(report.uptime)) / 1000.0;
   json["cluster_time_us"] = report.cluster_time.value();
   json["pid"] = report.process;
+  json["refused_users"] = report.refused_users;
   json["version"] = report.version;
   json["versions"] = versions_json(status.versions);
   json["peer_protocol"] = wire::peer_protocol_of(status.versions.cluster);

@@ -81,6 +81,7 @@ struct Report {
   std::map<std::string, std::uint64_t> http_requests;  // by path
   std::map<NodeId, net::MessageCounts> messages_sent;  // to each peer
   std::vector<kv::TopicStatus> topics;                 // the first page
+  std::vector<std::string> refused_users;              // by the guard of its ports
   std::vector<watchdog::ThreadState> threads;
   std::uint64_t dropped_log_lines = 0;
   Resources resources;

@@ -74,8 +74,10 @@ std::vector<net::PeerAddress> peers_of(const config::Configuration& configuratio
 }
 
 net::PeerTransportSettings peer_settings(const config::Configuration& configuration, NodeId self,
-                                         const std::optional<net::KeyPair>& keys) {
+                                         const std::optional<net::KeyPair>& keys,
+                                         std::shared_ptr<net::LocalGuard> guard) {
   net::PeerTransportSettings settings;
+  settings.guard = std::move(guard);
   settings.keys = keys;
   settings.cluster = configuration.cluster_id;
   settings.self = self;
@@ -96,11 +98,21 @@ std::optional<StartFailure> Node::open_ports() {
     authenticator_.emplace(std::move(*authenticator));
   }
   const config::NodeEntry own = configuration_.listening(self_);
-  auto peers = net::PeerTransport::open(context_, peer_settings(configuration_, self_, *keys));
+  const auto token = configuration_.read_http_token(own.http);
+  if (!token) return port_failure(token.error());
+  if (!keys->has_value() || token->empty()) {
+    auto guard = net::LocalGuard::open(configuration_.local_users, net::LocalGuard::Setting::file);
+    if (!guard) return port_failure(guard.error());
+    guard_ = std::move(*guard);
+  }
+  const auto zeromq_guard = keys->has_value() ? nullptr : guard_;
+  auto peers =
+      net::PeerTransport::open(context_, peer_settings(configuration_, self_, *keys, zeromq_guard));
   if (!peers.ok()) return port_failure(peers.error(), own.peer, configuration_, self_);
   peers_.emplace(std::move(*peers));
   peers_->faults().set_distances(config::distances_from(configuration_.sites, self_));
-  auto clients = ClientServer::open(context_, configuration_, self_, *keys, counters_);
+  auto clients =
+      ClientServer::open(context_, configuration_, self_, *keys, zeromq_guard, counters_);
   if (!clients.ok()) return port_failure(clients.error(), own.client, configuration_, self_);
   clients_.emplace(std::move(*clients));
   // wait() relies on this order.
@@ -112,9 +124,7 @@ std::optional<StartFailure> Node::open_ports() {
   poller_.add(peers_->connections_descriptor());
   if (authenticator_) poller_.add(authenticator_->descriptor());
   http_ = std::make_unique<HttpServer>([this] { return ask_for_report(); }, extensions_.pages);
-  const auto token = configuration_.read_http_token(own.http);
-  if (!token) return port_failure(token.error());
-  if (auto listening = http_->open(own.http, *token); !listening.ok()) {
+  if (auto listening = http_->open(own.http, *token, guard_); !listening.ok()) {
     return port_failure(listening.error(), own.http, configuration_, self_);
   }
   return std::nullopt;

@@ -15,7 +15,7 @@ void Node::maintain_connections(engine::Output& out) {
     if (event.kind == Kind::closed && !is_reopening()) {
       replica_->step(engine::ConnectionClosed{peer}, now_, out);
     }
-    if (event.kind != Kind::unresolved && event.kind != Kind::local_failure) continue;
+    if (event.detail.empty()) continue;
     if (pacers_.dial_errors.allow(now_)) {
       logging::warn("cannot connect to node {}: {}", peer.value(), event.detail);
     }

@@ -14,6 +14,7 @@
 
 #include "base/try.hpp"
 #include "cmdline/terminal/end_signals.hpp"
+#include "cmdline/terminal/local_users_option.hpp"
 #include "network/config/secrets.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/connection.hpp"
@@ -30,6 +31,7 @@ struct ConsoleArguments {
   std::string listen;   // HOST:PORT; empty: no audience
   std::string publish;  // HOST:PORT, in place of `port`
   std::string token_file;
+  std::vector<std::string> local_users;
   bool allow_undo = false;
   undo::Options into_etcd;
   bool end_with_input = false;
@@ -74,14 +76,16 @@ struct Served {
   std::string text;
 };
 
-Result<Served> serve_locally(console::Console& console, std::uint16_t port, bool may_undo) {
+Result<Served> serve_locally(console::Console& console, const config::Configuration& cluster,
+                             const ConsoleArguments& arguments, bool may_undo) {
+  ASSIGN_OR_RETURN(users, terminal::chosen_local_users(arguments.local_users, cluster.local_users));
+  ASSIGN_OR_RETURN(guard, net::LocalGuard::open(users, net::LocalGuard::Setting::file_or_option));
   const auto rights = may_undo ? console::Rights::undo : console::Rights::all;
-  ASSIGN_OR_RETURN(server, console::WebServer::open(console, {"127.0.0.1", port}, rights));
+  ASSIGN_OR_RETURN(server, console::WebServer::open(console, {"127.0.0.1", arguments.port}, rights,
+                                                    std::move(guard)));
   Json urls{{"url", server->url_without_token()}};
   std::string text = "console: " + server->url_without_token();
-  // A cluster that does not answer now is asked again before each value.
-  const Result<bool> guards_values = console.is_secured_mirror(std::chrono::milliseconds(500));
-  if (guards_values && *guards_values) {
+  if (cluster.has_keys()) {
     urls["token_url"] = server->url_with_token();
     if (!may_undo) text += "\nto see values, keep this link secret: " + server->url_with_token();
   }
@@ -120,9 +124,10 @@ Result<ExitCode> run_console(const CommonOptions& options, const ConsoleArgument
   ASSIGN_OR_RETURN(console, console::Console::open(cluster->configuration(), arguments.into_etcd));
   // Only a page with the secret link may write into etcd.
   const bool may_undo = arguments.allow_undo || arguments.into_etcd.is_on;
-  ASSIGN_OR_RETURN(served, arguments.publish.empty()
-                               ? serve_locally(*console, arguments.port, may_undo)
-                               : serve_published(*console, arguments, may_undo));
+  ASSIGN_OR_RETURN(served,
+                   arguments.publish.empty()
+                       ? serve_locally(*console, cluster->configuration(), arguments, may_undo)
+                       : serve_published(*console, arguments, may_undo));
   std::unique_ptr<console::WebServer> watched;
   if (audience) {
     ASSIGN_OR_RETURN(opened,
@@ -155,6 +160,7 @@ void add_console_command(CommandLine& line) {
   command.option("--token-file", arguments->token_file, "The file with that token [a random one]")
       .path()
       .needs("--publish");
+  terminal::add_local_users_option(command, arguments->local_users).excludes({"--publish"});
   command.option("--allow-undo", arguments->allow_undo,
                  "Print a secret link that may undo; refuse all other changes");
   add_into_etcd_options(command, arguments->into_etcd);

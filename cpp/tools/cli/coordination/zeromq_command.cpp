@@ -5,6 +5,7 @@
 #include "base/logging/log.hpp"
 #include "cmdline/terminal/cluster_options.hpp"
 #include "cmdline/terminal/end_signals.hpp"
+#include "cmdline/terminal/local_users_option.hpp"
 #include "network/config/quantities.hpp"
 #include "network/net/polling/descriptors.hpp"
 #include "tools/cli/commands.hpp"
@@ -18,6 +19,7 @@ struct ZeromqArguments {
   config::ZeromqEntryText entry;
   std::string http;
   std::string token_file;
+  std::vector<std::string> local_users;
   Duration worker_timeout = zeromq::FrontOptions().worker_silence_max;
   std::int32_t parent = 0;
 };
@@ -72,6 +74,8 @@ Result<ExitCode> run_zeromq(const CommonOptions& options, const ZeromqArguments&
   ASSIGN_OR_RETURN(cluster,
                    terminal::find_cluster(
                        options, has_own_entry ? terminal::read_configuration : read_as_front_user));
+  ASSIGN_OR_RETURN(users, terminal::chosen_local_users(arguments.local_users, cluster.local_users));
+  front.local_users = std::move(users);
   const auto client = client::Client::connect(std::move(cluster.options));
   if (!client) return Error{ErrorCode::configuration, client.error().message};
 
@@ -116,6 +120,7 @@ void add_zeromq_command(CommandLine& line) {
   add_entry_options(command, arguments->entry);
   command.option("--worker-timeout", arguments->worker_timeout,
                  "Disconnect a REP socket that has not replied within this time");
+  terminal::add_local_users_option(command, arguments->local_users);
   command.option("--http", arguments->http, "Serve /status and /metrics here")
       .shown_as("HOST:PORT");
   command.option("--http-token-file", arguments->token_file, "The token that those pages need")

@@ -21,6 +21,7 @@
 #include "base/time.hpp"
 #include "base/try.hpp"
 #include "cmdline/terminal/end_signals.hpp"
+#include "cmdline/terminal/local_users_option.hpp"
 #include "compat/sim_case.hpp"
 #include "sim/plan/minimize.hpp"
 #include "sim/plan/plan_json.hpp"
@@ -58,6 +59,7 @@ struct SimArguments {
   bool stop_at_first = false;
   bool play = false;
   std::uint16_t port = 7301;
+  std::vector<std::string> local_users;
 };
 
 ExitCode exit_code_of(sim::RunVerdict verdict) {
@@ -410,9 +412,11 @@ Result<sim::Plan> read_case(const std::string& path) {
 // Serves the page of the console for one simulated cluster, until a signal comes.
 Result<ExitCode> play(const CommonOptions& options, const SimArguments& arguments, sim::Plan plan) {
   const EndSignals signals;
+  ASSIGN_OR_RETURN(users, terminal::chosen_local_users(arguments.local_users));
+  ASSIGN_OR_RETURN(guard, net::LocalGuard::open(users, net::LocalGuard::Setting::option));
   PlayedWorld world(std::move(plan));
-  const auto server =
-      console::WebServer::open(world, {"127.0.0.1", arguments.port}, console::Rights::all);
+  const auto server = console::WebServer::open(world, {"127.0.0.1", arguments.port},
+                                               console::Rights::all, std::move(guard));
   if (!server) return server.error();
   print(options, Json{{"url", (*server)->url()}}, "simulated cluster: " + (*server)->url() + "\n");
   std::cout.flush();
@@ -482,6 +486,7 @@ void add_sim_command(CommandLine& line) {
       .output();
   command.option("--play", arguments->play, "Watch and break this cluster in a browser");
   command.option("--port", arguments->port, "Port of that page; 0: any that is free");
+  terminal::add_local_users_option(command, arguments->local_users).needs("--play");
   command.option("--stop-at-first", arguments->stop_at_first, "Stop at the first seed that fails");
   command.example("Simulate three nodes that crash",
                   "paxledger sim --seed 7 --nodes 3 --faults crashes");

@@ -62,6 +62,9 @@ std::vector<std::string> front_flags(const config::Configuration& configuration,
   }
   flags.insert(flags.end(), {"--auth-record", config::etcd_auth_file_of(configuration.file)});
   if (etcd.insecure) flags.emplace_back("--insecure");
+  for (const std::string& user : configuration.local_users.words()) {
+    flags.insert(flags.end(), {"--local-users", user});
+  }
   flags.insert(flags.end(),
                {"--ignore-environment", "--member-url", etcd_url(configuration, node)});
   for (const NodeId each : configuration.node_ids()) {
@@ -231,7 +234,7 @@ std::map<NodeId, ProcessState> front_states(const config::Configuration& configu
 }
 
 CompanionKind etcd_front_kind() {
-  return {"etcd-", "the etcd front", {"etcd", "nodes.etcd"}, describe_fronts};
+  return {"etcd-", "the etcd front", {"etcd", "nodes.etcd", "local_users"}, describe_fronts};
 }
 
 }  // namespace paxledger::local_cluster

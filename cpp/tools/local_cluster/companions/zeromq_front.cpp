@@ -108,7 +108,7 @@ std::optional<FrontReport> ask_own_front(const config::Configuration& configurat
 }
 
 CompanionKind zeromq_front_kind() {
-  return {"zeromq.", kZeromqLabel, {"zeromq", "zeromq_http"}, describe_zeromq};
+  return {"zeromq.", kZeromqLabel, {"zeromq", "zeromq_http", "local_users"}, describe_zeromq};
 }
 
 }  // namespace paxledger::local_cluster

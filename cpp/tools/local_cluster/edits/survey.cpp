@@ -12,6 +12,7 @@
 #include "base/os/open_files.hpp"
 #include "disk/storage/directory.hpp"
 #include "network/net/sockets/curve.hpp"
+#include "network/net/sockets/local_guard.hpp"
 #include "tools/local_cluster/companions/supervisor.hpp"
 #include "tools/local_cluster/edits/records.hpp"
 #include "tools/local_cluster/process.hpp"
@@ -136,6 +137,13 @@ std::string check_new_ports(const Configuration& running, const Configuration& f
   return {};
 }
 
+// Does the same for their new `local_users`.
+std::string check_new_local_users(const Configuration& running, const Configuration& file) {
+  if (running.local_users.words() == file.local_users.words()) return {};
+  const auto guard = net::LocalGuard::open(file.local_users, net::LocalGuard::Setting::file);
+  return guard ? std::string() : guard.error().message;
+}
+
 // Returns the changed keys with which restarted nodes could not reach the others.
 Keys keys_for_all(const Configuration& running, const Configuration& file) {
   const Keys changed = config::changed_keys(running, file);
@@ -212,6 +220,7 @@ Result<Survey> survey_edits(const Configuration& file) {
   survey.needs_stop = keys_for_all(*running, file);
   std::string reason = check_new_ports(*running, file);
   if (reason.empty() && survey.needs_stop.contains("nodes.key")) reason = check_new_keys(file);
+  if (reason.empty()) reason = check_new_local_users(*running, file);
   if (!reason.empty()) return blocked(*running, reason);
   if (survey.needs_stop.empty()) return survey;
   survey.configuration = *running;

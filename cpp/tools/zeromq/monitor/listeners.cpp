@@ -48,7 +48,7 @@ Result<os::Descriptor> listen_at_file(const std::filesystem::path& file) {
   const std::string temporary = file.string() + "." + std::to_string(::getpid());
   ::unlink(temporary.c_str());
   os::Descriptor socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  // As a node's status on loopback, it is open to each user who gets that far.
+  // The permissions of its folder decide who gets that far.
   if (socket.is_open() && net::bind_to_file(socket.get(), temporary) &&
       ::chmod(temporary.c_str(), 0666) == 0 && ::listen(socket.get(), kReportBacklog) == 0 &&
       std::rename(temporary.c_str(), file.c_str()) == 0) {

@@ -9,11 +9,13 @@
 #include <numeric>
 #include <utility>
 
+#include "base/invariant.hpp"
 #include "base/os/descriptor.hpp"
 #include "base/try.hpp"
 #include "network/config/configuration.hpp"
 #include "network/config/secrets.hpp"
 #include "network/net/service_manager.hpp"
+#include "network/net/sockets/page_refusal.hpp"
 #include "tools/zeromq/monitor/listeners.hpp"
 #include "tools/zeromq/monitor/pages.hpp"
 #include "tools/zeromq/monitor/subscriber_survey.hpp"
@@ -49,6 +51,10 @@ MHD_Result send_answer(MHD_Connection* connection, HttpAnswer answer) {
   return MHD_queue_response(connection, answer.status, response.get());
 }
 
+bool is_probe_path(std::string_view path) {
+  return path == "/livez" || path == "/readyz";
+}
+
 // Remembers when a counter last rose.
 class LastRise {
  public:
@@ -80,7 +86,8 @@ ino_t inode_of(const std::filesystem::path& file) {
 
 class Monitor::Server {
  public:
-  explicit Server(MonitorOptions options) : options_(std::move(options)) {}
+  Server(MonitorOptions options, std::shared_ptr<net::LocalGuard> guard)
+      : options_(std::move(options)), guard_(std::move(guard)) {}
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
   ~Server() {
@@ -147,22 +154,32 @@ class Monitor::Server {
     return Error{ErrorCode::io, "cannot start the thread that serves the front's status"};
   }
 
-  // The rights of its folder protect the socket file, so only the port needs the token.
-  template <bool kNeedsToken>
+  // The rights of its folder protect the socket file, so only the port is checked.
+  template <bool kIsPort>
   static MHD_Result on_request(void* self, MHD_Connection* connection, const char* path,
                                const char* method, const char* /*version*/, const char* /*body*/,
                                std::size_t* /*body_size*/, void** /*context*/) noexcept {
     try {
       const Server& server = *static_cast<Server*>(self);
-      const bool is_authorized = !kNeedsToken || server.has_token(connection);
-      return send_answer(connection, server.answer(path, method, is_authorized));
+      auto refused = kIsPort && !is_probe_path(path) ? server.refusal(connection) : std::nullopt;
+      return send_answer(connection, refused ? std::move(*refused) : server.answer(path, method));
     } catch (...) {
       return MHD_NO;  // ends the connection
     }
   }
 
+  [[nodiscard]] std::optional<HttpAnswer> refusal(MHD_Connection* connection) const {
+    if (!options_.token.empty()) {
+      if (has_token(connection)) return std::nullopt;
+      return HttpAnswer{401, "the header Authorization lacks this front's token\n"};
+    }
+    auto refused = net::page_refusal(
+        *guard_, MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd,
+        MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_HOST));
+    return refused ? std::optional(HttpAnswer{403, std::move(*refused)}) : std::nullopt;
+  }
+
   [[nodiscard]] bool has_token(MHD_Connection* connection) const {
-    if (options_.token.empty()) return true;
     const std::string wanted = "Bearer " + options_.token;
     const char* const header =
         MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_AUTHORIZATION);
@@ -171,13 +188,8 @@ class Monitor::Server {
            CRYPTO_memcmp(given.data(), wanted.data(), given.size()) == 0;
   }
 
-  [[nodiscard]] HttpAnswer answer(std::string_view path, std::string_view method,
-                                  bool is_authorized) const {
-    const bool is_probe = path == "/livez" || path == "/readyz";
-    if (!is_probe && !is_authorized) {
-      return {401, "the header Authorization lacks this front's token\n"};
-    }
-    if (!is_probe && path != "/status" && path != "/metrics") {
+  [[nodiscard]] HttpAnswer answer(std::string_view path, std::string_view method) const {
+    if (!is_probe_path(path) && path != "/status" && path != "/metrics") {
       return {404, "not found; try /livez, /readyz, /status or /metrics\n"};
     }
     if (method != "GET" && method != "HEAD") return {405, "only GET and HEAD are served\n"};
@@ -209,6 +221,7 @@ class Monitor::Server {
   }
 
   const MonitorOptions options_;
+  const std::shared_ptr<net::LocalGuard> guard_;
   const MonitorClock::time_point started_ = MonitorClock::now();
   const std::shared_ptr<SubscriberSurvey> subscribers_ = std::make_shared<SubscriberSurvey>();
   ino_t socket_inode_ = 0;
@@ -260,8 +273,10 @@ Result<MonitorOptions> MonitorOptions::of_options(const std::string& http,
   return options;
 }
 
-Result<std::unique_ptr<Monitor>> Monitor::open(const MonitorOptions& options, Report first) {
-  auto server = std::make_unique<Server>(options);
+Result<std::unique_ptr<Monitor>> Monitor::open(const MonitorOptions& options, Report first,
+                                               std::shared_ptr<net::LocalGuard> guard) {
+  invariant(!options.http || !options.token.empty() || guard, "pages have a token or a guard");
+  auto server = std::make_unique<Server>(options, std::move(guard));
   server->store(std::move(first));
   RETURN_IF_ERROR(server->open());
   net::notify_started();

@@ -19,6 +19,7 @@
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "network/net/addresses/address.hpp"
+#include "network/net/sockets/local_guard.hpp"
 #include "tools/zeromq/report.hpp"
 
 namespace paxledger::client {
@@ -50,9 +51,10 @@ class Monitor {
   static constexpr std::chrono::seconds kStallTime{5};
 
   // Announces that the front serves, to `paxledger up` and to systemd. So call it once all entries
-  // are open. Errors: io; the message names the address.
-  [[nodiscard]] static Result<std::unique_ptr<Monitor>> open(const MonitorOptions& options,
-                                                             Report first);
+  // are open. `guard` protects the pages at `options.http` if they have no token.
+  // Errors: io; the message names the address.
+  [[nodiscard]] static Result<std::unique_ptr<Monitor>> open(
+      const MonitorOptions& options, Report first, std::shared_ptr<net::LocalGuard> guard);
   ~Monitor();
   Monitor(const Monitor&) = delete;
   Monitor& operator=(const Monitor&) = delete;

@@ -1,0 +1,20 @@
+// Asks the kernel which user of this machine is at the other end of a connection (sock_diag(7)).
+#pragma once
+
+#include <sys/types.h>
+
+#include <optional>
+
+#include "base/result.hpp"
+
+namespace paxledger::net {
+
+// Returns the user who made the socket at the other end of a TCP or Unix connection. Returns
+// nothing if no process of this network namespace holds that socket, or if the kernel does not
+// tell. Does not block. Any thread may call it.
+[[nodiscard]] std::optional<uid_t> owner_of_peer(int connection);
+
+// Tries that on a socket of this process. Errors: io, with the reason alone.
+[[nodiscard]] Result<void> check_kernel_tells_owners();
+
+}  // namespace paxledger::net
