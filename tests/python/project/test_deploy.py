@@ -53,6 +53,13 @@ def test_alerts_and_dashboard_name_metrics_that_a_node_has(make_cluster, make_fr
         assert named <= real, file
 
 
+def test_a_service_that_listens_can_tell_local_users_apart() -> None:
+    for unit in ("paxledger", "paxledger-etcd", "paxledger-zeromq"):
+        text = (DEPLOY / f"systemd/{unit}.service").read_text(encoding="utf-8")
+        assert "\nPrivateUsers=" not in text
+        assert re.search(r"^RestrictAddressFamilies=.*AF_NETLINK", text, re.M)
+
+
 def test_every_server_has_a_memory_limit() -> None:
     for unit in ("paxledger", "paxledger-etcd", "paxledger-zeromq"):
         assert "\nMemoryMax=" in (DEPLOY / f"systemd/{unit}.service").read_text(encoding="utf-8")
