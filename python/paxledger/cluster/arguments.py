@@ -87,6 +87,12 @@ def placement_of(
     return settings
 
 
+def access_of(local_users: int | str | Iterable[int | str]) -> dict[str, Any]:
+    """Return the key `local_users` of cluster.yaml, if it is set."""
+    users = [local_users] if isinstance(local_users, int | str) else list(local_users)
+    return {"local_users": users} if users else {}
+
+
 def free_addresses(nodes: int, ports: PortBlock) -> list[dict[str, Any]]:
     """Return the entries of `nodes` for a new cluster. Raises BadRequest."""
     if not 1 <= nodes <= 9:

@@ -105,6 +105,7 @@ class Cluster(BaseCluster):
         prefer_leader: int | str | Iterable[int | str] = (),
         zeromq: Iterable[Mapping[str, Any]] = (),
         history: str | timedelta | None = None,
+        local_users: int | str | Iterable[int | str] = (),
         new: bool = False,
     ) -> None:
         """Open or create a cluster, without starting it.
@@ -131,6 +132,8 @@ class Cluster(BaseCluster):
             zeromq: The entries of a ZeroMQ front, with the keys of cluster.yaml. An entry without
                 an address, or with the port `*`, gets a free port; see the attribute `zeromq`.
             history: How much of the ledger to keep: "keep" (the default), "7d" or "100GB".
+            local_users: The names or numbers of the users of this machine who may connect,
+                besides you and root; or "all".
             new: Let the first start begin an empty cluster if the data of `file` is missing, as
                 `paxledger up --new` does. It never deletes data.
 
@@ -153,6 +156,9 @@ class Cluster(BaseCluster):
             raise BadRequest("prefer_leader is for new clusters; write it into the existing file")
         if file is not None and (zeromq or history is not None):
             raise BadRequest("zeromq and history are for new clusters; write them into the file")
+        access = arguments.access_of(local_users)
+        if file is not None and access:
+            raise BadRequest("local_users is for new clusters; write it into the existing file")
         file = None if file is None else typed_path(file, "file")
         folder = None if directory is None else typed_path(directory, "directory")
         ports = None if file else PortBlock()
@@ -168,6 +174,7 @@ class Cluster(BaseCluster):
                     "ledger": {"work_bits": work_bits},
                     "fault_injection": fault_injection,
                     **placement,
+                    **access,
                     **settings_of(zeromq, history, ports),
                 },
             )

@@ -9,6 +9,7 @@ import sys
 
 import pytest
 
+import paxledger
 from cluster import COMMAND, DAEMON
 from etcd_front import Gateway, encode, require_front
 from local_users import NOBODY, as_user, fetch_as, needs_root, run_as
@@ -95,6 +96,16 @@ def test_the_setting_takes_names_and_all(make_cluster, setting):
     cluster = make_cluster(1, settings=f"local_users: {setting}\n").start()
     cluster.json("put", "password", "correct horse")
     assert get_as(NOBODY, cluster.node(1)).stdout == "correct horse\n"
+
+
+@needs_root
+def test_python_passes_the_setting_to_a_new_cluster():
+    with paxledger.Cluster(nodes=1, local_users=["nobody"]) as cluster:
+        cluster.client().put("password", "correct horse")
+        read = [COMMAND, "get", "password", "--endpoint", *cluster.endpoints]
+        assert run_as(NOBODY, *read).stdout == "correct horse\n"
+        with pytest.raises(paxledger.BadRequest, match="local_users is for new clusters"):
+            paxledger.Cluster(cluster.file, local_users="all")
 
 
 @needs_root
