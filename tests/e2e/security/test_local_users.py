@@ -229,6 +229,8 @@ def test_the_zeromq_front_takes_no_message_of_a_stranger(bus, way):
         front.wait_stored(1)
     assert fetch_as(NOBODY, f"127.0.0.1:{front.port}", "/status")[0] == 403
     assert fetch_as(NOBODY, f"127.0.0.1:{front.port}", "/livez")[0] == 200
+    asks = ["--endpoint", bus.cluster.node(1).endpoint, "--zeromq", f"127.0.0.1:{front.port}"]
+    assert REFUSAL in run_as(NOBODY, COMMAND, "status", *asks).stdout
 
 
 @needs_root
@@ -250,7 +252,9 @@ def test_restart_brings_an_edit_to_both_fronts(make_cluster):
     cluster.json("up")
     try:
         assert publish(bus, b"of the owner")
+        assert fetch_as(DAQ, etcd.address, "/livez")[0] == 200
         assert fetch_as(NOBODY, etcd.address, "/v3/kv/range", READ_KEY)[0] == 403
+        assert "the local user nobody (65534);" in cluster.command("status").stdout
         with pushing_as(NOBODY, "connect", bus):
             wait_until("status names it", lambda: REFUSAL in cluster.command("status").stdout)
             cluster.config.write_text(text + "local_users: [nobody]\n")

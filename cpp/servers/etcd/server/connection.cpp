@@ -21,15 +21,22 @@ Connection::Connection(ConnectionPool& pool, os::Descriptor descriptor, ssl_ctx_
       idle_since_(pool.loop().now()) {}
 
 void Connection::start() {
-  if (listener_.guard) user_refusal_ = listener_.guard->refusal(channel_.descriptor());
   events_ = Selector::kReadable | Selector::kHungUp;
   if (!pool_.loop().watch(channel_.descriptor(), events_, *this)) drop("epoll refuses it");
+}
+
+// Asks at the first request that needs it, so that a user who only probes is not noted as refused.
+bool Connection::is_user_refused() {
+  if (!std::exchange(has_asked_guard_, true)) {
+    user_refusal_ = listener_.guard->refusal(channel_.descriptor());
+  }
+  return user_refusal_.has_value();
 }
 
 Exchange& Connection::open(const RequestHead& head) {
   is_established_ = true;
   Route target = route(head, pool_.options(), listener_);
-  if (user_refusal_ && !is_health_probe(head)) {
+  if (listener_.guard && !is_health_probe(head) && is_user_refused()) {
     pool_.note("refused a request: " + *user_refusal_);
     target = {.status = {Code::permission_denied, "paxledger: " + *user_refusal_}};
   }

@@ -64,6 +64,7 @@ class Connection final : public Loop::Watcher {
   // once would reset what the client has not read yet.
   enum class State : std::uint8_t { serving, lingering, closed };
 
+  [[nodiscard]] bool is_user_refused();
   [[nodiscard]] bool wants_input() const;
   void read();
   void receive(std::string_view bytes);
@@ -93,6 +94,7 @@ class Connection final : public Loop::Watcher {
   State state_ = State::serving;
   Protocol::Then then_ = Protocol::Then::go_on;
   bool is_established_ = false;
+  bool has_asked_guard_ = false;
   bool is_flush_due_ = false;
   bool has_waiters_ = false;
 };

@@ -53,6 +53,7 @@ void Exchange::start(Route route, const RequestHead& head) {
   using Kind = Route::Kind;
   if (route.kind == Kind::refusal) return finish(std::move(route.status));
   if (route.kind == Kind::version) return answer(200, kJsonType, kVersionPage);
+  if (route.kind == Kind::refused_users) return answer(200, kTextType, route.text);
   ConnectionPool& pool = connection_->pool();
   if (route.kind == Kind::call) {
     opened_at_ = pool.loop().now();

@@ -151,6 +151,13 @@ std::string_view advice_for_host(std::string_view authority, const ServerOptions
   return address && std::ranges::any_of(hosts, is_named) ? "" : "use one of --host-whitelist";
 }
 
+// `paxledger status` reads it.
+Route refused_users_page(const net::LocalGuard& guard) {
+  Route page{.kind = Route::Kind::refused_users};
+  for (const std::string& user : guard.refused_users()) page.text.append(user).append("\n");
+  return page;
+}
+
 std::optional<Route> refusal_of_host(const RequestHead& head, const ServerOptions& options,
                                      const Listener& listener) {
   const std::string_view advice =
@@ -195,6 +202,7 @@ Route route(const RequestHead& head, const ServerOptions& options, const Listene
   if (head.is_grpc) return grpc_route(head.path);
   if (auto refused = refusal_of_host(head, options, listener)) return std::move(*refused);
   const std::string_view target = head.path;
+  if (target == "/refused-users" && listener.guard) return refused_users_page(*listener.guard);
   return http_route(target.substr(0, target.find('?')), head.method == "POST", options.serves_json);
 }
 

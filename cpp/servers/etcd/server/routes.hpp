@@ -11,10 +11,11 @@
 namespace paxledger::etcd {
 
 struct Route {
-  enum class Kind : std::uint8_t { call, refusal, version, page };
+  enum class Kind : std::uint8_t { call, refusal, version, page, refused_users };
   Kind kind = Kind::refusal;
   Method method = Method::range;  // of a call
   Status status;                  // of a refusal
+  std::string text;               // the page refused_users
 };
 
 [[nodiscard]] Route route(const RequestHead& head, const ServerOptions& options,

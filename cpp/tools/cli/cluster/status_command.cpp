@@ -17,6 +17,7 @@
 #include "tools/cli/terminal.hpp"
 #include "tools/local_cluster/advice.hpp"
 #include "tools/local_cluster/bus/bus_health.hpp"
+#include "tools/local_cluster/companions/etcd_refusals.hpp"
 #include "tools/local_cluster/edits/survey.hpp"
 #include "tools/local_cluster/health.hpp"
 #include "tools/local_cluster/start_plan.hpp"
@@ -240,6 +241,9 @@ Result<ExitCode> show_status(const CommonOptions& options, Connection& connectio
   auto nodes = node_status(connection);
   find_small_answers(connection, nodes);
   mark_locked_fronts(connection, nodes);
+  if (connection.configuration) {
+    local_cluster::add_users_refused_by_fronts(*connection.configuration, nodes);
+  }
   for (const NodeReport& node : nodes) {
     if (!node.is_reachable) continue;
     const auto fits = local_cluster::check_peer_protocol(NodeId(node.node), node);

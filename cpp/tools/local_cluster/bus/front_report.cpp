@@ -1,28 +1,20 @@
 #include "tools/local_cluster/bus/front_report.hpp"
 
-#include <poll.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <chrono>
-#include <cstring>
 #include <nlohmann/json.hpp>
 
 #include "base/bytes.hpp"
 #include "base/json/numbers.hpp"
 #include "base/json/text.hpp"
-#include "base/os/descriptor.hpp"
-#include "base/try.hpp"
 #include "network/net/addresses/socket_file.hpp"
+#include "tools/local_cluster/page_request.hpp"
 
 namespace paxledger::local_cluster {
 namespace {
-
-constexpr auto kFrontAnswerTimeout = std::chrono::seconds(2);
-constexpr std::size_t kFrontAnswerBytesMax = std::size_t{16} << 20;
 
 // Reads the members of an object. One that is missing, or has another type, has its default.
 class FrontFields {
@@ -91,82 +83,10 @@ FrontReport::Entry parse_front_entry(const FrontFields& fields) {
   return entry;
 }
 
-// One request of HTTP/1.0, whose answer ends with the connection.
-class StatusRequest {
- public:
-  explicit StatusRequest(int family)
-      : socket_(::socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)) {}
-
-  [[nodiscard]] int socket() const { return socket_.get(); }
-
-  // Returns the body. Errors: timeout, if a connection was made; io.
-  Result<std::string> get(const std::string& token) {
-    const std::string request = "GET /status HTTP/1.0\r\n" +
-                                (token.empty() ? "" : "Authorization: Bearer " + token + "\r\n") +
-                                "\r\n";
-    if (!await(POLLOUT)) return Error{ErrorCode::io, "no connection"};
-    if (::send(socket_.get(), request.data(), request.size(), MSG_NOSIGNAL) < 0) return failure();
-    ASSIGN_OR_RETURN(answer, read_to_end());
-    const std::string_view first_line = std::string_view(answer).substr(0, answer.find('\r'));
-    const std::size_t body = answer.find("\r\n\r\n");
-    if (body != std::string::npos && first_line.find(" 200 ") != std::string::npos) {
-      return answer.substr(body + 4);
-    }
-    if (first_line.find(" 401 ") != std::string::npos) {
-      return Error{ErrorCode::io, "it needs its token; name that with --zeromq-token-file"};
-    }
-    return Error{ErrorCode::io, "it answers \"" + printable(first_line) + "\""};
-  }
-
-  static Error failure() { return {ErrorCode::io, std::strerror(errno)}; }
-
- private:
-  Result<std::string> read_to_end() {
-    std::string answer;
-    std::array<char, 16384> buffer{};
-    while (answer.size() < kFrontAnswerBytesMax) {
-      if (!await(POLLIN)) return Error{ErrorCode::timeout, "no answer"};
-      const ssize_t size = ::read(socket_.get(), buffer.data(), buffer.size());
-      if (size < 0) return failure();
-      if (size == 0) break;
-      answer.append(buffer.data(), static_cast<std::size_t>(size));
-    }
-    return answer;
-  }
-
-  [[nodiscard]] bool await(short events) const {
-    for (;;) {
-      const auto left = (until_ - std::chrono::steady_clock::now()) / std::chrono::milliseconds(1);
-      pollfd watched{socket_.get(), events, 0};
-      const int ready = left > 0 ? ::poll(&watched, 1, static_cast<int>(left)) : 0;
-      if (ready >= 0 || errno != EINTR) return ready > 0;
-    }
-  }
-
-  os::Descriptor socket_;
-  std::chrono::steady_clock::time_point until_ =
-      std::chrono::steady_clock::now() + kFrontAnswerTimeout;
-};
-
 FrontReport front_report_of(const Result<std::string>& answer) {
   if (answer) return FrontReport::parse(*answer);
   if (answer.error().code == ErrorCode::timeout) return {.state = FrontReport::State::hung};
   return {.state = FrontReport::State::unreachable, .error = answer.error().message};
-}
-
-Result<std::string> get_front_status(const net::Address& http, const std::string& token) {
-  ASSIGN_OR_RETURN(addresses, net::resolve(http));
-  Result<std::string> answer = Error{ErrorCode::io, "it has no address"};
-  for (const net::Address& address : addresses) {
-    const auto name = net::SocketAddress::of(address);
-    if (!name) continue;
-    StatusRequest request(name->storage.ss_family);
-    const bool is_begun =
-        ::connect(request.socket(), name->raw(), name->length) == 0 || errno == EINPROGRESS;
-    answer = is_begun ? request.get(token) : StatusRequest::failure();
-    if (answer) break;
-  }
-  return answer;
 }
 
 }  // namespace
@@ -215,16 +135,17 @@ std::string_view to_string(FrontReport::State state) {
 }
 
 FrontReport ask_front(const std::filesystem::path& socket_file) {
-  StatusRequest request(AF_UNIX);
-  if (net::connect_to_file(request.socket(), socket_file)) return front_report_of(request.get({}));
+  PageRequest request(AF_UNIX);
+  if (net::connect_to_file(request.socket(), socket_file))
+    return front_report_of(request.get("/status", {}));
   if (errno == ENOENT || errno == ECONNREFUSED) return {.state = FrontReport::State::stopped};
   // The front's queue of connections is full.
   if (errno == EAGAIN) return {.state = FrontReport::State::hung};
-  return front_report_of(StatusRequest::failure());
+  return front_report_of(PageRequest::failure());
 }
 
 FrontReport ask_front(const net::Address& http, const std::string& token) {
-  FrontReport report = front_report_of(get_front_status(http, token));
+  FrontReport report = front_report_of(fetch_page(http, "/status", token));
   report.http = http.text();
   return report;
 }
