@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <chrono>
 #include <condition_variable>
+#include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 #include <mutex>
 #include <system_error>
@@ -220,6 +222,16 @@ void admin(ClientBinding& self, const Call& call, std::string_view action, Value
   self.client().admin(action, argument, call, call.done);
 }
 
+// An exception in an exit hook of Python leaves the exit code as it is. This changes the code after
+// the interpreter has finished, so that files are flushed and destructors run as usual.
+void fail_at_exit() {
+  const auto fail = [] {
+    std::ignore = std::fflush(nullptr);
+    std::_Exit(EXIT_FAILURE);
+  };
+  if (Py_AtExit(fail) != 0) throw std::runtime_error("cannot set the exit code: too many hooks");
+}
+
 }  // namespace
 
 void define_client(py::module_& module) {
@@ -229,6 +241,7 @@ void define_client(py::module_& module) {
       .value("ledger", kv::Consistency::ledger)
       .finalize();
 
+  module.def("fail_at_exit", &fail_at_exit, "Makes the process exit with the code 1.");
   define_completions(module);
   define_transactions(module);
 

@@ -70,15 +70,15 @@ std::vector<std::pair<SharedBytes, SharedBytes>> cached_items(Cache& self) {
 
 void define_cache(py::module_& module) {
   py::class_<Cache> cache(module, "Cache", "cpp/client/coordination/cache.hpp.");
-  cache.def(py::init([](ClientBinding& owner, const kv::KeyRange& range, double timeout) {
-    return Cache(std::make_shared<client::Cache>(owner.client(), range, options_of(timeout)));
+  cache.def(py::init([](ClientBinding& owner, const kv::KeyRange& range,
+                        std::optional<Duration> max_age, double timeout) {
+    return Cache(
+        std::make_shared<client::Cache>(owner.client(), range, max_age, options_of(timeout)));
   }));
   cache.def("size", [](Cache& self) {
     return value_or_raise(self->read([](Copy copy) { return copy.values.size(); }));
   });
-  cache.def("revision", [](Cache& self) {
-    return value_or_raise(self->read([](Copy copy) { return copy.revision; }));
-  });
+  cache.def("revision", [](Cache& self) { return value_or_raise(self->revision()); });
   cache.def("get", &cached_value)
       .def("items", &cached_items)
       .def("close",
@@ -105,6 +105,10 @@ void hold_lock(Hold& self, const Call& call, Key name, const std::optional<py::b
   client::acquire(*self, name, value, ttl_ms, max_wait, call.done);
 }
 
+void release_lock(Hold& self, const Call& call) {
+  client::release_lock(*self, call.done);
+}
+
 py::tuple claim_of(Hold& self) {
   const auto [key, token, lease, open_key, message, value, attempt] = self->claim();
   return py::make_tuple(py::bytes(key), token, lease, py::bytes(open_key), message,
@@ -122,6 +126,7 @@ py::class_<Hold> define_hold(py::module_& module) {
       .def_property_readonly("forked", &Hold::is_forked);
   define_call(hold, "grant", hold_lease, "ttl_ms");
   define_call(hold, "lock", hold_lock, "name", "value", "ttl_ms", "patience");
+  define_call(hold, "release_lock", release_lock);
   define_call(
       hold, "release", +[](Hold& self, const Call& call) { self->release(call.done); });
   define_call(

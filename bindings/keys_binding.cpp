@@ -2,14 +2,13 @@
 #include "client/coordination/topics.hpp"
 #include "client_binding.hpp"
 #include "errors.hpp"
+#include "guards.hpp"
 #include "transaction_binding.hpp"
 
 namespace paxledger::bindings {
 namespace py = pybind11;
 namespace {
 
-// The first fields of recipes::Claim.
-using Guards = const std::vector<std::tuple<py::bytes, Revision, LeaseId, py::bytes>>&;
 using Receipt = const std::optional<std::filesystem::path>&;
 using MaybeRevision = std::optional<Revision>;
 
@@ -19,10 +18,21 @@ kv::Consistency mode_of(std::uint8_t number) {
 }
 
 client::WriteTerms terms_of(ClientBinding& self, Guards guards, Receipt receipt) {
-  client::WriteTerms terms{{}, self.verifier_if(receipt.has_value()), receipt};
-  for (const auto& [key, token, lease, open_key] : guards)
-    terms.guards.push_back(client::guard_of({key, token, lease, open_key}));
-  return terms;
+  return {guards_of(guards), self.verifier_if(receipt.has_value()), receipt};
+}
+
+client::RangeDeletion deletion_of(const kv::KeyRange& range) {
+  return {range, "pass topics_and_locks=True"};
+}
+
+void check_deletion(const kv::KeyRange& range, const std::optional<py::bytes>& prefix) {
+  const auto view = prefix ? std::optional(std::string_view(*prefix)) : std::nullopt;
+  value_or_raise(
+      client::check_deletion_is_bounded(range, view, "use delete_all() or op.delete(all=True)"));
+}
+
+void check_ordered_operand(Value operand) {
+  value_or_raise(client::check_ordered_operand(operand, "pass as_bytes=True"));
 }
 
 // Returns a put, or a delete if there is no value.
@@ -57,25 +67,30 @@ void write_key(ClientBinding& self, const Call& call, Key key,
 }
 
 void increment(ClientBinding& self, const Call& call, Key key, std::int64_t amount,
-               std::uint64_t ttl_ms) {
-  client::increment(self.client(), {key, amount}, ttl_ms, call, call.done);
+               std::uint64_t ttl_ms, Guards guards) {
+  client::increment(self.client(), {key, amount}, ttl_ms, guards_of(guards), call, call.done);
 }
 
-void remove_range(ClientBinding& self, const Call& call, const kv::KeyRange& range) {
-  client::remove_range(self.client(), range, {}, call, call.done);
+void remove_range(ClientBinding& self, const Call& call, const kv::KeyRange& range, bool is_checked,
+                  Guards guards) {
+  client::WriteTerms terms{guards_of(guards)};
+  if (is_checked) terms.deletions.push_back(deletion_of(range));
+  client::remove_range(self.client(), range, terms, call, call.done);
 }
 
-void commit(ClientBinding& self, const Call& call, Value transaction, Guards guards,
-            Receipt receipt) {
-  client::commit(self.client(), transaction, terms_of(self, guards, receipt), call, call.done);
+void commit(ClientBinding& self, const Call& call, Value transaction,
+            const std::vector<kv::KeyRange>& checked_ranges, Guards guards, Receipt receipt) {
+  client::WriteTerms terms = terms_of(self, guards, receipt);
+  for (const kv::KeyRange& range : checked_ranges) terms.deletions.push_back(deletion_of(range));
+  client::commit(self.client(), transaction, terms, call, call.done);
 }
 
-void put_batch(ClientBinding& self, const Call& call, PutSource& source) {
+void put_batch(ClientBinding& self, const Call& call, PutSource& source, Guards guards) {
   client::Client& client = self.client();
   if (source.batch().size() == 0) {
     call.done();
   } else {
-    source.batch().send(client, call, call.done);
+    source.batch().send(client, call, call.done, guards_of(guards));
   }
 }
 
@@ -152,8 +167,9 @@ void define_attempt(py::module_& module) {
   attempt.def("increment", [](Attempt& self, Key key, std::int64_t amount, std::uint64_t ttl_ms) {
     value_or_raise(self.core->increment(key, amount, ttl_ms));
   });
-  attempt.def("remove_range", [](Attempt& self, const kv::KeyRange& range) {
+  attempt.def("remove_range", [](Attempt& self, const kv::KeyRange& range, bool is_checked) {
     self.core->write({kv::Step::Kind::remove, kv::Keys::of(range)});
+    if (is_checked) self.core->check_before_commit(deletion_of(range));
   });
   attempt.def("ack", [](Attempt& self, const Handle<client::Hold>& message) {
     self.core->include(message_of(message)->acknowledgement());
@@ -174,13 +190,15 @@ void define_attempt(py::module_& module) {
 
 void define_keys(py::module_& module, ClientClass& client) {
   define_attempt(module);
+  module.def("check_deletion", &check_deletion, py::arg("bounds"), py::arg("prefix"));
+  module.def("check_ordered_operand", &check_ordered_operand, py::arg("operand"));
   define_call(client, "put", plain_put, "key", "value");
   define_call(client, "write_key", write_key, "key", "value", "lease", "ttl_ms", "revision",
               "guards", "receipt");
-  define_call(client, "increment", increment, "key", "amount", "ttl_ms");
-  define_call(client, "remove_range", remove_range, "bounds");
-  define_call(client, "commit", commit, "transaction", "guards", "receipt");
-  define_call(client, "put_batch", put_batch, "source");
+  define_call(client, "increment", increment, "key", "amount", "ttl_ms", "guards");
+  define_call(client, "remove_range", remove_range, "bounds", "is_checked", "guards");
+  define_call(client, "commit", commit, "transaction", "checked_ranges", "guards", "receipt");
+  define_call(client, "put_batch", put_batch, "source", "guards");
   define_call(client, "read_key", read_key, "key", "mode", "revision", "time", "verify",
               "is_entry");
   define_call(client, "get_many", get_many, "keys", "mode", "revision");

@@ -4,6 +4,7 @@
 #include "client/coordination/topic_edits.hpp"
 #include "client_binding.hpp"
 #include "errors.hpp"
+#include "guards.hpp"
 
 namespace paxledger::bindings {
 namespace py = pybind11;
@@ -16,19 +17,20 @@ using HeldMessage = Handle<client::Hold>;
 // --- topics -------------------------------------------------------------------------------------
 
 void publish(client::Topic& self, const Call& call, ClientBinding& owner, const py::bytes& value,
-             std::uint64_t delay_ms, Key id, std::uint64_t id_ms) {
-  self.publish(owner.client(), {{}, value, delay_ms, id, id_ms}, call,
-               [done = call.done](client::Outcome outcome) {
-                 if (outcome.ok()) {
-                   done(outcome.revision);
-                 } else {
-                   done(std::move(outcome));
-                 }
-               });
+             std::uint64_t delay_ms, Key id, std::uint64_t id_ms, Guards guards) {
+  const auto finish = [done = call.done](client::Outcome outcome) {
+    if (outcome.ok()) {
+      done(outcome.revision);
+    } else {
+      done(std::move(outcome));
+    }
+  };
+  self.publish(owner.client(), {{}, value, delay_ms, id, id_ms}, call, finish, guards_of(guards));
 }
 
-void send_messages(client::MessageBatch& self, const Call& call, ClientBinding& owner) {
-  self.send(owner.client(), call, call.done);
+void send_messages(client::MessageBatch& self, const Call& call, ClientBinding& owner,
+                   Guards guards) {
+  self.send(owner.client(), call, call.done, guards_of(guards));
 }
 
 void retain(client::Topic& self, const Call& call, ClientBinding& owner, std::uint64_t keep,
@@ -73,7 +75,7 @@ void define_topic(py::module_& module) {
   topic.def(py::init<Key>())
       .def("message_keys", &client::Topic::message_keys)
       .def("all_keys", &client::Topic::all_keys);
-  define_call(topic, "publish", publish, "client", "value", "delay_ms", "id", "id_ms");
+  define_call(topic, "publish", publish, "client", "value", "delay_ms", "id", "id_ms", "guards");
   define_call(topic, "retain", retain, "client", "keep", "keep_for_ms", "until_acked");
   define_call(topic, "edit_group", edit_group, "client", "group", "action", "first", "second");
   define_call(topic, "dead", list_dead, "client", "group", "first");
@@ -88,7 +90,7 @@ void define_topic(py::module_& module) {
                       std::uint64_t delay_ms) {
     return self.add({to.prefix(), value, delay_ms});
   });
-  define_call(batch, "send", send_messages, "client");
+  define_call(batch, "send", send_messages, "client", "guards");
 }
 
 // --- members ------------------------------------------------------------------------------------

@@ -2,6 +2,8 @@
 #include "paxledger/client.hpp"
 
 #include <algorithm>
+#include <cstdio>
+#include <exception>
 
 #include "paxledger/client_state.hpp"
 #include "paxledger/connection.hpp"
@@ -39,7 +41,7 @@ Client::Client(const std::vector<std::string>& addresses, const ClientOptions& o
   if (!options.trust_file.empty()) trust_file = std::filesystem::absolute(options.trust_file);
   auto client = value_or_throw(client::Client::connect(std::move(connection)));
   auto verifier = std::make_shared<client::Verifier>(*client, std::move(keys), trust_file);
-  state_->open = new OpenClient{std::move(client), std::move(verifier)};
+  state_->open = new OpenClient{.client = std::move(client), .verifier = std::move(verifier)};
 }
 
 Client::Client(Client&& other) noexcept = default;
@@ -51,14 +53,24 @@ Client& Client::operator=(Client&& other) noexcept {
 }
 
 Client::~Client() {
-  close();
+  try {
+    close();
+  } catch (const std::exception& error) {
+    const std::string line = std::string("paxledger: a write has failed unseen: ") + error.what() +
+                             ". Call get() of its future, or close() of the client\n";
+    std::fputs(line.c_str(), stderr);
+    if (std::uncaught_exceptions() == 0) std::terminate();
+  }
 }
 
 void Client::close() {
   if (state_) state_->is_closed = true;
   if (!state_ || state_->open.load()->is_forked()) return;
   OpenClient& open = *state_->open;
-  std::call_once(open.closed, [&open] {
+  std::exception_ptr unseen;
+  std::call_once(open.closed, [&open, &unseen] {
+    open.writes->await_all();
+    unseen = open.writes->take_unseen_failure();
     std::unique_lock lock(open.mutex);
     const auto scans = std::exchange(open.scans, {});
     const auto subscribers = std::exchange(open.subscribers, {});
@@ -75,6 +87,7 @@ void Client::close() {
     }
     open.client->close();
   });
+  if (unseen) std::rethrow_exception(unseen);
 }
 
 const std::shared_ptr<ClientState>& Client::state() const {
@@ -106,17 +119,6 @@ client::CallOptions ClientState::call_to(std::optional<Seconds> timeout,
   const auto found = std::ranges::find(nodes, *node);
   if (found == nodes.end()) throw BadRequest("unknown node: " + std::to_string(*node));
   return {duration_of(timeout), static_cast<std::size_t>(found - nodes.begin())};
-}
-
-client::WriteTerms ClientState::terms(const std::vector<const Lock*>& guard,
-                                      const std::string& receipt) {
-  std::vector<client::Guard> guards;
-  for (const Lock* lock : guard) {
-    if (lock == nullptr) throw BadRequest("guard must be a lock, not null");
-    guards.push_back(client::guard_of(hold_of(*lock).claim()));
-  }
-  if (receipt.empty()) return {std::move(guards)};
-  return {std::move(guards), usable().verifier, std::filesystem::absolute(receipt)};
 }
 
 }  // namespace paxledger

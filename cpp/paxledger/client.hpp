@@ -9,6 +9,7 @@
 // cluster applies a write once.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -56,9 +57,11 @@ struct ClientOptions {
 
 struct CallOptions {
   std::optional<std::chrono::duration<double>> timeout{};
-  // Only of commit, remove_prefix and remove_all; as in WriteOptions.
+  // Only of calls that write keys; as in WriteOptions. put_many and increment take no receipt.
   std::vector<const Lock*> guard{};
   std::string receipt{};
+  bool unguarded = false;
+  bool topics_and_locks = false;  // only of remove_prefix; as in op::Options
 };
 
 struct WriteOptions {
@@ -68,10 +71,12 @@ struct WriteOptions {
   // The key of a put is deleted when this lease ends, or after `ttl` unless it is written again.
   std::uint64_t lease = 0;
   std::optional<std::chrono::duration<double>> ttl{};
-  // Only while these locks are held; else LockLost.
+  // Only while these locks are held, and those that this thread has acquired; else LockLost.
   std::vector<const Lock*> guard{};
   // Save a proof of the write in this file.
   std::string receipt{};
+  // Also if a lock of this thread is lost.
+  bool unguarded = false;
 };
 
 struct ReadOptions {
@@ -120,7 +125,9 @@ struct TransactOptions {
   std::chrono::duration<double> retry_for = std::chrono::seconds(30);
   // For each request.
   std::optional<std::chrono::duration<double>> timeout{};
+  // As in WriteOptions.
   std::vector<const Lock*> guard{};
+  bool unguarded = false;
 };
 
 // What Client::transact passes to its function. Reads see one state, and its own writes.
@@ -138,7 +145,8 @@ class Transaction {
   // As op::increment. It reads nothing, so it causes no conflict. A later get() sees the sum.
   void increment(std::string_view key, std::int64_t amount = 1, const op::Options& options = {});
   void remove(std::string_view key);
-  void remove_prefix(std::string_view prefix);
+  // Only the option `topics_and_locks` applies.
+  void remove_prefix(std::string_view prefix, const op::Options& options = {});
   void remove_all();
   // Acknowledges a message of a group with the writes, so that they happen exactly once.
   void ack(const Message& message);
@@ -238,17 +246,53 @@ struct ChainOptions {
   std::optional<std::uint32_t> node{};  // as in ReadOptions
 };
 
+// The std::future of a write. If the write fails and nobody calls get(), Client::close throws its
+// exception.
+template <class Value>
+class WriteFuture {
+ public:
+  WriteFuture() = default;
+
+  Value get() { return take().get(); }
+  [[nodiscard]] bool valid() const { return future_.valid(); }
+  void wait() const { future_.wait(); }
+  template <class Duration>
+  [[nodiscard]] std::future_status wait_for(const Duration& timeout) const {
+    return future_.wait_for(timeout);
+  }
+  template <class Time>
+  [[nodiscard]] std::future_status wait_until(const Time& time) const {
+    return future_.wait_until(time);
+  }
+
+  // After these two, reading the result is up to the caller: close() only waits for the write.
+  std::shared_future<Value> share() { return take().share(); }
+  operator std::future<Value>() && { return take(); }  // NOLINT: implicit
+
+ private:
+  friend ClientState;
+  WriteFuture(std::future<Value> future, std::shared_ptr<std::atomic<bool>> is_seen)
+      : future_(std::move(future)), is_seen_(std::move(is_seen)) {}
+  std::future<Value> take() {
+    if (is_seen_) *is_seen_ = true;
+    return std::move(future_);
+  }
+
+  std::future<Value> future_;
+  std::shared_ptr<std::atomic<bool>> is_seen_;
+};
+
 // Calls of Client that return at once. They may overtake each other. Beyond 4,096 pending ones,
 // they end with Overloaded.
 class Futures {
  public:
-  std::future<std::uint64_t> put(std::string_view key, std::string_view value,
+  WriteFuture<std::uint64_t> put(std::string_view key, std::string_view value,
                                  const WriteOptions& options = {});
-  std::future<bool> remove(std::string_view key, const WriteOptions& options = {});
+  WriteFuture<bool> remove(std::string_view key, const WriteOptions& options = {});
   std::future<std::optional<std::string>> get(std::string_view key,
                                               const ReadOptions& options = {});
   std::future<Entry> entry(std::string_view key, const ReadOptions& options = {});
-  std::future<Commit> commit(const op::Branches& transaction, const CallOptions& options = {});
+  WriteFuture<Commit> commit(const op::Branches& transaction, const CallOptions& options = {});
 
  private:
   friend class Client;
@@ -296,8 +340,10 @@ class Client {
   // Throws Conflict if no attempt succeeds in time.
   void transact(const std::function<void(Transaction&)>& function,
                 const TransactOptions& options = {});
-  // Deletes all keys that begin with `prefix`, atomically, and returns their number.
+  // Deletes all keys that begin with `prefix`, atomically, and returns their number. Throws
+  // BadRequest if the prefix is empty, or covers a topic or a lock; see CallOptions.
   std::uint64_t remove_prefix(std::string_view prefix, const CallOptions& options = {});
+  // Deletes all keys, also those of topics and locks.
   std::uint64_t remove_all(const CallOptions& options = {});
   // Stores the values in their order. Not atomic: an exception says how many were written.
   void put_many(const std::vector<std::pair<std::string, std::string>>& items,
@@ -329,7 +375,7 @@ class Client {
   // Follows the changes of a key or of op::prefix(…). No change after its return is missed.
   Watch watch(const op::Keys& keys, const WatchOptions& options = {});
   // Loads the keys that begin with `prefix`, and follows them.
-  Cache cache(std::string_view prefix, const CallOptions& options = {});
+  Cache cache(std::string_view prefix, const CacheOptions& options = {});
 
   // A lease that this client renews. `ttl` is 0.1 seconds to 365 days.
   Lease lease(std::chrono::duration<double> ttl, const CallOptions& options = {});
@@ -368,10 +414,12 @@ class Client {
   // The newest checkpoint that it has verified, as a signed note; empty before the first.
   [[nodiscard]] std::string checkpoint() const;
 
-  // Ends the calls of other threads, and waits at most 250 ms for the cluster to revoke the
-  // leases of lease() and close the session.
+  // Waits for the writes of futures(), each up to its timeout. Then it ends the calls of other
+  // threads, and waits at most 250 ms for the cluster to revoke the leases of lease() and close the
+  // session. At last it throws the first failure of a WriteFuture that nobody has read.
   // Scans that still exist fetch their remaining pages first. Closing twice does nothing.
-  // The destructor closes, too.
+  // The destructor closes, too. It cannot throw that failure, so it calls std::terminate, unless
+  // another exception is under way.
   void close();
 
  private:

@@ -7,6 +7,7 @@
 #include "client/coordination/subscription.hpp"
 #include "client/transport/own_process.hpp"
 #include "paxledger/client.hpp"
+#include "paxledger/pending_writes.hpp"
 
 namespace paxledger {
 
@@ -18,6 +19,7 @@ using Own = client::OwnProcess<Object, refuse_in_fork>;
 
 // The connection of one process.
 struct OpenClient {
+  std::unique_ptr<PendingWrites> writes = std::make_unique<PendingWrites>();  // outlives `client`
   std::unique_ptr<client::Client> client;
   std::shared_ptr<client::Verifier> verifier;
   const unsigned generation = client::fork_generation();
@@ -42,8 +44,22 @@ struct ClientState : std::enable_shared_from_this<ClientState> {
   // Converts the `timeout` and the `node` of the library's options.
   [[nodiscard]] client::CallOptions call_to(std::optional<Seconds> timeout,
                                             std::optional<std::uint32_t> node) const;
-  [[nodiscard]] client::WriteTerms terms(const std::vector<const Lock*>& guard,
-                                         const std::string& receipt);
+  // Returns the named guards, and those of this thread's locks unless `unguarded`.
+  [[nodiscard]] std::vector<client::Guard> guards(const std::vector<const Lock*>& named,
+                                                  bool unguarded) const;
+  template <class Options>
+  [[nodiscard]] client::WriteTerms terms(const Options& options) {
+    client::WriteTerms terms{guards(options.guard, options.unguarded)};
+    if (options.receipt.empty()) return terms;
+    terms.verifier = usable().verifier;
+    terms.receipt_file = std::filesystem::absolute(options.receipt);
+    return terms;
+  }
+  template <class Value>
+  [[nodiscard]] static WriteFuture<Value> future_of(std::future<Value> future,
+                                                    std::shared_ptr<std::atomic<bool>> is_seen) {
+    return WriteFuture<Value>(std::move(future), std::move(is_seen));
+  }
 
   // The functions below may use private members of the types in coordination.hpp.
   [[nodiscard]] Watch watch(client::WatchQuery query, const client::CallOptions& call,
@@ -55,9 +71,15 @@ struct ClientState : std::enable_shared_from_this<ClientState> {
   [[nodiscard]] std::optional<Lock> hold(const std::string& context, const StartHold& start);
   // With `releases`, the destructor of the result releases the lock.
   [[nodiscard]] Lock lock_of(const std::shared_ptr<client::Hold>& held, bool releases);
+  // From now on, the lock guards the writes of this thread.
+  static void guard_this_thread(const Lock& lock);
   [[nodiscard]] static Lease lease_of(Lock lock) { return Lease(std::move(lock.state_)); }
   [[nodiscard]] static client::Hold& hold_of(const Lease& lease);
   [[nodiscard]] static ClientState& owner_of(const Lease& lease);
+
+ private:
+  // The locks that this thread has acquired, of all clients. Some may be released.
+  [[nodiscard]] static std::vector<std::weak_ptr<Lease::State>>& locks_of_thread();
 };
 
 struct Topic::State {
@@ -110,6 +132,8 @@ Value fetch(const std::string& context, const Start& start) {
 [[nodiscard]] std::optional<Duration> duration_of(std::optional<Seconds> timeout);
 // Converts the options of a call that takes neither guard nor receipt.
 [[nodiscard]] client::CallOptions call_of(const CallOptions& options);
+// Converts the options of a write that takes no receipt. ClientState::guards() converts the rest.
+[[nodiscard]] client::CallOptions write_call_of(const CallOptions& options);
 [[nodiscard]] kv::Consistency mode_of(Consistency consistency, bool verify);
 [[nodiscard]] std::uint64_t milliseconds_of(Seconds ttl);
 [[nodiscard]] std::uint64_t delay_ms_of(Seconds delay);
@@ -123,7 +147,12 @@ void check_name(std::string_view what, std::string_view name);
 [[nodiscard]] kv::KeyRange range_of(const op::Keys& keys);
 [[nodiscard]] kv::Step step_of(op::Operation::Kind kind, kv::Keys keys, std::string_view value,
                                const op::Options& options);
-[[nodiscard]] std::string encode(const op::Branches& branches);
+// Returns the check that the remove of these keys needs before it is sent, if any.
+[[nodiscard]] std::optional<client::RangeDeletion> deletion_of(const op::Keys& keys,
+                                                               const op::Options& options);
+// Adds the checks that its removes need to `deletions`.
+[[nodiscard]] std::string encode(const op::Branches& branches,
+                                 std::vector<client::RangeDeletion>& deletions);
 
 [[nodiscard]] Entry entry_of(const kv::Entry& entry, Height height);
 [[nodiscard]] Entry entry_of(const kv::ScanItem& item, Height height);

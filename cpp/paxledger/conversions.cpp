@@ -12,15 +12,18 @@ kv::Keys keys_of(const op::Keys& keys) {
   return {keys.start, keys.stop ? std::optional<std::string_view>(*keys.stop) : std::nullopt};
 }
 
-// An empty prefix often comes from a variable that is not set.
-void warn_if_unbounded(const kv::Keys& removed) {
-  static std::atomic_flag has_warned;
-  if (!removed.from.empty() || !removed.to || !removed.to->empty()) return;
-  if (has_warned.test_and_set()) return;
-  std::fputs(
-      "paxledger: warning: an empty prefix matches all keys; to delete all, use "
-      "op::remove(op::all())\n",
-      stderr);
+void refuse_unless(const Result<void>& checked) {
+  if (!checked) throw BadRequest(checked.error().message);
+}
+
+kv::Condition condition_of(const op::Condition& condition) {
+  const auto& [target, relation, keys, number, value, as_bytes] = condition;
+  using enum op::Condition::Relation;
+  if (!as_bytes && relation != equal && relation != unequal) {
+    refuse_unless(client::check_ordered_operand(value, "use op::bytes instead of op::value"));
+  }
+  return {static_cast<kv::Condition::Target>(target),
+          static_cast<kv::Condition::Relation>(relation), keys_of(keys), number, value};
 }
 
 std::size_t bytes_of(const op::Keys& keys) {
@@ -58,6 +61,11 @@ std::optional<Duration> duration_of(std::optional<Seconds> timeout) {
 client::CallOptions call_of(const CallOptions& options) {
   if (options.guard.empty() && options.receipt.empty()) return {duration_of(options.timeout)};
   throw BadRequest("this call takes neither a guard nor a receipt");
+}
+
+client::CallOptions write_call_of(const CallOptions& options) {
+  if (options.receipt.empty()) return {duration_of(options.timeout)};
+  throw BadRequest("this call takes no receipt");
 }
 
 kv::Consistency mode_of(Consistency consistency, bool verify) {
@@ -101,9 +109,9 @@ kv::KeyRange range_of(const op::Keys& keys) {
 
 kv::Step step_of(op::Operation::Kind kind, kv::Keys keys, std::string_view value,
                  const op::Options& options) {
-  const auto& [previous, reverse, keys_only, count, limit, lease, ttl, numbered] = options;
+  const auto& [previous, reverse, keys_only, count, limit, lease, ttl, numbered, topics_and_locks] =
+      options;
   if (lease != 0 && ttl) throw BadRequest("a put takes a lease or a ttl, not both");
-  if (kind == op::Operation::Kind::remove) warn_if_unbounded(keys);
   kv::Step step{
       static_cast<kv::Step::Kind>(kind), keys, value, previous, reverse, keys_only, count};
   step.limit = limit.value_or(kv::kNoLimit);
@@ -119,16 +127,27 @@ kv::Step step_of(op::Operation::Kind kind, kv::Keys keys, std::string_view value
   return step;
 }
 
-std::string encode(const op::Branches& branches) {
+std::optional<client::RangeDeletion> deletion_of(const op::Keys& keys, const op::Options& options) {
+  if (!keys.stop) return std::nullopt;
+  kv::KeyRange range = keys_of(keys).range();
+  refuse_unless(client::check_deletion_is_bounded(range, std::nullopt,
+                                                  "use remove_all() or op::remove(op::all())"));
+  const bool is_all = range == range_of(op::all());
+  if (is_all || options.topics_and_locks) return std::nullopt;
+  return client::RangeDeletion{std::move(range), "pass {.topics_and_locks = true}"};
+}
+
+std::string encode(const op::Branches& branches, std::vector<client::RangeDeletion>& deletions) {
   refuse_oversized("commit: the transaction", bytes_of(branches));
   kv::TransactionWriter writer;
-  for (const auto& [target, relation, keys, number, value] : branches.when) {
-    writer.when({static_cast<kv::Condition::Target>(target),
-                 static_cast<kv::Condition::Relation>(relation), keys_of(keys), number, value});
-  }
+  for (const op::Condition& condition : branches.when) writer.when(condition_of(condition));
   for (const auto* const steps : {&branches.then, &branches.otherwise}) {
     for (const auto& [kind, keys, value, options, nested] : *steps) {
-      const std::string inner = kind == op::Operation::Kind::commit ? encode(nested) : "";
+      if (kind == op::Operation::Kind::remove) {
+        if (auto deletion = deletion_of(keys, options)) deletions.push_back(std::move(*deletion));
+      }
+      const std::string inner =
+          kind == op::Operation::Kind::commit ? encode(nested, deletions) : "";
       const kv::Step step = step_of(kind, keys_of(keys), inner.empty() ? value : inner, options);
       if (steps == &branches.then) {
         writer.then(step);

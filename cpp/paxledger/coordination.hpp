@@ -71,8 +71,15 @@ class Watch {
   std::shared_ptr<State> state_;
 };
 
-// Keys in memory that follow their changes. In an outage it keeps the last values, and then catches
-// up. Any number of threads may read it.
+struct CacheOptions {
+  // For loading the keys.
+  std::optional<std::chrono::duration<double>> timeout{};
+  // 1 second to a day. With std::nullopt, the cache serves its last values through any outage.
+  std::optional<std::chrono::duration<double>> max_age = std::chrono::seconds(60);
+};
+
+// Keys in memory that follow their changes. If no node has confirmed them for `max_age`, get() and
+// copy() throw NoQuorum until the cache has caught up. Any number of threads may read it.
 class Cache {
  public:
   [[nodiscard]] std::optional<std::string> get(std::string_view key) const;
@@ -120,8 +127,11 @@ struct LeaseStatus {
   std::vector<std::string> keys;  // the first 16
 };
 
-// A lock that was acquired. It is released when it is destroyed. A paused holder can lose it
-// unawares: pass it as `guard` to writes, and its token to other systems.
+// A lock that was acquired. It is released when it is destroyed.
+//
+// A paused holder can lose it unawares. So until its release, it guards the writes and publishes
+// that the acquiring thread makes with the same client: they throw LockLost once it is lost. Other
+// threads pass it as `guard`, and other systems get its token.
 class Lock : public Lease {
  public:
   // Above that of every earlier holder.
@@ -131,7 +141,9 @@ class Lock : public Lease {
   [[nodiscard]] bool held() const { return remaining().count() > 0; }
   // Throws LockLost unless it is held.
   void check() const;
-  void release() { revoke(); }
+  // Waits for the pending writes of the acquiring thread, as the destructor does, and releases the
+  // lock. Unlike the destructor, it throws LockLost if the lock was lost before.
+  void release();
 
  private:
   friend ClientState;

@@ -8,14 +8,25 @@ struct Lease::State {
   State(ClientState& its_owner, std::shared_ptr<client::Hold> its_hold)
       : owner(its_owner.shared_from_this()), hold(std::move(its_hold)) {}
   ~State() {
-    if (releases && !hold.is_forked())
-      client::await([this](const auto& done) { hold->release(done); });
+    if (!releases || hold.is_forked()) return;
+    std::ignore = stop_guarding();
+    client::await([this](const auto& done) { hold->release(done); });
+  }
+
+  // Waits for the pending writes of the guarded thread. Returns whether it still guarded them.
+  bool stop_guarding() {
+    if (!is_guarding.exchange(false)) return false;
+    owner->open.load()->writes->await_those_of(guarded_thread);
+    return true;
   }
 
   std::shared_ptr<ClientState> owner;
   Own<client::Hold> hold;
   std::uint64_t id = 0;
   bool releases = false;
+  // Only a lock has these.
+  std::atomic<bool> is_guarding = false;
+  std::thread::id guarded_thread;
 };
 
 std::optional<Lock> ClientState::hold(const std::string& context, const StartHold& start) {
@@ -58,7 +69,9 @@ bool Lease::wait_lost(std::optional<Seconds> timeout) const {
 }
 
 void Lease::revoke() {
-  run("revoke: ", [this](const auto& done) { ClientState::hold_of(*this).release(done); });
+  client::Hold& hold = ClientState::hold_of(*this);
+  std::ignore = state_->stop_guarding();
+  run("revoke: ", [&](const auto& done) { hold.release(done); });
 }
 
 Lease Client::lease(Seconds ttl, const CallOptions& options) {
@@ -107,10 +120,12 @@ namespace {
 std::optional<Lock> acquire(ClientState& state, std::string_view name,
                             std::optional<std::string_view> value, const LockOptions& options) {
   check_name("lock", name);
-  return state.hold(context_of("lock", name), [&](client::Hold& hold, const auto& done) {
+  auto lock = state.hold(context_of("lock", name), [&](client::Hold& hold, const auto& done) {
     client::acquire(hold, name, value, milliseconds_of(options.ttl), duration_of(options.timeout),
                     done);
   });
+  if (lock) ClientState::guard_this_thread(*lock);
+  return lock;
 }
 
 Lock in_time(std::optional<Lock> lock, std::string_view name) {
@@ -119,6 +134,44 @@ Lock in_time(std::optional<Lock> lock, std::string_view name) {
 }
 
 }  // namespace
+
+std::vector<std::weak_ptr<Lease::State>>& ClientState::locks_of_thread() {
+  thread_local std::vector<std::weak_ptr<Lease::State>> locks;
+  return locks;
+}
+
+void ClientState::guard_this_thread(const Lock& lock) {
+  lock.state_->guarded_thread = std::this_thread::get_id();
+  lock.state_->is_guarding = true;
+  std::erase_if(locks_of_thread(), [](const auto& each) { return each.expired(); });
+  locks_of_thread().push_back(lock.state_);
+}
+
+std::vector<client::Guard> ClientState::guards(const std::vector<const Lock*>& named,
+                                               bool unguarded) const {
+  std::vector<client::Guard> guards;
+  for (const Lock* lock : named) {
+    if (lock == nullptr) throw BadRequest("guard must be a lock, not null");
+    guards.push_back(client::guard_of(hold_of(*lock).claim()));
+  }
+  if (unguarded) return guards;
+  for (const auto& each : locks_of_thread()) {
+    const auto lock = each.lock();
+    if (!lock || lock->owner.get() != this || !lock->is_guarding || lock->hold.is_forked())
+      continue;
+    const auto is_it = [&lock](const Lock* other) { return other->state_ == lock; };
+    if (std::ranges::any_of(named, is_it)) continue;
+    guards.push_back(client::guard_of(lock->hold->claim()));
+    guards.back().lost.message += ". To write without the lock, pass {.unguarded = true}";
+  }
+  return guards;
+}
+
+void Lock::release() {
+  client::Hold& hold = ClientState::hold_of(*this);
+  if (!state_->stop_guarding()) return revoke();
+  run("release: ", [&](const auto& done) { client::release_lock(hold, done); });
+}
 
 std::uint64_t Lock::token() const {
   return ClientState::hold_of(*this).claim().token.value();

@@ -76,9 +76,9 @@ Scan Client::scan(std::string_view prefix, const ScanOptions& options) {
 
 std::uint64_t Client::remove_prefix(std::string_view prefix, const CallOptions& options) {
   refuse_oversized("the prefix", prefix.size());
-  return commit({.then = {op::remove(op::prefix(std::string(prefix)))}}, options)
-      .results.front()
-      .count;
+  const op::Operation remove =
+      op::remove(op::prefix(std::string(prefix)), {.topics_and_locks = options.topics_and_locks});
+  return commit({.then = {remove}}, options).results.front().count;
 }
 
 std::uint64_t Client::remove_all(const CallOptions& options) {
@@ -88,6 +88,7 @@ std::uint64_t Client::remove_all(const CallOptions& options) {
 void Client::put_many(const std::vector<std::pair<std::string, std::string>>& items,
                       const CallOptions& options) {
   client::Client& client = state()->core();
+  const auto guards = state()->guards(options.guard, options.unguarded);
   client::PutBatch batch;
   for (std::size_t written = 0, end = 0; written < items.size(); written = end) {
     const auto context = "put_many, after " + std::to_string(written) + " items were written: ";
@@ -95,7 +96,8 @@ void Client::put_many(const std::vector<std::pair<std::string, std::string>>& it
       while (end < items.size() &&
              value_or_throw(batch.add(items[end].first, items[end].second), context))
         ++end;
-      run(context, [&](const auto& done) { batch.send(client, call_of(options), done); });
+      run(context,
+          [&](const auto& done) { batch.send(client, write_call_of(options), done, guards); });
     } catch (Exception& error) {
       error.written = written;
       throw;

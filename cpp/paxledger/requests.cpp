@@ -27,7 +27,8 @@ std::string reply_in(const client::Answer& answer, const std::string& context) {
 std::string Topic::request(std::string_view value, const RequestOptions& options) const {
   const auto replies = replies_of(*state_->owner, state_->name, options);
   const auto timeout = duration_of(options.timeout);
-  const auto start = [&](const auto& done) { replies->request(value, timeout, done); };
+  const auto guards = state_->owner->guards({}, options.unguarded);
+  const auto start = [&](const auto& done) { replies->request(value, timeout, done, guards); };
   return reply_in(client::await<client::Answer>(start), context_of("request", state_->name));
 }
 

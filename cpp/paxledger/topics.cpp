@@ -60,7 +60,8 @@ Topic Client::topic(std::string_view name) {
 std::uint64_t Topic::publish(std::string_view value, const PublishOptions& options) const {
   const auto start = [&](const auto& done) {
     state_->core.publish(state_->owner->core(), publication_of({}, value, options),
-                         {duration_of(options.timeout)}, done);
+                         {duration_of(options.timeout)}, done,
+                         state_->owner->guards({}, options.unguarded));
   };
   return run(context_of("publish", state_->name), start).revision.value();
 }
@@ -72,6 +73,7 @@ std::uint64_t Topic::publish(std::string_view value, Seconds timeout) const {
 void Topic::publish_many(const std::vector<std::string>& values,
                          const PublishOptions& options) const {
   if (!options.id.empty()) throw BadRequest("an id is for one message");
+  const auto guards = state_->owner->guards({}, options.unguarded);
   client::MessageBatch batch;
   for (std::size_t written = 0, end = 0; written < values.size(); written = end) {
     const std::string context =
@@ -84,7 +86,7 @@ void Topic::publish_many(const std::vector<std::string>& values,
         if (!fits || !batch.add(message)) break;
       }
       run(context, [&](const auto& done) {
-        batch.send(state_->owner->core(), {duration_of(options.timeout)}, done);
+        batch.send(state_->owner->core(), {duration_of(options.timeout)}, done, guards);
       });
     } catch (Exception& error) {
       error.written = written;

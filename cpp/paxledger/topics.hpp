@@ -99,6 +99,7 @@ struct RequestOptions {
   std::optional<std::chrono::duration<double>> timeout = std::chrono::seconds(30);  // or for ever
   // The group that replies. With it, a failure is reported although other groups are not done.
   std::optional<std::string> group{};
+  bool unguarded = false;  // as in WriteOptions
 };
 
 // The options mean the same as in SubscribeOptions, but have safe defaults.
@@ -126,6 +127,7 @@ struct PublishOptions {
   std::string id{};
   std::chrono::duration<double> id_ttl = std::chrono::seconds(120);
   std::optional<std::chrono::duration<double>> timeout{};
+  bool unguarded = false;  // as in WriteOptions; not in a transaction
 };
 
 // By default a topic keeps all messages.

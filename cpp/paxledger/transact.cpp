@@ -63,10 +63,12 @@ void Transaction::remove(std::string_view key) {
   attempt_->core->write({kv::Step::Kind::remove, {key}});
 }
 
-void Transaction::remove_prefix(std::string_view prefix) {
+void Transaction::remove_prefix(std::string_view prefix, const op::Options& options) {
   refuse_oversized("transact: the prefix", prefix.size());
   const auto range = kv::KeyRange::of_prefix(prefix);
-  attempt_->core->write(step_of(op::Operation::Kind::remove, kv::Keys::of(range), {}, {}));
+  auto deletion = deletion_of(op::range(range.from, range.to), options);
+  attempt_->core->write({kv::Step::Kind::remove, kv::Keys::of(range)});
+  if (deletion) attempt_->core->check_before_commit(std::move(*deletion));
 }
 
 void Transaction::remove_all() {
@@ -80,6 +82,7 @@ void Transaction::ack(const Message& message) {
 void Transaction::publish(std::string_view topic, std::string_view value,
                           const PublishOptions& options) {
   check_name("topic", topic);
+  if (options.unguarded) throw BadRequest("unguarded is an option of the whole transaction");
   attempt_->core->publish(publication_of(kv::TopicKeys(topic).prefix, value, options));
 }
 
@@ -87,7 +90,7 @@ void Client::transact(const std::function<void(Transaction&)>& function,
                       const TransactOptions& options) {
   const Seconds retry_for(std::min(std::max(0.0, options.retry_for.count()), 1e9));
   auto core = std::make_shared<client::Attempt>(
-      state()->terms(options.guard, {}).guards,
+      state()->guards(options.guard, options.unguarded),
       client::Clock::now() + std::chrono::duration_cast<Duration>(retry_for),
       client::CallOptions{duration_of(options.timeout)});
   for (;; core = core->next()) {

@@ -44,7 +44,7 @@ Keys prefix(const std::string& prefix);
 inline Keys range(std::string start, std::string stop) {
   return {std::move(start), std::move(stop)};
 }
-// All keys. Unlike with an empty prefix, removing them prints no warning.
+// All keys, also those of topics and locks. To remove an empty prefix instead is refused.
 inline Keys all() {
   return {std::string(1, '\0'), ""};  // no key is empty
 }
@@ -58,13 +58,15 @@ struct Condition {
   Keys keys;
   std::uint64_t number = 0;
   std::string value{};
+  bool as_bytes = false;  // see op::bytes
 };
 
-// What a condition is about. Compare it with a number, or a value with bytes: "10" < "9".
+// What a condition is about. Compare it with a number, or a value with bytes.
 template <class Operand>
 struct Subject {
   Condition::Target target;
   Keys keys;
+  bool as_bytes = false;
 
   Condition operator==(Operand other) const {
     return with(Condition::Relation::equal, std::move(other));
@@ -90,12 +92,17 @@ struct Subject {
     return {target, relation, keys, number};
   }
   Condition with(Condition::Relation relation, std::string bytes) const {
-    return {target, relation, keys, 0, std::move(bytes)};
+    return {target, relation, keys, 0, std::move(bytes), as_bytes};
   }
 };
 
+// Values are ordered as bytes, so "10" < "9". To order one against a number throws BadRequest.
 inline Subject<std::string> value(Keys keys) {
   return {Condition::Target::value, std::move(keys)};
+}
+// The same without that refusal.
+inline Subject<std::string> bytes(Keys keys) {
+  return {Condition::Target::value, std::move(keys), true};
 }
 inline Subject<std::uint64_t> revision(Keys keys) {
   return {Condition::Target::revision, std::move(keys)};
@@ -141,6 +148,8 @@ struct Options {
   std::uint64_t lease = 0;
   std::optional<std::chrono::duration<double>> ttl{};
   bool numbered = false;  // append the revision to the key, in 20 digits
+  // Of a remove of a range: also take their keys, which no undo brings back. Else BadRequest.
+  bool topics_and_locks = false;
 };
 
 struct Operation {

@@ -82,7 +82,7 @@ std::map<std::string, std::string, std::less<>> Cache::copy() const {
 }
 
 std::uint64_t Cache::revision() const {
-  return value_or_throw(state_->cache->read([](const auto& all) { return all.revision.value(); }));
+  return value_or_throw(state_->cache->revision()).value();
 }
 
 bool Cache::wait(std::uint64_t wanted, std::optional<Seconds> timeout) const {
@@ -92,10 +92,12 @@ bool Cache::wait(std::uint64_t wanted, std::optional<Seconds> timeout) const {
   return client::block_until([&] { return revision() >= wanted; }, enlist, duration_of(timeout));
 }
 
-Cache Client::cache(std::string_view prefix, const CallOptions& options) {
+Cache Client::cache(std::string_view prefix, const CacheOptions& options) {
   refuse_oversized("cache: the prefix", prefix.size());
+  if (options.max_age > std::chrono::hours(24)) throw BadRequest("max_age must be at most a day");
   Own<client::Cache> cache(std::make_shared<client::Cache>(
-      state()->core(), kv::KeyRange::of_prefix(prefix), call_of(options)));
+      state()->core(), kv::KeyRange::of_prefix(prefix), duration_of(options.max_age),
+      client::CallOptions{duration_of(options.timeout)}));
   run(context_of("cache", prefix), [&](const auto& done) { cache->load(done); });
   return Cache(std::make_shared<Cache::State>(Cache::State{std::move(cache)}));
 }

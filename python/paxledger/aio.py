@@ -13,8 +13,8 @@ from paxledger.client.base import BaseClient
 from paxledger.client.past import AsyncPast
 from paxledger.client.transactions import AsyncTransaction
 from paxledger.codecs import Codec
-from paxledger.coordination.caches import AsyncCache
-from paxledger.coordination.holds import Held, Ttl
+from paxledger.coordination.caches import MAX_AGE_S, AsyncCache
+from paxledger.coordination.holds import ENCLOSING, Guard, Ttl, guards_of
 from paxledger.coordination.inboxes import AsyncInbox
 from paxledger.coordination.leases import AsyncLease
 from paxledger.coordination.locks import AsyncElection, AsyncLock
@@ -25,9 +25,9 @@ from paxledger.coordination.watches import AsyncWatch, WatchArguments
 from paxledger.transport.arguments import Key, Moment
 from paxledger.transport.calls import Call, Outcome, T
 from paxledger.transport.loop_bridge import LoopBridge
+from paxledger.transport.pending_writes import raise_unseen
 from paxledger.transport.styles import Async
-from paxledger.transport.turns import NO_TURN
-from paxledger.transport.waits import Deadline, Wait
+from paxledger.transport.waits import Deadline, Pause, Wait
 
 __all__ = ["AsyncClient", "LoopBridge"]
 
@@ -68,11 +68,15 @@ class AsyncClient(BaseClient):
 
     async def _run(self, call: Call[T]) -> T:
         self._core.check()
-        if call.is_write and self._connection.starts.may_be_pending:
-            timeout = None if call.timeout < 0 else call.timeout
-            if not await self._await_starts(timeout):
-                return call.result(NO_TURN)
-        return await self._bridge().run(call)
+        if not call.is_write:
+            return await self._bridge().run(call)
+        starts = None
+        if self._connection.starts.may_be_pending:
+            starts = self._await_starts(None if call.timeout < 0 else call.timeout)
+        return await self._bridge().write(call, starts)
+
+    def _as_one_write(self) -> contextlib.AbstractContextManager[None]:
+        return self._connection.writes.in_this_task()
 
     async def _await_starts(self, timeout: float | None) -> bool:
         """Wait until earlier watches and subscriptions have begun. False: the time is up."""
@@ -87,12 +91,14 @@ class AsyncClient(BaseClient):
             await self._await_starts(None)
         return await self._bridge().wait(step)
 
-    def _await(self, step: Wait | Call[Any] | Awaitable[Any] | None) -> Awaitable[Any]:
+    def _await(self, step: Wait | Pause | Call[Any] | Awaitable[Any] | None) -> Awaitable[Any]:
         """Return an awaitable for a step that an operation has yielded; see `transport.waits`."""
         if isinstance(step, Call):
             return self._run(step)
         if isinstance(step, Wait):
             return self._wait(step)
+        if isinstance(step, Pause):
+            return asyncio.sleep(step.seconds)
         if step is None:
             return asyncio.sleep(0)
         return step
@@ -102,14 +108,16 @@ class AsyncClient(BaseClient):
         function: Callable[[AsyncTransaction], Awaitable[T]],
         *,
         retry_for: float = 30.0,
-        guard: Held | None = None,
+        guard: Guard = ENCLOSING,
         codec: str | Codec | None = None,
         timeout: float | None = None,
     ) -> T:
         """Run a coroutine function as a serializable transaction; see `Client.transact`."""
-        result: T = await transactions.run_async(
-            self, function, self._choose(codec), timeout, retry_for, guard
-        )
+        guards = guards_of(self, guard)
+        with self._as_one_write():
+            result: T = await transactions.run_async(
+                self, function, self._choose(codec), timeout, retry_for, guards
+            )
         return result
 
     def as_of(self, when: Moment, *, timeout: float | None = None) -> AsyncPast:
@@ -144,10 +152,15 @@ class AsyncClient(BaseClient):
         return AsyncInbox(self, prefetch)
 
     def cache(
-        self, prefix: Key = "", *, codec: str | Codec | None = None, timeout: float | None = None
+        self,
+        prefix: Key = "",
+        *,
+        max_age: float | None = MAX_AGE_S,
+        codec: str | Codec | None = None,
+        timeout: float | None = None,
     ) -> AsyncCache:
         """Return a cache, for `async with` or `await`; see `Client.cache`."""
-        return AsyncCache(self, prefix, codec, timeout)
+        return AsyncCache(self, prefix, max_age, codec, timeout)
 
     def lease(self, ttl: Ttl = 10, *, timeout: float | None = None) -> AsyncLease:
         """Return a lease, for `async with` or `await`; see `Client.lease`."""
@@ -182,10 +195,19 @@ class AsyncClient(BaseClient):
         return subscription
 
     async def close(self) -> None:
-        """Close the connection without blocking the event loop; see `Client.close`."""
+        """Close the connection without blocking the event loop; see `Client.close`.
+
+        It waits for the writes of other tasks. A write has failed unseen if its exception has ended
+        a task whose result nobody has asked for.
+        """
+        raise_unseen(await self._close())
+
+    async def _close(self) -> BaseException | None:
+        """Close the connection after the pending writes, and return their first unseen failure."""
         if self.closed:
-            return
+            return None
         try:
+            failure = await self._finish_writes()
             try:
                 waited = asyncio.get_running_loop().run_in_executor(None, self._connection.close)
             except RuntimeError:  # The loop is about to end, and has shut down its threads.
@@ -199,10 +221,19 @@ class AsyncClient(BaseClient):
             for loop, bridge in list(self._bridges.items()):
                 with contextlib.suppress(RuntimeError):  # That loop has ended.
                     loop.call_soon_threadsafe(bridge.complete)
+        return failure
+
+    async def _finish_writes(self) -> BaseException | None:
+        writes = self._connection.writes
+        await asyncio.sleep(0)  # Tasks that were just created start their writes.
+        for seconds in writes.pauses(blocks=False):
+            await asyncio.sleep(seconds)
+        await asyncio.sleep(0)  # The bridge notes the last failures.
+        return writes.take_unseen_failure()
 
     async def __aenter__(self) -> AsyncClient:
         self._core.check()
         return self
 
-    async def __aexit__(self, *exception: object) -> None:
-        await self.close()
+    async def __aexit__(self, kind: object, ending: BaseException | None, trace: object) -> None:
+        raise_unseen(await self._close(), ending)

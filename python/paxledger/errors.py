@@ -73,7 +73,7 @@ class Conflict(CompareFailed):
 
 
 class LockLost(Error):
-    """The lock or message of `guard=` is no longer this client's. Nothing was written."""
+    """A lock or a message is no longer this client's. A write that raises this had no effect."""
 
     code = "lock_lost"
 

@@ -17,13 +17,17 @@ Example:
 
 from __future__ import annotations
 
+import reprlib
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any, NoReturn
 
+from paxledger import _core
 from paxledger.codecs import Codec
 from paxledger.coordination.holds import Held, Ttl, lease_and_ttl, ttl_ms
-from paxledger.transport.arguments import U64_MAX, Key, key_bytes, key_range, warn_caller
+from paxledger.errors import BadRequest
+from paxledger.sizes import KEY_BYTES_MAX, least_bytes
+from paxledger.transport.arguments import U64_MAX, Key, key_bytes, key_range
 from paxledger.transport.connection import whole
 
 __all__ = [
@@ -93,6 +97,18 @@ class Condition:
         )
 
 
+def _check_can_be_ordered(operand: Any) -> None:
+    if not isinstance(operand, (str, bytes, bytearray, memoryview)):
+        raise BadRequest(
+            f"cannot order a value against the {type(operand).__qualname__} {reprlib.repr(operand)}"
+            ": values are ordered as bytes, so 10 is less than 9. Compare it in transact(), or "
+            "pass as_bytes=True"
+        )
+    if least_bytes(operand) <= KEY_BYTES_MAX:  # A longer one is no number, and costly to copy.
+        text = operand.encode(errors="replace") if isinstance(operand, str) else bytes(operand)
+        _core.check_ordered_operand(text)
+
+
 class Subject:
     """What a condition is about. Compare it with ==, !=, <, <=, > or >=."""
 
@@ -104,15 +120,8 @@ class Subject:
     def _compare(self, relation: str, operand: Any) -> Condition:
         if self._target != "value":
             operand = whole(operand, f"the {self._target} of a condition", 0, U64_MAX)
-        elif not (
-            self._as_bytes
-            or relation in ("==", "!=")
-            or isinstance(operand, (str, bytes, bytearray, memoryview))
-        ):
-            warn_caller(
-                f"op.value(...) {relation} {type(operand).__qualname__} compares encoded bytes, "
-                "where 10 can be less than 9. Compare numbers in transact(), or pass as_bytes=True"
-            )
+        elif not self._as_bytes and relation not in ("==", "!="):
+            _check_can_be_ordered(operand)
         return Condition(self._target, self._keys, relation, operand)
 
     def __eq__(self, other: object) -> Condition:  # type: ignore[override]
@@ -160,6 +169,7 @@ class Operation:
     lease: int = 0
     ttl_ms: int = 0
     numbered: bool = False
+    spares_topics_and_locks: bool = False
 
 
 class Count(Subject):
@@ -183,8 +193,8 @@ def value(
 ) -> Subject:
     """The value. It is compared as the bytes that the codec makes, so `<` does not order numbers.
 
-    Ordering it against anything but text or bytes gives a warning. Pass `as_bytes=True` if the
-    bytes of your codec sort as its values do.
+    Ordering it against a number, also one in a text, or against anything but text or bytes raises
+    BadRequest. Pass `as_bytes=True` if the bytes of your codec sort as its values do.
 
     Example:
         >>> from paxledger import op
@@ -375,13 +385,14 @@ def delete(
     start: Key | None = None,
     stop: Key | None = None,
     all: bool = False,
+    topics_and_locks: bool = False,
     previous: bool = False,
     codec: str | Codec | None = None,
 ) -> Operation:
     """Delete a key or a range. The result is the number of deleted keys.
 
     With `previous`, the result is what `get` or `scan` would have returned before.
-    `all=True` deletes all keys. An empty prefix does too, but with a warning.
+    `all=True` deletes all keys. `Client.delete_prefix` says which other ranges are refused.
 
     Example:
         >>> from paxledger import op
@@ -392,14 +403,16 @@ def delete(
     if all and any(each is not None for each in (key, prefix, start, stop)):
         raise TypeError("all=True takes neither a key nor a range")
     keys = _keys(key, "" if all else prefix, start, stop)
-    is_unbounded = keys.start == b"" and keys.stop == b""
-    has_empty_prefix = prefix is not None and not prefix
-    if not all and (is_unbounded or has_empty_prefix):
-        warn_caller(
-            "an empty prefix or start matches all keys; to delete all, use delete_all() or "
-            "op.delete(all=True)"
-        )
-    return Operation("delete", keys, codec=codec, previous=bool(previous))
+    is_checked = keys.stop is not None and not all
+    if is_checked:
+        _core.check_deletion(keys.bounds, None if prefix is None else key_bytes(prefix))
+    return Operation(
+        "delete",
+        keys,
+        codec=codec,
+        previous=bool(previous),
+        spares_topics_and_locks=is_checked and not topics_and_locks,
+    )
 
 
 def get(key: Key, *, codec: str | Codec | None = None) -> Operation:

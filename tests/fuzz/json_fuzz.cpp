@@ -15,7 +15,7 @@ namespace {
 
 bool fuzz_transaction_json(std::string_view input) {
   const auto transaction = cli::transaction_from_json(terminal::parse(input));
-  return transaction && kv::check_transaction(*transaction).ok();
+  return transaction && kv::check_transaction(transaction->bytes).ok();
 }
 
 Seeds transaction_json_seeds() {

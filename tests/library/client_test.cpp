@@ -40,19 +40,72 @@ std::vector<std::string> keys_of(const paxledger::Scan& scan) {
   return keys;
 }
 
-TEST(InstalledClient, WarnsOnceOfRemovingAnEmptyPrefix) {
+TEST(InstalledClient, RemovesAllKeysOrATopicOnlyIfTold) {
   namespace op = paxledger::op;
   Client db("cluster.yaml");
-  const auto warning_for = [&db](const op::Keys& keys) {
-    db.put(std::string(1, '\0'), "the lowest key");
-    testing::internal::CaptureStderr();
-    db.commit({.then = {op::remove(keys)}});
-    EXPECT_EQ(db.count(), 0U);
-    return testing::internal::GetCapturedStderr();
-  };
-  EXPECT_EQ(warning_for(op::all()), "");
-  EXPECT_THAT(warning_for(op::prefix("")), HasSubstr("op::all()"));
-  EXPECT_EQ(warning_for(op::prefix("")), "");
+  db.put(std::string(1, '\0'), "the lowest key");
+  db.topic("app/orders").publish("17");
+  for (const auto& [prefix, way] : {std::pair("", "op::all()"), {"app/", "topics_and_locks"}}) {
+    const std::string named = prefix;
+    const auto is_refused = ThrowsMessage<BadRequest>(HasSubstr(way));
+    EXPECT_THAT([&] { db.remove_prefix(named); }, is_refused);
+    EXPECT_THAT([&] { db.commit({.then = {op::remove(op::prefix(named))}}); }, is_refused);
+    EXPECT_THAT([&] { db.transact([&](auto& txn) { txn.remove_prefix(named); }); }, is_refused);
+  }
+  EXPECT_EQ(db.remove_prefix("app/", {.topics_and_locks = true}), 1U);
+  db.topic("app/orders").publish("18");
+  EXPECT_EQ(db.remove_all(), 2U);
+}
+
+TEST(InstalledClient, OrdersAValueAgainstANumberOnlyAsBytes) {
+  namespace op = paxledger::op;
+  Client db("cluster.yaml");
+  db.put("balance", "9");
+  EXPECT_THAT([&] { db.commit({.when = {op::value("balance") >= "50"}}); },
+              ThrowsMessage<BadRequest>(HasSubstr("op::bytes")));
+  EXPECT_TRUE(
+      db.commit({.when = {op::bytes("balance") >= "50", op::value("balance") < "a"}}).succeeded);
+  db.remove("balance");
+}
+
+TEST(InstalledClient, WaitsForPendingWritesAndReportsAnUnseenFailure) {
+  {
+    Client writer("cluster.yaml");
+    for (int i = 0; i < 200; ++i) writer.futures().put("pending/" + std::to_string(i), "v");
+    EXPECT_THROW(writer.futures().put("seen", "v", {.if_revision = 1}).get(), CompareFailed);
+  }
+  Client db("cluster.yaml");
+  EXPECT_EQ(db.remove_prefix("pending/"), 200U);
+  db.futures().put("unseen", "v", {.if_revision = 1});
+  EXPECT_THAT([&] { db.close(); }, ThrowsMessage<CompareFailed>(HasSubstr("'unseen'")));
+  EXPECT_DEATH(Client("cluster.yaml").futures().put("unseen", "v", {.if_revision = 1}),
+               "a write has failed unseen");
+}
+
+TEST(InstalledClient, GuardsTheWritesOfTheThreadThatHasALock) {
+  using paxledger::LockLost;
+  Client db("cluster.yaml");
+  const auto topic = db.topic("held/topic");
+  {
+    const auto lock = db.lock("held");
+    db.futures().put("held/n", "1");
+  }
+  auto lock = db.lock("held");
+  EXPECT_EQ(db.increment("held/n"), 2);
+  topic.publish("m");
+  db.revoke(lock.id());
+  EXPECT_THROW(db.put("held/n", "0"), LockLost);
+  EXPECT_THROW(db.put_many({{"held/n", "0"}}), LockLost);
+  EXPECT_THROW(db.increment("held/n"), LockLost);
+  EXPECT_THROW(db.transact([](auto& txn) { txn.remove("held/n"); }), LockLost);
+  EXPECT_THROW(topic.publish("m"), LockLost);
+  EXPECT_THROW(topic.publish_many({"m", "n"}), LockLost);
+  EXPECT_THROW(topic.request("m"), LockLost);
+  EXPECT_EQ(db.increment("held/n", 1, {.unguarded = true}), 3);
+  std::thread([&db] { EXPECT_EQ(db.increment("held/n"), 4); }).join();
+  EXPECT_THROW(lock.release(), LockLost);
+  EXPECT_EQ(topic.count(), 1U);
+  EXPECT_EQ(db.remove_prefix("held/", {.topics_and_locks = true}), 2U);
 }
 
 TEST(InstalledClient, CommitsAndTellsTheHistory) {
@@ -371,7 +424,7 @@ TEST(InstalledClient, GuardsWritesWithALock) {
                                   {.guard = {&lock}});
     EXPECT_FALSE(result.succeeded);
     EXPECT_EQ(result.results.at(0).entries.at(0).value, "1");
-    EXPECT_THROW(db.put_many({{"g/k", "2"}}, {.guard = {&lock}}), BadRequest);
+    EXPECT_THROW(db.put_many({{"g/k", "2"}}, {.receipt = "file"}), BadRequest);
   }
   const auto lock = db.try_lock("g").value();
   EXPECT_GT(lock.token(), token);

@@ -17,6 +17,19 @@ void acquire(Hold& hold, std::string_view name, std::optional<std::string_view> 
            max_wait, {}, std::move(done));
 }
 
+void release_lock(Hold& hold, const Client::Callback& done) {
+  const std::string key = hold.claim().key;
+  hold.release([name = in_quotes(key.substr(0, key.find('#'))), ending = hold.ending(),
+                done](Outcome outcome) {
+    // The count is 0 if the cluster had no lease left to revoke.
+    const bool was_gone = outcome.ok() && outcome.count == 0;
+    if (!ending && !was_gone) return done(std::move(outcome));
+    const std::string message = "the lock " + name + " was lost before its release: " +
+                                ending.value_or("its lease has ended");
+    done(Outcome::of({ErrorCode::compare_failed, message, Reason::lock_lost}));
+  });
+}
+
 void read_leader(Client& client, std::string_view name, const CallOptions& call,
                  const Client::Callback& done) {
   scan(client, {.limit = 1, .bounds = recipes::lock_queue(name)}, call,

@@ -60,7 +60,7 @@ Replies::Ticket Replies::wait(Revision request, std::optional<Duration> timeout,
 }
 
 Replies::Ticket Replies::request(std::string_view value, std::optional<Duration> timeout,
-                                 Callback done) {
+                                 Callback done, const std::vector<Guard>& guards) {
   const auto held = background_->lock();
   const Ticket ticket = add(timeout, std::move(done));
   const auto published = [self = shared_from_this(), ticket](const Outcome& outcome) {
@@ -70,7 +70,7 @@ Replies::Ticket Replies::request(std::string_view value, std::optional<Duration>
   CallOptions call;
   if (timeout) call.deadline = std::max(*timeout, kReplyGrace);
   if (Client* const client = background_->client()) {
-    Topic(topic_).publish(*client, {.value = value}, call, background_->locked(published));
+    Topic(topic_).publish(*client, {.value = value}, call, background_->locked(published), guards);
   } else {
     published(Outcome::of(client_was_closed()));
   }

@@ -14,6 +14,7 @@
 #include <set>
 
 #include "client/coordination/request_state.hpp"
+#include "client/keys/writes.hpp"
 #include "client/transport/async_calls.hpp"
 #include "client/transport/background.hpp"
 
@@ -59,7 +60,8 @@ class Replies : public std::enable_shared_from_this<Replies> {
   // the cluster has another second to tell what became of the request.
   Ticket wait(Revision request, std::optional<Duration> timeout, Callback done);
   // Publishes a request, and waits for its reply. The timeout includes the publish.
-  Ticket request(std::string_view value, std::optional<Duration> timeout, Callback done);
+  Ticket request(std::string_view value, std::optional<Duration> timeout, Callback done,
+                 const std::vector<Guard>& guards = {});
   // Ends a wait with Reason::closed, unless it has ended. The request stays in the topic.
   void cancel(Ticket ticket);
 

@@ -166,26 +166,33 @@ bool MessageBatch::add(const kv::Publication& message) {
   return true;
 }
 
-void MessageBatch::send(Client& client, const CallOptions& call, Client::Callback done) {
-  const std::string list = std::exchange(list_, {});
-  client.execute(kv::Publish{list, 0}, call,
-                 [count = std::exchange(count_, 0), done = std::move(done)](Outcome outcome) {
-                   if (outcome.ok() && !outcome.value.empty())
-                     outcome.revision =
-                         kv::Publish::Published::of(outcome.value.view(), outcome.revision, count)
-                             .numbers.back();
-                   done(std::move(outcome));
-                 });
+void MessageBatch::send(Client& client, const CallOptions& call, Client::Callback done,
+                        const std::vector<Guard>& guards) {
+  std::string body = std::exchange(list_, {});
+  const std::string conditions =
+      guards.empty() ? "" : guarded(guards, kv::TransactionWriter().encode());
+  body.insert(0, conditions);
+  auto finish = [count = std::exchange(count_, 0), guards,
+                 done = std::move(done)](Outcome outcome) {
+    if (!outcome.ok() || outcome.value.empty()) return done(std::move(outcome));
+    const auto published =
+        kv::Publish::Published::of(outcome.value.view(), outcome.revision, count);
+    const Result<void> held = check_guards(guards, published.results);
+    if (!held) return done(Outcome::of(held.error()));
+    outcome.revision = published.numbers.back();
+    done(std::move(outcome));
+  };
+  client.execute(kv::Publish{body, conditions.size()}, call, std::move(finish));
 }
 
 void Topic::publish(Client& client, kv::Publication message, const CallOptions& call,
-                    Client::Callback done) const {
+                    Client::Callback done, const std::vector<Guard>& guards) const {
   if (const auto fits = check_message(message); !fits) return done(Outcome::of(fits.error()));
   message.topic = keys_.prefix;
   MessageBatch batch;
   std::ignore = batch.add(message);
-  if (message.delay_ms != 0 || !message.id.empty())
-    return batch.send(client, call, std::move(done));
+  if (message.delay_ms != 0 || !message.id.empty() || !guards.empty())
+    return batch.send(client, call, std::move(done), guards);
   auto send = [&client, keys = keys_, value = std::string(message.value), batch = std::move(batch),
                done = std::move(done)](const Result<bool>& has_commands,
                                        const CallOptions& rest) mutable {

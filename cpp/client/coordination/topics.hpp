@@ -19,7 +19,8 @@ class MessageBatch {
   [[nodiscard]] std::size_t size() const { return count_; }
   // Sends the batch, which must not be empty, and empties it. The revision of the outcome is the
   // number of the last message.
-  void send(Client& client, const CallOptions& call, Client::Callback done);
+  void send(Client& client, const CallOptions& call, Client::Callback done,
+            const std::vector<Guard>& guards = {});
 
  private:
   std::string list_;
@@ -59,7 +60,7 @@ class Topic {
 
   // The revision of the outcome is the number of the message. It sets Publication::topic.
   void publish(Client& client, kv::Publication message, const CallOptions& call,
-               Client::Callback done) const;
+               Client::Callback done, const std::vector<Guard>& guards = {}) const;
   // retain() and edit_group() send the bare commands. topic_edits.hpp has them with their checks.
   void retain(Client& client, const kv::Retention& retention, Client::Callback done) const;
   // Outcome::count is the number of groups or dead messages that it has changed.

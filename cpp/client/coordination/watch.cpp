@@ -126,7 +126,7 @@ Detached Watch::poll() {
       co_return;
     }
     const kv::ChangeQuery query{query_.range, next_, query_.previous};
-    const Duration wait = poll_wait(background->host());
+    const Duration wait = std::min(poll_wait(background->host()), query_.poll_wait_max);
     self.reset();
     Result<wire::ChangesReply> reply = co_await calls.changes(query, wait, call);
     self = weak.lock();

@@ -34,6 +34,8 @@ struct WatchQuery {
   // If there are any, it follows only these keys of the range. They are sorted, and distinct. Nodes
   // still send all changes of the range, but the others never reach the buffer or wake the reader.
   std::vector<std::string> keys;
+  // A poll waits at most this long, so a reader hears this often that nothing has changed.
+  Duration poll_wait_max = Duration::max();
 };
 
 // One thread at a time reads it; any may close it. Dropping it ends it, too.

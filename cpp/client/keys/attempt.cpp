@@ -182,6 +182,11 @@ void Attempt::write(const kv::Step& step) {
   }
 }
 
+void Attempt::check_before_commit(RangeDeletion deletion) {
+  const std::lock_guard lock(mutex_);
+  if (!is_oversized_) deletions_.push_back(std::move(deletion));
+}
+
 Result<void> Attempt::increment(const std::string& key, std::int64_t amount, std::uint64_t ttl_ms) {
   const std::lock_guard lock(mutex_);
   if (is_own(key)) {
@@ -245,7 +250,8 @@ std::string Attempt::encode() const {
 
 std::optional<Attempt::Commit> Attempt::prepare_commit() {
   const std::lock_guard lock(mutex_);
-  Commit prepared{.terms = {.guards = guards_, .publications = publications_}};
+  Commit prepared{
+      .terms = {.guards = guards_, .publications = publications_, .deletions = deletions_}};
   for (const auto& [name, part] : parts_) {
     prepared.terms.guards.push_back(part.guard);
     prepared.on_committed.push_back(part.committed);

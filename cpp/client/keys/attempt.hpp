@@ -33,6 +33,8 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   // Buffers a put, or a delete of a key or a range. This and publish() do not copy what is far too
   // large for a transaction, and commit() then fails with too_large.
   void write(const kv::Step& step);
+  // Makes commit() check a range that write() has deleted.
+  void check_before_commit(RangeDeletion deletion);
   // Buffers an increment, which reads nothing and so causes no conflict. Errors: bad_request, if
   // the attempt has put something else than a number, or if its own sum overflows.
   [[nodiscard]] Result<void> increment(const std::string& key, std::int64_t amount,
@@ -123,6 +125,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   // Writes that apply after `removed_`. A key without a Put is deleted.
   std::map<std::string, std::optional<Put>> written_;
   std::vector<kv::KeyRange> removed_;
+  std::vector<RangeDeletion> deletions_;
   std::map<std::string, Addition> added_;  // No key of these is_own().
   std::map<std::string, Part> parts_;
   std::string publications_;

@@ -27,8 +27,13 @@ Result<bool> PutBatch::add(std::string_view key, std::string_view value) {
   return true;
 }
 
-void PutBatch::send(Client& client, const CallOptions& call, Client::Callback done) {
+void PutBatch::send(Client& client, const CallOptions& call, Client::Callback done,
+                    const std::vector<Guard>& guards) {
   const PutBatch full = std::exchange(*this, {});
+  if (!guards.empty()) {
+    return commit(client, full.puts_.encode(), {.guards = guards}, call,
+                  [done = std::move(done)](ReceiptOutcome end) { done(std::move(end.put)); });
+  }
   if (full.count_ == 1) {
     return client.execute(kv::Put{full.first_key_, full.first_value_}, call, std::move(done));
   }

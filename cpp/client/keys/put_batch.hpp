@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "client/keys/writes.hpp"
 #include "client/transport/client.hpp"
 #include "core/kv/transactions/transaction.hpp"
 
@@ -20,7 +21,8 @@ class PutBatch {
   [[nodiscard]] Result<bool> add(std::string_view key, std::string_view value);
   [[nodiscard]] std::size_t size() const { return count_; }
   // Sends the batch, which must not be empty, and empties it.
-  void send(Client& client, const CallOptions& call, Client::Callback done);
+  void send(Client& client, const CallOptions& call, Client::Callback done,
+            const std::vector<Guard>& guards = {});
 
  private:
   static constexpr std::size_t kPutsMax = 2048;

@@ -10,7 +10,7 @@ namespace paxledger::client {
 namespace {
 
 // Wraps a transaction into one that runs it only if the guard holds.
-std::string guarded(const Guard& guard, std::string_view transaction) {
+std::string behind_guard(const Guard& guard, std::string_view transaction) {
   using enum kv::Condition::Target;
   kv::TransactionWriter writer;
   writer.when({.target = created, .keys = {guard.key}, .number = guard.token.value()});
@@ -20,15 +20,14 @@ std::string guarded(const Guard& guard, std::string_view transaction) {
   return writer.then({kv::Step::Kind::transaction, {}, transaction}).encode();
 }
 
-// The *choices* of a result say which branch each nested transaction took. Those of the guards come
-// first. This turns a failed guard into its error, and otherwise hides the guards' choices.
+// Turns a failed guard into its error, and otherwise hides the guards' choices.
 Outcome without_guards(Outcome outcome, const std::vector<Guard>& guards) {
   if (!outcome.ok() || guards.empty()) return outcome;
+  const Result<void> held = check_guards(guards, outcome.value.view());
+  if (!held) return Outcome::of(held.error());
   ByteReader in(outcome.value.view());
   const kv::Choices choices = in.sized();
-  const std::size_t failed = choices.find('\0');
-  if (failed == kv::Choices::npos) return outcome;
-  if (failed < guards.size()) return Outcome::of(guards[failed].lost);
+  if (choices.find('\0') == kv::Choices::npos) return outcome;
   std::string results;
   append_sized(results, choices.substr(guards.size()));
   outcome.value = SharedBytes(results.append(in.rest()));
@@ -62,13 +61,39 @@ std::string mismatch(std::string_view key, Revision found, Revision expected) {
          (expected == Revision(0) ? "that it does not exist" : name(expected));
 }
 
+Detached commit_after_check(Client& client, std::string transaction, WriteTerms terms,
+                            CallOptions call, Written done) {
+  std::vector<RangeDeletion> deletions = std::exchange(terms.deletions, {});
+  Outcome checked = co_await check_spares_topics_and_locks(client, std::move(deletions), call);
+  if (!checked.ok()) co_return done({std::move(checked)});
+  commit(client, std::move(transaction), terms, call, done);
+}
+
 }  // namespace
+
+std::string guarded(const std::vector<Guard>& guards, std::string transaction) {
+  for (auto guard = guards.rbegin(); guard != guards.rend(); ++guard) {
+    transaction = behind_guard(*guard, transaction);
+  }
+  return transaction;
+}
+
+// The *choices* of a result say which branch each nested transaction took. Those of the guards come
+// first.
+Result<void> check_guards(const std::vector<Guard>& guards, std::string_view results) {
+  const std::size_t failed = kv::choices_of(results).find('\0');
+  if (failed < guards.size()) return guards[failed].lost;
+  return {};
+}
 
 void commit(Client& client, std::string transaction, const WriteTerms& terms,
             const CallOptions& call, const Written& done) {
-  for (auto guard = terms.guards.rbegin(); guard != terms.guards.rend(); ++guard) {
-    transaction = guarded(*guard, transaction);
+  // An invalid transaction needs no check: the client refuses it below, with the better reason.
+  if (!terms.deletions.empty() && kv::check_transaction(transaction)) {
+    commit_after_check(client, std::move(transaction), terms, call, done);
+    return;
   }
+  transaction = guarded(terms.guards, std::move(transaction));
   const auto finish = [guards = terms.guards, done](ReceiptOutcome end) {
     end.put = without_guards(std::move(end.put), guards);
     done(std::move(end));
@@ -122,23 +147,26 @@ void write_key(Client& client, const kv::Step& step, std::optional<Revision> if_
 }
 
 void increment(Client& client, const kv::Increment& wanted, std::uint64_t ttl_ms,
-               const CallOptions& call, const Client::Callback& done) {
+               const std::vector<Guard>& guards, const CallOptions& call,
+               const Client::Callback& done) {
   // The plain command also works in cluster version 3.
-  if (ttl_ms == 0) return client.execute(wanted, call, done);
+  if (ttl_ms == 0 && guards.empty()) return client.execute(wanted, call, done);
   const std::string amount = std::to_string(wanted.amount);
   const kv::Step step{.kind = kv::Step::Kind::put,
                       .keys = {wanted.key},
                       .value = amount,
                       .ttl_ms = ttl_ms,
                       .increments = true};
-  client.commit(kv::TransactionWriter().then(step).encode(), call, [done](Outcome outcome) {
+  const auto finish = [done](ReceiptOutcome end) {
+    Outcome& outcome = end.put;
     if (outcome.ok()) {
       const SharedBytes entries = kv::first_entries(outcome.value);
       ByteReader in(entries.view());
       outcome.value = SharedBytes::copy_of(kv::read_entry(in).value);
     }
     done(std::move(outcome));
-  });
+  };
+  commit(client, kv::TransactionWriter().then(step).encode(), {.guards = guards}, call, finish);
 }
 
 void remove_range(Client& client, const kv::KeyRange& range, const WriteTerms& terms,

@@ -1,6 +1,7 @@
 // Writes with all their options: conditions, leases, guards and receipts.
 #pragma once
 
+#include "client/keys/likely_mistakes.hpp"
 #include "client/proofs/receipt.hpp"
 #include "core/kv/transactions/transaction.hpp"
 
@@ -20,9 +21,16 @@ struct WriteTerms {
   std::optional<std::filesystem::path> receipt_file;
   // commit() also publishes this list of kv::Publication. It then fetches no receipt.
   std::string publications;
+  // commit() first checks these ranges of its transaction, which takes further requests.
+  std::vector<RangeDeletion> deletions;
 };
 
 using Written = std::function<void(ReceiptOutcome)>;
+
+// Wraps a transaction into one that runs it only if all guards hold.
+[[nodiscard]] std::string guarded(const std::vector<Guard>& guards, std::string transaction);
+// Returns the error of the guard that has failed, according to the results of such a transaction.
+[[nodiscard]] Result<void> check_guards(const std::vector<Guard>& guards, std::string_view results);
 
 // Runs a transaction, as Client::commit() does. The results do not show the guards.
 void commit(Client& client, std::string transaction, const WriteTerms& terms,
@@ -34,7 +42,8 @@ void write_key(Client& client, const kv::Step& step, std::optional<Revision> if_
 
 // The value of the outcome is the sum. If `ttl_ms` is not 0, a key that this creates expires.
 void increment(Client& client, const kv::Increment& wanted, std::uint64_t ttl_ms,
-               const CallOptions& call, const Client::Callback& done);
+               const std::vector<Guard>& guards, const CallOptions& call,
+               const Client::Callback& done);
 
 // Outcome::count is the number of keys that were deleted.
 void remove_range(Client& client, const kv::KeyRange& range, const WriteTerms& terms,

@@ -43,6 +43,7 @@ void Renewals::revoke(LeaseId id, const CallOptions& call, Client::Callback done
         revoked(id, call, outcome.code);
         const bool is_gone =
             outcome.code == ErrorCode::not_found || outcome.code == ErrorCode::pruned;
+        outcome.count = outcome.ok() ? 1 : 0;  // leases that this request has ended
         done(is_gone ? Outcome() : std::move(outcome));
       }));
 }

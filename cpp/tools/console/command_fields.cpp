@@ -82,11 +82,18 @@ std::vector<local_cluster::LinkFaultSetting> link_faults_of(const Json& command)
 
 CommandWrites writes_of(const Json& command) {
   kv::TransactionWriter writer;
-  bool has_unconfirmed_empty_key = false;
+  std::vector<client::RangeDeletion> deletions;
   for (const Json& write : field_of(command, "writes")) {
     const std::string key = bytes_of(write, write.contains("prefix") ? "prefix" : "key");
     const auto range = kv::KeyRange::of_prefix(key);
-    if (key.empty() && !write.value("all", false)) has_unconfirmed_empty_key = true;
+    const bool is_all = key.empty() && write.value("all", false);
+    if (write.contains("prefix") && !write.contains("value") && !is_all) {
+      const auto bounded = client::check_deletion_is_bounded(range, key, R"(add "all": true)");
+      if (!bounded) throw std::invalid_argument(bounded.error().message);
+      if (!write.value("topics_and_locks", false)) {
+        deletions.push_back({range, R"(add "topics_and_locks": true)"});
+      }
+    }
     if (write.contains("revision"))
       writer.when({.keys = {key}, .number = number_of(write, "revision")});
     if (write.contains("value")) {
@@ -96,7 +103,7 @@ CommandWrites writes_of(const Json& command) {
           {kv::Step::Kind::remove, write.contains("prefix") ? kv::Keys::of(range) : kv::Keys{key}});
     }
   }
-  return {writer.encode(), has_unconfirmed_empty_key};
+  return {writer.encode(), std::move(deletions)};
 }
 
 KeyListQuery key_list_query(const Json& command) {

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "client/keys/likely_mistakes.hpp"
 #include "client/keys/undo.hpp"
 #include "tools/console/key_list.hpp"
 #include "tools/console/undo/plan.hpp"
@@ -29,7 +30,7 @@ namespace paxledger::console {
 
 struct CommandWrites {
   std::string transaction;
-  bool has_unconfirmed_empty_key = false;  // A key or a prefix is empty, without "all": true.
+  std::vector<client::RangeDeletion> deletions;  // for client::WriteTerms
 };
 // Each write may name the revision that its key must have.
 [[nodiscard]] CommandWrites writes_of(const Json& command);

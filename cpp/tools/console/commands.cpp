@@ -11,6 +11,7 @@
 #include "base/try.hpp"
 #include "client/keys/block_reader.hpp"
 #include "client/keys/reads.hpp"
+#include "client/keys/writes.hpp"
 #include "client/proofs/verifier.hpp"
 #include "core/kv/commands/command.hpp"
 #include "core/kv/transactions/transaction_results.hpp"
@@ -122,11 +123,12 @@ Result<Json> remove(const Context& context) {
 
 Result<Json> commit(const Context& context) {
   const CommandWrites writes = writes_of(context.command);
-  const client::Outcome outcome = context.db.commit(writes.transaction).get();
+  const auto start = [&](const client::Written& written) {
+    client::commit(context.db, writes.transaction, {.deletions = writes.deletions}, {}, written);
+  };
+  const client::Outcome outcome = client::await<client::ReceiptOutcome>(start).put;
   if (!outcome.ok()) return outcome.error();
   Json answer;
-  if (writes.has_unconfirmed_empty_key)
-    answer["warning"] = R"(an empty prefix deletes all keys; add "all": true if you mean that)";
   answer["succeeded"] = kv::choices_of(outcome.value.view()).empty();
   answer["revision"] = outcome.revision.value();
   return answer;

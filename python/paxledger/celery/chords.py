@@ -128,10 +128,11 @@ class Chord:
         except Exception as error:
             raise ChordError(f"Callback error: {error!r}") from error
 
+    # The prefix of a chord has only its own keys, so its deletions save the read that checks this.
     def _replace_by(self, publications: list[Publication], size_revision: int) -> None:
         def replace(txn: Transaction) -> None:
             if txn.get(f"{self._prefix}size") is not None:
-                txn.delete_prefix(self._prefix)
+                txn.delete_prefix(self._prefix, topics_and_locks=True)
                 for publication in publications:
                     publication.add_to(txn)
 
@@ -148,4 +149,4 @@ class Chord:
         self._store.call(self._store.db.put, self._prefix + name, value, ttl=self._ttl)
 
     def _delete(self) -> None:
-        self._store.call(self._store.db.delete_prefix, self._prefix)
+        self._store.call(self._store.db.delete_prefix, self._prefix, topics_and_locks=True)

@@ -12,8 +12,8 @@ from paxledger.client.futures import PendingFutures
 from paxledger.client.past import Past
 from paxledger.client.transactions import Transaction
 from paxledger.codecs import Codec
-from paxledger.coordination.caches import Cache
-from paxledger.coordination.holds import Held, Ttl
+from paxledger.coordination.caches import MAX_AGE_S, Cache
+from paxledger.coordination.holds import ENCLOSING, Guard, Ttl, guards_of
 from paxledger.coordination.inboxes import Inbox
 from paxledger.coordination.leases import Lease
 from paxledger.coordination.locks import Election, Lock
@@ -23,6 +23,7 @@ from paxledger.coordination.topics import Topic
 from paxledger.coordination.watches import Watch, WatchArguments
 from paxledger.transport.arguments import Key, Moment, missing
 from paxledger.transport.calls import T
+from paxledger.transport.pending_writes import raise_unseen
 from paxledger.transport.styles import Blocking
 
 
@@ -65,7 +66,7 @@ class Client(BaseClient):
         function: Callable[[Transaction], T],
         *,
         retry_for: float = 30.0,
-        guard: Held | None = None,
+        guard: Guard = ENCLOSING,
         codec: str | Codec | None = None,
         timeout: float | None = None,
     ) -> T:
@@ -78,7 +79,7 @@ class Client(BaseClient):
         Args:
             function: Gets a `Transaction`.
             retry_for: Seconds after which it starts no further attempt.
-            guard: Commit only while this lock is held; else raise LockLost.
+            guard: See `put`.
             codec: Overrides the client's codec.
             timeout: Seconds for each request.
 
@@ -93,7 +94,8 @@ class Client(BaseClient):
             >>> db.transact(increment, codec="json")
             1
         """
-        return transactions.run(self, function, self._choose(codec), timeout, retry_for, guard)
+        guards = guards_of(self, guard)
+        return transactions.run(self, function, self._choose(codec), timeout, retry_for, guards)
 
     def as_of(self, when: Moment, *, timeout: float | None = None) -> Past:
         """Return the data as it was, with `get`, `entry`, `get_many`, `scan` and `count`.
@@ -174,18 +176,30 @@ class Client(BaseClient):
         return Inbox(self, prefetch)
 
     def cache(
-        self, prefix: Key = "", *, codec: str | Codec | None = None, timeout: float | None = None
+        self,
+        prefix: Key = "",
+        *,
+        max_age: float | None = MAX_AGE_S,
+        codec: str | Codec | None = None,
+        timeout: float | None = None,
     ) -> Cache:
         """Return the keys that begin with `prefix` as a mapping that follows their changes.
 
         Reading it sends no request. In an outage it keeps the last values, and then catches up.
+
+        Args:
+            prefix: What the keys begin with; see `scan`.
+            max_age: Reads raise NoQuorum while no node has confirmed the values for this many
+                seconds, 1 to 86,400. With None, they return the last values through any outage.
+            codec: See `get`.
+            timeout: Seconds for loading the keys.
 
         Example:
             >>> with db.cache("flags/") as flags:
             ...     flags.get("flags/dark-mode", False)
             False
         """
-        cache = Cache(self, prefix, codec, timeout)
+        cache = Cache(self, prefix, max_age, codec, timeout)
         cache._load()
         return cache
 
@@ -270,10 +284,14 @@ class Client(BaseClient):
         return self.get(key, codec="bytes") is not None
 
     def close(self) -> None:
-        """Close the connection. Closing twice does nothing.
+        """Wait for the writes of `futures`, and close the connection. Closing twice does nothing.
 
-        Pending requests end with ShuttingDown, or with Timeout if a write was already sent. Waits
-        at most 250 ms for the cluster to revoke its leases and locks, and to close the session.
+        Each write takes at most its timeout. Reads, and the calls of other threads, end with
+        ShuttingDown, or with Timeout if a write was already sent. It then waits at most 250 ms for
+        the cluster to revoke its leases and locks, and to close the session.
+
+        Raises:
+            Error: That of the first failed write whose future nobody has read.
 
         Example:
             >>> other = paxledger.Client(db.endpoints)
@@ -281,11 +299,22 @@ class Client(BaseClient):
             >>> other.closed
             True
         """
-        self._connection.close()
+        raise_unseen(self._close())
+
+    def _close(self) -> BaseException | None:
+        """Close the connection after the pending writes, and return their first unseen failure."""
+        if self.closed:
+            self._connection.close()  # Another thread may not have finished closing.
+            return None
+        try:
+            self._connection.writes.wait()
+            return self._connection.writes.take_unseen_failure()
+        finally:
+            self._connection.close()
 
     def __enter__(self) -> Client:
         self._core.check()
         return self
 
-    def __exit__(self, *exception: object) -> None:
-        self.close()
+    def __exit__(self, kind: object, ending: BaseException | None, trace: object) -> None:
+        raise_unseen(self._close(), ending)

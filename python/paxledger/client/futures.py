@@ -14,7 +14,7 @@ import math
 import select
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 from concurrent.futures._base import FINISHED, RUNNING
 from typing import Any
@@ -24,9 +24,11 @@ from paxledger.client import transactions
 from paxledger.client.operations import Operations
 from paxledger.client.transactions import Transaction
 from paxledger.codecs import Codec
-from paxledger.coordination.holds import Held
+from paxledger.coordination.holds import ENCLOSING, Guard, guards_of
 from paxledger.transport.calls import Call, Caller, RawOutcome, T
 from paxledger.transport.connection import Connection
+from paxledger.transport.lock_scopes import current_scopes
+from paxledger.transport.pending_writes import PendingWrites
 from paxledger.transport.signal_ticker import TICK_S
 from paxledger.transport.styles import Pending
 from paxledger.transport.turns import NO_TURN, Progress
@@ -45,12 +47,14 @@ class _LazyFuture(Future[T]):
 
     _state = RUNNING
     _result: Any = None
-    _exception = None
+    _exception: BaseException | None = None
     watched = False
+    _is_seen = False  # whether somebody has read its result, or is waiting to do so
+    _failed_in: PendingWrites | None = None
 
-    def __init__(self, lock: threading.RLock, call: Call[T]) -> None:
+    def __init__(self, lock: threading.RLock, call: Call[T] | None) -> None:
         self._lock = lock  # guards `watched`, and the state while that is false
-        self.call: Call[T] | None = call  # None once the call has ended
+        self.call = call  # None once the call has ended
 
     def __getattr__(self, name: str) -> Any:
         if name not in ("_condition", "_waiters", "_done_callbacks"):
@@ -72,10 +76,35 @@ class _LazyFuture(Future[T]):
             return result
         # One long sleep could miss Ctrl-C, as `signal_ticker` explains.
         until = math.inf if timeout is None else time.monotonic() + timeout
-        while not self.done() and (left := until - time.monotonic()) > 0:
-            with contextlib.suppress(concurrent.futures.TimeoutError):
-                self.exception(min(left, TICK_S))
-        return super().result(0)
+        with self._reading():
+            while not self.done() and (left := until - time.monotonic()) > 0:
+                with contextlib.suppress(concurrent.futures.TimeoutError):
+                    super().exception(min(left, TICK_S))
+            return super().result(0)
+
+    def exception(self, timeout: float | None = None) -> BaseException | None:
+        with self._reading():
+            return super().exception(timeout)
+
+    @contextlib.contextmanager
+    def _reading(self) -> Iterator[None]:
+        self._is_seen = True
+        try:
+            yield
+        except BaseException as raised:
+            self._is_seen = raised is self._exception  # Otherwise the wait has ended too early.
+            raise
+        finally:
+            if self._failed_in is not None:
+                self._failed_in.forget_seen()
+
+    def end_write(self, writes: PendingWrites) -> None:
+        """Note that its write has ended. Until a failure is read, `close` would raise it."""
+        if self._exception is not None:
+            self._failed_in = writes
+            writes.add_failure(self._exception, lambda: self._is_seen)
+            writes.keep_until_exit()
+        writes.running.pop(self, None)
 
     def set_result(self, result: T) -> None:
         with self._lock:
@@ -92,6 +121,9 @@ class PendingFutures(Operations):
     Operations may overtake each other, also two writes of the same key; wait for the first where
     the order matters. A call blocks while 1,024 others are pending. All callbacks run on one
     thread, so a callback must not wait for another future.
+
+    `Client.close` and the exit of the program wait for the writes. If one fails and nobody reads
+    its future, `close` raises its error, or the program exits with the code 1.
 
     Example:
         >>> futures = [db.futures.put(f"k{i}", "v") for i in range(3)]
@@ -116,7 +148,7 @@ class PendingFutures(Operations):
         function: Callable[[Transaction], T],
         *,
         retry_for: float = 30.0,
-        guard: Held | None = None,
+        guard: Guard = ENCLOSING,
         codec: str | Codec | None = None,
         timeout: float | None = None,
     ) -> Future[T]:
@@ -127,20 +159,25 @@ class PendingFutures(Operations):
         """
         self._core.check()
         client = Caller(self._connection, self._choose(codec))
-        future: Future[T] = Future()
-        future.set_running_or_notify_cancel()
+        guards = guards_of(self, guard)
+        writes = self._connection.writes
+        future: _LazyFuture[T] = _LazyFuture(threading.RLock(), None)
 
         def run() -> None:
             try:
                 result = transactions.run(
-                    client, function, client._codec, timeout, retry_for, guard
+                    client, function, client._codec, timeout, retry_for, guards
                 )
             except BaseException as failure:
                 future.set_exception(failure)
             else:
                 future.set_result(result)
+            finally:
+                future.end_write(writes)
 
-        threading.Thread(target=run, name="paxledger transaction", daemon=True).start()
+        thread = threading.Thread(target=run, name="paxledger transaction", daemon=True)
+        writes.running[future] = thread, current_scopes()
+        thread.start()
         return future
 
 
@@ -149,6 +186,7 @@ class _Completer:
 
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
+        self._writes = connection.writes
         self._queue = _core.CompletionQueue()
         self._progress = Progress()
         self._lock = threading.RLock()  # guards the following attributes
@@ -167,6 +205,8 @@ class _Completer:
             since = since or time.monotonic()
             if self._progress.left(call, since) == 0:
                 call.complete(future, NO_TURN)
+                if call.is_write:
+                    future.end_write(self._writes)
                 return future
             time.sleep(_POLL_WHEN_FULL_S)
         with self._lock:
@@ -177,6 +217,8 @@ class _Completer:
                 thread.start()
                 self._thread = thread
             self._pending[call.start(self._queue)] = future
+            if call.is_write:
+                self._writes.running[future] = self._thread, current_scopes()
         return future
 
     def _continue(self, future: _LazyFuture[Any], call: Call[Any]) -> None:
@@ -200,6 +242,7 @@ class _Completer:
             if isinstance(outcome, int) and not future.watched:
                 future._result = outcome
                 future._state = FINISHED
+                self._writes.running.pop(future, None)
             else:
                 ended.append((future, call, outcome))
         return ended
@@ -221,3 +264,5 @@ class _Completer:
                         self._continue(future, following)
                 except BaseException:  # A callback may even call sys.exit().
                     _log.exception("a callback of a future raised")
+                if call.is_write and future.done():
+                    future.end_write(self._writes)

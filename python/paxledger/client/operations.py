@@ -16,7 +16,16 @@ from typing import Any
 
 from paxledger import op
 from paxledger.codecs import Codec, find_codec
-from paxledger.coordination.holds import Held, Ttl, guards_of, lease_and_ttl, lease_id, ttl_ms
+from paxledger.coordination.holds import (
+    ENCLOSING,
+    Guard,
+    Held,
+    Ttl,
+    guards_of,
+    lease_and_ttl,
+    lease_id,
+    ttl_ms,
+)
 from paxledger.coordination.leases import LeaseStatus, statuses_of
 from paxledger.coordination.statuses import TopicStatus, topics_of, with_subscribers
 from paxledger.errors import BadRequest
@@ -70,7 +79,7 @@ class Operations(Caller):
         if_revision: int | None = None,
         ttl: Ttl | None = None,
         lease: Held | int | None = None,
-        guard: Held | None = None,
+        guard: Guard = ENCLOSING,
         receipt: str | os.PathLike[str] | None = None,
         codec: str | Codec | None = None,
         timeout: float | None = None,
@@ -83,7 +92,8 @@ class Operations(Caller):
             if_revision: Only if the key has this revision; 0: only if it does not exist.
             ttl: Seconds until the key is deleted, unless it is written again before.
             lease: Delete the key when this lease ends. It excludes `ttl`.
-            guard: Only while this lock is held.
+            guard: Only while this lock or message is held, or all of these. The locks of the
+                enclosing `with` blocks count too, unless it is None.
             receipt: Save a proof of the write in this file, which can be checked without a node.
             codec: Overrides the client's codec.
             timeout: Seconds; by default the client's.
@@ -106,14 +116,15 @@ class Operations(Caller):
         """
         stored = key_bytes(key)
         data = encode_value(self._codec if codec is None else find_codec(codec), key, value)
-        is_unconditional = if_revision is None and guard is None
+        guards = guards_of(self, guard)
+        is_unconditional = if_revision is None and not guards
         if is_unconditional and ttl is None and lease is None and receipt is None:
             # The fast path, whose outcome is a bare revision.
             send = partial(self._core.put, stored, data)
         else:
             if if_revision is not None:
                 if_revision = whole(if_revision, "if_revision", 0, U64_MAX)
-            terms = *lease_and_ttl(lease, ttl), if_revision, guards_of(guard), receipt_of(receipt)
+            terms = *lease_and_ttl(lease, ttl), if_revision, guards, receipt_of(receipt)
             send = partial(self._core.write_key, stored, data, *terms)
         return WriteCall(self._core, "put", key, send, its_revision, timeout_of(timeout))
 
@@ -123,7 +134,7 @@ class Operations(Caller):
         key: Key,
         *,
         if_revision: int | None = None,
-        guard: Held | None = None,
+        guard: Guard = ENCLOSING,
         timeout: float | None = None,
     ) -> Call[bool]:
         """Delete a key.
@@ -149,13 +160,19 @@ class Operations(Caller):
         """
         expected = None if if_revision is None else whole(if_revision, "if_revision", 1, U64_MAX)
         no_value = no_receipt = None
-        terms = *lease_and_ttl(lease=None, ttl=None), expected, guards_of(guard), no_receipt
+        terms = *lease_and_ttl(lease=None, ttl=None), expected, guards_of(self, guard), no_receipt
         send = partial(self._core.write_key, key_bytes(key), no_value, *terms)
         return self._write_call("delete", key, send, succeeded, timeout, handles=_ABSENT)
 
     @operation
     def increment(
-        self, key: Key, amount: int = 1, *, ttl: Ttl | None = None, timeout: float | None = None
+        self,
+        key: Key,
+        amount: int = 1,
+        *,
+        ttl: Ttl | None = None,
+        guard: Guard = ENCLOSING,
+        timeout: float | None = None,
     ) -> Call[int]:
         """Add to a number, atomically and once, and return the sum.
 
@@ -173,7 +190,8 @@ class Operations(Caller):
         """
         commits.check_reads_digits(self._codec)
         step = op.increment(key, amount, ttl=ttl)
-        send = partial(self._core.increment, step.keys.start, step.value, step.ttl_ms)
+        guards = guards_of(self, guard)
+        send = partial(self._core.increment, step.keys.start, step.value, step.ttl_ms, guards)
         return self._write_call("increment", key, send, lambda end: int(end.value), timeout)
 
     @operation
@@ -277,7 +295,7 @@ class Operations(Caller):
         when: Iterable[op.Condition] = (),
         then: Iterable[op.Operation | op.Count] = (),
         otherwise: Iterable[op.Operation | op.Count] = (),
-        guard: Held | Iterable[Held] | None = None,
+        guard: Guard = ENCLOSING,
         receipt: str | os.PathLike[str] | None = None,
         codec: str | Codec | None = None,
         timeout: float | None = None,
@@ -288,7 +306,7 @@ class Operations(Caller):
             when: Conditions of `paxledger.op`.
             then: The operations to run if all conditions hold. No key is written twice.
             otherwise: The operations to run if a condition does not hold.
-            guard: Run it only while this lock is held, or all of these.
+            guard: See `put`.
             receipt: Save a proof of its writes in this file, if it changes a key.
             codec: Overrides the client's codec.
             timeout: Seconds; by default the client's.
@@ -311,34 +329,53 @@ class Operations(Caller):
         chosen = self._choose(codec)
         transaction = op.commit(when=when, then=then, otherwise=otherwise)
         data = commits.encode(transaction, chosen)
-        send = partial(self._core.commit, data, guards_of(guard), receipt_of(receipt))
+        terms = commits.checked_ranges(transaction), guards_of(self, guard), receipt_of(receipt)
+        send = partial(self._core.commit, data, *terms)
         finish = partial(commits.result_of, transaction, data, chosen)
         return self._write_call("commit", None, send, finish, timeout)
 
     @operation
-    def delete_prefix(self, prefix: Key, *, timeout: float | None = None) -> Call[int]:
+    def delete_prefix(
+        self,
+        prefix: Key,
+        *,
+        topics_and_locks: bool = False,
+        guard: Guard = ENCLOSING,
+        timeout: float | None = None,
+    ) -> Call[int]:
         """Delete all keys that begin with `prefix`, atomically, and return their number.
 
-        An empty prefix matches all keys, with a warning; `delete_all` gives none.
+        Args:
+            prefix: It must not be empty; `delete_all` deletes all keys.
+            topics_and_locks: Also delete their keys, which no undo brings back. Without this, the
+                client first reads the keys with the prefix, to see that there are none.
+            guard: See `put`.
+            timeout: Seconds for each request.
+
+        Raises:
+            BadRequest: The prefix is empty, or covers a topic or a lock.
+            Error: As `put`.
 
         Example:
             >>> _ = db.put_many({"tmp/1": "a", "tmp/2": "b"})
             >>> db.delete_prefix("tmp/")
             2
         """
-        send = partial(self._core.remove_range, op.delete(prefix=key_bytes(prefix)).keys.bounds)
+        step = op.delete(prefix=key_bytes(prefix), topics_and_locks=topics_and_locks)
+        terms = step.spares_topics_and_locks, guards_of(self, guard)
+        send = partial(self._core.remove_range, step.keys.bounds, *terms)
         return self._write_call("delete_prefix", prefix, send, its_count, timeout)
 
     @operation
-    def delete_all(self, *, timeout: float | None = None) -> Call[int]:
-        """Delete all keys, atomically, and return their number.
+    def delete_all(self, *, guard: Guard = ENCLOSING, timeout: float | None = None) -> Call[int]:
+        """Delete all keys, also those of topics and locks, atomically, and return their number.
 
         Example:
             >>> _ = db.delete_all()
             >>> db.count()
             0
         """
-        send = partial(self._core.remove_range, (b"", b""))
+        send = partial(self._core.remove_range, (b"", b""), False, guards_of(self, guard))
         return self._write_call("delete_all", None, send, its_count, timeout)
 
     @operation
@@ -346,6 +383,7 @@ class Operations(Caller):
         self,
         items: Mapping[Any, Any] | Iterable[tuple[Key, Any]],
         *,
+        guard: Guard = ENCLOSING,
         codec: str | Codec | None = None,
         timeout: float | None = None,
     ) -> Call[int]:
@@ -355,6 +393,7 @@ class Operations(Caller):
 
         Args:
             items: A mapping, or any iterable of (key, value). It is read as the writes proceed.
+            guard: See `put`.
             codec: Overrides the client's codec.
             timeout: Seconds for each transaction.
 
@@ -365,7 +404,7 @@ class Operations(Caller):
             >>> db.put_many((f"user/{i}", str(i)) for i in range(3000))
             3000
         """
-        return first_batch(self, items, self._choose(codec), timeout)
+        return first_batch(self, items, self._choose(codec), guards_of(self, guard), timeout)
 
     @operation
     def get_many(

@@ -18,7 +18,7 @@ from typing import Any
 
 from paxledger import _core, op
 from paxledger.codecs import Codec, find_codec
-from paxledger.coordination.holds import Held, Ttl, guards_of, lease_and_ttl, name_bytes
+from paxledger.coordination.holds import Held, Ttl, lease_and_ttl, name_bytes
 from paxledger.coordination.messages import BaseMessage, publish_terms
 from paxledger.errors import BadRequest, CompareFailed, Conflict, Pruned
 from paxledger.keys.commits import check_reads_digits
@@ -27,6 +27,7 @@ from paxledger.keys.pages import entries_of, values_of
 from paxledger.transport.arguments import Key, encode_value, key_bytes, limit_of, timeout_of
 from paxledger.transport.calls import Caller, Outcome, T, succeeded
 from paxledger.transport.connection import seconds
+from paxledger.transport.lock_scopes import RawGuard
 from paxledger.transport.styles import Async, Blocking, waits
 from paxledger.transport.waits import Steps
 
@@ -134,13 +135,14 @@ class Workspace:
         """Delete a key when the transaction commits."""
         self._for_write().write(key_bytes(key), _NO_VALUE, _NO_LEASE, _NO_TTL_MS)
 
-    def delete_prefix(self, prefix: Key) -> None:
-        """Delete all keys that begin with `prefix` when the transaction commits; warn if empty."""
-        self._for_write().remove_range(op.delete(prefix=key_bytes(prefix)).keys.bounds)
+    def delete_prefix(self, prefix: Key, *, topics_and_locks: bool = False) -> None:
+        """Delete keys by their prefix when the transaction commits; see `Client.delete_prefix`."""
+        step = op.delete(prefix=key_bytes(prefix), topics_and_locks=topics_and_locks)
+        self._for_write().remove_range(step.keys.bounds, step.spares_topics_and_locks)
 
     def delete_all(self) -> None:
         """Delete all keys when the transaction commits."""
-        self._for_write().remove_range((b"", b""))
+        self._for_write().remove_range((b"", b""), False)
 
     @property
     def _open_attempt(self) -> _core.Attempt:
@@ -234,10 +236,10 @@ class AsyncTransaction(Workspace):
 
 
 def _first_attempt(
-    client: Caller, timeout: float | None, retry_for: float, guard: Held | None
+    client: Caller, timeout: float | None, retry_for: float, guards: list[RawGuard]
 ) -> Any:
     limits = seconds(retry_for, "retry_for"), timeout_of(timeout)
-    return _core.Attempt(client._core, guards_of(guard), *limits)
+    return _core.Attempt(client._core, guards, *limits)
 
 
 def run(
@@ -246,10 +248,10 @@ def run(
     codec: Codec,
     timeout: float | None,
     retry_for: float,
-    guard: Held | None,
+    guards: list[RawGuard],
 ) -> T:
     """Do what `Client.transact` says, with a client that blocks."""
-    attempt = _first_attempt(client, timeout, retry_for, guard)
+    attempt = _first_attempt(client, timeout, retry_for, guards)
     while attempt:
         transaction = Transaction(client, codec, timeout, attempt)
         with transaction._until_outdated():
@@ -266,10 +268,10 @@ async def run_async(
     codec: Codec,
     timeout: float | None,
     retry_for: float,
-    guard: Held | None,
+    guards: list[RawGuard],
 ) -> Any:
     """Do what `AsyncClient.transact` says."""
-    attempt = _first_attempt(client, timeout, retry_for, guard)
+    attempt = _first_attempt(client, timeout, retry_for, guards)
     while attempt:
         transaction = AsyncTransaction(client, codec, timeout, attempt)
         with transaction._until_outdated():

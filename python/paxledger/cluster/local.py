@@ -46,6 +46,8 @@ from paxledger.errors import (
 )
 from paxledger.programs import find_program
 from paxledger.transport.arguments import warn_caller
+from paxledger.transport.connection import finish_writes_at_exit
+from paxledger.transport.pending_writes import raise_unseen
 
 _log = logging.getLogger("paxledger.cluster")
 
@@ -398,11 +400,16 @@ class Cluster(BaseCluster):
 
         Raises:
             ProcessError: A node does not end.
+            Error: A write of one of its clients has failed unseen; see `Client.close`.
         """
         if not self._forked:
-            self._close(kill=False)
+            try:
+                failure = self._dependents.finish_writes()
+            finally:
+                self._close(kill=False)
             if Path(self.file).exists():  # Otherwise it was temporary, and all its data is gone.
                 self._warn_of_losses()
+            raise_unseen(failure)
 
     def _warn_of_losses(self) -> None:
         """The other warnings concern edits, which the next start reports again."""
@@ -760,6 +767,7 @@ _open_clusters: weakref.WeakValueDictionary[int, Cluster] = weakref.WeakValueDic
 
 @atexit.register
 def _close_all() -> None:
+    finish_writes_at_exit()  # This hook runs before that of the clients.
     for reference in _open_clusters.valuerefs():
         cluster = reference()
         if cluster is not None:

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from paxledger import _core
 from paxledger.cluster.ports import PortBlock
 from paxledger.cluster.trace import Trace
-from paxledger.transport.connection import Connection, close_all
+from paxledger.transport.connection import Connection, await_writes, close_all
 
 
 class Ownership:
@@ -75,6 +75,11 @@ class Dependents:
             for trace in list(self._traces):
                 stack.enter_context(trace._around(action, node))
             yield
+
+    def finish_writes(self) -> BaseException | None:
+        """Wait for the pending writes of the clients, and return the first unseen failure."""
+        failures = [writes.take_unseen_failure() for writes in await_writes(self._connections)]
+        return next((each for each in failures if each is not None), None)
 
     def close(self) -> None:
         """End the traces, and close the clients."""

@@ -24,21 +24,29 @@ from paxledger.transport.arguments import (
     timeout_of,
 )
 from paxledger.transport.calls import Caller, error_from
-from paxledger.transport.connection import whole
+from paxledger.transport.connection import seconds, whole
 from paxledger.transport.styles import Async, Blocking, waits
 from paxledger.transport.waits import Deadline, Steps, Wait, run_blocking
+
+MAX_AGE_S = 60.0
 
 
 class BaseCache(Mapping[Any, Any]):
     """What `Cache` and `AsyncCache` share."""
 
     def __init__(
-        self, client: Caller, prefix: Key, codec: str | Codec | None, timeout: float | None
+        self,
+        client: Caller,
+        prefix: Key,
+        max_age: float | None,
+        codec: str | Codec | None,
+        timeout: float | None,
     ) -> None:
         self._client = client
         self._prefix = prefix
         self._codec = client._choose(codec)
         self._bounds = key_range(key_bytes(prefix), None, None)
+        self._max_age = None if max_age is None else seconds(max_age, "max_age", 1)
         self._timeout = timeout_of(timeout)
         self._core: _core.Cache | None = None
         self._is_closed = False
@@ -101,7 +109,7 @@ class BaseCache(Mapping[Any, Any]):
 
     @waits
     def _load(self) -> Steps[None]:
-        core = _core.Cache(self._client._core, self._bounds, self._timeout)
+        core = _core.Cache(self._client._core, self._bounds, self._max_age, self._timeout)
         outcome = yield Wait(core.load)
         if outcome.code:
             raise error_from(outcome, "cache", self._prefix)

@@ -6,11 +6,13 @@ frees the lock, or returns the message to its group.
 
 A client that gets no answers reports `held` as false shortly before that. But a paused process
 notices too late. So a write can name a lock or a message as its *guard*: the cluster then runs it
-only if the key of the `Claim` is still the one that this client created.
+only if the key of the `Claim` is still the one that this client created. The
+`with` block of a lock does that for all writes in it (`transport.lock_scopes`).
 """
 
 from __future__ import annotations
 
+import enum
 import math
 from collections.abc import Callable, Iterable
 from datetime import timedelta
@@ -24,6 +26,7 @@ from paxledger.sizes import KEY_BYTES_MAX, least_bytes
 from paxledger.transport.arguments import U64_MAX, Key, key_bytes
 from paxledger.transport.calls import Caller, Outcome, error_from
 from paxledger.transport.connection import whole
+from paxledger.transport.lock_scopes import RawGuard, guards_in_scope
 from paxledger.transport.styles import waits
 from paxledger.transport.waits import Deadline, Steps, Wait, outcome_of
 
@@ -176,7 +179,20 @@ def lease_and_ttl(lease: Held | int | None, ttl: Ttl | None) -> tuple[int, int]:
     return number, milliseconds
 
 
-def guard_of(guard: Held) -> tuple[bytes, int, int, bytes]:
+class Enclosing(enum.Enum):
+    """The default of `guard=`: the locks whose `with` blocks enclose the call."""
+
+    LOCKS = enum.auto()
+
+    def __repr__(self) -> str:
+        return "<the enclosing locks>"
+
+
+ENCLOSING = Enclosing.LOCKS
+Guard = Held | Iterable[Held] | Enclosing | None
+
+
+def guard_of(guard: Held) -> RawGuard:
     """Return the argument `guard` for the C++ client."""
     if not isinstance(guard, Held):
         raise TypeError(f"guard must be a lock or a message, not {type(guard).__qualname__}")
@@ -186,10 +202,13 @@ def guard_of(guard: Held) -> tuple[bytes, int, int, bytes]:
     return claim.key, claim.token, claim.lease, claim.open_key
 
 
-def guards_of(guard: Held | Iterable[Held] | None) -> list[tuple[bytes, int, int, bytes]]:
-    """Return the argument `guard`, which may name several or none, for the C++ client."""
+def guards_of(client: Caller, guard: Guard) -> list[RawGuard]:
+    """Return the guards of a write: the enclosing locks and the named ones, or none for None."""
     if guard is None:
         return []
-    if isinstance(guard, Iterable) and not isinstance(guard, (str, bytes)):
-        return list(map(guard_of, guard))
-    return [guard_of(guard)]
+    guards = guards_in_scope(client._core)
+    if guard is ENCLOSING:
+        return guards
+    is_list = isinstance(guard, Iterable) and not isinstance(guard, (str, bytes))
+    named: Any = guard if is_list else [guard]
+    return guards + [each for each in map(guard_of, named) if each not in guards]

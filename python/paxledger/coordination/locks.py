@@ -8,18 +8,19 @@ from __future__ import annotations
 
 import contextlib
 from functools import partial
-from typing import Any, Generic, TypeVar
+from typing import Any, ClassVar, Generic, TypeVar
 
 from paxledger import _core
 from paxledger.codecs import Codec
-from paxledger.coordination.holds import Claim, Held, Ttl, name_bytes, ttl_ms
+from paxledger.coordination.holds import Claim, Held, Ttl, guard_of, name_bytes, ttl_ms
 from paxledger.coordination.watches import BaseWatch, WatchArguments
 from paxledger.errors import BadRequest, LockLost, Timeout
 from paxledger.transport.arguments import Key, decode_value, encode_value, key_like, named
 from paxledger.transport.calls import NOT_FOUND, Caller, Outcome, error_from
 from paxledger.transport.connection import seconds
+from paxledger.transport.lock_scopes import LockScope
 from paxledger.transport.styles import Async, Blocking, streams, waits
-from paxledger.transport.waits import Items, Steps, Stream
+from paxledger.transport.waits import Items, Pause, Steps, Stream, Wait
 
 
 class BaseLock(Held):
@@ -28,6 +29,8 @@ class BaseLock(Held):
     Attributes:
         name: The name of the lock.
     """
+
+    _blocks_thread: ClassVar[bool]  # while it waits
 
     def __init__(
         self, client: Any, name: Key, ttl: Ttl, timeout: float | None, value: bytes | None = None
@@ -38,6 +41,9 @@ class BaseLock(Held):
         self._ttl_ms = ttl_ms(ttl)
         self._timeout = None if timeout is None else seconds(timeout, "timeout")
         self._value = value
+        self._awaits_release = False  # It was acquired, and may have been lost since.
+        self._is_in_block = False
+        self._scope: LockScope | None = None
 
     @property
     def token(self) -> int:
@@ -70,15 +76,26 @@ class BaseLock(Held):
         outcome = yield from self._take(_core.Hold.lock, *lock, max_wait)
         if outcome.code not in (0, NOT_FOUND):
             raise error_from(outcome, "lock", self.name)
-        return outcome.code == 0
+        self._awaits_release = outcome.code == 0
+        if self._awaits_release and self._is_in_block:
+            self._begin_scope()
+        return self._awaits_release
 
     @waits
     def release(self) -> Steps[None]:
         """Release the lock, so that the next contender gets it.
 
-        If no node answers, this raises an error, and the client keeps trying in the background.
+        In a `with` block, this does what the end of the block would do.
+
+        Raises:
+            LockLost: The lock was lost before.
+            Error: No node answers. The client keeps trying in the background.
         """
-        return self._release("release")
+        if self._hold is None:
+            return
+        outcome = yield from self._finish(self._hold)
+        if outcome.code:
+            raise error_from(outcome, "release")
 
     def check(self) -> None:
         """Raise LockLost unless it is `held`."""
@@ -97,32 +114,83 @@ class BaseLock(Held):
     def _enter(self) -> Steps[None]:
         if not (yield from BaseLock.acquire(self, self._timeout)):
             raise Timeout(f"lock {named(self.name)}: not acquired within {self._timeout:g} s")
+        self._is_in_block = True
+        self._begin_scope()
+
+    def _begin_scope(self) -> None:
+        assert self._hold is not None
+        if self._scope is not None:  # The block has lost the lock, and has acquired it again.
+            self._scope.end()
+        self._scope = LockScope(self._client._core, self._hold, guard_of(self))
+
+    @waits
+    def _leave(self) -> Steps[None]:
+        """Release it as `Held._leave` does. Raises LockLost if it was lost before."""
+        self._is_in_block = False
+        if self._hold is None or self._hold.forked:
+            return
+        outcome = yield from self._finish(self._hold)
+        if outcome.reason == _core.Reason.lock_lost:
+            raise error_from(outcome, "release")
+
+    def _finish(self, hold: _core.Hold) -> Steps[Outcome]:
+        """Wait for the writes of its block, and release it. Only the first call reports a loss."""
+        release = hold.release_lock if self._awaits_release else hold.release
+        self._awaits_release = False
+        try:
+            yield from self._end_scope()
+        except BaseException:
+            Wait(hold.release).start()
+            raise
+        outcome: Outcome = yield Wait(release, writes=True)
+        return outcome
+
+    def _end_scope(self) -> Steps[None]:
+        scope, self._scope = self._scope, None
+        if scope is None:
+            return
+        try:
+            yield None  # Tasks that the block has just created start their writes.
+        finally:
+            scope.end()
+        for pause in self._client._connection.writes.pauses(scope, blocks=self._blocks_thread):
+            yield Pause(pause)
 
     def __repr__(self) -> str:
         return f"<paxledger.{type(self).__name__} {named(self.name)}, token {self._claim.token}>"
 
 
+def _letting_pass(ending: BaseException | None) -> contextlib.AbstractContextManager[None]:
+    """Return a context that keeps LockLost from replacing the exception of a failed block."""
+    has_failed = ending is not None and not isinstance(ending, SystemExit)
+    return contextlib.suppress(LockLost) if has_failed else contextlib.nullcontext()
+
+
 class Lock(BaseLock):
     """What `Client.lock` returns. Use it with `with`, or `acquire` and `release` it.
 
-    A paused holder can lose it unawares. So pass it as `guard=` to writes, and `token` to other
-    systems.
+    A paused holder can lose it unawares. So the `with` block guards the writes and publishes that
+    its thread or task makes with the same client: they raise LockLost once the lock is lost. The
+    end of the block waits for those that are pending, and raises LockLost too. Elsewhere, pass the
+    lock as `guard=`, and its `token` to other systems.
 
     Example:
-        >>> with db.lock("nightly") as lock:
-        ...     _ = db.put("report", "done", guard=lock)
+        >>> with db.lock("nightly"):
+        ...     _ = db.put("report", "done")
         ...     db.lock("nightly").acquire(timeout=0)
         False
     """
 
     _style = Blocking()
+    _blocks_thread = True
 
     def __enter__(self) -> Lock:
         self._enter()
         return self
 
-    def __exit__(self, *exception: object) -> None:
-        self._leave()
+    def __exit__(self, kind: object, ending: BaseException | None, trace: object) -> None:
+        with _letting_pass(ending):
+            self._leave()
 
 
 class AsyncLock(BaseLock):
@@ -137,13 +205,15 @@ class AsyncLock(BaseLock):
     """
 
     _style = Async()
+    _blocks_thread = False
 
     async def __aenter__(self) -> AsyncLock:
         await self._enter()
         return self
 
-    async def __aexit__(self, *exception: object) -> None:
-        await self._leave()
+    async def __aexit__(self, kind: object, ending: BaseException | None, trace: object) -> None:
+        with _letting_pass(ending):
+            await self._leave()
 
 
 L = TypeVar("L", bound=BaseLock)

@@ -8,7 +8,15 @@ from typing import Any
 
 from paxledger import _core
 from paxledger.codecs import Codec, Lenient
-from paxledger.coordination.holds import Ttl, delay_ms, name_bytes, ttl_ms
+from paxledger.coordination.holds import (
+    ENCLOSING,
+    Guard,
+    Ttl,
+    delay_ms,
+    guards_of,
+    name_bytes,
+    ttl_ms,
+)
 from paxledger.coordination.messages import DeadMessage, DelayedMessage, publish_terms
 from paxledger.coordination.replies import await_reply
 from paxledger.coordination.statuses import GroupStatus, Statuses, topics_of
@@ -45,6 +53,7 @@ class BaseTopic(SubscriberCalls):
         delay: Ttl | None = None,
         id: Key | None = None,
         id_ttl: Ttl = 120,
+        guard: Guard = ENCLOSING,
         timeout: float | None = None,
     ) -> Steps[int]:
         """Add a message, once, and return its revision. Raises as `Client.put`.
@@ -55,10 +64,11 @@ class BaseTopic(SubscriberCalls):
             id: A key for deduplication. If a message with this id was published within `id_ttl`,
                 this one is dropped, and the result is the revision of the first.
             id_ttl: Seconds for which the id is remembered.
+            guard: See `Client.put`.
             timeout: Seconds.
         """
         data = encode_value(self._codec, self.name, value)
-        terms = publish_terms(delay, id, id_ttl)
+        terms = *publish_terms(delay, id, id_ttl), guards_of(self._client, guard)
         send = partial(self._core.publish, self._client._core, data, *terms)
         return int(
             (yield self._client._write_call("publish", self.name, send, its_revision, timeout))
@@ -66,7 +76,12 @@ class BaseTopic(SubscriberCalls):
 
     @waits
     def publish_many(
-        self, values: Iterable[Any], *, delay: Ttl | None = None, timeout: float | None = None
+        self,
+        values: Iterable[Any],
+        *,
+        delay: Ttl | None = None,
+        guard: Guard = ENCLOSING,
+        timeout: float | None = None,
     ) -> Steps[int]:
         """Add any number of messages in their order, up to 1,000 at a time, and return that number.
 
@@ -79,15 +94,16 @@ class BaseTopic(SubscriberCalls):
         batch = _core.MessageBatch()
         written = 0
         encoded = (encode_value(self._codec, self.name, value) for value in values)
-        send = partial(batch.send, self._client._core)
+        send = partial(batch.send, self._client._core, guards_of(self._client, guard))
         try:
             data = next(encoded, None)
-            while data is not None:
-                while data is not None and batch.add(self._core, data, pause):
-                    data = next(encoded, None)
-                count = batch.size()
-                yield self._client._write_call("publish", self.name, send, succeeded, timeout)
-                written += count
+            with self._client._as_one_write():
+                while data is not None:
+                    while data is not None and batch.add(self._core, data, pause):
+                        data = next(encoded, None)
+                    count = batch.size()
+                    yield self._client._write_call("publish", self.name, send, succeeded, timeout)
+                    written += count
         except Error as error:
             error.written = written
             error.message += f" (the first {written} messages were published before)"
@@ -95,11 +111,14 @@ class BaseTopic(SubscriberCalls):
         return written
 
     @waits
-    def request(self, value: Any, *, timeout: float | None = None) -> Steps[Any]:
+    def request(
+        self, value: Any, *, guard: Guard = ENCLOSING, timeout: float | None = None
+    ) -> Steps[Any]:
         """Publish a message, and return the reply of the worker that serves it; see `serve`.
 
         Args:
             value: What the codec can encode.
+            guard: See `Client.put`.
             timeout: Seconds for both steps. By default it waits for the reply without a limit.
 
         Raises:
@@ -107,7 +126,7 @@ class BaseTopic(SubscriberCalls):
         """
         deadline = Deadline(timeout)
         try:
-            number = yield from BaseTopic.publish(self, value, timeout=timeout)
+            number = yield from BaseTopic.publish(self, value, guard=guard, timeout=timeout)
         except Timeout as error:
             late = ReplyTimeout(error.message, taken=None if error.outcome_unknown else False)
             late.outcome_unknown = error.outcome_unknown

@@ -110,6 +110,17 @@ def encode(
     )
 
 
+def checked_ranges(transaction: op.Operation) -> list[tuple[bytes, bytes]]:
+    """Return the ranges that an `op.commit` may delete only if they have no topic and no lock."""
+    ranges = []
+    for step in (*transaction.then, *transaction.otherwise):
+        if step.kind == "commit":
+            ranges += checked_ranges(step)
+        elif step.spares_topics_and_locks:
+            ranges.append(step.keys.bounds)
+    return ranges
+
+
 def decode(
     step: op.Operation, result: Any, codec: Codec, revision: int, height: int, lenient: bool = False
 ) -> Any:

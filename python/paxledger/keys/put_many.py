@@ -11,9 +11,12 @@ from paxledger.codecs import Codec, find_codec
 from paxledger.errors import Error
 from paxledger.transport.arguments import encode_value, key_bytes
 from paxledger.transport.calls import ALL_CODES, Call, Caller, Outcome, error_from
+from paxledger.transport.lock_scopes import RawGuard
 
 
-def first_batch(client: Caller, items: Any, chosen: Codec, timeout: float | None) -> Call[int]:
+def first_batch(
+    client: Caller, items: Any, chosen: Codec, guards: list[RawGuard], timeout: float | None
+) -> Call[int]:
     """Return the call that writes the first batch of `Client.put_many`.
 
     The result of each call is the call for the next batch, and finally the number of items. So all
@@ -44,7 +47,7 @@ def first_batch(client: Caller, items: Any, chosen: Codec, timeout: float | None
             raise tell_progress(error) from error.__cause__
         except TypeError as error:
             raise TypeError(f"{error}; the first {written} items were written") from error
-        send = partial(client._core.put_batch, source)
+        send = partial(client._core.put_batch, source, guards)
         then = partial(finish, count)
         return client._write_call("put_many", None, send, then, timeout, handles=ALL_CODES)
 

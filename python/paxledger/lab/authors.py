@@ -62,7 +62,8 @@ def end_leases(db: Client, gate: Gate, known: Iterable[int] | None, *, searches:
     """
     ended = 0
     with contextlib.suppress(Error):  # After an error, the leases expire by themselves.
-        ended += sum(each.result() for each in [db.futures.revoke(n) for n in known or ()])
+        revokes = [db.futures.revoke(lease) for lease in known or ()]
+        ended += sum(each.result() for each in revokes if each.exception() is None)
         for lease in db.leases() if searches else ():
             with contextlib.suppress(NotFound):  # The lease's key is gone.
                 if _is_renewed_by(db, gate, lease, by_name=known is None) and db.revoke(lease.id):

@@ -12,6 +12,7 @@ Only step 2 differs between `Client`, `Client.futures` and `AsyncClient`.
 
 from __future__ import annotations
 
+import contextlib
 from collections.abc import Callable, Container
 from dataclasses import dataclass
 from functools import partial
@@ -204,7 +205,12 @@ class Caller:
             raise error
 
         send = partial(self._core.put, b"", b"")  # The C++ client refuses an empty key at once.
-        return Call(self._core, "", None, send, finish, handles=ALL_CODES)
+        # It may stand for a write, whose failure must not go unseen.
+        return WriteCall(self._core, "", None, send, finish, handles=ALL_CODES)
+
+    def _as_one_write(self) -> contextlib.AbstractContextManager[None]:
+        """Return a context for a write of several requests, which `close` must not cut short."""
+        return contextlib.nullcontext()
 
     def _run(self, call: Call[Any]) -> Any:
         """Block until a call and its successors have ended. Other kinds of client override it."""

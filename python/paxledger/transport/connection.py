@@ -7,9 +7,12 @@ open connections, and closes them before the interpreter exits.
 from __future__ import annotations
 
 import atexit
+import contextlib
 import operator
 import os
 import re
+import sys
+import threading
 import weakref
 from collections.abc import Iterable, Mapping
 from numbers import Real
@@ -21,6 +24,7 @@ from paxledger.audit import cluster_id, genesis
 from paxledger.errors import BadRequest
 from paxledger.transport.greenlets import run_aside
 from paxledger.transport.open_subscribers import OpenSubscribers
+from paxledger.transport.pending_writes import PendingWrites, fail_exit_if_unseen
 from paxledger.transport.starts import Starts
 
 
@@ -69,6 +73,7 @@ class Connection:
         self.cluster: Any = None
         self.spools: weakref.WeakSet[_core.Spool] = weakref.WeakSet()
         self.starts = Starts()
+        self._writes: dict[int, PendingWrites] = {}  # Each fork needs its own.
         self.subscribers = OpenSubscribers()
         self.replies: weakref.WeakValueDictionary[tuple[int, bytes], _core.Replies] = (
             weakref.WeakValueDictionary()
@@ -114,6 +119,14 @@ class Connection:
     def closed(self) -> bool:
         """Whether close() was called."""
         return self.core.closed
+
+    @property
+    def writes(self) -> PendingWrites:
+        """The writes that this process has started in the background."""
+        process = os.getpid()
+        return self._writes.get(process) or self._writes.setdefault(
+            process, PendingWrites(self.core)
+        )
 
     def close(self) -> None:
         """End pending calls, and wait at most 250 ms for the cluster to close the session.
@@ -204,9 +217,31 @@ def hint_without_quorum(core: _core.Client) -> str:
     return ""
 
 
+def _alive(connections: weakref.WeakValueDictionary[int, Connection]) -> list[Connection]:
+    return [each for reference in connections.valuerefs() if (each := reference()) is not None]
+
+
+def await_writes(connections: weakref.WeakValueDictionary[int, Connection]) -> list[PendingWrites]:
+    """Wait for the pending writes of these connections, and return what knows their failures."""
+    awaited = [connection.writes for connection in _alive(connections)]
+    for writes in awaited:
+        writes.wait()
+    return awaited
+
+
+def finish_writes_at_exit() -> None:
+    """Wait for the writes of all clients. If one has failed unseen, the exit code becomes 1."""
+    try:
+        awaited = await_writes(_open_connections)
+    except KeyboardInterrupt:
+        _core.fail_at_exit()
+        raise
+    fail_exit_if_unseen(awaited)
+
+
 def close_all(connections: weakref.WeakValueDictionary[int, Connection]) -> None:
     """Close connections at the same time, which takes no longer than one. Ctrl-C ends the wait."""
-    known = [each for reference in connections.valuerefs() if (each := reference()) is not None]
+    known = _alive(connections)
     cores = [connection.core for connection in known]
     try:
         for connection in known:
@@ -232,15 +267,32 @@ class _ExitHook:
 
     def __call__(self) -> None:
         self._has_run = True
-        close_all(_open_connections)
+        self._finish_and_close()
 
     def __del__(self) -> None:
         if not self._has_run:
             return
         try:
-            close_all(_open_connections)  # Later hooks may have opened new ones.
+            self._finish_and_close()  # Later hooks may have opened new ones.
         finally:
             _core.await_waiters(2.0)
 
+    @staticmethod
+    def _finish_and_close() -> None:
+        try:
+            finish_writes_at_exit()
+        finally:
+            close_all(_open_connections)
+
+
+def _finish_writes_of_child() -> None:
+    """A child of `multiprocessing` runs only the exit hooks of `threading`."""
+    multiprocessing = sys.modules.get("multiprocessing")
+    if multiprocessing is not None and multiprocessing.parent_process() is not None:
+        finish_writes_at_exit()
+
 
 atexit.register(_ExitHook())
+# `concurrent.futures` finishes its work in the same way. It is refused once the exit has begun.
+with contextlib.suppress(RuntimeError):
+    threading._register_atexit(_finish_writes_of_child)  # type: ignore[attr-defined]

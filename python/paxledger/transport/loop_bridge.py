@@ -13,10 +13,13 @@ from __future__ import annotations
 import asyncio
 import time
 from collections import deque
+from collections.abc import Awaitable
+from typing import Any
 
 from paxledger import _core
 from paxledger.transport.calls import Call, Outcome, RawOutcome, T, as_outcome
 from paxledger.transport.connection import Connection
+from paxledger.transport.lock_scopes import current_scopes
 from paxledger.transport.signal_ticker import ticker_of
 from paxledger.transport.turns import NO_TURN, Progress
 from paxledger.transport.waits import Wait
@@ -34,6 +37,7 @@ class LoopBridge:
     def __init__(self, loop: asyncio.AbstractEventLoop, connection: Connection) -> None:
         self._loop = loop
         self._connection = connection
+        self._writes = connection.writes
         self._queue = _core.CompletionQueue()
         # A semaphore made by hand: asyncio.Semaphore would take a tenth of the time of a put.
         self._free_slots = connection.pending_max
@@ -70,6 +74,27 @@ class LoopBridge:
             if not isinstance(result, Call):
                 return result
             call = result
+
+    async def write(self, call: Call[T], wait_for_turn: Awaitable[bool] | None) -> T:
+        """Run a write as a pending one. If `wait_for_turn` gives False, it is not sent."""
+        task = asyncio.current_task(self._loop)
+        key = object()
+        self._writes.running[key] = task, current_scopes()
+        try:
+            if wait_for_turn is not None and not await wait_for_turn:
+                return call.result(NO_TURN)
+            return await self.run(call)
+        except Exception as error:
+            self._loop.call_soon(self._note_if_ended_by, error, task)
+            raise
+        finally:
+            del self._writes.running[key]
+
+    def _note_if_ended_by(self, error: Exception, task: asyncio.Task[Any] | None) -> None:
+        """A task that has caught the error has seen it. Else somebody must ask for its result."""
+        if task is not None and task.done():
+            # This is the flag behind asyncio's "Task exception was never retrieved".
+            self._writes.add_failure(error, lambda: not task._log_traceback)
 
     async def wait(self, wait: Wait) -> Outcome | None:
         """Run a `Wait`. It occupies no slot, so that long waits cannot starve requests."""

@@ -4,6 +4,7 @@ Such an operation is a generator, which never waits itself. It yields one of the
 
 - a `Call`, and receives its result;
 - a `Wait`, and receives its `Outcome`, or None if the time ran out;
+- a `Pause`, to sleep;
 - `Items`, which the user's loop receives;
 - None, to let other tasks or greenlets run.
 
@@ -47,6 +48,12 @@ class Wait(NamedTuple):
         return self.send((queue, self.timeout, -1, blocks))
 
 
+class Pause(NamedTuple):
+    """A step that sleeps."""
+
+    seconds: float
+
+
 @dataclass
 class Items(Generic[T]):
     """What an operation that is an iterator yields to its caller."""
@@ -54,8 +61,8 @@ class Items(Generic[T]):
     items: Iterable[T]
 
 
-Steps = Generator[Wait | Call[Any] | None, Any, T]
-Stream = Generator[Wait | Call[Any] | None | Items[T], Any, None]
+Steps = Generator[Wait | Pause | Call[Any] | None, Any, T]
+Stream = Generator[Wait | Pause | Call[Any] | None | Items[T], Any, None]
 
 
 class Deadline:
@@ -83,12 +90,15 @@ def outcome_of(wait: Wait, undo: Callable[..., Any]) -> Steps[Outcome]:
     return outcome
 
 
-def _block(client: Caller, step: Wait | Call[Any] | None) -> Any:
+def _block(client: Caller, step: Wait | Pause | Call[Any] | None) -> Any:
     if step is None:
         let_others_run()
         return None
-    if not isinstance(step, Wait):
+    if isinstance(step, Call):
         return client._run(step)
+    if isinstance(step, Pause):
+        time.sleep(step.seconds)
+        return None
     outcome = wait_for(step.start, step.seconds)
     return None if outcome is None else as_outcome(outcome)
 

@@ -139,6 +139,16 @@ def test_lock_runs_a_command_with_a_guard_and_returns_its_exit_code(one):
     assert one.json("get", "k")["value"] == "1"
 
 
+def test_a_lock_guards_the_writes_of_its_command_by_default(one):
+    key = shell(one.root, "paxledger lock l -- printenv PAXLEDGER_LOCK").stdout.strip()
+    shell(one.root, "paxledger lock l -- sh -c 'paxledger increment k && paxledger publish t m'")
+    for line in ("put k 2", "delete k", "increment k", "publish t m", "request t m"):
+        said = shell(one.root, f"PAXLEDGER_LOCK='{key}' paxledger {line}", COMPARE_FAILED).stderr
+        assert "the lock 'l' is lost" in said and "unset PAXLEDGER_LOCK" in said
+    assert one.json("get", "k")["value"] == "1"
+    assert one.command("scan", "t#topic/message/", "--count").stdout == "1\n"
+
+
 def is_running(pid):
     try:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0] != "Z"

@@ -35,20 +35,35 @@ def test_errors_stay_out_of_lines_of_json(make_cluster):
         assert "error" in json.loads(down.command(*line.split(), "--timeout", "50ms").stdout)
 
 
-def test_txn_warns_of_an_empty_prefix(one):
-    for keys in ({"prefix": ""}, {"prefix_base64": ""}, {"start": ""}, {"all": True}):
-        one.json("put", "k", "v")
-        run = one.command("txn", input_text=json.dumps({"then": [{"op": "delete", **keys}]}))
-        assert "deleted 1 key" in run.stdout
-        assert ("warning: then[0]" in run.stderr) == ("all" not in keys)
+def delete_by_txn(cluster, **keys):
+    return cluster.command("txn", input_text=json.dumps({"then": [{"op": "delete", **keys}]}))
+
+
+def test_a_deletion_takes_a_topic_along_only_if_told(one):
+    one.json("publish", "app/orders", "17")
+    for run, way in (
+        (one.command("delete", "--prefix", "app/"), "--topics-and-locks"),
+        (delete_by_txn(one, prefix="app/"), '"topics_and_locks": true'),
+    ):
+        assert run.returncode != 0 and "the topic 'app/orders'" in run.stderr and way in run.stderr
+    assert one.json("delete", "--prefix", "app/", "--topics-and-locks")["deleted"] == 1
+    one.json("publish", "app/orders", "18")
+    assert "deleted 1 key" in delete_by_txn(one, prefix="app/", topics_and_locks=True).stdout
+
+
+def test_txn_refuses_an_empty_prefix(one):
+    one.json("put", "k", "v")
+    for keys in ({"prefix": ""}, {"prefix_base64": ""}, {"start": ""}, {"prefix": "", "stop": "z"}):
+        run = delete_by_txn(one, **keys)
+        assert run.returncode != 0 and "then[0]" in run.stderr and '"all": true' in run.stderr
+    assert "deleted 1 key" in delete_by_txn(one, all=True).stdout
     for keys in ({"all": False}, {"all": True, "prefix": "k"}):
-        run = one.command("txn", input_text=json.dumps({"then": [{"op": "delete", **keys}]}))
-        assert "nothing was written" in run.stderr
+        assert "nothing was written" in delete_by_txn(one, **keys).stderr
 
 
-def test_txn_warns_of_numbers_that_are_ordered_as_bytes(one):
+def test_txn_orders_numbers_as_bytes_only_if_told(one):
     one.json("put", "k", "10")
-    for condition, warns in (
+    for condition, is_refused in (
         ({"is": "<", "value": "9"}, True),
         ({"is": "<", "value": "9", "as_bytes": True}, False),
         ({"is": ">", "value": "09"}, False),
@@ -56,7 +71,7 @@ def test_txn_warns_of_numbers_that_are_ordered_as_bytes(one):
         ({"value": "10"}, False),
     ):
         run = one.command("txn", input_text=json.dumps({"when": [{"key": "k", **condition}]}))
-        assert (run.returncode, "warning: when[0]" in run.stderr) == (0, warns)
+        assert (run.returncode != 0) == ("as_bytes" in run.stderr) == is_refused
 
 
 def test_import_refuses_a_topic_that_is_ahead_of_the_cluster(one, make_cluster):

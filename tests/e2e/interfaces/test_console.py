@@ -67,8 +67,11 @@ def test_each_command_does_what_it_says(
     assert (outcome["text"], outcome["is_refused"]) == ("refused: compare failed", True)
     writes = [{"key": "61", "value": "31", "revision": 0}, {"prefix": "62"}]
     assert [order("commit", writes=writes)["succeeded"] for _ in range(2)] == [True, False]
-    assert "all keys" in order("commit", writes=[*writes, {"prefix": ""}])["warning"]
-    assert "warning" not in order("commit", writes=[*writes, {"prefix": "", "all": True}])
+    assert "all keys" in order("commit", writes=[*writes, {"prefix": ""}])["error"]
+    assert not order("commit", writes=[*writes, {"prefix": "", "all": True}])["succeeded"]
+    cluster.json("publish", "b", "message")
+    assert "the topic 'b'" in order("commit", writes=[{"prefix": "62"}])["error"]
+    assert order("commit", writes=[{"prefix": "62", "topics_and_locks": True}])["succeeded"]
 
     for action, state in (("pause", "paused"), ("resume", "running"), ("kill", "killed")):
         assert order(action, node=2) == {}

@@ -257,10 +257,7 @@ def test_use_after_close_says_so(db: paxledger.Client) -> None:
     ):
         with pytest.raises(paxledger.ClosedError, match="closed"):
             use()
-    try:
-        future.result()
-    except (paxledger.ShuttingDown, paxledger.Timeout) as ended:
-        assert ended.outcome_unknown == isinstance(ended, paxledger.Timeout)
+    assert future.result(timeout=0) > 0
 
 
 # ---- failures

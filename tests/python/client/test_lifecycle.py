@@ -57,7 +57,7 @@ assert db["child"] == b"was here"
 
 async def body():
     adb = paxledger.AsyncClient(silent, timeout=60)
-    call = asyncio.ensure_future(adb.put("k", "v"))
+    call = asyncio.ensure_future(adb.get("k"))
     served = paxledger.AsyncClient(endpoints)
     await served.get("k")
     child = os.fork()
@@ -72,7 +72,7 @@ async def body():
     assert isinstance(call.exception(), paxledger.Error)
 
 asyncio.run(body())
-lonely.close()
+lonely._connection.abandon()  # close() would wait for the write, which the child's did not.
 thread.join(5)
 assert not thread.is_alive()
 print("parent ends")
@@ -114,7 +114,7 @@ except KeyboardInterrupt:
 
 WAITS = {
     "put": 'db.put("k", "v")',
-    "future with a timeout": 'db.futures.put("k", "v").result(timeout=50)',
+    "future with a timeout": 'db.futures.get("k").result(timeout=50)',
     "asyncio": "asyncio.run(forever())",
 }
 
@@ -227,7 +227,7 @@ EXITS = {
     "an open client": 'db["k"] = "v"',
     "pending futures": """
 futures = [db.futures.put(f"k{n}", "v") for n in range(1000)]
-lonely_futures = [lonely.futures.put("k", "v") for n in range(100)]
+lonely_futures = [lonely.futures.get("k") for n in range(100)]
 """,
     "a daemon thread that never gives up": """
 def stubborn():
@@ -248,12 +248,12 @@ for _ in range(4):
     begin(work)
 """,
     "an event loop in a daemon thread": """
-async def forever(endpoints):
+async def forever(endpoints, call):
     adb = paxledger.AsyncClient(endpoints)
     while True:
-        await asyncio.gather(*(adb.put(f"k{n}", "v") for n in range(32)), return_exceptions=True)
-begin(lambda: asyncio.run(forever(sys.argv[1])))
-begin(lambda: asyncio.run(forever(sys.argv[2])))
+        await asyncio.gather(*(call(adb, f"k{n}") for n in range(32)), return_exceptions=True)
+begin(lambda: asyncio.run(forever(sys.argv[1], lambda adb, key: adb.put(key, "v"))))
+begin(lambda: asyncio.run(forever(sys.argv[2], lambda adb, key: adb.get(key))))
 """,
     "an event loop that has ended with calls under way": """
 async def body():

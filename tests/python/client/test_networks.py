@@ -71,11 +71,12 @@ def read_at_every_node():
 
 read_at_every_node()
 shell("tc qdisc add dev lo ingress; tc filter add dev lo ingress bpf da bytecode '1,6 0 0 2'")
-db.futures.put("k", "lost")  # one connection has data under way, the others are idle
+lost = db.futures.put("k", "lost")  # one connection has data under way, the others are idle
 time.sleep(SECONDS)
 shell("tc qdisc del dev lo ingress")
 read = failures_until(read_at_every_node)
 print(json.dumps([read, read + failures_until(lambda: db.put("k", "after", timeout=TRY_S))]))
+lost.exception()  # It may have failed, which the exit would report.
 """
 
 

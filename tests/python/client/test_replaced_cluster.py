@@ -52,14 +52,17 @@ def test_plain_calls_work_and_all_else_ends(make_cluster: MakeCluster, how: str)
             with pytest.raises(paxledger.Pruned, match="another cluster"):
                 go_on()
         assert lock.wait_lost(SOON)
-        lock.release()
+        with pytest.raises(paxledger.LockLost):
+            lock.release()
         assert db.watch("k/", initial=True).next(SOON)
 
 
 @pytest.mark.quick
 def test_a_guard_fails_though_a_wipe_repeats_its_key_and_token(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(1).start()
-    with paxledger.Client(cluster.endpoints, timeout=SOON) as db, db.lock("job", LONG) as old:
+    with paxledger.Client(cluster.endpoints, timeout=SOON) as db:
+        old = db.lock("job", LONG)
+        assert old.acquire()
         replace(cluster, "wipe")
         with db.lock("job", LONG) as new:
             assert (new.key, new.token) == (old.key, old.token)
@@ -69,7 +72,8 @@ def test_a_guard_fails_though_a_wipe_repeats_its_key_and_token(make_cluster: Mak
                 db.delete("k", guard=old)
             with pytest.raises(paxledger.LockLost):
                 db.commit(then=[paxledger.op.put("k", "v")], guard=old)
-            old.release()
+            with pytest.raises(paxledger.LockLost):
+                old.release()
             db.put("k", "v", guard=new)
 
 

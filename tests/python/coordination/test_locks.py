@@ -92,7 +92,7 @@ def test_a_waiter_that_gives_up_lets_nobody_pass_the_holder(db):
 
 
 def test_every_guarded_write_fails_once_the_lock_is_gone(db):
-    with db.lock("l", LONG) as lock:
+    with pytest.raises(paxledger.LockLost, match="before its release"), db.lock("l", LONG) as lock:
         writes = (
             lambda: db.put("k", "1", guard=lock),
             lambda: db.put("k", "2", if_revision=db.entry("k").revision, ttl=LONG, guard=lock),
@@ -119,14 +119,14 @@ def test_every_guarded_write_fails_once_the_lock_is_gone(db):
 def test_a_lock_is_safe_when_its_holder_is_paused(db, tmp_path):
     """The locks of etcd and PhxPaxos were not."""
     source = f"""
-with db.lock("l", {2 * SHORT}) as lock:
-    print(lock.token)
-    input()
-    print(lock.held)
-    try:
-        db.put("report", "stale", guard=lock)
-    except paxledger.LockLost:
-        print("refused")
+try:
+    with db.lock("l", {2 * SHORT}) as lock:
+        print(lock.token)
+        input()
+        print(lock.held)
+        db.put("report", "stale")
+except paxledger.LockLost:
+    print("refused")
 """
     with program(db, tmp_path, source) as holder:
         token = int(holder.stdout.readline())

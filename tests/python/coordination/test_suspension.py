@@ -27,9 +27,9 @@ extern "C" int clock_gettime(clockid_t clock, timespec* time) noexcept {
 }
 """
 HOLDER = f"""
-import ctypes, threading
+import contextlib, ctypes, threading
 suspend = ctypes.CDLL(None).suspend
-with db.lock("job", 600) as lock, db.lease(6000) as lease:
+with contextlib.suppress(paxledger.LockLost), db.lock("job", 600) as lock, db.lease(6000) as lease:
     suspend(600)
     assert not lock.held and lock.remaining == 0 and lease.held
     assert db.lock("job").acquire({SOON})

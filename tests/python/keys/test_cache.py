@@ -71,6 +71,31 @@ def test_it_outlasts_an_outage_and_a_wipe(make_cluster):
         assert cache.wait(db.put("f/c", "3", timeout=SOON), SOON) and list(cache) == ["f/c"]
 
 
+def test_it_refuses_reads_while_no_majority_has_confirmed_it_for_its_max_age(make_cluster):
+    def is_too_old():
+        try:
+            assert cache["f/a"] == b"1"
+        except paxledger.NoQuorum as error:
+            assert "max_age" in str(error)
+            return True
+        return False
+
+    cluster = make_cluster().start()
+    node = cluster.leader()
+    with paxledger.Client(node.endpoint, timeout=SOON) as db:
+        revision = db.put("f/a", "1")
+        with db.cache("f/", max_age=1) as cache, db.cache("f/", max_age=None) as unlimited:
+            for other in cluster.others(node):
+                other.pause()
+            wait_until("it is too old", is_too_old)
+            assert unlimited["f/a"] == b"1" and cache.revision >= revision
+            for other in cluster.others(node):
+                other.resume()
+            wait_until("it is confirmed without a change", lambda: not is_too_old())
+        with pytest.raises(paxledger.BadRequest, match="max_age must be 1 to"):
+            db.cache("f/", max_age=0)
+
+
 def test_it_raises_once_its_user_is_removed(make_cluster):
     cluster = make_cluster(1, with_keys=True).start()
     with as_user(cluster, "app", "--role", "read") as db, db.cache("f/") as cache:

@@ -13,6 +13,7 @@
 #include "tools/cli/coordination/topic_subscribers.hpp"
 #include "tools/cli/coordination/waiting.hpp"
 #include "tools/cli/history/past_options.hpp"
+#include "tools/cli/keys/key_options.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -58,7 +59,8 @@ client::Outcome publish_lines(client::Client& client, kv::Publication message,
       }
       const std::size_t lines = batch.size();
       if (lines == 0) break;
-      auto outcome = client::await([&](const auto& done) { batch.send(client, {}, done); });
+      auto outcome =
+          client::await([&](const auto& done) { batch.send(client, {}, done, guards_of({})); });
       if (!outcome.ok()) return outcome;
       count += lines;
     }
@@ -87,8 +89,9 @@ Result<ExitCode> publish(const CommonOptions& options, const MessageArguments& a
     return report(options, {outcome.code, text + ", then: " + outcome.error().message},
                   outcome.outcome_unknown);
   }
-  const client::Outcome outcome = client::await(
-      [&](const auto& done) { topic.publish(*connection.client, message, {}, done); });
+  const client::Outcome outcome = client::await([&](const auto& done) {
+    topic.publish(*connection.client, message, {}, done, guards_of({}));
+  });
   if (!outcome.ok()) return report(options, outcome.error(), outcome.outcome_unknown);
   return print(options, {{"revision", outcome.revision.value()}},
                fmt::format("published to {}, revision {}", shorten(arguments.name),

@@ -5,6 +5,7 @@
 #include "client/coordination/replies.hpp"
 #include "tools/cli/coordination/frame_options.hpp"
 #include "tools/cli/coordination/topic_arguments.hpp"
+#include "tools/cli/keys/key_options.hpp"
 #include "tools/cli/keys/value_output.hpp"
 
 namespace paxledger::cli {
@@ -67,7 +68,7 @@ Result<ExitCode> send_request(const CommonOptions& options, const RequestArgumen
                                                          arguments.group.value_or(""));
   const auto answer = client::await<client::Answer>([&](const auto& done) {
     if (arguments.earlier) return replies->wait(Revision(*arguments.earlier), timeout, done);
-    return replies->request(value, timeout, done);
+    return replies->request(value, timeout, done, guards_of({}));
   });
   if (answer.kind != client::Answer::Kind::replied) return report_no_reply(options, answer);
   return print_reply(options, arguments, answer);

@@ -23,6 +23,7 @@ struct KeyArguments {
   bool raw = false;
   std::optional<std::string> prefix;
   bool all = false;
+  bool topics_and_locks = false;
   std::uint64_t lease = 0;
   std::uint64_t ttl_ms = 0;
   std::string guard;
@@ -74,12 +75,17 @@ Result<ExitCode> write_key(const CommonOptions& options, const KeyArguments& arg
 }
 
 Result<ExitCode> delete_prefix(const CommonOptions& options, const KeyArguments& arguments) {
-  if (!arguments.all && arguments.prefix->empty()) {
-    return Error{ErrorCode::configuration, "--prefix is empty; `delete --all` deletes all keys"};
+  const auto range = kv::KeyRange::of_prefix(arguments.prefix.value_or(""));
+  if (!arguments.all) {
+    const auto bounded =
+        client::check_deletion_is_bounded(range, arguments.prefix, "use `delete --all`");
+    if (!bounded) return Error{ErrorCode::configuration, bounded.error().message};
   }
   ASSIGN_OR_RETURN(connection, connect(options));
-  const auto range = kv::KeyRange::of_prefix(arguments.prefix.value_or(""));
-  const auto start = [&](const auto& terms, const auto& done) {
+  const auto start = [&](client::WriteTerms terms, const auto& done) {
+    if (!arguments.all && !arguments.topics_and_locks) {
+      terms.deletions.push_back({range, "add --topics-and-locks"});
+    }
     client::remove_range(*connection.client, range, terms, {}, done);
   };
   const client::Outcome outcome = run_write(connection, {}, arguments.guard, start)->put;
@@ -96,8 +102,8 @@ Result<ExitCode> delete_prefix(const CommonOptions& options, const KeyArguments&
 Result<ExitCode> increment(const CommonOptions& options, Connection& connection,
                            const KeyArguments& arguments) {
   const client::Outcome sum = client::await([&](const auto& done) {
-    client::increment(*connection.client, {arguments.key, arguments.amount}, arguments.ttl_ms, {},
-                      done);
+    client::increment(*connection.client, {arguments.key, arguments.amount}, arguments.ttl_ms,
+                      guards_of(arguments.guard), {}, done);
   });
   if (!sum.ok()) return report(options, sum.error(), sum.outcome_unknown);
   Json json{{"revision", sum.revision.value()}, {"height", sum.height.value()}};
@@ -187,7 +193,12 @@ void add_delete_command(CommandLine& line, const std::shared_ptr<KeyArguments>& 
   command.option("--prefix", keys->prefix, "All keys that start with this, atomically")
       .may_be_empty()
       .excludes({"key", "--if-revision"});
-  command.option("--all", keys->all, "All keys").excludes({"key", "--if-revision", "--prefix"});
+  command.option("--all", keys->all, "All keys, also those of topics and locks")
+      .excludes({"key", "--if-revision", "--prefix"});
+  command
+      .option("--topics-and-locks", keys->topics_and_locks,
+              "Also their keys, which no undo brings back")
+      .needs("--prefix");
   add_guard_option(command, keys->guard);
   command.example("Delete a key", "paxledger delete session/17");
   command.example("Delete many", "paxledger delete --prefix session/");

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <cstdlib>
 #include <iostream>
 #include <utility>
 
@@ -84,8 +85,16 @@ void add_guard_option(Command& command, std::string& key) {
     if (client::guard_of_key(text)) return "";
     return "expected the key of a lock, which `paxledger lock` puts into $PAXLEDGER_LOCK";
   };
-  command.option("--guard", key, "Only while this lock is held: \"$PAXLEDGER_LOCK\"")
-      .check(is_lock);
+  command.option("--guard", key, "Only while this lock is held [$PAXLEDGER_LOCK]").check(is_lock);
+}
+
+std::vector<client::Guard> guards_of(const std::string& option) {
+  if (const auto named = client::guard_of_key(option)) return {*named};
+  const char* const variable = std::getenv("PAXLEDGER_LOCK");
+  auto enclosing = client::guard_of_key(variable == nullptr ? "" : variable);
+  if (!enclosing) return {};
+  enclosing->lost.message += ". To write without that lock, unset PAXLEDGER_LOCK";
+  return {*enclosing};
 }
 
 void add_receipt_options(Command& command, ReceiptArguments& arguments) {
@@ -96,8 +105,7 @@ void add_receipt_options(Command& command, ReceiptArguments& arguments) {
 Result<client::ReceiptOutcome> run_write(const Connection& connection,
                                          const ReceiptArguments& receipt, const std::string& guard,
                                          const StartWrite& start) {
-  client::WriteTerms terms;
-  if (const auto lock = client::guard_of_key(guard)) terms.guards = {*lock};
+  client::WriteTerms terms{guards_of(guard)};
   const auto put = [&](const std::optional<std::filesystem::path>& file) {
     terms.receipt_file = file;
     return client::await<client::ReceiptOutcome>([&](const auto& done) { start(terms, done); });

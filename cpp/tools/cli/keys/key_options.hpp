@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "client/keys/writes.hpp"
 #include "core/kv/entry.hpp"
@@ -37,6 +38,8 @@ void add_revisions(Json& json, Revision revision, Revision created, std::uint64_
 
 // Adds --guard, which takes the key of a lock as `paxledger lock` gives it.
 void add_guard_option(Command& command, std::string& key);
+// Returns the guard of that option. Without it, a command under `paxledger lock` has that lock's.
+[[nodiscard]] std::vector<client::Guard> guards_of(const std::string& option);
 
 struct ReceiptArguments {
   std::string file;  // empty: no receipt

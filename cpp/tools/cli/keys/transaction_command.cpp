@@ -52,7 +52,7 @@ void add_result_lines(const kv::StepResult& transaction, const std::string& inde
   }
 }
 
-Result<std::string> read_transaction(const std::string& path) {
+Result<TypedTransaction> read_transaction(const std::string& path) {
   ASSIGN_OR_RETURN(text, os::read_whole_file(path));
   try {
     return transaction_from_json(json::parse_or_throw<Json>(decode_text(text)));
@@ -65,16 +65,17 @@ Result<std::string> read_transaction(const std::string& path) {
 
 Result<ExitCode> run_transaction(const CommonOptions& options,
                                  const TransactionArguments& arguments) {
-  auto bytes = read_transaction(arguments.file);
-  if (!bytes) return Error{bytes.error().code, bytes.error().message + "; nothing was written"};
+  const auto typed = read_transaction(arguments.file);
+  if (!typed) return Error{typed.error().code, typed.error().message + "; nothing was written"};
   ASSIGN_OR_RETURN(connection, connect(options));
-  const auto start = [&](const auto& terms, const auto& done) {
-    client::commit(*connection.client, *bytes, terms, {}, done);
+  const auto start = [&](client::WriteTerms terms, const auto& done) {
+    terms.deletions = typed->deletions;
+    client::commit(*connection.client, typed->bytes, terms, {}, done);
   };
   ASSIGN_OR_RETURN(executed, run_write(connection, arguments.receipt, arguments.guard, start));
   const client::Outcome& outcome = executed.put;
   if (!outcome.ok()) return report(options, outcome.error(), outcome.outcome_unknown);
-  ASSIGN_OR_RETURN(result, kv::decode_results(*bytes, outcome.value.view()));
+  ASSIGN_OR_RETURN(result, kv::decode_results(typed->bytes, outcome.value.view()));
   Json json = results_json(result);
   json.update({{"revision", outcome.revision.value()}, {"height", outcome.height.value()}});
   std::string text =

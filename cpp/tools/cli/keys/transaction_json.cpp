@@ -27,8 +27,8 @@ class Members {
   void fail(const std::string& what, ErrorCode code = ErrorCode::bad_request) const {
     if (!error_) error_ = {code, place_.empty() ? what : place_ + ": " + what};
   }
-  void warn(std::string_view what) const {
-    if (!error_) say(fmt::format("warning: {}: {}", place_, what));
+  void require(const Result<void>& checked) const {
+    if (!checked) fail(checked.error().message);
   }
   // A misspelled member must not become a transaction without its condition.
   void allow(const Names& names) const {
@@ -159,37 +159,41 @@ void add_condition(Members& json, kv::TransactionWriter& writer) {
     json.fail("expected one of value, revision, created, version, count, lease and exists");
   const bool orders =
       condition.relation != Relation::equal && condition.relation != Relation::unequal;
-  if (!json.flag("as_bytes") && orders && parse(value).is_number()) {
-    json.warn(
-        R"(values are ordered as bytes, so "10" is less than "9"; if you mean that, add "as_bytes": true)");
+  if (!json.flag("as_bytes") && orders) {
+    json.require(client::check_ordered_operand(value, R"(add "as_bytes": true)"));
   }
   condition.value = value;
   writer.when(condition);
 }
 
-kv::Keys keys_to_delete(Members& json) {
+using Deletions = std::vector<client::RangeDeletion>;
+
+kv::Keys keys_to_delete(Members& json, Deletions& deletions) {
   if (json.flag("all")) {
     json.allow({"op", "all", "previous"});
     return {"", ""};
   }
-  json.allow({"op", "key", "prefix", "start", "stop", "all", "previous"});
+  json.allow({"op", "key", "prefix", "start", "stop", "all", "previous", "topics_and_locks"});
   const kv::Keys keys = json.keys();
-  if ((keys.from.empty() && keys.to && keys.to->empty()) ||
-      (json.has("prefix") && json.bytes("prefix").empty())) {
-    json.warn(R"(an empty "prefix" or "start" matches all keys; to delete all, write "all": true)");
+  const bool takes_topics_and_locks = json.flag("topics_and_locks");
+  if (!keys.to) return keys;
+  const auto prefix = json.has("prefix") ? std::optional(json.bytes("prefix")) : std::nullopt;
+  json.require(client::check_deletion_is_bounded(keys.range(), prefix, R"(write "all": true)"));
+  if (!takes_topics_and_locks) {
+    deletions.push_back({keys.range(), R"(add "topics_and_locks": true)"});
   }
   return keys;
 }
 
-std::string encode_branches(const Members& json, std::size_t depth);
+std::string encode_branches(const Members& json, std::size_t depth, Deletions& deletions);
 
 // The step has views into `json` and `value`.
-kv::Step step_from(Members& json, std::size_t depth, std::string& value) {
+kv::Step step_from(Members& json, std::size_t depth, std::string& value, Deletions& deletions) {
   using Kind = kv::Step::Kind;
   const std::string op = json.word("op", "");
   if (op == "transaction") {
     json.allow({"op", "when", "then", "otherwise"});
-    value = encode_branches(json, depth + 1);
+    value = encode_branches(json, depth + 1, deletions);
     return {Kind::transaction, {}, value};
   }
   if (op == "put") {
@@ -213,7 +217,8 @@ kv::Step step_from(Members& json, std::size_t depth, std::string& value) {
             .ttl_ms = json.ttl_ms(),
             .increments = true};
   }
-  if (op == "delete") return {Kind::remove, keys_to_delete(json), {}, json.flag("previous")};
+  if (op == "delete")
+    return {Kind::remove, keys_to_delete(json, deletions), {}, json.flag("previous")};
   if (op != "get" && op != "scan")
     json.fail("\"op\" must be put, delete, get, scan, increment or transaction");
   json.allow({"op", "key", "prefix", "start", "stop", "limit", "reverse", "keys_only", "count"});
@@ -226,7 +231,7 @@ kv::Step step_from(Members& json, std::size_t depth, std::string& value) {
                        : kv::kNoLimit};
 }
 
-std::string encode_branches(const Members& json, std::size_t depth) {
+std::string encode_branches(const Members& json, std::size_t depth, Deletions& deletions) {
   if (depth > kv::kTransactionDepthMax) {
     json.fail(fmt::format("the transaction has more than {} levels", kv::kTransactionDepthMax),
               ErrorCode::too_large);
@@ -235,20 +240,22 @@ std::string encode_branches(const Members& json, std::size_t depth) {
   kv::TransactionWriter writer;
   std::string value;
   for (Members& condition : json.list("when")) add_condition(condition, writer);
-  for (Members& step : json.list("then")) writer.then(step_from(step, depth, value));
-  for (Members& step : json.list("otherwise")) writer.otherwise(step_from(step, depth, value));
+  for (Members& step : json.list("then")) writer.then(step_from(step, depth, value, deletions));
+  for (Members& step : json.list("otherwise"))
+    writer.otherwise(step_from(step, depth, value, deletions));
   return writer.encode();
 }
 
 }  // namespace
 
-Result<std::string> transaction_from_json(const Json& json) {
+Result<TypedTransaction> transaction_from_json(const Json& json) {
   std::optional<Error> error;
   const Members members(json, "", error);
   members.allow({"when", "then", "otherwise"});
-  std::string bytes = encode_branches(members, 1);
+  TypedTransaction transaction;
+  transaction.bytes = encode_branches(members, 1, transaction.deletions);
   if (error) return *error;
-  return bytes;
+  return transaction;
 }
 
 Json results_json(const kv::StepResult& transaction) {

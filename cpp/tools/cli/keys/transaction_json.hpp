@@ -3,16 +3,22 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "base/result.hpp"
+#include "client/keys/likely_mistakes.hpp"
 #include "core/kv/transactions/transaction_results.hpp"
 #include "tools/cli/terminal.hpp"
 
 namespace paxledger::cli {
 
-// Encodes a transaction, and prints warnings. Errors: bad_request, which names the place;
-// too_large.
-[[nodiscard]] Result<std::string> transaction_from_json(const Json& json);
+struct TypedTransaction {
+  std::string bytes;
+  std::vector<client::RangeDeletion> deletions;  // for client::WriteTerms
+};
+
+// Errors: bad_request, which names the place; too_large.
+[[nodiscard]] Result<TypedTransaction> transaction_from_json(const Json& json);
 
 // Returns {"succeeded": …, "results": […]}.
 [[nodiscard]] Json results_json(const kv::StepResult& transaction);

@@ -43,7 +43,7 @@ def full_queue(drill: Drill) -> None:
     shell.run("cancel_first_delayed full")
     purged = json.loads(shell.run("app topic full --purge --yes"))["purged"]
     expect(purged == (0 if they_die else failing), f"the purge has deleted {purged} jobs")
-    shell.run("app delete --prefix full")
+    shell.run("app delete --prefix full --topics-and-locks")
     _restart_with(drill, machine, f"s/{LIMIT}//")
 
 
