@@ -16,8 +16,13 @@ from paxledger.compat.renamed import OldNames
 RECORD = Path(__file__).parent / "7fa5887/surface.json"
 # The operation with a revision is the one that a front logs in an empty cluster.
 NEEDS_FRONT = re.compile(r"etcd|^mirror |operations\[\]\.revision$")
-# The changelog lists these defaults, which could run a job twice at once.
-CHANGED = re.compile(r"Topic\.(work|serve)\((ack_within|keep_in_outage) defaults to ")
+# The changelog lists these changes since that release.
+CHANGED = re.compile(
+    r"Topic\.(work|serve)\((ack_within|keep_in_outage) defaults to "
+    r"|\(guard defaults to None\)"
+    r"|Futures::(put|remove|commit) returns"
+    r"|Client::cache\(const CallOptions&"
+)
 
 
 def test_nothing_that_the_newest_release_offered_is_gone(tmp_path):
