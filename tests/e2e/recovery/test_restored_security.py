@@ -7,6 +7,7 @@ from datetime import datetime, timedelta, timezone
 import pytest
 
 from cluster_fixtures import MakeCluster
+from waiting import wait_until
 
 USAGE, REFUSED = 2, 6
 
@@ -50,7 +51,8 @@ def test_a_time_after_the_end_of_the_backup_is_refused(make_cluster: MakeCluster
     old, new = make_cluster(1).start(), make_cluster(1)
     old.json("put", "k", "v")
     old.json("backup", old.root / "backup", "--history")
-    later = datetime.now(timezone.utc) + timedelta(seconds=2)
+    later = datetime.now(timezone.utc) + timedelta(seconds=1)
+    wait_until("that time is in the past", lambda: datetime.now(timezone.utc) > later)
     refused = new.command("restore", old.root / "backup", "--at", later.isoformat())
     assert refused.returncode == REFUSED and "name that revision" in refused.stderr
     assert not new.data_dir.exists()
