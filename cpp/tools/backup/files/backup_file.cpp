@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/byte_reader.hpp"
+#include "base/os/existing_file.hpp"
 #include "base/os/replace_file.hpp"
 #include "base/try.hpp"
 #include "client/proofs/trust.hpp"
@@ -192,14 +193,18 @@ Result<void> replace_backup(const std::filesystem::path& file,
 }
 
 Result<BackupSummary> write_backup(const std::filesystem::path& file, client::Spool& pages,
-                                   const Observer& observer) {
+                                   const Observer& observer, Revision replaced) {
   if (terminal::is_stream(file)) return write_pages(file, pages, /*checks=*/true, observer);
   BackupSummary summary;
   const auto write = [&](const std::string& partial) -> Result<void> {
     ASSIGN_OR_RETURN(written, write_pages(partial, pages, /*checks=*/false, observer));
     invariant(pages.empty(), "a file is replaced only by one that has all pages");
     summary = std::move(written);
-    return {};
+    // A cluster that began again without data has the old name, but a lower revision.
+    if (summary.revision >= replaced) return {};
+    return os::not_replaced(
+        file, concat("a backup of revision ", replaced.value(), ", but the cluster is only at ",
+                     summary.revision.value()));
   };
   RETURN_IF_ERROR(replace_backup(file, write));
   return summary;

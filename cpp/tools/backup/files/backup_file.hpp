@@ -71,9 +71,11 @@ class PageChecker {
     const std::function<Result<void>(const std::string&)>& write);
 
 // Replaces a file once the new one was read back, or writes to a stream. Errors: io, unverified
-// (the proofs of `pages` are not those of a whole state).
+// (the proofs of `pages` are not those of a whole state), configuration (the state is older than
+// `replaced`, the revision of the backup that `file` has now).
 [[nodiscard]] Result<BackupSummary> write_backup(const std::filesystem::path& file,
-                                                 client::Spool& pages, const Observer& observer);
+                                                 client::Spool& pages, const Observer& observer,
+                                                 Revision replaced = {});
 
 // Tells whether a file with these first bytes is a backup.
 [[nodiscard]] bool is_backup(std::string_view start);

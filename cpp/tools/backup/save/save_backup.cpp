@@ -48,9 +48,10 @@ Result<Destination> prepare_history_file(const BackupRequest& request) {
                concat(request.path, " is ", describe(kind), "; name another file")};
 }
 
-// Checks that the backup in `path` is an earlier one of this cluster. A cluster that began again
-// without data has the old name, but a lower revision.
-Result<void> check_is_earlier_backup(BackupSource& source, const std::string& path) {
+// Returns the revision of the backup that is to be replaced, which must be of this cluster.
+Result<Revision> revision_to_replace(const BackupSource& source, const Destination& destination) {
+  if (destination.earlier != FileKind::backup) return Revision(0);
+  const std::string& path = destination.request.path;
   ASSIGN_OR_RETURN(file, os::InputFile::open(path));
   const auto old = read_backup(file, std::nullopt, source.observer());
   if (!old && old.error().code != ErrorCode::unverified) return old.error();
@@ -58,20 +59,14 @@ Result<void> check_is_earlier_backup(BackupSource& source, const std::string& pa
   if (old->checkpoint.cluster != source.cluster()) {
     return os::not_replaced(path, "a backup of another cluster, or of one before a restore");
   }
-  ASSIGN_OR_RETURN(proof, source.fetch_seal());
-  ASSIGN_OR_RETURN(present, Seal::of(proof));
-  if (old->revision <= present.revision) return {};
-  return os::not_replaced(path, concat("a backup of revision ", old->revision.value(),
-                                       ", but the cluster is only at ", present.revision.value()));
+  return old->revision;
 }
 
 Result<SavedBackup> save_state(BackupSource& source, const Destination& destination) {
   const std::string& path = destination.request.path;
-  if (destination.earlier == FileKind::backup) {
-    RETURN_IF_ERROR(check_is_earlier_backup(source, path));
-  }
+  ASSIGN_OR_RETURN(replaced, revision_to_replace(source, destination));
   ASSIGN_OR_RETURN(pages, source.fetch_state());
-  ASSIGN_OR_RETURN(summary, write_backup(path, *pages, source.observer()));
+  ASSIGN_OR_RETURN(summary, write_backup(path, *pages, source.observer(), replaced));
   return SavedBackup{.file = path, .state = std::move(summary)};
 }
 
