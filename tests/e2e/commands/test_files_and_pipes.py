@@ -159,14 +159,14 @@ def test_the_token_of_a_zeromq_front_can_be_a_pipe(own_bus, make_cluster):
 
 
 def test_a_restore_from_a_pipe_checks_all_before_it_changes_anything(kept, make_cluster):
-    new = make_cluster(1)
+    new = make_cluster(1, with_keys=True)
     backup, keys = kept.root / "backup", kept.root / "pub"
     assert "truncated" in shell(new.root, f"head -c -1 {backup} | paxledger restore -", 7).stderr
-    assert not new.data_dir.exists()
+    assert not (new.data_dir / "node-1").exists()
     try:
         shell(new.root, f"cat {keys} | paxledger restore <(cat {backup}) --keys -")
         assert new.json("get", "k")["value"] == "v"
-        shell(new.root, f"paxledger down && rm -r data && cat {backup} | paxledger restore -")
+        shell(new.root, f"paxledger down && rm -r data/node-1 && cat {backup} | paxledger restore -")
         assert new.json("get", "k")["value"] == "v"
     finally:
         new.command("down")
@@ -261,7 +261,7 @@ def on_terminal(folder, line):
 
 
 def test_long_commands_show_progress_on_a_terminal_and_nowhere_else(kept, make_cluster):
-    new = make_cluster(1)
+    new = make_cluster(1, with_keys=True)
     try:
         for line, result in (
             ("backup backup", "saved 1 keys"),
