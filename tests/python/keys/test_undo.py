@@ -178,7 +178,7 @@ def test_a_key_that_got_a_lease_by_mistake_becomes_permanent_again(db):
     db.put("c/timed", "bad", ttl=600)
     db.put("c/leased", "good", lease=lease)
     db.undo(prefix="c/", since=since)
-    lease.revoke()
+    db.revoke(lease)
     assert [(each.value, bool(each.lease)) for each in db.scan("c/")] == [(b"good", False)] * 2
 
 
