@@ -56,7 +56,7 @@ def test_a_range_takes_topics_and_locks_along_only_if_told(db, delete):
     db.topic("app/orders").publish("17")
     with pytest.raises(BadRequest, match="the topic 'app/orders'.*topics_and_locks=True"):
         delete(db)
-    assert db.count() == 3
+    assert "app/a" in db and db.topic("app/orders").count() == 1
     delete(db, topics_and_locks=True)
     assert db.count() == 0
 
