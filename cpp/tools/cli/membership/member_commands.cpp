@@ -148,11 +148,14 @@ Result<ExitCode> add(const CommonOptions& options, const Voters& nodes) {
   return print_invitation(options, connection, 0);
 }
 
+bool has_node(const local_cluster::Leader& leader, std::uint32_t node) {
+  return std::ranges::count(leader.nodes, node, &local_cluster::Leader::Node::id) > 0;
+}
+
 // Errors: bad_request (there is no such node); no_quorum, if the cluster cannot serve without it.
 Result<void> check_dispensable(const local_cluster::Leader& leader, std::uint32_t node) {
   const Voters& voters = leader.voters;
-  if (std::none_of(leader.nodes.begin(), leader.nodes.end(),
-                   [&](const auto& each) { return each.id == node; })) {
+  if (!has_node(leader, node)) {
     return Error{ErrorCode::bad_request,
                  fmt::format("there is no node {}; `paxledger member add` adds a machine", node)};
   }
@@ -232,6 +235,11 @@ Result<ExitCode> remove(const CommonOptions& options, Connection& connection,
                         const LeavingNode& leaving) {
   const std::uint32_t node = leaving.id;
   RETURN_IF_ERROR(check_elsewhere(connection, node));
+  ASSIGN_OR_RETURN(leader, local_cluster::find_leader(*connection.client));
+  if (!has_node(leader, node) && !leader.voters.contains(node)) {
+    return Error{ErrorCode::bad_request,
+                 fmt::format("there is no node {}; `paxledger member list` shows the nodes", node)};
+  }
   RETURN_IF_ERROR(check_last_copy(connection, leaving));
   ASSIGN_OR_RETURN(removed,
                    change(options, [=](Voters& voters, const auto&) { voters.erase(node); }));
