@@ -102,7 +102,7 @@ def test_the_setting_takes_names_and_all(make_cluster, setting):
 def test_python_passes_the_setting_to_a_new_cluster():
     with paxledger.Cluster(nodes=1, local_users=["nobody"]) as cluster:
         cluster.client().put("password", "correct horse")
-        read = [COMMAND, "get", "password", "--endpoint", *cluster.endpoints]
+        read = [COMMAND, "get", "password", "--endpoint", cluster.status()[0].endpoint]
         assert run_as(NOBODY, *read).stdout == "correct horse\n"
         with pytest.raises(paxledger.BadRequest, match="local_users is for new clusters"):
             paxledger.Cluster(cluster.file, local_users="all")
