@@ -197,7 +197,7 @@ def check_backup(folder, expected):
 
 
 def check_etcd_snapshot(folder, expected):
-    folder.json("restore", expected["file"])
+    folder.json("restore", expected["file"], "--insecure")  # The sample has passwords, and no keys.
     check_restored(folder, expected)
 
 
