@@ -101,7 +101,7 @@ ROWS = {
     "engine/state/applied_state.hpp engine/checkpoints/snapshot.hpp storage/recovery storage/disk "
     "history/reader.hpp terminal/format.hpp terminal/streams.hpp",
     "admin": f"base os {NET} ledger kv client config membership local_cluster backup "
-    "terminal/format.hpp",
+    "terminal/format.hpp terminal/json.hpp",
     "verify": "base ledger kv client compat admin backup engine/state/applied_state.hpp "
     "engine/checkpoints/snapshot.hpp storage/recovery storage/disk history/audit.hpp "
     "terminal/format.hpp terminal/json.hpp",
