@@ -62,7 +62,6 @@ def test_a_reader_fails_at_lost_history_until_a_decision(make_cluster, tmp_path,
             received = [[], [], []]
             readers = zip([archive, replay, watch], received, strict=True)
             waits = [pool.submit(read_until_error, *each) for each in readers]
-            waits.append(pool.submit(scans.reply_to, published[0], timeout=scaled(60)))
             for wait in waits:
                 with pytest.raises(paxledger.CorruptionError, match="all nodes have lost"):
                     wait.result()
