@@ -125,7 +125,7 @@ def test_bad_input_is_named_and_changes_nothing(shop):
         ("undelete cm/broken -n shop --since 4", 3, "cannot be decoded"),
         ("undelete secret/db -A --since 4", 2, "needs its namespace"),
         ("undelete -A --since 4 --etcd-prefix /other", 1, "no Kubernetes under /other/"),
-        ("undelete -n shop --since 2999-01-01", 6, "in the future"),
+        ("undelete -n shop --since 2999-01-01T00:00Z", 6, "in the future"),
         ("undelete -n shop", 2, "--since"),
         ("undelete --since 4", 2, "select objects"),
         ("undelete -n shop --since 4 --no-wait --exclude secret/bd", 2, "excludes nothing"),
