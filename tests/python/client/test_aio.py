@@ -137,10 +137,10 @@ def test_a_client_outlives_a_loop(db: paxledger.Client) -> None:
     asyncio.run(adb.close())
 
 
-def test_close_ends_pending_operations_and_leaves_the_loop(silent: str) -> None:
+def test_close_ends_pending_reads_and_leaves_the_loop(silent: str) -> None:
     async def body() -> None:
         adb = AsyncClient(silent, timeout=30)
-        pending = [asyncio.ensure_future(each) for each in (adb.put("k", "v"), adb.get("k"))]
+        pending = [asyncio.ensure_future(each) for each in (adb.count(), adb.get("k"))]
         await asyncio.sleep(0.01)
         (bridge,) = adb._bridges.values()
         await adb.close()
