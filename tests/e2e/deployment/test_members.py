@@ -72,7 +72,7 @@ def test_a_cluster_grows_and_shrinks_under_load(cluster: Cluster) -> None:
         for number in left[:2]:
             cluster.command("member", "remove", number)
         assert voters(cluster) == left[2:]
-        last = cluster.command("member", "remove", left[2])
+        last = cluster.command("member", "remove", left[2], "--yes")
         assert "a cluster needs a voter" in last.stderr
         load.wait_progress()
         for number in (1, 2, 3, 4):
