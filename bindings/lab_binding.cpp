@@ -8,6 +8,7 @@
 #include <pybind11/stl/filesystem.h>
 
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <string>
 #include <tuple>
@@ -17,6 +18,7 @@
 #include "core/kv/commands/command.hpp"
 #include "errors.hpp"
 #include "network/config/configuration.hpp"
+#include "network/net/sockets/local_guard.hpp"
 #include "sim/checks/linearizability.hpp"
 
 namespace paxledger::bindings {
@@ -121,6 +123,14 @@ void define_lab(py::module_& module) {
   module.def("find_violation", &find_violation, py::arg("versions"), py::arg("seen"),
              "The positions of operations on one key that are not linearizable.");
   module.def("has_keys", &has_keys, py::arg("file"), "Whether a cluster serves known users only.");
+  py::class_<net::LocalGuard, std::shared_ptr<net::LocalGuard>>(
+      module, "LocalGuard", py::module_local(), "Admits only this process's user and root.")
+      .def(py::init(
+          [] { return value_or_raise(net::LocalGuard::open({}, net::LocalGuard::Setting::file)); }))
+      .def(
+          "admits",
+          [](net::LocalGuard& guard, int connection) { return !guard.refusal(connection); },
+          py::arg("connection"), "Whether it admits the other end of this descriptor.");
 }
 
 }  // namespace paxledger::bindings

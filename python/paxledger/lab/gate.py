@@ -2,7 +2,8 @@
 
 Each route is a listening socket with a thread, and each connection has a thread for each direction.
 The relay knows no protocol. To lose a reply, it closes the connection instead of passing on the
-server's next bytes.
+server's next bytes. A server sees the relay as its client, so the relay must keep the other users
+of the machine out itself.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ import socket
 import threading
 from collections.abc import Callable
 
+from paxledger import _core
 from paxledger.lab.threads import in_thread
 
 _SENT_MAX = 16 << 20
@@ -52,13 +54,18 @@ class Gate:
         """
         scheme, _, address = endpoint.partition("://")
         host, _, port = address.rpartition(":")
+        guard = _core.LocalGuard()
         listener = socket.create_server(("127.0.0.1", 0))
         self._keep(listener, faulty=False)
 
         def accept() -> None:
             with contextlib.suppress(OSError):  # The gate was closed.
                 while True:
-                    self._relay(listener.accept()[0], (host.strip("[]"), int(port)), faulty)
+                    client = listener.accept()[0]
+                    if guard.admits(client.fileno()):
+                        self._relay(client, (host.strip("[]"), int(port)), faulty)
+                    else:
+                        client.close()
 
         address = f"{scheme}://127.0.0.1:{listener.getsockname()[1]}"
         in_thread(accept)

@@ -14,6 +14,7 @@ from cluster import COMMAND, DAEMON
 from etcd_front import Gateway, encode, require_front
 from local_users import NOBODY, as_user, fetch_as, needs_root, run_as
 from namespaces import require_namespaces
+from paxledger.lab.gate import Gate
 from waiting import scaled, wait_until
 from zeromq_probe import publish
 
@@ -333,3 +334,14 @@ def test_a_kernel_that_tells_no_users_needs_all(make_cluster):
     cluster = make_cluster(1, settings="local_users: all\n")
     cluster.node(1).start("--initialise", wrapper=wrapper)
     cluster.wait_serving()
+
+
+@needs_root
+def test_the_relay_of_an_experiment_lets_no_stranger_through(make_cluster):
+    cluster = make_cluster(1).start()
+    cluster.json("put", "password", "correct horse")
+    with contextlib.closing(Gate()) as gate:
+        get = (COMMAND, "get", "password", "--endpoint", gate.route(cluster.node(1).endpoint))
+        assert run_as(0, *get).stdout == "correct horse\n"
+        refused = run_as(NOBODY, *get, "--timeout", "500ms")
+    assert refused.returncode != 0 and refused.stdout == ""
