@@ -93,6 +93,7 @@ SERVING = {
     "history none": NOT_FOUND,
     "diff --since 999999": REFUSED,
     "undo --key none --yes": NOT_FOUND,
+    "undo --prefix mistyped/ --since 0 --yes": NOT_FOUND,
     "undo --key k": REFUSED,
     "undo --prefix k --since 0 --exclude 'none*' --yes": REFUSED,
     "kube undelete cm/none -n shop --since 1 --yes": NOT_FOUND,

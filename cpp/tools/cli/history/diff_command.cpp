@@ -108,7 +108,8 @@ Result<ExitCode> show_diff(const CommonOptions& options, const DiffArguments& ar
   listing.close(period.added_to(members));
   if (count == 0) {
     listing.add_text("no differences\n");
-    hint_at_unused_prefix(*connection.client, call, arguments.prefix);
+    const auto used = check_prefix_is_used(*connection.client, call, arguments.prefix);
+    if (!used) say(used.error().message);
     if (arguments.user) hint_at_unknown_user(connection, *arguments.user);
   }
   return listing.finish();

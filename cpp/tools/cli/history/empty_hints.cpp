@@ -53,19 +53,21 @@ void hint_at_unknown_user(const Connection& connection, const std::string& name)
   }
 }
 
-void hint_at_unused_prefix(client::Client& client, const client::CallOptions& call,
-                           const std::string& prefix) {
-  if (prefix.empty()) return;
+Result<void> check_prefix_is_used(client::Client& client, const client::CallOptions& call,
+                                  const std::string& prefix) {
+  if (prefix.empty()) return {};
   const kv::PastQuery newest{.range = kv::KeyRange::of_prefix(prefix), .count_max = 1};
   const auto past = client::await<Result<wire::HistoryReply>>(
       [&](const auto& done) { client.history(newest, call, done); });
-  if (past ? !past->page.changes.empty() : past.error().code != ErrorCode::pruned) return;
+  if (past ? !past->page.changes.empty() : past.error().code != ErrorCode::pruned) return {};
   const client::Outcome present = client::await([&](const auto& done) {
     client::count(client, newest.range, kv::Consistency::linearizable, {}, call, done);
   });
-  if (!present.ok() || present.count > 0) return;
-  say(fmt::format("no key begins with '{}'{}", prefix,
-                  prefix.ends_with('*') ? "; a prefix is not a pattern, so drop the star" : ""));
+  if (!present.ok() || present.count > 0) return {};
+  return Error{
+      ErrorCode::not_found,
+      fmt::format("no key begins with '{}'{}", prefix,
+                  prefix.ends_with('*') ? "; a prefix is not a pattern, so drop the star" : "")};
 }
 
 void hint_at_short_lived_keys(client::Client& client, const client::UndoQuery& query,

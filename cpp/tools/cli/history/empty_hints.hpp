@@ -9,8 +9,10 @@
 
 namespace paxledger::cli {
 
-void hint_at_unused_prefix(client::Client& client, const client::CallOptions& call,
-                           const std::string& prefix);
+// Errors: not_found, if neither the present keys nor the kept history have this prefix.
+[[nodiscard]] Result<void> check_prefix_is_used(client::Client& client,
+                                                const client::CallOptions& call,
+                                                const std::string& prefix);
 
 // An unknown name is no error, because removed users and those of etcd fronts have a history too.
 void hint_at_unknown_user(const Connection& connection, const std::string& name);

@@ -134,7 +134,6 @@ Result<undo::KeyPlan> plan_key_undo(undo::Planner& planner, const UndoArguments&
 void explain_empty_key_plan(const Connection& connection, const UndoArguments& arguments,
                             const client::UndoQuery& query, const client::Undo& undo) {
   client::Client& client = *connection.client;
-  if (query.prefix) hint_at_unused_prefix(client, {}, *query.prefix);
   if (query.user) hint_at_unknown_user(connection, *query.user);
   if (query.since && !arguments.is_from_backup()) {
     hint_at_earlier_undo(client, query, undo);
@@ -157,6 +156,10 @@ Result<ExitCode> undo(const CommonOptions& options, const UndoArguments& argumen
   if (made.has_moved_start) query.since = kv::Moment{planned->since, {}};
   const std::vector<std::string> warnings = warnings_to_show(made, arguments.dry_run);
   const recipes::UndoPlan& plan = planned->plan;
+  const bool is_empty = plan.changes.empty() && plan.left_alone.empty() && connection.client;
+  if (is_empty && query.prefix && !planned->refusal) {
+    RETURN_IF_ERROR(check_prefix_is_used(*connection.client, {}, *query.prefix));
+  }
 
   Json members = undo_members(*planned, warnings);
   if (arguments.into_etcd.is_on) members["target"] = destination.etcd_text();
@@ -167,9 +170,7 @@ Result<ExitCode> undo(const CommonOptions& options, const UndoArguments& argumen
   // The warnings come after the rows, so that a long plan does not push them off the screen.
   if (!options.json()) listing.finish();
   for (const std::string& warning : warnings) say("warning: " + warning);
-  if (plan.changes.empty() && plan.left_alone.empty() && connection.client) {
-    explain_empty_key_plan(connection, arguments, query, *planned);
-  }
+  if (is_empty) explain_empty_key_plan(connection, arguments, query, *planned);
   std::string summary = summary_of(arguments, query, *planned);
   if (!plan.changes.empty()) summary += destination_sentence(destination);
   const std::optional<Error> refusal =
