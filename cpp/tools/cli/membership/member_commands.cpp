@@ -13,6 +13,7 @@
 #include <iostream>
 #include <memory>
 #include <set>
+#include <thread>
 #include <utility>
 
 #include "base/os/sync.hpp"
@@ -198,15 +199,25 @@ struct LeavingNode {
   bool is_confirmed = false;
 };
 
-// Refuses if history may leave the cluster with the node, unless the user confirms that.
-Result<void> check_last_copy(Connection& connection, const LeavingNode& leaving) {
+std::optional<std::string> ask_for_last_copy(Connection& connection, std::uint32_t node) {
   local_cluster::NodeReports reports;
   for (const auto& answer : connection.ask("status", *connection.select(std::nullopt))) {
     if (!answer.ok()) continue;
     const local_cluster::NodeReport report{status_in(answer), /*is_reachable=*/true};
     reports[report.node] = report;
   }
-  const auto warning = local_cluster::last_copy_warning(reports, leaving.id);
+  return local_cluster::last_copy_warning(reports, node);
+}
+
+// Refuses if history may leave the cluster with the node, unless the user confirms that.
+Result<void> check_last_copy(Connection& connection, const LeavingNode& leaving) {
+  // A node that has just started needs a moment to learn what its peers hold.
+  const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(5);
+  auto warning = ask_for_last_copy(connection, leaving.id);
+  while (warning && !leaving.is_confirmed && std::chrono::steady_clock::now() < until) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+    warning = ask_for_last_copy(connection, leaving.id);
+  }
   if (!warning) return {};
   const std::string advice =
       "To keep the history, let all nodes run until `paxledger status` shows 2 copies.";
