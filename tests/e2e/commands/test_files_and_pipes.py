@@ -166,7 +166,9 @@ def test_a_restore_from_a_pipe_checks_all_before_it_changes_anything(kept, make_
     try:
         shell(new.root, f"cat {keys} | paxledger restore <(cat {backup}) --keys -")
         assert new.json("get", "k")["value"] == "v"
-        shell(new.root, f"paxledger down && rm -r data/node-1 && cat {backup} | paxledger restore -")
+        shell(
+            new.root, f"paxledger down && rm -r data/node-1 && cat {backup} | paxledger restore -"
+        )
         assert new.json("get", "k")["value"] == "v"
     finally:
         new.command("down")
