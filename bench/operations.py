@@ -66,9 +66,7 @@ def replace_leader(machines: Machines, keys: int) -> Figures:
 
     def load(when: str) -> Figures:
         options = f"--rate 1000 --value-size 1000 --keys {keys} --duration 5s --warm-up 0s"
-        command = (
-            f"paxledger bench -o json -f alice.credentials {options} --overwrite"
-        )
+        command = f"paxledger bench -o json -f alice.credentials {options} --overwrite"
         found: dict[str, Any] = json.loads(machines.run("laptop", f"{command} 2>log || true"))
         yield Figure(f"{when}: failed writes", found["failed"] + found["unfinished"])
         yield Figure(f"{when}: 99th percentile, ms", found["latency_ms"]["p99"])

@@ -23,6 +23,7 @@ __all__: list[str] = [
     "Hold",
     "Inbox",
     "LocalCluster",
+    "LocalGuard",
     "Member",
     "MemberSettings",
     "MessageBatch",
@@ -674,6 +675,16 @@ class Simulation:
     def trace_hash(self) -> int: ...
     def turns(self) -> list[typing.Any]: ...
     def view_events(self, everything: bool) -> list[str]: ...
+
+class LocalGuard:
+    """
+    Admits only this process's user and root.
+    """
+    def __init__(self) -> None: ...
+    def admits(self, connection: int) -> bool:
+        """
+        Whether it admits the other end of this descriptor.
+        """
 
 class BackupJob:
     """

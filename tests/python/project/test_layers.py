@@ -17,7 +17,7 @@ LAYERS = [
     "_core",
     "errors",
     "sizes",
-    "_paths programs codecs display",
+    "_paths _private_files programs codecs display",
     "chain",
     "transport",
     "keys op coordination",

@@ -351,8 +351,7 @@ void add_prune_command(CommandLine& line) {
     return fmt::format(R"(a duration needs "ago" here: "{} ago")", text);
   };
   command
-      .option("--before", arguments->before,
-              R"(A revision, "30d ago", "2026-02-01 12:00Z" or now)")
+      .option("--before", arguments->before, R"(A revision, "30d ago", "2026-02-01 12:00Z" or now)")
       .shown_as("MOMENT")
       .check(says_ago)
       .required();
