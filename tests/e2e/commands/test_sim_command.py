@@ -179,6 +179,16 @@ def test_a_file_that_cannot_be_written_is_told_before_the_run(option: str) -> No
 
 
 @pytest.mark.parametrize("option", ["--trace", "--save"])
+def test_only_a_file_of_the_same_kind_is_replaced(option: str, tmp_path: Path) -> None:
+    file = tmp_path / "file"
+    for _ in range(2):
+        assert sim("--seed", 1, option, file).returncode == 0
+    file.write_text("nodes: 3\n")
+    assert sim("--seed", 1, option, file).returncode == 2
+    assert file.read_text() == "nodes: 3\n"
+
+
+@pytest.mark.parametrize("option", ["--trace", "--save"])
 def test_a_file_that_was_not_written_does_not_hide_the_verdict(
     option: str, lost_majority: Path
 ) -> None:

@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "base/json/text.hpp"
+#include "base/os/existing_file.hpp"
 #include "base/os/input_file.hpp"
 #include "base/text.hpp"
 #include "base/time.hpp"
@@ -151,10 +152,16 @@ Error cannot_write(const std::string& what, const std::string& path) {
   return {ErrorCode::io, "cannot write the " + what + " to " + path};
 }
 
-// Before a run, which may take long: whether what comes of it can be written.
-Result<void> check_writable(const std::string& what, const std::string& path) {
-  if (path.empty() || is_stream(path) || std::ofstream(path, std::ios::app)) return {};
-  return cannot_write(what, path);
+// Before a run, which may take long: whether what comes of it can be written. Only a file of the
+// same kind is replaced, which has `member` near its start.
+Result<void> check_writable(const std::string& what, std::string_view member,
+                            const std::string& path) {
+  constexpr std::size_t kStartBytes = 64;
+  if (path.empty() || is_stream(path)) return {};
+  if (!std::ofstream(path, std::ios::app)) return cannot_write(what, path);
+  ASSIGN_OR_RETURN(start, os::read_existing_start(path, kStartBytes));
+  if (start.empty() || start.find(member) != std::string::npos) return {};
+  return os::not_replaced(path, "not a " + what + " of the simulator");
 }
 
 // Virtual clocks start at one second.
@@ -219,10 +226,8 @@ std::string text_of(const sim::Minimized& small) {
 
 Result<ExitCode> run_one(const CommonOptions& options, const SimArguments& arguments,
                          const sim::Plan& plan) {
-  for (const auto& [what, path] :
-       {std::pair{"trace", &arguments.trace_file}, std::pair{"case", &arguments.save_file}}) {
-    RETURN_IF_ERROR(check_writable(what, *path));
-  }
+  RETURN_IF_ERROR(check_writable("trace", R"("at_us")", arguments.trace_file));
+  RETURN_IF_ERROR(check_writable("case", R"("paxledger_case")", arguments.save_file));
   TraceWriter trace(arguments.trace_file);
   const auto watched = [&] {
     return sim::run(plan, [&trace](const sim::Event& event) { trace.take(event); });
