@@ -11,6 +11,7 @@
 #include "core/ledger/block.hpp"
 #include "network/config/counted_nodes.hpp"
 #include "network/config/preferred_leaders.hpp"
+#include "network/config/run_record.hpp"
 #include "network/config/secrets.hpp"
 
 namespace paxledger::config {
@@ -169,6 +170,7 @@ Result<void> take_newest_nodes(Configuration& configuration) {
 }
 
 Result<void> take_local_choices(Configuration& configuration) {
+  recall_local_choices(configuration);
   ASSIGN_OR_RETURN(choices, read_or_draw_choices(configuration.data_dir));
   configuration.nodes = choices.nodes(configuration.nodes.size());
   configuration.written_nodes = configuration.nodes;

@@ -6,6 +6,7 @@
 
 #include "base/os/input_file.hpp"
 #include "base/os/replace_file.hpp"
+#include "base/os/sync.hpp"
 
 namespace paxledger::config {
 namespace {
@@ -17,11 +18,18 @@ std::filesystem::path run_record_file(const Configuration& configuration) {
   return configuration.file.string() + ".has-run";
 }
 
+std::string run_record_head(const Configuration& configuration) {
+  return std::string(kRunRecordComment) + configuration.data_dir.string() + "\n";
+}
+
 }  // namespace
 
 void record_run(const Configuration& configuration) {
   if (configuration.is_incomplete() || !configuration.secret_key.empty()) return;
-  const std::string text = std::string(kRunRecordComment) + configuration.data_dir.string() + "\n";
+  std::string text = run_record_head(configuration);
+  if (const auto choices = os::read_whole_file(configuration.data_dir / "local.yaml")) {
+    text += *choices;
+  }
   const auto stored = os::read_whole_file(run_record_file(configuration));
   if (stored && *stored == text) return;
   // A full disk must not prevent a start. The next start or stop tries again.
@@ -40,7 +48,19 @@ std::optional<std::filesystem::path> recorded_data_dir(const Configuration& conf
   const auto text = os::read_whole_file(run_record_file(configuration));
   if (!text || !text->starts_with(kRunRecordComment)) return configuration.data_dir;
   const std::string line = text->substr(kRunRecordComment.size());
-  return line.substr(0, line.rfind('\n'));
+  return line.substr(0, line.find('\n'));
+}
+
+void recall_local_choices(const Configuration& configuration) {
+  const std::filesystem::path file = configuration.data_dir / "local.yaml";
+  std::error_code unknown;
+  if (std::filesystem::exists(file, unknown) || unknown) return;
+  const std::string head = run_record_head(configuration);
+  const auto text = os::read_whole_file(run_record_file(configuration));
+  if (!text || !text->starts_with(head) || *text == head) return;
+  // The caller meets the same failure when it stores new choices, and reports it.
+  if (!os::make_folder_durably(configuration.data_dir)) return;
+  (void)os::replace_file(file, text->substr(head.size()));
 }
 
 bool can_record_run(const Configuration& configuration) {

@@ -1,7 +1,7 @@
 // The record that a cluster has run. It lies beside cluster.yaml, so it is still there when the
 // data is not, as with a disk that is not mounted (docs/decisions/0140).
 //
-//   cluster.yaml.has-run := "# " comment LF data_dir LF
+//   cluster.yaml.has-run := "# " comment LF data_dir LF [ the text of data_dir/local.yaml ]
 #pragma once
 
 #include <filesystem>
@@ -18,6 +18,10 @@ void forget_run(const Configuration& configuration);
 // Returns the data_dir in which the cluster of this file has run last.
 [[nodiscard]] std::optional<std::filesystem::path> recorded_data_dir(
     const Configuration& configuration);
+
+// Puts a missing local.yaml back (counted_nodes.hpp), so that commands still reach the nodes whose
+// data_dir was deleted while they ran.
+void recall_local_choices(const Configuration& configuration);
 
 // Whether the folder of the file is writable. Otherwise a missing record means nothing.
 [[nodiscard]] bool can_record_run(const Configuration& configuration);
