@@ -497,7 +497,7 @@ class Cluster:
                 assert not ended, f"nodes that ended by themselves, with their exit codes: {ended}"
                 self.stop()
                 if self.daemons():
-                    down = self.command("down")
+                    down = self.command("down", "--accept-data-loss")
                     assert down.returncode == 0, down.stderr
                 for node in self.nodes:
                     found = _SANITIZER.search(node.log_text())

@@ -9,11 +9,27 @@
 
 #include "base/try.hpp"
 #include "tools/local_cluster/companions/etcd_front.hpp"
+#include "tools/local_cluster/deleted_nodes.hpp"
 #include "tools/local_cluster/edits/roster.hpp"
 #include "tools/local_cluster/local_cluster.hpp"
 #include "tools/local_cluster/start_plan.hpp"
 
 namespace paxledger::admin {
+namespace {
+
+// Returns an empty text if the state is unknown.
+std::string process_text(const local_cluster::LocalCluster& cluster, NodeId node,
+                         const client::Outcome& answer) {
+  using local_cluster::ProcessState;
+  const ProcessState state = cluster.state_of(node);
+  if (state != ProcessState::stopped) return std::string(to_string(state));
+  // Something runs there and refuses this user, who may not see its process either.
+  if (answer.code == ErrorCode::unauthorized) return {};
+  const bool runs = local_cluster::runs_without_files(cluster.configuration(), node);
+  return std::string(to_string(runs ? ProcessState::running : ProcessState::stopped));
+}
+
+}  // namespace
 
 std::string Connection::name(std::size_t endpoint) const {
   return configuration ? fmt::format("node {}", configuration->nodes[endpoint].id.value())
@@ -102,7 +118,7 @@ std::vector<local_cluster::NodeReport> node_status(Connection& connection) {
     if (!local) continue;
     const NodeId id = connection.configuration->nodes[endpoint].id;
     if (node.node == 0) node.node = id.value();
-    if (is_here(id)) node.process = local_cluster::to_string(local->state_of(id));
+    if (is_here(id)) node.process = process_text(*local, id, answer);
     node.is_joining = roster && roster->owed.contains(id);
     if (fronts.contains(id)) node.etcd_front = local_cluster::to_string(fronts.at(id));
   }

@@ -19,6 +19,7 @@
 #include "cmdline/terminal/cluster_options.hpp"
 #include "core/ledger/sha256.hpp"
 #include "tools/cli/terminal.hpp"
+#include "tools/local_cluster/deleted_nodes.hpp"
 #include "tools/local_cluster/edits/records.hpp"
 #include "tools/local_cluster/edits/survey.hpp"
 
@@ -82,6 +83,16 @@ Result<config::Configuration> read_in_use(const CommonOptions& options) {
 
 Result<config::Configuration> read_to_stop(const CommonOptions& options) {
   return read_or_take_running(options, /*is_client=*/false);
+}
+
+// Without the secret keys no node can be asked, but the user must learn that the nodes still run.
+Error with_rescue_advice(Error error, const CommonOptions& options) {
+  if (!options.endpoints.empty() || is_piped(options)) return error;
+  const auto file = read_configuration(options);
+  if (!file) return error;
+  const std::vector<NodeId> deleted = local_cluster::nodes_without_files(*file);
+  if (!deleted.empty()) error.message += "\nnote: " + local_cluster::rescue_advice(*file, deleted);
+  return error;
 }
 
 Result<std::unique_ptr<local_cluster::LocalCluster>> open_local_cluster(
@@ -161,8 +172,9 @@ Json Connection::identity(std::size_t endpoint) const {
 }
 
 Result<Connection> connect(const CommonOptions& options) {
-  ASSIGN_OR_RETURN(cluster, find_cluster(options, read_in_use));
-  auto client = client::Client::connect(std::move(cluster.options));
+  auto cluster = find_cluster(options, read_in_use);
+  if (!cluster) return with_rescue_advice(cluster.error(), options);
+  auto client = client::Client::connect(std::move(cluster->options));
   if (!client && client.error().code == ErrorCode::bad_request) {
     return Error{ErrorCode::configuration, client.error().message};
   }
@@ -170,7 +182,7 @@ Result<Connection> connect(const CommonOptions& options) {
   const Duration status_timeout =
       options.timeout > Duration::zero() ? options.timeout : std::chrono::seconds(1);
   return Connection{
-      {std::move(cluster.configuration), std::move(*client), status_timeout, cluster.data_dir}};
+      {std::move(cluster->configuration), std::move(*client), status_timeout, cluster->data_dir}};
 }
 
 Result<void> check_is_file(const CommonOptions& options) {

@@ -16,6 +16,7 @@
 #include "disk/storage/directory.hpp"
 #include "tools/local_cluster/companions/supervisor.hpp"
 #include "tools/local_cluster/companions/zeromq_front.hpp"
+#include "tools/local_cluster/deleted_nodes.hpp"
 #include "tools/local_cluster/edits/records.hpp"
 #include "tools/local_cluster/edits/resize_plan.hpp"
 #include "tools/local_cluster/edits/survey.hpp"
@@ -91,6 +92,13 @@ Result<void> LocalCluster::survey_file(Survey& survey) {
 }
 
 Result<ControlLock> LocalCluster::take_control(Survey& survey, Unapplied unapplied) {
+  // A node whose pid file is gone too counts as stopped, and would be started a second time.
+  std::vector<NodeId> unrecorded = nodes_without_files(configuration_);
+  std::erase_if(unrecorded, [this](NodeId node) { return find_process(node).has_value(); });
+  if (!unrecorded.empty()) {
+    return Error{ErrorCode::bad_request,
+                 "no node was started: " + rescue_advice(configuration_, unrecorded)};
+  }
   const std::filesystem::path folder = configuration_.data_dir;
   ASSIGN_OR_RETURN(control, lock("control.lock"));
   RETURN_IF_ERROR(survey_file(survey));

@@ -55,7 +55,7 @@ Result<void> check_survives_restart(const config::Configuration& configuration,
   return Error{ErrorCode::bad_request,
                "no node was restarted, because the files of " + names(deleted) +
                    " were deleted, and no majority would have the data afterwards. Save it with "
-                   "`paxledger backup`. Then `paxledger down` stops the nodes"};
+                   "`paxledger backup`. Then `paxledger down --accept-data-loss` stops the nodes"};
 }
 
 }  // namespace

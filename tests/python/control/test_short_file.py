@@ -74,7 +74,9 @@ def test_down_stops_a_node_whose_folder_was_deleted_but_not_one_whose_folder_was
 
         db.close()
         shutil.rmtree(tmp_path / "moved")
-        done = subprocess.run([COMMAND, "-f", file, "down"], capture_output=True, text=True)
+        assert "no node was stopped" in command(file, "down")
+        insist = [COMMAND, "-f", file, "down", "--accept-data-loss"]
+        done = subprocess.run(insist, capture_output=True, text=True)
         assert f"stopped process {pid}, whose files were deleted" in done.stdout + done.stderr
         assert cluster.node(1).state == "stopped"
 

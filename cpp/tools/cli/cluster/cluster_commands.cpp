@@ -19,6 +19,7 @@
 #include "tools/cli/connection.hpp"
 #include "tools/cli/history/block_view.hpp"
 #include "tools/cli/terminal.hpp"
+#include "tools/local_cluster/deleted_nodes.hpp"
 #include "tools/local_cluster/start_plan.hpp"
 #include "tools/local_cluster/voters.hpp"
 
@@ -109,14 +110,12 @@ ExitCode print_with_losses(const CommonOptions& options, const local_cluster::Lo
   return ExitCode::other;
 }
 
-void add_loss_option(Command& command, bool& accepts_loss) {
-  command.option("--accept-data-loss", accepts_loss,
-                 "End the ZeroMQ front even if it holds messages that the cluster does not take");
-}
-
 Result<ExitCode> down(const CommonOptions& options, bool accepts_loss) {
   ASSIGN_OR_RETURN(cluster, cluster_to_stop(options));
-  if (!accepts_loss) cluster->protect_held_messages();
+  if (!accepts_loss) {
+    RETURN_IF_ERROR(local_cluster::check_survives_down(cluster->configuration()));
+    cluster->protect_held_messages();
+  }
   ASSIGN_OR_RETURN(stopped, cluster->down());
   return print_with_losses(options, *cluster, {{"stopped", stopped}},
                            fmt::format("stopped {} node{}", stopped, stopped == 1 ? "" : "s"));
@@ -214,7 +213,9 @@ void add_cluster_commands(CommandLine& line) {
   const auto accepts_loss = std::make_shared<bool>(false);
   Command& stopping =
       line.add("down", "Stop the nodes of cluster.yaml; the data stays", down, accepts_loss);
-  add_loss_option(stopping, *accepts_loss);
+  stopping.option(
+      "--accept-data-loss", *accepts_loss,
+      "Also end nodes whose files were deleted, and a ZeroMQ front that holds messages");
   stopping.example("Stop the cluster of this folder", "paxledger down");
   stopping.synonyms = {"stop"};
 
@@ -225,7 +226,9 @@ void add_cluster_commands(CommandLine& line) {
   restarting.option("--wait", how->wait, "How long to wait for each node");
   restarting.option("--only-zeromq", how->is_only_zeromq,
                     "Replace only the ZeroMQ front, as after an edit of its entries");
-  add_loss_option(restarting, how->accepts_loss);
+  restarting.option(
+      "--accept-data-loss", how->accepts_loss,
+      "End the ZeroMQ front even if it holds messages that the cluster does not take");
   restarting.example("Apply a change of cluster.yaml", "paxledger restart");
   refuse_log_level(restarting);
 
