@@ -108,7 +108,7 @@ Result<ExitCode> trace_nodes(const CommonOptions& options, const TraceArguments&
     }
     RETURN_IF_ERROR(flush_output());
   }
-  return ExitCode::ok;
+  return exit_code_after(signals, arguments.limit);
 }
 
 }  // namespace

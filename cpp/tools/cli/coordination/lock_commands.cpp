@@ -32,14 +32,9 @@ Error lock_lost(const LockArguments& arguments, const client::Hold& hold, const 
                       hold.ending().value_or(std::string(client::kNotRenewed)), consequence)};
 }
 
-// After Ctrl-C, a shell ends its script only if the step died of SIGINT; no exit code does that.
-void die_of_interrupt(client::Client& client) {
+void close_and_die(client::Client& client) {
   client.close();
-  sigset_t interrupt;
-  sigemptyset(&interrupt);
-  sigaddset(&interrupt, SIGINT);
-  ::pthread_sigmask(SIG_UNBLOCK, &interrupt, nullptr);
-  std::raise(SIGINT);
+  die_of_interrupt();
 }
 
 Supervisor::End run_under_lock(client::Hold& hold, const Supervisor& supervisor,
@@ -90,7 +85,7 @@ Result<ExitCode> take_lock(const CommonOptions& options, const LockArguments& ar
   });
   if (const int signal = signals.arrived()) {
     if (outcome.ok()) release_hold(*hold);
-    if (signal == SIGINT && signals.is_from_terminal()) die_of_interrupt(*connection.client);
+    if (signal == SIGINT && signals.is_from_terminal()) close_and_die(*connection.client);
     return exit_code_for_signal(signal);
   }
   if (outcome.code == ErrorCode::not_found) {
@@ -103,7 +98,7 @@ Result<ExitCode> take_lock(const CommonOptions& options, const LockArguments& ar
   if (end.was_stopped) ended = lock_lost(arguments, *hold, "; the command was stopped");
   if (!supervisor) ended = keep_lock(options, arguments, *hold, signals);
   release_hold(*hold);
-  if (ended && end.signal == SIGINT) die_of_interrupt(*connection.client);
+  if (ended && end.signal == SIGINT) close_and_die(*connection.client);
   return ended;
 }
 

@@ -223,7 +223,7 @@ Result<ExitCode> subscribe(const CommonOptions& options, const SubscribeArgument
                    arguments.prefix ? connect(options) : connect_to_topic(options, arguments));
   if (!arguments.group) {
     RETURN_IF_ERROR(read_without_group(options, arguments, *connection.client, signals));
-    return exit_code_after(signals);
+    return exit_code_after(signals, arguments.limit);
   }
   const auto member =
       client::Member::open(*connection.client, arguments.name, *arguments.group, arguments.member);
@@ -232,7 +232,7 @@ Result<ExitCode> subscribe(const CommonOptions& options, const SubscribeArgument
     member->close(done);
   }).wait_for(std::chrono::seconds(1));
   if (!read) return read.error();
-  return exit_code_after(signals);
+  return exit_code_after(signals, arguments.limit);
 }
 
 void add_subscribe_command(CommandLine& line) {

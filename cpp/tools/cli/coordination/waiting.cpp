@@ -3,11 +3,27 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include <csignal>
 #include <iostream>
 
 #include "base/try.hpp"
 
 namespace paxledger::cli {
+
+void die_of_interrupt() {
+  sigset_t interrupt;
+  sigemptyset(&interrupt);
+  sigaddset(&interrupt, SIGINT);
+  ::pthread_sigmask(SIG_UNBLOCK, &interrupt, nullptr);
+  std::raise(SIGINT);
+}
+
+ExitCode exit_code_after(EndSignals& signals, std::optional<std::size_t> limit) {
+  const int signal = signals.arrived();
+  if (signal == 0 || (!limit && (signal == SIGINT || signal == SIGTERM))) return ExitCode::ok;
+  if (signal == SIGINT && signals.is_from_terminal()) die_of_interrupt();
+  return exit_code_for_signal(signal);
+}
 
 client::Outcome await_hold(client::Hold& hold, EndSignals& signals,
                            const std::function<void(client::Client::Callback)>& start) {
@@ -35,7 +51,7 @@ Result<ExitCode> follow_watch(client::Client& client, const Following& following
                               EndSignals& signals) {
   const auto watch = std::make_shared<client::Watch>(client, following.query, following.call);
   auto started = client::as_future<client::Outcome>([&](const auto& done) { watch->start(done); });
-  if (!await_unless_signalled(started, signals)) return ExitCode::ok;
+  if (!await_unless_signalled(started, signals)) return exit_code_after(signals, following.limit);
   if (const client::Outcome outcome = started.get(); !outcome.ok()) return outcome.error();
   for (std::size_t left = following.limit.value_or(SIZE_MAX); left > 0 && signals.arrived() == 0;) {
     auto next = watch->wait(following.whole, std::chrono::milliseconds(50));
@@ -46,7 +62,7 @@ Result<ExitCode> follow_watch(client::Client& client, const Following& following
     RETURN_IF_ERROR(flush_output());
     if (!next) return next.error();
   }
-  return ExitCode::ok;
+  return exit_code_after(signals, following.limit);
 }
 
 }  // namespace paxledger::cli

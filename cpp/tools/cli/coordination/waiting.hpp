@@ -25,12 +25,12 @@ bool await_unless_signalled(const std::future<Value>& future, EndSignals& signal
   return static_cast<ExitCode>(128 + signal);  // NOLINT: no name of the enumeration
 }
 
-// Returns the exit code of a command for which SIGINT or SIGTERM is the regular end.
-[[nodiscard]] inline ExitCode exit_code_after(EndSignals& signals) {
-  const int signal = signals.arrived();
-  return signal == 0 || signal == SIGINT || signal == SIGTERM ? ExitCode::ok
-                                                              : exit_code_for_signal(signal);
-}
+// After Ctrl-C, a shell ends its script only if the step died of SIGINT; no exit code does that.
+void die_of_interrupt();
+
+// Returns the exit code of a command that runs until a signal comes, or until its `limit`. SIGINT
+// and SIGTERM are the regular end only without a limit. With one, Ctrl-C ends the process here.
+[[nodiscard]] ExitCode exit_code_after(EndSignals& signals, std::optional<std::size_t> limit = {});
 
 // Calls `start`, which acquires the hold, and waits for it. After a signal it releases the hold,
 // and the code is shutting_down.
