@@ -109,7 +109,10 @@ void add_work_command(CommandLine& line) {
   command.option("--keep-in-outage", member.keeps_in_outage,
                  "Let commands run on while no node answers, and keep their messages");
   command.option("--idle", work->idle, "End after this time without a message, outages excluded");
-  command.example("Pass each job to a program, until none is left",
+  command.notes =
+      "With --idle, it exits with 0 even if jobs are dead, delayed, or wait for a retry. "
+      "`paxledger topic` counts those.";
+  command.example("Pass each job to a program, until none has come for a second",
                   "paxledger work jobs --group workers --idle 1s -- cat");
 }
 
