@@ -130,6 +130,60 @@ def test_a_prune_deletes_unread_messages_only_if_told_so(one):
     one.json("prune", "--before", "now", "--yes", "--accept-data-loss")
 
 
+def test_a_count_that_deletes_unfinished_jobs_asks(one):
+    shell(one.root, "paxledger topic j --add-group w && seq 5 | paxledger publish j --lines")
+    shell(one.root, "paxledger subscribe j --group w --limit 1")
+    assert one.json("topic", "j", "--keep", 4)["messages"] == 4
+    shell(one.root, "paxledger work j --group w --idle 200ms --backoff 1h -- grep -v 3")
+    assert one.json("topic", "j", "--keep", 3)["messages"] == 3
+
+    refusal = shell(one.root, "paxledger topic j --keep 1", USAGE).stderr
+    assert "deletes 1 message of j that the group w has not" in refusal and "--yes" in refusal
+    shell(one.root, "paxledger publish j 6 && paxledger publish j 7")
+    assert "2 messages" in shell(one.root, "echo n | paxledger topic j --keep 1", REFUSED).stderr
+    shell(one.root, "echo y | paxledger topic j --keep 1 -o json", USAGE)
+    assert one.json("topic", "j")["keep"] == 3
+    assert one.json("topic", "j", "--keep", 1, "--yes")["messages"] == 1
+
+
+def test_deleting_a_group_asks_only_if_its_jobs_go_with_it(one):
+    shell(one.root, "paxledger topic j --add-group w --until-acked")
+    shell(one.root, "for g in done idle; do paxledger topic j --add-group $g; done")
+    shell(one.root, "seq 3 | paxledger publish j --lines")
+    shell(one.root, "paxledger subscribe j --group done --limit 2")
+    assert one.json("topic", "j", "--delete-group", "idle")["messages"] == 3
+
+    refusal = shell(one.root, "paxledger topic j --delete-group w", USAGE).stderr
+    assert "deletes 2 messages of j that the group w has not finished" in refusal
+    assert one.json("topic", "j")["messages"] == 3
+    shell(one.root, "echo y | paxledger topic j --delete-group w")
+    assert one.json("topic", "j", "--delete-group", "done")["messages"] == 1
+
+
+def test_a_subscriber_since_all_gets_what_the_retention_deletes_later(one):
+    shell(one.root, "paxledger topic s --add-group w --until-acked")
+    shell(one.root, "seq 3 | paxledger publish s --lines")
+    shell(one.root, "paxledger topic s --add-subscriber a --since all")
+    shell(one.root, "paxledger subscribe s --group w --limit 3 && paxledger publish s 4")
+    assert lines(one, "paxledger subscribe s --subscriber a --limit 4") == ["1", "2", "3", "4"]
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+def test_a_signal_is_a_failure_only_before_a_limit(one, start, number):
+    shell(one.root, "paxledger put k v && paxledger publish t m")
+    for limit, code in ((["--limit", 1_000_000], 128 + number), ([], 0)):
+        for line in (
+            "watch k --initial",
+            "subscribe t",
+            f"subscribe t --group g{code}",
+            f"subscribe t --subscriber s{code}",
+            "trace",
+        ):
+            reader = start(one, *line.split(), *limit)
+            assert reader.stdout.readline()
+            assert end(reader, number)[0] == code, line
+
+
 def test_an_edit_of_a_topic_that_cannot_do_what_was_asked_fails(one):
     shell(one.root, "paxledger topic t --add-group g --until-acked && paxledger publish t job")
     shell(one.root, "paxledger topic t --add-subscriber s")

@@ -8,6 +8,7 @@
 #include "network/config/quantities.hpp"
 #include "tools/cli/coordination/topic_arguments.hpp"
 #include "tools/cli/coordination/topic_subscribers.hpp"
+#include "tools/cli/coordination/unfinished_jobs.hpp"
 #include "tools/cli/history/past_options.hpp"
 
 namespace paxledger::cli {
@@ -209,6 +210,21 @@ Result<ExitCode> purge_topic(const CommonOptions& options, client::Client& clien
                "purged " + topic_count_text(outcome.count, "message"));
 }
 
+// Asks if the edit would at once delete messages that a group has not finished.
+Result<void> confirm_lost_jobs(const CommonOptions& options, client::Client& client,
+                               const TopicEdits& arguments) {
+  if (arguments.yes) return {};
+  const bool deletes_group = arguments.action == client::Topic::Action::delete_group;
+  ASSIGN_OR_RETURN(lost, count_lost_jobs(client, arguments.name, arguments.retention,
+                                         deletes_group ? arguments.group : std::nullopt));
+  if (lost.count == 0) return {};
+  const std::string summary = fmt::format(
+      "This deletes {} of {} that the group {} has not finished.",
+      topic_count_text(lost.count, "message"), shorten(arguments.name), shorten(lost.group));
+  if (options.json()) return Error{ErrorCode::configuration, summary + " To do so, add --yes"};
+  return confirm(summary);
+}
+
 client::Outcome edit_topic(const CommonOptions& options, client::Client& client,
                            const TopicEdits& arguments) {
   const client::Topic topic(arguments.name);
@@ -262,6 +278,7 @@ Result<ExitCode> show_topic(const CommonOptions& options, const TopicEdits& argu
   const bool lists = arguments.name.empty();
   ASSIGN_OR_RETURN(connection, lists ? connect(options) : connect_to_topic(options, arguments));
   client::Client& client = *connection.client;
+  RETURN_IF_ERROR(confirm_lost_jobs(options, client, arguments));
   if (const auto edited = edit_topic(options, client, arguments); !edited.ok())
     return report(options, edited.error(), edited.outcome_unknown);
   if (arguments.lists_dead) return print_dead(options, client, arguments);
@@ -299,7 +316,7 @@ void add_delay_and_purge_options(Command& command, TopicEdits& topic, arguments:
   command.option("--purge", topic.purges, "Delete all messages that are neither held nor dead")
       .needs("topic")
       .excluded = others;
-  command.option("-y,--yes", topic.yes, "Do not ask").needs("--purge");
+  command.option("-y,--yes", topic.yes, "Do not ask before messages are deleted").needs("topic");
   command.option("--dry-run", topic.dry_run, "Only say what would be deleted")
       .needs("--purge")
       .excludes({"--yes"});
