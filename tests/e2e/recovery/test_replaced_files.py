@@ -65,8 +65,37 @@ def test_an_empty_cluster_of_the_same_name_keeps_the_old_backup(make_cluster: Ma
     file = lost.root / "nightly.backup"
     lost.json("backup", file)
     copy = shutil.copy(file, empty.root)
-    assert "but the cluster is only at" in empty.command("backup", copy).stderr
+    assert "ledger does not continue" in empty.command("backup", copy).stderr
     assert empty.json("verify", copy)["keys"] == 1
+
+
+@pytest.mark.parametrize("writes", [1, 30])
+@pytest.mark.parametrize("keeps_keys", [False, True])
+def test_a_cluster_that_began_again_keeps_the_files_of_the_lost_one(
+    make_cluster: MakeCluster, keeps_keys: bool, writes: int
+) -> None:
+    cluster = make_cluster(1, with_keys=keeps_keys).start()
+    saved = cluster.root / "saved"
+    saved.mkdir()
+    lines = (
+        "backup saved/plain",
+        "export saved/export",
+        "backup saved/history --history",
+        "backup saved/folder --history --keep 1 --deadline 2s",
+    )
+    cluster.json("put", "precious", "1")
+    for line in lines:
+        shell(cluster.root, f"paxledger {line}")
+    before = {file: file.read_bytes() for file in saved.rglob("*") if file.is_file()}
+
+    cluster.json("down")
+    shell(cluster.root, "find data -mindepth 1 -maxdepth 1 ! -name '*.key' -exec rm -r {} +")
+    cluster.json("up", "--new")
+    for number in range(writes):
+        cluster.json("put", "hello", number)
+    for line in lines:
+        shell(cluster.root, f"! paxledger {line}")
+    assert {file: file.read_bytes() for file in saved.rglob("*") if file.is_file()} == before
 
 
 def test_a_failed_export_keeps_the_earlier_one(make_cluster: MakeCluster) -> None:

@@ -18,6 +18,7 @@
 #include "cmdline/terminal/streams.hpp"
 #include "disk/storage/disk/posix_disk.hpp"
 #include "tools/backup/concat.hpp"
+#include "tools/backup/save/same_ledger.hpp"
 
 namespace paxledger::backup {
 namespace {
@@ -123,6 +124,7 @@ class BackupFolder {
     if (saved) return std::optional(std::move(*saved));
     const Error& error = saved.error();
     if (needs_new_file(error)) {
+      RETURN_IF_ERROR(check_same_ledger(name));
       source_.observer().note(concat("warning: ", name, " ends here, since ", error.message));
       return std::optional<ContinuedBackup>();
     }
@@ -135,6 +137,14 @@ class BackupFolder {
     lacks_.push_back(
         concat("the file before it is now ", name, kDamagedSuffix, ": ", read.error().message));
     return std::optional<ContinuedBackup>();
+  }
+
+  // New files would push those of a lost cluster out of the folder.
+  Result<void> check_same_ledger(const std::string& name) {
+    ASSIGN_OR_RETURN(old, read_history_file(folder_ / name, source_.observer()));
+    if (is_same_ledger(source_, old.end.checkpoint.height, old.end.head, old.end.note)) return {};
+    return Error{ErrorCode::configuration, concat((folder_ / name).string(), " is ",
+                                                  kOfAnotherLedger, "; name another folder")};
   }
 
   // The new name also keeps a damaged file from replacing its good copy on another machine.

@@ -3,11 +3,15 @@
 #include <filesystem>
 #include <utility>
 
+#include "base/byte_reader.hpp"
 #include "base/os/existing_file.hpp"
 #include "base/os/input_file.hpp"
 #include "base/try.hpp"
 #include "cmdline/terminal/streams.hpp"
+#include "core/kv/state_keys.hpp"
+#include "core/kv/tree/proof.hpp"
 #include "tools/backup/concat.hpp"
+#include "tools/backup/save/same_ledger.hpp"
 
 namespace paxledger::backup {
 namespace {
@@ -53,11 +57,24 @@ Result<Revision> revision_to_replace(const BackupSource& source, const Destinati
   if (destination.earlier != FileKind::backup) return Revision(0);
   const std::string& path = destination.request.path;
   ASSIGN_OR_RETURN(file, os::InputFile::open(path));
-  const auto old = read_backup(file, std::nullopt, source.observer());
+  Digest head;
+  const auto take_head = [&head](const kv::Entry& entry) {
+    if (entry.key == kv::kEngineKey) head = ByteReader(entry.value).digest();
+    return Result<void>();
+  };
+  std::string note;
+  const auto take_note = [&note](std::string_view page) {
+    if (note.empty()) note = kv::decode_proof(page)->note;  // read_backup() has checked the page
+    return Result<void>();
+  };
+  const auto old = read_backup(file, std::nullopt, source.observer(), take_head, take_note);
   if (!old && old.error().code != ErrorCode::unverified) return old.error();
   if (!old) return os::not_replaced(path, concat("no intact backup (", old.error().message, ")"));
   if (old->checkpoint.cluster != source.cluster()) {
     return os::not_replaced(path, "a backup of another cluster, or of one before a restore");
+  }
+  if (!is_same_ledger(source, old->checkpoint.height, head, note)) {
+    return os::not_replaced(path, kOfAnotherLedger);
   }
   return old->revision;
 }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <fstream>
 #include <istream>
 #include <ostream>
 
@@ -81,6 +82,20 @@ Result<void> check_export_file(const std::string& file, std::string_view cluster
   const auto origin = get_or(header, "cluster", std::string());
   if (origin == cluster) return {};
   return os::not_replaced(file, fmt::format("an export of the cluster \"{}\"", printable(origin)));
+}
+
+std::optional<ledger::Block> last_exported_block(const std::string& file) {
+  std::ifstream in(file);
+  std::string last;
+  std::uint64_t number = 0;
+  for (std::string line; next_line(in, line, number);) last.swap(line);
+  const Json json = parse(last);
+  if (!json.is_object()) return std::nullopt;
+  const auto bytes = from_hex(get_or(json, "bytes", std::string()));
+  if (!bytes) return std::nullopt;
+  auto block = ledger::decode_block(SharedBytes(*bytes));
+  if (!block) return std::nullopt;
+  return std::move(*block);
 }
 
 void write_export_header(std::ostream& out, std::string_view cluster, Height first, Height last,

@@ -12,6 +12,7 @@
 
 #include <cstdint>
 #include <iosfwd>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -27,6 +28,9 @@ enum class ExportVersion : std::uint8_t { old_commands = 2, new_commands = 3 };
 
 // Checks that the file is missing, empty, or an export of this cluster. Errors: configuration; io.
 [[nodiscard]] Result<void> check_export_file(const std::string& file, std::string_view cluster);
+
+// Returns the block in the last line of an export, if there is one. It does not check the others.
+[[nodiscard]] std::optional<ledger::Block> last_exported_block(const std::string& file);
 
 void write_export_header(std::ostream& out, std::string_view cluster, Height first, Height last,
                          ExportVersion version = ExportVersion::old_commands);

@@ -8,6 +8,7 @@
 #include <iostream>
 #include <memory>
 
+#include "base/os/existing_file.hpp"
 #include "base/os/replace_file.hpp"
 #include "base/try.hpp"
 #include "client/keys/block_reader.hpp"
@@ -251,10 +252,28 @@ Result<ExportSummary> write_export(client::Client& client, const ExportSource& s
   return ExportSummary{.first = first, .height = chain.height(), .hash = chain.hash()};
 }
 
+// A cluster that began again without its data has the old name, but not the last exported block.
+// An export has no signatures, so nothing tells the two apart once that block is pruned.
+Result<void> check_continues_export(client::Client& client, const ExportSource& source,
+                                    const std::string& file) {
+  const auto last = last_exported_block(file);
+  if (!last) return {};
+  const Error refusal = os::not_replaced(
+      file, "an export that this node's ledger does not continue, as after a loss of its data");
+  const auto compare = [&](const ledger::Block& block, const client::Outcomes& /*outcomes*/) {
+    return block.hash == last->hash ? Result<void>() : Result<void>(refusal);
+  };
+  auto read = read_blocks(client, source.call, last->header.height, last->header.height, compare);
+  if (read || read.error().code == ErrorCode::pruned) return {};
+  if (read.error().code == ErrorCode::bad_request) return refusal;
+  return read;
+}
+
 // An earlier export stays until the new one is complete.
 Result<ExportSummary> replace_export(client::Client& client, const ExportSource& source,
                                      const std::string& file) {
   RETURN_IF_ERROR(check_export_file(file, source.cluster));
+  RETURN_IF_ERROR(check_continues_export(client, source, file));
   ExportSummary summary;
   const auto write = [&](const std::string& partial) -> Result<void> {
     ASSIGN_OR_RETURN(written, write_export(client, source, partial));
