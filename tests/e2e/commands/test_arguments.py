@@ -19,7 +19,6 @@ MAY_BE_EMPTY = {
     "subscribe --prefix",
     "request value",
     "request --frame",
-    "user add --prefix",
     "history --prefix",
     "activity --prefix",
     "activity prefix",
@@ -85,13 +84,20 @@ def test_empty_values_that_have_a_meaning_keep_it_and_rights_are_spelled_out(mak
     for command in ("put '' v", "get ''", "delete ''"):
         assert "must not be empty" in shell(cluster.root, f"paxledger {command}", REFUSED).stderr
     for arguments, right in (
-        ("a --prefix ''", "may read all keys"),
-        ("b --prefix= --role write", "may read and write all keys"),
+        ("a", "may read all keys"),
+        ("b --role write", "may read and write all keys"),
         ("c --prefix app/", 'may read keys that begin with "app/"'),
-        ("d --prefix app/ --role admin", "a prefix does not limit an administrator"),
+        ("d --role admin", "and administer the cluster"),
     ):
         assert right in shell(cluster.root, f"paxledger user add {arguments}").stderr
     assert re.search(r"^d +admin +all$", cluster.command("user", "list").stdout, re.M)
+    for arguments, problem in (
+        ("--role write --prefix ''", "to grant all keys, leave the option out"),
+        ("--prefix= --role write", "to grant all keys, leave the option out"),
+        ("--prefix app/ --role admin", "does not limit an administrator"),
+    ):
+        assert problem in shell(cluster.root, f"paxledger user add e {arguments}", USAGE).stderr
+    assert len(cluster.json("user", "list")["users"]) == 4
 
 
 def test_a_failed_read_never_becomes_data(make_cluster):

@@ -43,10 +43,7 @@ Result<ExitCode> keygen(const CommonOptions& options, const std::string& file) {
 
 // Says what the user may do, such as `read all keys`.
 std::string rights_text(const kv::User& user) {
-  if (user.role == kv::Role::admin) {
-    return std::string("read and write all keys, and administer the cluster") +
-           (user.prefix.empty() ? "" : "; a prefix does not limit an administrator");
-  }
+  if (user.role == kv::Role::admin) return "read and write all keys, and administer the cluster";
   return fmt::format(
       "{} {}", user.role == kv::Role::write ? "read and write" : "read",
       user.prefix.empty() ? "all keys" : "keys that begin with \"" + escape(user.prefix) + "\"");
@@ -120,6 +117,12 @@ Result<void> inherit_leases(const Connection& connection, const std::string& key
 }
 
 Result<ExitCode> add_user(const CommonOptions& options, const kv::User& user) {
+  if (user.role == kv::Role::admin && !user.prefix.empty()) {
+    return Error{ErrorCode::configuration,
+                 fmt::format("the prefix \"{}\" does not limit an administrator; use --role write, "
+                             "or leave --prefix out",
+                             escape(user.prefix))};
+  }
   ASSIGN_OR_RETURN(connection, connect(options));
   if (!connection.configuration || !connection.configuration->has_keys()) {
     return Error{ErrorCode::configuration,
@@ -275,10 +278,14 @@ void add_user_commands(CommandLine& line) {
     return config::is_plain_name(name) ? ""
                                        : "a name has 1 to 64 letters, digits, '-', '_' and '.'";
   };
+  const auto is_prefix = [](const std::string& prefix) {
+    return trimmed(prefix).empty() ? "must not be empty; to grant all keys, leave the option out"
+                                   : "";
+  };
   Command& adding = line.add("user add", "Add a user, and print the credentials", add_with_role);
   adding.option("name", user->name, "The name of the user").required().check(is_name);
   adding.option("--role", *role, "What the user may do").one_of({"read", "write", "admin"});
-  adding.option("--prefix", user->prefix, kPrefixHelp).may_be_empty();
+  adding.option("--prefix", user->prefix, kPrefixHelp).may_be_empty().check(is_prefix);
   adding.example("Let a program write some keys",
                  "paxledger user add deploy --role write --prefix config/ > deploy.credentials");
   adding.example("Act as that user", "paxledger -f deploy.credentials scan config/");
