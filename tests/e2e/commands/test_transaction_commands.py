@@ -49,6 +49,12 @@ def test_txn(cluster):
         assert code != 0 and words in error["message"] and "nothing was written" in error["message"]
     for text in ("", "{", "[" * 100_000, '{"then":[{"op":"transaction",' * 500):
         assert "not JSON" in cluster.command("txn", input_text=text).stderr
+    for name, text in (
+        ("when", '{"when":[{"key":"no","exists":true}],"when":[],"then":[PUT]}'),
+        ("key", '{"then":[PUT,{"op":"delete","key":"a","key":"b"}]}'),
+    ):
+        refused = cluster.command("txn", input_text=text.replace("PUT", json.dumps(put("c"))))
+        assert refused.returncode == 6 and f'the member "{name}" twice' in refused.stderr
     assert cluster.command("scan", "--keys-only").stdout == "a\nb\n"
 
 

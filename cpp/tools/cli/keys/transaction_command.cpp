@@ -2,7 +2,9 @@
 #include <fmt/format.h>
 
 #include <memory>
+#include <set>
 #include <utility>
+#include <vector>
 
 #include "base/json/text.hpp"
 #include "base/os/input_file.hpp"
@@ -52,10 +54,32 @@ void add_result_lines(const kv::StepResult& transaction, const std::string& inde
   }
 }
 
+// The parser keeps only the last of two members with one name, which could drop a condition.
+Result<void> check_members_are_unique(const std::string& text) {
+  using Event = Json::parse_event_t;
+  std::vector<std::set<std::string>> open_objects;
+  Result<void> checked;
+  const auto visit = [&](int /*depth*/, Event event, const Json& parsed) {
+    if (event == Event::object_start) open_objects.emplace_back();
+    if (event == Event::object_end) open_objects.pop_back();
+    if (event == Event::key && !open_objects.back().insert(parsed.get<std::string>()).second) {
+      checked = Error{ErrorCode::bad_request,
+                      fmt::format("an object has the member \"{}\" twice; merge them into one",
+                                  printable(parsed.get<std::string>(), 200))};
+    }
+    // The parser searches an array after each object that it adds, so finished ones are dropped.
+    return event != Event::object_end;
+  };
+  const Json unused = Json::parse(text, visit);
+  return checked;
+}
+
 Result<TypedTransaction> read_transaction(const std::string& path) {
   ASSIGN_OR_RETURN(text, os::read_whole_file(path));
   try {
-    return transaction_from_json(json::parse_or_throw<Json>(decode_text(text)));
+    const std::string decoded = decode_text(text);
+    RETURN_IF_ERROR(check_members_are_unique(decoded));
+    return transaction_from_json(json::parse_or_throw<Json>(decoded));
   } catch (const Json::exception& error) {
     const std::string_view what = error.what();  // begins with an id in brackets
     return Error{ErrorCode::bad_request,
