@@ -20,7 +20,8 @@ Result<void> ImportWriter::add(const ImportedKey& each) {
 Result<void> ImportWriter::send() {
   const std::size_t count = batch_.size();
   if (count == 0) return {};
-  const auto outcome = client::await([this](const auto& done) { batch_.send(client_, {}, done); });
+  const auto outcome =
+      client::await([this](const auto& done) { batch_.send(client_, {}, done, guards_); });
   is_unknown = outcome.outcome_unknown;
   if (!outcome.ok()) {
     return Error{outcome.code, fmt::format("the batch up to line {} failed ({})", batch_line_,

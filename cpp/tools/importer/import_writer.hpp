@@ -10,8 +10,8 @@ namespace paxledger::importer {
 // batch is unknown.
 class ImportWriter {
  public:
-  ImportWriter(client::Client& client, Observer observer)
-      : client_(client), observer_(std::move(observer)) {}
+  ImportWriter(client::Client& client, Observer observer, std::vector<client::Guard> guards)
+      : client_(client), observer_(std::move(observer)), guards_(std::move(guards)) {}
 
   // Sends the batch when it is full. Call send() after the last key.
   [[nodiscard]] Result<void> add(const ImportedKey& each);
@@ -25,6 +25,7 @@ class ImportWriter {
  private:
   client::Client& client_;
   Observer observer_;
+  std::vector<client::Guard> guards_;  // of each batch
   client::PutBatch batch_;
   std::uint64_t batch_line_ = 0;  // the last in the batch
   std::uint64_t written_line_ = 0;

@@ -149,6 +149,20 @@ def test_a_lock_guards_the_writes_of_its_command_by_default(one):
     assert one.command("scan", "t#topic/message/", "--count").stdout == "1\n"
 
 
+def test_a_lock_guards_import_and_undo(one):
+    (one.root / "keys.env").write_text("k=imported\n")
+    one.json("put", "k", "first")
+    key = shell(one.root, "paxledger lock l -- printenv PAXLEDGER_LOCK").stdout.strip()
+    for line, before, after in (
+        ("import keys.env", "first", "imported"),
+        ("undo --key k --yes", "imported", "first"),
+    ):
+        said = shell(one.root, f"PAXLEDGER_LOCK='{key}' paxledger {line}", COMPARE_FAILED).stderr
+        assert "the lock 'l' is lost" in said and one.json("get", "k")["value"] == before
+        shell(one.root, f"paxledger lock l -- paxledger {line}")
+        assert one.json("get", "k")["value"] == after
+
+
 def is_running(pid):
     try:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0] != "Z"

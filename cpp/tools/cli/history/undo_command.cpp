@@ -10,6 +10,7 @@
 #include "tools/cli/history/empty_hints.hpp"
 #include "tools/cli/history/into_etcd.hpp"
 #include "tools/cli/history/past_options.hpp"
+#include "tools/cli/keys/key_options.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -173,8 +174,7 @@ Result<ExitCode> undo(const CommonOptions& options, const UndoArguments& argumen
   if (is_empty) explain_empty_key_plan(connection, arguments, query, *planned);
   std::string summary = summary_of(arguments, query, *planned);
   if (!plan.changes.empty()) summary += destination_sentence(destination);
-  const std::optional<Error> refusal =
-      planned->refusal ? planned->refusal : planner->refusal_of(made);
+  std::optional<Error> refusal = planned->refusal ? planned->refusal : planner->refusal_of(made);
   const bool only_shows = arguments.dry_run || (plan.changes.empty() && !planned->refusal);
   const bool asks = !only_shows && !arguments.yes && !refusal;
   if (!asks) listing.add_text(summary + "\n");
@@ -188,6 +188,7 @@ Result<ExitCode> undo(const CommonOptions& options, const UndoArguments& argumen
     if (asks) RETURN_IF_ERROR(confirm(summary));
   }
 
+  if (const auto held = check_enclosing_lock(options, connection); !held) refusal = held.error();
   const client::Outcome outcome =
       refusal ? client::Outcome::of(*refusal) : planner->write_keys(planned);
   if (outcome.ok()) warn_of_alarm(destination, members);

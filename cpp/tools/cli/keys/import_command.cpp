@@ -9,6 +9,7 @@
 #include "client/keys/reads.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/connection.hpp"
+#include "tools/cli/keys/key_options.hpp"
 #include "tools/importer/checked_keys.hpp"
 #include "tools/importer/import_writer.hpp"
 
@@ -80,7 +81,7 @@ Result<ExitCode> import_keys(const CommonOptions& options, const ImportArguments
   if (arguments.dry_run) return preview_import(options, arguments, file, filter);
   if (!connection) return connection.error();
 
-  importer::ImportWriter writer(*connection->client, terminal_observer());
+  importer::ImportWriter writer(*connection->client, terminal_observer(), guards_of({}));
   auto done = read_checked_keys(file, arguments.plan, filter, terminal_observer(),
                                 [&writer](const ImportedKey& each) { return writer.add(each); });
   if (auto sent = writer.send(); !sent) done = sent;

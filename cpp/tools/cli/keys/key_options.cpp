@@ -97,6 +97,20 @@ std::vector<client::Guard> guards_of(const std::string& option) {
   return {*enclosing};
 }
 
+Result<void> check_enclosing_lock(const CommonOptions& options, const Connection& connection) {
+  const client::WriteTerms terms{guards_of({})};
+  if (terms.guards.empty()) return {};
+  if (!connection.client) {
+    ASSIGN_OR_RETURN(connected, connect(options));
+    return check_enclosing_lock(options, connected);
+  }
+  const auto checked = client::await<client::ReceiptOutcome>([&](const auto& done) {
+    client::commit(*connection.client, kv::TransactionWriter().encode(), terms, {}, done);
+  });
+  if (!checked.put.ok()) return checked.put.error();
+  return {};
+}
+
 void add_receipt_options(Command& command, ReceiptArguments& arguments) {
   command.option("--receipt", arguments.file, "Save a proof of the write in this file").output();
   add_keys_option(command, arguments.keys, kKeysHelp).needs("--receipt");

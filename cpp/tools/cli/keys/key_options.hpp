@@ -40,6 +40,11 @@ void add_revisions(Json& json, Revision revision, Revision created, std::uint64_
 void add_guard_option(Command& command, std::string& key);
 // Returns the guard of that option. Without it, a command under `paxledger lock` has that lock's.
 [[nodiscard]] std::vector<client::Guard> guards_of(const std::string& option);
+// Checks that the lock of an enclosing `paxledger lock` is still held, for a write that cannot
+// carry a guard. It connects if `connection` has no client. Errors: compare_failed; those of the
+// call.
+[[nodiscard]] Result<void> check_enclosing_lock(const CommonOptions& options,
+                                                const Connection& connection);
 
 struct ReceiptArguments {
   std::string file;  // empty: no receipt

@@ -6,6 +6,7 @@
 
 #include "tools/cli/history/into_etcd.hpp"
 #include "tools/cli/history/past_options.hpp"
+#include "tools/cli/keys/key_options.hpp"
 #include "tools/cli/kube/interruption.hpp"
 #include "tools/cli/kube/kube_commands.hpp"
 #include "tools/cli/kube/kube_disks.hpp"
@@ -160,6 +161,9 @@ Result<ExitCode> take_objects_back(const CommonOptions& options,
     std::cout << (arguments.yes ? summary + "\n" : "") << std::flush;
     if (!std::cout) return Error{ErrorCode::io, "cannot print the plan; nothing was written"};
     if (!arguments.yes) RETURN_IF_ERROR(confirm(summary));
+  }
+  if (const auto held = check_enclosing_lock(options, connection); !held) {
+    return report_applied(options, arguments, {.error = held.error()}, "", std::move(json));
   }
   const StopOnInterrupt interrupt(stop);
   const kube::Applied applied = planner->write_objects(plan, kube_pace_of(arguments));
