@@ -170,8 +170,8 @@ Result<void> take_newest_nodes(Configuration& configuration) {
 }
 
 Result<void> take_local_choices(Configuration& configuration) {
-  recall_local_choices(configuration);
-  ASSIGN_OR_RETURN(choices, read_or_draw_choices(configuration.data_dir));
+  ASSIGN_OR_RETURN(choices,
+                   read_or_draw_choices(configuration.data_dir, recorded_choices(configuration)));
   configuration.nodes = choices.nodes(configuration.nodes.size());
   configuration.written_nodes = configuration.nodes;
   if (configuration.cluster.empty()) configuration.cluster = choices.cluster;

@@ -60,7 +60,7 @@ Result<void> write_choices(const std::filesystem::path& file, const std::string&
           name + "\nbase_port: " + std::to_string(base_port) + "\n");
 }
 
-Result<void> draw_choices(const std::filesystem::path& file) {
+Result<void> draw_choices(const std::filesystem::path& file, const std::string& recorded) {
   RETURN_IF_ERROR(os::make_folder_durably(file.parent_path()));
   // Closing the folder releases its lock.
   const std::unique_ptr<DIR, int (*)(DIR*)> folder(::opendir(file.parent_path().c_str()),
@@ -71,13 +71,13 @@ Result<void> draw_choices(const std::filesystem::path& file) {
   }
   std::error_code ignored;
   if (std::filesystem::exists(file, ignored)) return {};
+  if (!recorded.empty()) return os::replace_file(file, recorded);
   ASSIGN_OR_RETURN(base_port, draw_base_port());
   // By the random name, commands notice another cluster that runs on the same ports.
   return write_choices(file, "local-" + std::to_string(std::random_device()()), base_port);
 }
 
-Result<LocalChoices> read_choices(const std::filesystem::path& file) {
-  ASSIGN_OR_RETURN(text, os::read_whole_file(file));
+Result<LocalChoices> parse_choices(const std::filesystem::path& file, const std::string& text) {
   YamlDocument document(file.string(), text);
   LocalChoices choices;
   try {
@@ -90,6 +90,11 @@ Result<LocalChoices> read_choices(const std::filesystem::path& file) {
   }
   if (document.failed()) return document.error();
   return choices;
+}
+
+Result<LocalChoices> read_choices(const std::filesystem::path& file) {
+  ASSIGN_OR_RETURN(text, os::read_whole_file(file));
+  return parse_choices(file, text);
 }
 
 }  // namespace
@@ -107,10 +112,13 @@ std::vector<NodeEntry> LocalChoices::nodes(std::size_t count) const {
   return entries;
 }
 
-Result<LocalChoices> read_or_draw_choices(const std::filesystem::path& data_dir) {
+Result<LocalChoices> read_or_draw_choices(const std::filesystem::path& data_dir,
+                                          const std::string& recorded) {
   const std::filesystem::path file = data_dir / "local.yaml";
-  std::error_code ignored;
-  if (!std::filesystem::exists(file, ignored)) RETURN_IF_ERROR(draw_choices(file));
+  std::error_code closed;
+  const bool is_stored = std::filesystem::exists(file, closed);
+  if (closed && !recorded.empty()) return parse_choices(file, recorded);
+  if (!is_stored) RETURN_IF_ERROR(draw_choices(file, recorded));
   return read_choices(file);
 }
 

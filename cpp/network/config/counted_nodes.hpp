@@ -23,8 +23,11 @@ struct LocalChoices {
   [[nodiscard]] std::vector<NodeEntry> nodes(std::size_t count) const;
 };
 
-// Processes that call this at the same time get the same answer. Errors: configuration, io.
-[[nodiscard]] Result<LocalChoices> read_or_draw_choices(const std::filesystem::path& data_dir);
+// Processes that call this at the same time get the same answer. `recorded` is an earlier text of
+// local.yaml, or empty. It counts if data_dir was deleted, or is closed to this user, so that
+// commands still reach the nodes. Errors: configuration, io.
+[[nodiscard]] Result<LocalChoices> read_or_draw_choices(const std::filesystem::path& data_dir,
+                                                        const std::string& recorded);
 
 // Returns the stored choices. Errors: configuration, also if the file lists its nodes; io.
 [[nodiscard]] Result<LocalChoices> read_local_choices(const Configuration& configuration);

@@ -6,7 +6,6 @@
 
 #include "base/os/input_file.hpp"
 #include "base/os/replace_file.hpp"
-#include "base/os/sync.hpp"
 
 namespace paxledger::config {
 namespace {
@@ -51,16 +50,10 @@ std::optional<std::filesystem::path> recorded_data_dir(const Configuration& conf
   return line.substr(0, line.find('\n'));
 }
 
-void recall_local_choices(const Configuration& configuration) {
-  const std::filesystem::path file = configuration.data_dir / "local.yaml";
-  std::error_code unknown;
-  if (std::filesystem::exists(file, unknown) || unknown) return;
+std::string recorded_choices(const Configuration& configuration) {
   const std::string head = run_record_head(configuration);
   const auto text = os::read_whole_file(run_record_file(configuration));
-  if (!text || !text->starts_with(head) || *text == head) return;
-  // The caller meets the same failure when it stores new choices, and reports it.
-  if (!os::make_folder_durably(configuration.data_dir)) return;
-  (void)os::replace_file(file, text->substr(head.size()));
+  return text && text->starts_with(head) ? text->substr(head.size()) : "";
 }
 
 bool can_record_run(const Configuration& configuration) {

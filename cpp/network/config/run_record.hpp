@@ -6,6 +6,7 @@
 
 #include <filesystem>
 #include <optional>
+#include <string>
 
 #include "network/config/configuration.hpp"
 
@@ -19,9 +20,8 @@ void forget_run(const Configuration& configuration);
 [[nodiscard]] std::optional<std::filesystem::path> recorded_data_dir(
     const Configuration& configuration);
 
-// Puts a missing local.yaml back (counted_nodes.hpp), so that commands still reach the nodes whose
-// data_dir was deleted while they ran.
-void recall_local_choices(const Configuration& configuration);
+// Returns the text that local.yaml (counted_nodes.hpp) had in this data_dir, or an empty one.
+[[nodiscard]] std::string recorded_choices(const Configuration& configuration);
 
 // Whether the folder of the file is writable. Otherwise a missing record means nothing.
 [[nodiscard]] bool can_record_run(const Configuration& configuration);

@@ -3,9 +3,12 @@
 import contextlib
 import http.client
 import json
+import shutil
 import socket
 import subprocess
 import sys
+import tempfile
+from pathlib import Path
 
 import pytest
 
@@ -240,6 +243,23 @@ def test_an_insecure_entry_serves_everybody_through_loopback_too(bus):
     front = bus.front({"bind": f"tcp://*:{port}", "insecure": True}).start()
     with pushing_as(NOBODY, "connect", f"tcp://127.0.0.1:{port}"):
         front.wait_stored(1)
+
+
+@needs_root
+def test_status_tells_a_stranger_why_the_nodes_refuse():
+    # Unlike `run_as`, this stranger has no capability, and cannot look into data/.
+    stranger = ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups"]
+    with tempfile.TemporaryDirectory(dir="/tmp") as name:
+        (folder := Path(name)).chmod(0o755)
+        (file := folder / "cluster.yaml").write_text("nodes: 1\n")
+        program = shutil.copy(COMMAND, folder)
+        with paxledger.Cluster(file):
+            for public in folder.glob("cluster.yaml*"):
+                public.chmod(0o644)
+            words = [*stranger, program, "status", "-f", file]
+            done = subprocess.run(words, capture_output=True, text=True, timeout=scaled(60))
+    assert "`local_users`" in done.stdout, done
+    assert "no node runs" not in done.stdout and "paxledger up" not in done.stderr
 
 
 @needs_root
