@@ -80,12 +80,14 @@ def test_a_backup_saves_a_cluster_whose_directories_are_all_deleted(
     assert restored.json("get", "before")["value"] == "kept"
 
 
-def test_restart_does_not_end_the_last_copy_of_the_data(make_cluster: MakeCluster) -> None:
+def test_restart_and_down_do_not_end_the_last_copy_of_the_data(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(1)
     cluster.json("up")
     cluster.json("put", "k", "v")
     shutil.rmtree(cluster.node(1).directory / "log")
     wait_noticed(cluster.node(1))
-    refused = cluster.command("restart")
-    assert refused.returncode == 6 and "`paxledger backup`" in refused.stderr
+    for command in ("restart", "down"):
+        refused = cluster.command(command)
+        assert refused.returncode == 6 and "`paxledger backup" in refused.stderr
+        assert "`paxledger down --accept-data-loss`" in refused.stderr
     assert cluster.json("get", "k")["value"] == "v"
