@@ -139,10 +139,10 @@ def test_a_count_that_deletes_unfinished_jobs_asks(one):
 
     refusal = shell(one.root, "paxledger topic j --keep 1", USAGE).stderr
     assert "deletes 1 message of j that the group w has not" in refusal and "--yes" in refusal
-    shell(one.root, "paxledger publish j 6 && paxledger publish j 7")
+    shell(one.root, "paxledger topic j --keep-all && seq 6 7 | paxledger publish j --lines")
     assert "2 messages" in shell(one.root, "echo n | paxledger topic j --keep 1", REFUSED).stderr
     shell(one.root, "echo y | paxledger topic j --keep 1 -o json", USAGE)
-    assert one.json("topic", "j")["keep"] == 3
+    assert one.json("topic", "j")["messages"] == 5
     assert one.json("topic", "j", "--keep", 1, "--yes")["messages"] == 1
 
 
