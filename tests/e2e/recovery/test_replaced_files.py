@@ -9,6 +9,7 @@ import pytest
 import paxledger
 from cluster_fixtures import MakeCluster
 from typed_input import shell
+from waiting import wait_until
 
 USAGE = 2
 WRITERS = {
@@ -74,13 +75,14 @@ def test_an_empty_cluster_of_the_same_name_keeps_the_old_backup(make_cluster: Ma
 def test_a_cluster_that_began_again_keeps_the_files_of_the_lost_one(
     make_cluster: MakeCluster, keeps_keys: bool, writes: int
 ) -> None:
-    cluster = make_cluster(1, with_keys=keeps_keys).start()
+    cluster = make_cluster(1, with_keys=keeps_keys)
+    cluster.json("up", "--new")
     saved = cluster.root / "saved"
     saved.mkdir()
     lines = (
         "backup saved/plain",
         "export saved/export",
-        "backup saved/history --history",
+        "backup saved/history --history --deadline 2s",
         "backup saved/folder --history --keep 1 --deadline 2s",
     )
     cluster.json("put", "precious", "1")
@@ -94,8 +96,27 @@ def test_a_cluster_that_began_again_keeps_the_files_of_the_lost_one(
     for number in range(writes):
         cluster.json("put", "hello", number)
     for line in lines:
-        shell(cluster.root, f"! paxledger {line}")
+        said = shell(cluster.root, f"! paxledger {line}").stderr
+        assert "does not continue" in said or "name a new file" in said, line
     assert {file: file.read_bytes() for file in saved.rglob("*") if file.is_file()} == before
+
+
+def test_the_signers_decide_once_the_last_block_of_a_backup_is_pruned(
+    make_cluster: MakeCluster,
+) -> None:
+    own, other = make_cluster(1).start(), make_cluster(1).start()
+    file = own.root / "nightly.backup"
+    height = own.json("backup", file)["height"]
+    own.json("export", own.root / "export")
+    for cluster in (own, other):
+        for number in range(height + 10):
+            cluster.json("put", "k", number)
+        cluster.json("prune", "--before", "now", "--yes")
+    nodes = own.node(1), other.node(1)
+    wait_until("the prune", lambda: all(node.status()["pruned"] > height for node in nodes))
+    assert "ledger does not continue" in other.command("backup", file).stderr
+    assert own.json("backup", file)["keys"] == 1
+    assert own.json("export", own.root / "export")["first_block"] > height
 
 
 def test_a_failed_export_keeps_the_earlier_one(make_cluster: MakeCluster) -> None:
