@@ -30,7 +30,7 @@ void add_own_flags(arguments::Command& program, Flags& flags) {
   program
       .option("--auth-record", flags.auth_record,
               "Where the front remembers that authentication was on [FILE.etcd-auth]")
-      .shown_as("PATH");
+      .path();
   program.option("--check", flags.checks,
                  "Say which of etcd's options are obeyed, harmless or refused, and start nothing");
   program.option("--describe-api", flags.describes, "").hidden();
