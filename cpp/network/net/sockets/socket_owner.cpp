@@ -9,6 +9,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <mutex>
 #include <system_error>
 
 #include "base/os/descriptor.hpp"
@@ -31,6 +32,26 @@ struct DiagReply {
 
 Error diag_failure(int number) {
   return {ErrorCode::io, "sock_diag: " + std::generic_category().message(number)};
+}
+
+// The first call opens the socket, when a guard is opened, and it stays open. So a server that has
+// no free descriptor can still check a connection.
+Result<DiagReply> ask_sock_diag(const DiagRequest& request) {
+  static std::mutex mutex;
+  static int kernel = -1;
+  static pid_t opened_by = 0;  // A fork must not read the replies to its parent.
+  const std::lock_guard lock(mutex);
+  if (kernel < 0 || opened_by != ::getpid()) {
+    kernel = ::socket(AF_NETLINK, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+    opened_by = ::getpid();
+  }
+  // The kernel answers within write(). recv() is avoided, because listener.cpp replaces it.
+  DiagReply reply{};
+  if (kernel < 0 || ::write(kernel, &request, sizeof request) < 0 ||
+      ::read(kernel, &reply, sizeof reply) < 0) {
+    return diag_failure(errno);
+  }
+  return reply;
 }
 
 // Returns the port, and copies the host. Both are in the byte order of the network.
@@ -60,14 +81,7 @@ Result<uid_t> owner_of_tcp_socket(const SocketAddress& own, const SocketAddress&
   id.idiag_dport = split_for_diag(other, id.idiag_dst);
   id.idiag_cookie[0] = id.idiag_cookie[1] = INET_DIAG_NOCOOKIE;
 
-  // The kernel answers within write(). recv() is avoided, because listener.cpp replaces it.
-  const os::Descriptor kernel(
-      ::socket(AF_NETLINK, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, NETLINK_SOCK_DIAG));
-  if (!kernel.is_open() || ::write(kernel.get(), &request, sizeof request) < 0) {
-    return diag_failure(errno);
-  }
-  DiagReply reply{};
-  if (::read(kernel.get(), &reply, sizeof reply) < 0) return diag_failure(errno);
+  ASSIGN_OR_RETURN(reply, ask_sock_diag(request));
   if (reply.header.nlmsg_type != SOCK_DIAG_BY_FAMILY) return diag_failure(ENOENT);
   // Without such a connection, the kernel answers with a socket that listens at `own`.
   if (reply.body.id.idiag_dport != id.idiag_dport) return diag_failure(ENOENT);
