@@ -50,7 +50,8 @@ def test_a_burst_gives_the_revision_to_undo_from(make_cluster: MakeCluster, sett
         assert bursts(cluster, "--limit", 1) == [incident]
         for command in ("activity", "diff", "undo"):
             for user in ("depoly", "deploy", "node 1"):
-                empty = cluster.command(command, "--prefix", "x/", "--since", "1h", "--user", user)
+                since_now = ("--prefix", "config/", "--since", "now")
+                empty = cluster.command(command, *since_now, "--user", user)
                 assert empty.returncode == 0, empty
                 assert ("has no user" in empty.stderr) == (user == "depoly"), empty
         assert bursts(cluster, "/", "--depth", 1) == [("node 1", "/registry/secrets/", 2, 0, 0)]
