@@ -56,7 +56,8 @@ std::vector<GivenOption> take_etcd_arguments(std::vector<std::string>& arguments
     if (option == nullptr && (dashes != 2 || std::ranges::count(own_names, name) != 0)) {
       arguments.push_back(word);
       // The parser refuses an option in the place of this path.
-      const bool needs_path = word == "-f" || word == "--file" || word == "--credentials";
+      const bool needs_path =
+          word == "-f" || word == "--file" || word == "--credentials" || word == "--auth-record";
       if (needs_path && !words.empty()) arguments.push_back(take_word(words));
       continue;
     }
