@@ -54,7 +54,8 @@ fuzz_unit(proofs tools/backup/files/* client/proofs/answer client/proofs/receipt
 fuzz_unit(configuration network/config/* network/config/compat/* network/net/* network/net/addresses/address
           network/net/polling/descriptors network/net/polling/loop network/net/polling/selector
           network/net/polling/wakeup network/net/peers/link_filter network/net/sockets/curve
-          network/net/sockets/frame_meter servers/etcd/program/option_file servers/etcd/program/option_table
+          network/net/sockets/frame_meter network/net/sockets/local_* network/net/sockets/socket_owner
+          network/net/addresses/foreign_host servers/etcd/program/option_file servers/etcd/program/option_table
           servers/etcd/program/option_values)
 fuzz_unit(text base/json/* cmdline/terminal/* tools/importer/* tools/value_diff/*)
 fuzz_unit(zmtp tools/zeromq/zmtp/*)
@@ -62,9 +63,9 @@ fuzz_unit(kube core/kubernetes/* cmdline/arguments/words tools/kube/objects/kind
           tools/kube/objects/rules tools/kube/objects/served_version tools/kube/plans/services)
 fuzz_unit(commands tools/cli/history/export_file tools/cli/history/block_view tools/cli/keys/transaction_json
           tools/admin/token servers/node/*/admin servers/node/*/prove_argument cmdline/arguments/option
-          client/keys/diff_filter client/transport/node_status tools/console/command_fields
-          tools/local_cluster/fault_record tools/local_cluster/process compat/old_block compat/old_directory
-          compat/old_export compat/old_log compat/old_packets compat/sim_case)
+          client/keys/diff_filter client/keys/likely_mistakes client/transport/node_status
+          tools/console/command_fields tools/local_cluster/fault_record tools/local_cluster/process compat/old_block
+          compat/old_directory compat/old_export compat/old_log compat/old_packets compat/sim_case)
 fuzz_unit(etcd etcd/api/* servers/etcd/server/*)
 fuzz_unit(etcd_store etcd/store/* servers/etcd/auth/tokens)
 fuzz_unit(simulator sim/checks/model* sim/disk/simulated_disk* sim/plan/plan_json sim/faults/fault sim/plan/profile)
