@@ -14,7 +14,7 @@
 #include "base/try.hpp"
 #include "client_binding.hpp"
 #include "errors.hpp"
-#include "tools/backup/save/save_backup.hpp"
+#include "operations/backup/save/save_backup.hpp"
 
 namespace paxledger::bindings {
 namespace py = pybind11;

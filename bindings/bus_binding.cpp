@@ -1,7 +1,7 @@
 // The calls of the client for subscriptions without a group, subscribers, replies and frames.
-#include "client/coordination/inbox.hpp"
-#include "client/coordination/replies.hpp"
-#include "client/coordination/subscription.hpp"
+#include "client/bus/inbox.hpp"
+#include "client/bus/replies.hpp"
+#include "client/bus/subscription.hpp"
 #include "client_binding.hpp"
 #include "core/recipes/frames.hpp"
 #include "errors.hpp"
@@ -53,8 +53,7 @@ void close_subscription(Subscription& self, const Call& call) {
 }
 
 void define_subscription(py::module_& module) {
-  py::class_<Subscription> type(module, "Subscription",
-                                "cpp/client/coordination/subscription.hpp.");
+  py::class_<Subscription> type(module, "Subscription", "cpp/client/bus/subscription.hpp.");
   type.def(py::init(&open_subscription))
       .def("take", &take_messages, "[(number, round, topic, value)], without waiting.")
       .def("signal_when_ready", &signal_when_ready)
@@ -115,7 +114,7 @@ py::tuple answer_of(const ReplyWait& self) {
 }
 
 void define_replies(py::module_& module) {
-  py::class_<Replies>(module, "Replies", "cpp/client/coordination/replies.hpp.")
+  py::class_<Replies>(module, "Replies", "cpp/client/bus/replies.hpp.")
       .def(py::init([](ClientBinding& owner, Key topic) {
         return Replies(std::make_shared<client::Replies>(owner.client(), topic));
       }));

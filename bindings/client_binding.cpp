@@ -13,7 +13,7 @@
 #include <thread>
 #include <utility>
 
-#include "client/keys/block_reader.hpp"
+#include "client/history/block_reader.hpp"
 #include "client/membership/client_options.hpp"
 #include "client/proofs/signer_keys.hpp"
 #include "errors.hpp"

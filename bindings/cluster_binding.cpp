@@ -25,11 +25,11 @@
 #include "network/config/quantities.hpp"
 #include "network/config/sites.hpp"
 #include "network/config/zeromq_since.hpp"
-#include "tools/local_cluster/bus/bus_health.hpp"
-#include "tools/local_cluster/companions/zeromq_front.hpp"
-#include "tools/local_cluster/edits/records.hpp"
-#include "tools/local_cluster/edits/roster.hpp"
-#include "tools/local_cluster/local_cluster.hpp"
+#include "operations/local_cluster/bus/bus_health.hpp"
+#include "operations/local_cluster/companions/zeromq_front.hpp"
+#include "operations/local_cluster/edits/records.hpp"
+#include "operations/local_cluster/edits/roster.hpp"
+#include "operations/local_cluster/local_cluster.hpp"
 #include "waiting.hpp"
 
 namespace paxledger::bindings {

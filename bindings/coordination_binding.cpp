@@ -1,7 +1,7 @@
 // The calls of the client for watches, leases and locks.
+#include "client/bus/topics.hpp"
 #include "client/coordination/cache.hpp"
 #include "client/coordination/overview.hpp"
-#include "client/coordination/topics.hpp"
 #include "client_binding.hpp"
 #include "errors.hpp"
 

@@ -1,5 +1,5 @@
 // The calls of the client for the past.
-#include "client/keys/undo_start.hpp"
+#include "client/history/undo_start.hpp"
 #include "client_binding.hpp"
 #include "errors.hpp"
 
@@ -66,7 +66,7 @@ std::shared_ptr<client::Diff> make_diff(const kv::KeyRange& range, const kv::Mom
 }
 
 void define_plan(py::module_& module) {
-  py::class_<PlannedUndo>(module, "Undo", "cpp/client/keys/undo.hpp.")
+  py::class_<PlannedUndo>(module, "Undo", "cpp/client/history/undo.hpp.")
       .def("steps", [](const PlannedUndo& self) { return self.undo->plan.steps.size(); })
       .def("warnings", [](const PlannedUndo& self) { return client::warnings_of(*self.undo); })
       .def("refusal",

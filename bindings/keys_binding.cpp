@@ -1,5 +1,5 @@
 // The calls of the client for keys and transactions.
-#include "client/coordination/topics.hpp"
+#include "client/bus/topics.hpp"
 #include "client_binding.hpp"
 #include "errors.hpp"
 #include "guards.hpp"

@@ -12,8 +12,8 @@
 #include "compat/sim_case.hpp"
 #include "errors.hpp"
 #include "lab_binding.hpp"
+#include "operations/local_cluster/health.hpp"
 #include "sim_binding.hpp"
-#include "tools/local_cluster/health.hpp"
 #include "trace_binding.hpp"
 #include "waiting.hpp"
 

@@ -1,7 +1,7 @@
 // The calls of the client for topics and their groups.
-#include "client/coordination/inbox.hpp"
-#include "client/coordination/member.hpp"
-#include "client/coordination/topic_edits.hpp"
+#include "client/bus/inbox.hpp"
+#include "client/bus/member.hpp"
+#include "client/bus/topic_edits.hpp"
 #include "client_binding.hpp"
 #include "errors.hpp"
 #include "guards.hpp"
@@ -71,7 +71,7 @@ void list_topics(ClientBinding& self, const Call& call, Key prefix) {
 }
 
 void define_topic(py::module_& module) {
-  py::class_<client::Topic> topic(module, "Topic", "cpp/client/coordination/topics.hpp.");
+  py::class_<client::Topic> topic(module, "Topic", "cpp/client/bus/topics.hpp.");
   topic.def(py::init<Key>())
       .def("message_keys", &client::Topic::message_keys)
       .def("all_keys", &client::Topic::all_keys);
@@ -149,7 +149,7 @@ void define_member(py::module_& module, py::class_<HeldMessage>& hold) {
         return std::vector<HeldMessage>(self->messages.begin(), self->messages.end());
       });
 
-  py::class_<Member> member(module, "Member", "cpp/client/coordination/member.hpp.");
+  py::class_<Member> member(module, "Member", "cpp/client/bus/member.hpp.");
   member.def(py::init(&make_member))
       .def("stop", [](Member& self) { self->stop(); })
       .def("is_idle", [](Member& self) { return self->is_idle(); })
@@ -201,7 +201,7 @@ std::tuple<py::list, py::list, std::vector<SourceId>> take_arrivals(Inbox& self,
 }
 
 void define_inbox(py::module_& module) {
-  py::class_<Inbox> inbox(module, "Inbox", "cpp/client/coordination/inbox.hpp.");
+  py::class_<Inbox> inbox(module, "Inbox", "cpp/client/bus/inbox.hpp.");
   inbox.def(
       py::init([](ClientBinding& owner) { return Inbox(client::Inbox::open(owner.client())); }));
   inbox.def("add", [](Inbox& self, SourceId id, Member& member, int priority) {

@@ -8,7 +8,7 @@
 
 #include "client_binding.hpp"
 #include "errors.hpp"
-#include "tools/tracer/tracer.hpp"
+#include "operations/tracer/tracer.hpp"
 #include "waiting.hpp"
 
 namespace paxledger::bindings {

@@ -61,8 +61,8 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PAXLEDGER_BIN_DIR})
 
 # Ninja 1.11 starts units in the order of their folders. The large ones come first, so that no core idles at the end.
 set(large_modules
-    servers/node tools/cli servers/etcd sim core/engine core/kv client tools/local_cluster tools/console tools/kube
-    tools/backup tools/zeromq disk/upkeep disk/storage disk/history)
+    servers/node tools/cli servers/etcd sim core/engine core/kv client operations/local_cluster tools/console undo/kube
+    operations/backup servers/zeromq disk/upkeep disk/storage disk/history)
 foreach(module IN LISTS large_modules)
   add_subdirectory(${module})
 endforeach()
@@ -76,9 +76,9 @@ foreach(module
         client client/membership paxledger
         cmdline/arguments cmdline/terminal
         etcd servers/node servers/etcd sim compat
-        tools/importer tools/value_diff tools/kube tools/mirror tools/undo
-        tools/local_cluster tools/console tools/backup tools/admin tools/verify tools/tracer
-        tools/zeromq tools/cli)
+        operations/importer undo/value_diff undo/kube servers/mirror undo
+        operations/local_cluster tools/console operations/backup operations/admin operations/verify operations/tracer
+        servers/zeromq tools/cli)
   if(NOT module IN_LIST large_modules)
     add_subdirectory(${module})
   endif()

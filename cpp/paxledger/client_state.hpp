@@ -3,8 +3,8 @@
 
 #include <mutex>
 
-#include "client/coordination/holdings.hpp"
-#include "client/coordination/subscription.hpp"
+#include "client/bus/holdings.hpp"
+#include "client/bus/subscription.hpp"
 #include "client/transport/own_process.hpp"
 #include "paxledger/client.hpp"
 #include "paxledger/pending_writes.hpp"

@@ -2,7 +2,7 @@
 #include <cmath>
 #include <cstdio>
 
-#include "client/keys/undo_start.hpp"
+#include "client/history/undo_start.hpp"
 #include "paxledger/client_state.hpp"
 
 namespace paxledger {

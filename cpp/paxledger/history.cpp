@@ -1,13 +1,13 @@
 // The calls for the past.
-#include "client/keys/history.hpp"
-#include "client/coordination/all_messages.hpp"
+#include "client/history/history.hpp"
+#include "client/bus/all_messages.hpp"
 
 #include <algorithm>
 #include <iostream>
 
-#include "client/keys/diff.hpp"
-#include "client/keys/undo.hpp"
-#include "client/keys/verified_diff.hpp"
+#include "client/history/diff.hpp"
+#include "client/history/undo.hpp"
+#include "client/history/verified_diff.hpp"
 #include "network/config/moments.hpp"
 #include "paxledger/client_state.hpp"
 

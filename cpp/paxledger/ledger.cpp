@@ -1,5 +1,5 @@
 // The calls for the chain, its signers and single nodes.
-#include "client/keys/block_reader.hpp"
+#include "client/history/block_reader.hpp"
 #include "client/proofs/signer_keys.hpp"
 #include "core/ledger/chain.hpp"
 #include "paxledger/client_state.hpp"

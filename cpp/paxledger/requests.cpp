@@ -1,5 +1,5 @@
 // Requests and their replies.
-#include "client/coordination/replies.hpp"
+#include "client/bus/replies.hpp"
 #include "paxledger/client_state.hpp"
 
 namespace paxledger {

@@ -1,7 +1,7 @@
 // Reading topics: messages, subscriptions and workers.
 #include <cstdio>
 
-#include "client/coordination/worker.hpp"
+#include "client/bus/worker.hpp"
 #include "paxledger/client_state.hpp"
 
 namespace paxledger {

@@ -1,7 +1,7 @@
 // The calls for topics.
 #include <cmath>
 
-#include "client/coordination/topic_edits.hpp"
+#include "client/bus/topic_edits.hpp"
 #include "paxledger/client_state.hpp"
 
 namespace paxledger {

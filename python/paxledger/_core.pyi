@@ -310,7 +310,7 @@ class Client:
 
 class Undo:
     """
-    cpp/client/keys/undo.hpp.
+    cpp/client/history/undo.hpp.
     """
     def changes(self) -> list[typing.Any]: ...
     def left_alone(self) -> list[tuple[bytes, str]]: ...
@@ -409,7 +409,7 @@ class Hold:
 
 class Topic:
     """
-    cpp/client/coordination/topics.hpp.
+    cpp/client/bus/topics.hpp.
     """
     def __init__(self, arg0: bytes) -> None: ...
     def all_keys(self) -> tuple[bytes, bytes]: ...
@@ -468,7 +468,7 @@ class Fetch:
 
 class Member:
     """
-    cpp/client/coordination/member.hpp.
+    cpp/client/bus/member.hpp.
     """
     def __init__(self, arg0: Client, arg1: bytes, arg2: bytes, arg3: MemberSettings) -> None: ...
     def cancel(self, fetch: Fetch, how: _How) -> typing.Any: ...
@@ -485,7 +485,7 @@ class Member:
 
 class Inbox:
     """
-    cpp/client/coordination/inbox.hpp.
+    cpp/client/bus/inbox.hpp.
     """
     def __init__(self, arg0: Client) -> None: ...
     def add(self, arg0: int, arg1: Member, arg2: int) -> None: ...
@@ -502,7 +502,7 @@ class Inbox:
 
 class Subscription:
     """
-    cpp/client/coordination/subscription.hpp.
+    cpp/client/bus/subscription.hpp.
     """
     def __init__(
         self,
@@ -525,7 +525,7 @@ class Subscription:
 
 class Replies:
     """
-    cpp/client/coordination/replies.hpp.
+    cpp/client/bus/replies.hpp.
     """
     def __init__(self, arg0: Client, arg1: bytes) -> None: ...
 

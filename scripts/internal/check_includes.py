@@ -22,9 +22,10 @@ GROUPS = {
     "disk": "storage history upkeep",
     "client": "membership",
     "cmdline": "arguments terminal",
-    "servers": "node",
-    "tools": "cli console local_cluster backup importer kube mirror undo admin verify value_diff "
-    "tracer zeromq",
+    "servers": "node mirror zeromq",
+    "undo": "kube value_diff",
+    "operations": "local_cluster backup importer admin verify tracer",
+    "tools": "cli console",
 }
 
 # The tables call the etcd front "front", since "etcd" is the folder that it shares with the tools.
@@ -61,8 +62,11 @@ ROWS = {
     "client/compat": CLIENT,
     "client/transport": f"{CLIENT} client/compat",
     "client/proofs": f"{CLIENT} client/transport",
-    "client/keys": f"{CLIENT} client/transport client/proofs client/compat recipes/undo.hpp "
+    "client/keys": f"{CLIENT} client/transport client/proofs client/compat",
+    "client/history": f"{CLIENT} client/transport client/proofs client/keys recipes/undo.hpp "
     "kubernetes",
+    "client/coordination": f"{CLIENT} client/transport client/keys recipes",
+    "client/bus": f"{CLIENT} client/transport client/keys client/coordination recipes",
     "membership": "base os kv client config",
     "arguments": "base os config",
     "terminal": f"base os json {NET} client config membership arguments",
@@ -78,7 +82,7 @@ ROWS = {
     "net/key_file.hpp net/sockets/curve.hpp net/sockets/local_guard.hpp kv/topics",
     "tracer": "base os trace client",
     "zeromq": f"base os json logging {NET} ledger kv recipes client config",
-    "zeromq/logic": "base kv recipes client/coordination/feed_batch.hpp zeromq/zmtp",
+    "zeromq/logic": "base kv recipes client/bus/feed_batch.hpp zeromq/zmtp",
     "zeromq/zmtp": "base",
     "paxledger": "base kv client ledger config membership recipes/frames.hpp",
     "console": "base os json client local_cluster ledger kv kubernetes recipes net/addresses "
@@ -116,8 +120,8 @@ MAY_INCLUDE = {folder: frozenset(row.split()) for folder, row in ROWS.items()}
 # The module `compat`, and a subfolder of that name in another module, serve old releases.
 # Outside of them, only these files call them, each through one header.
 COMPAT_HOOKS = {
-    "client/coordination/member.cpp": "client/coordination/compat/old_topics.hpp",
-    "client/coordination/topics.cpp": "client/coordination/compat/old_topics.hpp",
+    "client/bus/member.cpp": "client/bus/compat/old_topics.hpp",
+    "client/bus/topics.cpp": "client/bus/compat/old_topics.hpp",
     "client/keys/scan.cpp": "client/compat/old_scan.hpp",
     "client/transport/dispatch/reply_meaning.cpp": "client/compat/old_reasons.hpp",
     "config/configuration_yaml.cpp": "config/compat/old_keys.hpp",

@@ -12,13 +12,14 @@ import subprocess
 
 FOLDERS = {
     "parsers": "tests/fuzz scripts/fuzz cpp/network cpp/etcd/api cpp/servers/etcd/server "
-    "cpp/core/kubernetes cpp/tools/importer cpp/tools/backup/files cpp/tools/zeromq/zmtp",
+    "cpp/core/kubernetes cpp/operations/importer cpp/operations/backup/files "
+    "cpp/servers/zeromq/zmtp",
     "upgrade": "tests/releases scripts/build-release cpp/compat cpp/network/wire cpp/core/paxos "
     "cpp/core/engine/membership cpp/disk/storage",
     "browser": "cpp/tools/console tests/python/control/test_console_page.py "
     "tests/python/control/test_console_writes.py",
     "incident": "tests/etcd scripts/install-kubernetes cpp/etcd cpp/servers/etcd "
-    "cpp/core/kubernetes cpp/tools/kube cpp/tools/cli/kube scripts/demo scripts/down "
+    "cpp/core/kubernetes cpp/undo/kube cpp/tools/cli/kube scripts/demo scripts/down "
     "scripts/internal/kube_demo",
 }
 DAY_SECONDS = 24 * 60 * 60

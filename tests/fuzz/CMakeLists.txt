@@ -49,7 +49,7 @@ fuzz_unit(files network/wire/log/* disk/storage/* disk/storage/disk/* disk/stora
           disk/storage/log/log_scan* disk/storage/blocks/block_file* disk/storage/blocks/compressed_file*
           disk/storage/snapshots/snapshot_file* disk/storage/recovery/verify* disk/history/base disk/history/base_doubts
           disk/history/segment* disk/history/table*)
-fuzz_unit(proofs tools/backup/files/* client/proofs/answer client/proofs/receipt client/proofs/trust
+fuzz_unit(proofs operations/backup/files/* client/proofs/answer client/proofs/receipt client/proofs/trust
           client/transport/files)
 fuzz_unit(configuration network/config/* network/config/compat/* network/net/* network/net/addresses/address
           network/net/polling/descriptors network/net/polling/loop network/net/polling/selector
@@ -57,14 +57,14 @@ fuzz_unit(configuration network/config/* network/config/compat/* network/net/* n
           network/net/sockets/frame_meter network/net/sockets/local_* network/net/sockets/socket_owner
           network/net/addresses/foreign_host servers/etcd/program/option_file servers/etcd/program/option_table
           servers/etcd/program/option_values)
-fuzz_unit(text base/json/* cmdline/terminal/* tools/importer/* tools/value_diff/*)
-fuzz_unit(zmtp tools/zeromq/zmtp/*)
-fuzz_unit(kube core/kubernetes/* cmdline/arguments/words tools/kube/objects/kinds tools/kube/objects/manifest
-          tools/kube/objects/rules tools/kube/objects/served_version tools/kube/plans/services)
+fuzz_unit(text base/json/* cmdline/terminal/* operations/importer/* undo/value_diff/*)
+fuzz_unit(zmtp servers/zeromq/zmtp/*)
+fuzz_unit(kube core/kubernetes/* cmdline/arguments/words undo/kube/objects/kinds undo/kube/objects/manifest
+          undo/kube/objects/rules undo/kube/objects/served_version undo/kube/plans/services)
 fuzz_unit(commands tools/cli/history/export_file tools/cli/history/block_view tools/cli/keys/transaction_json
-          tools/admin/token servers/node/*/admin servers/node/*/prove_argument cmdline/arguments/option
-          client/keys/diff_filter client/keys/likely_mistakes client/transport/node_status
-          tools/console/command_fields tools/local_cluster/fault_record tools/local_cluster/process compat/old_block
+          operations/admin/token servers/node/*/admin servers/node/*/prove_argument cmdline/arguments/option
+          client/history/diff_filter client/keys/likely_mistakes client/transport/node_status
+          tools/console/command_fields operations/local_cluster/fault_record operations/local_cluster/process compat/old_block
           compat/old_directory compat/old_export compat/old_log compat/old_packets compat/sim_case)
 fuzz_unit(etcd etcd/api/* servers/etcd/server/*)
 fuzz_unit(etcd_store etcd/store/* servers/etcd/auth/tokens)

@@ -11,8 +11,8 @@
 #include "fuzz/memory_files.hpp"
 #include "fuzz/samples.hpp"
 #include "fuzz/target.hpp"
-#include "tools/backup/files/file_kind.hpp"
-#include "tools/backup/files/history_backup.hpp"
+#include "operations/backup/files/file_kind.hpp"
+#include "operations/backup/files/history_backup.hpp"
 
 namespace paxledger::fuzz {
 namespace {

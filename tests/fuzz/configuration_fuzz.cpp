@@ -2,7 +2,7 @@
 // socket.
 
 #include "base/invariant.hpp"
-#include "client/keys/diff_filter.hpp"
+#include "client/history/diff_filter.hpp"
 #include "cmdline/arguments/option.hpp"
 #include "fuzz/memory_files.hpp"
 #include "fuzz/samples.hpp"
@@ -11,9 +11,9 @@
 #include "network/config/configuration.hpp"
 #include "network/config/moments.hpp"
 #include "network/config/quantities.hpp"
+#include "operations/admin/token.hpp"
 #include "servers/etcd/program/option_file.hpp"
 #include "servers/etcd/program/option_values.hpp"
-#include "tools/admin/token.hpp"
 
 namespace paxledger::fuzz {
 namespace {

@@ -7,9 +7,9 @@
 #include "client/transport/node_status.hpp"
 #include "fuzz/memory_files.hpp"
 #include "fuzz/target.hpp"
+#include "operations/local_cluster/fault_record.hpp"
+#include "operations/local_cluster/process.hpp"
 #include "tools/console/command_fields.hpp"
-#include "tools/local_cluster/fault_record.hpp"
-#include "tools/local_cluster/process.hpp"
 
 namespace paxledger::fuzz {
 namespace {

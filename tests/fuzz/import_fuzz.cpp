@@ -5,7 +5,7 @@
 #include "base/os/input_file.hpp"
 #include "fuzz/memory_files.hpp"
 #include "fuzz/target.hpp"
-#include "tools/importer/formats.hpp"
+#include "operations/importer/formats.hpp"
 
 namespace paxledger::fuzz {
 namespace {

@@ -3,10 +3,10 @@
 #include "cmdline/terminal/escape.hpp"
 #include "cmdline/terminal/format.hpp"
 #include "fuzz/target.hpp"
-#include "tools/kube/objects/manifest.hpp"
-#include "tools/kube/objects/rules.hpp"
-#include "tools/kube/objects/served_version.hpp"
-#include "tools/kube/plans/services.hpp"
+#include "undo/kube/objects/manifest.hpp"
+#include "undo/kube/objects/rules.hpp"
+#include "undo/kube/objects/served_version.hpp"
+#include "undo/kube/plans/services.hpp"
 #include "unit/value_diff/stored_objects.hpp"
 
 namespace paxledger::kube {

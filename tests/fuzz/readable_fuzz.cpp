@@ -6,7 +6,7 @@
 #include "cmdline/terminal/escape.hpp"
 #include "cmdline/terminal/format.hpp"
 #include "fuzz/target.hpp"
-#include "tools/value_diff/value_diff.hpp"
+#include "undo/value_diff/value_diff.hpp"
 #include "unit/value_diff/stored_objects.hpp"
 
 namespace paxledger::value_diff {

@@ -6,7 +6,7 @@
 
 #include "base/invariant.hpp"
 #include "fuzz/target.hpp"
-#include "tools/zeromq/zmtp/decoder.hpp"
+#include "servers/zeromq/zmtp/decoder.hpp"
 
 namespace paxledger::fuzz {
 namespace {

@@ -82,7 +82,7 @@ struct Configuration {
   std::vector<std::string> warnings;  // "file:line:column: text"; allowed, but worth reading
 
   // Whether `restore` or `recover` is still writing the data
-  // (tools/backup/restore/new_cluster.hpp).
+  // (operations/backup/restore/new_cluster.hpp).
   static constexpr const char* kIncompleteSuffix = ".incomplete";
   [[nodiscard]] bool is_incomplete() const { return file.extension() == kIncompleteSuffix; }
 

@@ -4,8 +4,8 @@
 //    numbers, also if it opens a new feed at any place that it has reached. Only a deleted message
 //    may be missing: in a gap, or before a reader that begins with the kept ones. After the faults
 //    it catches up.
-#include "client/coordination/subscription.hpp"
-#include "client/coordination/topics.hpp"
+#include "client/bus/subscription.hpp"
+#include "client/bus/topics.hpp"
 #include "sim/activities/activities.hpp"
 
 namespace paxledger::sim {

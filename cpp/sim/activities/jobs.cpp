@@ -6,8 +6,8 @@
 //
 // Some members keep their jobs in an outage. The rule `lease` (locks.cpp) also holds for a job that
 // was in doubt, and no job is handed out in doubt. Some programs read two members through an inbox.
-#include "client/coordination/inbox.hpp"
-#include "client/coordination/member.hpp"
+#include "client/bus/inbox.hpp"
+#include "client/bus/member.hpp"
 #include "sim/activities/activities.hpp"
 
 namespace paxledger::sim {

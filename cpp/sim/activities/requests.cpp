@@ -3,8 +3,8 @@
 // sim/checks/bus_check.hpp has what the rule `reply` says about the keys. Beyond that, a requester
 // gets the one reply that is stored, or the error of the dead letter, also if it asks much later.
 // After the faults a request gets its answer.
-#include "client/coordination/member.hpp"
-#include "client/coordination/replies.hpp"
+#include "client/bus/member.hpp"
+#include "client/bus/replies.hpp"
 #include "sim/activities/activities.hpp"
 
 namespace paxledger::sim {

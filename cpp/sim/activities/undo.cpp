@@ -3,7 +3,7 @@
 //    revision gives these keys their old values, and overwrites no later change. It reports a
 //    conflict only if there is one. An undo in several steps has restored the keys that it counts,
 //    also if it stops half way.
-#include "client/keys/undo.hpp"
+#include "client/history/undo.hpp"
 
 #include <algorithm>
 #include <numeric>

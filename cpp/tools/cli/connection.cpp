@@ -18,10 +18,10 @@
 #include "base/try.hpp"
 #include "cmdline/terminal/cluster_options.hpp"
 #include "core/ledger/sha256.hpp"
+#include "operations/local_cluster/deleted_nodes.hpp"
+#include "operations/local_cluster/edits/records.hpp"
+#include "operations/local_cluster/edits/survey.hpp"
 #include "tools/cli/terminal.hpp"
-#include "tools/local_cluster/deleted_nodes.hpp"
-#include "tools/local_cluster/edits/records.hpp"
-#include "tools/local_cluster/edits/survey.hpp"
 
 namespace paxledger::cli {
 namespace {

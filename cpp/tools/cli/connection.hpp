@@ -16,9 +16,9 @@
 #include "client/transport/client.hpp"
 #include "client/transport/node_status.hpp"
 #include "network/config/configuration.hpp"
-#include "tools/admin/connection.hpp"
+#include "operations/admin/connection.hpp"
+#include "operations/local_cluster/local_cluster.hpp"
 #include "tools/cli/terminal.hpp"
-#include "tools/local_cluster/local_cluster.hpp"
 
 namespace paxledger::cli {
 

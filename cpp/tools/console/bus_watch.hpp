@@ -4,8 +4,8 @@
 #include <chrono>
 #include <future>
 
-#include "tools/local_cluster/bus/bus_report.hpp"
-#include "tools/local_cluster/health.hpp"
+#include "operations/local_cluster/bus/bus_report.hpp"
+#include "operations/local_cluster/health.hpp"
 
 namespace paxledger::console {
 

@@ -8,11 +8,11 @@
 #include <string>
 #include <vector>
 
+#include "client/history/undo.hpp"
 #include "client/keys/likely_mistakes.hpp"
-#include "client/keys/undo.hpp"
+#include "operations/local_cluster/fault_record.hpp"
 #include "tools/console/key_list.hpp"
 #include "tools/console/undo/plan.hpp"
-#include "tools/local_cluster/fault_record.hpp"
 
 namespace paxledger::console {
 

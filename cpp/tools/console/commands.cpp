@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "base/try.hpp"
-#include "client/keys/block_reader.hpp"
+#include "client/history/block_reader.hpp"
 #include "client/keys/reads.hpp"
 #include "client/keys/writes.hpp"
 #include "client/proofs/verifier.hpp"
@@ -18,13 +18,13 @@
 #include "core/kv/tree/proof.hpp"
 #include "core/ledger/block.hpp"
 #include "core/ledger/merkle.hpp"
+#include "operations/local_cluster/local_cluster.hpp"
 #include "tools/console/command_fields.hpp"
 #include "tools/console/coordination.hpp"
 #include "tools/console/key_list.hpp"
 #include "tools/console/past.hpp"
 #include "tools/console/undo/activity.hpp"
-#include "tools/local_cluster/local_cluster.hpp"
-#include "tools/value_diff/value_diff.hpp"
+#include "undo/value_diff/value_diff.hpp"
 
 namespace paxledger::console {
 namespace {

@@ -4,9 +4,9 @@
 #include <set>
 
 #include "base/try.hpp"
+#include "client/bus/subscribers.hpp"
+#include "client/bus/topics.hpp"
 #include "client/coordination/overview.hpp"
-#include "client/coordination/subscribers.hpp"
-#include "client/coordination/topics.hpp"
 #include "core/recipes/lock.hpp"
 
 namespace paxledger::console {

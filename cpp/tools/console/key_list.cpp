@@ -8,7 +8,7 @@
 #include "client/keys/reads.hpp"
 #include "client/keys/scan.hpp"
 #include "core/kubernetes/stored_value.hpp"
-#include "tools/value_diff/value_diff.hpp"
+#include "undo/value_diff/value_diff.hpp"
 
 namespace paxledger::console {
 namespace {

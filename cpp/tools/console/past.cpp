@@ -4,9 +4,9 @@
 
 #include "base/os/wall_clock.hpp"
 #include "base/try.hpp"
-#include "client/keys/block_reader.hpp"
-#include "client/keys/diff.hpp"
-#include "client/keys/outages.hpp"
+#include "client/history/block_reader.hpp"
+#include "client/history/diff.hpp"
+#include "client/history/outages.hpp"
 #include "tools/console/undo/plan.hpp"
 
 namespace paxledger::console {

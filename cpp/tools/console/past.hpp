@@ -1,10 +1,10 @@
 // What the page shows of the past, and its undo.
 #pragma once
 
-#include "client/keys/undo.hpp"
+#include "client/history/undo.hpp"
 #include "tools/console/event_log.hpp"
-#include "tools/undo/destination.hpp"
-#include "tools/value_diff/value_diff.hpp"
+#include "undo/destination.hpp"
+#include "undo/value_diff/value_diff.hpp"
 
 namespace paxledger::console {
 

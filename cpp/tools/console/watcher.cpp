@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "core/ledger/block.hpp"
-#include "tools/local_cluster/bus/bus_health.hpp"
-#include "tools/local_cluster/health.hpp"
+#include "operations/local_cluster/bus/bus_health.hpp"
+#include "operations/local_cluster/health.hpp"
 
 namespace paxledger::console {
 namespace {

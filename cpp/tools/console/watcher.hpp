@@ -16,10 +16,10 @@
 #include "client/transport/client.hpp"
 #include "client/transport/node_status.hpp"
 #include "network/config/configuration.hpp"
+#include "operations/local_cluster/local_cluster.hpp"
 #include "tools/console/bus_watch.hpp"
 #include "tools/console/demo_workload.hpp"
 #include "tools/console/event_log.hpp"
-#include "tools/local_cluster/local_cluster.hpp"
 
 namespace paxledger::console {
 

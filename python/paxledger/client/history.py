@@ -1,7 +1,7 @@
 """The calls for what changed: the history, differences, and undos.
 
 The C++ client keeps the position of a listing in a cursor, and each call fetches one page. The
-pages of an undo's plan, and its transactions, stay in C++ too (cpp/client/keys/undo.hpp).
+pages of an undo's plan, and its transactions, stay in C++ too (cpp/client/history/undo.hpp).
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Inboxes: one wait, or one descriptor, for several subscriptions and watches.
 
 The C++ client takes the messages of groups within the prefetch limit, and keeps them until they are
-fetched (cpp/client/coordination/inbox.hpp). Of a watch it only says that it is worth reading, once.
+fetched (cpp/client/bus/inbox.hpp). Of a watch it only says that it is worth reading, once.
 This module then reads the watch, and asks to be told again. It reads a subscription without a
 group in the same way.
 """

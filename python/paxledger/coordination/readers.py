@@ -1,7 +1,7 @@
 """Reads messages without a group: of one topic or a prefix, alone or as a named subscriber.
 
 The C++ client finds the messages, outlasts outages, and stores the place of a subscriber
-(cpp/client/coordination/subscription.hpp). This module checks the arguments, and waits.
+(cpp/client/bus/subscription.hpp). This module checks the arguments, and waits.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from paxledger.transport.waits import Deadline, Steps, Wait
 # A moment as the C++ client takes it: a revision or a time, and with neither it is now.
 CoreMoment = tuple[int | None, int | None]
 
-_SINCE_ALL = (0, 0)  # kSinceAll of cpp/client/coordination/all_messages.hpp
+_SINCE_ALL = (0, 0)  # kSinceAll of cpp/client/bus/all_messages.hpp
 _READS_PER_TURN = 256  # the number of reads after which other tasks of the event loop may run
 _START_WAIT_MIN_S = 0.5  # lets a first `next(timeout=0)` see the existing messages
 

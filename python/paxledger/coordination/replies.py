@@ -1,6 +1,6 @@
 """Waits for the reply to a request, and turns its absence into an exception.
 
-The C++ client finds the reply, or learns why there is none (cpp/client/coordination/replies.hpp).
+The C++ client finds the reply, or learns why there is none (cpp/client/bus/replies.hpp).
 """
 
 from __future__ import annotations

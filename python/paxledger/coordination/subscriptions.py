@@ -2,7 +2,7 @@
 
 Without a group, the source of a subscription is a `Reader`, which takes no message from anybody.
 With a consumer group it is a `_core.Member`, which takes messages under a lease, so that only one
-member at a time has each message (cpp/client/coordination/member.hpp).
+member at a time has each message (cpp/client/bus/member.hpp).
 """
 
 from __future__ import annotations

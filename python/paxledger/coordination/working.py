@@ -16,7 +16,7 @@ A lost connection does not interrupt a handler. If the lease expires meanwhile, 
 the message again, so a handler can run more than once for it.
 
 A worker works, or logs why not: a handler that fails or is overdue, an outage, the data limit, or
-too many overdue runners. cpp/client/coordination/worker.cpp does the same for C++.
+too many overdue runners. cpp/client/bus/worker.cpp does the same for C++.
 
 To stop, the worker fetches nothing more, waits for all runners, and gives back all messages that it
 still holds.

@@ -53,7 +53,7 @@ def test_a_local_cluster_may_see_the_configuration_of_a_node_and_no_more(tmp_pat
     write(tmp_path / "cpp/network/config/configuration.hpp")
     write(tmp_path / "cpp/servers/node/event_loop.hpp")
     source = '#include "network/config/configuration.hpp"\n#include "servers/node/event_loop.hpp"\n'
-    write(tmp_path / "cpp/tools/local_cluster/cluster.cpp", source)
+    write(tmp_path / "cpp/operations/local_cluster/cluster.cpp", source)
     (fault,) = check_includes.check(tmp_path)
     assert "node/event_loop.hpp" in fault
 

@@ -18,7 +18,7 @@
 #include "core/kv/user.hpp"
 #include "core/ledger/sha256.hpp"
 #include "disk/storage/disk/posix_disk.hpp"
-#include "tools/backup/files/history_backup.hpp"
+#include "operations/backup/files/history_backup.hpp"
 
 namespace paxledger::backup {
 

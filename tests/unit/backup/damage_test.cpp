@@ -2,11 +2,11 @@
 #include "backup_fixture.hpp"
 #include "base/os/input_file.hpp"
 #include "base/try.hpp"
-#include "tools/backup/files/file_kind.hpp"
-#include "tools/backup/files/history_header.hpp"
-#include "tools/backup/replay/backup_keys.hpp"
-#include "tools/backup/replay/backup_replay.hpp"
-#include "tools/backup/restore/restore_backup.hpp"
+#include "operations/backup/files/file_kind.hpp"
+#include "operations/backup/files/history_header.hpp"
+#include "operations/backup/replay/backup_keys.hpp"
+#include "operations/backup/replay/backup_replay.hpp"
+#include "operations/backup/restore/restore_backup.hpp"
 
 namespace paxledger::backup {
 namespace {

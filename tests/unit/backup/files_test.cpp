@@ -1,8 +1,8 @@
 // The two formats, and what their readers refuse.
 #include "backup_fixture.hpp"
 #include "base/os/input_file.hpp"
-#include "tools/backup/files/file_kind.hpp"
-#include "tools/backup/files/history_header.hpp"
+#include "operations/backup/files/file_kind.hpp"
+#include "operations/backup/files/history_header.hpp"
 
 namespace paxledger::backup {
 namespace {

@@ -1,7 +1,7 @@
 // The parts that fetch the history from before the first state.
 #include "backup_fixture.hpp"
-#include "tools/backup/save/range_reader.hpp"
-#include "tools/backup/save/timeouts.hpp"
+#include "operations/backup/save/range_reader.hpp"
+#include "operations/backup/save/timeouts.hpp"
 
 namespace paxledger::backup {
 namespace {

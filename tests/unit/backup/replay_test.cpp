@@ -1,8 +1,8 @@
 // Points in time, and questions about the past.
 #include "backup_fixture.hpp"
 #include "base/try.hpp"
-#include "tools/backup/replay/backup_replay.hpp"
-#include "tools/backup/restore/restore_backup.hpp"
+#include "operations/backup/replay/backup_replay.hpp"
+#include "operations/backup/restore/restore_backup.hpp"
 
 namespace paxledger::backup {
 namespace {

@@ -2,7 +2,7 @@
 #include "backup_fixture.hpp"
 #include "base/try.hpp"
 #include "core/kv/state_keys.hpp"
-#include "tools/backup/restore/restore_backup.hpp"
+#include "operations/backup/restore/restore_backup.hpp"
 #include "unit/client/fake_node.hpp"
 
 namespace paxledger::backup {

@@ -2,7 +2,7 @@
 #include "backup_fixture.hpp"
 #include "base/os/input_file.hpp"
 #include "base/try.hpp"
-#include "tools/backup/save/save_backup.hpp"
+#include "operations/backup/save/save_backup.hpp"
 #include "unit/client/fake_node.hpp"
 
 namespace paxledger::backup {

@@ -1,4 +1,4 @@
-#include "tools/verify/divergence.hpp"
+#include "operations/verify/divergence.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "tools/verify/outcome_check.hpp"
+#include "operations/verify/outcome_check.hpp"
 
 #include <gtest/gtest.h>
 

@@ -3,7 +3,7 @@
 #include <string>
 
 #include "network/net/sockets/curve.hpp"
-#include "tools/admin/token.hpp"
+#include "operations/admin/token.hpp"
 
 namespace paxledger::admin {
 namespace {

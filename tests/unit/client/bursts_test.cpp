@@ -1,4 +1,4 @@
-#include "client/keys/bursts.hpp"
+#include "client/history/bursts.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "client/keys/diff_filter.hpp"
+#include "client/history/diff_filter.hpp"
 
 #include <gtest/gtest.h>
 

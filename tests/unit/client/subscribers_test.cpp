@@ -1,4 +1,4 @@
-#include "client/coordination/subscribers.hpp"
+#include "client/bus/subscribers.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Verified reads of the past when some of three nodes refuse to sign.
-#include "client/keys/verified_diff.hpp"
+#include "client/history/verified_diff.hpp"
 
 #include <gmock/gmock.h>
 

@@ -1,4 +1,4 @@
-#include "tools/importer/checked_keys.hpp"
+#include "operations/importer/checked_keys.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

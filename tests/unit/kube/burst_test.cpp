@@ -2,7 +2,7 @@
 #include <fmt/ranges.h>
 #include <gmock/gmock.h>
 
-#include "tools/kube/bursts/burst_search.hpp"
+#include "undo/kube/bursts/burst_search.hpp"
 #include "unit/kube/memory_store.hpp"
 
 namespace paxledger::kube {

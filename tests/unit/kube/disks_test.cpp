@@ -1,6 +1,6 @@
-#include "tools/kube/plans/disks.hpp"
+#include "undo/kube/plans/disks.hpp"
 
-#include "tools/kube/plans/volumes.hpp"
+#include "undo/kube/plans/volumes.hpp"
 #include "unit/kube/plan_fixture.hpp"
 
 namespace paxledger::kube {

@@ -1,8 +1,8 @@
-#include "tools/kube/objects/gap_store.hpp"
+#include "undo/kube/objects/gap_store.hpp"
 
 #include <gtest/gtest.h>
 
-#include "client/keys/known_period.hpp"
+#include "client/history/known_period.hpp"
 #include "unit/kube/memory_store.hpp"
 
 namespace paxledger::kube {

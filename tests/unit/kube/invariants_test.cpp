@@ -1,5 +1,5 @@
 // A mistake of the planner ends the program before it writes, and no content of the store does.
-#include "tools/kube/plans/invariants.hpp"
+#include "undo/kube/plans/invariants.hpp"
 
 #include <fmt/format.h>
 

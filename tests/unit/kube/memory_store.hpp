@@ -4,7 +4,7 @@
 #include <climits>
 #include <utility>
 
-#include "tools/kube/objects/store.hpp"
+#include "undo/kube/objects/store.hpp"
 
 namespace paxledger::kube {
 

@@ -1,10 +1,10 @@
-#include "tools/kube/objects/object.hpp"
+#include "undo/kube/objects/object.hpp"
 
 #include <gmock/gmock.h>
 
 #include "cmdline/terminal/format.hpp"
-#include "tools/kube/objects/manifest.hpp"
-#include "tools/kube/objects/served_version.hpp"
+#include "undo/kube/objects/manifest.hpp"
+#include "undo/kube/objects/served_version.hpp"
 #include "unit/value_diff/stored_objects.hpp"
 
 namespace paxledger::kube {

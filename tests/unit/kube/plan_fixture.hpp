@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "tools/kube/plans/plan.hpp"
+#include "undo/kube/plans/plan.hpp"
 #include "unit/kube/memory_store.hpp"
 
 namespace paxledger::kube {

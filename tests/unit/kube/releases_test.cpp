@@ -1,4 +1,4 @@
-#include "tools/kube/objects/helm.hpp"
+#include "undo/kube/objects/helm.hpp"
 #include "unit/kube/plan_fixture.hpp"
 
 namespace paxledger::kube {

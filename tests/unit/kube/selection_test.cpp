@@ -1,4 +1,4 @@
-#include "tools/kube/objects/selection.hpp"
+#include "undo/kube/objects/selection.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,9 +1,9 @@
-#include "tools/local_cluster/bus/bus_health.hpp"
+#include "operations/local_cluster/bus/bus_health.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tools/local_cluster/advice.hpp"
+#include "operations/local_cluster/advice.hpp"
 
 namespace paxledger::local_cluster {
 namespace {

@@ -1,4 +1,4 @@
-#include "tools/local_cluster/fault_record.hpp"
+#include "operations/local_cluster/fault_record.hpp"
 
 #include <gtest/gtest.h>
 #include <unistd.h>

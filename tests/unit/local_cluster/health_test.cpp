@@ -1,12 +1,12 @@
-#include "tools/local_cluster/health.hpp"
+#include "operations/local_cluster/health.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <nlohmann/json.hpp>
 
-#include "tools/local_cluster/edits/resize_plan.hpp"
-#include "tools/local_cluster/restart_plan.hpp"
+#include "operations/local_cluster/edits/resize_plan.hpp"
+#include "operations/local_cluster/restart_plan.hpp"
 
 namespace paxledger::local_cluster {
 namespace {

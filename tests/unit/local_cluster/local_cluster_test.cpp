@@ -1,4 +1,4 @@
-#include "tools/local_cluster/local_cluster.hpp"
+#include "operations/local_cluster/local_cluster.hpp"
 
 #include <gtest/gtest.h>
 #include <sys/wait.h>

@@ -1,4 +1,4 @@
-#include "tools/local_cluster/process.hpp"
+#include "operations/local_cluster/process.hpp"
 
 #include <gtest/gtest.h>
 #include <sys/wait.h>

@@ -11,7 +11,7 @@
 #include <string>
 #include <utility>
 
-#include "tools/local_cluster/local_cluster.hpp"
+#include "operations/local_cluster/local_cluster.hpp"
 
 namespace paxledger::local_cluster {
 

@@ -1,4 +1,4 @@
-#include "tools/local_cluster/start_plan.hpp"
+#include "operations/local_cluster/start_plan.hpp"
 
 #include <gtest/gtest.h>
 #include <unistd.h>

@@ -1,4 +1,4 @@
-#include "tools/local_cluster/companions/supervisor.hpp"
+#include "operations/local_cluster/companions/supervisor.hpp"
 
 #include <gtest/gtest.h>
 

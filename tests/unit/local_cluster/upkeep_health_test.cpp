@@ -1,6 +1,6 @@
 #include <nlohmann/json.hpp>
 
-#include "tools/local_cluster/upkeep_health.hpp"
+#include "operations/local_cluster/upkeep_health.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

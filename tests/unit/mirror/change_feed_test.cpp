@@ -1,4 +1,4 @@
-#include "tools/mirror/change_feed.hpp"
+#include "servers/mirror/change_feed.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "tools/mirror/early_pruner.hpp"
+#include "servers/mirror/early_pruner.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "tools/mirror/replicator.hpp"
+#include "servers/mirror/replicator.hpp"
 
 #include <gmock/gmock.h>
 

@@ -1,4 +1,4 @@
-#include "tools/tracer/clock_offset.hpp"
+#include "operations/tracer/clock_offset.hpp"
 
 #include <gtest/gtest.h>
 

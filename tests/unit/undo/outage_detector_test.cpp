@@ -1,4 +1,4 @@
-#include "client/keys/outage_detector.hpp"
+#include "client/history/outage_detector.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

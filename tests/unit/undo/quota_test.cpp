@@ -1,4 +1,4 @@
-#include "tools/undo/quota.hpp"
+#include "undo/quota.hpp"
 
 #include <gtest/gtest.h>
 

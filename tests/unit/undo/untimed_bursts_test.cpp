@@ -1,4 +1,4 @@
-#include "tools/undo/untimed_bursts.hpp"
+#include "undo/untimed_bursts.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "cmdline/terminal/format.hpp"
-#include "tools/value_diff/value_diff.hpp"
+#include "undo/value_diff/value_diff.hpp"
 #include "unit/value_diff/shown.hpp"
 #include "unit/value_diff/stored_objects.hpp"
 

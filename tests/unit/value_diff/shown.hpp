@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "base/byte_reader.hpp"
-#include "tools/value_diff/value_diff.hpp"
+#include "undo/value_diff/value_diff.hpp"
 
 namespace paxledger::value_diff {
 

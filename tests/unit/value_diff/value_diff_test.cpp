@@ -1,4 +1,4 @@
-#include "tools/value_diff/value_diff.hpp"
+#include "undo/value_diff/value_diff.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "tools/zeromq/logic/publish_queue.hpp"
+#include "servers/zeromq/logic/publish_queue.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
-#include "tools/zeromq/logic/page_cache.hpp"
-#include "tools/zeromq/logic/receipts.hpp"
+#include "servers/zeromq/logic/page_cache.hpp"
+#include "servers/zeromq/logic/receipts.hpp"
 
 namespace paxledger::zeromq {
 namespace {

@@ -1,4 +1,4 @@
-#include "tools/zeromq/zmtp/decoder.hpp"
+#include "servers/zeromq/zmtp/decoder.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -11,7 +11,7 @@
 #include <zmq.hpp>
 
 #include "base/invariant.hpp"
-#include "tools/zeromq/zmtp/decoder.hpp"
+#include "servers/zeromq/zmtp/decoder.hpp"
 #include "zeromq/comparison/differences.hpp"
 #include "zeromq/comparison/streams.hpp"
 

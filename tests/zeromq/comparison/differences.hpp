@@ -8,7 +8,7 @@
 #include <optional>
 #include <string_view>
 
-#include "tools/zeromq/zmtp/protocol.hpp"
+#include "servers/zeromq/zmtp/protocol.hpp"
 
 namespace paxledger::zmtp::comparison {
 

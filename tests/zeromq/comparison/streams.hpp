@@ -4,7 +4,7 @@
 #include <random>
 #include <string>
 
-#include "tools/zeromq/zmtp/protocol.hpp"
+#include "servers/zeromq/zmtp/protocol.hpp"
 
 namespace paxledger::zmtp::comparison {
 

@@ -7,9 +7,9 @@
 #include <chrono>
 #include <thread>
 
+#include "operations/local_cluster/data_flow.hpp"
+#include "operations/local_cluster/health.hpp"
 #include "tools/cli/cluster/status_command.hpp"
-#include "tools/local_cluster/data_flow.hpp"
-#include "tools/local_cluster/health.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -7,8 +7,8 @@
 
 #include "base/try.hpp"
 #include "network/config/secrets.hpp"
+#include "servers/zeromq/monitor/pages.hpp"
 #include "tools/cli/terminal.hpp"
-#include "tools/zeromq/monitor/pages.hpp"
 
 namespace paxledger::cli {
 namespace {

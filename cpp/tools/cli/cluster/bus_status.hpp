@@ -4,10 +4,10 @@
 #include <string>
 #include <vector>
 
+#include "operations/local_cluster/bus/bus_report.hpp"
+#include "operations/local_cluster/health.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/connection.hpp"
-#include "tools/local_cluster/bus/bus_report.hpp"
-#include "tools/local_cluster/health.hpp"
 
 namespace paxledger::cli {
 

@@ -10,6 +10,9 @@
 #include "base/try.hpp"
 #include "network/config/history_line.hpp"
 #include "network/config/quantities.hpp"
+#include "operations/local_cluster/deleted_nodes.hpp"
+#include "operations/local_cluster/start_plan.hpp"
+#include "operations/local_cluster/voters.hpp"
 #include "tools/cli/cluster/bus_status.hpp"
 #include "tools/cli/cluster/first_configuration.hpp"
 #include "tools/cli/cluster/front_access.hpp"
@@ -19,9 +22,6 @@
 #include "tools/cli/connection.hpp"
 #include "tools/cli/history/block_view.hpp"
 #include "tools/cli/terminal.hpp"
-#include "tools/local_cluster/deleted_nodes.hpp"
-#include "tools/local_cluster/start_plan.hpp"
-#include "tools/local_cluster/voters.hpp"
 
 namespace paxledger::cli {
 namespace {

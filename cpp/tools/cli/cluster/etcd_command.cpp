@@ -3,8 +3,8 @@
 #include <vector>
 
 #include "network/config/quantities.hpp"
+#include "operations/local_cluster/companions/etcd_front.hpp"
 #include "tools/cli/commands.hpp"
-#include "tools/local_cluster/companions/etcd_front.hpp"
 
 namespace paxledger::cli {
 

@@ -9,12 +9,12 @@
 
 #include "base/try.hpp"
 #include "network/config/quantities.hpp"
+#include "operations/local_cluster/companions/zeromq_front.hpp"
+#include "operations/local_cluster/start_plan.hpp"
 #include "tools/cli/cluster/node_faults.hpp"
 #include "tools/cli/cluster/node_names.hpp"
 #include "tools/cli/cluster/status_command.hpp"
 #include "tools/cli/commands.hpp"
-#include "tools/local_cluster/companions/zeromq_front.hpp"
-#include "tools/local_cluster/start_plan.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -10,8 +10,8 @@
 #include "base/os/sync.hpp"
 #include "base/try.hpp"
 #include "network/net/key_file.hpp"
-#include "tools/admin/join.hpp"
-#include "tools/admin/own_address.hpp"
+#include "operations/admin/join.hpp"
+#include "operations/admin/own_address.hpp"
 #include "tools/cli/connection.hpp"
 
 namespace paxledger::cli {

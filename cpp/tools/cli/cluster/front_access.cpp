@@ -10,8 +10,8 @@
 #include "base/try.hpp"
 #include "network/config/etcd_auth_file.hpp"
 #include "network/net/sockets/curve.hpp"
+#include "operations/local_cluster/companions/etcd_front.hpp"
 #include "tools/cli/membership/owners.hpp"
-#include "tools/local_cluster/companions/etcd_front.hpp"
 
 namespace paxledger::cli {
 namespace {

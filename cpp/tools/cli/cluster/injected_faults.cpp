@@ -7,7 +7,7 @@
 #include <set>
 #include <utility>
 
-#include "tools/local_cluster/local_cluster.hpp"
+#include "operations/local_cluster/local_cluster.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -9,9 +9,9 @@
 #include "base/text.hpp"
 #include "base/try.hpp"
 #include "network/config/quantities.hpp"
+#include "operations/local_cluster/voters.hpp"
 #include "tools/cli/cluster/status_command.hpp"
 #include "tools/cli/connection.hpp"
-#include "tools/local_cluster/voters.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -6,8 +6,8 @@
 
 #include <vector>
 
+#include "operations/local_cluster/node_report.hpp"
 #include "tools/cli/connection.hpp"
-#include "tools/local_cluster/node_report.hpp"
 
 namespace paxledger::cli {
 

@@ -9,18 +9,18 @@
 
 #include "base/try.hpp"
 #include "cmdline/terminal/cluster_options.hpp"
+#include "operations/local_cluster/advice.hpp"
+#include "operations/local_cluster/bus/bus_health.hpp"
+#include "operations/local_cluster/companions/etcd_refusals.hpp"
+#include "operations/local_cluster/edits/survey.hpp"
+#include "operations/local_cluster/health.hpp"
+#include "operations/local_cluster/start_plan.hpp"
 #include "tools/cli/cluster/await_voters.hpp"
 #include "tools/cli/cluster/bus_status.hpp"
 #include "tools/cli/cluster/front_access.hpp"
 #include "tools/cli/cluster/injected_faults.hpp"
 #include "tools/cli/cluster/small_answers.hpp"
 #include "tools/cli/terminal.hpp"
-#include "tools/local_cluster/advice.hpp"
-#include "tools/local_cluster/bus/bus_health.hpp"
-#include "tools/local_cluster/companions/etcd_refusals.hpp"
-#include "tools/local_cluster/edits/survey.hpp"
-#include "tools/local_cluster/health.hpp"
-#include "tools/local_cluster/start_plan.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -3,10 +3,10 @@
 
 #include <vector>
 
+#include "operations/local_cluster/node_report.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/connection.hpp"
 #include "tools/cli/terminal.hpp"
-#include "tools/local_cluster/node_report.hpp"
 
 namespace paxledger::cli {
 

@@ -7,11 +7,11 @@
 
 #include "base/os/wall_clock.hpp"
 #include "base/try.hpp"
+#include "operations/tracer/tracer.hpp"
 #include "tools/cli/cluster/node_names.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/coordination/waiting.hpp"
 #include "tools/cli/terminal.hpp"
-#include "tools/tracer/tracer.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "client/coordination/holdings.hpp"
+#include "client/bus/holdings.hpp"
 
 namespace paxledger::cli {
 

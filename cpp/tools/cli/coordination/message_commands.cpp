@@ -6,7 +6,7 @@
 #include <iostream>
 
 #include "base/try.hpp"
-#include "client/coordination/subscription.hpp"
+#include "client/bus/subscription.hpp"
 #include "tools/cli/coordination/frame_options.hpp"
 #include "tools/cli/coordination/output_reader.hpp"
 #include "tools/cli/coordination/topic_arguments.hpp"

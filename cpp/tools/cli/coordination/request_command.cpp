@@ -2,7 +2,7 @@
 #include <iostream>
 
 #include "base/try.hpp"
-#include "client/coordination/replies.hpp"
+#include "client/bus/replies.hpp"
 #include "tools/cli/coordination/frame_options.hpp"
 #include "tools/cli/coordination/topic_arguments.hpp"
 #include "tools/cli/keys/key_options.hpp"

@@ -3,7 +3,7 @@
 
 #include "base/text.hpp"
 #include "base/try.hpp"
-#include "client/coordination/member.hpp"
+#include "client/bus/member.hpp"
 #include "tools/cli/commands.hpp"
 
 namespace paxledger::cli {

@@ -4,7 +4,7 @@
 #include <iostream>
 
 #include "base/try.hpp"
-#include "client/coordination/topic_edits.hpp"
+#include "client/bus/topic_edits.hpp"
 #include "network/config/quantities.hpp"
 #include "tools/cli/coordination/topic_arguments.hpp"
 #include "tools/cli/coordination/topic_subscribers.hpp"

@@ -4,8 +4,8 @@
 #include <fmt/ranges.h>
 
 #include "base/try.hpp"
-#include "client/coordination/all_messages.hpp"
-#include "client/keys/diff.hpp"
+#include "client/bus/all_messages.hpp"
+#include "client/history/diff.hpp"
 #include "core/recipes/recipe.hpp"
 #include "tools/cli/history/past_options.hpp"
 

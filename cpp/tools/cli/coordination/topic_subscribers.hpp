@@ -1,7 +1,7 @@
 // The part of the command `topic` that shows and changes named subscribers.
 #pragma once
 
-#include "client/coordination/subscribers.hpp"
+#include "client/bus/subscribers.hpp"
 #include "tools/cli/commands.hpp"
 
 namespace paxledger::cli {

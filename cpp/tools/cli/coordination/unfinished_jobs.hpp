@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "client/coordination/topics.hpp"
+#include "client/bus/topics.hpp"
 
 namespace paxledger::cli {
 

@@ -6,7 +6,7 @@
 
 #include "base/os/descriptor.hpp"
 #include "base/try.hpp"
-#include "client/coordination/worker.hpp"
+#include "client/bus/worker.hpp"
 #include "tools/cli/coordination/job.hpp"
 #include "tools/cli/coordination/topic_arguments.hpp"
 #include "tools/cli/coordination/waiting.hpp"

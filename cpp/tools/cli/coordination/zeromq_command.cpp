@@ -1,4 +1,4 @@
-// zeromq: the front for ZeroMQ programs (tools/zeromq/front.hpp), in the foreground.
+// zeromq: the front for ZeroMQ programs (servers/zeromq/front.hpp), in the foreground.
 #include <sys/prctl.h>
 #include <unistd.h>
 
@@ -8,9 +8,9 @@
 #include "cmdline/terminal/local_users_option.hpp"
 #include "network/config/quantities.hpp"
 #include "network/net/polling/descriptors.hpp"
+#include "operations/local_cluster/companions/zeromq_user.hpp"
+#include "servers/zeromq/front.hpp"
 #include "tools/cli/commands.hpp"
-#include "tools/local_cluster/companions/zeromq_user.hpp"
-#include "tools/zeromq/front.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -9,7 +9,7 @@
 #include "tools/cli/history/empty_hints.hpp"
 #include "tools/cli/history/mirror_notes.hpp"
 #include "tools/cli/history/past_options.hpp"
-#include "tools/undo/bursts.hpp"
+#include "undo/bursts.hpp"
 
 namespace paxledger::cli {
 namespace {

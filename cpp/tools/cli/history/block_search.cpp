@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/try.hpp"
-#include "client/keys/block_reader.hpp"
+#include "client/history/block_reader.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/ids.hpp"
-#include "client/keys/block_reader.hpp"
+#include "client/history/block_reader.hpp"
 #include "core/ledger/block.hpp"
 #include "network/config/configuration.hpp"
 #include "tools/cli/terminal.hpp"

@@ -8,9 +8,9 @@
 #include <optional>
 #include <vector>
 
-#include "client/keys/outages.hpp"
+#include "client/history/outages.hpp"
 #include "tools/cli/commands.hpp"
-#include "tools/kube/bursts/burst.hpp"
+#include "undo/kube/bursts/burst.hpp"
 
 namespace paxledger::cli {
 

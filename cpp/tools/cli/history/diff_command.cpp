@@ -2,13 +2,13 @@
 #include <memory>
 
 #include "base/try.hpp"
-#include "client/keys/diff.hpp"
+#include "client/history/diff.hpp"
 #include "tools/cli/history/difference_list.hpp"
 #include "tools/cli/history/empty_hints.hpp"
 #include "tools/cli/history/mirror_notes.hpp"
 #include "tools/cli/history/past_options.hpp"
 #include "tools/cli/recovery/backup_commands.hpp"
-#include "tools/undo/period.hpp"
+#include "undo/period.hpp"
 
 namespace paxledger::cli {
 namespace {

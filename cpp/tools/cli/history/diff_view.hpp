@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "tools/cli/terminal.hpp"
-#include "tools/value_diff/value_diff.hpp"
+#include "undo/value_diff/value_diff.hpp"
 
 namespace paxledger::cli {
 

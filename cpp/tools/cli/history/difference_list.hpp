@@ -4,10 +4,10 @@
 #include <string>
 #include <utility>
 
-#include "client/keys/outages.hpp"
+#include "client/history/outages.hpp"
 #include "core/kv/changes/diff.hpp"
 #include "tools/cli/commands.hpp"
-#include "tools/value_diff/value_diff.hpp"
+#include "undo/value_diff/value_diff.hpp"
 
 namespace paxledger::cli {
 

@@ -6,7 +6,7 @@
 #include <set>
 
 #include "base/try.hpp"
-#include "client/keys/diff_filter.hpp"
+#include "client/history/diff_filter.hpp"
 #include "client/keys/reads.hpp"
 #include "client/keys/scan.hpp"
 #include "core/kv/mirror/mirror_state.hpp"

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "client/keys/undo.hpp"
+#include "client/history/undo.hpp"
 #include "tools/cli/connection.hpp"
 
 namespace paxledger::cli {

@@ -13,8 +13,8 @@
 #include "base/try.hpp"
 #include "compat/old_export.hpp"
 #include "core/ledger/chain.hpp"
+#include "operations/verify/outcome_check.hpp"
 #include "tools/cli/history/block_view.hpp"
-#include "tools/verify/outcome_check.hpp"
 
 namespace paxledger::cli {
 namespace {

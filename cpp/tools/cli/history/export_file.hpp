@@ -18,7 +18,7 @@
 
 #include "base/ids.hpp"
 #include "base/result.hpp"
-#include "client/keys/block_reader.hpp"
+#include "client/history/block_reader.hpp"
 #include "core/ledger/block.hpp"
 #include "core/ledger/chain.hpp"
 

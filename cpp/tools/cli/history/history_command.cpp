@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "base/try.hpp"
-#include "client/keys/history.hpp"
+#include "client/history/history.hpp"
 #include "client/keys/reads.hpp"
 #include "core/kv/user.hpp"
 #include "tools/cli/commands.hpp"

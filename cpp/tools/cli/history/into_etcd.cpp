@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "cmdline/terminal/cluster_options.hpp"
-#include "tools/backup/replay/backup_keys.hpp"
+#include "operations/backup/replay/backup_keys.hpp"
 #include "tools/cli/mirror/etcd_options.hpp"
 #include "tools/cli/recovery/backup_commands.hpp"
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "tools/cli/commands.hpp"
-#include "tools/undo/planner.hpp"
+#include "undo/planner.hpp"
 
 namespace paxledger::cli {
 

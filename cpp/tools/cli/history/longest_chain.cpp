@@ -1,7 +1,7 @@
 #include "tools/cli/history/longest_chain.hpp"
 
 #include "base/try.hpp"
-#include "client/keys/block_reader.hpp"
+#include "client/history/block_reader.hpp"
 #include "tools/cli/cluster/status_command.hpp"
 
 namespace paxledger::cli {

@@ -7,7 +7,7 @@
 #include <set>
 
 #include "base/try.hpp"
-#include "client/keys/block_reader.hpp"
+#include "client/history/block_reader.hpp"
 #include "disk/storage/disk/posix_disk.hpp"
 #include "disk/storage/recovery/lost_blocks.hpp"
 #include "tools/cli/cluster/status_command.hpp"

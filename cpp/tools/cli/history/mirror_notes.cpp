@@ -2,7 +2,7 @@
 
 #include <thread>
 
-#include "client/keys/read_mirror.hpp"
+#include "client/history/read_mirror.hpp"
 
 namespace paxledger::cli {
 

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "client/keys/known_period.hpp"
-#include "client/keys/outages.hpp"
+#include "client/history/known_period.hpp"
+#include "client/history/outages.hpp"
 #include "tools/cli/commands.hpp"
 
 namespace paxledger::cli {

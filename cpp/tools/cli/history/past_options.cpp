@@ -10,8 +10,8 @@
 #include "base/os/input_file.hpp"
 #include "base/os/wall_clock.hpp"
 #include "base/try.hpp"
-#include "client/keys/diff.hpp"
-#include "client/keys/undo_start.hpp"
+#include "client/history/diff.hpp"
+#include "client/history/undo_start.hpp"
 #include "network/config/moments.hpp"
 #include "tools/cli/history/difference_list.hpp"
 

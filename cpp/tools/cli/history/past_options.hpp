@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/os/input_file.hpp"
-#include "client/keys/verified_diff.hpp"
+#include "client/history/verified_diff.hpp"
 #include "tools/cli/commands.hpp"
 
 namespace paxledger::cli {

@@ -12,10 +12,11 @@
 #include <thread>
 
 #include "base/try.hpp"
-#include "client/keys/block_reader.hpp"
-#include "client/keys/diff.hpp"
+#include "client/history/block_reader.hpp"
+#include "client/history/diff.hpp"
 #include "core/kv/commands/prune.hpp"
 #include "network/config/moments.hpp"
+#include "operations/local_cluster/node_report.hpp"
 #include "tools/cli/cluster/status_command.hpp"
 #include "tools/cli/coordination/topic_subscribers.hpp"
 #include "tools/cli/history/block_search.hpp"
@@ -23,7 +24,6 @@
 #include "tools/cli/history/mirror_notes.hpp"
 #include "tools/cli/history/past_options.hpp"
 #include "tools/cli/history/pruning_watch.hpp"
-#include "tools/local_cluster/node_report.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "tools/local_cluster/node_report.hpp"
+#include "operations/local_cluster/node_report.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "base/try.hpp"
-#include "client/keys/undo.hpp"
+#include "client/history/undo.hpp"
 #include "tools/cli/history/difference_list.hpp"
 #include "tools/cli/history/empty_hints.hpp"
 #include "tools/cli/history/into_etcd.hpp"

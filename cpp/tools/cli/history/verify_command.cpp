@@ -1,5 +1,5 @@
-// verify: checks every chain (tools/verify), or a single file, which it recognizes by its first
-// bytes.
+// verify: checks every chain (operations/verify), or a single file, which it recognizes by its
+// first bytes.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -12,7 +12,9 @@
 #include "base/os/input_file.hpp"
 #include "base/try.hpp"
 #include "client/proofs/receipt.hpp"
-#include "tools/backup/files/file_kind.hpp"
+#include "operations/backup/files/file_kind.hpp"
+#include "operations/verify/directories.hpp"
+#include "operations/verify/running_nodes.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/connection.hpp"
 #include "tools/cli/history/block_view.hpp"
@@ -20,8 +22,6 @@
 #include "tools/cli/history/past_options.hpp"
 #include "tools/cli/recovery/backup_commands.hpp"
 #include "tools/cli/terminal.hpp"
-#include "tools/verify/directories.hpp"
-#include "tools/verify/running_nodes.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -14,11 +14,11 @@
 #include "client/keys/reads.hpp"
 #include "cmdline/terminal/end_signals.hpp"
 #include "core/kv/transactions/transaction.hpp"
+#include "operations/local_cluster/voters.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/connection.hpp"
 #include "tools/cli/load/load.hpp"
 #include "tools/cli/terminal.hpp"
-#include "tools/local_cluster/voters.hpp"
 
 namespace paxledger::cli {
 namespace {

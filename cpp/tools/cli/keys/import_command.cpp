@@ -7,11 +7,11 @@
 #include "base/os/input_file.hpp"
 #include "base/try.hpp"
 #include "client/keys/reads.hpp"
+#include "operations/importer/checked_keys.hpp"
+#include "operations/importer/import_writer.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/connection.hpp"
 #include "tools/cli/keys/key_options.hpp"
-#include "tools/importer/checked_keys.hpp"
-#include "tools/importer/import_writer.hpp"
 
 namespace paxledger::cli {
 namespace {

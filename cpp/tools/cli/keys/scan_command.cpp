@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/try.hpp"
-#include "client/keys/diff.hpp"
+#include "client/history/diff.hpp"
 #include "client/keys/reads.hpp"
 #include "client/keys/scan.hpp"
 #include "tools/cli/keys/key_options.hpp"

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "tools/cli/commands.hpp"
-#include "tools/kube/objects/changes.hpp"
+#include "undo/kube/objects/changes.hpp"
 
 namespace paxledger::cli {
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "tools/cli/kube/kube_commands.hpp"
-#include "tools/undo/requests.hpp"
+#include "undo/requests.hpp"
 
 namespace paxledger::cli {
 

@@ -9,8 +9,8 @@
 #include "tools/cli/history/past_options.hpp"
 #include "tools/cli/kube/kube_commands.hpp"
 #include "tools/cli/kube/kube_mistakes.hpp"
-#include "tools/kube/objects/manifest.hpp"
-#include "tools/kube/objects/served_version.hpp"
+#include "undo/kube/objects/manifest.hpp"
+#include "undo/kube/objects/served_version.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -8,7 +8,7 @@
 #include "tools/cli/history/mirror_notes.hpp"
 #include "tools/cli/history/past_options.hpp"
 #include "tools/cli/kube/kube_commands.hpp"
-#include "tools/kube/objects/gap_store.hpp"
+#include "undo/kube/objects/gap_store.hpp"
 
 namespace paxledger::cli {
 namespace {

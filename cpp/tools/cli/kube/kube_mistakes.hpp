@@ -2,7 +2,7 @@
 #pragma once
 
 #include "tools/cli/kube/kube_commands.hpp"
-#include "tools/kube/plans/plan.hpp"
+#include "undo/kube/plans/plan.hpp"
 
 namespace paxledger::cli {
 

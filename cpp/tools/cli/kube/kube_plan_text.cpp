@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <map>
 
-#include "tools/kube/plans/controller_fields.hpp"
+#include "undo/kube/plans/controller_fields.hpp"
 
 namespace paxledger::cli {
 namespace {

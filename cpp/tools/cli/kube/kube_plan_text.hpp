@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "tools/cli/kube/kube_commands.hpp"
-#include "tools/kube/plans/plan.hpp"
+#include "undo/kube/plans/plan.hpp"
 
 namespace paxledger::cli {
 

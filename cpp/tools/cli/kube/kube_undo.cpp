@@ -13,7 +13,7 @@
 #include "tools/cli/kube/kube_mistakes.hpp"
 #include "tools/cli/kube/kube_plan_text.hpp"
 #include "tools/cli/kube/kube_undo_arguments.hpp"
-#include "tools/kube/plans/plan.hpp"
+#include "undo/kube/plans/plan.hpp"
 
 namespace paxledger::cli {
 namespace {

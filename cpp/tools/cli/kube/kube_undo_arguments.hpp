@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "tools/cli/kube/kube_plan_text.hpp"
-#include "tools/undo/requests.hpp"
+#include "undo/requests.hpp"
 
 namespace paxledger::cli {
 

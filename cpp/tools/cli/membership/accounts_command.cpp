@@ -9,8 +9,8 @@
 
 #include "base/try.hpp"
 #include "client/membership/keeps_owners.hpp"
+#include "servers/mirror/accounts.hpp"
 #include "tools/cli/membership/owners.hpp"
-#include "tools/mirror/accounts.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -1,5 +1,5 @@
 // init and join: they create a secured cluster of one node, and add machines to it
-// (tools/admin/join.hpp).
+// (operations/admin/join.hpp).
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <unistd.h>
@@ -13,7 +13,7 @@
 
 #include "base/text.hpp"
 #include "base/try.hpp"
-#include "tools/admin/join.hpp"
+#include "operations/admin/join.hpp"
 #include "tools/cli/cluster/first_configuration.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/connection.hpp"

@@ -1,8 +1,8 @@
 // member list, lead, keys, trust, add, replace, remove and renew-key.
 //
 // A cluster has two lists. The voters are changed through the leader
-// (tools/local_cluster/voters.hpp). A secured cluster also replicates the addresses and keys of its
-// nodes (client/membership/node_list.hpp), and refuses a node that is missing there.
+// (operations/local_cluster/voters.hpp). A secured cluster also replicates the addresses and keys
+// of its nodes (client/membership/node_list.hpp), and refuses a node that is missing there.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <unistd.h>
@@ -21,16 +21,16 @@
 #include "client/membership/node_list.hpp"
 #include "client/proofs/signer_keys.hpp"
 #include "network/net/key_file.hpp"
-#include "tools/admin/token.hpp"
+#include "operations/admin/token.hpp"
+#include "operations/local_cluster/move_lead.hpp"
+#include "operations/local_cluster/upkeep_health.hpp"
+#include "operations/local_cluster/voters.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/connection.hpp"
 #include "tools/cli/history/past_options.hpp"
 #include "tools/cli/membership/lead.hpp"
 #include "tools/cli/membership/move_command.hpp"
 #include "tools/cli/terminal.hpp"
-#include "tools/local_cluster/move_lead.hpp"
-#include "tools/local_cluster/upkeep_health.hpp"
-#include "tools/local_cluster/voters.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -12,10 +12,10 @@
 
 #include "base/try.hpp"
 #include "client/membership/node_list.hpp"
-#include "tools/admin/own_address.hpp"
+#include "operations/admin/own_address.hpp"
+#include "operations/local_cluster/voters.hpp"
 #include "tools/cli/connection.hpp"
 #include "tools/cli/membership/ports.hpp"
-#include "tools/local_cluster/voters.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -13,7 +13,7 @@
 #include "core/kv/state_keys.hpp"
 #include "core/ledger/sha256.hpp"
 #include "network/net/sockets/curve.hpp"
-#include "tools/local_cluster/companions/zeromq_user.hpp"
+#include "operations/local_cluster/companions/zeromq_user.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cmdline/arguments/command.hpp"
-#include "tools/admin/ports.hpp"
+#include "operations/admin/ports.hpp"
 
 namespace paxledger::cli {
 

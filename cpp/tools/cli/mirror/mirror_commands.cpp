@@ -4,12 +4,12 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "servers/mirror/clock.hpp"
+#include "servers/mirror/comparison.hpp"
+#include "servers/mirror/promotion.hpp"
+#include "servers/mirror/source.hpp"
 #include "tools/cli/history/past_options.hpp"
 #include "tools/cli/mirror/etcd_options.hpp"
-#include "tools/mirror/clock.hpp"
-#include "tools/mirror/comparison.hpp"
-#include "tools/mirror/promotion.hpp"
-#include "tools/mirror/source.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -9,11 +9,11 @@
 #include "cmdline/terminal/end_signals.hpp"
 #include "core/ledger/sha256.hpp"
 #include "network/net/service_manager.hpp"
+#include "operations/local_cluster/companions/mirror.hpp"
+#include "servers/mirror/service.hpp"
+#include "servers/mirror/source.hpp"
 #include "tools/cli/mirror/etcd_options.hpp"
 #include "tools/cli/mirror/mirror_commands.hpp"
-#include "tools/local_cluster/companions/mirror.hpp"
-#include "tools/mirror/service.hpp"
-#include "tools/mirror/source.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -10,13 +10,13 @@
 #include "base/text.hpp"
 #include "client/keys/reads.hpp"
 #include "network/config/mirror_yaml.hpp"
+#include "operations/local_cluster/start_plan.hpp"
+#include "servers/mirror/recent_revisions.hpp"
+#include "servers/mirror/replicator.hpp"
+#include "servers/mirror/source.hpp"
 #include "tools/cli/cluster/first_configuration.hpp"
 #include "tools/cli/mirror/etcd_options.hpp"
 #include "tools/cli/mirror/mirror_commands.hpp"
-#include "tools/local_cluster/start_plan.hpp"
-#include "tools/mirror/recent_revisions.hpp"
-#include "tools/mirror/replicator.hpp"
-#include "tools/mirror/source.hpp"
 
 namespace paxledger::cli {
 namespace {

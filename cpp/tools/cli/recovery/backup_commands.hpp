@@ -5,8 +5,8 @@
 #include <string>
 
 #include "base/os/input_file.hpp"
-#include "tools/backup/observer.hpp"
-#include "tools/backup/replay/backup_replay.hpp"
+#include "operations/backup/observer.hpp"
+#include "operations/backup/replay/backup_replay.hpp"
 #include "tools/cli/terminal.hpp"
 
 namespace paxledger::cli {

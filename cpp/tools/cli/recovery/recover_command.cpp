@@ -1,4 +1,5 @@
-// recover: a new cluster with the newest state that this machine has (tools/admin/recovery.hpp).
+// recover: a new cluster with the newest state that this machine has
+// (operations/admin/recovery.hpp).
 #include <fmt/format.h>
 
 #include <memory>
@@ -6,7 +7,7 @@
 
 #include "base/try.hpp"
 #include "network/config/restore_files.hpp"
-#include "tools/admin/recovery.hpp"
+#include "operations/admin/recovery.hpp"
 #include "tools/cli/cluster/upgrade_command.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/connection.hpp"

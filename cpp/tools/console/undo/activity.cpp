@@ -1,7 +1,7 @@
-// The nodes count the changes of each second (client/keys/activity.hpp). This file adds those
+// The nodes count the changes of each second (client/history/activity.hpp). This file adds those
 // tallies up to the bars of the chart, and keeps the largest bursts.
 //
-// The bursts are those of the table of `paxledger activity` (tools/kube/bursts/burst_activity.hpp).
+// The bursts are those of the table of `paxledger activity` (undo/kube/bursts/burst_activity.hpp).
 #include "tools/console/undo/activity.hpp"
 
 #include <fmt/ranges.h>
@@ -14,9 +14,9 @@
 
 #include "base/os/wall_clock.hpp"
 #include "base/try.hpp"
-#include "client/keys/known_period.hpp"
-#include "client/keys/read_mirror.hpp"
-#include "tools/undo/bursts.hpp"
+#include "client/history/known_period.hpp"
+#include "client/history/read_mirror.hpp"
+#include "undo/bursts.hpp"
 
 namespace paxledger::console {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "base/try.hpp"
 #include "cmdline/arguments/words.hpp"
-#include "tools/kube/plans/volumes.hpp"
+#include "undo/kube/plans/volumes.hpp"
 
 namespace paxledger::console {
 namespace {

@@ -1,11 +1,11 @@
-// The plan that keeps the disks which a running deletion will erase (tools/kube/plans/disks.hpp).
+// The plan that keeps the disks which a running deletion will erase (undo/kube/plans/disks.hpp).
 //
 // The plan of the objects must wait for the end of the deletion, and then it is too late for the
 // disks. So the console offers this one first, and the user plans again afterwards.
 #pragma once
 
 #include "tools/console/undo/plan.hpp"
-#include "tools/kube/plans/disks.hpp"
+#include "undo/kube/plans/disks.hpp"
 
 namespace paxledger::console {
 

@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "base/try.hpp"
-#include "client/keys/diff_filter.hpp"
-#include "client/keys/undo.hpp"
+#include "client/history/diff_filter.hpp"
+#include "client/history/undo.hpp"
 #include "cmdline/terminal/shell_command.hpp"
 #include "tools/console/undo/plan.hpp"
 

@@ -1,5 +1,5 @@
 // The plan for Kubernetes' objects, and the `paxledger kube` that does the same.
-// tools/kube/plans/plan.hpp has the rule by which they go back.
+// undo/kube/plans/plan.hpp has the rule by which they go back.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -9,9 +9,9 @@
 #include "base/try.hpp"
 #include "tools/console/undo/disk_plan.hpp"
 #include "tools/console/undo/plan.hpp"
-#include "tools/kube/plans/advice.hpp"
-#include "tools/kube/plans/controller_fields.hpp"
-#include "tools/kube/plans/plan.hpp"
+#include "undo/kube/plans/advice.hpp"
+#include "undo/kube/plans/controller_fields.hpp"
+#include "undo/kube/plans/plan.hpp"
 
 namespace paxledger::console {
 namespace {

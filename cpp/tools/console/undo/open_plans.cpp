@@ -7,7 +7,7 @@
 #include "base/try.hpp"
 #include "tools/console/past.hpp"
 #include "tools/console/token.hpp"
-#include "tools/kube/objects/changes.hpp"
+#include "undo/kube/objects/changes.hpp"
 
 namespace paxledger::console {
 namespace {

@@ -5,7 +5,7 @@
 #include <array>
 
 #include "base/try.hpp"
-#include "tools/kube/objects/prefixes.hpp"
+#include "undo/kube/objects/prefixes.hpp"
 
 namespace paxledger::console {
 

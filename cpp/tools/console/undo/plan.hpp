@@ -14,7 +14,7 @@
 
 #include "client/transport/client.hpp"
 #include "tools/console/event_log.hpp"
-#include "tools/undo/planner.hpp"
+#include "undo/planner.hpp"
 
 namespace paxledger::console {
 

@@ -1,0 +1,528 @@
+#include "client/bus/holdings.hpp"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "base/json/text.hpp"
+
+namespace paxledger::client {
+namespace {
+
+constexpr Duration kHoldingsTick = std::chrono::milliseconds(50);
+constexpr std::size_t kHoldingsWarningsMax = 1000;
+constexpr const char* kMemberLostLease =
+    "its lease ran out in an outage or a pause, or was revoked";
+
+// Returns a JSON string with as much of the error as a dead letter can store.
+std::string error_as_json(std::string error) {
+  error.resize(std::min(error.size(), kv::kLabelBytesMax));
+  for (;;) {
+    std::string json = json::to_text(nlohmann::json(error));
+    if (json.size() <= kv::kLabelBytesMax) return json;
+    error.pop_back();
+  }
+}
+
+// Joins the outcomes of several requests: the first error, and the sum of the counts.
+class JoinedOutcome {
+ public:
+  explicit JoinedOutcome(Client::Callback done)
+      : state_(std::make_shared<State>(State{std::move(done)})) {}
+
+  // Returns the callback for one request. Call each once, under the same lock. The last call ends
+  // the whole, so keep one part back until all others are made.
+  [[nodiscard]] Client::Callback part() const {
+    ++state_->left;
+    return [state = state_](const Outcome& outcome) {
+      const std::uint64_t count = state->outcome.count + outcome.count;
+      if (state->outcome.ok() && (!outcome.ok() || outcome.revision != Revision(0)))
+        state->outcome = outcome;
+      state->outcome.count = count;
+      if (--state->left == 0) state->done(state->outcome);
+    };
+  }
+
+ private:
+  struct State {
+    Client::Callback done;
+    std::size_t left = 0;
+    Outcome outcome;
+  };
+  std::shared_ptr<State> state_;
+};
+
+}  // namespace
+
+// --- getting them -------------------------------------------------------------------------------
+
+LeaseId Holdings::lease() {
+  used_at_ = background_->now();
+  // After a pause of the process, the timer of the renewals may not have run yet.
+  const Renewals& renewals = background_->renewals();
+  if (current_ != kNoLease && renewals.left(current_) == Duration::zero() &&
+      !renewals.is_in_doubt(current_))
+    drop_messages(current_);
+  return current_;
+}
+
+void Holdings::add_lease(LeaseId id, LeaseClock::time_point sent) {
+  const Duration ttl = std::chrono::milliseconds(settings.ttl_ms);
+  // A new member may wait until it has seen this one renew.
+  const Duration interval = std::min<Duration>(ttl / 3, std::chrono::seconds(1));
+  const auto lost = [self = shared_from_this(), id](const std::string& reason) {
+    self->on_lease_lost(id, reason);
+  };
+  background_->renewals().keep(id, {ttl, interval, sent, lost, settings.keeps_in_outage});
+  current_ = id;
+  leases_.try_emplace(id);
+  used_at_ = background_->now();
+  if (!is_timer_running_) run_timer();
+}
+
+Messages Holdings::add(const kv::Take::Taken& taken, Revision token) {
+  const std::string held = group.held_prefix();
+  const std::string open = group.open_prefix();
+  auto& messages = leases_.at(current_).messages;
+  Messages added;
+  for (const auto& [number, attempt, value] : taken.messages) {
+    const auto& message =
+        added.emplace_back(std::make_shared<Message>(*background_->client(), shared_from_this()));
+    message->adopt({kv::with_number(held, number), token, current_, kv::with_number(open, number),
+                    number, std::string(value), attempt});
+    if (settings.ack_within_ms != 0)
+      message->ack_deadline_ =
+          background_->now() + std::chrono::milliseconds(settings.ack_within_ms);
+    if (taken.is_suspect) suspect_ = message;
+    message->serial_ = ++last_serial_;
+    messages.emplace(message->serial_, message);
+  }
+  held_count_ += added.size();
+  // The next take might not fit into this lease.
+  if (messages.size() + kv::kMessagesAtOnceMax > kv::kLeaseKeysMax) retire();
+  return added;
+}
+
+void Holdings::add_with_own_lease(const std::shared_ptr<Message>& message) {
+  std::erase_if(with_own_lease_, [](const auto& each) { return each.expired(); });
+  with_own_lease_.push_back(message);
+}
+
+std::size_t Holdings::unsettled_count() const {
+  std::size_t count = 0;
+  for (const auto& [id, lease] : leases_) count += lease.messages.size();
+  return count;
+}
+
+bool Holdings::is_in_doubt() const {
+  return std::ranges::any_of(leases_, [this](const auto& each) {
+    return background_->renewals().is_in_doubt(each.first);
+  });
+}
+
+bool Holdings::holds_suspect() const {
+  const auto suspect = suspect_.lock();
+  return suspect && !suspect->ending();
+}
+
+bool Holdings::awaits_room() const {
+  const auto message = without_room_.lock();
+  return message && message->state() == Message::State::settling;
+}
+
+bool Holdings::is_giving_back() const {
+  for (const auto& [id, lease] : leases_) {
+    // The end of a retired lease gives back the messages of a take that got no answer.
+    if (id != current_ && lease.messages.empty()) return true;
+  }
+  return unsettled_count() > held_count_;
+}
+
+// --- verdicts -----------------------------------------------------------------------------------
+
+std::string Holdings::encode_verdict(const Message& message, const Verdict& verdict) const {
+  using enum Verdict::Kind;
+  const recipes::Claim& claim = message.claim_;
+  Verdict::Kind kind = verdict.kind;
+  // A message that the program never read does not use up an attempt, unless the program itself has
+  // given a delay or an error.
+  const bool has_reason = verdict.delay_ms || (!verdict.error.empty() && !message.has_timed_out_);
+  if ((kind == failed || kind == dropped) && !message.is_seen_ && !has_reason) kind = unseen;
+  if (kind == failed && settings.attempts_max != 0 && claim.attempt >= settings.attempts_max)
+    kind = dead;
+  const std::uint64_t doubled = settings.backoff_ms
+                                << std::min<std::uint64_t>(claim.attempt - 1, 28);
+  const std::uint64_t delay_ms =
+      verdict.delay_ms.value_or(std::min(doubled, settings.backoff_ms_max));
+  std::string error;
+  if (kind == dead) {
+    error = error_as_json(verdict.error.empty() ? "its member gave no reason" : verdict.error);
+  }
+  std::string bytes;
+  kv::Settlement{kind, claim.message, claim.token, claim.lease, delay_ms, error}.append_to(bytes);
+  return bytes;
+}
+
+void Holdings::settle(const Messages& messages, const Verdict& verdict, Client::Callback done) {
+  const auto held = background_->lock();
+  if (std::ranges::any_of(messages,
+                          [this](const auto& each) { return each->holdings_.get() != this; }))
+    return done(Outcome::of({ErrorCode::bad_request, "a message is of another subscription"}));
+  invariant(verdict.is_final || verdict.kind == Verdict::Kind::done,
+            "only an acknowledgement may be other than final");
+  const bool must_hold = needs_held_message(verdict.kind);
+  const JoinedOutcome joined([done = std::move(done), must_hold, messages](const Outcome& outcome) {
+    if (!outcome.ok() || outcome.count == 0 || !must_hold) return done(outcome);
+    Error lost = guard_of(messages.front()->claim_).lost;
+    if (outcome.count < messages.size()) {
+      lost.message = std::to_string(outcome.count) + " of " + std::to_string(messages.size()) +
+                     " messages are no longer this member's; the others are settled";
+    }
+    done(Outcome::of(lost));
+  });
+  const Client::Callback own = joined.part();
+  std::uint64_t lost_count = 0;
+  Messages batch;
+  for (const auto& message : messages) {
+    if (!message->shares_lease()) {
+      settle_with_own_lease(message, verdict, joined.part());
+    } else if (!message->can_settle_as(verdict.kind)) {
+      ++lost_count;
+    } else {
+      const bool ends = verdict.is_final && message->state() == Message::State::held;
+      if (ends) end_with_verdict(*message, verdict);
+      if (message->reply_) {
+        if (message->verdicts_under_way_ == 0) send_reply(message, joined.part());
+      } else if (!verdict.is_batched || settles_under_way_ == 0) {
+        batch.push_back(message);
+      } else if (ends) {
+        batched_.push_back(message);
+      }
+    }
+    if (batch.size() == kv::kMessagesAtOnceMax)
+      send_verdicts(std::exchange(batch, {}), joined.part());
+  }
+  if (!batch.empty()) send_verdicts(batch, joined.part());
+  own({.count = lost_count});
+}
+
+void Holdings::end_with_verdict(Message& message, const Verdict& verdict) {
+  message.pending_verdict_ = encode_verdict(message, verdict);
+  if (verdict.kind == Verdict::Kind::failed &&
+      message.pending_verdict_[0] == static_cast<char>(Verdict::Kind::dead))
+    warn(message, "has failed in its last attempt, and becomes a dead letter");
+  if (message.has_timed_out_) return message.end(verdict.error, {});
+  if (verdict.kind == Verdict::Kind::dropped)
+    return message.end(is_closed_ ? "its member was closed" : kMemberLostLease, {});
+  message.is_settled_by_program_ = true;
+  message.end("it was settled", {});
+}
+
+// Below cluster version 3, a message can only be acknowledged, or lose its lease.
+void Holdings::settle_with_own_lease(const std::shared_ptr<Message>& message,
+                                     const Verdict& verdict, const Client::Callback& done) {
+  const bool is_done = verdict.kind == Verdict::Kind::done;
+  if (!is_done && verdict.kind != Verdict::Kind::dead && verdict.delay_ms.value_or(0) == 0)
+    return message->Hold::release(done);
+  if (background_->client() == nullptr) return done(Outcome::of(client_was_closed()));
+  const auto answered = background_->locked([message, done, is_done](Outcome outcome) {
+    if (outcome.ok()) message->forget();
+    if (!is_done) outcome.count = outcome.value.size() / sizeof(Revision);
+    done(outcome);
+  });
+  if (!is_done)
+    return background_->client()->execute(
+        kv::Settle{{group.prefix, encode_verdict(*message, verdict)}}, {}, answered);
+  const Attempt::Part part = message->acknowledgement();
+  commit(*background_->client(), encode_acknowledgement(*message), {{part.guard}}, {},
+         [answered](const ReceiptOutcome& end) { answered(end.put); });
+}
+
+// The history keeps a reply, so its key can go at once. But no transaction may write a key twice.
+// So the next reply deletes it, or else its time to live, which also covers a crash.
+std::string Holdings::encode_acknowledgement(const Message& message) {
+  constexpr std::uint64_t kReplyTtlMs = 1000;
+  constexpr std::size_t kDeletesMax = 8;
+  kv::TransactionWriter writer;
+  recipes::add_acknowledgement(writer, message.claim_);
+  if (!message.reply_) return writer.encode();
+
+  const std::string prefix = reply_prefix_of(kv::topic_of(group.prefix));
+  const Revision own = message.claim_.message;
+  std::erase(replied_, own);  // A rewind brings a request again.
+  for (std::size_t count = 0; count < kDeletesMax && !replied_.empty(); ++count) {
+    writer.then({kv::Step::Kind::remove, {kv::with_number(prefix, replied_.back())}});
+    replied_.pop_back();
+  }
+  writer.then({.kind = kv::Step::Kind::put,
+               .keys = {kv::with_number(prefix, own)},
+               .value = message.reply_->view(),
+               .ttl_ms = kReplyTtlMs});
+  return writer.encode();
+}
+
+// A verdict cannot write a key, so a transaction takes its place, and ends as it would.
+void Holdings::send_reply(const std::shared_ptr<Message>& message, const Client::Callback& done) {
+  constexpr auto kPauseWithoutRoom = std::chrono::milliseconds(500);
+  if (background_->client() == nullptr) return send_verdicts({message}, done);
+  ++message->verdicts_under_way_;
+  ++settles_under_way_;
+  const auto answered = [this, self = shared_from_this(), message, done,
+                         kPauseWithoutRoom](const ReceiptOutcome& end) {
+    Outcome outcome = end.put;
+    if (outcome.ok()) {
+      outcome.value = {};
+      replied_.push_back(message->claim_.message);
+    } else if (outcome.reason == Reason::lock_lost || outcome.reason == Reason::results_lost) {
+      outcome = {.value = SharedBytes(std::string(sizeof(Revision), '\0')), .count = 1};
+    } else if (outcome.reason == Reason::data_limit) {
+      without_room_ = message;
+      message->resend_at_ = background_->now() + kPauseWithoutRoom;
+    }
+    on_verdicts_answered({message}, outcome);
+    done(std::move(outcome));
+  };
+  commit(*background_->client(), encode_acknowledgement(*message), {{guard_of(message->claim_)}},
+         {}, background_->locked(answered));
+}
+
+// Sends the pending verdict of each message. A message that has none is acknowledged.
+void Holdings::send_verdicts(const Messages& messages, const Client::Callback& done) {
+  if (background_->client() == nullptr) {
+    return done(
+        {.code = ErrorCode::shutting_down,
+         .message = "the client was closed before a node confirmed it; the lease will expire"});
+  }
+  std::string list;
+  for (const auto& message : messages) {
+    list += message->pending_verdict_.empty() ? encode_verdict(*message, {})
+                                              : message->pending_verdict_;
+    ++message->verdicts_under_way_;
+  }
+  ++settles_under_way_;
+  const auto answered = [self = shared_from_this(), messages, done](Outcome outcome) {
+    self->on_verdicts_answered(messages, outcome);
+    // The result lists the numbers of the messages that the member no longer held.
+    outcome.count = outcome.ok() ? outcome.value.size() / sizeof(Revision) : 0;
+    done(std::move(outcome));
+  };
+  background_->client()->execute(kv::Settle{{group.prefix, list}}, {},
+                                 background_->locked(answered));
+}
+
+void Holdings::on_verdicts_answered(const Messages& messages, const Outcome& outcome) {
+  // After such a failure the messages stay as they are, and tick() repeats their pending verdicts.
+  const bool may_retry = is_retryable(outcome.code) || outcome.code == ErrorCode::too_large ||
+                         outcome.code == ErrorCode::session_expired;
+  --settles_under_way_;
+  for (const auto& message : messages) {
+    --message->verdicts_under_way_;
+    warn_of_answer(*message, outcome);
+    if (outcome.ok()) {
+      const bool is_acknowledged = message->pending_verdict_.empty() && outcome.value.empty();
+      if (is_acknowledged) message->is_settled_by_program_ = true;
+      message->pending_verdict_.clear();
+      message->forget();
+      remove(*message);
+    } else if (!may_retry) {
+      forget_lease(message->claim_.lease, outcome.error().message);
+    }
+  }
+  send_batched_verdicts();
+  after_request(!outcome.ok());
+}
+
+void Holdings::send_batched_verdicts() {
+  Messages due = std::exchange(batched_, {});
+  std::erase_if(due, [](const auto& each) {
+    return each->state() != Message::State::settling || each->verdicts_under_way_ > 0;
+  });
+  // Each message keeps the verdict that it has.
+  if (!due.empty()) settle(due, {Verdict::Kind::failed}, ignore_outcome);
+}
+
+void Holdings::remove(const Message& message) {
+  const auto lease = leases_.find(message.claim_.lease);
+  if (lease != leases_.end()) lease->second.messages.erase(message.serial_);
+}
+
+// --- warnings ------------------------------------------------------------------------------------
+
+void Holdings::warn(const Message& message, const std::string& text) {
+  const bool is_job = settings.concurrency > 0 && message.is_seen_;
+  if (!is_job || warnings_.size() == kHoldingsWarningsMax) return;
+  warnings_.push_back("message " + std::to_string(message.claim_.message.value()) + " " + text);
+}
+
+// Warns once that the verdict on a job has not arrived.
+void Holdings::warn_of_verdict(Message& message, const std::string& cause) {
+  const bool has_verdict = message.is_settled_by_program_ || message.has_timed_out_;
+  if (!has_verdict || std::exchange(message.has_warned_of_verdict_, true)) return;
+  warn(message, "may run again, because the end of its job is not confirmed: " + cause);
+}
+
+void Holdings::warn_of_answer(Message& message, const Outcome& outcome) {
+  if (message.state() != Message::State::settling) return;
+  if (!outcome.ok()) return warn_of_verdict(message, outcome.error().message);
+  if (!outcome.value.empty())
+    return warn_of_verdict(message, "the cluster has taken messages back from this worker");
+  if (message.has_warned_of_verdict_)
+    warn(message, "is settled: a node has confirmed the end of its job");
+}
+
+void Holdings::warn_of_doubts() {
+  for (const auto& [id, lease] : leases_) {
+    if (!background_->renewals().is_in_doubt(id)) continue;
+    for (const auto& [serial, message] : lease.messages) {
+      if (!std::exchange(message->has_warned_of_doubt_, true))
+        warn(*message, "is in doubt until the cluster answers: " + std::string(kNotRenewed));
+    }
+  }
+}
+
+// --- the ends of leases -------------------------------------------------------------------------
+
+void Holdings::retire() {
+  current_ = kNoLease;
+  end_retired_leases();
+}
+
+// Renewals calls this if no renewal was confirmed in time, if the cluster no longer has the lease,
+// or if the client closes. In the first and the last case, it also tries to revoke the lease.
+void Holdings::on_lease_lost(LeaseId id, const std::string& reason) {
+  if (background_->client() == nullptr) return forget_lease(id, reason);
+  drop_messages(id);
+}
+
+// Retires a lease, and ends its held messages with the verdict `dropped`, which the cluster treats
+// like a crash. A message that already has a final verdict keeps that.
+void Holdings::drop_messages(LeaseId id) {
+  const auto lease = leases_.find(id);
+  if (lease == leases_.end()) return;
+  if (id == current_) current_ = kNoLease;
+  Messages messages;
+  messages.reserve(lease->second.messages.size());
+  for (const auto& [serial, message] : lease->second.messages) {
+    if (!is_closed_) warn_of_verdict(*message, kMemberLostLease);
+    messages.push_back(message);
+  }
+  settle(messages, {Verdict::Kind::dropped}, ignore_outcome);
+  end_retired_leases();
+}
+
+// Stops renewing a lease, and ends its messages without a request. If the cluster still has the
+// lease, it expires there.
+void Holdings::forget_lease(LeaseId id, const std::string& reason) {
+  const auto lease = leases_.extract(id);
+  if (!lease) return;
+  if (id == current_) current_ = kNoLease;
+  background_->renewals().forget(id);
+  for (const auto& [serial, message] : lease.mapped().messages) message->end(reason, {});
+}
+
+// Keeps invariant 2.
+void Holdings::end_retired_leases() {
+  if (background_->client() == nullptr) return;
+  // A request that is refused at once may change `leases_`, so collect the ids first.
+  std::vector<LeaseId> ids;
+  for (auto& [id, lease] : leases_) {
+    if (id == current_ || !lease.messages.empty() || lease.is_ending) continue;
+    lease.is_ending = true;
+    ids.push_back(id);
+  }
+  for (const LeaseId id : ids) end_lease(id);
+}
+
+// Unlike a revocation, this gives the unknown messages back without using up an attempt. If no node
+// answers, the next tick() tries again.
+Detached Holdings::end_lease(LeaseId id) {
+  const auto self = shared_from_this();
+  const kv::Operation command = kv::Settle{{group.prefix, {}}, id};
+  const CallOptions call{};
+  const Outcome outcome = co_await calls_.execute(command, call);
+  if (leases_.contains(id)) leases_.at(id).is_ending = false;
+  if (!is_retryable(outcome.code)) {
+    if (!outcome.ok()) background_->renewals().revoke(id, {});
+    forget_lease(id, {});
+  }
+  after_request(!outcome.ok());
+}
+
+void Holdings::after_request(bool has_failed) {
+  if (!has_failed) end_retired_leases();
+  if (has_failed || leases_.empty()) close_waiters_.wake();
+  on_change();
+}
+
+void Holdings::close(const Client::Callback& done) {
+  is_closed_ = true;
+  const JoinedOutcome joined([done](const Outcome&) { done({}); });
+  close_waiters_.add([own = joined.part()] { own({}); });
+  for (const auto& each : std::exchange(with_own_lease_, {})) {
+    if (const auto message = each.lock()) message->Hold::release(joined.part());
+  }
+  for (const auto& [id, lease] : std::map(leases_)) drop_messages(id);
+  if (leases_.empty() || background_->client() == nullptr) close_waiters_.wake();
+}
+
+// --- the timer ----------------------------------------------------------------------------------
+
+Detached Holdings::run_timer() {
+  const auto self = shared_from_this();
+  is_timer_running_ = true;
+  while (background_->client() != nullptr && !leases_.empty()) {
+    check_invariants();
+    tick();
+    warn_of_doubts();
+    on_change();
+    co_await calls_.sleep(kHoldingsTick);
+  }
+  while (!leases_.empty()) forget_lease(leases_.begin()->first, client_was_closed().message);
+  is_timer_running_ = false;
+  after_request(/*has_failed=*/false);
+}
+
+// Enforces visibility timeouts, repeats failed requests, and retires the lease of an idle member.
+void Holdings::tick() {
+  constexpr auto kIdleFor = std::chrono::seconds(5);
+  constexpr std::size_t kWatchedMax = 16;
+  const Clock::time_point now = background_->now();
+  // A watch costs a request for each message, which pays only for a few slow jobs.
+  const bool watches_keys = held_count_ <= kWatchedMax && now > used_at_ + kHoldingsTick;
+  Messages due;
+  for (const auto& [id, lease] : leases_) {
+    for (const auto& [serial, message] : lease.messages) {
+      if (message->verdicts_under_way_ > 0) continue;
+      if (message->state() == Message::State::settling) {
+        if (message->resend_at_ <= now) due.push_back(message);
+      } else if (!settings.keeps_overdue && message->ack_deadline_ &&
+                 *message->ack_deadline_ <= now) {
+        message->has_timed_out_ = true;
+        due.push_back(message);
+      }
+      if (watches_keys) message->watch_adopted();
+    }
+  }
+  if (!due.empty()) {
+    // Only the overdue messages get this verdict. The others keep the one that they have.
+    settle(due, {.kind = Verdict::Kind::failed, .error = "it was not acknowledged in time"},
+           ignore_outcome);
+  }
+  const bool is_idle = held_count_ == 0 && !is_taking && now > used_at_ + kIdleFor;
+  if (is_idle) return retire();
+  end_retired_leases();
+}
+
+void Holdings::check_invariants() const {
+  invariant(current_ == kNoLease || leases_.contains(current_), "the current lease is listed");
+  std::size_t held = 0;
+  for (const auto& [id, lease] : leases_) {
+    for (const auto& [serial, message] : lease.messages) {
+      invariant(message->claim_.lease == id, "a message is listed under its lease");
+      invariant(message->state() != Message::State::finished, "no finished message is listed");
+      if (message->state() == Message::State::held) ++held;
+    }
+  }
+  invariant(held == held_count_, "all held messages are listed");
+}
+
+}  // namespace paxledger::client

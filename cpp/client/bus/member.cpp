@@ -1,0 +1,447 @@
+#include "client/bus/member.hpp"
+
+#include <algorithm>
+
+#include "client/bus/compat/old_topics.hpp"
+#include "client/bus/inbox.hpp"
+#include "client/bus/topic_edits.hpp"
+#include "client/coordination/overview.hpp"
+
+namespace paxledger::client {
+namespace {
+
+constexpr Duration kMemberPause = std::chrono::milliseconds(100);
+// After the `max_wait` of a fetch, the cluster still has this long for each answer.
+constexpr Duration kFetchGrace = std::chrono::seconds(1);
+// While a member counts its idle time, its polls have these bounds. An outage that does not make a
+// poll fail adds at most the longer one.
+constexpr Duration kIdlePollMin = std::chrono::milliseconds(50);
+constexpr Duration kIdlePollMax = std::chrono::seconds(1);
+
+}  // namespace
+
+Member::Member(Client& client, kv::GroupKeys group, const MemberSettings& settings)
+    : background_(client.background()),
+      holdings_(std::make_shared<Holdings>(client, std::move(group), settings)),
+      name_(own_name(client.host())) {
+  const bool works_in_version_2 = settings.attempts_max == 0 && settings.backoff_ms == 0 &&
+                                  settings.ack_within_ms == 0 && settings.concurrency == 0 &&
+                                  !settings.keeps_in_outage;
+  if (works_in_version_2) {
+    make_recipe_ = member_by_recipe(holdings_->group, name_, settings.ttl_ms, settings.skips_old);
+  }
+}
+
+std::shared_ptr<Member> Member::open(Client& client, std::string_view topic, std::string_view group,
+                                     const MemberSettings& settings) {
+  const auto member =
+      std::make_shared<Member>(client, kv::GroupKeys(kv::TopicKeys(topic), group), settings);
+  member->holdings_->on_change = [weak = std::weak_ptr(member)] {
+    const auto self = weak.lock();
+    if (!self) return;
+    self->wake();
+    for (const auto& each : self->inboxes_) {
+      if (const auto inbox = each.lock()) inbox->advance();
+    }
+  };
+  // The member's coroutines keep it alive, so the callers get a pointer with a count of its own.
+  return {member.get(), [member](Member*) { member->close(ignore_outcome); }};
+}
+
+// --- fetches ------------------------------------------------------------------------------------
+
+void Member::fetch(const std::shared_ptr<Fetch>& fetch, std::optional<Duration> max_wait,
+                   Client::Callback done) {
+  const auto held = background_->lock();
+  if (fetch->count == 0 && stage_ == Stage::running) return done({});
+  if (max_wait) fetch->until = background_->now() + *max_wait;
+  if (fetch->goal == Fetch::Goal::one_take) fetch->until = background_->now();
+  fetch->done = std::move(done);
+  fetches_.push_back(fetch);
+  if (max_wait && activity_ == Activity::polling) {
+    // That poll may last too long, and cannot be withdrawn. So its answer will be ignored.
+    ++replaced_polls_;
+    activity_ = Activity::idle;
+  }
+  wake();
+  if (max_wait && !is_timer_running_) enforce_max_wait();
+}
+
+Result<Messages> Member::fetch(std::size_t count, std::optional<Duration> max_wait) {
+  const auto wanted = std::make_shared<Fetch>(Fetch{count});
+  const Outcome outcome = await([&](const auto& done) { fetch(wanted, max_wait, done); });
+  if (!outcome.ok()) return outcome.error();
+  return wanted->messages;
+}
+
+void Member::cancel(const std::shared_ptr<Fetch>& fetch, const Client::Callback& done) {
+  const auto held = background_->lock();
+  const Messages messages = std::exchange(fetch->messages, {});
+  end_fetch(fetch,
+            Outcome::of({ErrorCode::shutting_down, "the wait was cancelled", Reason::closed}));
+  holdings_->settle(messages, {Verdict::Kind::unseen}, done);
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): it may be the one that is erased
+void Member::end_fetch(std::shared_ptr<Fetch> fetch, const Outcome& outcome) {
+  if (std::erase(fetches_, fetch) > 0) std::exchange(fetch->done, nullptr)(outcome);
+}
+
+void Member::end_fetches_if_stopped() {
+  while (!fetches_.empty() && (stage_ == Stage::stopped || background_->client() == nullptr)) {
+    const Error closed{ErrorCode::shutting_down, "the subscription is closed", Reason::closed};
+    end_fetch(fetches_.front(),
+              Outcome::of(stage_ == Stage::stopped ? closed : client_was_closed()));
+  }
+}
+
+// Ends the fetches whose `max_wait` has passed, with no message and no error.
+void Member::end_late_fetches(Duration grace) {
+  const Clock::time_point now = background_->now();
+  for (const auto& fetch : std::deque(fetches_)) {
+    // Skip a fetch that uses the recipe of cluster version 2, which has its own timeout.
+    const bool uses_recipe = !fetch->messages.empty();
+    if (!fetch->until || uses_recipe) continue;
+    if (std::max(*fetch->until, answered_at_) + grace <= now) end_fetch(fetch, {});
+  }
+}
+
+// The loop ends late fetches after its answers. This timer does so while the cluster is silent.
+Detached Member::enforce_max_wait() {
+  const auto self = shared_from_this();
+  const auto has_max_wait = [](const std::shared_ptr<Fetch>& each) {
+    return each->until.has_value();
+  };
+  is_timer_running_ = true;
+  for (;;) {
+    if (const Client* const client = background_->client()) {
+      answered_at_ = std::max<Clock::time_point>(answered_at_, client->counters().set_up_at);
+    }
+    end_late_fetches(kFetchGrace);
+    if (background_->client() == nullptr || std::ranges::none_of(fetches_, has_max_wait)) break;
+    co_await calls_.sleep(kMemberPause);
+  }
+  is_timer_running_ = false;
+}
+
+void Member::stop() {
+  const auto held = background_->lock();
+  stage_ = Stage::stopped;
+  wake();
+}
+
+void Member::close(const Client::Callback& done) {
+  const auto held = background_->lock();
+  stop();
+  close_waiters_.add([holdings = holdings_, done] { holdings->close(done); });
+  if (activity_ != Activity::granting) close_waiters_.wake();
+}
+
+// --- idleness and obstacles ---------------------------------------------------------------------
+
+bool Member::is_idle() const {
+  const auto held = background_->lock();
+  const auto idle_ms = holdings_->settings.idle_ms;
+  return idle_ms && idle_time_ > std::chrono::milliseconds(*idle_ms) && !expects_messages_;
+}
+
+void Member::note_busy() {
+  const auto held = background_->lock();
+  busy_at_ = background_->now();
+  idle_time_ = {};
+}
+
+void Member::count_idle_time(Clock::time_point sent, Duration wait) {
+  // A message that the member holds or gives back may be ready again soon.
+  if (holdings_->holds_any() || holdings_->is_giving_back()) return;
+  idle_time_ += std::min<Duration>(wait, background_->now() - std::max(sent, busy_at_));
+}
+
+std::optional<std::string> Member::obstacle() const {
+  const auto held = background_->lock();
+  if (!obstacle_ && holdings_->is_in_doubt()) return std::string(kNotRenewed);
+  if (!obstacle_ && holdings_->awaits_room())
+    return "a reply waits, because the data is at its limit";
+  return obstacle_;
+}
+
+std::vector<std::string> Member::take_warnings() {
+  const auto held = background_->lock();
+  return holdings_->take_warnings();
+}
+
+// --- the loop -----------------------------------------------------------------------------------
+
+void Member::wake() {
+  end_fetches_if_stopped();
+  if (activity_ == Activity::idle && !fetches_.empty()) serve_fetches();
+  check_invariants();
+}
+
+Detached Member::serve_fetches() {
+  const auto self = shared_from_this();
+  activity_ = Activity::busy;
+  while (!fetches_.empty()) {
+    // Get the lease first: if it turns out to be lost, its messages start to go back.
+    const LeaseId lease = joined_at_ && expects_messages_ ? holdings_->lease() : kNoLease;
+    if (fetches_.empty() || would_overtake()) break;  // Holdings::on_change wakes the member again.
+
+    const Next next = co_await next_step(lease);
+    if (next == Next::leave_to_new_loop) co_return;
+    close_waiters_.wake();
+    if (next == Next::pause) {
+      end_late_fetches();
+      co_await calls_.sleep(kMemberPause);
+    }
+    end_fetches_if_stopped();
+    check_invariants();
+  }
+  activity_ = Activity::idle;
+}
+
+Async<Member::Next> Member::next_step(LeaseId lease) {
+  const bool takes_nothing = fetches_.front()->goal == Fetch::Goal::readiness;
+  // The recipe cannot do that. Below version 3, join() gets the error that says so.
+  if (takes_nothing) make_recipe_ = nullptr;
+
+  Next next = Next::proceed;
+  if (make_recipe_) {
+    next = co_await fetch_by_recipe();
+  } else if (!joined_at_) {
+    next = co_await join();
+  } else if (!expects_messages_) {
+    next = co_await await_turn();
+  } else if (holdings_->is_in_doubt() || holdings_->awaits_room()) {
+    next = Next::pause;
+  } else if (takes_nothing) {
+    end_fetch(fetches_.front(), {});
+  } else if (lease == kNoLease) {
+    next = co_await grant_lease();
+  } else {
+    next = co_await take(lease);
+  }
+  co_return next;
+}
+
+// Returns whether invariant 2 forbids a take.
+bool Member::would_overtake() const {
+  return joined_at_ && holdings_->settings.concurrency == 0 && holdings_->is_giving_back();
+}
+
+bool Member::accept(const Outcome& outcome) {
+  if (!outcome.ok()) return false;
+  answered_at_ = background_->now();
+  seen_ = std::max(seen_, outcome.revision);
+  return background_->client() != nullptr;
+}
+
+Member::Next Member::handle_failure(const Outcome& outcome) {
+  if (background_->client() == nullptr) return Next::proceed;         // The loop ends the fetches.
+  if (outcome.reason == Reason::unknown_lease) return Next::proceed;  // Retry with a new lease.
+  if (outcome.reason == Reason::data_limit && count_max_ > 1) {
+    count_max_ = (count_max_ + 9) / 10;
+    return Next::proceed;
+  }
+  const bool may_retry = is_retryable(outcome.code) || outcome.code == ErrorCode::session_expired ||
+                         outcome.reason == Reason::block_read_too_much;
+  // Jobs that end make room, so a worker waits at the data limit.
+  const bool waits_for_room =
+      outcome.reason == Reason::data_limit && holdings_->settings.concurrency > 0;
+  note_busy();
+  if (stage_ == Stage::running && (may_retry || waits_for_room)) {
+    obstacle_ = outcome.error().message;
+    return Next::pause;
+  }
+  if (outcome.code == ErrorCode::pruned) {
+    // A restore has replaced the cluster. The next fetch joins the new one.
+    call_ = CallOptions().tied();
+    seen_ = {};
+    joined_at_.reset();
+  }
+  for (const auto& fetch : std::deque(fetches_)) end_fetch(fetch, outcome);
+  return Next::proceed;
+}
+
+void Member::check_invariants() const {
+  invariant(stage_ != Stage::stopped || fetches_.empty(), "no fetch waits at a stopped member");
+  invariant(activity_ != Activity::idle || fetches_.empty() || would_overtake(),
+            "a member serves the fetches that wait");
+  invariant(activity_ == Activity::busy || !holdings_->is_taking,
+            "a member has one request under way");
+  invariant(!make_recipe_ || !joined_at_, "a member uses either the recipe or the commands");
+}
+
+// --- the steps of the loop ----------------------------------------------------------------------
+
+// Below cluster version 3, a recipe gets one message for the first fetch. As soon as the cluster
+// has the commands for topics, the member drops the recipe.
+Async<Member::Next> Member::fetch_by_recipe() {
+  const auto ask_version = [this](const Done<bool>& done) {
+    ask_for_topic_commands(
+        *background_->client(), holdings_->group.topic, {},
+        [done](const Result<bool>& answer, const CallOptions&) { done(answer); });
+  };
+  const Result<bool> has_commands = co_await result_of<Result<bool>>(ask_version);
+  if (!has_commands) co_return handle_failure(Outcome::of(has_commands.error()));
+  if (*has_commands) make_recipe_ = nullptr;
+  if (*has_commands || fetches_.empty() || background_->client() == nullptr)
+    co_return Next::proceed;
+
+  const std::shared_ptr<Fetch> first = fetches_.front();
+  const bool only_joins = first->count == 0;
+  const auto message = std::make_shared<Message>(*background_->client(), holdings_);
+  message->see();
+  first->messages.assign(1, message);  // A cancellation finds it there, and ends the recipe.
+  holdings_->add_with_own_lease(message);
+  std::optional<Duration> max_wait;
+  if (first->until) max_wait = *first->until - background_->now();
+  const auto run_recipe = [&](const Client::Callback& done) {
+    message->run(make_recipe_(only_joins), max_wait, {}, done);
+  };
+  const Outcome outcome = co_await result_of<Outcome>(run_recipe);
+
+  if (!outcome.ok() || only_joins) first->messages.clear();
+  if (outcome.ok() && stage_ == Stage::starting) stage_ = Stage::running;
+  const bool is_time_up = first->until && *first->until <= background_->now();
+  const bool is_late =
+      outcome.code == ErrorCode::not_found || (outcome.code == ErrorCode::timeout && is_time_up);
+  end_fetch(first, is_late ? Outcome() : outcome);
+  co_return Next::proceed;
+}
+
+// Creates the group, unless it exists.
+Async<Member::Next> Member::join() {
+  const bool skips_old = holdings_->settings.skips_old && stage_ == Stage::starting;
+  const kv::EditTopic::Edit edit{Topic::Action::add_group, skips_old ? UINT64_MAX : 0};
+  const std::string body = edit.encode();
+  const kv::Operation command = kv::EditTopic{{holdings_->group.prefix, body}};
+  const Outcome outcome = co_await calls_.execute(command, call_);
+  if (!accept(outcome)) co_return handle_failure(outcome);
+
+  const auto edited = kv::EditTopic::Edited::of(outcome.value.view());
+  if (edited.count > 0 && holdings_->settings.reviews_retention) {
+    const Result<bool> reviewed =
+        co_await review_provisional_retention(calls_, holdings_->group.topic, call_);
+    if (!reviewed) co_return handle_failure(Outcome::of(reviewed.error()));
+  }
+  const bool is_worker = holdings_->settings.concurrency > 0;
+  joined_at_ = is_worker ? ClusterTime(0) : edited.time;
+  if (stage_ == Stage::starting) stage_ = Stage::running;
+  const auto waiting = fetches_;
+  for (const auto& each : waiting) {
+    if (each->count == 0) end_fetch(each, {});
+  }
+  co_return Next::proceed;
+}
+
+// Waits at a node until a message is ready. This writes nothing, so an idle member adds no blocks.
+Async<Member::Next> Member::await_turn() {
+  const Clock::time_point sent = background_->now();
+  Duration wait = poll_wait(background_->host());
+  if (const auto idle_ms = holdings_->settings.idle_ms) {
+    const Duration idle = std::chrono::milliseconds(*idle_ms);
+    wait = std::clamp(idle - idle_time_, kIdlePollMin, kIdlePollMax);
+  }
+  if (obstacle_) wait = std::min(wait, kIdlePollMax);  // A poll's answer shows the outage is over.
+  for (const auto& each : fetches_) {
+    if (each->until) wait = std::min<Duration>(wait, *each->until - background_->now());
+  }
+  count_max_ = kv::kMessagesAtOnceMax;
+  const std::uint64_t replaced_before = replaced_polls_;
+  activity_ = Activity::polling;
+  const auto reply = co_await calls_.turn(holdings_->group.prefix, seen_, wait, call_);
+  if (replaced_polls_ != replaced_before) co_return Next::leave_to_new_loop;
+  activity_ = Activity::busy;
+  if (!reply) co_return handle_failure(Outcome::of(reply.error()));
+
+  answered_at_ = background_->now();
+  obstacle_.reset();
+  count_idle_time(sent, wait);
+  expects_messages_ = !reply->page.changes.empty();
+  if (!expects_messages_) end_late_fetches();
+  co_return Next::proceed;
+}
+
+Async<Member::Next> Member::grant_lease() {
+  const kv::EditTopic::Edit edit{Topic::Action::grant, holdings_->settings.ttl_ms};
+  const std::string body = edit.encode();
+  const kv::Operation command = kv::EditTopic{{holdings_->group.prefix, body}};
+  const LeaseClock::time_point sent = background_->lease_now();
+  activity_ = Activity::granting;
+  const Outcome outcome = co_await calls_.execute(command, call_);
+  activity_ = Activity::busy;
+  if (!accept(outcome)) co_return handle_failure(outcome);
+
+  holdings_->add_lease(LeaseId(kv::EditTopic::Edited::of(outcome.value.view()).count), sent);
+  // The answer may have taken longer than the lease lasts.
+  if (holdings_->lease() == kNoLease) co_return Next::pause;
+  co_return Next::proceed;
+}
+
+// Asks for as many messages as all waiting fetches want together.
+std::string Member::encode_take(LeaseId lease) const {
+  const MemberSettings& settings = holdings_->settings;
+  std::size_t count = 0;
+  for (const auto& fetch : fetches_) {
+    count = std::min(count + std::min(fetch->count, count_max_), count_max_);
+  }
+  const kv::Take::Request request{
+      .lease = lease,
+      .count = static_cast<std::uint32_t>(count),
+      .attempts_max = settings.attempts_max,
+      .has_others = settings.concurrency > 1 || holdings_->holds_any(),
+      .has_suspect = settings.concurrency > 1 && holdings_->holds_suspect(),
+      .joined = *joined_at_,
+      .member = name_};
+  return request.encode();
+}
+
+Async<Member::Next> Member::take(LeaseId lease) {
+  const std::string body = encode_take(lease);
+  const kv::Operation command = kv::Take{{holdings_->group.prefix, body}};
+  holdings_->is_taking = true;
+  Outcome outcome = co_await calls_.execute(command, call_);
+  holdings_->is_taking = false;
+  // A prune drops the reason of a refusal that the session keeps for a retry. If the group is
+  // missing rather than the lease, the next request says so.
+  if (outcome.code == ErrorCode::not_found && outcome.reason == Reason::none) {
+    outcome.reason = Reason::unknown_lease;
+  }
+  // Without an answer, the lease may hold messages that this member never sees. Renewing it would
+  // block them for ever. Retiring it gives them back.
+  if (outcome.outcome_unknown || outcome.reason == Reason::unknown_lease) holdings_->retire();
+  if (!accept(outcome)) co_return handle_failure(outcome);
+
+  const auto taken = kv::Take::Taken::of(outcome.value.view());
+  expects_messages_ = taken.has_more;
+  obstacle_.reset();
+  // If the lease was lost or retired meanwhile, its end gives these messages back.
+  if (holdings_->lease() != lease) co_return Next::pause;
+  if (taken.messages.empty()) {
+    if (taken.is_held_back) co_return Next::pause;
+    end_late_fetches();
+    co_return Next::proceed;
+  }
+  joined_at_ = ClusterTime(0);
+  note_busy();
+  deliver(holdings_->add(taken, outcome.revision));
+  co_return Next::proceed;
+}
+
+// Serves the fetches in their order. Messages go back if their fetches have ended meanwhile, or if
+// the answer was so late that they are in doubt.
+void Member::deliver(Messages messages) {
+  while (!messages.empty() && !fetches_.empty() && !holdings_->is_in_doubt()) {
+    Fetch& fetch = *fetches_.front();
+    if (fetch.goal == Fetch::Goal::readiness) break;
+    const auto rest =
+        messages.begin() + static_cast<std::ptrdiff_t>(std::min(fetch.count, messages.size()));
+    if (fetch.goal == Fetch::Goal::messages) messages.front()->see();
+    fetch.messages.assign(messages.begin(), rest);
+    messages.erase(messages.begin(), rest);
+    end_fetch(fetches_.front(), {});
+  }
+  if (!messages.empty()) holdings_->settle(messages, {Verdict::Kind::unseen}, ignore_outcome);
+}
+
+}  // namespace paxledger::client

@@ -1,0 +1,114 @@
+#include "operations/local_cluster/companions/zeromq_front.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+
+#include "base/try.hpp"
+#include "operations/local_cluster/companions/zeromq_user.hpp"
+#include "operations/local_cluster/edits/records.hpp"
+
+namespace paxledger::local_cluster {
+namespace {
+
+constexpr const char* kZeromqLabel = "the ZeroMQ front";
+constexpr Duration kZeromqStartTimeoutMin = std::chrono::seconds(30);
+
+// Whether a front runs that no Supervisor has started. A second one would share its ports.
+bool has_foreign_front(const config::Configuration& configuration) {
+  for (const auto& file : find_pid_files(configuration.data_dir, "zeromq.")) {
+    const auto process = read_pid_file(file);
+    if (process && process->state() != ProcessState::stopped) return false;
+  }
+  const FrontReport::State state = ask_front(configuration.zeromq_socket()).state;
+  return state == FrontReport::State::running || state == FrontReport::State::hung;
+}
+
+// The pid tells the new front from the one that it replaces.
+Result<std::string> await_zeromq(const CompanionHost& host, const Process& process,
+                                 Duration timeout) {
+  const auto until = std::chrono::steady_clock::now() + std::max(timeout, kZeromqStartTimeoutMin);
+  while (process.state() != ProcessState::stopped && std::chrono::steady_clock::now() < until) {
+    const FrontReport report = ask_front(host.configuration.zeromq_socket());
+    if (report.pid == process.pid) {
+      return report.cluster_problem.empty() ? ""
+                                            : "it stores nothing yet: " + report.cluster_problem;
+    }
+    RETURN_IF_ERROR(host.sleep());
+  }
+  return Error{ErrorCode::timeout, "does not serve"};
+}
+
+void tell_of_entries_elsewhere(const CompanionHost& host,
+                               const std::vector<config::ZeromqEntry>& here) {
+  for (const config::ZeromqEntry& entry : host.configuration.zeromq.entries) {
+    if (std::ranges::count(here, entry) > 0) continue;
+    host.tell(fmt::format("note: {} is left to the machine that has its address", entry.label()));
+  }
+}
+
+Result<std::vector<Companion>> describe_zeromq(const CompanionHost& host, Duration timeout) {
+  const config::Configuration& configuration = host.configuration;
+  const auto entries = config::zeromq_entries_here(configuration);
+  tell_of_entries_elsewhere(host, entries);
+  if (entries.empty()) return std::vector<Companion>();
+  ASSIGN_OR_RETURN(program, host.program("paxledger"));
+  // Like a node, the front reads its settings from a record if they differ from the file.
+  const bool needs_record = !matches_its_file(configuration);
+  const auto pid_file = zeromq_pid_file(configuration);
+  Companion front{.name = "zeromq", .label = kZeromqLabel, .program = std::move(program)};
+  front.flags = {"zeromq", "--file", needs_record ? record_file(pid_file) : configuration.file};
+  front.overlaps = true;
+  front.prepare = [&host, needs_record, pid_file]() -> Result<bool> {
+    if (has_foreign_front(host.configuration)) {
+      host.tell(fmt::format("{} is already running, as a service or by hand", kZeromqLabel));
+      return false;
+    }
+    if (needs_record) RETURN_IF_ERROR(write_record(pid_file, host.configuration, 0));
+    return true;
+  };
+  front.await = [&host, timeout](const Process& process) {
+    return await_zeromq(host, process, timeout);
+  };
+  front.after_overlap = [&host] {
+    const auto narrowed = narrow_zeromq_user(host.configuration);
+    if (narrowed) return;
+    host.tell(fmt::format("warning: {} may keep the rights of earlier entries: {}", kZeromqLabel,
+                          narrowed.error().message));
+  };
+  return std::vector{std::move(front)};
+}
+
+}  // namespace
+
+std::filesystem::path zeromq_pid_file(const config::Configuration& configuration) {
+  return configuration.data_dir / "zeromq.pid";
+}
+
+std::optional<FrontReport> ask_own_front(const config::Configuration& configuration) {
+  // The credentials of a user may lie in the folder of another cluster.
+  if (!configuration.secret_key.empty() || configuration.nodes_here().empty()) return std::nullopt;
+  const auto process = read_pid_file(zeromq_pid_file(configuration));
+  const ProcessState state = process ? process->state() : ProcessState::stopped;
+  if (state == ProcessState::paused) {
+    return FrontReport{.state = FrontReport::State::paused, .pid = process->pid};
+  }
+  FrontReport report = ask_front(configuration.zeromq_socket());
+  if (report.state == FrontReport::State::running || report.state == FrontReport::State::hung) {
+    return report;
+  }
+  if (state == ProcessState::running && report.state == FrontReport::State::stopped) {
+    return FrontReport{.state = FrontReport::State::unreachable,
+                       .error = "it is starting or stopping",
+                       .pid = process->pid};
+  }
+  if (config::zeromq_entries_here(configuration).empty()) return std::nullopt;
+  return report;
+}
+
+CompanionKind zeromq_front_kind() {
+  return {"zeromq.", kZeromqLabel, {"zeromq", "zeromq_http", "local_users"}, describe_zeromq};
+}
+
+}  // namespace paxledger::local_cluster

@@ -1,0 +1,21 @@
+// The ZeroMQ front of this machine: the companion `zeromq`, which serves all entries.
+#pragma once
+
+#include <filesystem>
+#include <optional>
+
+#include "network/config/configuration.hpp"
+#include "operations/local_cluster/bus/front_report.hpp"
+#include "operations/local_cluster/companions/companion.hpp"
+
+namespace paxledger::local_cluster {
+
+[[nodiscard]] std::filesystem::path zeromq_pid_file(const config::Configuration& configuration);
+
+// Asks the front of this machine, also one that runs as a service. Returns nothing if none runs,
+// and the configuration names none.
+[[nodiscard]] std::optional<FrontReport> ask_own_front(const config::Configuration& configuration);
+
+[[nodiscard]] CompanionKind zeromq_front_kind();
+
+}  // namespace paxledger::local_cluster

@@ -1,0 +1,253 @@
+#include "servers/zeromq/entry.hpp"
+
+#include "servers/zeromq/senders/requester.hpp"
+#include "servers/zeromq/senders/sender.hpp"
+#include "servers/zeromq/subscribers/named_subscription.hpp"
+#include "servers/zeromq/subscribers/plain_subscription.hpp"
+#include "servers/zeromq/workers/pull_worker.hpp"
+#include "servers/zeromq/workers/rep_worker.hpp"
+
+namespace paxledger::zeromq {
+namespace {
+
+using zmtp::SocketType;
+
+// A REP socket can fail on a request, as the command of `paxledger work` can. A PULL socket cannot.
+constexpr std::uint32_t kRepAttemptsMax = 5;
+// A group gives out at most 50,000 messages at a time. `resend` may keep this many of them held.
+constexpr std::uint64_t kHeldForResendMax = 40'000;
+
+// The time that a stop gives to the senders (front.cpp). A front that is stopped while it waits for
+// its predecessor must still have time to store what it holds.
+constexpr Duration kHandoverTimeMax = std::chrono::seconds(5);
+
+bool sends_unconfirmed(const Connection& connection) {
+  if (connection.role() == nullptr) return false;
+  const SocketType type = connection.peer().type;
+  return type == SocketType::pub || type == SocketType::xpub || type == SocketType::push;
+}
+
+bool is_on(Side side, const Connection& connection) {
+  if (connection.role() == nullptr) return false;
+  const SocketType type = connection.peer().type;
+  const bool reads = type == SocketType::sub || type == SocketType::xsub ||
+                     type == SocketType::pull || type == SocketType::rep;
+  return reads == (side == Side::readers);
+}
+
+}  // namespace
+
+Entry::Entry(Services& services, config::ZeromqEntry settings, SharedFeed& feed, Hooks hooks)
+    : services_(services),
+      settings_(std::move(settings)),
+      feed_(feed),
+      hooks_(std::move(hooks)),
+      tally_(services.loop, settings_),
+      publisher_(services, tally_, settings_.topic, hooks_.on_stored),
+      pull_workers_(services, tally_, settings_, 0),
+      rep_workers_(services, tally_, settings_, kRepAttemptsMax) {
+  if (!settings_.group.empty())
+    replies_ = std::make_shared<client::Replies>(services.client, settings_.topic, settings_.group);
+}
+
+Result<void> Entry::open(const std::filesystem::path& lock_folder,
+                         std::shared_ptr<net::LocalGuard> guard) {
+  if (settings_.address.needs_guard()) guard_ = std::move(guard);
+  const auto add = [this](os::Descriptor socket) { add_connection(std::move(socket)); };
+  if (settings_.connects) {
+    const auto hang_up = [this] {
+      for (const auto& [id, connection] : connections_) connection->shut();
+    };
+    dialer_.emplace(services_, tally_, settings_, add, hang_up).tick();
+    return {};
+  }
+  address_lock_ = AddressLock(lock_folder, settings_.address);
+  listener_.emplace(services_.loop, settings_.address, add);
+  const Result<void> opened = listener_->open(address_lock_.is_other_serving());
+  if (opened) return {};
+  return Error{opened.error().code, settings_.label() + ": " + opened.error().message};
+}
+
+void Entry::start() {
+  publisher_.start();
+  pull_workers_.start();
+  rep_workers_.start();
+}
+
+// --- connections --------------------------------------------------------------------------------
+
+void Entry::add_connection(os::Descriptor socket) {
+  if (listener_ && !hooks_.has_room_for_connection()) {
+    return tally_.refuse(PeerRefusal::too_many_connections,
+                         "half of the file descriptors are in use; raise `ulimit -n`");
+  }
+  const std::uint64_t id = ++last_connection_;
+  const auto closed = [this, id] {
+    if (dialer_) dialer_->note_closed();
+    connections_.erase(id);
+  };
+  const auto make = [this, descriptor = socket.get()](Connection& connection) {
+    return make_role(connection, descriptor);
+  };
+  connections_.emplace(
+      id, std::make_unique<Connection>(services_.loop, tally_, std::move(socket), make, closed));
+}
+
+std::string Entry::misfit_of(SocketType type) const {
+  const std::string socket = "a " + std::string(to_string(type)) + " socket";
+  const bool has_group = !settings_.group.empty();
+  switch (type) {
+    case SocketType::sub:
+    case SocketType::xsub:
+      return has_group ? socket + " needs an entry without group; here, use PULL or REP" : "";
+    case SocketType::pull:
+    case SocketType::rep:
+      return has_group ? "" : socket + " needs an entry with group; here, use SUB";
+    case SocketType::router:
+    case SocketType::pair:
+      return socket + " is not served; use PUB, PUSH, REQ or DEALER to send, and " +
+             (has_group ? "PULL or REP" : "SUB") + " to read";
+    default:
+      return {};
+  }
+}
+
+// The user is checked here, because a program that binds owns its connection only once it has
+// accepted it. No message has passed yet, and the peer still waits for the front's READY.
+std::unique_ptr<Role> Entry::make_role(Connection& connection, int socket) {
+  if (const auto refused = guard_ ? guard_->refusal(socket) : std::nullopt) {
+    connection.refuse(PeerRefusal::local_user, *refused);
+    return nullptr;
+  }
+  const SocketType type = connection.peer().type;
+  if (const std::string misfit = misfit_of(type); !misfit.empty()) {
+    connection.refuse(PeerRefusal::socket_type, misfit);
+    return nullptr;
+  }
+  if (type == SocketType::pull &&
+      (pull_workers_.size() + 1) * settings_.resend > kHeldForResendMax) {
+    connection.refuse(PeerRefusal::too_many_connections,
+                      "the PULL sockets times `resend` may be at most 40000; lower `resend`");
+    return nullptr;
+  }
+  const Subscription::Parts parts{connection, services_, tally_, settings_, feed_};
+  switch (type) {
+    case SocketType::req:
+    case SocketType::dealer:
+      return std::make_unique<Requester>(connection, services_, tally_, publisher_, replies_);
+    case SocketType::sub:
+    case SocketType::xsub:
+      if (settings_.subscriber.empty()) return std::make_unique<PlainSubscription>(parts);
+      return std::make_unique<NamedSubscription>(parts);
+    case SocketType::pull:
+      return std::make_unique<PullWorker>(connection, pull_workers_, settings_.resend);
+    case SocketType::rep:
+      return std::make_unique<RepWorker>(connection, services_, tally_, rep_workers_,
+                                         hooks_.worker_silence_max);
+    default:
+      keep_order_behind_predecessor();
+      return std::make_unique<Sender>(connection, services_.backlog, tally_, publisher_);
+  }
+}
+
+// A requester needs none of this, since its old connection has ended after its last reply.
+void Entry::keep_order_behind_predecessor() {
+  publisher_.hold_while([this] { return address_lock_.is_other_handing_over(); }, kHandoverTimeMax);
+}
+
+void Entry::resume_senders() {
+  for (const auto& [id, connection] : connections_) connection->resume();
+}
+
+void Entry::tick() {
+  if (listener_) listener_->tick();
+  if (dialer_) dialer_->tick();
+  for (const auto& [id, connection] : connections_) connection->tick();
+  pull_workers_.tick();
+  rep_workers_.tick();
+  const bool is_paused_now = is_paused();
+  if (is_paused_now && !was_paused_) {
+    ++tally_.counters.pauses;
+    tally_.warn("pause", "stopped reading, because 32 MiB wait for the cluster");
+  }
+  was_paused_ = is_paused_now;
+}
+
+// --- stopping -----------------------------------------------------------------------------------
+
+void Entry::drain(Side side) {
+  if (side == Side::senders) address_lock_.begin_handover();
+  if (listener_) listener_->close();
+  if (dialer_) dialer_->stop();
+  for (const auto& [id, connection] : connections_) {
+    // A peer sends no message before it has the front's READY.
+    if (connection->role() == nullptr) connection->close();
+    if (is_on(side, *connection)) connection->role()->drain();
+  }
+}
+
+void Entry::shut(Side side) {
+  for (const auto& [id, connection] : connections_) {
+    if (is_on(side, *connection)) connection->shut();
+  }
+}
+
+void Entry::reset_senders() {
+  for (const auto& [id, connection] : connections_) {
+    if (is_on(Side::senders, *connection)) connection->reset();
+  }
+}
+
+bool Entry::has_connections(Side side) const {
+  return std::ranges::any_of(connections_,
+                             [side](const auto& each) { return is_on(side, *each.second); });
+}
+
+void Entry::hand_over_if_done() {
+  if (!publisher_.queue().empty()) return;
+  if (dialer_ && connections_.empty()) dialer_->release_lock();
+  const auto may_send_more = [](const auto& each) { return sends_unconfirmed(*each.second); };
+  if (std::ranges::none_of(connections_, may_send_more)) address_lock_.end_handover();
+}
+
+std::size_t Entry::finish() {
+  connections_.clear();
+  pull_workers_.close();
+  rep_workers_.close();
+  if (dialer_) dialer_->release_lock();
+  if (publisher_.queue().empty()) publisher_.finish();
+  return publisher_.queue().count();
+}
+
+// --- the report ---------------------------------------------------------------------------------
+
+bool Entry::is_paused() const {
+  return services_.backlog.is_full() &&
+         (!publisher_.queue().empty() || has_connections(Side::senders));
+}
+
+EntryReport Entry::report() const {
+  EntryReport report = tally_.counters;
+  report.resend = settings_.resend;
+  for (const auto& [id, connection] : connections_) {
+    if (connection->role() == nullptr) continue;
+    ++report.connections[std::string(to_string(connection->peer().type))];
+    connection->role()->add_to(report);
+  }
+  if (dialer_) {
+    report.state = dialer_->is_standby() ? EntryState::standby : EntryState::connecting;
+    if (!report.connections.empty()) report.state = EntryState::connected;
+  }
+  const PublishQueue& queue = publisher_.queue();
+  report.buffered_messages = queue.count();
+  report.buffered_bytes = queue.bytes();
+  if (!queue.empty()) report.buffered_s = seconds_of(services_.loop.now() - queue.oldest());
+  report.is_paused = was_paused_;
+  for (const WorkerPool* const pool : {&pull_workers_, &rep_workers_}) {
+    const std::string problem = pool->problem();
+    if (!problem.empty()) report.warnings.push_back("its workers get no messages: " + problem);
+  }
+  return report;
+}
+
+}  // namespace paxledger::zeromq

@@ -1,0 +1,87 @@
+// One address of the front: its connections, and what they share.
+#pragma once
+
+#include <map>
+
+#include "base/os/descriptor.hpp"
+#include "client/bus/replies.hpp"
+#include "network/net/sockets/local_guard.hpp"
+#include "servers/zeromq/senders/publisher.hpp"
+#include "servers/zeromq/sockets/address_lock.hpp"
+#include "servers/zeromq/sockets/connection.hpp"
+#include "servers/zeromq/sockets/dialer.hpp"
+#include "servers/zeromq/sockets/listener.hpp"
+#include "servers/zeromq/subscribers/shared_feed.hpp"
+#include "servers/zeromq/workers/worker_pool.hpp"
+
+namespace paxledger::zeromq {
+
+// The two halves of the programs. Senders stop first, because they may wait for workers.
+enum class Side : std::uint8_t { senders, readers };
+
+class Entry {
+ public:
+  // What an entry needs from its front.
+  struct Hooks {
+    std::function<bool()> has_room_for_connection;
+    std::function<void()> on_stored;  // The backlog has shrunk.
+    Duration worker_silence_max{};
+  };
+
+  Entry(Services& services, config::ZeromqEntry settings, SharedFeed& feed, Hooks hooks);
+
+  // Listens or connects. Without a `lock_folder`, it shares its address with no other front. The
+  // message of an error names the entry. Precondition: `guard` is set if the address needs one.
+  [[nodiscard]] Result<void> open(const std::filesystem::path& lock_folder,
+                                  std::shared_ptr<net::LocalGuard> guard);
+  // Begins to store and to take messages. Idempotent. Precondition: its topic is prepared.
+  void start();
+  void tick();
+  void resume_senders();
+
+  // The steps of a stop. The first drain also ends the accepting of connections.
+  void drain(Side side);
+  void shut(Side side);
+  void reset_senders();
+  [[nodiscard]] bool has_connections(Side side) const;
+  // Lets another front take over the senders, once this one has stored all that it has read.
+  void hand_over_if_done();
+  // Closes what is left, and returns the number of messages that the cluster has not confirmed.
+  std::size_t finish();
+
+  [[nodiscard]] EntryReport report() const;
+  [[nodiscard]] const Publisher& publisher() const { return publisher_; }
+  [[nodiscard]] const auto& connections() const { return connections_; }
+  [[nodiscard]] const config::ZeromqEntry& settings() const { return settings_; }
+
+ private:
+  void add_connection(os::Descriptor socket);
+  [[nodiscard]] std::unique_ptr<Role> make_role(Connection& connection, int socket);
+  // Returns why the entry cannot serve this type, or an empty text.
+  [[nodiscard]] std::string misfit_of(zmtp::SocketType type) const;
+  [[nodiscard]] bool is_paused() const;
+  void keep_order_behind_predecessor();
+
+  Services& services_;
+  const config::ZeromqEntry settings_;
+  SharedFeed& feed_;
+  const Hooks hooks_;
+  Tally tally_;
+  std::shared_ptr<net::LocalGuard> guard_;  // null unless the address needs one
+
+  Publisher publisher_;
+  std::shared_ptr<client::Replies> replies_;  // if it has a group
+  WorkerPool pull_workers_;
+  WorkerPool rep_workers_;
+  AddressLock address_lock_;
+  // An entry has either a listener or a dialer.
+  std::optional<Listener> listener_;
+  std::optional<Dialer> dialer_;
+
+  bool was_paused_ = false;
+  std::uint64_t last_connection_ = 0;
+  // Declared last, because the roles of the connections use the parts above.
+  std::map<std::uint64_t, std::unique_ptr<Connection>> connections_;
+};
+
+}  // namespace paxledger::zeromq

@@ -1,0 +1,43 @@
+#include "servers/zeromq/senders/sender.hpp"
+
+#include "core/recipes/frames.hpp"
+
+namespace paxledger::zeromq {
+
+std::optional<std::string_view> value_of(zmtp::Event event, zmtp::Frames frames,
+                                         std::size_t bytes_max, Tally& tally, std::string& buffer) {
+  if (frames.size() > recipes::kFramesMax) {
+    tally.refuse(MessageRefusal::too_many_frames);
+    return std::nullopt;
+  }
+  const std::size_t size = event == zmtp::Event::message ? recipes::encoded_size(frames) : SIZE_MAX;
+  if (size > bytes_max) {
+    tally.refuse(MessageRefusal::too_large);
+    return std::nullopt;
+  }
+  if (size == frames.front().size()) return frames.front();  // A plain frame is stored as it is.
+  buffer.clear();
+  recipes::append_frames(buffer, frames);
+  return buffer;
+}
+
+Sender::Sender(Connection& connection, const Backlog& backlog, Tally& tally, Publisher& publisher)
+    : connection_(connection), backlog_(backlog), tally_(tally), publisher_(publisher) {
+  const zmtp::Peer& peer = connection.peer();
+  if (peer.type != zmtp::SocketType::push)
+    zmtp::append_subscription(connection.out(), {}, peer.has_commands);
+}
+
+void Sender::on_event(zmtp::Event event, const zmtp::Decoder& decoder) {
+  if (event != zmtp::Event::message && event != zmtp::Event::too_large) return;
+  const auto value =
+      value_of(event, decoder.frames(), publisher_.value_bytes_max(), tally_, buffer_);
+  if (value) publisher_.add(*value);
+}
+
+void Sender::tick(Instant /*now*/) {
+  std::string().swap(buffer_);
+  if (connection_.has_ignored_shut()) connection_.reset();
+}
+
+}  // namespace paxledger::zeromq

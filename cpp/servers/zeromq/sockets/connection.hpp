@@ -1,0 +1,99 @@
+// One socket of a ZeroMQ program: its handshake, its heartbeats, and the bytes in both directions.
+//
+// The peer names its socket type first. The connection then asks for a Role, and answers with the
+// matching type. So one address serves all types.
+//
+// Invariants:
+//  1. Each byte that was read is decoded at once. Only the decoder keeps input.
+//  2. Output is written once in a turn of the loop, however many messages it has.
+//  3. A failed write never ends the reading: the peer may have sent messages before it went.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "base/os/descriptor.hpp"
+#include "servers/zeromq/callbacks.hpp"
+#include "servers/zeromq/sockets/output_queue.hpp"
+#include "servers/zeromq/sockets/role.hpp"
+#include "servers/zeromq/tally.hpp"
+
+namespace paxledger::zeromq {
+
+class Connection final : private net::Loop::Watcher {
+ public:
+  // Returns the role for the peer of a connection, or null after it has called refuse().
+  using MakeRole = std::function<std::unique_ptr<Role>(Connection&)>;
+
+  // `closed` runs once, in a later step of the loop. It may destroy the connection.
+  Connection(net::Loop& loop, Tally& tally, os::Descriptor socket, MakeRole make_role,
+             std::function<void()> closed);
+  ~Connection() override;
+
+  // Returns the string to which a role appends small output.
+  [[nodiscard]] std::string& out();
+  void send(SharedBytes bytes);
+  // Calls Role::on_output_empty() at the end of this turn, or when the output has been written.
+  void wake();
+  // Continues to read, if the role accepts input again.
+  void resume();
+  // Ends the writing side once the output is written and no input waits. The peer then closes the
+  // connection, and until it does, its messages are still read.
+  void shut();
+  // The same at a moment when the peer has no message half written. A later shut() ends the wait.
+  void shut_in_gap();
+  // Returns whether the peer has had the time to close after shut(). Some libraries never read.
+  [[nodiscard]] bool has_ignored_shut() const;
+  // Reads what has arrived, and ends the connection so that the peer's next write fails. After a
+  // plain close, that write would succeed, and be lost.
+  void reset();
+  void close();
+  void refuse(PeerRefusal reason, const std::string& why);
+  void tick();
+
+  // Both are null or unset until the handshake is complete.
+  [[nodiscard]] Role* role() const { return role_.get(); }
+  [[nodiscard]] const zmtp::Peer& peer() const { return decoder_.peer(); }
+
+  [[nodiscard]] bool is_open() const { return socket_.is_open(); }
+  [[nodiscard]] bool can_write() const { return is_open() && can_write_; }
+  [[nodiscard]] std::size_t output_bytes() const { return output_.size(); }
+  [[nodiscard]] std::size_t held_bytes() const;
+
+ private:
+  void on_ready(net::Selector::Events events) override;
+  // Returns whether another read may find more.
+  bool read();
+  void handle(zmtp::Event event);
+  void complete_handshake();
+  void answer_ping(std::string_view context);
+  void refuse_bytes();
+  void flush();
+  [[nodiscard]] bool is_in_gap() const;
+  void shut_if_quiet();
+  void update_watch();
+
+  net::Loop& loop_;
+  Tally& tally_;
+  os::Descriptor socket_;
+  const MakeRole make_role_;
+  const std::function<void()> closed_;
+  const Instant opened_at_;
+  Callbacks callbacks_{loop_};
+
+  zmtp::Decoder decoder_;
+  OutputQueue output_;
+  net::Selector::Events watched_ = 0;
+  Instant read_at_;
+  std::optional<Instant> shut_at_;
+  bool has_greeted_ = false;
+  bool is_paused_ = false;
+  bool is_flush_due_ = false;
+  bool can_write_ = true;
+  bool wants_shut_ = false;
+  bool waits_for_gap_ = false;
+  bool has_heartbeats_ = false;  // The peer has sent a PING.
+  std::unique_ptr<Role> role_;   // last, because a role uses its connection
+};
+
+}  // namespace paxledger::zeromq

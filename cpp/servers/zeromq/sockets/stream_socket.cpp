@@ -1,0 +1,71 @@
+#include "servers/zeromq/sockets/stream_socket.hpp"
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/un.h>
+
+#include <cerrno>
+#include <cstring>
+
+namespace paxledger::zeromq {
+namespace {
+
+// If nothing listens at a local port, the system may choose that very port as the source.
+bool is_connected_to_itself(const os::Descriptor& socket, const net::SocketAddress& target) {
+  net::SocketAddress own{.length = sizeof(sockaddr_storage)};
+  return target.storage.ss_family != AF_UNIX &&
+         ::getsockname(socket.get(), own.raw(), &own.length) == 0 &&
+         own.address() == target.address();
+}
+
+}  // namespace
+
+net::SocketAddress ipc_address(const std::string& path) {
+  sockaddr_un local{.sun_family = AF_UNIX};
+  invariant(!path.empty() && path.size() < sizeof(local.sun_path), "the path of a socket fits");
+  path.copy(local.sun_path, path.size());
+  if (path.front() == '@') local.sun_path[0] = '\0';
+  net::SocketAddress address{
+      .length = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + path.size())};
+  std::memcpy(&address.storage, &local, sizeof(local));
+  return address;
+}
+
+os::Descriptor open_socket_for(const net::SocketAddress& address) {
+  return os::Descriptor(
+      ::socket(address.storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+}
+
+os::Descriptor begin_connect(const net::SocketAddress& address) {
+  os::Descriptor socket = open_socket_for(address);
+  if (!socket.is_open()) return socket;
+  if (::connect(socket.get(), address.raw(), address.length) != 0 && errno != EINPROGRESS)
+    return {};
+  if (!is_connected_to_itself(socket, address)) return socket;
+  reset_at_close(socket);  // TIME_WAIT would block the program's bind.
+  return {};
+}
+
+void set_option(const os::Descriptor& socket, int level, int name, int value) {
+  ::setsockopt(socket.get(), level, name, &value, sizeof(value));
+}
+
+void hold_output_for_fin(const os::Descriptor& socket) {
+  set_option(socket, IPPROTO_TCP, TCP_CORK, 1);
+}
+
+void reset_at_close(const os::Descriptor& socket) {
+  const linger at_once{.l_onoff = 1, .l_linger = 0};
+  ::setsockopt(socket.get(), SOL_SOCKET, SO_LINGER, &at_once, sizeof(at_once));
+}
+
+// An ipc socket refuses the options of TCP, which does no harm.
+void tune_connection(const os::Descriptor& socket) {
+  set_option(socket, IPPROTO_TCP, TCP_NODELAY, 1);
+  set_option(socket, SOL_SOCKET, SO_KEEPALIVE, 1);
+  set_option(socket, IPPROTO_TCP, TCP_KEEPIDLE, 30);
+  set_option(socket, IPPROTO_TCP, TCP_KEEPINTVL, 5);
+  set_option(socket, IPPROTO_TCP, TCP_KEEPCNT, 6);
+}
+
+}  // namespace paxledger::zeromq

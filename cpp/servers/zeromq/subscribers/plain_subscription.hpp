@@ -1,0 +1,30 @@
+// A subscription without a name. It begins with its first prefix, or as far back as `since` says,
+// and ends with its connection.
+#pragma once
+
+#include "servers/zeromq/subscribers/subscription.hpp"
+
+namespace paxledger::zeromq {
+
+class PlainSubscription final : public Subscription {
+ public:
+  explicit PlainSubscription(const Parts& parts) : Subscription(parts) {}
+
+  void tick(Instant now) override;
+  void drain() override;
+
+ private:
+  void on_subscribe() override;
+  [[nodiscard]] SharedFeed* source() override;
+  void find_start();
+  void on_start_found(const client::Outcome& outcome);
+
+  std::optional<kv::Moment> start_;           // set by the first prefix
+  Instant asked_at_;                          // at that time
+  std::optional<Revision> known_when_asked_;  // the newest revision that the front knew then
+  std::shared_ptr<client::Feed> finder_;      // turns `start_` into a place
+  bool is_running_ = false;
+  bool is_draining_ = false;
+};
+
+}  // namespace paxledger::zeromq

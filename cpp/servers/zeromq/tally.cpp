@@ -1,0 +1,37 @@
+#include "servers/zeromq/tally.hpp"
+
+#include "base/logging/log.hpp"
+
+namespace paxledger::zeromq {
+
+Tally::Tally(const net::Loop& loop, const config::ZeromqEntry& entry)
+    : counters{.address = entry.address.text(),
+               .topic = entry.topic,
+               .group = entry.group,
+               .subscriber = entry.subscriber},
+      loop_(&loop),
+      label_(entry.label()) {}
+
+void Tally::refuse(PeerRefusal reason, const std::string& why) {
+  counters.refuse(reason);
+  counters.last_refusal = why;
+  warn(kPeerRefusalNames.at(static_cast<std::size_t>(reason)), "closed a connection: " + why);
+}
+
+void Tally::refuse(MessageRefusal reason) {
+  counters.refuse(reason);
+  const char* why = "it does not fit into a command of 2 MiB";
+  if (reason == MessageRefusal::too_many_frames) why = "it has more than 1000 frames";
+  if (reason == MessageRefusal::incomplete) why = "its connection ended inside it";
+  warn(kMessageRefusalNames.at(static_cast<std::size_t>(reason)),
+       std::string("dropped a message: ") + why);
+}
+
+void Tally::warn(std::string_view kind, const std::string& text) {
+  Instant& quiet_until = quiet_until_[kind];
+  if (loop_->now() < quiet_until) return;
+  quiet_until = loop_->now() + std::chrono::minutes(1);
+  logging::warn("{}: {}", label_, text);
+}
+
+}  // namespace paxledger::zeromq
