@@ -74,7 +74,7 @@ ROWS = {
     "value_diff": "base json kubernetes terminal/escape.hpp terminal/format.hpp",
     "kube": "base os kv kubernetes client value_diff terminal arguments/words.hpp",
     "node": "base os json watchdog logging ledger paxos kv engine trace wire storage history "
-    "upkeep net config membership arguments compat/old_node.hpp",
+    "upkeep net config membership arguments",
     "node/service": "base json kv engine wire/client history upkeep config/configuration.hpp "
     "net/clients/connection_id.hpp node/counters.hpp",
     "local_cluster": "base os json client kv/user.hpp net/addresses config membership "
@@ -131,7 +131,6 @@ COMPAT_HOOKS = {
     "cli/simulator/sim_command.cpp": "compat/sim_case.hpp",
     "cli/cluster/upgrade_command.cpp": "compat/upgrade.hpp",
     "verify/directories.cpp": "compat/old_directory.hpp",
-    "node/main.cpp": "compat/old_node.hpp",
     "sim/run/queue.cpp": "recipes/compat/group.hpp",
     "sim/run/workers.hpp": "recipes/compat/group.hpp",
 }

@@ -6,4 +6,4 @@ paxledger_module(node FOLDERS clients peers storage http tracing
                  LIBS paxledger::zmq paxledger::log PRIVATE_LIBS paxledger::json paxledger::http)
 target_compile_definitions(paxledger_node PUBLIC PAXLEDGER_VERSION="${PROJECT_VERSION}")
 
-paxledger_program(paxledgerd DEPS node compat arguments)
+paxledger_program(paxledgerd DEPS node arguments)

@@ -17,14 +17,12 @@
 #include "base/os/descriptor.hpp"
 #include "base/try.hpp"
 #include "cmdline/arguments/parser.hpp"
-#include "compat/old_node.hpp"
 #include "network/config/configuration.hpp"
 #include "network/config/memory.hpp"
 #include "network/config/run_record.hpp"
 #include "network/net/polling/descriptors.hpp"
 #include "network/net/service_manager.hpp"
 #include "servers/node/clients/admin.hpp"
-#include "servers/node/clock.hpp"
 #include "servers/node/exit_codes.hpp"
 #include "servers/node/node.hpp"
 #include "servers/node/start_progress.hpp"
@@ -79,7 +77,6 @@ void declare(arguments::Command& command, Options& options) {
       .option("--die-with-parent", options.parent,
               "The process that starts this node; when it ends, the node is killed")
       .shown_as("PID");
-  compat::add_old_node_flags(command);
   command.notes =
       "Exit codes: 0 stopped, 64 wrong command line, 65 data directory refused, 69 port not "
       "available, 74 disk failed, 78 configuration wrong.";
@@ -134,15 +131,6 @@ Result<void> resolve_own(std::string& host) {
   ASSIGN_OR_RETURN(local, net::resolve_local(address));
   host = local.host;
   return {};
-}
-
-node::Extensions for_old_programs(const config::Configuration& configuration) {
-  const compat::OldClients::Settings settings{configuration.cluster_id, configuration.has_keys(),
-                                              node::random_number()};
-  return {[settings](node::Extensions::AppliedTree tree) {
-            return std::make_unique<compat::OldClients>(settings, std::move(tree));
-          },
-          {compat::with_old_status_fields, compat::with_old_metrics}};
 }
 
 node::TraceLog trace_log_of(const Options& options) {
@@ -211,11 +199,9 @@ int run(Options options) {
     return node::kExitConfiguration;
   }
   const os::Descriptor stop = stop_descriptor();
-  node::Extensions extensions = for_old_programs(*configuration);
-  extensions.trace_log = trace_log_of(options);
   auto progress = std::make_optional<node::StartProgress>();
   auto started = node::Node::start(*configuration, self, mode_of(options), stop.get(), *faults,
-                                   std::move(extensions));
+                                   trace_log_of(options));
   progress.reset();
   if (const auto* failure = std::get_if<node::StartFailure>(&started)) {
     logging::critical("{}", failure->message);
@@ -239,7 +225,6 @@ int main(int argc, char** argv) {
     std::fprintf(stderr, "paxledgerd: %s\n", parsed.error().message.c_str());
     return node::kExitUsage;
   }
-  compat::warn_of_old_node_flags(program);
   if (!parsed->answer) return run(options);
   std::fputs(parsed->answer->c_str(), stdout);
   return node::kExitStopped;

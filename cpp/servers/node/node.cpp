@@ -79,7 +79,7 @@ std::unique_ptr<storage::Disk> archive_disk_for(const config::Configuration& con
 
 std::variant<std::unique_ptr<Node>, StartFailure> Node::start(
     config::Configuration configuration, NodeId self, storage::OpenMode mode, int stop_descriptor,
-    const std::vector<FaultRequest>& faults, Extensions extensions) {
+    const std::vector<FaultRequest>& faults, TraceLog trace_log) {
   make_data_private(configuration.data_dir);
   std::string shared_settings = config::shared_settings(configuration);
   fit_into_memory(configuration);
@@ -92,7 +92,7 @@ std::variant<std::unique_ptr<Node>, StartFailure> Node::start(
   if (!events.ok()) return StartFailure{kExitUnavailable, events.error().message};
   std::unique_ptr<Node> node(new Node(std::move(configuration), self, stop_descriptor,  // NOLINT
                                       std::move(*context), std::move(*log_durable_event),
-                                      std::move(*events), std::move(extensions)));
+                                      std::move(*events), trace_log));
   node->shared_settings_ = std::move(shared_settings);
   if (auto failure = node->open(mode)) return std::move(*failure);
   // Nothing is sent or taken in before run().
@@ -105,13 +105,12 @@ std::variant<std::unique_ptr<Node>, StartFailure> Node::start(
 
 Node::Node(config::Configuration configuration, NodeId self, int stop_descriptor,
            net::Context context, net::Wakeup log_durable_event,
-           std::unique_ptr<EventMailbox> events, Extensions extensions)
+           std::unique_ptr<EventMailbox> events, TraceLog trace_log)
     : configuration_(std::move(configuration)),
       self_(self),
       stop_descriptor_(stop_descriptor),
       started_(monotonic_now()),
-      extensions_(std::move(extensions)),
-      trace_(self, extensions_.trace_log),
+      trace_(self, trace_log),
       disk_(storage::DirectoryPaths{configuration_.node_directory(self).string()}.log()),
       archive_disk_(archive_disk_for(configuration_)),
       context_(std::move(context)),
@@ -143,10 +142,6 @@ std::optional<StartFailure> Node::open(storage::OpenMode mode) {
   signer_ = std::move(*signer);
   start_replica(std::move(std::get<NodeStorage::Opened>(opened)));
   service_.emplace(configuration_, *replica_, counters_, *clients_);
-  if (extensions_.make_translator) {
-    clients_->translate_with(extensions_.make_translator(
-        [this]() -> const kv::Tree& { return replica_->applied().store().tree(); }));
-  }
   now_ = applied_at_ = monotonic_now();
   update_nodes();
   const config::NodeEntry own = configuration_.listening(self_);
@@ -218,7 +213,6 @@ Node::Ready Node::wait() {
                                                 upkeep_link_.ticks.next_tick()});
   if (shutdown_) deadline = std::min(deadline, shutdown_->deadline);
   deadline = std::min(deadline, service_->next_deadline(now_));
-  if (clients_->has_requests()) deadline = now_;
   std::optional<Duration> timeout;
   if (deadline != Instant::never()) timeout = deadline - monotonic_now();
   poller_.wait(timeout);
@@ -227,7 +221,7 @@ Node::Ready Node::wait() {
   const bool is_told_to_stop = poller_.readable(4);
   if (is_told_to_stop) poller_.ignore(4);  // it stays readable, so the loop would never sleep again
   return {.peers = poller_.readable(0),
-          .clients = poller_.readable(1) || clients_->has_requests(),
+          .clients = poller_.readable(1),
           .log_durable = poller_.readable(2),
           .events = poller_.readable(3),
           .stop = is_told_to_stop,
@@ -407,7 +401,7 @@ void Node::begin_to_stop(engine::Output& out) {
 // A stopping node stays while requests wait for answers. A former leader also waits for its
 // successor, which may need its blocks.
 bool Node::has_work() const {
-  if (service_->pending().size() > 0 || clients_->has_requests()) return true;
+  if (service_->pending().size() > 0) return true;
   if (!shutdown_->hands_over || is_reopening()) return false;
   const NodeId leader = replica_->status(now_).leader;
   return leader == self_ || leader == kNobody;

@@ -38,7 +38,6 @@
 #include "servers/node/clients/client_server.hpp"
 #include "servers/node/counters.hpp"
 #include "servers/node/events.hpp"
-#include "servers/node/extensions.hpp"
 #include "servers/node/http/http_server.hpp"
 #include "servers/node/http/report.hpp"
 #include "servers/node/http/report_requests.hpp"
@@ -70,7 +69,7 @@ class Node {
   // caller, becomes readable when the node is to stop. `faults` apply from the first packet on.
   static std::variant<std::unique_ptr<Node>, StartFailure> start(
       config::Configuration configuration, NodeId self, storage::OpenMode mode, int stop_descriptor,
-      const std::vector<FaultRequest>& faults = {}, Extensions extensions = {});
+      const std::vector<FaultRequest>& faults = {}, TraceLog trace_log = TraceLog::nothing);
   ~Node();
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
@@ -80,7 +79,7 @@ class Node {
 
  private:
   Node(config::Configuration configuration, NodeId self, int stop_descriptor, net::Context context,
-       net::Wakeup log_durable_event, std::unique_ptr<EventMailbox> events, Extensions extensions);
+       net::Wakeup log_durable_event, std::unique_ptr<EventMailbox> events, TraceLog trace_log);
 
   // Limits on the input that one poll takes from peers, and from clients. So heartbeats leave
   // well before an election timeout, even on a busy machine.
@@ -248,7 +247,6 @@ class Node {
   const int stop_descriptor_;
   const Instant started_;
   Counters counters_;
-  Extensions extensions_;
   TraceRecorder trace_;
   Instant now_;  // The loop reads the clock once in each poll.
 

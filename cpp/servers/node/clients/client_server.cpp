@@ -61,7 +61,7 @@ void ClientServer::log_bad_request(const Error& error, Instant now) {
 
 void ClientServer::drain(std::size_t packets_max, std::size_t requests_max, std::size_t bytes_max,
                          Instant now, const Handler& handler) {
-  std::size_t requests = hand_over_translated(now, handler);
+  std::size_t requests = 0;
   const std::uint64_t bytes_end = listener_.traffic().bytes_received + bytes_max;
   for (std::size_t taken = 0; taken < packets_max; ++taken) {
     if (listener_.traffic().bytes_received >= bytes_end || requests >= requests_max) return;
@@ -71,14 +71,8 @@ void ClientServer::drain(std::size_t packets_max, std::size_t requests_max, std:
       continue;
     }
     if (!frame->has_value()) return;
-    net::ConnectionId connection = (*frame)->connection;
+    const net::ConnectionId connection = (*frame)->connection;
     auto packet = wire::decode_requests((*frame)->payload, cluster_);
-    if (packet.ok() && packet->defect == wire::Defect::other_version && translator_) {
-      if (const auto imported = translator_->import_packet((*frame)->payload)) {
-        connection = net::ConnectionId(connection.value() | kTranslated);
-        packet = wire::decode_requests(*imported, cluster_);
-      }
-    }
     if (!packet.ok()) {
       listener_.count_bad(net::DropReason::malformed);
       log_bad_request(packet.error(), now);
@@ -99,63 +93,32 @@ void ClientServer::drain(std::size_t packets_max, std::size_t requests_max, std:
     }
     if (is_incomplete_) refuse_during_restore(*packet);
     requests += packet->refusals.size() + packet->requests.size();
-    for (wire::ValueReply& refusal : packet->refusals) post(connection, std::move(refusal));
+    for (wire::ValueReply& refusal : packet->refusals) reply(connection, std::move(refusal));
     for (wire::ClientRequest& request : packet->requests) {
-      if (connection == real(connection)) {
-        handler(connection, (*frame)->key, std::move(request));
-      } else {
-        translate(connection, std::move(request), now);
-        hand_over_translated(now, handler);
-      }
+      handler(connection, (*frame)->key, std::move(request));
     }
   }
 }
 
-void ClientServer::translate(net::ConnectionId connection, wire::ClientRequest request,
-                             Instant now) {
-  const std::uint32_t budget_ms =
-      std::visit([](const auto& each) { return each.budget_ms; }, request);
-  auto reply = translator_->take(connection, std::move(request), deadline_of(budget_ms, now));
-  if (reply) post(connection, std::move(*reply));
-}
-
-std::size_t ClientServer::hand_over_translated(Instant now, const Handler& handler) {
-  std::size_t count = 0;
-  for (; has_requests(); ++count) {
-    auto [connection, request] = translator_->next(now);
-    handler(connection, {}, std::move(request));
-  }
-  return count;
-}
-
 void ClientServer::reply(net::ConnectionId connection, wire::ClientReply reply) {
-  if (connection == real(connection)) return post(connection, std::move(reply));
-  if (auto last = translator_->answer(std::move(reply))) post(connection, std::move(*last));
-}
-
-void ClientServer::post(net::ConnectionId connection, wire::ClientReply reply) {
   ++counters_->replies[std::string(to_string(outcome_of(reply)))];
   outbox_[connection].push_back(std::move(reply));
 }
 
 void ClientServer::flush(const std::function<NodeId()>& leader) {
-  for (auto& [recipient, replies] : outbox_) {
-    const net::ConnectionId connection = real(recipient);
+  for (auto& [connection, replies] : outbox_) {
     wire::ReplyWriter writer(cluster_, self_);
-    const auto send = [&, is_translated = connection != recipient] {
-      listener_.send(connection,
-                     is_translated ? translator_->export_packet(writer.finish()) : writer.finish());
-    };
     for (wire::ClientReply& each : replies) {
       if (!listener_.accepts(connection)) break;
       if (outcome_of(each) != ErrorCode::ok) std::get<wire::ValueReply>(each).leader = leader();
       if (writer.add(each)) continue;
-      send();
+      listener_.send(connection, writer.finish());
       const bool added = writer.add(each);
       invariant(added, "an empty packet takes any reply");
     }
     // send() counts the drop if the connection accepts nothing, even for an empty packet.
-    if (!writer.empty() || !listener_.accepts(connection)) send();
+    if (!writer.empty() || !listener_.accepts(connection))
+      listener_.send(connection, writer.finish());
   }
   outbox_.clear();
 }

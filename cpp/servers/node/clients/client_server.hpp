@@ -16,7 +16,6 @@
 #include "core/engine/io.hpp"
 #include "network/config/configuration.hpp"
 #include "network/net/clients/client_listener.hpp"
-#include "network/net/clients/translator.hpp"
 #include "network/net/sockets/drop_counter.hpp"
 #include "network/wire/client/client_codec.hpp"
 #include "network/wire/client/client_messages.hpp"
@@ -35,13 +34,6 @@ class ClientServer final : public ReplySink {
                                    const std::optional<net::KeyPair>& keys,
                                    std::shared_ptr<net::LocalGuard> guard, Counters& counters);
 
-  // Packets of another version go to `translator`. Its requests reach the handler of drain().
-  void translate_with(std::unique_ptr<net::Translator> translator) {
-    translator_ = std::move(translator);
-  }
-  // Whether drain() has requests even if the socket has none.
-  [[nodiscard]] bool has_requests() const { return translator_ && translator_->has_next(); }
-
   // `key` is the public key of the client; empty without keys.
   using Handler = std::function<void(net::ConnectionId connection, std::string_view key,
                                      wire::ClientRequest request)>;
@@ -56,19 +48,13 @@ class ClientServer final : public ReplySink {
   void flush(const std::function<NodeId()>& leader);
 
   [[nodiscard]] bool wants_more(net::ConnectionId connection) const override {
-    return listener_.wants_more(real(connection));
+    return listener_.wants_more(connection);
   }
 
   [[nodiscard]] net::ClientListener& listener() { return listener_; }
   [[nodiscard]] const net::ClientListener& listener() const { return listener_; }
 
  private:
-  // What is translated has the id of its connection with this bit, so replies find their way back.
-  static constexpr std::uint64_t kTranslated = std::uint64_t{1} << 63;
-  static net::ConnectionId real(net::ConnectionId connection) {
-    return net::ConnectionId(connection.value() & ~kTranslated);
-  }
-
   ClientServer(net::ClientListener listener, const config::Configuration& configuration,
                NodeId self, Counters& counters)
       : listener_(std::move(listener)),
@@ -78,10 +64,6 @@ class ClientServer final : public ReplySink {
         self_(self),
         counters_(&counters) {}
   void log_bad_request(const Error& error, Instant now);
-  void translate(net::ConnectionId connection, wire::ClientRequest request, Instant now);
-  // Returns how many there were.
-  std::size_t hand_over_translated(Instant now, const Handler& handler);
-  void post(net::ConnectionId connection, wire::ClientReply reply);
 
   net::ClientListener listener_;
   ClusterId cluster_;
@@ -91,7 +73,6 @@ class ClientServer final : public ReplySink {
   Counters* counters_;
   std::map<net::ConnectionId, std::vector<wire::ClientReply>> outbox_;
   net::LogPacer pacer_;
-  std::unique_ptr<net::Translator> translator_;  // may be null
 };
 
 }  // namespace paxledger::node

@@ -34,22 +34,20 @@ struct Answer {
 
 struct Page {
   const char* path;
-  Answer (*render)(const Report& report, const PageFilters& filters);
+  Answer (*render)(const Report& report);
 };
-Answer livez(const Report& /*report*/, const PageFilters& /*filters*/) {
+Answer livez(const Report& /*report*/) {
   return {200, kText, "ok\n"};
 }
-Answer readyz(const Report& report, const PageFilters& /*filters*/) {
+Answer readyz(const Report& report) {
   const auto reason = not_ready_because(report);
   return {reason ? 503U : 200U, kText, reason.value_or("ok") + "\n"};
 }
-Answer status(const Report& report, const PageFilters& filters) {
-  const std::string json = status_json(report);
-  return {200, kJson, (filters.status ? filters.status(json) : json) + "\n"};
+Answer status(const Report& report) {
+  return {200, kJson, status_json(report) + "\n"};
 }
-Answer metrics(const Report& report, const PageFilters& filters) {
-  const std::string text = metrics_text(report);
-  return {200, kMetrics, filters.metrics ? filters.metrics(text) : text};
+Answer metrics(const Report& report) {
+  return {200, kMetrics, metrics_text(report)};
 }
 constexpr std::array<Page, 4> kPages{
     {{"/livez", livez}, {"/metrics", metrics}, {"/readyz", readyz}, {"/status", status}}};
@@ -79,9 +77,7 @@ MHD_Result send(MHD_Connection* connection, const Answer& answer) {
 // The callbacks run in the thread of libmicrohttpd, one at a time.
 class HttpServer::Impl {
  public:
-  Impl(Ask ask, PageFilters filters) : ask_(std::move(ask)), filters_(std::move(filters)) {
-    open_.reserve(connections_max_ + 1);
-  }
+  explicit Impl(Ask ask) : ask_(std::move(ask)) { open_.reserve(connections_max_ + 1); }
 
   Result<void> open(const net::Address& address, const std::string& token,
                     std::shared_ptr<net::LocalGuard> guard) {
@@ -192,7 +188,7 @@ class HttpServer::Impl {
       return {405, kText, "only GET and HEAD are served\n"};
     }
     ++served_[static_cast<std::size_t>(page - kPages.begin())];
-    if (const auto& current = report()) return page->render(*current, filters_);
+    if (const auto& current = report()) return page->render(*current);
     return {503, kText, "the event loop does not respond\n"};
   }
 
@@ -211,7 +207,6 @@ class HttpServer::Impl {
   const unsigned connections_max_ =
       std::min(kConnectionsMax, static_cast<unsigned>(net::descriptor_limit()) / 8);
   Ask ask_;
-  PageFilters filters_;
   // /status and /metrics need this header, unless it is empty.
   std::string authorization_;
   std::shared_ptr<net::LocalGuard> guard_;  // protects them without a token
@@ -224,8 +219,7 @@ class HttpServer::Impl {
   std::unique_ptr<MHD_Daemon, decltype(&MHD_stop_daemon)> daemon_{nullptr, &MHD_stop_daemon};
 };
 
-HttpServer::HttpServer(Ask ask, PageFilters filters)
-    : impl_(std::make_unique<Impl>(std::move(ask), std::move(filters))) {}
+HttpServer::HttpServer(Ask ask) : impl_(std::make_unique<Impl>(std::move(ask))) {}
 HttpServer::~HttpServer() = default;
 Result<void> HttpServer::open(const net::Address& address, const std::string& token,
                               std::shared_ptr<net::LocalGuard> guard) {

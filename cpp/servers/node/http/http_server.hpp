@@ -10,7 +10,6 @@
 #include "base/result.hpp"
 #include "network/config/configuration.hpp"
 #include "network/net/sockets/local_guard.hpp"
-#include "servers/node/extensions.hpp"
 #include "servers/node/http/report.hpp"
 
 namespace paxledger::node {
@@ -31,7 +30,7 @@ class HttpServer {
   // within kTimeout.
   using Ask = std::function<std::optional<Report>()>;
 
-  explicit HttpServer(Ask ask, PageFilters filters = {});
+  explicit HttpServer(Ask ask);
   ~HttpServer();  // closes
   HttpServer(const HttpServer&) = delete;
   HttpServer& operator=(const HttpServer&) = delete;

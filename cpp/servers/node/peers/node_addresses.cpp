@@ -123,7 +123,7 @@ std::optional<StartFailure> Node::open_ports() {
   }
   poller_.add(peers_->connections_descriptor());
   if (authenticator_) poller_.add(authenticator_->descriptor());
-  http_ = std::make_unique<HttpServer>([this] { return ask_for_report(); }, extensions_.pages);
+  http_ = std::make_unique<HttpServer>([this] { return ask_for_report(); });
   if (auto listening = http_->open(own.http, *token, guard_); !listening.ok()) {
     return port_failure(listening.error(), own.http, configuration_, self_);
   }
