@@ -49,13 +49,6 @@ bool follows_another(client::Client& client, std::size_t endpoint) {
 Result<void> ask_for_lead(client::Client& client, const Leader& leader, NodeId node,
                           Duration timeout) {
   const std::uint32_t leads = leader.nodes.front().id;
-  if (!leader.can_move_lead) {
-    if (leads == node.value()) return {};
-    return Error{ErrorCode::bad_request,
-                 fmt::format("the leader, node {}, runs a release before 0.6.0, which cannot hand "
-                             "the lead to a chosen node; upgrade it first",
-                             leads)};
-  }
   std::stop_source stop;
   const client::CallOptions call{.deadline = std::min<Duration>(timeout, kLeadCallTimeout),
                                  .endpoint = leader.endpoint,

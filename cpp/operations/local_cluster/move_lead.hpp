@@ -18,7 +18,7 @@ struct MovedLead {
 };
 
 // Asks the leader to hand over to `node`, and waits until that leads. Errors:
-//  - bad_request: the node is unknown or no voter, or the leader runs an older release.
+//  - bad_request: the node is unknown or no voter.
 //  - compare_failed: the node cannot lead now; the message says why.
 //  - no_quorum: no node leads.
 //  - unauthorized: the user is no administrator.

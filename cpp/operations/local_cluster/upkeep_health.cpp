@@ -209,8 +209,7 @@ std::vector<Health::Problem> upkeep_problems(std::uint32_t node, const NodeRepor
 
 Health::Upkeep summarize_upkeep(const NodeReports& reports, WallTime now) {
   Health::Upkeep upkeep;
-  const auto has_upkeep = [](const auto& each) { return each.second.reports_upkeep; };
-  if (std::ranges::none_of(reports, has_upkeep)) return upkeep;
+  if (reports.empty()) return upkeep;
   upkeep.history_copies = lowest_copies(reports);
   std::set<std::pair<std::uint64_t, std::string>> lost;  // in the order of their heights
   for (const auto& [node, report] : reports) {

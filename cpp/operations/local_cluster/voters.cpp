@@ -35,7 +35,6 @@ std::optional<Leader> parse_leader(std::size_t endpoint, const client::Outcome& 
     leader.nodes.push_back(
         {peer.node, peer.is_heard(), peer.height, peer.is_preferred(), peer.loses_data()});
   }
-  leader.can_move_lead = status.can_move_lead();
   return leader;
 }
 

@@ -32,7 +32,6 @@ struct Leader {
   std::uint32_t epoch = 0;
   Voters voters;
   std::vector<Node> nodes;     // the leader itself is the first one
-  bool can_move_lead = false;  // An older release cannot.
 };
 
 // Waits for an election. Errors: no_quorum.

@@ -371,7 +371,7 @@ class Cluster(BaseCluster):
             timeout: Seconds.
 
         Raises:
-            BadRequest: The node is unknown or no voter, or the leader runs an older release.
+            BadRequest: The node is unknown or no voter.
             NoQuorum: The node is down, behind or otherwise unfit; the message says which.
             Timeout: The node did not take over.
 

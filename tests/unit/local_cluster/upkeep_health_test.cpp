@@ -70,13 +70,13 @@ TEST_F(UpkeepHealth, ALostRangeIsShownOnceWithItsHeightsAndTimes) {
   EXPECT_EQ(lines()[1], "lost blocks 17 to 40 (2026-01-03T09:00:00Z to 2026-01-03T09:05:00Z)");
 }
 
-TEST_F(UpkeepHealth, ClaimsNothingThatOlderNodesDoNotReport) {
+TEST_F(UpkeepHealth, ClaimsNothingThatTheNodesDoNotReport) {
   reports_[2] = reports_[3] = NodeReport();
   change(1, R"({"history_copies": null})");
   EXPECT_THAT(lines(), testing::ElementsAre("history since 2026-01-02, number of copies unknown",
                                             "scrub complete 1 h ago; off on node 2, node 3",
                                             "backup never"));
-  reports_.erase(1);
+  reports_.clear();
   EXPECT_TRUE(lines().empty());
 }
 

@@ -74,7 +74,7 @@ Result<void> add_topics_of(client::Client& client, const client::SubscriberQuery
 Result<void> add_visible_topics(client::Client& client, std::optional<Duration> history,
                                 BusReport& report) {
   auto all = add_topics_of(client, {"", history}, report);
-  if (all || client::is_too_old(all.error())) return {};
+  if (all) return {};
   if (all.error().code != ErrorCode::unauthorized) return all;
   std::set<std::string> prefixes;
   for (const FrontReport& front : report.fronts) {
