@@ -25,7 +25,7 @@
 #include "network/config/quantities.hpp"
 #include "network/config/sites.hpp"
 #include "network/config/zeromq_since.hpp"
-#include "operations/local_cluster/bus/bus_health.hpp"
+#include "operations/health/bus/bus_health.hpp"
 #include "operations/local_cluster/companions/zeromq_front.hpp"
 #include "operations/local_cluster/edits/records.hpp"
 #include "operations/local_cluster/edits/roster.hpp"
@@ -465,14 +465,17 @@ bool zeromq_has_run(ClusterBinding& self) {
 }
 
 // Precondition: no other thread closes the client.
-std::pair<std::string, std::vector<local_cluster::Health::Table>> assess_bus(
-    ClusterBinding& self, ClientBinding& owner, const std::string& reports) {
+std::pair<std::string, std::vector<health::Health::Table>> assess_bus(ClusterBinding& self,
+                                                                      ClientBinding& owner,
+                                                                      const std::string& reports) {
   const config::Configuration configuration = self.refresh();
   client::Client& client = owner.client();
   const Waiter counted;
   const py::gil_scoped_release released;
-  local_cluster::Health health = local_cluster::assess(reports);
-  local_cluster::assess_bus(local_cluster::read_bus(configuration, client, health), health);
+  health::Health health = health::assess(reports);
+  const health::BusReport bus = health::read_topics(client, health, configuration.history.age_max,
+                                                    local_cluster::ask_fronts(configuration));
+  health::assess_bus(bus, health);
   return {to_json(health), {health.bus.entries, health.bus.subscribers}};
 }
 

@@ -12,7 +12,7 @@
 #include "compat/sim_case.hpp"
 #include "errors.hpp"
 #include "lab_binding.hpp"
-#include "operations/local_cluster/health.hpp"
+#include "operations/health/health.hpp"
 #include "sim_binding.hpp"
 #include "trace_binding.hpp"
 #include "waiting.hpp"
@@ -62,7 +62,7 @@ PYBIND11_MODULE(_core, module) {
              "Forbids waits to other threads, and waits for theirs; whether none is left.");
   module.def(
       "assess",
-      [](std::string_view reports) { return to_json(paxledger::local_cluster::assess(reports)); },
+      [](std::string_view reports) { return to_json(paxledger::health::assess(reports)); },
       py::arg("reports"), "The verdict on a cluster, as JSON, of the JSON reports of its nodes.");
   module.def(
       "plan_of_case",

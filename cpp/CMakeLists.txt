@@ -77,8 +77,8 @@ foreach(module
         cmdline/arguments cmdline/terminal
         etcd servers/node servers/etcd sim compat
         operations/importer undo/value_diff undo/kube servers/mirror undo
-        operations/local_cluster tools/console operations/backup operations/admin operations/verify operations/tracer
-        servers/zeromq tools/cli)
+        operations/health operations/local_cluster tools/console operations/backup operations/admin operations/verify
+        operations/tracer servers/zeromq tools/cli)
   if(NOT module IN_LIST large_modules)
     add_subdirectory(${module})
   endif()

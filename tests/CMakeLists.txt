@@ -83,6 +83,7 @@ paxledger_test(node LIBS paxledger::zmq paxledger::yaml paxledger::json
                LABELS threads)
 paxledger_test(compat LIBS paxledger::json paxledger::log paxledger::msgpack)
 paxledger_test(client LIBS paxledger::json paxledger::zmq paxledger::msgpack LABELS threads)
+paxledger_test(health DEPS local_cluster LIBS paxledger::json)
 paxledger_test(local_cluster LIBS paxledger::json paxledger::zmq paxledger::msgpack LABELS threads)
 paxledger_test(arguments)
 paxledger_test(importer LIBS paxledger::json)

@@ -24,7 +24,7 @@ GROUPS = {
     "cmdline": "arguments terminal",
     "servers": "node mirror zeromq",
     "undo": "kube value_diff",
-    "operations": "local_cluster backup importer admin verify tracer",
+    "operations": "health local_cluster backup importer admin verify tracer",
     "tools": "cli console",
 }
 
@@ -77,15 +77,16 @@ ROWS = {
     "upkeep net config membership arguments",
     "node/service": "base json kv engine wire/client history upkeep config/configuration.hpp "
     "net/clients/connection_id.hpp node/counters.hpp",
-    "local_cluster": "base os json client kv/user.hpp net/addresses config membership "
+    "health": "base os json client kv/topics net/addresses config",
+    "local_cluster": "base os json client kv/user.hpp net/addresses config membership health "
     "storage/directory.hpp storage/disk/posix_disk.hpp wire/peer/peer_messages.hpp "
-    "net/key_file.hpp net/sockets/curve.hpp net/sockets/local_guard.hpp kv/topics",
+    "net/key_file.hpp net/sockets/curve.hpp net/sockets/local_guard.hpp",
     "tracer": "base os trace client",
     "zeromq": f"base os json logging {NET} ledger kv recipes client config",
     "zeromq/logic": "base kv recipes client/bus/feed_batch.hpp zeromq/zmtp",
     "zeromq/zmtp": "base",
     "paxledger": "base kv client ledger config membership recipes/frames.hpp",
-    "console": "base os json client local_cluster ledger kv kubernetes recipes net/addresses "
+    "console": "base os json client health local_cluster ledger kv kubernetes recipes net/addresses "
     "config membership value_diff kube undo terminal/shell_command.hpp arguments/words.hpp "
     "net/sockets/local_guard.hpp",
     "sim": "base json ledger paxos kv recipes engine trace wire storage history upkeep client "
@@ -101,16 +102,16 @@ ROWS = {
     "etcd/store etcd/tls",
     "mirror": "base os kv client config etcd/client etcd/store",
     "undo": "base os kv kubernetes recipes client config etcd/client kube mirror",
-    "backup": "base os ledger kv client config membership local_cluster etcd/store "
+    "backup": "base os ledger kv client config membership health local_cluster etcd/store "
     "engine/state/applied_state.hpp engine/checkpoints/snapshot.hpp storage/recovery storage/disk "
     "history/reader.hpp terminal/format.hpp terminal/streams.hpp",
-    "admin": f"base os {NET} ledger kv client config membership local_cluster backup "
+    "admin": f"base os {NET} ledger kv client config membership health local_cluster backup "
     "terminal/format.hpp terminal/json.hpp",
     "verify": "base ledger kv client compat admin backup engine/state/applied_state.hpp "
     "engine/checkpoints/snapshot.hpp storage/recovery storage/disk history/audit.hpp "
     "terminal/format.hpp terminal/json.hpp",
     "cli": f"base os json {NET} ledger kv kubernetes recipes client config membership terminal "
-    "local_cluster console sim kube compat engine/state/applied_state.hpp "
+    "health local_cluster console sim kube compat engine/state/applied_state.hpp "
     "engine/checkpoints/snapshot.hpp storage/recovery storage/disk value_diff history/audit.hpp "
     "history/reader.hpp etcd/store etcd/client arguments importer backup mirror undo logging "
     "admin verify trace tracer zeromq",

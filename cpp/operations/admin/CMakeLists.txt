@@ -1,2 +1,2 @@
-paxledger_module(admin QUICK DEPS base os net ledger kv config client membership local_cluster backup terminal
+paxledger_module(admin QUICK DEPS base os net ledger kv config client membership health local_cluster backup terminal
                  PRIVATE_LIBS paxledger::log)

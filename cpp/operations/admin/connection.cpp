@@ -92,7 +92,7 @@ std::string no_answer_reason(const Error& error) {
   return silent ? "does not answer" : error.message;
 }
 
-std::vector<local_cluster::NodeReport> node_status(Connection& connection) {
+std::vector<health::NodeReport> node_status(Connection& connection) {
   const auto endpoints = *connection.select(std::nullopt);
   const auto answers = connection.ask("status", endpoints);
   std::optional<local_cluster::LocalCluster> local;
@@ -106,10 +106,10 @@ std::vector<local_cluster::NodeReport> node_status(Connection& connection) {
   std::map<NodeId, local_cluster::ProcessState> fronts;
   if (local) fronts = local_cluster::front_states(*connection.configuration);
   const auto roster = local ? local_cluster::read_roster(*connection.configuration) : std::nullopt;
-  std::vector<local_cluster::NodeReport> nodes;
+  std::vector<health::NodeReport> nodes;
   for (const std::size_t endpoint : endpoints) {
     const client::Outcome& answer = answers[endpoint];
-    local_cluster::NodeReport& node = nodes.emplace_back();
+    health::NodeReport& node = nodes.emplace_back();
     if (answer.ok()) {
       node = {status_in(answer), /*is_reachable=*/true, std::string(answer.value.view())};
     } else {

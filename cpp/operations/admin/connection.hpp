@@ -12,7 +12,7 @@
 #include "client/transport/client.hpp"
 #include "client/transport/node_status.hpp"
 #include "network/config/configuration.hpp"
-#include "operations/local_cluster/node_report.hpp"
+#include "operations/health/node_report.hpp"
 
 namespace paxledger::admin {
 
@@ -49,6 +49,6 @@ struct Connection {
 [[nodiscard]] std::string no_answer_reason(const Error& error);
 
 // Asks all nodes at the same time. The result has one report for each endpoint, in their order.
-[[nodiscard]] std::vector<local_cluster::NodeReport> node_status(Connection& connection);
+[[nodiscard]] std::vector<health::NodeReport> node_status(Connection& connection);
 
 }  // namespace paxledger::admin

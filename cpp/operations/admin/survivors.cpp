@@ -13,7 +13,7 @@
 namespace paxledger::admin {
 namespace {
 
-Survivor running_survivor(NodeId node, const local_cluster::NodeReport& status) {
+Survivor running_survivor(NodeId node, const health::NodeReport& status) {
   return {.node = node,
           .runs = true,
           .votes = !status.non_voting || status.awaits_peers,

@@ -29,10 +29,10 @@
 #include "client/transport/client.hpp"
 #include "network/config/configuration.hpp"
 #include "network/config/settings.hpp"
+#include "operations/health/node_report.hpp"
 #include "operations/local_cluster/companions/etcd_front.hpp"
 #include "operations/local_cluster/fault_record.hpp"
 #include "operations/local_cluster/move_lead.hpp"
-#include "operations/local_cluster/node_report.hpp"
 #include "operations/local_cluster/process.hpp"
 #include "operations/local_cluster/start_plan.hpp"
 
@@ -253,14 +253,14 @@ class LocalCluster {
   // Stops a node and starts it again. Precondition: lock() is held.
   Result<void> replace(NodeId node);
   // restart_nodes() and restart_unhealthy() remove each node that they restart from `left`.
-  Result<void> restart_nodes(const std::vector<NodeReport>& reports, std::vector<NodeId>& left,
-                             Duration timeout);
-  Result<void> restart_unhealthy(const std::vector<NodeReport>& reports, std::vector<NodeId>& left,
-                                 Duration timeout);
+  Result<void> restart_nodes(const std::vector<health::NodeReport>& reports,
+                             std::vector<NodeId>& left, Duration timeout);
+  Result<void> restart_unhealthy(const std::vector<health::NodeReport>& reports,
+                                 std::vector<NodeId>& left, Duration timeout);
   // Waits briefly until the cluster can spare each of `nodes`. Returns why not, or an empty text.
   [[nodiscard]] Result<std::string> await_reserve(const std::vector<NodeId>& nodes) const;
   // Returns a report for each node of the configuration.
-  [[nodiscard]] Result<std::vector<NodeReport>> ask_nodes() const;
+  [[nodiscard]] Result<std::vector<health::NodeReport>> ask_nodes() const;
   // As end_all(), for these nodes and no fronts.
   Result<void> end(const std::set<NodeId>& nodes, bool kill);
   Result<void> end_orphans(bool kill);

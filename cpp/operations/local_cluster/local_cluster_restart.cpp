@@ -12,9 +12,9 @@
 
 #include "base/try.hpp"
 #include "disk/storage/directory.hpp"
+#include "operations/health/health.hpp"
 #include "operations/local_cluster/companions/supervisor.hpp"
 #include "operations/local_cluster/edits/survey.hpp"
-#include "operations/local_cluster/health.hpp"
 #include "operations/local_cluster/local_cluster.hpp"
 #include "operations/local_cluster/restart_plan.hpp"
 
@@ -29,10 +29,10 @@ Duration reserve_timeout(const Timing& timing) {
 
 // The cause comes from the reports before the restart, because a new process has not noticed it
 // yet.
-Error explain_failure(Error error, const std::vector<NodeReport>& before,
+Error explain_failure(Error error, const std::vector<health::NodeReport>& before,
                       const std::vector<NodeId>& left) {
   if (error.code == ErrorCode::shutting_down) return error;
-  const Health health = assess(before);
+  const health::Health health = health::assess(before);
   if (!health.attention.empty())
     error.message += "\nThe status before the restart: " + health.advice;
   if (!left.empty()) error.message += "\nNot restarted: " + names(left) + ".";
@@ -41,9 +41,9 @@ Error explain_failure(Error error, const std::vector<NodeReport>& before,
 
 // A node whose directory was deleted has its data only in memory, and needs the others afterwards.
 Result<void> check_survives_restart(const config::Configuration& configuration,
-                                    const std::vector<NodeReport>& reports) {
+                                    const std::vector<health::NodeReport>& reports) {
   std::vector<NodeId> deleted;
-  for (const NodeReport& report : reports) {
+  for (const health::NodeReport& report : reports) {
     // A node reports the same if its folder was moved, and a restart mends that.
     const storage::DirectoryPaths paths{configuration.node_directory(NodeId(report.node)).string()};
     std::error_code unknown;
@@ -67,7 +67,7 @@ Result<void> LocalCluster::restart_all(Duration timeout) {
   ASSIGN_OR_RETURN(control, take_control(survey, Unapplied::fail));
   ASSIGN_OR_RETURN(reports, ask_nodes());
   RETURN_IF_ERROR(check_survives_restart(configuration_, reports));
-  for (const NodeReport& report : reports) {
+  for (const health::NodeReport& report : reports) {
     RETURN_IF_ERROR(check_peer_protocol(NodeId(report.node), report));
   }
   started_.clear();
@@ -96,7 +96,7 @@ Result<void> LocalCluster::restart_all(Duration timeout) {
   return {};
 }
 
-Result<void> LocalCluster::restart_nodes(const std::vector<NodeReport>& reports,
+Result<void> LocalCluster::restart_nodes(const std::vector<health::NodeReport>& reports,
                                          std::vector<NodeId>& left, Duration timeout) {
   const std::vector<NodeId> all = left;
   auto early = restart_unhealthy(reports, left, timeout);
@@ -106,8 +106,8 @@ Result<void> LocalCluster::restart_nodes(const std::vector<NodeReport>& reports,
     tell("warning: " + early.error().message);
   }
   // A restart does not mend a lossy link, but the nodes forget it until the next large write.
-  const bool loses_data =
-      std::ranges::count(assess(reports).attention, "loses_data", &Health::Problem::kind) > 0;
+  const bool loses_data = std::ranges::count(health::assess(reports).attention, "loses_data",
+                                             &health::Health::Problem::kind) > 0;
   if (early && !loses_data && left.size() < all.size()) {
     ASSIGN_OR_RETURN(lack, await_reserve(left));
     if (!lack.empty()) tell("warning: " + lack);
@@ -123,7 +123,7 @@ Result<void> LocalCluster::restart_nodes(const std::vector<NodeReport>& reports,
   return {};
 }
 
-Result<void> LocalCluster::restart_unhealthy(const std::vector<NodeReport>& reports,
+Result<void> LocalCluster::restart_unhealthy(const std::vector<health::NodeReport>& reports,
                                              std::vector<NodeId>& left, Duration timeout) {
   // All of these start before the first wait, because a majority may need several of them.
   std::vector<NodeId> halted = left;
@@ -152,13 +152,13 @@ Result<std::string> LocalCluster::await_reserve(const std::vector<NodeId>& nodes
   }
 }
 
-Result<std::vector<NodeReport>> LocalCluster::ask_nodes() const {
+Result<std::vector<health::NodeReport>> LocalCluster::ask_nodes() const {
   ASSIGN_OR_RETURN(client, connect());
   const std::vector<NodeId> here = configuration_.nodes_here();
-  std::vector<NodeReport> reports;
+  std::vector<health::NodeReport> reports;
   for (const NodeId node : configuration_.node_ids()) {
     const auto status = await(client->admin("status", {}, call_to(node)));
-    NodeReport report{client::NodeStatus::parse(status.value.view()), status.ok()};
+    health::NodeReport report{client::NodeStatus::parse(status.value.view()), status.ok()};
     report.node = node.value();
     if (std::ranges::count(here, node) > 0) report.process = to_string(state_of(node));
     reports.push_back(std::move(report));

@@ -7,8 +7,8 @@
 #include <cstring>
 
 #include "base/try.hpp"
-#include "operations/local_cluster/bus/bus_words.hpp"
-#include "operations/local_cluster/bus/held_messages.hpp"
+#include "operations/health/bus/bus_words.hpp"
+#include "operations/health/bus/held_messages.hpp"
 #include "operations/local_cluster/companions/supervisor.hpp"
 #include "operations/local_cluster/companions/zeromq_front.hpp"
 #include "operations/local_cluster/edits/survey.hpp"
@@ -40,7 +40,7 @@ Result<void> LocalCluster::check_zeromq_can_end() {
   if (zeromq_state() == ProcessState::stopped) return {};
   // A paused front cannot tell what it holds, and its stop would resume it anyway.
   if (zeromq_state() == ProcessState::paused) RETURN_IF_ERROR(signal_zeromq(SIGCONT));
-  ASSIGN_OR_RETURN(held, await_stored(configuration_, [this] { return sleep(); }));
+  ASSIGN_OR_RETURN(held, health::await_stored(configuration_, [this] { return sleep(); }));
   if (held.messages == 0) return {};
   return Error{
       ErrorCode::io,
@@ -48,20 +48,20 @@ Result<void> LocalCluster::check_zeromq_can_end() {
           "the ZeroMQ front keeps running, because it has the only copy of {} that the "
           "cluster does not take.\n`paxledger status` shows why. Start the nodes with "
           "`paxledger up`, or make room for the messages, and then try again.{}",
-          held_text(held),
+          health::held_text(held),
           protects_messages_ ? "\nTo give these messages up, add --accept-data-loss." : "")};
 }
 
 std::string LocalCluster::count_losses_of(const std::function<void()>& step) {
   const auto process = read_pid_file(zeromq_pid_file(configuration_));
-  std::optional<LossCount> count;
+  std::optional<health::LossCount> count;
   if (process && process->state() != ProcessState::stopped) count.emplace(configuration_);
   step();
   const std::uint64_t lost = count && process->state() == ProcessState::stopped ? count->read() : 0;
   if (lost == 0) return {};
   lost_messages_ += lost;
   return fmt::format("the ZeroMQ front has LOST {} that the cluster had not confirmed",
-                     messages_text(lost));
+                     health::messages_text(lost));
 }
 
 Result<void> LocalCluster::replace_zeromq(Duration timeout) {
@@ -78,7 +78,8 @@ Result<void> LocalCluster::signal_zeromq(int number) {
   auto process = read_pid_file(pid_file);
   if (!process || process->state() == ProcessState::stopped) {
     RETURN_IF_ERROR(check_has_zeromq(configuration_));
-    if (ask_front(configuration_.zeromq_socket()).state != FrontReport::State::stopped) {
+    if (health::ask_front(configuration_.zeromq_socket()).state !=
+        health::FrontReport::State::stopped) {
       return Error{
           ErrorCode::bad_request,
           "a service or a command of yours runs the ZeroMQ front, not `paxledger up`. Stop "

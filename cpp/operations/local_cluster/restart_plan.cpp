@@ -5,18 +5,18 @@
 
 #include <algorithm>
 
-#include "operations/local_cluster/health.hpp"
-#include "operations/local_cluster/reserve.hpp"
+#include "operations/health/health.hpp"
+#include "operations/health/reserve.hpp"
 
 namespace paxledger::local_cluster {
 
 std::vector<NodeId> unhealthy_voters(const std::vector<NodeId>& nodes,
-                                     const std::vector<NodeReport>& reports) {
-  const Health health = assess(reports);
+                                     const std::vector<health::NodeReport>& reports) {
+  const health::Health health = health::assess(reports);
   std::vector<NodeId> unhealthy;
   for (const NodeId node : nodes) {
     if (std::ranges::count(health.voters, node.value()) == 0) continue;
-    const auto report = std::ranges::find(reports, node.value(), &NodeReport::node);
+    const auto report = std::ranges::find(reports, node.value(), &health::NodeReport::node);
     const bool has_detour = report != reports.end() && report->detour != 0;
     if (has_detour || std::ranges::count(health.working, node.value()) == 0) {
       unhealthy.push_back(node);
@@ -26,17 +26,18 @@ std::vector<NodeId> unhealthy_voters(const std::vector<NodeId>& nodes,
 }
 
 std::optional<std::string> restart_warning(const std::vector<NodeId>& nodes,
-                                           const std::vector<NodeReport>& reports) {
-  const Health health = assess(reports);
-  NodeReports answers;
-  for (const NodeReport& report : reports) {
+                                           const std::vector<health::NodeReport>& reports) {
+  const health::Health health = health::assess(reports);
+  health::NodeReports answers;
+  for (const health::NodeReport& report : reports) {
     if (report.is_reachable) answers[report.node] = report;
   }
   std::vector<std::uint32_t> needed;
   for (const NodeId node : nodes) {
     std::vector<std::uint32_t> others = health.working;
     if (std::erase(others, node.value()) == 0) continue;
-    if (!can_elect(others, health.voters.size() / 2 + 1, answers)) needed.push_back(node.value());
+    if (!health::can_elect(others, health.voters.size() / 2 + 1, answers))
+      needed.push_back(node.value());
   }
   if (needed.empty()) return std::nullopt;
   return fmt::format(

@@ -205,7 +205,7 @@ Result<void> Front::stop() {
   for (Entry& entry : entries_) unconfirmed += entry.finish();
   run_until([this] { return services_.errands.empty(); }, services_.loop.now() + 1s);
   // `down` and `restart` read both texts in the log
-  // (operations/local_cluster/bus/held_messages.cpp).
+  // (operations/health/bus/held_messages.cpp).
   if (unconfirmed == 0) {
     logging::info("stopped with all messages stored");
     return {};

@@ -1,4 +1,4 @@
-paxledger_module(console QUICK FOLDERS undo DEPS base os client local_cluster ledger kv kubernetes recipes config value_diff kube
+paxledger_module(console QUICK FOLDERS undo DEPS base os client health local_cluster ledger kv kubernetes recipes config value_diff kube
                  undo terminal
                  LIBS paxledger::json PRIVATE_LIBS paxledger::http paxledger::log Threads::Threads)
 

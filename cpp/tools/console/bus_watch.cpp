@@ -1,4 +1,5 @@
 #include "tools/console/bus_watch.hpp"
+#include "operations/local_cluster/companions/zeromq_front.hpp"
 
 #include <functional>
 #include <utility>
@@ -6,7 +7,7 @@
 namespace paxledger::console {
 namespace {
 
-using local_cluster::BusReport;
+using health::BusReport;
 
 bool has_arrived(const std::future<BusReport>& answer) {
   return answer.valid() && answer.wait_for(Duration()) == std::future_status::ready;
@@ -18,7 +19,7 @@ std::future<BusReport> ask_in_background(std::function<BusReport()> ask) {
 
 }  // namespace
 
-void BusWatch::refresh(const local_cluster::Health& health) {
+void BusWatch::refresh(const health::Health& health) {
   const auto now = Clock::now();
   if (has_arrived(fronts_)) report_.fronts = fronts_.get().fronts;
   if (has_arrived(topics_)) {
@@ -35,7 +36,7 @@ void BusWatch::refresh(const local_cluster::Health& health) {
   if (!topics_.valid() && now >= topics_due_ && !health.voters.empty()) {
     topics_due_ = now + kTopicInterval;
     topics_ = ask_in_background([this, health] {
-      return local_cluster::read_topics(db_, health, configuration_.history.age_max);
+      return health::read_topics(db_, health, configuration_.history.age_max);
     });
   }
 }

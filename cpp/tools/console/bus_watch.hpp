@@ -4,8 +4,9 @@
 #include <chrono>
 #include <future>
 
-#include "operations/local_cluster/bus/bus_report.hpp"
-#include "operations/local_cluster/health.hpp"
+#include "network/config/configuration.hpp"
+#include "operations/health/bus/bus_report.hpp"
+#include "operations/health/health.hpp"
 
 namespace paxledger::console {
 
@@ -20,20 +21,20 @@ class BusWatch {
       : configuration_(configuration), db_(db) {}
 
   // Takes the answers that have arrived, and asks again if that is due.
-  void refresh(const local_cluster::Health& health);
-  [[nodiscard]] const local_cluster::BusReport& report() const { return report_; }
+  void refresh(const health::Health& health);
+  [[nodiscard]] const health::BusReport& report() const { return report_; }
 
  private:
   using Clock = std::chrono::steady_clock;
 
   const config::Configuration& configuration_;
   client::Client& db_;
-  local_cluster::BusReport report_;
+  health::BusReport report_;
   Clock::time_point fronts_due_;
   Clock::time_point topics_due_;
   // Apart, so that a cluster without a majority does not delay the report of the front.
-  std::future<local_cluster::BusReport> fronts_;
-  std::future<local_cluster::BusReport> topics_;
+  std::future<health::BusReport> fronts_;
+  std::future<health::BusReport> topics_;
 };
 
 }  // namespace paxledger::console

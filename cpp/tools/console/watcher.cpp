@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "core/ledger/block.hpp"
-#include "operations/local_cluster/bus/bus_health.hpp"
-#include "operations/local_cluster/health.hpp"
+#include "operations/health/bus/bus_health.hpp"
+#include "operations/health/health.hpp"
 
 namespace paxledger::console {
 namespace {
@@ -184,10 +184,10 @@ void Watcher::add_voters() {
 // The page sees stopped nodes and cut links sooner than the nodes do. This adds what it cannot see.
 void Watcher::add_health() {
   const auto fronts = local_cluster::front_states(configuration_);
-  std::vector<local_cluster::NodeReport> reports;
+  std::vector<health::NodeReport> reports;
   for (std::size_t i = 0; i < nodes_.size(); ++i) {
     const Node& node = nodes_[i];
-    local_cluster::NodeReport& report = reports.emplace_back();
+    health::NodeReport& report = reports.emplace_back();
     if (node.event.at("role").get<std::string>().empty()) {
       report.node = configuration_.nodes[i].id.value();
       report.process = node.event.at("state").get<std::string>();
@@ -197,9 +197,9 @@ void Watcher::add_health() {
     const auto front = fronts.find(NodeId(report.node));
     if (front != fronts.end()) report.etcd_front = local_cluster::to_string(front->second);
   }
-  local_cluster::Health health = local_cluster::assess(reports);
+  health::Health health = health::assess(reports);
   if (is_watched_) bus_.refresh(health);
-  local_cluster::assess_bus(bus_.report(), health);
+  health::assess_bus(bus_.report(), health);
   // The kinds of problems that do not replace the page's own headline.
   static constexpr auto kNotShown =
       std::to_array<std::string_view>({"down", "cut_off", "repairing", "non_voting", "behind",

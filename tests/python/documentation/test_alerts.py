@@ -22,7 +22,7 @@ def sections() -> dict[str, str]:
 
 
 def test_each_kind_of_attention_has_an_alert_and_a_paragraph() -> None:
-    kinds = found_in("cpp/operations/local_cluster/problem_kinds.hpp", r'"(\w+)"')
+    kinds = found_in("cpp/operations/health/problem_kinds.hpp", r'"(\w+)"')
     assert {heading.strip("`") for heading in sections() if heading.startswith("`")} == kinds
 
 

@@ -73,10 +73,10 @@ Result<void> BackupSource::open_once(const client::CallOptions& call) {
 }
 
 bool BackupSource::survey_nodes() {
-  const std::vector<local_cluster::NodeReport> nodes = nodes_->read_status();
+  const std::vector<health::NodeReport> nodes = nodes_->read_status();
   endpoints_.clear();
   for (std::size_t endpoint = 0; endpoint < nodes.size(); ++endpoint) {
-    const local_cluster::NodeReport& node = nodes[endpoint];
+    const health::NodeReport& node = nodes[endpoint];
     if (!node.is_reachable) continue;
     endpoints_.push_back(endpoint);
     if (node.first_block == 1U && !node.non_voting) keeps_first_block_ = true;
@@ -89,7 +89,7 @@ bool BackupSource::survey_nodes() {
     endpoints_.resize(nodes.size());
     std::iota(endpoints_.begin(), endpoints_.end(), std::size_t{0});
   }
-  return local_cluster::full_disks_stop_writes(nodes);
+  return health::full_disks_stop_writes(nodes);
 }
 
 Result<void> BackupSource::open_logged(const client::CallOptions& call) {

@@ -17,8 +17,8 @@ std::vector<client::Outcome> Nodes::ask_all(std::string_view action, Duration ti
   return outcomes;
 }
 
-std::vector<local_cluster::NodeReport> Nodes::read_status() const {
-  std::vector<local_cluster::NodeReport> reports;
+std::vector<health::NodeReport> Nodes::read_status() const {
+  std::vector<health::NodeReport> reports;
   reports.reserve(names.size());
   for (const client::Outcome& answer : ask_all("status", status_timeout)) {
     const std::string_view status = answer.ok() ? answer.value.view() : "{}";

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "client/transport/client.hpp"
-#include "operations/local_cluster/node_report.hpp"
+#include "operations/health/node_report.hpp"
 
 namespace paxledger::backup {
 
@@ -20,7 +20,7 @@ struct Nodes {
   // Sends an admin request to all nodes at the same time.
   [[nodiscard]] std::vector<client::Outcome> ask_all(std::string_view action,
                                                      Duration timeout) const;
-  [[nodiscard]] std::vector<local_cluster::NodeReport> read_status() const;
+  [[nodiscard]] std::vector<health::NodeReport> read_status() const;
 };
 
 }  // namespace paxledger::backup

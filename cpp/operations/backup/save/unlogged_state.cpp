@@ -79,7 +79,7 @@ Result<UnloggedState> sign_unlogged_state(const Nodes& nodes,
   constexpr int kRoundsMax = 3;
   const std::size_t voters = trust.keys->keys.size();
   std::string said;
-  bool is_local = std::ranges::none_of(nodes.read_status(), &local_cluster::NodeReport::has_leader);
+  bool is_local = std::ranges::none_of(nodes.read_status(), &health::NodeReport::has_leader);
   Duration deadline = nodes.client.options().deadline;
   for (int round = 0; round < kRoundsMax; ++round) {
     std::map<std::size_t, std::future<client::Outcome>> answers;

@@ -21,8 +21,8 @@ bool has_foreign_front(const config::Configuration& configuration) {
     const auto process = read_pid_file(file);
     if (process && process->state() != ProcessState::stopped) return false;
   }
-  const FrontReport::State state = ask_front(configuration.zeromq_socket()).state;
-  return state == FrontReport::State::running || state == FrontReport::State::hung;
+  const health::FrontReport::State state = health::ask_front(configuration.zeromq_socket()).state;
+  return state == health::FrontReport::State::running || state == health::FrontReport::State::hung;
 }
 
 // The pid tells the new front from the one that it replaces.
@@ -30,7 +30,7 @@ Result<std::string> await_zeromq(const CompanionHost& host, const Process& proce
                                  Duration timeout) {
   const auto until = std::chrono::steady_clock::now() + std::max(timeout, kZeromqStartTimeoutMin);
   while (process.state() != ProcessState::stopped && std::chrono::steady_clock::now() < until) {
-    const FrontReport report = ask_front(host.configuration.zeromq_socket());
+    const health::FrontReport report = health::ask_front(host.configuration.zeromq_socket());
     if (report.pid == process.pid) {
       return report.cluster_problem.empty() ? ""
                                             : "it stores nothing yet: " + report.cluster_problem;
@@ -86,25 +86,35 @@ std::filesystem::path zeromq_pid_file(const config::Configuration& configuration
   return configuration.data_dir / "zeromq.pid";
 }
 
-std::optional<FrontReport> ask_own_front(const config::Configuration& configuration) {
+std::optional<health::FrontReport> ask_own_front(const config::Configuration& configuration) {
   // The credentials of a user may lie in the folder of another cluster.
   if (!configuration.secret_key.empty() || configuration.nodes_here().empty()) return std::nullopt;
   const auto process = read_pid_file(zeromq_pid_file(configuration));
   const ProcessState state = process ? process->state() : ProcessState::stopped;
   if (state == ProcessState::paused) {
-    return FrontReport{.state = FrontReport::State::paused, .pid = process->pid};
+    return health::FrontReport{.state = health::FrontReport::State::paused, .pid = process->pid};
   }
-  FrontReport report = ask_front(configuration.zeromq_socket());
-  if (report.state == FrontReport::State::running || report.state == FrontReport::State::hung) {
+  health::FrontReport report = health::ask_front(configuration.zeromq_socket());
+  if (report.state == health::FrontReport::State::running ||
+      report.state == health::FrontReport::State::hung) {
     return report;
   }
-  if (state == ProcessState::running && report.state == FrontReport::State::stopped) {
-    return FrontReport{.state = FrontReport::State::unreachable,
-                       .error = "it is starting or stopping",
-                       .pid = process->pid};
+  if (state == ProcessState::running && report.state == health::FrontReport::State::stopped) {
+    return health::FrontReport{.state = health::FrontReport::State::unreachable,
+                               .error = "it is starting or stopping",
+                               .pid = process->pid};
   }
   if (config::zeromq_entries_here(configuration).empty()) return std::nullopt;
   return report;
+}
+
+std::vector<health::FrontReport> ask_fronts(const config::Configuration& configuration) {
+  if (auto own = ask_own_front(configuration)) return {std::move(*own)};
+  if (configuration.secret_key.empty() || !configuration.zeromq.http) return {};
+  net::Address address = *configuration.zeromq.http;
+  const auto token = configuration.read_http_token(address);
+  if (address.is_wildcard()) address.host = "127.0.0.1";
+  return {health::ask_front(address, token ? *token : "")};
 }
 
 CompanionKind zeromq_front_kind() {

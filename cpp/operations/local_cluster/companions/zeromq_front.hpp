@@ -3,9 +3,10 @@
 
 #include <filesystem>
 #include <optional>
+#include <vector>
 
 #include "network/config/configuration.hpp"
-#include "operations/local_cluster/bus/front_report.hpp"
+#include "operations/health/bus/front_report.hpp"
 #include "operations/local_cluster/companions/companion.hpp"
 
 namespace paxledger::local_cluster {
@@ -14,7 +15,12 @@ namespace paxledger::local_cluster {
 
 // Asks the front of this machine, also one that runs as a service. Returns nothing if none runs,
 // and the configuration names none.
-[[nodiscard]] std::optional<FrontReport> ask_own_front(const config::Configuration& configuration);
+[[nodiscard]] std::optional<health::FrontReport> ask_own_front(
+    const config::Configuration& configuration);
+
+// Asks the front of this machine, or the one at the `zeromq_http` of a user's credentials.
+[[nodiscard]] std::vector<health::FrontReport> ask_fronts(
+    const config::Configuration& configuration);
 
 [[nodiscard]] CompanionKind zeromq_front_kind();
 

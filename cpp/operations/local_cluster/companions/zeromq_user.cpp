@@ -11,7 +11,7 @@
 #include "client/membership/client_options.hpp"
 #include "core/kv/user.hpp"
 #include "network/net/key_file.hpp"
-#include "operations/local_cluster/bus/front_report.hpp"
+#include "operations/health/bus/front_report.hpp"
 
 namespace paxledger::local_cluster {
 namespace {
@@ -93,7 +93,8 @@ Result<config::Configuration> zeromq_credentials(const config::Configuration& cl
   if (!needs_zeromq_user(cluster)) return cluster;
   std::error_code missing;
   const bool had_key = std::filesystem::exists(zeromq_key_file(cluster), missing);
-  const bool overlaps = ask_front(cluster.zeromq_socket()).state != FrontReport::State::stopped;
+  const bool overlaps =
+      health::ask_front(cluster.zeromq_socket()).state != health::FrontReport::State::stopped;
   if (const auto settled = settle_zeromq_user(cluster, overlaps); !settled) {
     // A front that buffers is of more use during an outage than none.
     const ErrorCode code = settled.error().code;

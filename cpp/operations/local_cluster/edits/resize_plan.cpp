@@ -2,13 +2,13 @@
 
 #include <algorithm>
 
-#include "operations/local_cluster/advice.hpp"
-#include "operations/local_cluster/health.hpp"
+#include "operations/health/advice.hpp"
+#include "operations/health/health.hpp"
 
 namespace paxledger::local_cluster {
 namespace {
 
-bool has_all_history(const NodeReport& report) {
+bool has_all_history(const health::NodeReport& report) {
   return std::ranges::none_of(report.holes, [](const client::NodeStatus::Hole& hole) {
     return hole.state == "filling" || hole.state == "waiting";
   });
@@ -17,9 +17,9 @@ bool has_all_history(const NodeReport& report) {
 }  // namespace
 
 std::vector<NodeId> unaware_nodes(const std::vector<NodeId>& joining,
-                                  const std::vector<NodeReport>& reports) {
+                                  const std::vector<health::NodeReport>& reports) {
   std::vector<NodeId> unaware;
-  for (const NodeReport& report : reports) {
+  for (const health::NodeReport& report : reports) {
     const auto is_known = [&](NodeId node) {
       return node.value() == report.node ||
              std::ranges::count(report.peers, node.value(), &client::PeerView::node) > 0;
@@ -30,16 +30,18 @@ std::vector<NodeId> unaware_nodes(const std::vector<NodeId>& joining,
   return unaware;
 }
 
-std::string why_needed(const std::vector<NodeId>& leaving, const std::vector<NodeReport>& reports) {
-  const Health health = assess(reports);
+std::string why_needed(const std::vector<NodeId>& leaving,
+                       const std::vector<health::NodeReport>& reports) {
+  const health::Health health = health::assess(reports);
   if (health.voters.empty()) return "no node answers";
   std::vector<std::uint32_t> staying = health.voters;
   for (const NodeId node : leaving) std::erase(staying, node.value());
   if (staying.empty()) return "no node of the file votes; see `paxledger member add`";
   std::vector<std::uint32_t> unfit = staying;
   for (const std::uint32_t node : health.working) std::erase(unfit, node);
-  if (!unfit.empty()) return "the voters that stay must be healthy, unlike " + node_list(unfit);
-  const bool is_history_kept = std::ranges::any_of(reports, [&](const NodeReport& report) {
+  if (!unfit.empty())
+    return "the voters that stay must be healthy, unlike " + health::node_list(unfit);
+  const bool is_history_kept = std::ranges::any_of(reports, [&](const health::NodeReport& report) {
     return report.is_reachable && std::ranges::count(staying, report.node) > 0 &&
            has_all_history(report);
   });

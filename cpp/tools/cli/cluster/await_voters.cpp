@@ -7,8 +7,8 @@
 #include <chrono>
 #include <thread>
 
-#include "operations/local_cluster/data_flow.hpp"
-#include "operations/local_cluster/health.hpp"
+#include "operations/health/data_flow.hpp"
+#include "operations/health/health.hpp"
 #include "tools/cli/cluster/status_command.hpp"
 
 namespace paxledger::cli {
@@ -28,10 +28,10 @@ std::string why_no_vote(std::uint32_t voter, const std::vector<NodeReport>& node
     if (own->non_voting) return "does not vote yet";
     if (own->has_full_disk()) return "disk full";
     if (own->disk_stalled) return "disk stalled";
-    if (const auto wait = local_cluster::why_writes_wait(*own)) return *wait;
+    if (const auto wait = health::why_writes_wait(*own)) return *wait;
   }
   for (const NodeReport& other : nodes) {
-    if (local_cluster::loses_data_to(other, voter)) {
+    if (health::loses_data_to(other, voter)) {
       return fmt::format("the large packets of node {} do not reach it", other.node);
     }
     if (!other.is_ready() || other.node == voter || hears_vote_of(other, voter)) continue;
@@ -41,7 +41,7 @@ std::string why_no_vote(std::uint32_t voter, const std::vector<NodeReport>& node
 }
 
 std::vector<std::string> missing_votes(const std::vector<NodeReport>& nodes) {
-  const local_cluster::Health health = local_cluster::assess(nodes);
+  const health::Health health = health::assess(nodes);
   std::vector<std::string> missing;
   for (const std::uint32_t voter : health.voters) {
     const std::string reason = why_no_vote(voter, nodes);

@@ -7,6 +7,7 @@
 
 #include "base/try.hpp"
 #include "network/config/secrets.hpp"
+#include "operations/local_cluster/companions/zeromq_front.hpp"
 #include "servers/zeromq/monitor/pages.hpp"
 #include "tools/cli/terminal.hpp"
 
@@ -39,11 +40,10 @@ void add_bus_options(Command& command, BusArguments& arguments) {
                  "Print only the metrics of named subscribers, for Prometheus");
 }
 
-Result<local_cluster::BusReport> read_bus(const Connection& connection,
-                                          const BusArguments& arguments,
-                                          const local_cluster::Health& health) {
+Result<health::BusReport> read_bus(const Connection& connection, const BusArguments& arguments,
+                                   const health::Health& health) {
   ASSIGN_OR_RETURN(token, read_front_token(arguments.token_file));
-  std::vector<local_cluster::FrontReport> fronts;
+  std::vector<health::FrontReport> fronts;
   if (connection.configuration) fronts = local_cluster::ask_fronts(*connection.configuration);
   for (const std::string& text : arguments.fronts) {
     const auto address = net::parse_address(text.substr(text.starts_with("http://") ? 7 : 0));
@@ -52,19 +52,19 @@ Result<local_cluster::BusReport> read_bus(const Connection& connection,
                    fmt::format("--zeromq: expected an address such as 127.0.0.1:7190, but {}",
                                address.error().message)};
     }
-    fronts.push_back(local_cluster::ask_front(*address, token));
+    fronts.push_back(health::ask_front(*address, token));
   }
-  return local_cluster::read_topics(*connection.client, health, history_age(connection),
-                                    std::move(fronts));
+  return health::read_topics(*connection.client, health, history_age(connection),
+                             std::move(fronts));
 }
 
-bool all_fronts_run(const local_cluster::BusReport& report) {
-  return std::ranges::all_of(report.fronts, [](const local_cluster::FrontReport& front) {
-    return front.state == local_cluster::FrontReport::State::running;
+bool all_fronts_run(const health::BusReport& report) {
+  return std::ranges::all_of(report.fronts, [](const health::FrontReport& front) {
+    return front.state == health::FrontReport::State::running;
   });
 }
 
-std::string bus_text(const local_cluster::Health& health) {
+std::string bus_text(const health::Health& health) {
   std::string text;
   if (!health.bus.entries.empty()) text += format_table(health.bus.entries) + "\n";
   Rows subscribers = health.bus.subscribers;

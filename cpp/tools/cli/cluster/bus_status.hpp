@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "operations/local_cluster/bus/bus_report.hpp"
-#include "operations/local_cluster/health.hpp"
+#include "operations/health/bus/bus_report.hpp"
+#include "operations/health/health.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/connection.hpp"
 
@@ -20,14 +20,14 @@ struct BusArguments {
 void add_bus_options(Command& command, BusArguments& arguments);
 
 // Errors: configuration, for a wrong argument.
-[[nodiscard]] Result<local_cluster::BusReport> read_bus(const Connection& connection,
-                                                        const BusArguments& arguments,
-                                                        const local_cluster::Health& health);
+[[nodiscard]] Result<health::BusReport> read_bus(const Connection& connection,
+                                                 const BusArguments& arguments,
+                                                 const health::Health& health);
 
-[[nodiscard]] bool all_fronts_run(const local_cluster::BusReport& report);
+[[nodiscard]] bool all_fronts_run(const health::BusReport& report);
 
 // Returns the tables of the entries and the subscribers, each with an empty line after it.
-[[nodiscard]] std::string bus_text(const local_cluster::Health& health);
+[[nodiscard]] std::string bus_text(const health::Health& health);
 
 [[nodiscard]] Result<ExitCode> print_subscriber_metrics(const Connection& connection);
 

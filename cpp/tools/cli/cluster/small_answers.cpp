@@ -12,11 +12,10 @@ constexpr Duration kSmallAnswerTimeout = std::chrono::milliseconds(500);
 
 }  // namespace
 
-void find_small_answers(const Connection& connection,
-                        std::vector<local_cluster::NodeReport>& nodes) {
+void find_small_answers(const Connection& connection, std::vector<health::NodeReport>& nodes) {
   std::vector<std::size_t> silent;
   for (std::size_t endpoint = 0; endpoint < nodes.size(); ++endpoint) {
-    const local_cluster::NodeReport& node = nodes[endpoint];
+    const health::NodeReport& node = nodes[endpoint];
     if (!node.is_reachable && node.process != "paused") silent.push_back(endpoint);
   }
   if (silent.empty()) return;

@@ -6,14 +6,13 @@
 
 #include <vector>
 
-#include "operations/local_cluster/node_report.hpp"
+#include "operations/health/node_report.hpp"
 #include "tools/cli/connection.hpp"
 
 namespace paxledger::cli {
 
 // Sets `answers_only_small` of each silent node that answers a small request, and then again not
 // `status`. `nodes` has a report for each endpoint.
-void find_small_answers(const Connection& connection,
-                        std::vector<local_cluster::NodeReport>& nodes);
+void find_small_answers(const Connection& connection, std::vector<health::NodeReport>& nodes);
 
 }  // namespace paxledger::cli

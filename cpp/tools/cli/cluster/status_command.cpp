@@ -9,11 +9,11 @@
 
 #include "base/try.hpp"
 #include "cmdline/terminal/cluster_options.hpp"
-#include "operations/local_cluster/advice.hpp"
-#include "operations/local_cluster/bus/bus_health.hpp"
-#include "operations/local_cluster/companions/etcd_refusals.hpp"
+#include "operations/health/advice.hpp"
+#include "operations/health/bus/bus_health.hpp"
+#include "operations/health/etcd_refusals.hpp"
+#include "operations/health/health.hpp"
 #include "operations/local_cluster/edits/survey.hpp"
-#include "operations/local_cluster/health.hpp"
 #include "operations/local_cluster/start_plan.hpp"
 #include "tools/cli/cluster/await_voters.hpp"
 #include "tools/cli/cluster/bus_status.hpp"
@@ -37,7 +37,7 @@ std::vector<std::uint32_t> unheard_by(const NodeReport& node,
   return unheard;
 }
 
-const char* unlisted_text(const local_cluster::Health::UnlistedVoter& voter) {
+const char* unlisted_text(const health::Health::UnlistedVoter& voter) {
   return voter.heard ? "not asked; another node hears it" : "not asked; down or cut off";
 }
 
@@ -90,7 +90,7 @@ std::string state_text(const NodeReport& node, const std::vector<NodeReport>& no
 }
 
 std::string status_table(const Connection& connection, const std::vector<NodeReport>& nodes,
-                         const local_cluster::Health& health) {
+                         const health::Health& health) {
   std::uint64_t top = 0;
   for (const NodeReport& node : nodes) top = std::max(top, node.height);
   for (const auto& voter : health.unlisted) top = std::max(top, voter.height);
@@ -142,7 +142,7 @@ std::string disk_text(std::vector<NodeReport> nodes) {
                      format_size(*first->disk_free_bytes));
 }
 
-std::string upkeep_text(const local_cluster::Health::Upkeep& upkeep) {
+std::string upkeep_text(const health::Health::Upkeep& upkeep) {
   std::string lines;
   for (const auto& [topic, text] : upkeep.lines) lines += fmt::format("{:<10}{}\n", topic, text);
   return lines.empty() ? "" : escape_message(lines) + "\n";
@@ -192,7 +192,7 @@ Json nodes_json(const Connection& connection, const std::vector<NodeReport>& nod
 void mark_locked_fronts(const Connection& connection, std::vector<NodeReport>& nodes) {
   const auto has_front = [](const NodeReport& node) { return node.etcd_front == "running"; };
   if (std::ranges::none_of(nodes, has_front)) return;
-  if (!local_cluster::assess(nodes).takes_writes.value_or(false)) return;
+  if (!health::assess(nodes).takes_writes.value_or(false)) return;
   const auto access = read_front_access(connection);
   if (!access || !access->serves_nobody) return;
   say(access->text);
@@ -222,10 +222,10 @@ void compare_with_file(const CommonOptions& options, std::vector<NodeReport>& no
 }
 
 // All other problems are advice, since the cluster does its work.
-ExitCode exit_code_of(const local_cluster::Health& health, const local_cluster::BusReport& bus) {
+ExitCode exit_code_of(const health::Health& health, const health::BusReport& bus) {
   if (!health.serves_reads || !health.takes_writes.value_or(false)) return ExitCode::no_quorum;
-  const bool has_etcd_fronts = std::ranges::count(health.attention, "front_down",
-                                                  &local_cluster::Health::Problem::kind) == 0;
+  const bool has_etcd_fronts =
+      std::ranges::count(health.attention, "front_down", &health::Health::Problem::kind) == 0;
   return has_etcd_fronts && all_fronts_run(bus) ? ExitCode::ok : ExitCode::other;
 }
 
@@ -242,7 +242,7 @@ Result<ExitCode> show_status(const CommonOptions& options, Connection& connectio
   find_small_answers(connection, nodes);
   mark_locked_fronts(connection, nodes);
   if (connection.configuration) {
-    local_cluster::add_users_refused_by_fronts(*connection.configuration, nodes);
+    health::add_users_refused_by_fronts(*connection.configuration, nodes);
   }
   for (const NodeReport& node : nodes) {
     if (!node.is_reachable) continue;
@@ -251,9 +251,9 @@ Result<ExitCode> show_status(const CommonOptions& options, Connection& connectio
   }
   compare_with_file(options, nodes);
   Json json{{"nodes", nodes_json(connection, nodes)}};
-  local_cluster::Health health = local_cluster::assess(nodes);
+  health::Health health = health::assess(nodes);
   ASSIGN_OR_RETURN(bus, read_bus(connection, arguments.bus, health));
-  local_cluster::assess_bus(bus, health);
+  health::assess_bus(bus, health);
   for (const auto& voter : health.unlisted) {
     json["nodes"].push_back({{"endpoint", ""},
                              {"node", voter.node},
@@ -262,14 +262,14 @@ Result<ExitCode> show_status(const CommonOptions& options, Connection& connectio
                              {"unheard", Json::array()},
                              {"heard", voter.heard}});
   }
-  json.update(parse(local_cluster::to_json(health)));
+  json.update(parse(health::to_json(health)));
   const std::vector<std::string> faults = injected_faults(connection, nodes);
   json["faults"] = faults;
   const std::string version = health.version_text.empty() ? "" : health.version_text + "\n";
   print(options, json,
         status_table(connection, nodes, health) + "\n" + bus_text(health) +
             experiment_text(connection, faults) + upkeep_text(health.upkeep) + disk_text(nodes) +
-            version + escape_message(local_cluster::summary_lines(health)));
+            version + escape_message(health::summary_lines(health)));
   if (!options.json()) {
     std::cout.flush();
     hint_at_halted_nodes(nodes);

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "operations/local_cluster/node_report.hpp"
+#include "operations/health/node_report.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/connection.hpp"
 #include "tools/cli/terminal.hpp"
@@ -12,6 +12,6 @@ namespace paxledger::cli {
 
 void add_status_command(CommandLine& line);
 
-using local_cluster::NodeReport;
+using health::NodeReport;
 
 }  // namespace paxledger::cli

@@ -16,7 +16,7 @@
 #include "client/history/diff.hpp"
 #include "core/kv/commands/prune.hpp"
 #include "network/config/moments.hpp"
-#include "operations/local_cluster/node_report.hpp"
+#include "operations/health/node_report.hpp"
 #include "tools/cli/cluster/status_command.hpp"
 #include "tools/cli/coordination/topic_subscribers.hpp"
 #include "tools/cli/history/block_search.hpp"
@@ -163,7 +163,7 @@ Result<void> check_can_make_room(const Connection& connection, const std::vector
       reasons += fmt::format("{}: {}. ", connection.name(endpoint), obstacle);
     }
   }
-  if (!local_cluster::full_disks_stop_writes(at_best)) return {};
+  if (!health::full_disks_stop_writes(at_best)) return {};
   return Error{ErrorCode::disk_full, "pruning cannot make room. " + reasons +
                                          "Enlarge the disks or free other space, and prune again"};
 }
@@ -183,14 +183,14 @@ Result<kv::PruneMark> log_prune(Connection& connection, const Horizon& horizon, 
   for (;;) {
     const std::vector<NodeReport> nodes = node_status(connection);
     RETURN_IF_ERROR(free_full_disks(connection, nodes, horizon.first));
-    if (local_cluster::full_disks_stop_writes(nodes) && Clock::now() < until) {
+    if (health::full_disks_stop_writes(nodes) && Clock::now() < until) {
       RETURN_IF_ERROR(check_can_make_room(connection, nodes, watch));
     } else {
       const kv::Prune command = prune_command_for(horizon, nodes);
       const client::Outcome logged = connection.client->execute(command).get();
       if (logged.ok()) break;
       const bool was_full = std::ranges::any_of(nodes, &NodeReport::has_full_disk) ||
-                            local_cluster::full_disks_stop_writes(node_status(connection));
+                            health::full_disks_stop_writes(node_status(connection));
       if (!was_full || Clock::now() >= until) return logged.error();
     }
     show_progress("waiting for room on the disks");

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "operations/local_cluster/node_report.hpp"
+#include "operations/health/node_report.hpp"
 
 namespace paxledger::cli {
 namespace {

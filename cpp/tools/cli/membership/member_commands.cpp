@@ -22,8 +22,8 @@
 #include "client/proofs/signer_keys.hpp"
 #include "network/net/key_file.hpp"
 #include "operations/admin/token.hpp"
+#include "operations/health/upkeep_health.hpp"
 #include "operations/local_cluster/move_lead.hpp"
-#include "operations/local_cluster/upkeep_health.hpp"
 #include "operations/local_cluster/voters.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/connection.hpp"
@@ -200,13 +200,13 @@ struct LeavingNode {
 };
 
 std::optional<std::string> ask_for_last_copy(Connection& connection, std::uint32_t node) {
-  local_cluster::NodeReports reports;
+  health::NodeReports reports;
   for (const auto& answer : connection.ask("status", *connection.select(std::nullopt))) {
     if (!answer.ok()) continue;
-    const local_cluster::NodeReport report{status_in(answer), /*is_reachable=*/true};
+    const health::NodeReport report{status_in(answer), /*is_reachable=*/true};
     reports[report.node] = report;
   }
-  return local_cluster::last_copy_warning(reports, node);
+  return health::last_copy_warning(reports, node);
 }
 
 // Refuses if history may leave the cluster with the node, unless the user confirms that.

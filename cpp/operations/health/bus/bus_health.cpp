@@ -1,0 +1,279 @@
+#include "operations/health/bus/bus_health.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+
+#include "base/text.hpp"
+#include "network/config/letters.hpp"
+#include "operations/health/advice.hpp"
+#include "operations/health/bus/bus_words.hpp"
+
+namespace paxledger::health {
+namespace {
+
+using config::address_as_typed;
+using config::as_typed;
+
+// An election takes less. The alerts of deploy/prometheus/alerts.yml have the same limits.
+constexpr double kBufferedSecondsMax = 5;
+constexpr double kReaderLagSecondsMax = 60;
+constexpr double kRecentLossSeconds = 3600;
+constexpr double kUnservedSecondsMax = 30;
+// A socket that is refused connects again several times a second. A stray request does not.
+constexpr double kRecentRefusalSeconds = 15;
+constexpr std::uint64_t kRepeatedRefusalsMin = 3;
+// The verdict stays short.
+constexpr std::size_t kProblemsOfOneKindMax = 3;
+// A topic is to blame for full data if it has a tenth of the limit.
+constexpr std::uint64_t kLargeTopicDivisor = 10;
+
+class BusAssessment {
+ public:
+  BusAssessment(const BusReport& report, Health& health) : report_(report), health_(health) {}
+
+  void run() {
+    for (const FrontReport& front : report_.fronts) check_front(front);
+    for (const client::SubscriberStatus& each : report_.subscribers) check_subscriber(each);
+    for (const kv::TopicStatus& topic : report_.topics) {
+      check_retention(topic);
+      check_size(topic);
+      check_readers(topic);
+    }
+    if (!report_.error.empty()) note("topics", "NOT all checked: " + report_.error);
+    for (const auto& [kind, count] : counts_) {
+      if (count <= kProblemsOfOneKindMax) continue;
+      const auto last = std::ranges::find(health_.attention.rbegin(), health_.attention.rend(),
+                                          kind, &Health::Problem::kind);
+      last->text += fmt::format(" (and {} more like it)", count - kProblemsOfOneKindMax);
+    }
+  }
+
+ private:
+  using Entries = std::vector<const FrontReport::Entry*>;
+
+  void add(const std::string& kind, std::string text) {
+    if (++counts_[kind] > kProblemsOfOneKindMax) return;
+    health_.attention.push_back({kind, 0, std::move(text)});
+  }
+  void note(const char* topic, std::string text) {
+    health_.upkeep.lines.push_back({topic, std::move(text)});
+  }
+
+  void check_front(const FrontReport& front) {
+    const std::string label = front_label(front);
+    if (front.state != FrontReport::State::running) {
+      const bool is_stopped = front.state == FrontReport::State::stopped;
+      return add("zeromq_down", fmt::format("{} is {}{}{}", label, to_string(front.state),
+                                            front.error.empty() ? "" : " (" + front.error + ")",
+                                            is_stopped ? ", run `paxledger up`" : ""));
+    }
+    check_storing(front);
+    for (const FrontReport::Entry& entry : front.entries) {
+      entries_[entry.topic].push_back(&entry);
+      const std::string where = front.http.empty() ? "" : " of " + front.http;
+      const std::string name = "entry " + address_as_typed(entry.address) + where;
+      check_flow(name, entry);
+      check_peers(name, entry);
+      check_losses(name, entry);
+    }
+  }
+
+  // All entries share the buffer and the cluster, so a front has this problem once.
+  void check_storing(const FrontReport& front) {
+    const FrontReport::Held held = front.held();
+    const bool is_paused = std::ranges::any_of(front.entries, &FrontReport::Entry::is_paused);
+    const bool is_refused = !front.cluster_problem.empty();
+    if (!is_refused && !is_paused && held.oldest_s <= kBufferedSecondsMax) return;
+    std::string text = front_label(front);
+    text += is_refused ? " cannot store messages" : " waits for the cluster";
+    // A verdict against writes has named the cause.
+    if (is_refused && health_.takes_writes != false) text += " (" + front.cluster_problem + ")";
+    if (is_paused) text += ", and has stopped reading";
+    if (held.messages > 0) {
+      text += fmt::format(": leave it running, because it has the only copy of {}, up to {} old",
+                          held_text(held), span_text(held.oldest_s));
+    }
+    add("zeromq_blocked", std::move(text));
+  }
+
+  void check_flow(const std::string& name, const FrontReport::Entry& entry) {
+    if (entry.state == "connecting") {
+      add("zeromq_unconnected", name + ": no program answers, so nothing is recorded");
+    }
+    if (entry.lag_s > kReaderLagSecondsMax) {
+      add("zeromq_lag", fmt::format("{}: a reader is {} behind", name, span_text(entry.lag_s)));
+    }
+    for (const std::string& warning : entry.warnings)
+      add("zeromq_warning", fmt::format("{}: {}", name, warning));
+  }
+
+  void check_peers(const std::string& name, const FrontReport::Entry& entry) {
+    if (entry.refused_peers.empty()) return;
+    const std::string last = entry.last_refusal.empty() ? "" : "; the last: " + entry.last_refusal;
+    note("zeromq", name + ": refused peers: " + counts_text(entry.refused_peers) + last);
+    const bool is_recent =
+        entry.refused_peer_age_s.value_or(kRecentRefusalSeconds) < kRecentRefusalSeconds;
+    if (!is_recent || sum_of(entry.refused_peers) < kRepeatedRefusalsMin) return;
+    add("zeromq_refused",
+        fmt::format("{} keeps refusing a program ({})", name, entry.last_refusal));
+  }
+
+  void check_losses(const std::string& name, const FrontReport::Entry& entry) {
+    const auto is_recent = [](std::optional<double> age) {
+      return age && *age < kRecentLossSeconds;
+    };
+    if (!entry.refused_messages.empty()) {
+      const std::string text = name + ": refused messages: " + counts_text(entry.refused_messages);
+      if (is_recent(entry.refused_message_age_s)) {
+        add("zeromq_refused", text);
+      } else {
+        note("zeromq", text);
+      }
+    }
+    if (entry.gaps == 0) return;
+    const std::string text = fmt::format(
+        "{}: {} gap{}, where a reader may have missed messages after a prune or a restore", name,
+        entry.gaps, entry.gaps == 1 ? "" : "s");
+    if (is_recent(entry.gap_age_s)) {
+      add("zeromq_gap", text);
+    } else {
+      note("zeromq", text);
+    }
+  }
+
+  void check_subscriber(const client::SubscriberStatus& subscriber) {
+    using Pruning = client::SubscriberStatus::Pruning;
+    const std::string name = fmt::format("subscriber {} of topic {}", as_typed(subscriber.name),
+                                         as_typed(subscriber.topic));
+    if (subscriber.is_before_restore) {
+      check_restored(name, subscriber);
+    } else if (subscriber.pruning == Pruning::overtaken) {
+      add("subscriber_overtaken",
+          name + ": the pruning has passed its place, so it may miss messages");
+    } else if (subscriber.is_only_in_memory) {
+      add("subscriber_near_pruning",
+          name +
+              ": the pruning has passed its place, and only the nodes' memory still has its "
+              "next messages, so start its reader now");
+    } else if (subscriber.pruning == Pruning::near) {
+      const auto& age = subscriber.age_s;
+      add("subscriber_near_pruning",
+          fmt::format("{}: its next message{} is in the oldest quarter of the history, which is "
+                      "pruned first",
+                      name, age ? ", " + span_text(*age) + " old," : ""));
+    }
+  }
+
+  void check_restored(const std::string& name, const client::SubscriberStatus& subscriber) {
+    const std::string text = name + ": its place is from before a restore";
+    if (!subscriber.is_lag_exact) {
+      add("subscriber_overtaken", text + ", so it may miss messages");
+    } else if (report_.has_entry_for(subscriber)) {
+      note("zeromq", text + ", and it will get all later messages that the backup had");
+    } else {
+      add("subscriber_overtaken", text + ", so a client must rewind it");
+    }
+  }
+
+  void check_retention(const kv::TopicStatus& topic) {
+    const std::uint64_t keep = topic.retention.keep;
+    for (const kv::GroupStatus& group : topic.groups) {
+      const std::uint64_t undone = group.backlog + group.open();
+      if (keep == 0 || 2 * undone <= keep) continue;
+      add("backlog_at_risk",
+          fmt::format("topic {} keeps only {} messages, and its group {} has not done {}",
+                      as_typed(topic.name), keep, as_typed(group.name), undone));
+    }
+    const bool is_unlimited = keep == 0 && topic.retention.keep_for_ms == 0 &&
+                              (!topic.retention.until_acked || topic.groups.empty());
+    // Other topics may be logs that somebody keeps on purpose.
+    if (is_unlimited && entries_.contains(topic.name)) {
+      add("topic_unlimited", fmt::format("topic {} has no retention, so it grows without a limit",
+                                         as_typed(topic.name)));
+    }
+  }
+
+  void check_readers(const kv::TopicStatus& topic) {
+    const auto found = entries_.find(topic.name);
+    if (found == entries_.end()) return;
+    const Entries& entries = found->second;
+    for (const kv::GroupStatus& group : topic.groups) check_group(topic, group, entries);
+    const bool has_place =
+        std::ranges::count(report_.subscribers, topic.name, &client::SubscriberStatus::topic) > 0;
+    const auto has_reader = [](const auto* entry) { return entry->has_socket({"SUB", "XSUB"}); };
+    const auto has_sender = [](const auto* entry) {
+      return entry->has_socket({"PUB", "XPUB", "PUSH", "REQ", "DEALER"});
+    };
+    if (!topic.groups.empty() || has_place || std::ranges::any_of(entries, has_reader)) return;
+    if (std::ranges::none_of(entries, has_sender)) return;
+    note("zeromq", fmt::format("topic {} has senders, but no group, no named subscriber, and no "
+                               "reader at this front",
+                               as_typed(topic.name)));
+  }
+
+  void check_group(const kv::TopicStatus& topic, const kv::GroupStatus& group, Entries entries) {
+    const std::string name =
+        fmt::format("group {} of topic {}", as_typed(group.name), as_typed(topic.name));
+    const auto command = [&](const char* option) {
+      const std::string line = fmt::format("`paxledger topic {} {} {}`", shell_word(topic.name),
+                                           option, shell_word(group.name));
+      return as_typed(line, line.size());
+    };
+    if (group.dead > 0) {
+      note("zeromq", fmt::format("{} has {}, see {}", name, dead_letters_text(group.dead),
+                                 command("--dead")));
+    }
+    std::erase_if(entries, [&group](const auto* entry) { return entry->group != group.name; });
+    const auto has_worker = [](const auto* entry) { return entry->has_socket({"PULL", "REP"}); };
+    // A worker that no front knows would hold a message, or have failed on one just now.
+    if (group.held + group.delayed > 0 || std::ranges::any_of(entries, has_worker)) return;
+    const double age_s = group.oldest_age_s(report_.read_at_ms).value_or(0);
+    if (group.waiting() == 0 || age_s <= kUnservedSecondsMax) return;
+    std::string text = fmt::format("{} has no worker for {}, up to {} old", name,
+                                   messages_text(group.waiting()), span_text(age_s));
+    if (entries.empty()) {
+      text += fmt::format(
+          ", and no entry names it{}: if nobody needs it, run {}",
+          topic.retention.until_acked ? ", but it keeps every later message in memory" : "",
+          command("--delete-group"));
+    }
+    add("group_unserved", std::move(text));
+  }
+
+  void check_size(const kv::TopicStatus& topic) {
+    const auto bytes = report_.topic_bytes.find(topic.name);
+    if (bytes == report_.topic_bytes.end() ||
+        bytes->second < health_.data_bytes_max / kLargeTopicDivisor) {
+      return;
+    }
+    std::string text =
+        fmt::format("topic {} fills the data with about {} in {} messages", as_typed(topic.name),
+                    volume_text(bytes->second), topic.messages);
+    const auto slowest = std::ranges::max_element(topic.groups, {}, &kv::GroupStatus::waiting);
+    if (slowest != topic.groups.end() && slowest->waiting() > 0) {
+      text +=
+          fmt::format(", of which {} wait for its group {}{}", slowest->waiting(),
+                      as_typed(slowest->name), slowest->held == 0 ? ", on which nobody works" : "");
+    }
+    add("topic_fills_data", std::move(text));
+  }
+
+  const BusReport& report_;
+  Health& health_;
+  std::map<std::string, std::size_t> counts_;  // of the problems, by kind
+  // Those of the running fronts, by topic.
+  std::map<std::string, Entries> entries_;
+};
+
+}  // namespace
+
+void assess_bus(const BusReport& report, Health& health) {
+  const std::size_t before = health.attention.size();
+  BusAssessment(report, health).run();
+  health.bus = {entry_table(report), subscriber_table(report), bus_json(report)};
+  if (health.attention.size() > before) advise(health, /*has_answers=*/true);
+}
+
+}  // namespace paxledger::health

@@ -1,0 +1,187 @@
+#include "operations/health/bus/bus_health.hpp"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "operations/health/advice.hpp"
+
+namespace paxledger::health {
+namespace {
+
+// A front with one entry, whose topic keeps 1,000 messages.
+class BusHealthTest : public testing::Test {
+ protected:
+  FrontReport::Entry& entry() { return report_.fronts[0].entries[0]; }
+  kv::TopicStatus& topic() { return report_.topics[0]; }
+
+  [[nodiscard]] Health health() const {
+    Health health{.advice = "Nothing needs attention.", .data_bytes_max = 100 << 20};
+    assess_bus(report_, health);
+    return health;
+  }
+  [[nodiscard]] std::string kinds() const {
+    std::string all;
+    for (const auto& problem : health().attention) all += (all.empty() ? "" : " ") + problem.kind;
+    return all;
+  }
+
+  BusReport report_{.fronts = {FrontReport::parse(R"({"entries": [{"address": "ipc:///bus",
+                        "topic": "scans", "state": "listening", "connections": {"PUB": 2}}]})")},
+                    .topics = {{.name = "scans", .retention = {.keep = 1000}}}};
+};
+
+TEST_F(BusHealthTest, AWorkingEntryHasARowAndNeedsNoAttention) {
+  EXPECT_EQ(kinds(), "");
+  EXPECT_THAT(health().bus.entries.at(1),
+              testing::ElementsAre("ipc:///bus", "scans", "-", "2 PUB", "0", "0", "-", "0", "0",
+                                   "listening"));
+}
+
+TEST_F(BusHealthTest, TheNumbersOfAHungFrontProveNothing) {
+  report_.fronts = {
+      FrontReport::parse(R"({"stalled": true, "entries": [{"state": "listening"}]})")};
+  EXPECT_EQ(health().advice, "Needs attention: the ZeroMQ front is hung.");
+  EXPECT_EQ(health().bus.entries.at(1).back(), "unknown");
+}
+
+TEST_F(BusHealthTest, AnotherAnswerIsNotThatOfAFront) {
+  for (const char* answer : {"", "[]", "<html>", R"({"node": 1})", R"({"entries": 5})"}) {
+    report_.fronts = {FrontReport::parse(answer)};
+    EXPECT_EQ(kinds(), "zeromq_down") << answer;
+  }
+}
+
+TEST_F(BusHealthTest, ALossNeedsAttentionForAnHourAndThenStaysAsALine) {
+  entry().refused_messages = {{"too_large", 2}};
+  entry().gaps = 1;
+  entry().refused_message_age_s = entry().gap_age_s = 3599;
+  EXPECT_EQ(kinds(), "zeromq_refused zeromq_gap");
+  entry().refused_message_age_s = entry().gap_age_s = 3601;
+  EXPECT_EQ(kinds(), "");
+  EXPECT_EQ(health().upkeep.lines.at(0).text, "entry ipc:///bus: refused messages: 2 too large");
+}
+
+TEST_F(BusHealthTest, AnEntryThatDoesNotFlowNeedsAttention) {
+  entry().buffered_s = 4;
+  entry().lag_s = 59;
+  EXPECT_EQ(kinds(), "");
+  entry().buffered_s = 6;
+  entry().lag_s = 61;
+  entry().state = "connecting";
+  entry().warnings = {"something"};
+  EXPECT_EQ(kinds(), "zeromq_blocked zeromq_unconnected zeromq_warning zeromq_lag");
+}
+
+TEST_F(BusHealthTest, ACountEndangersABacklogFromHalfOfIt) {
+  topic().groups = {{.name = "g", .backlog = 490, .held = 10, .dead = 400}};
+  EXPECT_EQ(kinds(), "");
+  ++topic().groups[0].backlog;
+  EXPECT_EQ(kinds(), "backlog_at_risk");
+}
+
+TEST_F(BusHealthTest, OnlyTheTopicsOfAFrontNeedARetention) {
+  topic().retention = {.until_acked = true};
+  EXPECT_EQ(kinds(), "topic_unlimited") << "no group acknowledges";
+  topic().name = "other";
+  EXPECT_EQ(kinds(), "");
+}
+
+TEST_F(BusHealthTest, OnlyALargeTopicIsBlamedForFullData) {
+  topic() = {"scans", 70, 0, {.until_acked = true}, {{.name = "idle", .backlog = 70}}};
+  report_.topic_bytes["scans"] = 1 << 20;
+  EXPECT_EQ(kinds(), "");
+  report_.topic_bytes["scans"] = 70 << 20;
+  EXPECT_EQ(health().attention.at(0).text,
+            "topic scans fills the data with about 70 MiB in 70 messages, of which 70 wait for its "
+            "group idle, on which nobody works");
+}
+
+TEST_F(BusHealthTest, APlaceBeforeARestoreIsNoProblemIfAFrontContinuesWithoutALoss) {
+  report_.subscribers = {{.topic = "scans",
+                          .name = "s",
+                          .pruning = client::SubscriberStatus::Pruning::overtaken,
+                          .is_before_restore = true}};
+  EXPECT_EQ(kinds(), "subscriber_overtaken");
+  entry().subscriber = "s";
+  EXPECT_EQ(kinds(), "");
+  EXPECT_EQ(health().upkeep.lines.size(), 1U);
+  report_.subscribers.front().is_lag_exact = false;
+  EXPECT_EQ(kinds(), "subscriber_overtaken");
+}
+
+TEST_F(BusHealthTest, ManySubscribersKeepTheVerdictShortAndOnOneLine) {
+  for (int i = 0; i < 50; ++i) {
+    report_.subscribers.push_back({.topic = "t",
+                                   .name = "a\n" + std::to_string(i),
+                                   .pruning = client::SubscriberStatus::Pruning::near});
+  }
+  EXPECT_EQ(health().attention.size(), 3U);
+  EXPECT_THAT(
+      health().advice,
+      testing::EndsWith("; subscriber a\\x0a2 of topic t: its next message is in the oldest "
+                        "quarter of the history, which is pruned first (and 47 more like it)."));
+}
+
+TEST_F(BusHealthTest, AFrontThatHoldsMessagesIsOneProblemOnALineOfItsOwn) {
+  entry().buffered_messages = 2;
+  entry().buffered_bytes = 1 << 20;
+  entry().buffered_s = 9;
+  entry().is_paused = true;
+  report_.fronts[0].entries.resize(5, FrontReport::Entry(entry()));
+  topic().retention = {};
+  EXPECT_EQ(
+      summary_lines(health()),
+      " Needs attention:\n"
+      "  - the ZeroMQ front waits for the cluster, and has stopped reading: leave it running, "
+      "because it has the only copy of 10 messages (5 MiB), up to 9.0 s old\n"
+      "  - topic scans has no retention, so it grows without a limit");
+}
+
+TEST_F(BusHealthTest, RefusedPeersAreCountedAndNeedAttentionWhileTheyKeepComing) {
+  entry().refused_peers = {{"not_zmtp", 1}};
+  entry().refused_peer_age_s = 1;
+  EXPECT_EQ(kinds(), "");
+  entry().refused_peers["socket_type"] = 11;
+  EXPECT_EQ(kinds(), "zeromq_refused");
+  entry().refused_peer_age_s = 16;
+  EXPECT_EQ(kinds(), "");
+  EXPECT_EQ(health().bus.entries.at(1).at(8), "12");
+}
+
+TEST_F(BusHealthTest, AGroupWithOldMessagesNeedsAWorker) {
+  entry().group = "g";
+  topic().groups = {{.name = "g", .backlog = 3, .dead = 1, .oldest_ms = 1000}};
+  report_.read_at_ms = 30'000;
+  EXPECT_EQ(kinds(), "");
+  EXPECT_EQ(health().bus.entries.at(1).back(), "listening, 3 messages waiting, 1 dead letter");
+  report_.read_at_ms = 41'000;
+  EXPECT_EQ(
+      health().advice,
+      "Needs attention: group g of topic scans has no worker for 3 messages, up to 40.0 s old.");
+  topic().groups[0].held = 1;
+  EXPECT_EQ(kinds(), "") << "a worker elsewhere";
+  topic().groups[0].held = 0;
+  entry().connections["REP"] = 1;
+  EXPECT_EQ(kinds(), "");
+}
+
+TEST_F(BusHealthTest, AGroupThatATypoHasLeftIsNamedWithItsRemedy) {
+  entry().group = "workers";
+  entry().connections["PULL"] = 1;
+  topic().retention = {.until_acked = true};
+  topic().groups = {{.name = "worker", .backlog = 3, .oldest_ms = 1000}, {.name = "workers"}};
+  report_.read_at_ms = 41'000;
+  EXPECT_THAT(health().advice,
+              testing::EndsWith("keeps every later message in memory: if nobody needs it, run "
+                                "`paxledger topic scans --delete-group worker`."));
+}
+
+TEST_F(BusHealthTest, ATopicThatNobodyReadsGetsARemark) {
+  EXPECT_THAT(health().upkeep.lines.at(0).text,
+              testing::StartsWith("topic scans has senders, but"));
+  entry().connections["SUB"] = 1;
+  EXPECT_TRUE(health().upkeep.lines.empty());
+}
+
+}  // namespace
+}  // namespace paxledger::health
