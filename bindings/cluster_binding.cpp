@@ -124,7 +124,10 @@ py::dict to_python(const config::Configuration& configuration) {
     entries.append(to_python(entry));
   all["zeromq"] = entries;
   py::list warnings;
-  for (const std::string& each : configuration.warnings) warnings.append(text_for_people(each));
+  for (const config::Warning& each : configuration.warnings) {
+    warnings.append(py::dict(py::arg("text") = text_for_people(each.text),
+                             py::arg("is_advice") = each.kind == config::WarningKind::advice));
+  }
   all["warnings"] = warnings;
   return all;
 }

@@ -184,7 +184,8 @@ void take_moves(Configuration& configuration, const AddressBook& stored) {
   for (const std::string& warning :
        configuration.book.take_edits(configuration.written_nodes, configuration.written_version,
                                      configuration.nodes, configuration.nodes_version)) {
-    configuration.warnings.push_back(configuration.file.string() + ": " + warning);
+    configuration.warnings.push_back(
+        {WarningKind::not_as_written, configuration.file.string() + ": " + warning});
   }
   configuration.is_book_changed = configuration.book != stored;
   configuration.nodes = configuration.book.moved(configuration.nodes);

@@ -19,6 +19,7 @@
 #include "network/config/etcd_settings.hpp"
 #include "network/config/mirror_settings.hpp"
 #include "network/config/sites.hpp"
+#include "network/config/warning.hpp"
 #include "network/config/zeromq_settings.hpp"
 #include "network/net/sockets/local_users.hpp"
 
@@ -79,7 +80,7 @@ struct Configuration {
   Sites sites;
   std::set<NodeId> preferred_leaders;  // A node looks only for its own id.
   std::string bind;  // where this process listens, of `paxledgerd --bind`; empty: at its addresses
-  std::vector<std::string> warnings;  // "file:line:column: text"; allowed, but worth reading
+  std::vector<Warning> warnings;
 
   // Whether `restore` or `recover` is still writing the data
   // (operations/backup/restore/new_cluster.hpp).

@@ -74,10 +74,11 @@ std::optional<Address> read_address(YamlDocument& document, const YamlSection& s
     return std::nullopt;
   }
   if (address->port >= kEphemeralFrom) {
-    document.warn(node->Mark(),
-                  "port " + std::to_string(address->port) +
-                      " is 32768 or above, where the system assigns ports to outgoing connections; "
-                      "it may be in use when the node starts");
+    document.advise(
+        node->Mark(),
+        "port " + std::to_string(address->port) +
+            " is 32768 or above, where the system assigns ports to outgoing connections; "
+            "it may be in use when the node starts");
   }
   return std::move(*address);
 }
@@ -173,10 +174,10 @@ void read_nodes(YamlDocument& document, const YAML::Node& yaml, Configuration& c
   if (document.failed()) return;
   const std::size_t count = configuration.nodes.size();
   if (count % 2 == 0 && configuration.nodes_version == 0) {
-    document.warn(yaml.Mark(), "found an even number of nodes (" + std::to_string(count) +
-                                   "): " + std::to_string(count) + " nodes survive the loss of " +
-                                   std::to_string((count - 1) / 2) + ", no more than " +
-                                   std::to_string(count - 1) + " do");
+    document.advise(yaml.Mark(), "found an even number of nodes (" + std::to_string(count) +
+                                     "): " + std::to_string(count) + " nodes survive the loss of " +
+                                     std::to_string((count - 1) / 2) + ", no more than " +
+                                     std::to_string(count - 1) + " do");
   }
 }
 

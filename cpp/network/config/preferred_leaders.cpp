@@ -46,9 +46,10 @@ void read_preferred_leaders(YamlDocument& document, const YamlSection& top, Conf
 void warn_of_unknown_preferred_leaders(Configuration& configuration) {
   for (const NodeId node : configuration.preferred_leaders) {
     if (configuration.find(node) != nullptr) continue;
-    configuration.warnings.push_back(configuration.file.string() + ": prefer_leader names node " +
-                                     std::to_string(node.value()) +
-                                     ", which is not in the cluster");
+    configuration.warnings.push_back(
+        {WarningKind::not_as_written, configuration.file.string() + ": prefer_leader names node " +
+                                          std::to_string(node.value()) +
+                                          ", which is not in the cluster"});
   }
 }
 

@@ -104,7 +104,11 @@ void YamlDocument::fail_at_line_one(const std::string& text) {
 }
 
 void YamlDocument::warn(const YAML::Mark& mark, const std::string& text) {
-  warnings_.push_back(place(mark) + ": " + text);
+  warnings_.push_back({WarningKind::not_as_written, place(mark) + ": " + text});
+}
+
+void YamlDocument::advise(const YAML::Mark& mark, const std::string& text) {
+  warnings_.push_back({WarningKind::advice, place(mark) + ": " + text});
 }
 
 void YamlDocument::note_empty_value(const YAML::Mark& mark, const std::string& key,

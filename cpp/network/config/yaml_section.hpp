@@ -17,6 +17,7 @@
 
 #include "base/result.hpp"
 #include "base/time.hpp"
+#include "network/config/warning.hpp"
 
 namespace paxledger::config {
 
@@ -29,7 +30,9 @@ class YamlDocument {
   // Keeps the first error only. Adds the likely cause if the text has one there, such as a tab.
   void fail(const YAML::Mark& mark, const std::string& text);
   void fail_at_line_one(const std::string& text);
+  // Each adds a warning: of the kind `not_as_written`, and of the kind `advice`.
   void warn(const YAML::Mark& mark, const std::string& text);
+  void advise(const YAML::Mark& mark, const std::string& text);
   // Remembers the first key without a value.
   void note_empty_value(const YAML::Mark& mark, const std::string& key, const std::string& section);
   // Fails if there was one. Call it last, because a key that is required has a better message.
@@ -38,7 +41,7 @@ class YamlDocument {
   [[nodiscard]] bool failed() const { return error_.has_value(); }
   // Precondition: failed().
   [[nodiscard]] const Error& error() const { return *error_; }
-  [[nodiscard]] const std::vector<std::string>& warnings() const { return warnings_; }
+  [[nodiscard]] const std::vector<Warning>& warnings() const { return warnings_; }
   // Whether the text has `value` as it is, and not with escapes.
   [[nodiscard]] bool has_verbatim(std::string_view value) const {
     return text_.find(value) != std::string_view::npos;
@@ -49,7 +52,7 @@ class YamlDocument {
   std::string name_;
   std::string_view text_;
   std::optional<Error> error_;
-  std::vector<std::string> warnings_;
+  std::vector<Warning> warnings_;
   std::optional<std::pair<YAML::Mark, std::string>> empty_value_;  // with the message
 };
 

@@ -165,7 +165,7 @@ int run(Options options) {
     logging::critical("{}", configuration.error().message);
     return node::kExitConfiguration;
   }
-  for (const std::string& warning : configuration->warnings) logging::warn("{}", warning);
+  for (const auto& warning : configuration->warnings) logging::warn("{}", warning.text);
   if (options.log_heartbeats && options.log_level != "trace") {
     logging::critical("--log-heartbeats needs --log-level trace; add that, or leave it out");
     return node::kExitUsage;

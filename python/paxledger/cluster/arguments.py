@@ -23,8 +23,6 @@ _KEY_OF = {
     "election_timeout": "timing.election_timeout",
     "work_bits": "ledger.work_bits",
 }
-# The parser's warnings about settings that count, and that experiments often choose.
-_ADVICE = ("found an even number of nodes", "is 32768 or above", "this cluster is not secured")
 
 
 def notes_keywords(constructor: Constructor) -> Constructor:
@@ -56,10 +54,11 @@ def give_name(file: str, name: object) -> None:
 def warnings_on(file: str) -> list[str]:
     """Return what the parser says of settings that do not count as they are written."""
     try:
-        texts = _core.read_configuration(file)["warnings"]
+        warnings = _core.read_configuration(file)["warnings"]
     except ConfigurationError:
         return []  # A start reports that itself.
-    return [text for text in texts if not any(advice in text for advice in _ADVICE)]
+    # Experiments often choose what the advice is against, such as an even number of nodes.
+    return [warning["text"] for warning in warnings if not warning["is_advice"]]
 
 
 def _as_text(key: str, value: Any) -> str:

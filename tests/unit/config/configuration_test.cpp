@@ -356,9 +356,11 @@ TEST(Configuration, WarnsOfAnEvenNodeCountAndGoesOn) {
             node_line(2, "127.0.0.1:7202", "127.0.0.1:7102", "127.0.0.1:7302"));
   ASSERT_TRUE(configuration.ok()) << configuration.error().message;
   ASSERT_EQ(configuration->warnings.size(), 1u);
-  EXPECT_NE(configuration->warnings[0].find("cluster.yaml:3:3: found an even number of nodes (2)"),
-            std::string::npos)
-      << configuration->warnings[0];
+  EXPECT_EQ(configuration->warnings[0].kind, WarningKind::advice);
+  EXPECT_NE(
+      configuration->warnings[0].text.find("cluster.yaml:3:3: found an even number of nodes (2)"),
+      std::string::npos)
+      << configuration->warnings[0].text;
 }
 
 TEST(Configuration, WarnsOfAPortInTheEphemeralRange) {
@@ -367,8 +369,10 @@ TEST(Configuration, WarnsOfAPortInTheEphemeralRange) {
             node_line(1, "127.0.0.1:32768", "127.0.0.1:7101", "127.0.0.1:32767"));
   ASSERT_TRUE(configuration.ok()) << configuration.error().message;
   ASSERT_EQ(configuration->warnings.size(), 1u);
-  EXPECT_NE(configuration->warnings[0].find("cluster.yaml:3:19: port 32768"), std::string::npos)
-      << configuration->warnings[0];
+  EXPECT_EQ(configuration->warnings[0].kind, WarningKind::advice);
+  EXPECT_NE(configuration->warnings[0].text.find("cluster.yaml:3:19: port 32768"),
+            std::string::npos)
+      << configuration->warnings[0].text;
 }
 
 class ConfigurationFile : public testing::Test {

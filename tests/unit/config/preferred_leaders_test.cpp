@@ -43,7 +43,9 @@ TEST(PreferredLeaders, ASecuredClusterOnlyWarnsOfAnUnknownId) {
       "c.yaml");
   ASSERT_TRUE(read.ok()) << read.error().message;
   warn_of_unknown_preferred_leaders(*read);
-  EXPECT_THAT(read->warnings, ElementsAre(HasSubstr("names node 4, which is not in the cluster")));
+  ASSERT_EQ(read->warnings.size(), 1U);
+  EXPECT_EQ(read->warnings[0].kind, WarningKind::not_as_written);
+  EXPECT_THAT(read->warnings[0].text, HasSubstr("names node 4, which is not in the cluster"));
 }
 
 }  // namespace

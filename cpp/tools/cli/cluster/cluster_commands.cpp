@@ -66,7 +66,8 @@ Result<ExitCode> up(const CommonOptions& options, const UpArguments& arguments) 
   if (wrote) say("wrote " + (options.file.empty() ? "cluster.yaml" : options.file));
   ASSIGN_OR_RETURN(cluster, local_cluster(options));
   const auto& configuration = cluster->configuration();
-  for (const auto& warning : configuration.warnings) std::cerr << "warning: " << warning << "\n";
+  for (const auto& warning : configuration.warnings)
+    std::cerr << "warning: " << warning.text << "\n";
   RETURN_IF_ERROR(upgrade_if_due(configuration));
   RETURN_IF_ERROR(cluster->up(arguments.wait, arguments.is_new || wrote));
   Json nodes = Json::array();
@@ -131,7 +132,7 @@ Result<ExitCode> restart(const CommonOptions& options, const RestartArguments& a
   ASSIGN_OR_RETURN(cluster, local_cluster(options));
   if (!arguments.accepts_loss) cluster->protect_held_messages();
   for (const auto& warning : cluster->configuration().warnings) {
-    std::cerr << "warning: " << warning << "\n";
+    std::cerr << "warning: " << warning.text << "\n";
   }
   RETURN_IF_ERROR(check_upgraded(cluster->configuration()));
   if (arguments.is_only_zeromq) {
