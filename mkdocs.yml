@@ -45,11 +45,6 @@ markdown_extensions:
 validation:
   anchors: warn
   omitted_files: warn
-# These pages only lead on to others. Files of earlier releases name them.
-not_in_nav: |
-  guide/alerts.md
-  guide/memory.md
-  reference/chain-format.md
 nav:
   - Start:
       - README.md

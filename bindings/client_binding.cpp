@@ -157,7 +157,6 @@ std::shared_ptr<ClientBinding> make_client(std::vector<std::string> endpoints,
                                            const std::optional<std::filesystem::path>& file,
                                            const std::optional<std::filesystem::path>& keys_file,
                                            const std::optional<std::filesystem::path>& trust_file,
-                                           std::optional<Duration> session_ttl,
                                            std::optional<Duration> attempt_timeout, bool balance,
                                            std::optional<Duration> watch_failover) {
   client::Options options;
@@ -171,7 +170,6 @@ std::shared_ptr<ClientBinding> make_client(std::vector<std::string> endpoints,
   if (cluster) options.cluster = ClusterId(*cluster);
   options.deadline = timeout;
   options.outstanding_max = kOutstandingMax;
-  if (session_ttl) options.session_ttl = *session_ttl;
   if (attempt_timeout) options.attempt_timeout = *attempt_timeout;
   options.balance = balance;
   if (watch_failover) options.watch_failover = *watch_failover;
@@ -255,9 +253,8 @@ void define_client(py::module_& module) {
   client
       .def(py::init(&make_client), py::kw_only(), py::arg("endpoints"), py::arg("cluster"),
            py::arg("timeout"), py::arg("file") = py::none(), py::arg("keys") = py::none(),
-           py::arg("trust_file") = py::none(), py::arg("session_ttl") = py::none(),
-           py::arg("attempt_timeout") = py::none(), py::arg("balance") = false,
-           py::arg("watch_failover") = py::none())
+           py::arg("trust_file") = py::none(), py::arg("attempt_timeout") = py::none(),
+           py::arg("balance") = false, py::arg("watch_failover") = py::none())
       .def("trust", &trust_of)
       .def("evidence", [](ClientBinding& self) { return self.verifier().evidence(); })
       .def("counters", &counters_of)

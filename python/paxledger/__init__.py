@@ -25,7 +25,6 @@ from paxledger.cluster.status import ClusterStatus, NodeStatus, ZeromqStatus
 from paxledger.cluster.trace import Trace
 from paxledger.cluster.zeromq import ZeromqEntries, ZeromqEntry
 from paxledger.codecs import Codec, Lenient, Undecodable
-from paxledger.compat import hooks as _hooks
 from paxledger.coordination.caches import AsyncCache, Cache
 from paxledger.coordination.inboxes import AsyncInbox, Inbox
 from paxledger.coordination.leases import AsyncLease, Lease, LeaseStatus
@@ -163,5 +162,3 @@ __all__ = [
     "ZeromqStatus",
     "op",
 ]
-
-_hooks.install()

@@ -175,7 +175,6 @@ class Client:
         file: os.PathLike[str] | str | bytes | None = None,
         keys: os.PathLike[str] | str | bytes | None = None,
         trust_file: os.PathLike[str] | str | bytes | None = None,
-        session_ttl: float | None = None,
         attempt_timeout: float | None = None,
         balance: bool = False,
         watch_failover: float | None = None,

@@ -29,7 +29,7 @@ from paxledger.transport.pending_writes import raise_unseen
 from paxledger.transport.styles import Async
 from paxledger.transport.waits import Deadline, Pause, Wait
 
-__all__ = ["AsyncClient", "LoopBridge"]
+__all__ = ["AsyncClient"]
 
 
 class AsyncClient(BaseClient):

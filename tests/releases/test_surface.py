@@ -1,17 +1,12 @@
 """Every public name of the newest release still exists."""
 
-import importlib
 import json
-import pkgutil
 import re
 from pathlib import Path
 
 import cpp_surface
 import surface
 from etcd_front import require_front
-from paxledger import compat
-from paxledger.audit import old_names
-from paxledger.compat.renamed import OldNames
 
 RECORD = Path(__file__).parent / "7fa5887/surface.json"
 # The operation with a revision is the one that a front logs in an empty cluster.
@@ -54,14 +49,3 @@ def test_a_change_of_a_public_cpp_declaration_is_noticed():
         "cpp: S::a at 0",
         "cpp: S::f(int at 0 is optional)",
     ]
-
-
-def test_the_reference_has_every_old_name():
-    page = (Path(__file__).parents[2] / "docs/old-releases.md").read_text(encoding="utf-8")
-    listed = set(re.findall(r"\w+", " ".join(re.findall(r"`([^`\n]+)`", page))))
-    names = set(old_names.MOVED)
-    for module in pkgutil.iter_modules(compat.__path__):
-        for table in vars(importlib.import_module(f"paxledger.compat.{module.name}")).values():
-            if isinstance(table, OldNames) and table.owner != "NodeStatus.directory":
-                names |= {name for name in table.successors if not name.startswith("_")}
-    assert sorted(names - listed) == []

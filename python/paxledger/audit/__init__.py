@@ -14,7 +14,6 @@ It needs only Python's standard library: copy this folder, and run `python3 -m a
 Before Python 3.14, compressed block files also need the system's libzstd.
 """
 
-from . import old_names as _old_names
 from .answers import Answer, verify_answer
 from .block_files import crc32c
 from .blocks import (
@@ -70,5 +69,3 @@ __all__ = [
     "verify_inclusion",
     "verify_receipt",
 ]
-
-_old_names.install(globals())

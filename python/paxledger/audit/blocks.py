@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import struct
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
 from .adoption import (
     is_adoption_of_keys,
@@ -172,7 +172,6 @@ class Head:
 
     height: int
     hash: bytes
-    _timestamp: int = field(default=0, repr=False, compare=False)  # of the last block
 
     def then(self, block: Block) -> Head:
         """Return the head after `block`. Raises Damage if it does not link to this one."""
@@ -184,7 +183,7 @@ class Head:
                 52,
                 block.height,
             )
-        return Head(block.height, block.hash, block.timestamp)
+        return Head(block.height, block.hash)
 
 
 # ---- commands

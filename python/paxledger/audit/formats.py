@@ -6,10 +6,10 @@ import contextlib
 import os
 import re
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from pathlib import Path
 
-from . import blocks
+from . import blocks, format_1
 from .block_files import FILE_NAME, crc32c, read_file_header, read_frames
 from .blocks import FORMAT_VERSION, Block, Command
 from .compressed_files import as_plain
@@ -23,11 +23,14 @@ class ChainFormat:
     """The readers for one chain."""
 
     version: int = FORMAT_VERSION
-    decode_block: Callable[[bytes], Block] = field(default_factory=lambda: blocks.decode_block)
-    parse_command: Callable[[bytes], Command] = field(default_factory=lambda: blocks.parse_command)
+    decode_block: Callable[[bytes], Block] = blocks.decode_block
+    parse_command: Callable[[bytes], Command] = blocks.parse_command
 
 
-CHAIN_FORMATS: dict[int, Callable[[], ChainFormat]] = {FORMAT_VERSION: ChainFormat}
+CHAIN_FORMATS: dict[int, Callable[[], ChainFormat]] = {
+    1: lambda: ChainFormat(1, format_1.BlockDecoder(), format_1.parse_command),
+    FORMAT_VERSION: ChainFormat,
+}
 
 
 def _directory_version(root: Path) -> int | None:

@@ -54,7 +54,6 @@ class Connection:
         trust_file: str | os.PathLike[str] | None = None,
         balance: bool = False,
         watch_failover: float = 3.0,
-        timing: Mapping[str, float] | None = None,
     ) -> None:
         if not isinstance(balance, bool):
             raise TypeError(f"balance must be True or False, not {type(balance).__qualname__}")
@@ -99,7 +98,6 @@ class Connection:
             trust_file=trust_file,
             balance=balance,
             watch_failover=seconds(watch_failover, "watch_failover", 3, 600),
-            **(timing or {}),
         )
         _open_connections[id(self)] = self
 

@@ -19,8 +19,9 @@ SETTINGS = "history: 1MiB\nlimits: {block_file: 1MiB, checkpoint_bytes: 4KiB}\n"
 # The command sends again after 500 ms of silence, which a sanitizer can cause, and has no flag
 # to wait longer.
 PATIENT_PUT = f"""
-import paxledger, sys
-with paxledger.connect("leader.yaml", timeout=60, attempt_timeout={scaled(0.5)}) as db:
+import functools, paxledger, sys
+paxledger._core.Client = functools.partial(paxledger._core.Client, attempt_timeout={scaled(0.5)})
+with paxledger.Client("leader.yaml", timeout=60, balance=False) as db:
     db.put("small", "opens the session")
     db.put(sys.argv[1], sys.stdin.read())
 """

@@ -312,10 +312,10 @@ def test_the_pages_and_decisions_that_the_sources_name_exist() -> None:
     assert [name for name in sorted(named - numbered) if not (ROOT / name).exists()] == []
 
 
-def test_the_pages_that_released_programs_and_files_name_still_exist() -> None:
-    guides = "alerts backup command-line compose etcd kubernetes machines memory mirror security"
+def test_the_pages_that_the_programs_and_files_of_the_last_release_name_still_exist() -> None:
+    guides = "backup command-line compose etcd kubernetes machines mirror security"
     named = [f"guide/{name}" for name in guides.split()]
-    named += ["reference/chain-format", "reference/configuration"]
+    named += ["reference/configuration"]
     assert [name for name in named if not (ROOT / f"docs/{name}.md").exists()] == []
 
 

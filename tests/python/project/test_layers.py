@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import ast
-import re
 import sys
 from graphlib import TopologicalSorter
 from importlib.util import resolve_name
@@ -31,14 +30,13 @@ LAYERS = [
     "lab",
     "sim",
     "notebooks",
-    "compat",
     "paxledger",
     "__main__",
 ]
 LEVELS = {name: level for level, names in enumerate(LAYERS) for name in names.split()}
 FILES = {
     ".".join(path.relative_to(SOURCE).with_suffix("").parts).removesuffix(".__init__"): path
-    for path in sorted(SOURCE.glob("paxledger/**/*.py*"), reverse=True)  # audit/ hides audit.py
+    for path in sorted(SOURCE.glob("paxledger/**/*.py*"))
     if path.suffix in (".py", ".pyi")
 }
 
@@ -70,16 +68,9 @@ def test_modules_import_no_higher_layer_and_form_no_cycle() -> None:
     assert {top(module) for module in graph} == LEVELS.keys()
     for module, others in graph.items():
         for other in others:
-            assert other in FILES, f"{module} imports the old path {other}"
+            assert other in FILES, f"{module} imports {other}, which does not exist"
             assert LEVELS[top(other)] <= LEVELS[top(module)], f"{module} imports {other}"
     TopologicalSorter(graph).prepare()  # raises CycleError
-
-
-def test_only_the_two_installers_name_the_code_for_old_releases() -> None:
-    old = re.compile(r"\bcompat\b|\bold_names\b|\b_old_|[dD]eprecat")
-    today = {name: path for name, path in FILES.items() if not old.search(name)}
-    naming = {name for name, path in today.items() if old.search(path.read_text(encoding="utf-8"))}
-    assert naming == {"paxledger", "paxledger.audit"}
 
 
 def test_the_auditor_needs_only_the_standard_library() -> None:

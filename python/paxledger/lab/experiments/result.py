@@ -16,7 +16,7 @@ from pyarrow import parquet
 from paxledger import display
 from paxledger._paths import typed_path
 from paxledger._private_files import not_replaced, replace_privately
-from paxledger.lab.experiments import plots, violation_plot
+from paxledger.lab.experiments import plots, result_format_1, violation_plot
 from paxledger.lab.experiments.linearizability import KINDS, Seen
 from paxledger.lab.experiments.stalls import find_stalls
 from paxledger.lab.experiments.verdicts import withhold_pass
@@ -338,6 +338,8 @@ class Result:
             ValueError: It was saved by another program, or by a newer release.
         """
         path = typed_path(directory, "directory")
+        if path.is_file():
+            return cls._load_format_1(path)
         stored = parquet.read_schema(path / "operations.parquet").metadata or {}
         if (version := stored.get(_VERSION_KEY, _VERSION)) != _VERSION:
             raise ValueError(
@@ -345,7 +347,7 @@ class Result:
                 f"{_VERSION.decode()}; use the release that wrote it"
             )
         if _METADATA_KEY not in stored:
-            raise ValueError(f"not a result of paxledger.lab: {path}")
+            return cls._load_format_1(path)
         metadata = json.loads(stored[_METADATA_KEY])
         for action in metadata.get("schedule", ()):
             if isinstance(action, dict) and action.get("until", 0) is None:
@@ -357,6 +359,17 @@ class Result:
             names.append("values")
         frames = {name: parquet.read_table(path / f"{name}.parquet").to_pandas() for name in names}
         return cls(metadata=metadata, **frames)
+
+    @classmethod
+    def _load_format_1(cls, path: Path) -> Result:
+        """Return a result of version 1, with the columns that only this version has."""
+        metadata, frames = result_format_1.read(path)
+        result = cls(metadata=metadata, **frames)
+        for name, frame in frames.items():
+            for column in frame.columns.difference(SCHEMAS[name].names):
+                rows = frame.sort_values(SCHEMAS[name].names[0], kind="stable", ignore_index=True)
+                getattr(result, name)[column] = rows[column]
+        return result
 
     # --- plots
 

@@ -1,4 +1,4 @@
-"""Blocks and commands of format 1, which the release 6ae62e5 wrote.
+"""Blocks and commands of format 1, which release 0.0.1 wrote.
 
     header := 1:u16 work_bits:u8 0:u8 op_count:u32 height:u64 timestamp:u64 nonce:u64
               previous:bytes[32] ops_root:bytes[32]
@@ -29,7 +29,7 @@ from .reader import Damage
 _HEADER = struct.Struct("<HBBIQQQ32s32s")
 
 
-class OldDecoder:
+class BlockDecoder:
     """Reads the blocks of one chain in their order."""
 
     def __init__(self) -> None:
@@ -59,7 +59,7 @@ class OldDecoder:
         return Block(work_bits, height, nonce, timestamp, 0, 0, 0, previous, root, digest, commands)
 
 
-def parse_old_command(data: bytes) -> Command:
+def parse_command(data: bytes) -> Command:
     """Read a command. Raises ValueError: "bad request" or "too large", as that release said."""
     if len(data) < COMMAND.size:
         raise ValueError("bad request")

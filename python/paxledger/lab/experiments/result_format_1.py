@@ -8,25 +8,11 @@ from typing import Any
 
 import pandas as pd
 
-from paxledger._paths import typed_path
-from paxledger.lab.experiments.result import SCHEMAS, Result
-
 _TABLES = ("operations", "faults", "leaders", "heights")
 _OUTCOMES = {"not_found": "ok", "compare_failed": "ok", "not_begun": "not_sent"}
 _FILE_MEMBERS = ("format", "version", "table", "rows")
 
 Tables = dict[str, pd.DataFrame]
-
-
-def load(_: object, cls: type[Result], /, directory: Any) -> Result:
-    """Serve `Result.load`, and keep the columns that only version 1 has."""
-    metadata, frames = read(typed_path(directory, "directory"))
-    result = cls(metadata=metadata, **frames)
-    for name, frame in frames.items():
-        for column in frame.columns.difference(SCHEMAS[name].names):
-            rows = frame.sort_values(SCHEMAS[name].names[0], kind="stable", ignore_index=True)
-            getattr(result, name)[column] = rows[column]
-    return result
 
 
 def read(path: Path) -> tuple[dict[str, Any], Tables]:
