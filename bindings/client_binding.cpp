@@ -204,16 +204,16 @@ void member_keys(ClientBinding& self, const Call& call) {
   });
 }
 
-// With `fresh`, from a node that has all acknowledged writes; else the message says why not.
+// With `fresh`, from the node that client::find_chain_source chooses.
 void chain_page(ClientBinding& self, const Call& call, Height first, bool fresh) {
   const auto ask = [&client = self.client(), first,
-                    done = call.done](const client::ChainSource& source) {
-    client.chain(first, source.call, [source, done](Result<wire::ChainReply> page) {
-      done(ChainPage{std::move(page), source.is_fresh ? "" : source.is_fresh.error().message});
-    });
+                    done = call.done](const Result<client::ChainSource>& source) {
+    if (!source) return done(ChainPage{source.error()});
+    client.chain(first, source->call,
+                 [done](Result<wire::ChainReply> page) { done(ChainPage{std::move(page)}); });
   };
   fresh ? client::find_chain_source(self.client(), call, ask)
-        : ask({{call.deadline, call.endpoint}, {}});
+        : ask(client::ChainSource{{call.deadline, call.endpoint}});
 }
 
 void admin(ClientBinding& self, const Call& call, std::string_view action, Value argument) {

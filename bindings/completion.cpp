@@ -57,8 +57,7 @@ PythonOutcome convert(const ChainPage& chain) {
   if (!chain.page) return convert(chain.page.error());
   const auto& [id, first, head, blocks, outcomes] = *chain.page;
   return make_outcome(
-      {.message = chain.doubt},
-      py::make_tuple(head, blocks, first, outcomes.value_or(std::vector<SharedBytes>())));
+      {}, py::make_tuple(head, blocks, first, outcomes.value_or(std::vector<SharedBytes>())));
 }
 
 PythonOutcome convert(const client::Entries& entries) {

@@ -42,7 +42,6 @@ using Handle = client::OwnProcess<Object, refuse_in_fork>;
 
 struct ChainPage {
   Result<wire::ChainReply> page;
-  std::string doubt;  // why it may lack acknowledged writes
 };
 struct PlannedUndo {
   std::shared_ptr<const client::Undo> undo;

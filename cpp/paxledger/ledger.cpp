@@ -23,8 +23,8 @@ Block block_of(const ledger::Block& stored, const client::Outcomes& outcomes) {
 
 void Client::chain(const std::function<void(const Block&)>& visit, const ChainOptions& options) {
   client::Client& client = state()->core();
-  const auto call =
-      client::find_chain_source(client, state()->call_to(options.timeout, options.node)).call;
+  const auto wanted = state()->call_to(options.timeout, options.node);
+  const auto call = value_or_throw(client::find_chain_source(client, wanted), "chain: ").call;
   const Height head = value_or_throw(client::read_height(client, call), "chain: ");
   const Height first = options.first
                            ? Height(*options.first)

@@ -21,12 +21,12 @@ struct SourceSearch {
   std::optional<Duration> deadline;  // for the caller's later requests
   Duration wait;
   std::size_t first;
-  std::function<void(ChainSource)> done;
+  std::function<void(Result<ChainSource>)> done;
 
   void try_disk(std::size_t endpoint) const {
     const auto on_page = [*this, endpoint](const Result<wire::ChainReply>& page) {
       if (!page && is_retryable(page.error().code)) return try_next(endpoint);
-      done({{deadline, endpoint}, {}});
+      done(ChainSource{{deadline, endpoint}});
     };
     const Duration disk_wait = std::min<Duration>(wait, std::chrono::seconds(1));
     client->chain(kHeightMax, {disk_wait, endpoint}, on_page);
@@ -34,13 +34,23 @@ struct SourceSearch {
 
   void try_next(std::size_t failed) const {
     const std::size_t endpoint = (failed + 1) % client->options().endpoints.size();
-    if (endpoint == first) return done({{deadline, first}, {}});
+    if (endpoint == first) return done(ChainSource{{deadline, first}});
     client->catch_up({wait, endpoint}, [*this, endpoint](const Outcome& read) {
       if (!read.ok()) return try_next(endpoint);
       try_disk(endpoint);
     });
   }
 };
+
+Error with_way_to_insist(Error error) {
+  const ErrorCode code = error.code;
+  if (code == ErrorCode::no_quorum || code == ErrorCode::timeout || code == ErrorCode::repairing) {
+    error.message +=
+        ". To read the chain of one node, which may lack the newest writes, name it with --node or "
+        "node=";
+  }
+  return error;
+}
 
 }  // namespace
 
@@ -52,25 +62,27 @@ Result<Outcomes> outcomes_of(const wire::ChainReply& page, std::size_t index, st
                                        std::to_string(page.first.plus(index).value())};
 }
 
-// The chain of a node without a majority is worth reading, too. So the linearizable read gets only
-// a part of the deadline.
+// The chain of a named node is read even without a majority. So the linearizable read then gets
+// only a part of the deadline.
 void find_chain_source(Client& client, const CallOptions& call,
-                       std::function<void(ChainSource)> done) {
+                       std::function<void(Result<ChainSource>)> done) {
   const Duration deadline = call.deadline.value_or(client.options().deadline);
   const Duration wait =
       std::min<Duration>(deadline / 2, std::chrono::seconds(call.endpoint ? 1 : 3));
   const Budget budget(client, call);
   const bool has_choice = !call.endpoint && client.options().endpoints.size() > 1;
   const auto on_read = [=, &client, done = std::move(done)](const Outcome& read) {
-    if (!read.ok()) return done({budget.left(), read.error()});
-    if (!has_choice) return done({{call.deadline, read.endpoint}, {}});
+    if (!read.ok() && !call.endpoint) return done(with_way_to_insist(read.error()));
+    if (!read.ok()) return done(ChainSource{budget.left(), false});
+    if (!has_choice) return done(ChainSource{{call.deadline, read.endpoint}});
     SourceSearch{&client, call.deadline, wait, read.endpoint, done}.try_disk(read.endpoint);
   };
-  client.catch_up({wait, call.endpoint}, on_read);
+  client.catch_up({call.endpoint ? wait : deadline, call.endpoint}, on_read);
 }
 
-ChainSource find_chain_source(Client& client, const CallOptions& call) {
-  return await<ChainSource>([&](const auto& done) { find_chain_source(client, call, done); });
+Result<ChainSource> find_chain_source(Client& client, const CallOptions& call) {
+  return await<Result<ChainSource>>(
+      [&](const auto& done) { find_chain_source(client, call, done); });
 }
 
 Result<void> read_blocks(Client& client, const CallOptions& call, Height first, Height last,

@@ -25,13 +25,14 @@ using BlockSink = std::function<Result<void>(const ledger::Block&, const Outcome
 // A node to read the chain from.
 struct ChainSource {
   CallOptions call;
-  // A success means that the node's chain has every write that was acknowledged before. An error
-  // says why no majority could confirm that.
-  Result<void> is_fresh;
+  bool is_confirmed =
+      true;  // by a majority: the chain has every write that was acknowledged before
 };
+// Finds a node whose chain a majority confirms. A node that `call` names is taken even without
+// that. Errors: those of a linearizable read, if `call` names no node.
 void find_chain_source(Client& client, const CallOptions& call,
-                       std::function<void(ChainSource)> done);
-[[nodiscard]] ChainSource find_chain_source(Client& client, const CallOptions& call);
+                       std::function<void(Result<ChainSource>)> done);
+[[nodiscard]] Result<ChainSource> find_chain_source(Client& client, const CallOptions& call);
 
 // Passes the blocks `first` … `last` of a node to `sink`, in order. The first error of `sink` ends
 // it. Errors: bad_request (the node has no such block), pruned, damaged, those of the call.

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 import os
 from collections.abc import Iterable, Mapping
 from functools import partial
@@ -20,8 +19,6 @@ from paxledger.transport.calls import Caller, Outcome
 from paxledger.transport.connection import Connection
 from paxledger.transport.styles import streams
 from paxledger.transport.waits import Items, Stream, Wait
-
-_log = logging.getLogger("paxledger")
 
 
 class BaseClient(HistoryCalls, BackupCalls):
@@ -153,8 +150,8 @@ class BaseClient(HistoryCalls, BackupCalls):
     ) -> Stream[Block]:
         """Yield the blocks of the chain, each verified by itself and against the one before.
 
-        It has every write that was acknowledged before. If no majority can confirm that, it is the
-        chain that a node has; without `node`, a warning is logged then.
+        It has every write that was acknowledged before. Only with `node` is it read even if no
+        majority confirms that.
 
         Args:
             first: The first height; by default the oldest block that is not pruned.
@@ -163,6 +160,7 @@ class BaseClient(HistoryCalls, BackupCalls):
             timeout: Seconds for each page of blocks.
 
         Raises:
+            NoQuorum: No majority confirms the chain, and no `node` is named.
             CorruptionError: A block is damaged, or does not link to the one before.
             Pruned: The node no longer has a block.
 
@@ -174,8 +172,6 @@ class BaseClient(HistoryCalls, BackupCalls):
         """
 
         def finish(outcome: Outcome) -> list[Block]:
-            if outcome.message and node is None:
-                _log.warning("the chain may lack the newest writes: %s", outcome.message)
             return reader.take(ChainPage(*outcome.value))
 
         reader = BlockReader(first, last, self._connection.genesis)

@@ -35,7 +35,7 @@ STOPPED = {
     "kube history cm/a -n shop": NO_QUORUM,
     "kube get cm -n shop": NO_QUORUM,
     "log": NO_QUORUM,
-    "export out.jsonl": OTHER,
+    "export out.jsonl": NO_QUORUM,
     "verify": OTHER,
     "prune --before now --yes": NO_QUORUM,
     "status": NO_QUORUM,

@@ -68,11 +68,10 @@ Result<ExitCode> show_old_log(const CommonOptions& options, const LogArguments& 
   return listing.finish();
 }
 
-// Chooses a node that has all acknowledged writes, or else any node, with a warning.
-client::CallOptions fresh_source(client::Client& client, const client::CallOptions& call) {
-  const client::ChainSource source = client::find_chain_source(client, call);
-  const ErrorCode code = source.is_fresh ? ErrorCode::ok : source.is_fresh.error().code;
-  if (code == ErrorCode::no_quorum || code == ErrorCode::timeout || code == ErrorCode::repairing) {
+// Chooses a node that has all acknowledged writes, or else the one that the user has named.
+Result<client::CallOptions> fresh_source(client::Client& client, const client::CallOptions& call) {
+  ASSIGN_OR_RETURN(source, client::find_chain_source(client, call));
+  if (!source.is_confirmed) {
     std::cerr << "warning: no majority confirms that this chain has the newest writes\n";
   }
   return source.call;
@@ -140,7 +139,7 @@ Result<ExitCode> show_log(const CommonOptions& options, const LogArguments& argu
   ASSIGN_OR_RETURN(connection, connect(options));
   ASSIGN_OR_RETURN(wanted, connection.call_to(arguments.node));
   client::Client& client = *connection.client;
-  const client::CallOptions call = fresh_source(client, wanted);
+  ASSIGN_OR_RETURN(call, fresh_source(client, wanted));
   ASSIGN_OR_RETURN(head, read_height(client, call));
   ASSIGN_OR_RETURN(shown, choose_blocks(client, call, arguments, head));
   Listing listing(options, Listing::Lines::allowed);
@@ -205,7 +204,7 @@ Result<ExportSource> choose_export_source(Connection& connection,
                                           const std::optional<std::uint32_t>& node) {
   ASSIGN_OR_RETURN(any, connection.call_to(node));
   ASSIGN_OR_RETURN(endpoints, connection.select(node));
-  const client::CallOptions source = fresh_source(*connection.client, any);
+  ASSIGN_OR_RETURN(source, fresh_source(*connection.client, any));
   if (source.endpoint) endpoints = {*source.endpoint};
   const auto answers = connection.ask(
       "status", endpoints,
