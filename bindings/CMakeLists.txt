@@ -7,7 +7,7 @@ add_library(bindings_options INTERFACE)
 target_include_directories(bindings_options INTERFACE ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_definitions(bindings_options INTERFACE PAXLEDGER_VERSION="${PROJECT_VERSION}")
 target_link_libraries(bindings_options INTERFACE paxledger_options paxledger::client paxledger::local_cluster
-                                                 paxledger::config paxledger::sim paxledger::compat paxledger::backup
+                                                 paxledger::config paxledger::sim paxledger::old_data paxledger::backup
                                                  paxledger::tracer)
 
 # What is not on the path of a request is optimised less, to build it sooner.

@@ -9,9 +9,9 @@
 #include "base/result.hpp"
 #include "client_binding.hpp"
 #include "cluster_binding.hpp"
-#include "compat/sim_case.hpp"
 #include "errors.hpp"
 #include "lab_binding.hpp"
+#include "old_data/sim_case.hpp"
 #include "operations/health/health.hpp"
 #include "sim_binding.hpp"
 #include "trace_binding.hpp"
@@ -67,7 +67,7 @@ PYBIND11_MODULE(_core, module) {
   module.def(
       "plan_of_case",
       [](std::string_view text) {
-        auto read = paxledger::compat::plan_of_case(text);
+        auto read = paxledger::old_data::plan_of_case(text);
         if (!read) paxledger::bindings::raise_error(read.error());
         return std::move(read->plan);
       },

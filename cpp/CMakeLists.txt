@@ -75,7 +75,7 @@ foreach(module
         disk/storage disk/history disk/upkeep
         client client/membership paxledger
         cmdline/arguments cmdline/terminal
-        etcd servers/node servers/etcd sim compat
+        etcd servers/node servers/etcd sim old_data
         operations/importer undo/value_diff undo/kube servers/mirror undo
         operations/health operations/local_cluster tools/console operations/backup operations/admin operations/verify
         operations/tracer servers/zeromq tools/cli)

@@ -67,7 +67,7 @@ paxledger_test(wire DEPS wire_client wire_peer wire_log LIBS paxledger::msgpack)
 paxledger_test(storage DEPS sim LABELS threads)
 paxledger_test(history DEPS sim recipes)
 paxledger_test(upkeep DEPS sim recipes)
-paxledger_test(sim DEPS compat)
+paxledger_test(sim DEPS old_data)
 if(TARGET sim_test)
   # They take longer than all others together. So what disks are put through runs beside the rest.
   set(disks "NodeDisk.*:DiskFaults.*")
@@ -81,7 +81,6 @@ paxledger_test(net DEPS net_peers LIBS paxledger::zmq paxledger::msgpack LABELS 
 paxledger_test(config LIBS paxledger::yaml)
 paxledger_test(node LIBS paxledger::zmq paxledger::yaml paxledger::json
                LABELS threads)
-paxledger_test(compat LIBS paxledger::json paxledger::log paxledger::msgpack)
 paxledger_test(client LIBS paxledger::json paxledger::zmq paxledger::msgpack LABELS threads)
 paxledger_test(health DEPS local_cluster LIBS paxledger::json)
 paxledger_test(local_cluster LIBS paxledger::json paxledger::zmq paxledger::msgpack LABELS threads)

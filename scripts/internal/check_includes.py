@@ -91,8 +91,7 @@ ROWS = {
     "net/sockets/local_guard.hpp",
     "sim": "base json ledger paxos kv recipes engine trace wire storage history upkeep client "
     "node/service",
-    "compat": "base json logging ledger kv engine wire storage net/clients/translator.hpp "
-    "arguments/command.hpp",
+    "old_data": "base json ledger kv engine storage",
     "etcd": f"base os {NET} kv config",
     "etcd/api": "base json",
     "etcd/tls": "base",
@@ -107,11 +106,11 @@ ROWS = {
     "history/reader.hpp terminal/format.hpp terminal/streams.hpp",
     "admin": f"base os {NET} ledger kv client config membership health local_cluster backup "
     "terminal/format.hpp terminal/json.hpp",
-    "verify": "base ledger kv client compat admin backup engine/state/applied_state.hpp "
+    "verify": "base ledger kv client old_data admin backup engine/state/applied_state.hpp "
     "engine/checkpoints/snapshot.hpp storage/recovery storage/disk history/audit.hpp "
     "terminal/format.hpp terminal/json.hpp",
     "cli": f"base os json {NET} ledger kv kubernetes recipes client config membership terminal "
-    "health local_cluster console sim kube compat engine/state/applied_state.hpp "
+    "health local_cluster console sim kube old_data engine/state/applied_state.hpp "
     "engine/checkpoints/snapshot.hpp storage/recovery storage/disk value_diff history/audit.hpp "
     "history/reader.hpp etcd/store etcd/client arguments importer backup mirror undo logging "
     "admin verify trace tracer zeromq",
@@ -125,13 +124,6 @@ COMPAT_HOOKS = {
     "client/bus/topics.cpp": "client/bus/compat/old_topics.hpp",
     "client/keys/scan.cpp": "client/compat/old_scan.hpp",
     "client/transport/dispatch/reply_meaning.cpp": "client/compat/old_reasons.hpp",
-    "config/configuration_yaml.cpp": "config/compat/old_keys.hpp",
-    "cli/application.cpp": "cli/compat/old_names.hpp",
-    "cli/history/export_file.cpp": "compat/old_export.hpp",
-    "cli/history/log_command.cpp": "compat/old_directory.hpp",
-    "cli/simulator/sim_command.cpp": "compat/sim_case.hpp",
-    "cli/cluster/upgrade_command.cpp": "compat/upgrade.hpp",
-    "verify/directories.cpp": "compat/old_directory.hpp",
     "sim/run/queue.cpp": "recipes/compat/group.hpp",
     "sim/run/workers.hpp": "recipes/compat/group.hpp",
 }

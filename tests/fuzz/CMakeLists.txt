@@ -51,7 +51,7 @@ fuzz_unit(files network/wire/log/* disk/storage/* disk/storage/disk/* disk/stora
           disk/history/segment* disk/history/table*)
 fuzz_unit(proofs operations/backup/files/* client/proofs/answer client/proofs/receipt client/proofs/trust
           client/transport/files)
-fuzz_unit(configuration network/config/* network/config/compat/* network/net/* network/net/addresses/address
+fuzz_unit(configuration network/config/* network/net/* network/net/addresses/address
           network/net/polling/descriptors network/net/polling/loop network/net/polling/selector
           network/net/polling/wakeup network/net/peers/link_filter network/net/sockets/curve
           network/net/sockets/frame_meter network/net/sockets/local_* network/net/sockets/socket_owner
@@ -64,8 +64,8 @@ fuzz_unit(kube core/kubernetes/* cmdline/arguments/words undo/kube/objects/kinds
 fuzz_unit(commands tools/cli/history/export_file tools/cli/history/block_view tools/cli/keys/transaction_json
           operations/admin/token servers/node/*/admin servers/node/*/prove_argument cmdline/arguments/option
           client/history/diff_filter client/keys/likely_mistakes client/transport/node_status
-          tools/console/command_fields operations/local_cluster/fault_record operations/local_cluster/process compat/old_block
-          compat/old_directory compat/old_export compat/old_log compat/old_packets compat/sim_case)
+          tools/console/command_fields operations/local_cluster/fault_record operations/local_cluster/process old_data/old_block
+          old_data/old_directory old_data/old_export old_data/old_log old_data/sim_case)
 fuzz_unit(etcd etcd/api/* servers/etcd/server/*)
 fuzz_unit(etcd_store etcd/store/* servers/etcd/auth/tokens)
 fuzz_unit(simulator sim/checks/model* sim/disk/simulated_disk* sim/plan/plan_json sim/faults/fault sim/plan/profile)

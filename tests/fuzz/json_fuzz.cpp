@@ -2,9 +2,9 @@
 // expects the wrong type.
 
 #include "base/invariant.hpp"
-#include "compat/sim_case.hpp"
 #include "fuzz/samples.hpp"
 #include "fuzz/target.hpp"
+#include "old_data/sim_case.hpp"
 #include "servers/node/clients/admin.hpp"
 #include "servers/node/service/prove_argument.hpp"
 #include "sim/plan/plan_json.hpp"
@@ -39,7 +39,7 @@ Seeds admin_argument_seeds() {
 }
 
 bool fuzz_simulator_case(std::string_view input) {
-  const auto saved = compat::plan_of_case(input);
+  const auto saved = old_data::plan_of_case(input);
   return saved && sim::parse_plan(saved->plan).ok();
 }
 

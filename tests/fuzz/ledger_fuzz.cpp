@@ -2,11 +2,10 @@
 #include <sstream>
 
 #include "base/invariant.hpp"
-#include "compat/old_block.hpp"
-#include "compat/old_packets.hpp"
 #include "core/engine/state/applied_state.hpp"
 #include "fuzz/samples.hpp"
 #include "fuzz/target.hpp"
+#include "old_data/old_block.hpp"
 #include "tools/cli/history/export_file.hpp"
 
 namespace paxledger::fuzz {
@@ -18,15 +17,15 @@ bool fuzz_block(std::string_view input) {
     invariant(ledger::encode_block(*block) == input, "a block has one encoding");
     return true;
   }
-  if (const auto block = compat::decode_old_block(bytes)) {
-    invariant(compat::encode_old_block(*block) == input, "an old block has one encoding");
+  if (const auto block = old_data::decode_old_block(bytes)) {
+    invariant(old_data::encode_old_block(*block) == input, "an old block has one encoding");
     return true;
   }
   // A batch has no Merkle root, so mutations reach its commands.
-  if (const auto block = compat::OldHead().extend(bytes)) {
-    for (const std::string_view command : compat::commands_of(*block))
-      (void)compat::read_old_command(command);
-    (void)compat::with_current_commands(*block);
+  if (const auto block = old_data::OldHead().extend(bytes)) {
+    for (const std::string_view command : old_data::commands_of(*block))
+      (void)old_data::parse_old_command(command);
+    (void)old_data::with_current_commands(*block);
     return true;
   }
   return engine::decode_batch(bytes).ok();
@@ -38,8 +37,8 @@ Seeds block_seeds() {
   seeds.emplace_back(engine::encode_batch({}, 0, {command, command}).view());
   for (const std::string& bytes : sample_blocks("6ae62e5/reserved-keys")) {
     seeds.push_back(bytes);
-    const ledger::Block block = *compat::decode_old_block(SharedBytes(bytes));
-    std::string batch;  // compat/old_block.hpp has its format.
+    const ledger::Block block = *old_data::decode_old_block(SharedBytes(bytes));
+    std::string batch;  // old_data/old_block.hpp has its format.
     append_le(batch, std::uint32_t{1});
     append_le(batch, block.header.op_count);
     append_le(batch, block.header.proposal.timestamp.microseconds());

@@ -3,8 +3,6 @@
 
 #include "base/byte_reader.hpp"
 #include "base/invariant.hpp"
-#include "compat/old_directory.hpp"
-#include "compat/old_log.hpp"
 #include "disk/storage/blocks/compressed_file.hpp"
 #include "disk/storage/log/log_scan.hpp"
 #include "disk/storage/recovery/verify.hpp"
@@ -13,6 +11,8 @@
 #include "fuzz/memory_files.hpp"
 #include "fuzz/samples.hpp"
 #include "fuzz/target.hpp"
+#include "old_data/old_directory.hpp"
+#include "old_data/old_log.hpp"
 
 namespace paxledger::fuzz {
 namespace {
@@ -48,7 +48,7 @@ bool fuzz_log_segment(std::string_view input) {
   const ClusterId cluster(read_le<std::uint64_t>(segment, kSegmentClusterAt));
   sim::SimulatedDisk disk;
   put_file(disk, "log/" + storage::segment_name(1), segment);
-  const auto old = compat::read_old_log(disk, "log", cluster, NodeId(1), Slot(0));
+  const auto old = old_data::read_old_log(disk, "log", cluster, NodeId(1), Slot(0));
   if (old && !old->accepted.empty()) return true;
   const auto scan = storage::scan_log(disk, {"log", "quarantine", cluster, NodeId(1)});
   if (!scan) return false;
@@ -92,7 +92,7 @@ bool fuzz_block_file(std::string_view input) {
   const auto header = storage::FrameReader(*opened->file, path, opened->size).read_header();
   if (!header) return false;
 
-  compat::OldChainReader old(disk, "node", header->cluster);
+  old_data::OldChainReader old(disk, "node", header->cluster);
   std::size_t old_blocks = 0;
   while (old.next()) ++old_blocks;
 
@@ -145,7 +145,7 @@ Seeds snapshot_file_seeds() {
 bool fuzz_identity(std::string_view input) {
   sim::SimulatedDisk disk;
   put_file(disk, "node/identity", input);
-  if (compat::read_old_identity(disk, "node")) return true;
+  if (old_data::read_old_identity(disk, "node")) return true;
   const auto identity = storage::decode_identity(input);
   if (!identity) return false;
   const auto again = storage::decode_identity(storage::encode_identity(*identity));

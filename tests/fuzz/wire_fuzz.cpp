@@ -2,7 +2,6 @@
 // trip through the encoder.
 
 #include "base/invariant.hpp"
-#include "compat/old_packets.hpp"
 #include "core/kv/commands/command.hpp"
 #include "core/kv/commands/refusal.hpp"
 #include "core/kv/transactions/transaction_results.hpp"
@@ -30,8 +29,7 @@ std::string request_packet(const wire::ClientRequest& request) {
 
 bool fuzz_requests(std::string_view input) {
   const SharedBytes frame = SharedBytes::copy_of(input);
-  const auto packet =
-      wire::decode_requests(compat::import_old_packet(frame).value_or(frame), kWireCluster);
+  const auto packet = wire::decode_requests(frame, kWireCluster);
   if (!packet) return false;
   for (const wire::ClientRequest& request : packet->requests) {
     const std::string bytes = request_packet(request);
@@ -66,9 +64,6 @@ Seeds request_seeds() {
   invariant(requests.size() == std::variant_size_v<wire::ClientRequest>, "each kind has a seed");
   Seeds seeds;
   for (const wire::ClientRequest& request : requests) seeds.push_back(request_packet(request));
-  std::string of_protocol_1 = request_packet(wire::GetRequest{.key = key});
-  of_protocol_1[1] = 1;
-  seeds.push_back(of_protocol_1);
   return seeds;
 }
 

@@ -70,7 +70,7 @@ ExitCode print(const CommonOptions& options, const Json& json, const std::string
   std::ostream& out = options.is_output_taken ? std::cerr : std::cout;
   if (options.json() && options.amend) {
     Json amended = json;
-    options.amend(amended, text);
+    options.amend(amended);
     out << dump(amended);
   } else {
     out << (options.json() ? dump(json) : text);

@@ -22,8 +22,8 @@ struct CommonOptions {
   bool may_balance = false;            // The command can run for long.
   bool no_balance = false;             // --no-balance
   Duration watch_failover = std::chrono::seconds(3);  // --watch-failover
-  // If set, print() lets it add to a JSON object, with the text for people.
-  std::function<void(nlohmann::ordered_json&, const std::string&)> amend;
+  // If set, print() lets it add members to a JSON object.
+  std::function<void(nlohmann::ordered_json&)> amend;
   [[nodiscard]] bool json() const { return output != "table"; }
 };
 

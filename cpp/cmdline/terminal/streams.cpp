@@ -63,7 +63,7 @@ Result<void> Output::check() {
 Result<void> Output::finish() {
   stream().flush();
   RETURN_IF_ERROR(check());
-  if (!can_seek_) return {};
+  if (!is_on_disk_) return {};
   RETURN_IF_ERROR(os::sync_path(file_));
   (void)os::sync_folder_of(file_);  // a folder may be writable but not readable
   return {};

@@ -33,8 +33,6 @@ class Output {
   [[nodiscard]] static Result<Output> open(const std::string& file);
 
   [[nodiscard]] std::ostream& stream();
-  // Tells whether it is a file in which what was written can be overwritten.
-  [[nodiscard]] bool can_seek() const { return can_seek_; }
   // Errors: io, if a write has failed.
   [[nodiscard]] Result<void> check();
   // The same, after a flush. A file is durable then.
@@ -47,11 +45,11 @@ class Output {
   explicit Output(std::string file)
       : file_(std::move(file)),
         is_standard_(is_standard_output(file_)),
-        can_seek_(!is_standard_ && !is_stream(file_)) {}
+        is_on_disk_(!is_standard_ && !is_stream(file_)) {}
 
   std::string file_;
   bool is_standard_;
-  bool can_seek_;
+  bool is_on_disk_;
   std::ofstream opened_;
 };
 

@@ -8,7 +8,6 @@
 #include "base/text.hpp"
 #include "base/utf8.hpp"
 #include "core/ledger/block.hpp"
-#include "network/config/compat/old_keys.hpp"
 #include "network/config/configuration.hpp"
 #include "network/config/counted_nodes.hpp"
 #include "network/config/etcd_yaml.hpp"
@@ -183,14 +182,12 @@ void read_nodes(YamlDocument& document, const YAML::Node& yaml, Configuration& c
 
 void read_timing(YamlDocument& document, const YAML::Node& yaml, Configuration& configuration) {
   const YamlSection section(document, yaml, "timing",
-                            {"heartbeat", "election_timeout", "resend", "batch_wait"},
-                            kOldTimingKey);
+                            {"heartbeat", "election_timeout", "resend", "batch_wait"});
   Timing& timing = configuration.timing;
   section.read_duration("heartbeat", timing.heartbeat_interval, milliseconds(1), minutes(1));
   section.read_duration("election_timeout", timing.election_timeout, milliseconds(10), hours(1));
   section.read_duration("resend", timing.resend_interval, milliseconds(5), minutes(10));
   section.read_duration("batch_wait", timing.batch_wait_max, milliseconds(0), milliseconds(100));
-  check_old_timing_key(document, section);
   if (2 * timing.batch_wait_max > timing.resend_interval) {
     document.fail(
         section.mark_of("batch_wait"),
@@ -371,8 +368,7 @@ void read_document(YamlDocument& document, const YAML::Node& root, Configuration
       {"cluster",         "data_dir",    "history",    "archive_dir",     "nodes",  "nodes_version",
        "timing",          "limits",      "ledger",     "fault_injection", "secret", "listen",
        "cluster_version", "etcd",        "scrub",      "mirror",          "sites",  "prefer_leader",
-       "zeromq",          "zeromq_http", "local_users"},
-      kOldTopKey);
+       "zeromq",          "zeromq_http", "local_users"});
   if (document.failed()) return;
   read_cluster_name(document, top, configuration);
   read_folders(document, top, configuration);
@@ -406,7 +402,6 @@ void read_document(YamlDocument& document, const YAML::Node& root, Configuration
   top.read_count("cluster_version", held, 1, UINT32_MAX);
   if (held > 0) configuration.cluster_version = Version(static_cast<Version::rep>(held));
   read_user_secret(document, top, configuration);
-  check_old_top_key(document, top);
   document.refuse_empty_values();
 }
 

@@ -171,8 +171,8 @@ std::optional<std::uint64_t> parse_count(std::string_view text) {
 }
 
 YamlSection::YamlSection(YamlDocument& document, const YAML::Node& node, std::string name,
-                         std::initializer_list<std::string_view> known, std::string_view unlisted)
-    : document_(&document), name_(std::move(name)), unlisted_(unlisted), mark_(node.Mark()) {
+                         std::initializer_list<std::string_view> known)
+    : document_(&document), name_(std::move(name)), mark_(node.Mark()) {
   constexpr int kMergesMax = 64;  // a mapping can merge itself
   if (!node.IsDefined() || node.IsNull()) return;
   const std::vector<std::string_view> keys(known);
@@ -213,7 +213,7 @@ std::vector<YAML::Node> YamlSection::add_entries(const YAML::Node& node,
       merged.push_back(entry.second);
     } else if (key.starts_with("x-")) {
       continue;
-    } else if (std::ranges::find(keys, key) == keys.end() && (key.empty() || key != unlisted_)) {
+    } else if (std::ranges::find(keys, key) == keys.end()) {
       document_->fail(mark, unknown_key(key, entry.second, name_, keys));
     } else if (!seen.insert(key).second) {
       document_->fail(
@@ -223,7 +223,7 @@ std::vector<YAML::Node> YamlSection::add_entries(const YAML::Node& node,
       if (entry.second.IsNull()) empty_keys_.emplace_back(key, mark);
       const bool is_empty =
           entry.second.IsNull() || (entry.second.IsScalar() && entry.second.Scalar().empty());
-      if (is_empty && key != unlisted_) document_->note_empty_value(mark, key, name_);
+      if (is_empty) document_->note_empty_value(mark, key, name_);
     }
   }
   return merged;

@@ -68,9 +68,8 @@ class YamlDocument {
 // Docker Compose: they hold anchors. The document outlives its sections.
 class YamlSection {
  public:
-  // `unlisted` is one more key, which no message names.
   YamlSection(YamlDocument& document, const YAML::Node& node, std::string name,
-              std::initializer_list<std::string_view> known, std::string_view unlisted = {});
+              std::initializer_list<std::string_view> known);
 
   // The value under `key`, if it is there and not null.
   [[nodiscard]] std::optional<YAML::Node> at(std::string_view key) const;
@@ -112,7 +111,6 @@ class YamlSection {
 
   YamlDocument* document_;
   std::string name_;
-  std::string_view unlisted_;
   YAML::Mark mark_;
   std::vector<std::pair<std::string, YAML::Node>> entries_;
   // The places of keys without a value. yaml-cpp puts such a value where the next key is.

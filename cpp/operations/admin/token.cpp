@@ -17,7 +17,6 @@
 namespace paxledger::admin {
 namespace {
 
-constexpr std::size_t kKeyCharacters = 40;
 constexpr std::uint64_t kTokenMicroseconds = 3'600'000'000;
 // Each token is a user of this name, so `user remove` withdraws all tokens.
 constexpr const char* kTokenUser = "new-node";
@@ -36,18 +35,6 @@ std::optional<Token> parse_token(std::string_view text) {
                net::key_text(keys->substr(net::kKeyBytes))};
 }
 
-// Parses CLUSTER/NODE/KEYS, as earlier releases print it.
-std::optional<Token> parse_z85_token(std::string_view text) {
-  const std::size_t slash = text.find('/');
-  const std::size_t keys = text.find('/', slash + 1) + 1;
-  if (keys == 0 || text.size() != keys + 2 * kKeyCharacters) return std::nullopt;
-  const auto node = config::parse_decimal<std::uint32_t>(text.substr(slash + 1, keys - slash - 2));
-  if (!node) return std::nullopt;
-  return Token{std::string(text.substr(0, slash)), *node,
-               std::string(text.substr(keys, kKeyCharacters)),
-               std::string(text.substr(keys + kKeyCharacters))};
-}
-
 }  // namespace
 
 std::string Token::text() const {
@@ -61,7 +48,7 @@ Result<Token> Token::parse(std::string_view text) {
   if (text.size() > 1 && text.starts_with('\'') && text.ends_with('\'')) {
     text = text.substr(1, text.size() - 2);
   }
-  auto token = text.find('/') == std::string_view::npos ? parse_token(text) : parse_z85_token(text);
+  auto token = parse_token(text);
   if (token && config::is_plain_name(token->cluster)) return std::move(*token);
   return Error{ErrorCode::configuration,
                "invalid token; `paxledger member add` prints one, with the whole command"};

@@ -8,11 +8,11 @@
 
 #include "base/try.hpp"
 #include "cmdline/terminal/format.hpp"
-#include "compat/old_directory.hpp"
 #include "core/engine/checkpoints/snapshot.hpp"
 #include "core/ledger/checkpoint.hpp"
 #include "disk/storage/disk/posix_disk.hpp"
 #include "disk/storage/recovery/verify.hpp"
+#include "old_data/old_directory.hpp"
 
 namespace paxledger::verify {
 namespace {
@@ -75,7 +75,7 @@ Result<std::vector<VerifiedChain>> verify_alike(storage::Disk& disk,
     };
     show("checking " + directory);
     reports.push_back(are_old
-                          ? compat::verify_old_directory(disk, directory)
+                          ? old_data::verify_old_directory(disk, directory)
                           : storage::verify_directory(disk, directory, progress, decode_snapshot));
     chains.push_back(chain_of(directory, reports.back()));
     const auto derived = disk.list(storage::DirectoryPaths{directory}.history());
@@ -97,7 +97,7 @@ Result<std::vector<VerifiedChain>> verify_directories(const std::string& root,
   for (const bool are_old : {false, true}) {
     auto directories = data_directories(root);
     std::erase_if(directories, [&](const std::string& directory) {
-      return compat::is_old_directory(disk, directory) != are_old;
+      return old_data::is_old_directory(disk, directory) != are_old;
     });
     if (directories.empty()) continue;
     ASSIGN_OR_RETURN(alike, verify_alike(disk, directories, are_old, progress));

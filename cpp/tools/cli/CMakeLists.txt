@@ -1,8 +1,8 @@
 # The load of `paxledger bench` is fully optimised, because it shares the processors with what it measures.
 paxledger_module(cli_load PART FOLDERS load DEPS base kv client terminal PRIVATE_LIBS paxledger::json)
-paxledger_module(cli QUICK FOLDERS keys coordination history kube mirror cluster membership recovery compat
-                 UNITS history+kube+mirror+keys+compat cluster+membership+recovery+coordination+.
-                 DEPS base kv kubernetes recipes engine ledger client compat health local_cluster console config storage history terminal value_diff kube arguments importer backup mirror undo admin verify trace tracer logging cli_load zeromq zeromq_monitor
+paxledger_module(cli QUICK FOLDERS keys coordination history kube mirror cluster membership recovery
+                 UNITS history+kube+mirror+keys cluster+membership+recovery+coordination+.
+                 DEPS base kv kubernetes recipes engine ledger client old_data health local_cluster console config storage history terminal value_diff kube arguments importer backup mirror undo admin verify trace tracer logging cli_load zeromq zeromq_monitor
                  PRIVATE_LIBS paxledger::etcd_store paxledger::json paxledger::log OpenSSL::Crypto Threads::Threads)
 target_compile_definitions(paxledger_cli PRIVATE PAXLEDGER_VERSION="${PROJECT_VERSION}")
 

@@ -18,7 +18,6 @@
 #include "cmdline/terminal/connection_options.hpp"
 #include "core/ledger/block.hpp"
 #include "tools/cli/commands.hpp"
-#include "tools/cli/compat/old_names.hpp"
 #include "tools/cli/terminal.hpp"
 
 namespace paxledger::cli {
@@ -155,8 +154,7 @@ int parse_and_run(const std::vector<std::string>& arguments) {
   describe_program(line.program, common);
   add_all_commands(line);
   add_balance_options(line.program, common);
-  accept_old_names(line, common);
-  const auto parsed = arguments::parse(line.program, common.arguments);
+  const auto parsed = arguments::parse(line.program, arguments);
   if (!parsed) return refuse_usage(parsed.error());
   const Command& command = *parsed->command;
   if (parsed->answer) {
@@ -166,7 +164,6 @@ int parse_and_run(const std::vector<std::string>& arguments) {
     std::cout << *parsed->answer;
     return static_cast<int>(ExitCode::ok);
   }
-  line.after_parsing();
   common.may_balance = std::ranges::count(kBalancingCommands, command.path().at(1)) > 0;
   const auto is_output_taken = claim_streams(command);
   if (!is_output_taken) return refuse_usage(is_output_taken.error());

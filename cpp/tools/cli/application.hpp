@@ -1,8 +1,8 @@
 // The entry to the command line.
 //
-// run() collects the descriptions of all commands (commands.hpp), rewrites the names of old
-// releases (compat/), parses the arguments, and calls the function of the chosen command. That
-// function prints its own result. If it returns an error, run() prints it and picks the exit code.
+// run() collects the descriptions of all commands (commands.hpp), parses the arguments, and calls
+// the function of the chosen command. That function prints its own result. If it returns an error,
+// run() prints it and picks the exit code.
 #pragma once
 
 #include <string>

@@ -47,7 +47,6 @@ struct CommandLine {
 
   Command program{"paxledger", "Paxledger: a replicated key-value database with history and undo"};
   std::map<const Command*, Action> actions;
-  std::function<void()> after_parsing = [] {};
 };
 
 // Tells after parsing whether a file goes to standard output. Errors: configuration, if two files

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "compat/sim_case.hpp"
+#include "old_data/sim_case.hpp"
 #include "sim/plan/plan_json.hpp"
 #include "sim/plan/run.hpp"
 
@@ -38,7 +38,7 @@ std::vector<std::string> cases() {
 class Case : public testing::TestWithParam<std::string> {};
 
 TEST_P(Case, Passes) {
-  const auto read = compat::plan_of_case(text_of(folder() / GetParam()));
+  const auto read = old_data::plan_of_case(text_of(folder() / GetParam()));
   const auto plan = read ? parse_plan(read->plan) : read.error();
   ASSERT_TRUE(plan.ok()) << GetParam() << " is no plan any more: " << plan.error().message
                          << "; tests/sim/cases/README.md says how to replace it";

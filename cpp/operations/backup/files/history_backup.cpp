@@ -16,7 +16,6 @@
 #include "core/ledger/chain.hpp"
 #include "disk/storage/disk/large_files.hpp"
 #include "operations/backup/concat.hpp"
-#include "operations/backup/files/cluster_versions.hpp"
 #include "operations/backup/files/file_kind.hpp"
 #include "operations/backup/files/history_header.hpp"
 
@@ -313,8 +312,7 @@ Result<HistoryBackup> read_intact_part(os::InputFile& file,
 HistoryBackupWriter::HistoryBackupWriter(storage::File& file, const HistoryBackup& backup)
     : file_(file),
       sealed_length_(std::max<std::uint64_t>(backup.length, HistoryHeader::kBytes)),
-      length_(sealed_length_),
-      version_(backup.version) {
+      length_(sealed_length_) {
   invariant(!backup.damage, "what follows the damage of a file is never overwritten");
 }
 
@@ -339,7 +337,6 @@ Result<void> HistoryBackupWriter::add_page(std::string_view proof) {
 }
 
 Result<void> HistoryBackupWriter::add_range(const HistoryRange& range) {
-  require_version_2();
   return write_record(kRangeRecord, range.encode());
 }
 
@@ -349,7 +346,6 @@ Result<void> HistoryBackupWriter::write_blocks() {
 }
 
 Result<void> HistoryBackupWriter::add_block(const ledger::Block& block) {
-  if (version_ < 2 && exceeds_cluster_version_3(block)) require_version_2();
   append_sized(blocks_, ledger::encode_block(block));
   if (blocks_.size() < kBlocksRecordBytes) return {};
   return write_blocks();
@@ -362,7 +358,7 @@ Result<void> HistoryBackupWriter::seal(std::string_view proof) {
   RETURN_IF_ERROR(file_.truncate(length_));  // An interrupted run may have left more.
   // The records must be durable before the header counts them.
   RETURN_IF_ERROR(file_.sync());
-  RETURN_IF_ERROR(file_.write_at(0, HistoryHeader{version_, length_}.encode()));
+  RETURN_IF_ERROR(file_.write_at(0, HistoryHeader{HistoryHeader::kVersionMax, length_}.encode()));
   sealed_length_ = length_;
   return file_.sync();
 }

@@ -100,11 +100,9 @@ struct HistoryVisitor {
 class HistoryBackupWriter {
  public:
   // Adds to what `backup` says that the file has. By default, it begins the file.
+  // A seal gives the file the newest version.
   // Precondition: the file is not damaged.
   explicit HistoryBackupWriter(storage::File& file, const HistoryBackup& backup = {});
-
-  // Keeps the programs that know only version 1 away from the file.
-  void require_version_2() { version_ = 2; }
 
   Result<void> add_page(std::string_view proof);
   Result<void> add_range(const HistoryRange& range);
@@ -119,7 +117,6 @@ class HistoryBackupWriter {
   storage::File& file_;
   std::uint64_t sealed_length_;
   std::uint64_t length_;
-  unsigned version_;
   std::string blocks_;  // blocks that are not written yet
 };
 

@@ -34,7 +34,6 @@ class BackupSource {
   [[nodiscard]] const ledger::ClusterKeys& keys() const { return *trust_.keys; }
   [[nodiscard]] ClusterId cluster() const { return keys().cluster; }
   [[nodiscard]] bool keeps_first_block() const { return keeps_first_block_; }
-  [[nodiscard]] bool is_unlogged() const { return unlogged_.has_value(); }
   [[nodiscard]] bool is_current() const { return !unlogged_ || unlogged_->is_current; }
   // Tells whether the states are proven to continue the checkpoint that the client remembers.
   [[nodiscard]] bool is_history_checked() const { return is_history_checked_; }

@@ -14,7 +14,6 @@
 #include "core/ledger/chain.hpp"
 #include "disk/storage/disk/posix_disk.hpp"
 #include "operations/backup/concat.hpp"
-#include "operations/backup/files/cluster_versions.hpp"
 #include "operations/backup/save/kept_history.hpp"
 
 namespace paxledger::backup {
@@ -30,20 +29,12 @@ int unlock_and_close(std::FILE* file) {
   return std::fclose(file);
 }
 
-// The result has the version that the file needs. Release 0.3.0 writes version 1 for any blocks.
 Result<HistoryBackup> read_to_continue(const std::string& path, const Observer& observer) {
-  bool needs_version_2 = false;
-  const auto note = [&](const ledger::Block& block) {
-    needs_version_2 = needs_version_2 || exceeds_cluster_version_3(block);
-    return Result<void>();
-  };
-  ASSIGN_OR_RETURN(file, os::InputFile::open(path));
-  auto backup = read_history_backup(file, std::nullopt, observer, {.block = note});
+  auto backup = read_history_file(path, observer);
   if (!backup && backup.error().code == ErrorCode::unverified) {
     return Error{ErrorCode::unverified,
                  backup.error().message + ". For new backups, name a new file"};
   }
-  if (backup && needs_version_2) backup->version = 2;
   return backup;
 }
 
@@ -93,8 +84,6 @@ class Continuation {
     if (start == Start::earlier_backup) RETURN_IF_ERROR(copy_first_state(earlier, writer));
     RETURN_IF_ERROR(fetch_seal());
     RETURN_IF_ERROR(add_blocks(writer));
-    // An older program would add blocks that do not vouch for the first state.
-    if (unlogged_start_ && source_.is_unlogged()) writer.require_version_2();
     RETURN_IF_ERROR(writer.seal(proof_));
     ASSIGN_OR_RETURN(backup, read_history_file(path, source_.observer()));
     return ContinuedBackup{.backup = std::move(backup), .new_blocks = new_blocks_, .lacks = lacks_};

@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "base/try.hpp"
-#include "compat/upgrade.hpp"
+#include "old_data/upgrade.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/connection.hpp"
 #include "tools/cli/terminal.hpp"
@@ -14,9 +14,9 @@
 namespace paxledger::cli {
 namespace {
 
-using UpgradeOutcome = compat::UpgradeReport::Outcome;
+using UpgradeOutcome = old_data::UpgradeReport::Outcome;
 
-compat::UpgradeOptions upgrade_options(const config::Configuration& configuration) {
+old_data::UpgradeOptions upgrade_options(const config::Configuration& configuration) {
   return {.data_dir = configuration.data_dir,
           .cluster = configuration.cluster,
           .nodes = configuration.node_ids(),
@@ -25,16 +25,16 @@ compat::UpgradeOptions upgrade_options(const config::Configuration& configuratio
           .progress = show_progress};
 }
 
-Result<compat::UpgradeReport> run_upgrade(const config::Configuration& configuration,
-                                          bool accepts_loss) {
+Result<old_data::UpgradeReport> run_upgrade(const config::Configuration& configuration,
+                                            bool accepts_loss) {
   auto options = upgrade_options(configuration);
   options.accepts_loss = accepts_loss;
-  if (configuration.nodes_here() != options.nodes && compat::is_upgrade_due(options)) {
+  if (configuration.nodes_here() != options.nodes && old_data::is_upgrade_due(options)) {
     return Error{ErrorCode::configuration,
                  "the upgrade needs all nodes on this machine; use the cluster.yaml that they ran "
                  "with"};
   }
-  auto done = compat::upgrade(options);
+  auto done = old_data::upgrade(options);
   if (!done) return Error{done.error().code, "cannot upgrade: " + done.error().message};
   for (const std::string& warning : done->warnings) say("warning: " + warning);
   if (!done->renamed_prefix.empty()) {
@@ -46,7 +46,7 @@ Result<compat::UpgradeReport> run_upgrade(const config::Configuration& configura
   return done;
 }
 
-std::string upgrade_text(const compat::UpgradeReport& done) {
+std::string upgrade_text(const old_data::UpgradeReport& done) {
   if (done.outcome == UpgradeOutcome::not_needed) return "no data needs an upgrade";
   const std::string kept = "the old chain is in " + escape_message(done.history);
   if (done.outcome == UpgradeOutcome::completed) return "completed the upgrade; " + kept;
@@ -74,7 +74,7 @@ Result<ExitCode> upgrade(const CommonOptions& options, bool accepts_loss) {
 }  // namespace
 
 Result<void> upgrade_if_due(const config::Configuration& configuration) {
-  if (!compat::is_upgrade_due(upgrade_options(configuration))) return {};
+  if (!old_data::is_upgrade_due(upgrade_options(configuration))) return {};
   ASSIGN_OR_RETURN(done, run_upgrade(configuration, false));
   end_progress();
   say(upgrade_text(done));
@@ -82,7 +82,7 @@ Result<void> upgrade_if_due(const config::Configuration& configuration) {
 }
 
 Result<void> check_upgraded(const config::Configuration& configuration) {
-  if (!compat::is_upgrade_due(upgrade_options(configuration))) return {};
+  if (!old_data::is_upgrade_due(upgrade_options(configuration))) return {};
   return Error{ErrorCode::configuration,
                "the data has the format of an older release; convert it with `paxledger upgrade`. "
                "If a majority of the nodes is lost, add --accept-data-loss"};

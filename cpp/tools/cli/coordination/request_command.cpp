@@ -46,7 +46,7 @@ ExitCode report_no_reply(CommonOptions options, const client::Answer& answer) {
     cause.message += "; wait again with --reply-to " + std::to_string(answer.request.value());
   }
   if (answer.kind == failed) cause.code = ErrorCode::io;  // to exit as after other errors
-  options.amend = [&answer](Json& json, const std::string& /*text*/) {
+  options.amend = [&answer](Json& json) {
     if (answer.request != Revision(0)) json["request"] = answer.request.value();
     if (answer.kind == timed_out) json["taken"] = answer.is_taken ? Json(*answer.is_taken) : Json();
     if (answer.kind != failed) return;

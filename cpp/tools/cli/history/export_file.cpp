@@ -11,15 +11,15 @@
 #include "base/os/existing_file.hpp"
 #include "base/text.hpp"
 #include "base/try.hpp"
-#include "compat/old_export.hpp"
 #include "core/ledger/chain.hpp"
+#include "old_data/old_export.hpp"
 #include "operations/verify/outcome_check.hpp"
 #include "tools/cli/history/block_view.hpp"
 
 namespace paxledger::cli {
 namespace {
 
-constexpr auto kFormatVersion = static_cast<unsigned>(ExportVersion::new_commands);  // the newest
+constexpr unsigned kFormatVersion = 3;
 
 // Reads the next line that is not blank. `number` counts the blank ones too.
 bool next_line(std::istream& in, std::string& line, std::uint64_t& number) {
@@ -98,11 +98,9 @@ std::optional<ledger::Block> last_exported_block(const std::string& file) {
   return std::move(*block);
 }
 
-void write_export_header(std::ostream& out, std::string_view cluster, Height first, Height last,
-                         ExportVersion version) {
-  Json header{{"paxledger_chain", static_cast<int>(version)},
-              {"cluster", cluster},
-              {"last_block", last.value()}};
+void write_export_header(std::ostream& out, std::string_view cluster, Height first, Height last) {
+  Json header{
+      {"paxledger_chain", kFormatVersion}, {"cluster", cluster}, {"last_block", last.value()}};
   if (first > Height(1)) header["first_block"] = first.value();
   out << dump(header) << "\n";
 }
@@ -148,9 +146,9 @@ Result<ExportSummary> verify_export(std::istream& in) {
   ledger::Chain chain(cluster);
   verify::OutcomeCheck check(cluster);
   const bool can_check = !is_old && summary.first == Height(1);
-  compat::OldHead old{.hash = chain.hash()};
+  old_data::OldHead old{.hash = chain.hash()};
   while (next_line(in, line, number)) {
-    const auto size = is_old ? compat::append_old_export_line(old, line)
+    const auto size = is_old ? old_data::append_old_export_line(old, line)
                              : append_line(chain, can_check ? &check : nullptr, summary, line);
     if (!size) {
       if (size.error().code == ErrorCode::configuration) return size.error();

@@ -1,13 +1,13 @@
 // The file that `paxledger export` writes (docs/spec/export-format.md):
 //
 //   file   := header LF { block LF }*
-//   header := {"paxledger_chain": 2 | 3, "cluster": name, "last_block": n [, "first_block": n]}
+//   header := {"paxledger_chain": 3, "cluster": name, "last_block": n [, "first_block": n]}
 //   block  := {as `paxledger log -o json`, "bytes": hex}
 //
 // Only `bytes` (core/ledger/block.hpp) is hashed. All other fields must follow from it, and the
 // outcomes from all blocks since the first. A file of version 1 has the same form if its header has
-// `last_block`, and otherwise that of compat/old_export.hpp. Version 3 differs from 2 only in
-// that it has commands of cluster version 4.
+// `last_block`, and otherwise that of old_data/old_export.hpp. Version 2 differs from 3 only in
+// that it has no commands above cluster version 3.
 #pragma once
 
 #include <cstdint>
@@ -24,16 +24,13 @@
 
 namespace paxledger::cli {
 
-enum class ExportVersion : std::uint8_t { old_commands = 2, new_commands = 3 };
-
 // Checks that the file is missing, empty, or an export of this cluster. Errors: configuration; io.
 [[nodiscard]] Result<void> check_export_file(const std::string& file, std::string_view cluster);
 
 // Returns the block in the last line of an export, if there is one. It does not check the others.
 [[nodiscard]] std::optional<ledger::Block> last_exported_block(const std::string& file);
 
-void write_export_header(std::ostream& out, std::string_view cluster, Height first, Height last,
-                         ExportVersion version = ExportVersion::old_commands);
+void write_export_header(std::ostream& out, std::string_view cluster, Height first, Height last);
 void write_export_block(std::ostream& out, const ledger::Block& block,
                         const client::Outcomes& outcomes = {});
 

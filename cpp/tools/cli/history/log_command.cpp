@@ -12,12 +12,11 @@
 #include "base/os/replace_file.hpp"
 #include "base/try.hpp"
 #include "client/history/block_reader.hpp"
-#include "compat/old_directory.hpp"
 #include "core/ledger/block.hpp"
 #include "core/ledger/chain.hpp"
 #include "disk/storage/disk/posix_disk.hpp"
 #include "network/config/quantities.hpp"
-#include "operations/backup/files/cluster_versions.hpp"
+#include "old_data/old_directory.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/connection.hpp"
 #include "tools/cli/history/block_search.hpp"
@@ -49,14 +48,14 @@ Result<ExitCode> show_old_log(const CommonOptions& options, const LogArguments& 
   ASSIGN_OR_RETURN(cluster, local_cluster(options));
   const std::string data_dir = cluster->configuration().data_dir;
   storage::PosixDisk disk;
-  ASSIGN_OR_RETURN(head, compat::read_old_history(
+  ASSIGN_OR_RETURN(head, old_data::read_old_history(
                              disk, data_dir, [](const ledger::Block&) { return Result<void>(); }));
   const std::uint64_t last = std::min(arguments.to.value_or(head.value()), head.value());
   const std::uint64_t first = arguments.from.value_or(last - std::min(last, arguments.count()) + 1);
   Listing listing(options, Listing::Lines::allowed);
   listing.open({{"head", head.value()}}, "blocks");
   BlockLister lister{&listing, options.json(), arguments.full};
-  const auto read = compat::read_old_history(disk, data_dir, [&](const ledger::Block& block) {
+  const auto read = old_data::read_old_history(disk, data_dir, [&](const ledger::Block& block) {
     const std::uint64_t height = block.header.height.value();
     return height < first || height > last ? Result<void>() : lister(block);
   });
@@ -167,33 +166,6 @@ Result<Height> first_to_export(client::Client& client, const client::CallOptions
                "the node has only a snapshot yet; choose another one with --node"};
 }
 
-// The first line has the version, and a pipe cannot take that line back. So for a pipe this reads
-// ahead, up to the first new command.
-Result<ExportVersion> find_export_version(client::Client& client, const client::CallOptions& call,
-                                          Height first, Height last, bool shows_progress) {
-  bool has_new_command = false;
-  const auto inspect = [&](const ledger::Block& block, const auto& /*outcomes*/) -> Result<void> {
-    if (shows_progress) {
-      show_progress(
-          fmt::format("reading block {} of {}", block.header.height.value(), last.value()));
-    }
-    has_new_command = backup::exceeds_cluster_version_3(block);
-    if (has_new_command) return Error{ErrorCode::shutting_down, "no further block is needed"};
-    return {};
-  };
-  const auto read = read_blocks(client, call, first, last, inspect);
-  if (has_new_command) return ExportVersion::new_commands;
-  if (!read) return read.error();
-  return ExportVersion::old_commands;
-}
-
-// Writes the first line of a file again. Its length does not depend on the version.
-void raise_export_version(std::ostream& file, std::string_view cluster, Height first, Height last) {
-  file.seekp(0);
-  write_export_header(file, cluster, first, last, ExportVersion::new_commands);
-  file.seekp(0, std::ios::end);
-}
-
 // All blocks of an export come from one node, so that they belong to one history.
 struct ExportSource {
   client::CallOptions call;
@@ -221,27 +193,17 @@ Result<ExportSummary> write_export(client::Client& client, const ExportSource& s
                                    const std::string& file) {
   const client::CallOptions& call = source.call;
   ASSIGN_OR_RETURN(head, read_height(client, call));
-  ASSIGN_OR_RETURN(oldest, first_to_export(client, call, head));
+  ASSIGN_OR_RETURN(first, first_to_export(client, call, head));
 
   ASSIGN_OR_RETURN(output, Output::open(file));
   const bool fills_terminal = is_standard_output(file) && ::isatty(STDOUT_FILENO) == 1;
-  ASSIGN_OR_RETURN(version, output.can_seek()
-                                ? Result<ExportVersion>(ExportVersion::old_commands)
-                                : find_export_version(client, call, oldest, head, !fills_terminal));
-  // The node may have pruned meanwhile.
-  ASSIGN_OR_RETURN(first, first_to_export(client, call, head));
-  write_export_header(output.stream(), source.cluster, first, head, version);
+  write_export_header(output.stream(), source.cluster, first, head);
   ledger::Chain chain(ledger::cluster_id(source.cluster));
   const auto write = [&](const ledger::Block& block,
                          const client::Outcomes& outcomes) -> Result<void> {
     RETURN_IF_ERROR(link_exported(chain, first, block));
     if (!fills_terminal) {
       show_progress(fmt::format("exporting block {} of {}", chain.height().value(), head.value()));
-    }
-    const bool may_rise = output.can_seek() && version == ExportVersion::old_commands;
-    if (may_rise && backup::exceeds_cluster_version_3(block)) {
-      version = ExportVersion::new_commands;
-      raise_export_version(output.stream(), source.cluster, first, head);
     }
     write_export_block(output.stream(), block, outcomes);
     return output.check();

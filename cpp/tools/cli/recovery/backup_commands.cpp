@@ -98,7 +98,7 @@ ExitCode print_saved_history(const CommonOptions& options, const backup::SavedBa
 
 // Scripts get the last good moment as members of the error.
 ExitCode report_damage(CommonOptions options, const backup::HistoryBackup& history) {
-  options.amend = [&history](Json& json, const std::string& /*text*/) {
+  options.amend = [&history](Json& json) {
     json["last_good_revision"] = history.end.revision.value();
     if (history.end_time == Timestamp(0)) return;
     json["last_good_time"] = format_time(history.end_time.microseconds());

@@ -23,7 +23,7 @@
 #include "base/try.hpp"
 #include "cmdline/terminal/end_signals.hpp"
 #include "cmdline/terminal/local_users_option.hpp"
-#include "compat/sim_case.hpp"
+#include "old_data/sim_case.hpp"
 #include "sim/plan/minimize.hpp"
 #include "sim/plan/plan_json.hpp"
 #include "sim/plan/run.hpp"
@@ -194,7 +194,7 @@ class TraceWriter {
 };
 
 Result<void> save(const sim::Plan& plan, const std::string& path) {
-  if (path.empty() || write_output(path, compat::case_of_plan(sim::to_json(plan)) + '\n'))
+  if (path.empty() || write_output(path, old_data::case_of_plan(sim::to_json(plan)) + '\n'))
     return {};
   return cannot_write("case", path);
 }
@@ -404,7 +404,7 @@ Result<ExitCode> run_many(const CommonOptions& options, const SimArguments& argu
 Result<sim::Plan> read_case(const std::string& path) {
   const auto bytes = os::read_whole_file(path);
   if (!bytes) return wrong("--case: " + bytes.error().message);
-  const auto read = compat::plan_of_case(decode_text(*bytes));
+  const auto read = old_data::plan_of_case(decode_text(*bytes));
   if (!read) return wrong(path + ": " + read.error().message);
   auto plan = sim::parse_plan(read->plan);
   if (!plan) return wrong(path + ": " + plan.error().message);

@@ -20,7 +20,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 
-namespace paxledger::compat {
+namespace paxledger::old_data {
 
 struct UpgradeOptions {
   std::string data_dir;
@@ -53,4 +53,4 @@ struct UpgradeReport {
 // (too few logs), damaged (different histories), bad_request, io, disk_full.
 [[nodiscard]] Result<UpgradeReport> upgrade(const UpgradeOptions& options);
 
-}  // namespace paxledger::compat
+}  // namespace paxledger::old_data

@@ -1,4 +1,4 @@
-#include "compat/upgrade.hpp"
+#include "old_data/upgrade.hpp"
 
 #include <fmt/format.h>
 
@@ -8,15 +8,15 @@
 #include <utility>
 
 #include "base/try.hpp"
-#include "compat/new_chain.hpp"
-#include "compat/old_directory.hpp"
-#include "compat/old_history.hpp"
 #include "disk/storage/disk/atomic_write.hpp"
 #include "disk/storage/disk/posix_disk.hpp"
 #include "disk/storage/recovery/recovery.hpp"
 #include "disk/storage/stored_formats.hpp"
+#include "old_data/new_chain.hpp"
+#include "old_data/old_directory.hpp"
+#include "old_data/old_history.hpp"
 
-namespace paxledger::compat {
+namespace paxledger::old_data {
 namespace {
 
 constexpr const char* kStaging = "/upgrade.new";
@@ -327,4 +327,4 @@ Result<UpgradeReport> upgrade(const UpgradeOptions& options) {
   return Upgrade(options).run();
 }
 
-}  // namespace paxledger::compat
+}  // namespace paxledger::old_data

@@ -19,7 +19,7 @@
 #include "base/result.hpp"
 #include "disk/storage/disk/disk.hpp"
 
-namespace paxledger::compat {
+namespace paxledger::old_data {
 
 struct OldAcceptance {
   std::pair<Round, NodeId> ballot;
@@ -40,4 +40,4 @@ struct OldLog {
 [[nodiscard]] Result<OldLog> read_old_log(storage::Disk& disk, const std::string& directory,
                                           ClusterId cluster, NodeId node, Slot above);
 
-}  // namespace paxledger::compat
+}  // namespace paxledger::old_data

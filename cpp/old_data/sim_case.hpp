@@ -12,7 +12,7 @@
 
 #include "base/result.hpp"
 
-namespace paxledger::compat {
+namespace paxledger::old_data {
 
 struct CasePlan {
   std::string plan;
@@ -26,4 +26,4 @@ struct CasePlan {
 // Precondition: the plan is from sim::to_json.
 [[nodiscard]] std::string case_of_plan(std::string_view plan);
 
-}  // namespace paxledger::compat
+}  // namespace paxledger::old_data

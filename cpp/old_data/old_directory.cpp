@@ -1,4 +1,4 @@
-#include "compat/old_directory.hpp"
+#include "old_data/old_directory.hpp"
 
 #include <fmt/format.h>
 
@@ -7,11 +7,11 @@
 
 #include "base/text.hpp"
 #include "base/try.hpp"
-#include "compat/old_log.hpp"
 #include "disk/storage/disk/crc32c.hpp"
 #include "disk/storage/stored_formats.hpp"
+#include "old_data/old_log.hpp"
 
-namespace paxledger::compat {
+namespace paxledger::old_data {
 namespace {
 
 constexpr std::uint64_t kOldIdentityBytesMax = 65'536;
@@ -184,4 +184,4 @@ Result<Height> read_old_history(storage::Disk& disk, const std::string& data_dir
                chain.problem->file + ": " + chain.problem->text};
 }
 
-}  // namespace paxledger::compat
+}  // namespace paxledger::old_data

@@ -1,4 +1,4 @@
-#include "compat/old_export.hpp"
+#include "old_data/old_export.hpp"
 
 #include <fmt/format.h>
 
@@ -10,7 +10,7 @@
 #include "base/json/text.hpp"
 #include "base/try.hpp"
 
-namespace paxledger::compat {
+namespace paxledger::old_data {
 namespace {
 
 // The texts of that release are part of its format, so none of this is shared with `cli`.
@@ -94,4 +94,4 @@ Result<std::uint64_t> append_old_export_line(OldHead& head, std::string_view lin
   return bytes.size();
 }
 
-}  // namespace paxledger::compat
+}  // namespace paxledger::old_data

@@ -1,4 +1,4 @@
-#include "compat/new_chain.hpp"
+#include "old_data/new_chain.hpp"
 
 #include <fmt/format.h>
 
@@ -10,7 +10,7 @@
 #include "core/engine/state/applied_state.hpp"
 #include "core/kv/user.hpp"
 
-namespace paxledger::compat {
+namespace paxledger::old_data {
 namespace {
 
 constexpr std::size_t kNewBlockBytes = std::size_t{64} << 10;  // or a single command
@@ -135,4 +135,4 @@ Result<void> make_new_chain(ClusterId cluster, const std::vector<NodeId>& nodes,
   return Error{ErrorCode::damaged, "the new chain does not keep the revision"};
 }
 
-}  // namespace paxledger::compat
+}  // namespace paxledger::old_data

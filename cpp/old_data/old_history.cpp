@@ -1,4 +1,4 @@
-#include "compat/old_history.hpp"
+#include "old_data/old_history.hpp"
 
 #include <fmt/format.h>
 
@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "base/try.hpp"
-#include "compat/old_directory.hpp"
-#include "compat/old_log.hpp"
+#include "old_data/old_directory.hpp"
+#include "old_data/old_log.hpp"
 
-namespace paxledger::compat {
+namespace paxledger::old_data {
 namespace {
 
 // The block that all chains have next, or that of a majority. Removes the chains that end or
@@ -141,4 +141,4 @@ Result<OldHistory> find_old_history(storage::Disk& disk, ClusterId cluster,
   return history;
 }
 
-}  // namespace paxledger::compat
+}  // namespace paxledger::old_data

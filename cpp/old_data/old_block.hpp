@@ -21,7 +21,7 @@
 #include "core/kv/commands/command.hpp"
 #include "core/ledger/block.hpp"
 
-namespace paxledger::compat {
+namespace paxledger::old_data {
 
 // Errors: damaged.
 [[nodiscard]] Result<ledger::Block> decode_old_block(const SharedBytes& bytes);
@@ -47,4 +47,4 @@ struct OldHead {
   Result<ledger::Block> extend(const SharedBytes& batch);
 };
 
-}  // namespace paxledger::compat
+}  // namespace paxledger::old_data

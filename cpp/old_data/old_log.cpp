@@ -1,4 +1,4 @@
-#include "compat/old_log.hpp"
+#include "old_data/old_log.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -9,7 +9,7 @@
 #include "disk/storage/disk/crc32c.hpp"
 #include "disk/storage/log/log_format.hpp"
 
-namespace paxledger::compat {
+namespace paxledger::old_data {
 namespace {
 
 using storage::kSectorBytes;
@@ -182,4 +182,4 @@ Result<OldLog> read_old_log(storage::Disk& disk, const std::string& directory, C
   return std::move(all.log);
 }
 
-}  // namespace paxledger::compat
+}  // namespace paxledger::old_data

@@ -1,4 +1,4 @@
-#include "compat/sim_case.hpp"
+#include "old_data/sim_case.hpp"
 
 #include <fmt/format.h>
 
@@ -7,7 +7,7 @@
 
 #include "base/json/text.hpp"
 
-namespace paxledger::compat {
+namespace paxledger::old_data {
 namespace {
 
 constexpr const char* kCaseVersionName = "paxledger_case";
@@ -72,4 +72,4 @@ std::string case_of_plan(std::string_view plan) {
   return fmt::format("{{\"{}\":{},{}", kCaseVersionName, kCaseVersion, plan.substr(1));
 }
 
-}  // namespace paxledger::compat
+}  // namespace paxledger::old_data

@@ -9,11 +9,11 @@
 #include <string_view>
 #include <vector>
 
-#include "compat/old_block.hpp"
-#include "compat/old_state.hpp"
 #include "disk/storage/recovery/block_recovery.hpp"
+#include "old_data/old_block.hpp"
+#include "old_data/old_state.hpp"
 
-namespace paxledger::compat {
+namespace paxledger::old_data {
 
 // The key's value: "paxledger/checkpoint/1 " cluster_id:hex[16] " " height " " head:hex[64]
 inline constexpr std::string_view kOldHeadKey = "\xffpaxledger/format-1";
@@ -28,4 +28,4 @@ inline constexpr std::string_view kOldHeadKey = "\xffpaxledger/format-1";
                                           const OldState& old, const OldHead& head,
                                           const storage::BlockConsumer& consume);
 
-}  // namespace paxledger::compat
+}  // namespace paxledger::old_data

@@ -1,10 +1,10 @@
-#include "compat/old_state.hpp"
+#include "old_data/old_state.hpp"
 
 #include <algorithm>
 
-#include "compat/old_block.hpp"
+#include "old_data/old_block.hpp"
 
-namespace paxledger::compat {
+namespace paxledger::old_data {
 namespace {
 
 constexpr std::uint64_t kOldSilenceMsMin = 1'000;
@@ -113,4 +113,4 @@ void OldState::forget(SessionId id) {
   sessions_.erase(id);
 }
 
-}  // namespace paxledger::compat
+}  // namespace paxledger::old_data

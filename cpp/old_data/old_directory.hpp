@@ -6,7 +6,7 @@
 //               "state " ( "initialising" | "rejoining" | "ready" ) LF
 //               "crc32c " hex[8] LF
 //
-// An upgrade adds two forms (compat/upgrade.hpp). Format 2 with the state "upgrading" is a fence,
+// An upgrade adds two forms (old_data/upgrade.hpp). Format 2 with the state "upgrading" is a fence,
 // which every program refuses. Node 0 is the history of the whole cluster, and has no log.
 #pragma once
 
@@ -16,11 +16,11 @@
 #include <string>
 #include <vector>
 
-#include "compat/old_block.hpp"
 #include "disk/storage/blocks/block_file.hpp"
 #include "disk/storage/recovery/verify.hpp"
+#include "old_data/old_block.hpp"
 
-namespace paxledger::compat {
+namespace paxledger::old_data {
 
 struct OldIdentity {
   ClusterId cluster;
@@ -81,4 +81,4 @@ class OldChainReader {
 // The folder for the old files, in a data directory and in that of a node.
 inline constexpr const char* kOldFolder = "/format-1";
 
-}  // namespace paxledger::compat
+}  // namespace paxledger::old_data

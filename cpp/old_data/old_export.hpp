@@ -9,12 +9,12 @@
 #include <string_view>
 
 #include "base/result.hpp"
-#include "compat/old_block.hpp"
+#include "old_data/old_block.hpp"
 
-namespace paxledger::compat {
+namespace paxledger::old_data {
 
 // Appends the block of a line, and returns its size. The other members must be what that release
 // wrote about it. Errors: damaged.
 [[nodiscard]] Result<std::uint64_t> append_old_export_line(OldHead& head, std::string_view line);
 
-}  // namespace paxledger::compat
+}  // namespace paxledger::old_data

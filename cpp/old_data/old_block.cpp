@@ -1,4 +1,4 @@
-#include "compat/old_block.hpp"
+#include "old_data/old_block.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -7,7 +7,7 @@
 #include "base/try.hpp"
 #include "core/ledger/sha256.hpp"
 
-namespace paxledger::compat {
+namespace paxledger::old_data {
 namespace {
 
 constexpr std::size_t kOldHeaderBytes = 96;
@@ -155,4 +155,4 @@ Result<ledger::Block> OldHead::extend(const SharedBytes& batch) {
   return sealed;
 }
 
-}  // namespace paxledger::compat
+}  // namespace paxledger::old_data

@@ -11,10 +11,10 @@
 #include <string>
 #include <vector>
 
-#include "compat/old_block.hpp"
 #include "disk/storage/recovery/block_recovery.hpp"
+#include "old_data/old_block.hpp"
 
-namespace paxledger::compat {
+namespace paxledger::old_data {
 
 struct OldNode {
   NodeId id;
@@ -34,4 +34,4 @@ struct OldHistory {
                                                   bool accepts_loss,
                                                   const storage::BlockConsumer& consume);
 
-}  // namespace paxledger::compat
+}  // namespace paxledger::old_data

@@ -20,7 +20,7 @@
 #include "core/kv/commands/command.hpp"
 #include "core/ledger/block.hpp"
 
-namespace paxledger::compat {
+namespace paxledger::old_data {
 
 struct OldEntry {
   std::string value;
@@ -30,7 +30,7 @@ using OldEntries = std::map<std::string, OldEntry, std::less<>>;
 
 class OldState {
  public:
-  // Precondition: the block came from compat/old_block.hpp, and is the next one.
+  // Precondition: the block came from old_data/old_block.hpp, and is the next one.
   void apply(const ledger::Block& block);
 
   OldEntries entries;
@@ -64,4 +64,4 @@ class OldState {
   std::set<std::pair<std::uint64_t, SessionId>> deadlines_;
 };
 
-}  // namespace paxledger::compat
+}  // namespace paxledger::old_data
