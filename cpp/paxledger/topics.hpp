@@ -114,7 +114,7 @@ struct WorkOptions {
   std::optional<std::chrono::duration<double>> ack_within{};
   // Asked often. Let it read a flag that your handler of SIGTERM sets.
   std::function<bool()> stop{};
-  std::optional<std::chrono::duration<double>> idle{};  // stop after this time without a message
+  std::optional<std::chrono::duration<double>> idle{};  // stop after it, if no job is left
   bool keep_in_outage = true;
   // Gets a sentence when a handler hangs, or the worker cannot work. By default it is printed to
   // standard error.

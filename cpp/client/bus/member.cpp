@@ -18,6 +18,13 @@ constexpr Duration kFetchGrace = std::chrono::seconds(1);
 constexpr Duration kIdlePollMin = std::chrono::milliseconds(50);
 constexpr Duration kIdlePollMax = std::chrono::seconds(1);
 
+bool has_unfinished_messages(const kv::TopicPage& page, std::string_view group) {
+  if (page.topics.empty()) return false;
+  const kv::TopicStatus& topic = page.topics.front();
+  const auto found = std::ranges::find(topic.groups, group, &kv::GroupStatus::name);
+  return topic.delayed > 0 || (found != topic.groups.end() && found->backlog + found->open() > 0);
+}
+
 }  // namespace
 
 Member::Member(Client& client, kv::GroupKeys group, const MemberSettings& settings)
@@ -141,6 +148,10 @@ void Member::close(const Client::Callback& done) {
 
 bool Member::is_idle() const {
   const auto held = background_->lock();
+  return has_waited_enough() && is_group_done_;
+}
+
+bool Member::has_waited_enough() const {
   const auto idle_ms = holdings_->settings.idle_ms;
   return idle_ms && idle_time_ > std::chrono::milliseconds(*idle_ms) && !expects_messages_;
 }
@@ -149,6 +160,7 @@ void Member::note_busy() {
   const auto held = background_->lock();
   busy_at_ = background_->now();
   idle_time_ = {};
+  is_group_done_ = false;
 }
 
 void Member::count_idle_time(Clock::time_point sent, Duration wait) {
@@ -359,6 +371,20 @@ Async<Member::Next> Member::await_turn() {
   count_idle_time(sent, wait);
   expects_messages_ = !reply->page.changes.empty();
   if (!expects_messages_) end_late_fetches();
+  if (!has_waited_enough() || is_group_done_) co_return Next::proceed;
+  const Next next = co_await confirm_idleness();
+  co_return next;
+}
+
+// Restarts the idle time if the group still has a message that may come to this member.
+Async<Member::Next> Member::confirm_idleness() {
+  const kv::GroupKeys& group = holdings_->group;
+  // The page begins with this group, however many the topic has.
+  const kv::TopicQuery query{.prefix = group.topic.prefix, .from = group.prefix};
+  const Result<kv::TopicPage> page = co_await calls_.topics(query, call_);
+  if (!page) co_return handle_failure(Outcome::of(page.error()));
+  if (has_unfinished_messages(*page, kv::group_of(group.prefix))) note_busy();
+  is_group_done_ = has_waited_enough();
   co_return Next::proceed;
 }
 

@@ -64,7 +64,9 @@ class Member : public std::enable_shared_from_this<Member> {
   void close(const Client::Callback& done);
 
   // Returns whether the cluster has confirmed, for the `idle_ms` of the settings, that it has no
-  // message. That time restarts after each message, after an outage, and with note_busy().
+  // message, and then that the group has none left: none that is delayed, waits for a retry, or is
+  // held by another member. That time restarts after each message, after an outage, and with
+  // note_busy().
   [[nodiscard]] bool is_idle() const;
   void note_busy();
   // Returns why the member gets no messages, if it waits for the end of an outage or for room.
@@ -105,6 +107,7 @@ class Member : public std::enable_shared_from_this<Member> {
   Async<Next> fetch_by_recipe();
   Async<Next> join();
   Async<Next> await_turn();
+  Async<Next> confirm_idleness();
   Async<Next> grant_lease();
   Async<Next> take(LeaseId lease);
 
@@ -113,6 +116,7 @@ class Member : public std::enable_shared_from_this<Member> {
   [[nodiscard]] bool accept(const Outcome& outcome);
   [[nodiscard]] Next handle_failure(const Outcome& outcome);
 
+  [[nodiscard]] bool has_waited_enough() const;
   void count_idle_time(Clock::time_point sent, Duration wait);
   void deliver(Messages messages);
   void end_fetch(std::shared_ptr<Fetch> fetch, const Outcome& outcome);
@@ -148,7 +152,8 @@ class Member : public std::enable_shared_from_this<Member> {
   bool expects_messages_ = false;
   std::optional<std::string> obstacle_;
   Clock::time_point busy_at_;
-  Duration idle_time_{};  // time that answered polls have waited since `busy_at_`
+  Duration idle_time_{};        // time that answered polls have waited since `busy_at_`
+  bool is_group_done_ = false;  // as the cluster said at the end of that time
   std::size_t count_max_ = kv::kMessagesAtOnceMax;  // A take asks for fewer at the data limit.
 };
 

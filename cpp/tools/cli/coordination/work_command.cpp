@@ -108,10 +108,10 @@ void add_work_command(CommandLine& line) {
           "Kill a command after this time; `echo >&3` starts the time again");
   command.option("--keep-in-outage", member.keeps_in_outage,
                  "Let commands run on while no node answers, and keep their messages");
-  command.option("--idle", work->idle, "End after this time without a message, outages excluded");
+  command.option("--idle", work->idle, "End after this time without a message, if no job is left");
   command.notes =
-      "With --idle, it exits with 0 even if jobs are dead, delayed, or wait for a retry. "
-      "`paxledger topic` counts those.";
+      "With --idle, it waits for jobs that are delayed, await a retry, or are held by another "
+      "worker. Dead jobs do not count; `paxledger topic` shows them.";
   command.example("Pass each job to a program, until none has come for a second",
                   "paxledger work jobs --group workers --idle 1s -- cat");
 }
