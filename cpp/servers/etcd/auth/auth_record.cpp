@@ -9,12 +9,19 @@
 #include "base/os/replace_file.hpp"
 
 namespace paxledger::etcd {
+namespace {
+
+// A file that cannot be looked at counts too.
+bool may_exist(const std::filesystem::path& file) {
+  std::error_code unknown;
+  return std::filesystem::status(file, unknown).type() != std::filesystem::file_type::not_found;
+}
+
+}  // namespace
 
 AuthRecord::AuthRecord(std::filesystem::path file, Log log)
     : file_(std::move(file)), log_(std::move(log)) {
-  std::error_code unknown;
-  const auto type = std::filesystem::status(file_, unknown).type();
-  if (file_.empty() || type == std::filesystem::file_type::not_found) return;
+  if (file_.empty() || !may_exist(file_)) return;
   demands_authentication_ = true;
   if (const auto text = os::read_whole_file(file_)) {
     std::istringstream(*text) >> generation_ >> lineage_;
@@ -37,6 +44,16 @@ std::function<bool()> AuthRecord::note(ClusterId cluster, const Rules& rules) {
   return writing();
 }
 
+Result<void> AuthRecord::check_saved() const {
+  if (!file_.empty() && !has_failed_) return {};
+  const std::string problem = file_.empty() ? "has no file" : "cannot write " + file_.string();
+  return Error{ErrorCode::unauthorized,
+               "this etcd front is locked: it " + problem +
+                   " to remember that authentication is on. Restart it with --auth-record and a "
+                   "file that it can write, or with --require-auth",
+               Reason::front_locked};
+}
+
 std::string AuthRecord::refusal() const {
   const std::string removing = file_.empty() ? "" : "delete " + file_.string() + " and ";
   return "this etcd front is locked: it has served with authentication, which is off in the "
@@ -49,11 +66,8 @@ std::function<bool()> AuthRecord::writing() const {
   if (file_.empty()) return {};
   return [file = file_, log = log_, text = std::to_string(generation_) + ' ' + lineage_ + '\n'] {
     const auto written = os::replace_file(file, text, {.is_private = true});
-    if (!written && log) {
-      log("warning: a new start will not know that authentication was on (" +
-          written.error().message + "); add --require-auth, or name a file with --auth-record");
-    }
-    return written.ok();
+    if (!written && log) log("cannot record that authentication is on: " + written.error().message);
+    return written.ok() || may_exist(file);  // An older record demands authentication too.
   };
 }
 
@@ -61,7 +75,8 @@ std::function<bool()> AuthRecord::removal() const {
   if (file_.empty()) return {};
   return [file = file_] {
     std::error_code ignored;  // A file that stays only demands more.
-    return std::filesystem::remove(file, ignored);
+    std::filesystem::remove(file, ignored);
+    return true;
   };
 }
 

@@ -9,6 +9,8 @@
 // The generation is that of the last rules with authentication. The lineage names the cluster, its
 // restore and the owner of the accounts. Only newer rules of the same lineage, as after `etcdctl
 // auth disable`, end the record. A file that cannot be understood matches no lineage.
+//
+// A front without the file would be open after a restart, so it does not serve with authentication.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +19,7 @@
 #include <string>
 
 #include "base/ids.hpp"
+#include "base/result.hpp"
 #include "servers/etcd/auth/rules.hpp"
 
 namespace paxledger::etcd {
@@ -29,8 +32,12 @@ class AuthRecord {
   AuthRecord(std::filesystem::path file, Log log);
 
   // Takes note of the front's newest rules. Returns the work that brings the file up to date, which
-  // waits for the disk; or nothing if it is up to date.
+  // waits for the disk; or nothing if it is up to date. Pass the work's result to end_saving().
   [[nodiscard]] std::function<bool()> note(ClusterId cluster, const Rules& rules);
+  void end_saving(bool is_safe) { has_failed_ = !is_safe; }
+
+  // Fails with Reason::front_locked if a new start would not know that authentication is on.
+  [[nodiscard]] Result<void> check_saved() const;
 
   // Whether the front has seen authentication, and nobody has turned it off.
   [[nodiscard]] bool demands_authentication() const { return demands_authentication_; }
@@ -44,6 +51,7 @@ class AuthRecord {
   std::filesystem::path file_;
   Log log_;
   bool demands_authentication_ = false;
+  bool has_failed_ = false;  // The file is needed, and could not be created.
   std::uint64_t generation_ = 0;
   std::string lineage_;
 };

@@ -108,7 +108,7 @@ Async<Result<void>> Backend::begin(bool is_local) {
 }
 
 Result<void> Backend::check_protection(const Settings& settings) const {
-  if (settings.is_enabled()) return {};
+  if (settings.is_enabled()) return requires_auth_ ? Result<void>() : auth_record_.check_saved();
   if (!requires_auth_) {
     if (!auth_record_.demands_authentication()) return {};
     return Error{ErrorCode::unauthorized, auth_record_.refusal(), Reason::front_locked};
@@ -141,7 +141,10 @@ Async<Result<void>> Backend::load_rules(bool is_local) {
       rules_ = std::make_shared<Rules>(std::move(rules));
     const auto saving =
         auth_record_.note(client_->options().cluster.value_or(ClusterId()), *rules_);
-    if (saving) co_await off_loop(saving);
+    if (saving) {
+      const bool is_safe = co_await off_loop(saving);
+      auth_record_.end_saving(is_safe);
+    }
     co_return {};
   }
   const client::Outcome node = co_await status(std::nullopt);

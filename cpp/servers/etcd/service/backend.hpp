@@ -70,6 +70,7 @@ class Backend {
   [[nodiscard]] const std::shared_ptr<const Rules>& rules() const { return rules_; }
 
   // Fails if these settings have no authentication, although the front requires it or has seen it.
+  // It also fails if they have, and a restart would forget that.
   [[nodiscard]] Result<void> check_protection(const Settings& settings) const;
   [[nodiscard]] bool requires_auth() const { return requires_auth_; }
   [[nodiscard]] const AuthRecord& auth_record() const { return auth_record_; }
