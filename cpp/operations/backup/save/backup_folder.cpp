@@ -7,10 +7,12 @@
 #include <ctime>
 #include <iomanip>
 #include <locale>
+#include <ranges>
 #include <set>
 #include <sstream>
 #include <utility>
 
+#include "base/os/input_file.hpp"
 #include "base/os/replace_file.hpp"
 #include "base/os/wall_clock.hpp"
 #include "base/try.hpp"
@@ -114,6 +116,7 @@ class BackupFolder {
   // The result is empty if a new file must follow.
   Result<std::optional<ContinuedBackup>> continue_newest() {
     if (!damaged_newest_.empty()) {
+      RETURN_IF_ERROR(check_same_ledger());
       lacks_.push_back(concat("the file before it is now ", damaged_newest_,
                               "; `paxledger verify` names its last good moment"));
       return std::optional<ContinuedBackup>();
@@ -124,7 +127,7 @@ class BackupFolder {
     if (saved) return std::optional(std::move(*saved));
     const Error& error = saved.error();
     if (needs_new_file(error)) {
-      RETURN_IF_ERROR(check_same_ledger(name));
+      RETURN_IF_ERROR(check_same_ledger());
       source_.observer().note(concat("warning: ", name, " ends here, since ", error.message));
       return std::optional<ContinuedBackup>();
     }
@@ -132,6 +135,7 @@ class BackupFolder {
     // If the file is intact, the cluster has another history. That needs an operator.
     const auto read = read_history_file(folder_ / name, source_.observer());
     if (read || read.error().code != ErrorCode::unverified) return error;
+    RETURN_IF_ERROR(check_same_ledger());
     RETURN_IF_ERROR(set_aside(name));
     files_.pop_back();
     lacks_.push_back(
@@ -139,12 +143,23 @@ class BackupFolder {
     return std::optional<ContinuedBackup>();
   }
 
-  // New files would push those of a lost cluster out of the folder.
-  Result<void> check_same_ledger(const std::string& name) {
-    ASSIGN_OR_RETURN(old, read_history_file(folder_ / name, source_.observer()));
-    if (is_same_ledger(source_, old.end.checkpoint.height, old.end.head, old.end.note)) return {};
-    return Error{ErrorCode::configuration, concat((folder_ / name).string(), " is ",
-                                                  kOfAnotherLedger, "; name another folder")};
+  // New files would push those of a lost cluster out of the folder. The newest file that has an
+  // intact seal decides.
+  Result<void> check_same_ledger() {
+    std::vector<std::string> names;
+    if (!damaged_newest_.empty()) names.push_back(damaged_newest_);
+    for (const RotatedFile& file : std::views::reverse(files_)) names.push_back(file.name);
+    for (const std::string& name : names) {
+      ASSIGN_OR_RETURN(file, os::InputFile::open(folder_ / name));
+      const auto old = read_intact_part(file, std::nullopt, source_.observer());
+      if (!old && old.error().code == ErrorCode::unverified) continue;
+      if (!old) return old.error();
+      const Seal& end = old->end;
+      if (is_same_ledger(source_, end.checkpoint.height, end.head, end.note)) return {};
+      return Error{ErrorCode::configuration, concat((folder_ / name).string(), " is ",
+                                                    kOfAnotherLedger, "; name another folder")};
+    }
+    return {};
   }
 
   // The new name also keeps a damaged file from replacing its good copy on another machine.
