@@ -121,6 +121,14 @@ class BurstReader {
   bool is_stopped_ = false;                   // by the visitor
 };
 
+kv::Tally with_whole_gaps(kv::Tally changes, const kv::Gaps& gaps) {
+  const auto first = gaps.find({changes.since, {}});
+  if (first && !first->is_first_copy()) changes.since = first->after;
+  const auto last = gaps.find({changes.until, {}});
+  if (last && !last->is_first_copy() && !last->is_open()) changes.until = last->until;
+  return changes;
+}
+
 std::string counts_text(const kv::Tally& changes) {
   std::vector<std::string> parts;
   if (changes.deleted > 0) parts.push_back(fmt::format("{} deleted", changes.deleted));
@@ -134,7 +142,13 @@ std::string counts_text(const kv::Tally& changes) {
 Result<kube::BurstProgress> read_bursts(client::Client& db, const BurstRequest& request,
                                         const client::Outages& outages,
                                         const kube::BurstVisitor& visit) {
-  BurstReader reader(db, request, visit);
+  kube::BurstVisitor widening = visit;
+  widening.keys = [&](const kv::Tally& burst) { visit.keys(with_whole_gaps(burst, outages.gaps)); };
+  widening.objects = [&](kube::Burst burst) {
+    burst.changes = with_whole_gaps(std::move(burst.changes), outages.gaps);
+    visit.objects(burst);
+  };
+  BurstReader reader(db, request, widening);
   kv::Moment until = request.query.until;
   for (const client::Outage& outage : std::views::reverse(outages.all)) {
     const bool has_until = until.time && *until.time < outage.ended;

@@ -23,6 +23,7 @@ struct BurstRequest {
 };
 
 // `outages` are those of the query's period. No burst has revisions both within and outside one.
+// A burst that begins or ends within a gap includes that gap, so that an undo accepts its period.
 // Blocks. Errors: those of kube::read_bursts().
 [[nodiscard]] Result<kube::BurstProgress> read_bursts(client::Client& db,
                                                       const BurstRequest& request,

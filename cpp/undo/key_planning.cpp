@@ -40,6 +40,7 @@ Result<SavedKeys> read_saved_keys(Destination& destination, const KeyRequest& wa
 Result<void> leave_objects_out(client::Client& cluster, const Destination& destination,
                                KeyRequest& wanted, KeyPlan& made) {
   client::UndoQuery& query = wanted.query;
+  RETURN_IF_ERROR(client::check_undo_period(destination.mirror().gaps, *query.since, query.until));
   client::KnownPeriod period =
       client::known_period(destination.mirror().gaps, *query.since, query.until);
   const kv::DiffQuery question{kv::KeyRange::of_prefix(*query.prefix), period.since, period.until,

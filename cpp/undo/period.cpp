@@ -31,6 +31,7 @@ Result<CheckedPeriod> check_period(client::Client& cluster, const kv::MirrorStat
     }
   }
   RETURN_IF_ERROR(outages.check_times());
+  RETURN_IF_ERROR(client::check_undo_period(mirror.gaps, since, until));
   CheckedPeriod period{client::known_period(mirror.gaps, since, until), std::move(outages)};
   std::ranges::move(period.outages.warnings(), std::back_inserter(period.warnings));
   return period;

@@ -26,7 +26,8 @@ void tell_bursts(client::Client& cluster, const client::Outage& outage, const Su
 
 // Returns client::known_period(), with the warnings about outages too. If the period names a time
 // before the mirror's start, it tells the bursts from which to choose a revision.
-// Errors: those of client::Outages::check_times() and of client::find_outages().
+// Errors: those of client::Outages::check_times(), client::check_undo_period() and
+// client::find_outages().
 [[nodiscard]] Result<CheckedPeriod> check_period(client::Client& cluster,
                                                  const kv::MirrorState& mirror,
                                                  const kv::Moment& since, const kv::Moment& until,

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <iterator>
+#include <optional>
 
 #include "base/os/wall_clock.hpp"
 
@@ -29,6 +30,23 @@ std::string crossed_gaps_text(const std::vector<kv::Gap>& crossed) {
   return "the period crosses " + count + " of the mirror, between revision " +
          std::to_string(crossed.front().after.value()) + " and " + end +
          "; only the states before and after a gap are known";
+}
+
+std::optional<kv::Gap> find_later_gap(const kv::Gaps& gaps, const kv::Moment& moment) {
+  const auto gap = moment.is_present() ? std::nullopt : gaps.find(moment);
+  return gap && !gap->is_first_copy() ? gap : std::nullopt;
+}
+
+// `before` and `after` say what the option does with the revision at that end of the gap.
+Error moment_within_gap(const kv::Gap& gap, const std::string& option, const char* before,
+                        const char* after) {
+  const auto choice = [&option](Revision revision, const char* effect) {
+    return option + " " + std::to_string(revision.value()) + " to " + effect;
+  };
+  std::string text = option + " is within a gap of the mirror, where no state is known; " +
+                     "nothing was written. Use " + choice(gap.after, before);
+  if (!gap.is_open()) text += ", or " + choice(gap.until, after);
+  return {ErrorCode::pruned, text, Reason::gap};
 }
 
 }  // namespace
@@ -60,6 +78,17 @@ KnownPeriod known_period(const kv::Gaps& gaps, const kv::Moment& since, const kv
   });
   if (!crossed.empty()) period.warnings.push_back(crossed_gaps_text(crossed));
   return period;
+}
+
+Result<void> check_undo_period(const kv::Gaps& gaps, const kv::Moment& since,
+                               const kv::Moment& until) {
+  if (const auto gap = find_later_gap(gaps, since)) {
+    return moment_within_gap(*gap, "--since", "take back all changes of the gap", "keep them");
+  }
+  if (const auto gap = find_later_gap(gaps, until)) {
+    return moment_within_gap(*gap, "--until", "keep all changes of the gap", "take them back");
+  }
+  return {};
 }
 
 std::vector<std::string> lag_warnings(const kv::MirrorState& mirror) {

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "base/result.hpp"
 #include "core/kv/mirror/mirror_state.hpp"
 
 namespace paxledger::client {
@@ -18,6 +19,12 @@ struct KnownPeriod {
 // mirror did begins with its first state. Other moments stay as they are, also revision 0.
 [[nodiscard]] KnownPeriod known_period(const kv::Gaps& gaps, const kv::Moment& since,
                                        const kv::Moment& until);
+
+// Refuses the period of an undo that begins or ends within a gap, since the undo would take back
+// more than was named. The message names the revisions at both ends. The first copy is no such
+// gap, because the plan shrinks there. Errors: pruned, with Reason::gap.
+[[nodiscard]] Result<void> check_undo_period(const kv::Gaps& gaps, const kv::Moment& since,
+                                             const kv::Moment& until);
 
 // Returns the warnings for a mirror that is behind etcd, or that differs from it.
 [[nodiscard]] std::vector<std::string> lag_warnings(const kv::MirrorState& mirror);

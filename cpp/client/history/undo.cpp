@@ -125,6 +125,7 @@ void fill_plan(Undo& undo, Diff::Page differences, const DiffFilter& filter,
   undo.plan.limits = query.limits;
   std::ranges::move(order_owners_first(undo.plan.changes), std::back_inserter(undo.warnings));
   undo.plan.divide();
+  if (!undo.refusal) undo.refusal = refusal_of_user(undo.plan, query);
   if (!undo.refusal) undo.refusal = refusal_of_plan(undo.plan, query);
 }
 
@@ -217,7 +218,7 @@ struct Unknowns {
 };
 
 // Fits the question to the states that a mirror knows.
-Async<Result<Unknowns>> fit_to_gaps(Client& client, kv::DiffQuery& question,
+Async<Result<Unknowns>> fit_to_gaps(Client& client, const UndoQuery& query, kv::DiffQuery& question,
                                     const CallOptions& call) {
   const auto read = [&](const auto& done) { read_mirror(client, call, done); };
   CO_ASSIGN_OR_RETURN(mirror, co_await result_of<Result<MirrorView>>(read));
@@ -226,6 +227,7 @@ Async<Result<Unknowns>> fit_to_gaps(Client& client, kv::DiffQuery& question,
   };
   CO_ASSIGN_OR_RETURN(outages, co_await result_of<Result<Outages>>(search));
   CO_RETURN_IF_ERROR(outages.check_times());
+  if (query.since) CO_RETURN_IF_ERROR(check_undo_period(mirror.gaps, *query.since, query.until));
   KnownPeriod period = known_period(mirror.gaps, question.since, question.until);
   std::ranges::move(outages.warnings(), std::back_inserter(period.warnings));
   // Otherwise a period that ends with the first copy would seem to have no changes.
@@ -254,7 +256,7 @@ Async<Result<std::shared_ptr<const Undo>>> make_undo_plan(Client& client, UndoQu
   // Only a mirror is asked for its gaps. The undo of one revision never grows to a whole gap.
   Unknowns unknowns;
   if (!compared && compared.error().reason == Reason::gap && !query.revision) {
-    CO_ASSIGN_OR_RETURN(found, co_await fit_to_gaps(client, question, call));
+    CO_ASSIGN_OR_RETURN(found, co_await fit_to_gaps(client, query, question, call));
     unknowns = std::move(found);
     diff = std::make_shared<Diff>(question, call.tie);
     compared = co_await result_of<Result<Diff::Page>>(read_all);
@@ -271,7 +273,7 @@ Async<Result<std::shared_ptr<const Undo>>> make_undo_plan(Client& client, UndoQu
   };
   CO_ASSIGN_OR_RETURN(start, co_await result_of<Result<UndoStart>>(check_start));
   if (start.has_keys_of_etcd && unknowns.warnings.empty()) {
-    CO_ASSIGN_OR_RETURN(found, co_await fit_to_gaps(client, question, call));
+    CO_ASSIGN_OR_RETURN(found, co_await fit_to_gaps(client, query, question, call));
     unknowns = std::move(found);
   }
   Undo undo{{}, diff->since(), diff->until(), call.tie, std::move(unknowns.warnings)};

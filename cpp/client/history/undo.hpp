@@ -53,8 +53,8 @@ struct Undo {
 };
 
 // Writes nothing. A plan of several steps leaves out the keys that have their old value again, so
-// that it continues an earlier one. The deadline is for each request. On a mirror, it uses the
-// period that known_period() gives, and warns of gaps and of unknown times (outages.hpp).
+// that it continues an earlier one. The deadline is for each request. On a mirror, a named period
+// must pass check_undo_period(). The plan warns of crossed gaps and of unknown times (outages.hpp).
 // Errors: compare_failed (a key has changed after `until`); bad_request; pruned; not_found (the key
 // has no change); those of the calls.
 void plan_undo(Client& client, const UndoQuery& query, const CallOptions& call,

@@ -50,6 +50,14 @@ std::optional<Error> refusal_of_plan(const recipes::UndoPlan& plan, const UndoQu
       problem, "To take back the other keys, add --allow-partial (in a program, allow_partial)");
 }
 
+std::optional<Error> refusal_of_user(const recipes::UndoPlan& plan, const UndoQuery& query) {
+  if (!query.user || !plan.changes.empty() || !plan.left_alone.empty()) return std::nullopt;
+  return Error{ErrorCode::not_found,
+               "found no change by " + in_quotes(*query.user) +
+                   " to take back; nothing was written. `paxledger activity` shows who has "
+                   "changed which keys"};
+}
+
 Error refusal_of_empty_backup(const UndoQuery& query) {
   const std::string keys = query.key ? in_quotes(*query.key)
                                      : "that begins with " + in_quotes(query.prefix.value_or(""));

@@ -1,7 +1,7 @@
 // The reasons not to write the plan of an undo, because its result would not be what was asked.
 //
-// They become Undo::refusal, so that a dry run still shows the plan. Each is a bad_request, and
-// names the way to insist.
+// They become Undo::refusal, so that a dry run still shows the plan. Each bad_request names the way
+// to insist.
 #pragma once
 
 #include <optional>
@@ -18,6 +18,10 @@ namespace paxledger::client {
 
 // Refuses objects of Kubernetes, and keys that are left alone, unless the query allows them.
 [[nodiscard]] std::optional<Error> refusal_of_plan(const recipes::UndoPlan& plan,
+                                                   const UndoQuery& query);
+
+// Refuses an empty plan for a user with not_found, since a mistyped name would pass for success.
+[[nodiscard]] std::optional<Error> refusal_of_user(const recipes::UndoPlan& plan,
                                                    const UndoQuery& query);
 
 // Returns the refusal of a backup that has none of the selected keys.

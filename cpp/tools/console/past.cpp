@@ -75,7 +75,7 @@ Result<Json> revision_json(client::Client& db, std::uint64_t time_ms, bool is_fo
   }
   if (!is_for_plan || revision.error().reason != Reason::gap) return revision.error();
   const auto gap = mirror.gaps.find(moment);
-  if (!gap) return revision.error();
+  if (!gap || !gap->is_first_copy()) return revision.error();
   return Json{{"revision", gap->after.next().value()}};
 }
 

@@ -8,8 +8,8 @@
 
 namespace paxledger::console {
 
-// {revision} of a time in milliseconds. For a plan, a time within a gap of a mirror is no error:
-// it gives a revision within that gap, which the plan then explains. A time within an outage adds a
+// {revision} of a time in milliseconds. For a plan, a time before a mirror began is no error:
+// it gives a revision of that time, which the plan then explains. A time within an outage adds a
 // "warning", and one among the revisions from before the mirror's start is refused.
 [[nodiscard]] Result<Json> revision_json(client::Client& db, std::uint64_t time_ms,
                                          bool is_for_plan);

@@ -184,7 +184,9 @@ Result<NewPlan> plan_keys(const SharedPlanner& planner, const PlanQuery& query) 
   const auto plan = std::make_shared<KeyPlan>(planner, query, made.undo);
   plan->kubernetes_prefixes = std::move(made.kubernetes_prefixes);
   add_remarks(planner->destination(), made, *plan);
-  if (const auto& refusal = made.undo->refusal) {
+  // The user's changes may all be objects, which have a plan of their own.
+  const bool has_only_objects = plan->rows.empty() && !plan->kubernetes_prefixes.empty();
+  if (const auto& refusal = made.undo->refusal; refusal && !has_only_objects) {
     plan->notes.push_back("This undo would be refused: " + refusal->message + ".");
   }
   return NewPlan(plan);
