@@ -9,7 +9,8 @@
 #   paxledger::json     nlohmann-json                #include <nlohmann/json.hpp>; this is the module cpp/base/json
 #   paxledger::cli11    CLI11                        #include <CLI/CLI.hpp>
 #   paxledger::crc32c   ISA-L                        #include <isa-l/crc.h>, crc32_iscsi()
-#   paxledger::inflate  ISA-L                        #include <isa-l/igzip_lib.h>, for zip archives
+#   paxledger::zip      libzip                       #include <zip.h>
+#   paxledger::unicode  utf8proc                     #include <utf8proc.h>
 #   paxledger::http     GNU libmicrohttpd            #include <microhttpd.h>
 #   paxledger::sodium   libsodium                    #include <sodium.h>
 #   paxledger::zstd     Zstandard                    #include <zstd.h>
@@ -82,7 +83,13 @@ paxledger_dependency(cli11 CLI11::CLI11)
 # the same polynomial, with the processor's own instruction.
 pkg_check_modules(isal REQUIRED IMPORTED_TARGET libisal>=2.30)
 paxledger_dependency(crc32c PkgConfig::isal)
-paxledger_dependency(inflate PkgConfig::isal)
+
+pkg_check_modules(libzip REQUIRED IMPORTED_TARGET libzip>=1.7)
+paxledger_dependency(zip PkgConfig::libzip)
+
+# The pkg-config file of Debian's utf8proc 2.8 names the version 2.6.
+pkg_check_modules(libutf8proc REQUIRED IMPORTED_TARGET libutf8proc>=2.6)
+paxledger_dependency(unicode PkgConfig::libutf8proc)
 
 pkg_check_modules(libmicrohttpd REQUIRED IMPORTED_TARGET libmicrohttpd>=0.9.75)
 paxledger_dependency(http PkgConfig::libmicrohttpd)

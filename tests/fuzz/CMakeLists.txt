@@ -21,7 +21,8 @@ add_compile_options(-w -ffunction-sections -fdata-sections -fsanitize=fuzzer-no-
 # The linker drops all functions that no target reaches, so what only those call need not be compiled.
 add_link_options(-fsanitize=fuzzer,address,undefined LINKER:--gc-sections,-z,start-stop-gc)
 link_libraries(paxledger::http1 paxledger::http2 paxledger::log paxledger::msgpack paxledger::sodium
-               paxledger::yaml paxledger::zmq paxledger::zstd nlohmann_json::nlohmann_json OpenSSL::SSL)
+               paxledger::unicode paxledger::yaml paxledger::zip paxledger::zmq paxledger::zstd
+               nlohmann_json::nlohmann_json OpenSSL::SSL)
 
 add_library(headers OBJECT zero_checksum.cpp)
 target_precompile_headers(headers PRIVATE <bits/stdc++.h> <fmt/format.h> <nlohmann/json.hpp>)

@@ -39,6 +39,8 @@ class InputFile {
   // Exactly these bytes. Any thread may call it. Precondition: the file has a size().
   [[nodiscard]] Result<std::string> read_at(std::uint64_t offset, std::size_t size) const;
 
+  // For a library that reads the file itself. It stays open as long as this object.
+  [[nodiscard]] int descriptor() const { return descriptor_.get(); }
   // The path, or "standard input".
   [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] std::uint64_t offset() const { return offset_; }

@@ -1,10 +1,5 @@
 // Unpacks a zip archive whose only file is a snapshot of etcd, as k3s and RKE2 write them with
 // --etcd-snapshot-compress.
-//
-//   archive := local_header name extra data … central_header name extra … end_record
-//
-// The central header has the sizes and the checksum, which a streaming writer leaves out of the
-// local one. All numbers are little-endian.
 #pragma once
 
 #include <string_view>
@@ -19,8 +14,8 @@ namespace paxledger::backup {
 }
 
 // The result reads a file without a name in os::temporary_folder(). Precondition: the archive has
-// a size(). Errors: unverified (it is damaged, or has something else); io; disk_full, unless that
-// folder has twice the room that the snapshot needs.
+// a size(), and is not read() afterwards. Errors: unverified (it is damaged, or has something
+// else); io; disk_full, unless that folder has twice the room that the snapshot needs.
 [[nodiscard]] Result<etcd::BoltReader::File> unzip_snapshot(const os::InputFile& archive);
 
 }  // namespace paxledger::backup
