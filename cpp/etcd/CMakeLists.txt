@@ -5,5 +5,5 @@ paxledger_module(etcd_client QUICK FOLDERS client DEPS base os kv net config etc
 
 # The client uses only the headers of `api`, so the library is built only with the front.
 if(TARGET paxledger::http1)
-  paxledger_module(etcd_api FOLDERS api DEPS base PRIVATE_LIBS paxledger::json OpenSSL::Crypto)
+  paxledger_module(etcd_api FOLDERS api DEPS base PRIVATE_LIBS paxledger::json)
 endif()

@@ -3,9 +3,9 @@
 #include <cmath>
 
 #include "base/bytes.hpp"
+#include "base/json/base64.hpp"
 #include "base/json/tree.hpp"
 #include "etcd/api/codec.hpp"
-#include "etcd/api/json_text.hpp"
 #include "etcd/api/tables.hpp"
 
 namespace paxledger::etcd {
@@ -109,7 +109,7 @@ class JsonDecoder {
     const bool is_text = field.form == Field::text;
     std::optional<std::string> value;
     if (json.kind == JsonKind::string) {
-      value = is_text ? std::move(json.string) : from_any_base64(json.string);
+      value = is_text ? std::move(json.string) : paxledger::json::from_any_base64(json.string);
     }
     if (!value) return invalid(json, field, is_text ? "string" : "bytes");
     member = *std::move(value);

@@ -1,7 +1,6 @@
-// Writes and reads the two forms of strings in JSON: text, and bytes in base64.
+// Writes the two forms of strings in JSON: text, and bytes in base64.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -12,8 +11,5 @@ void append_json_string(std::string& out, std::string_view text);
 
 // Appends the bytes in quotes, with the standard alphabet and padding.
 void append_base64_string(std::string& out, std::string_view bytes);
-
-// Takes both alphabets, with or without padding and line breaks.
-[[nodiscard]] std::optional<std::string> from_any_base64(std::string_view text);
 
 }  // namespace paxledger::etcd

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <ranges>
 
+#include "base/json/base64.hpp"
 #include "base/try.hpp"
-#include "etcd/api/json_text.hpp"
 #include "servers/etcd/auth/admission.hpp"
 #include "servers/etcd/service/calls.hpp"
 #include "servers/etcd/service/keys.hpp"
@@ -144,7 +144,7 @@ Async<Result<std::string>> hash_password_of(Context& context, const Request& req
   const auto* const change = std::get_if<AuthUserChangePasswordRequest>(&request);
   if (change == nullptr) co_return std::string();
   if (!change->password.empty()) co_return co_await passwords.hash(context.call, change->password);
-  auto given = from_any_base64(change->hashed_password);
+  auto given = json::from_any_base64(change->hashed_password);
   if (!given) co_return refuse(Refusal::no_password);
   co_return std::move(*given);
 }
