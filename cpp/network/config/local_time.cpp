@@ -1,15 +1,9 @@
 #include "network/config/local_time.hpp"
 
-#include <langinfo.h>
-
 #include <algorithm>
 #include <array>
-#include <clocale>
 #include <ctime>
-#include <memory>
 #include <set>
-#include <string>
-#include <type_traits>
 
 #include "base/text.hpp"
 
@@ -23,11 +17,6 @@ std::tm local_fields(std::time_t time) {
   ::tzset();
   ::localtime_r(&time, &fields);
   return fields;
-}
-
-std::string without_spaces(std::string text) {
-  std::erase(text, ' ');
-  return text;
 }
 
 }  // namespace
@@ -58,35 +47,6 @@ std::chrono::minutes offset_of_local_clock(std::chrono::seconds shown) {
   ::gmtime_r(&as_utc, &fields);
   fields.tm_isdst = -1;
   return std::chrono::minutes((as_utc - std::mktime(&fields)) / 60);
-}
-
-// strptime() is lenient, and ignores the zone. So it only proposes seconds, and one counts if
-// printing it gives the text again.
-std::optional<std::chrono::seconds> parse_output_of_date(std::string_view text) {
-  const std::unique_ptr<std::remove_pointer_t<locale_t>, void (*)(locale_t)> locale(
-      ::newlocale(LC_TIME_MASK, "", nullptr), ::freelocale);
-  if (!locale) return std::nullopt;
-  const char* const format = ::nl_langinfo_l(_DATE_FMT, locale.get());
-  const std::string typed(text);
-  std::tm fields{};
-  if (::strptime_l(typed.c_str(), format, &fields, locale.get()) == nullptr) return std::nullopt;
-
-  const auto prints_text = [&](const std::tm& candidate) {
-    std::array<char, 256> printed{};
-    const auto size =
-        ::strftime_l(printed.data(), printed.size(), format, &candidate, locale.get());
-    return without_spaces({printed.data(), size}) == without_spaces(typed);
-  };
-  std::set<std::time_t> matches;
-  const std::time_t as_utc = ::timegm(&fields);
-  fields.tm_zone = "UTC";
-  if (prints_text(fields)) matches.insert(as_utc);
-  for (const std::time_t shift : {-kSecondsPerDay, kSecondsPerDay}) {
-    const std::time_t time = as_utc - local_fields(as_utc + shift).tm_gmtoff;
-    if (prints_text(local_fields(time))) matches.insert(time);
-  }
-  if (matches.size() != 1) return std::nullopt;
-  return std::chrono::seconds(*matches.begin());
 }
 
 }  // namespace paxledger::config

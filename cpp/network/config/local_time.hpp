@@ -1,4 +1,4 @@
-// What the time zone and the language of this machine say about a time (TZ, LC_TIME).
+// What the time zone of this machine says about a time (TZ).
 #pragma once
 
 #include <chrono>
@@ -17,8 +17,5 @@ namespace paxledger::config {
 
 // Returns the offset from UTC while the local clock shows this, counted from 1970-01-01 00:00.
 [[nodiscard]] std::chrono::minutes offset_of_local_clock(std::chrono::seconds shown);
-
-// Returns the one second since 1970 at which `date` or `date -u` prints this text here.
-[[nodiscard]] std::optional<std::chrono::seconds> parse_output_of_date(std::string_view text);
 
 }  // namespace paxledger::config

@@ -1,12 +1,9 @@
 // Times as people and their tools write them (docs/guide/command-line.md#times-and-durations).
 //
 //   moment := revision | time
-//   time   := "now" | duration [ "ago" ] | "-" duration | "@" seconds | the output of `date`
-//           | { date | clock | zone | weekday }+
-//   date   := 2026-02-01 | 2026/02/01 | Feb 1 2026 | 1 February 2026 | "today" | "yesterday"
-//   clock  := 12:00 [ :00 [ .123456 ] ] [ "AM" | "PM" ]
-//   zone   := "Z" | "UTC" | "CET" | … | +01 | +0100 | +01:00 | the name of the local zone
+//   time   := "now" | duration [ "ago" ] | "-" duration | "@" seconds | calendar_time
 //
+// calendar_time.hpp has the forms of a calendar time.
 // A time without a zone is refused unless this machine is on UTC, since people mean local time by
 // it, and servers UTC. One with whole seconds is the end of that second, so that it includes the
 // changes that `history` shows with it. A time before 1970 is 0.
