@@ -53,6 +53,10 @@ FORBIDDEN = {
         r"getrandom|getentropy|s?rand(om)?(_r)?|[a-z]rand48(_r)?|arc4random.*|"
         r"_Z.*13random_device.*|RAND_.*"
     ),
+    # utf8proc_iterate only decodes; the other functions depend on the version of Unicode.
+    "a table of the system": (
+        r"iconv.*|utf8proc_(?!iterate$).*|strptime.*|wcwidth|(new|set|use)locale"
+    ),
     "the environment": r"(secure_)?getenv|setenv|getpid|gethostname|uname|system|signal|sigaction",
 }
 FORBIDDEN_PATTERNS = {what: re.compile(pattern) for what, pattern in FORBIDDEN.items()}

@@ -33,7 +33,7 @@ endif()
 target_include_directories(planted BEFORE PUBLIC ${generated} ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(planted PUBLIC paxledger_options OpenSSL::Crypto Threads::Threads
                                      paxledger::crc32c paxledger::zstd paxledger::msgpack paxledger::json paxledger::sodium
-                                     paxledger::config paxledger::os paxledger::watchdog)
+                                     paxledger::unicode paxledger::config paxledger::os paxledger::watchdog)
 target_link_libraries(planted INTERFACE $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,MODULE_LIBRARY>:paxledger::client>)
 # A planted bug may deserve its warning.
 target_compile_options(planted PUBLIC -w)

@@ -1,8 +1,6 @@
 // Letters beyond ASCII in the names and the messages of cluster.yaml.
 //
-// The letters are a fixed table of Unicode's blocks, and not those of a locale, because all
-// machines must accept the same file. The table leaves out spaces, controls and the blocks of
-// symbols.
+// The letters are those of Unicode, whatever the locale, without the invisible ones.
 #pragma once
 
 #include <cstddef>
@@ -11,7 +9,8 @@
 
 namespace paxledger::config {
 
-// Returns the bytes of the letter with which `text` begins, or 0. Marks count as letters.
+// Returns the bytes of the letter with which `text` begins, or 0. Marks, and digits beyond ASCII,
+// count as letters.
 [[nodiscard]] std::size_t letter_bytes(std::string_view text);
 
 // Returns a text for a message. It escapes what `printable` escapes, except for letters.

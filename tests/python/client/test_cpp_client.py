@@ -64,7 +64,13 @@ def test_the_library_shows_no_internals_and_needs_no_library_of_the_server(prefi
 
     (library,) = prefix.glob("lib*/**/libpaxledger.so")
     needed = set(re.findall(r"NEEDED.*\[lib(.+?)\.so", output("readelf", "--dynamic", library)))
-    assert needed - {"c", "m", "gcc_s", "stdc++"} == {"zmq", "sodium", "crypto", "yaml-cpp"}
+    assert needed - {"c", "m", "gcc_s", "stdc++"} == {
+        "zmq",
+        "sodium",
+        "crypto",
+        "yaml-cpp",
+        "utf8proc",
+    }
     symbols = output("nm", "--dynamic", "--defined-only", "--demangle", library)
     assert "paxledger::Client::put(" in symbols
     assert not re.findall(r" recv$|paxledger::(?!op::)[a-z]+::.*", symbols, re.M)

@@ -3,50 +3,37 @@
 #include <gtest/gtest.h>
 
 #include <string>
-#include <vector>
 
 #include "base/utf8.hpp"
 
 namespace paxledger {
 namespace {
 
-std::string utf16(const std::u16string& text, bool little_endian) {
-  std::string bytes;
-  for (const char16_t unit : u"\ufeff" + text) {
-    bytes += static_cast<char>(little_endian ? unit & 0xFF : unit >> 8);
-    bytes += static_cast<char>(little_endian ? unit >> 8 : unit & 0xFF);
-  }
-  return bytes;
+// Table 3-7 of Unicode. Replicated results depend on it, so no version of utf8proc may differ.
+std::size_t length_in_standard(unsigned first, unsigned second) {
+  if (first < 0x80) return 1;
+  const unsigned low = first == 0xE0 ? 0xA0 : first == 0xF0 ? 0x90 : 0x80;
+  const unsigned high = first == 0xED ? 0x9F : first == 0xF4 ? 0x8F : 0xBF;
+  if (first < 0xC2 || first > 0xF4 || second < low || second > high) return 0;
+  return first < 0xE0 ? 2 : first < 0xF0 ? 3 : 4;
 }
 
-TEST(Text, EveryFormDecodesToTheSameInPiecesOfAnySize) {
-  for (const std::string& bytes :
-       {std::string("aé\n\n€😀\n"), std::string("\ufeffaé\r\n\r\n€😀\r\n"), std::string("aé\r\r€😀\r"),
-        utf16(u"aé\r\n\r\n€😀\r\n", true), utf16(u"aé\n\n€😀\n", false)}) {
-    for (std::size_t step = 1; step <= bytes.size(); ++step) {
-      TextDecoder decoder;
-      std::string text;
-      for (std::size_t at = 0; at < bytes.size(); at += step) {
-        text += decoder.add(bytes.substr(at, step), false);
+TEST(Utf8, IsExactlyWhatTheStandardAllows) {
+  for (unsigned start = 0; start <= 0xFFFF; ++start) {
+    const std::size_t length = length_in_standard(start >> 8U, start & 0xFFU);
+    // The ends of the range of a following byte. 0xBF makes noncharacters, which are valid.
+    for (const char rest : {'\x80', '\xbf'}) {
+      const std::string bytes{static_cast<char>(start >> 8U), static_cast<char>(start), rest, rest};
+      const Utf8Character first = first_character(bytes);
+      ASSERT_EQ(first.code_point ? first.bytes.size() : 0, length) << std::hex << start;
+      for (std::size_t cut = 1; cut < length; ++cut) {
+        ASSERT_EQ(utf8_length(std::string_view(bytes).substr(0, cut)), 0U) << std::hex << start;
+        ASSERT_EQ(utf8_length(bytes.substr(0, cut) + "aaa"), 0U) << std::hex << start;
       }
-      EXPECT_EQ(text + decoder.add("", true), "aé\n\n€😀\n") << step;
     }
   }
-}
-
-TEST(Text, InvalidUtf16StaysInvalid) {
-  for (const std::string& bytes : {utf16(u"a", true) + "b", utf16({0xD800}, true),
-                                   utf16({0xD800, u'a'}, false), utf16({0xDC00}, true)}) {
-    const std::string text = decode_text(bytes);
-    EXPECT_LT(utf8_length(text), text.size());
-  }
-}
-
-TEST(Text, LinesLoseTheirSpaces) {
-  EXPECT_EQ(decode_text("  a \t\r\n\u00a0\r\nb"), "  a\n\nb");
-  EXPECT_EQ(text_lines("\ufeff a b\u00a0\r\n \r\n\tc"), (std::vector<std::string>{"a b", "c"}));
-  EXPECT_EQ(first_word("\n one two\n"), "one");
-  EXPECT_EQ(first_word(""), "");
+  EXPECT_EQ(first_character("😀a").code_point, U'😀');
+  EXPECT_EQ(utf8_length("aé€😀\xff"), 10U);
 }
 
 TEST(Text, AShellWordIsQuotedIfNeeded) {

@@ -37,6 +37,7 @@ TEST(Sites, AMistakeIsRefusedWithItsLine) {
       {"leader: {nodes: [3]}", "5:.*but not all, leader"},
       {"zürich west: {nodes: [3]}", "5:.*\"zürich west\" as a site"},
       {"3a: {nodes: [3]}", "5:.*expected a letter"},
+      {"a\u3164: {nodes: [3]}", "5:.*expected a letter"},  // an invisible letter
       {"\"a\\u202eb\": {nodes: [3]}", "5:.*\"a.xe2.x80.xaeb\" as a site"},
       {"east: {nodes: [3]}", "5:.*a second time"},
       {"", "4:.*node 3 in no site"}};

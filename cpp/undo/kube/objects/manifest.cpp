@@ -49,27 +49,12 @@ void remove_job_selector(Node& job) {
 
 enum class Syntax : std::uint8_t { json, yaml };
 
-// Removes one character of UTF-8. A byte that begins none reads as U+FFFD.
-std::uint32_t take_code_point(std::string_view& text) {
-  const auto first = static_cast<unsigned char>(text.front());
-  const std::size_t size = std::max(1, std::countl_one(first));
-  if (utf8_length(text.substr(0, size)) != size) {
-    text.remove_prefix(1);
-    return 0xFFFD;
-  }
-  std::uint32_t code = size == 1 ? first : first & (0x7FU >> size);
-  for (std::size_t i = 1; i < size; ++i)
-    code = (code << 6U) | (static_cast<unsigned char>(text[i]) & 0x3FU);
-  text.remove_prefix(size);
-  return code;
-}
-
 std::string quoted_text(std::string_view text, Syntax syntax) {
   std::string out = "\"";
   while (!text.empty()) {
-    const std::string_view rest = text;
-    const std::uint32_t code = take_code_point(text);
-    const std::string_view character = rest.substr(0, rest.size() - text.size());
+    const auto [character, code_point] = first_character(text);
+    const std::uint32_t code = code_point.value_or(U'\ufffd');
+    text.remove_prefix(character.size());
     if (code == '"' || code == '\\') {
       out.append("\\").append(character);
     } else if (code == '\n') {
