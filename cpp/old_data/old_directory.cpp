@@ -25,7 +25,10 @@ std::vector<std::string> identity_lines(storage::Disk& disk, const std::string& 
   const auto text = storage::read_file(disk, root + "/identity", kOldIdentityBytesMax);
   if (!text) return {};
   const std::string body = text->substr(0, text->rfind("crc32c "));
-  return *text == body + checksum_line(body) ? text_lines(body) : std::vector<std::string>();
+  if (*text != body + checksum_line(body)) return {};
+  std::vector<std::string> lines = split(body, '\n');
+  std::erase(lines, "");
+  return lines;
 }
 
 // The cluster that the first block file names.

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/os/input_file.hpp"
-#include "base/text.hpp"
+#include "base/os/text_file.hpp"
 #include "base/try.hpp"
 #include "client/transport/files.hpp"
 
@@ -19,7 +19,7 @@ Result<std::pair<std::string, std::string>> read_keys_and_note(const std::filesy
   std::string keys;
   std::string note;
   bool has_signature = false;
-  for (const std::string& line : text_lines(bytes)) {
+  for (const std::string& line : os::text_lines(bytes)) {
     if (line.starts_with('#')) continue;
     if (keys.empty() && line.starts_with(kTrustTitle)) {
       const std::string version = line.substr(kTrustTitle.size());

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/os/input_file.hpp"
+#include "base/os/text_file.hpp"
 #include "base/result.hpp"
 #include "base/text.hpp"
 
@@ -68,7 +69,7 @@ class TextBuffer : public std::streambuf {
   int_type underflow() override;
 
   os::InputFile* file_;
-  TextDecoder decoder_;
+  os::TextDecoder decoder_;
   std::string text_;
   bool has_ended_ = false;
   Result<void> status_;

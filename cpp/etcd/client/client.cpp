@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/os/input_file.hpp"
+#include "base/os/text_file.hpp"
 #include "base/text.hpp"
 #include "base/try.hpp"
 #include "etcd/api/protobuf_decoder.hpp"
@@ -37,7 +38,7 @@ Result<std::string> read_password(const config::EtcdAccess& access) {
   if (access.password_file.empty()) return access.password;
   const auto bytes = os::read_whole_file(access.password_file);
   if (!bytes) return Error{ErrorCode::configuration, bytes.error().message};
-  return split(TextDecoder().add(*bytes, true), '\n').front();
+  return split(os::TextDecoder().add(*bytes, true), '\n').front();
 }
 
 // Tells whether another member may succeed.

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "base/bytes.hpp"
+#include "base/os/text_file.hpp"
 #include "base/text.hpp"
 #include "base/utf8.hpp"
 #include "core/ledger/block.hpp"
@@ -438,7 +439,7 @@ YAML::Mark mark_of(std::string_view text, std::size_t at) {
 
 Result<Configuration> parse_configuration(std::string_view bytes,
                                           const std::filesystem::path& file) {
-  const std::string text = decode_text(bytes);
+  const std::string text = os::decode_text(bytes);
   YamlDocument document(file.string(), text);
   Configuration configuration;
   // Resolve links, so that a relative data_dir starts at the real file's folder.

@@ -5,7 +5,7 @@
 
 #include "base/os/input_file.hpp"
 #include "base/os/replace_file.hpp"
-#include "base/text.hpp"
+#include "base/os/text_file.hpp"
 #include "base/try.hpp"
 #include "core/kv/user.hpp"
 #include "network/config/pasted_marks.hpp"
@@ -19,7 +19,7 @@ namespace {
 Result<std::string> added_settings(const std::filesystem::path& file) {
   ASSIGN_OR_RETURN(bytes, os::read_whole_file(file));
   try {
-    YAML::Node settings = load_yaml_documents(decode_text(bytes)).at(0);
+    YAML::Node settings = load_yaml_documents(os::decode_text(bytes)).at(0);
     for (const char* key : {"secret", "cluster", "nodes_version", "nodes"}) settings.remove(key);
     settings.SetStyle(YAML::EmitterStyle::Block);
     if (settings.size() == 0) return std::string();

@@ -7,7 +7,7 @@
 #include <algorithm>
 
 #include "base/os/input_file.hpp"
-#include "base/text.hpp"
+#include "base/os/text_file.hpp"
 #include "base/try.hpp"
 
 namespace paxledger::config {
@@ -41,7 +41,7 @@ Result<std::string> read_secret(const std::filesystem::path& path) {
   if (!std::filesystem::exists(path, unknown) && !unknown) return std::string();
   const auto text = os::read_whole_file(path);
   if (!text) return Error{ErrorCode::configuration, text.error().message};
-  std::string secret = first_word(*text);
+  std::string secret = os::first_word(*text);
   if (secret.empty()) return secret;
   RETURN_IF_ERROR(check_private(path));
   return secret;

@@ -10,7 +10,7 @@
 #include "base/os/descriptor.hpp"
 #include "base/os/input_file.hpp"
 #include "base/os/sync.hpp"
-#include "base/text.hpp"
+#include "base/os/text_file.hpp"
 #include "base/try.hpp"
 
 namespace paxledger::net {
@@ -26,7 +26,7 @@ Result<KeyPair> read_or_make_key(const std::string& file) {
       ::open(file.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
   if (!descriptor.is_open() && errno == EEXIST) {
     ASSIGN_OR_RETURN(text, os::read_whole_file(file));
-    auto keys = key_pair_of(first_word(text));
+    auto keys = key_pair_of(os::first_word(text));
     if (!keys) return Error{keys.error().code, file + ": " + keys.error().message};
     return keys;
   }

@@ -12,7 +12,7 @@
 #include "base/os/input_file.hpp"
 #include "base/os/replace_file.hpp"
 #include "base/os/sync.hpp"
-#include "base/text.hpp"
+#include "base/os/text_file.hpp"
 #include "base/try.hpp"
 #include "client/membership/node_list.hpp"
 #include "cmdline/terminal/json.hpp"
@@ -284,7 +284,7 @@ Result<NodeId> join_cluster(const config::Configuration& place, const Machine& m
   }
   // After an earlier try with this token, only the rest is left to do.
   ASSIGN_OR_RETURN(written, os::read_whole_file(place.file));
-  if (std::ranges::count(text_lines(written), note_of(token_keys)) == 0) {
+  if (std::ranges::count(os::text_lines(written), note_of(token_keys)) == 0) {
     return exists_already(place);
   }
   ASSIGN_OR_RETURN(known, config::read_configuration(place.file));

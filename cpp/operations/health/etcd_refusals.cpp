@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include "base/text.hpp"
+#include "base/os/text_file.hpp"
 #include "operations/health/page_request.hpp"
 
 namespace paxledger::health {
@@ -17,7 +17,7 @@ void add_users_refused_by_fronts(const config::Configuration& configuration,
     if (node.etcd_front != "running" || front == etcd.addresses.end()) continue;
     if (!front->second.is_loopback()) continue;
     const Result<std::string> page = fetch_page(front->second, "/refused-users");
-    if (page) std::ranges::copy(text_lines(*page), std::back_inserter(node.refused_users));
+    if (page) std::ranges::copy(os::text_lines(*page), std::back_inserter(node.refused_users));
   }
 }
 

@@ -11,6 +11,7 @@
 #include "core/kv/commands/layout.hpp"
 #include "operations/importer/csv_file.hpp"
 #include "operations/importer/document_keys.hpp"
+#include "operations/importer/encoding.hpp"
 #include "operations/importer/env_file.hpp"
 #include "operations/importer/export_items.hpp"
 #include "operations/importer/properties_file.hpp"
@@ -119,8 +120,9 @@ Result<void> read_yaml(std::string_view text, const ImportFormat& format, const 
 
 Result<void> read_any_format(os::InputFile& file, const ImportFormat& format, const KeySink& sink,
                              const Observer& observer) {
-  ASSIGN_OR_RETURN(encoding, Encoding::named(format.encoding));
-  ImportSource source(file, std::move(encoding), observer);
+  ASSIGN_OR_RETURN(start, file.peek(3));
+  ASSIGN_OR_RETURN(decoder, decoder_for(format.encoding, start));
+  ImportSource source(file, std::move(decoder), format.encoding, observer);
   const std::string by_name = format_by_name(file.name());
   ASSIGN_OR_RETURN(reader, choose_reader(source, format, by_name));
   if (format.document && reader != "yaml") {

@@ -8,6 +8,7 @@
 #include "base/utf8.hpp"
 #include "cmdline/terminal/format.hpp"
 #include "cmdline/terminal/streams.hpp"
+#include "operations/importer/encoding.hpp"
 
 namespace paxledger::importer {
 
@@ -22,9 +23,7 @@ Result<std::string_view> ImportSource::peek(std::size_t size) {
     ASSIGN_OR_RETURN(bytes, file_.read(kStepBytes));
     has_ended_ = bytes.size() < kStepBytes;
     buffer_.erase(0, std::exchange(at_, 0));
-    buffer_ += decoder_.add(encoding_.convert(std::move(bytes), has_ended_), has_ended_);
-    if (const std::string warning = encoding_.take_warning(); !warning.empty())
-      observer_.warn(warning);
+    buffer_ += decoder_.add(bytes, has_ended_);
   }
   return std::string_view(buffer_).substr(at_);
 }
@@ -54,7 +53,7 @@ Result<void> ImportSource::check_decoded(std::string_view text, std::uint64_t li
   TextCursor cursor{text, line};
   cursor.take(std::min(utf8_length(text), text.find('\0')));
   if (cursor.rest.empty()) return {};
-  return line_error(cursor.line, encoding_.refusal());
+  return line_error(cursor.line, undecodable(encoding_));
 }
 
 std::string_view TextCursor::take(std::size_t size) {

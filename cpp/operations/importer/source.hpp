@@ -9,10 +9,10 @@
 
 #include <utility>
 #include "base/os/input_file.hpp"
+#include "base/os/text_file.hpp"
 #include "base/text.hpp"
 #include "cmdline/terminal/escape.hpp"
 #include "cmdline/terminal/json.hpp"
-#include "operations/importer/encoding.hpp"
 
 namespace paxledger::importer {
 
@@ -46,8 +46,13 @@ struct Observer {
 // reading are io.
 class ImportSource {
  public:
-  ImportSource(os::InputFile& file, Encoding encoding, const Observer& observer)
-      : file_(file), encoding_(std::move(encoding)), observer_(observer) {}
+  // `encoding` is the name that the decoder was made for.
+  ImportSource(os::InputFile& file, os::TextDecoder decoder, std::string encoding,
+               const Observer& observer)
+      : file_(file),
+        decoder_(std::move(decoder)),
+        encoding_(std::move(encoding)),
+        observer_(observer) {}
 
   // At least the next `size` bytes; fewer only at the end. They are read again afterwards.
   [[nodiscard]] Result<std::string_view> peek(std::size_t size);
@@ -61,9 +66,9 @@ class ImportSource {
 
  private:
   os::InputFile& file_;
-  Encoding encoding_;
+  os::TextDecoder decoder_;
+  std::string encoding_;
   const Observer& observer_;
-  TextDecoder decoder_;
   bool has_ended_ = false;
   std::string buffer_;
   std::size_t at_ = 0;

@@ -175,45 +175,43 @@ TEST(Encodings, AreNamedAndNeverGuessed) {
     EXPECT_THAT(import_text("", text).error, HasSubstr("--encoding windows-1252"));
     EXPECT_EQ(import_text("", text, excel).keys, price);
   }
-  EXPECT_EQ(import_text("", "\ufeffa=5 €", excel).keys, price);
   EXPECT_THAT(import_text("", "a=1\nb=\x81", excel).error,
               HasSubstr("line 2: it is binary, or not in"));
-  EXPECT_FALSE(Encoding::named("ascii//IGNORE").ok());
-  EXPECT_FALSE(Encoding::named("unknown").ok());
+  for (const char* name : {"ascii//IGNORE", "unknown"})
+    EXPECT_THAT(import_text("", "a=1", {.encoding = name}).error, HasSubstr("iconv -l"));
 }
 
-TEST(Encodings, AFileThatWasSavedAsUtf8IsNotGarbled) {
-  // With the longer comment, the end of the first piece cuts the euro sign.
-  for (const std::size_t comment_bytes : {1U, 65'532U}) {
-    const std::string text = std::string(comment_bytes, '#') + "\na=€";
-    const Imported found = import_text(".env", text, {.encoding = "latin1"});
-    EXPECT_EQ(found.keys, (Keys{{"a", "€"}}));
-    EXPECT_THAT(found.warnings, HasSubstr("remove --encoding latin1"));
-  }
-  EXPECT_EQ(import_text("", "a=€", {.encoding = "utf8"}).warnings, "");
-  EXPECT_EQ(import_text("", "a=\xe9", {.encoding = "latin1"}).keys, (Keys{{"a", "é"}}));
+TEST(Encodings, TheNameIsObeyedEvenIfTheFileIsValidUtf8) {
+  const Imported found = import_text("", "a=\xd2\xbb", {.encoding = "gbk"});
+  EXPECT_EQ(found.keys, (Keys{{"a", "一"}}));
+  EXPECT_EQ(found.warnings, "");
+  EXPECT_EQ(import_text("", "a=\xc3\xa9", {.encoding = "latin1"}).keys, (Keys{{"a", "Ã©"}}));
 }
 
-TEST(Encodings, ADoubtfulNameIsObeyedWithAWarning) {
-  const Imported both = import_text("", "a=\xd2\xbb", {.encoding = "gbk"});
-  EXPECT_EQ(both.keys, (Keys{{"a", "一"}}));
-  EXPECT_THAT(both.warnings, HasSubstr("looks like UTF-8"));
-  EXPECT_THAT(import_text("", "a=5\x80", {.encoding = "latin1"}).warnings,
-              HasSubstr("windows-1252"));
-}
-
-TEST(Encodings, ShiftJisKeepsBackslashesAndTildes) {
-  for (const char* name : {"Shift_JIS", "sjis", "cp932", "SHIFT_JISX0213"}) {
-    // The second byte of the last character is that of a backslash.
-    const Imported found = import_text(".properties", "a=~\\t\x95\x5c", {.encoding = name});
-    EXPECT_EQ(found.keys, (Keys{{"a", "~\t表"}})) << name;
+TEST(Encodings, AByteOrderMarkMustAgreeWithTheName) {
+  const std::string utf8 = "\ufeffa=é";
+  const std::string utf16(
+      "\xff\xfe"
+      "a\0=\0\xe9\0",
+      8);
+  const Keys keys{{"a", "é"}};
+  EXPECT_EQ(import_text("", utf8, {.encoding = "utf8"}).keys, keys);
+  for (const char* name : {"UTF-16", "utf-16le"})
+    EXPECT_EQ(import_text("", utf16, {.encoding = name}).keys, keys) << name;
+  for (const char* name : {"windows-1252", "cp932", "gbk", "utf-16be"}) {
+    for (const std::string& file : {utf8, utf16}) {
+      EXPECT_THAT(import_text("", file, {.encoding = name}).error, HasSubstr("remove --encoding"))
+          << name;
+    }
   }
 }
 
-TEST(Encodings, ACharacterMaySpanTwoPieces) {
-  auto encoding = Encoding::named("shift_jis");
-  EXPECT_EQ(encoding->convert("a\x82", false), "a");
-  EXPECT_EQ(encoding->convert("\xa0\x82", true), "あ\xff");
+TEST(Encodings, NoBackslashBecomesAYenSign) {
+  // The second byte of the last character is that of a backslash.
+  const std::string text = "a=~\\t\x95\x5c";
+  EXPECT_EQ(import_text(".properties", text, {.encoding = "cp932"}).keys, (Keys{{"a", "~\t表"}}));
+  for (const char* name : {"Shift_JIS", "sjis", "SHIFT_JISX0213"})
+    EXPECT_THAT(import_text("", text, {.encoding = name}).error, HasSubstr("need cp932")) << name;
 }
 
 }  // namespace

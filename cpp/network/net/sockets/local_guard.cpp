@@ -11,6 +11,7 @@
 
 #include "base/bytes.hpp"
 #include "base/os/input_file.hpp"
+#include "base/os/text_file.hpp"
 #include "base/text.hpp"
 #include "base/try.hpp"
 #include "network/net/sockets/socket_owner.hpp"
@@ -60,7 +61,7 @@ std::map<uid_t, std::string> read_local_user_names() {
   std::map<uid_t, std::string> names;
   const Result<std::string> file = os::read_whole_file("/etc/passwd");
   if (!file) return names;
-  for (const std::string& line : text_lines(*file)) {
+  for (const std::string& line : os::text_lines(*file)) {
     const std::vector<std::string> fields = split(line, ':');
     const auto number = fields.size() > 2 ? parse_uid(fields[2]) : std::nullopt;
     if (number) names.emplace(*number, printable(fields[0]));
@@ -83,7 +84,7 @@ bool is_recognizable(uid_t user) {
 
   constexpr uid_t kUsualOverflowUser = 65'534;
   const Result<std::string> text = os::read_whole_file("/proc/sys/kernel/overflowuid");
-  const auto overflow = text ? parse_uid(first_word(*text)) : std::nullopt;
+  const auto overflow = text ? parse_uid(os::first_word(*text)) : std::nullopt;
   return is_mapped && user != overflow.value_or(kUsualOverflowUser);
 }
 

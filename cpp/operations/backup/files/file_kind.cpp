@@ -3,7 +3,7 @@
 #include <charconv>
 #include <string>
 
-#include "base/text.hpp"
+#include "base/os/text_file.hpp"
 #include "client/proofs/answer.hpp"
 #include "client/proofs/receipt.hpp"
 #include "etcd/store/bolt_reader.hpp"
@@ -28,7 +28,7 @@ FileKind kind_of_file(std::string_view start) {
   if (start.starts_with("\x1f\x8b")) return FileKind::gzip;
   if (is_zip(start)) return FileKind::zip;
   if (HistoryHeader::by_checksum(start)) return FileKind::history_backup;
-  const std::string text = decode_text(start);
+  const std::string text = os::decode_text(start);
   if (text.find("\"paxledger_chain\"") != std::string::npos) return FileKind::history;
   const bool has_keys = text.starts_with("paxledger/") && text.find("\nnode-") != std::string::npos;
   return has_keys ? FileKind::keys : FileKind::unknown;

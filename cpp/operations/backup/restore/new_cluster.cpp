@@ -6,8 +6,8 @@
 #include <sstream>
 
 #include "base/os/input_file.hpp"
+#include "base/os/text_file.hpp"
 #include "base/os/wall_clock.hpp"
-#include "base/text.hpp"
 #include "base/try.hpp"
 #include "client/keys/write_pipeline.hpp"
 #include "client/membership/client_options.hpp"
@@ -28,7 +28,7 @@ constexpr std::size_t kNameStemMax = 64 - 9;  // leaves room for "-" and eight d
 Result<std::string> renamed_configuration(const std::filesystem::path& file,
                                           const std::string& name) {
   ASSIGN_OR_RETURN(bytes, os::read_whole_file(file));
-  std::istringstream in(decode_text(bytes));
+  std::istringstream in(os::decode_text(bytes));
   std::string text;
   bool found = false;
   for (std::string line; std::getline(in, line);) {

@@ -5,6 +5,7 @@
 
 #include "base/bytes.hpp"
 #include "base/os/input_file.hpp"
+#include "base/os/text_file.hpp"
 #include "base/text.hpp"
 #include "network/config/yaml_documents.hpp"
 #include "network/config/yaml_section.hpp"
@@ -166,7 +167,7 @@ class OptionFileReader {
 Result<std::vector<GivenOption>> read_option_file(const std::string& path) {
   const auto bytes = os::read_whole_file(path);
   if (!bytes) return Error{ErrorCode::configuration, bytes.error().message};
-  std::string text = decode_text(*bytes);
+  std::string text = os::decode_text(*bytes);
   if (text.find('\0') != std::string::npos)
     return Error{ErrorCode::configuration, path + ": found a zero byte, expected text in UTF-8"};
   // If a line end comes last, yaml-cpp lets an unclosed quote swallow all later keys.

@@ -3,7 +3,7 @@
 #include <array>
 
 #include "base/os/input_file.hpp"
-#include "base/text.hpp"
+#include "base/os/text_file.hpp"
 #include "client/coordination/locks.hpp"
 #include "client/coordination/overview.hpp"
 #include "servers/zeromq/sockets/stream_socket.hpp"
@@ -16,7 +16,7 @@ std::string machine_name() {
   std::array<char, 256> host{};
   ::gethostname(host.data(), host.size() - 1);
   const Result<std::string> boot = os::read_whole_file("/proc/sys/kernel/random/boot_id");
-  return std::string(host.data()) + "/" + (boot ? first_word(*boot).substr(0, 8) : "");
+  return std::string(host.data()) + "/" + (boot ? os::first_word(*boot).substr(0, 8) : "");
 }
 
 std::string lock_name_of(const config::ZeromqEntry& entry) {

@@ -5,6 +5,7 @@
 #include <cstring>
 #include <iostream>
 
+#include "base/os/text_file.hpp"
 #include "base/try.hpp"
 #include "client/bus/subscription.hpp"
 #include "tools/cli/coordination/frame_options.hpp"
@@ -39,7 +40,7 @@ struct SubscribeArguments : TopicArguments {
 // Publishes what has arrived before it reads more, so that it can follow a pipe.
 client::Outcome publish_lines(client::Client& client, kv::Publication message,
                               std::uint64_t& count) {
-  TextDecoder decoder;
+  os::TextDecoder decoder;
   std::string piece(std::size_t{256} << 10, '\0');
   std::string text;
   for (ssize_t size = 1; size > 0;) {

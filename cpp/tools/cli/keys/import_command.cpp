@@ -8,6 +8,7 @@
 #include "base/try.hpp"
 #include "client/keys/reads.hpp"
 #include "operations/importer/checked_keys.hpp"
+#include "operations/importer/encoding.hpp"
 #include "operations/importer/import_writer.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/connection.hpp"
@@ -112,8 +113,8 @@ void add_import_command(CommandLine& line) {
     return format.columns.size() == 2 ? "" : "expected two titles or numbers, such as 1,2";
   };
   const auto is_encoding = [](const std::string& name) {
-    const auto encoding = importer::Encoding::named(name);
-    return encoding ? std::string() : encoding.error().message;
+    const auto decoder = importer::decoder_for(name);
+    return decoder ? std::string() : decoder.error().message;
   };
   Command& command = line.add("import", "Write the keys of a file", import_keys, arguments);
   command

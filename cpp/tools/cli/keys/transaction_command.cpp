@@ -8,7 +8,7 @@
 
 #include "base/json/text.hpp"
 #include "base/os/input_file.hpp"
-#include "base/text.hpp"
+#include "base/os/text_file.hpp"
 #include "base/try.hpp"
 #include "tools/cli/keys/key_options.hpp"
 #include "tools/cli/keys/transaction_json.hpp"
@@ -77,7 +77,7 @@ Result<void> check_members_are_unique(const std::string& text) {
 Result<TypedTransaction> read_transaction(const std::string& path) {
   ASSIGN_OR_RETURN(text, os::read_whole_file(path));
   try {
-    const std::string decoded = decode_text(text);
+    const std::string decoded = os::decode_text(text);
     RETURN_IF_ERROR(check_members_are_unique(decoded));
     return transaction_from_json(json::parse_or_throw<Json>(decoded));
   } catch (const Json::exception& error) {

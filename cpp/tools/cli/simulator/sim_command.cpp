@@ -18,6 +18,7 @@
 #include "base/json/text.hpp"
 #include "base/os/existing_file.hpp"
 #include "base/os/input_file.hpp"
+#include "base/os/text_file.hpp"
 #include "base/text.hpp"
 #include "base/time.hpp"
 #include "base/try.hpp"
@@ -404,7 +405,7 @@ Result<ExitCode> run_many(const CommonOptions& options, const SimArguments& argu
 Result<sim::Plan> read_case(const std::string& path) {
   const auto bytes = os::read_whole_file(path);
   if (!bytes) return wrong("--case: " + bytes.error().message);
-  const auto read = old_data::plan_of_case(decode_text(*bytes));
+  const auto read = old_data::plan_of_case(os::decode_text(*bytes));
   if (!read) return wrong(path + ": " + read.error().message);
   auto plan = sim::parse_plan(read->plan);
   if (!plan) return wrong(path + ": " + plan.error().message);
