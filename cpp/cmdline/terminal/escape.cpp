@@ -29,6 +29,8 @@ int columns_of(char32_t code_point) {
     case UTF8PROC_CATEGORY_ZL:  // the line separator
     case UTF8PROC_CATEGORY_ZP:  // the paragraph separator
       return -1;
+    case UTF8PROC_CATEGORY_MC:  // Terminals give a spacing mark a column, and utf8proc none.
+      return 1;
     default:
       return property.ignorable != 0 ? -1 : static_cast<int>(property.charwidth);
   }

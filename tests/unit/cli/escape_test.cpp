@@ -30,6 +30,7 @@ TEST(Escape, LetsNoControlSequenceThrough) {
 TEST(Escape, ShortensToAWidthAndSaysTheSize) {
   EXPECT_EQ(shorten("alice", 5), "alice");
   EXPECT_EQ(shorten("日本語", 5), "日本… (9 B)");
+  EXPECT_EQ(terminal::width("भारत e\u0301 日😀"), 11u);
   EXPECT_EQ(shorten("ab\x1b", 5), "ab… (3 B)") << "an escape is not cut";
   std::string marks = "e";
   for (int i = 0; i < 100'000; ++i) marks += "\u0301";  // they have no width
