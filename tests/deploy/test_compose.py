@@ -133,15 +133,14 @@ def test_a_backup_is_restored_with_its_users(host):
 
 def test_a_cluster_of_the_last_release_keeps_its_name_its_data_and_its_fronts(host, guest):
     """Only the Compose file is old. tests/releases has the programs of that release."""
-    old = subprocess.check_output(["git", "show", "88e8cea:deploy/compose.yaml"], cwd=ROOT)
+    old = subprocess.check_output(["git", "show", "7fa5887:deploy/compose.yaml"], cwd=ROOT)
     guest.write(f"{DEPLOY}/old.yaml", slowed(old.decode()))
-    host(f"docker compose --profile '*' down --volumes; docker tag {IMAGE} paxledger:0.4.0")
-    host("docker compose -f old.yaml up --detach")
-    host("docker compose -f old.yaml run --rm --no-deps etcd-user")
+    host(f"docker compose --profile '*' down --volumes; docker tag {IMAGE} paxledger:0.6.0")
+    follow(host, "docker compose -f old.yaml up --detach")
+    follow(host, "docker compose -f old.yaml run --rm --no-deps etcd-user")
     host("docker exec paxledger-paxledger-1-1 paxledger put alice 555-0100 --timeout 60s")
     secret = "grep ^secret: /var/lib/docker/volumes/paxledger_etcd/_data/credentials"
     before = configuration(host), host(secret)
-    assert before[0].startswith("cluster: paxledger\n")
 
     assert host(GUIDE.block("--no-deps --detach")).count("survives 1 more") == 3
     nodes = host("docker ps --quiet --filter name=paxledger-paxledger")

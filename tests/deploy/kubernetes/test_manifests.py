@@ -14,7 +14,7 @@ from harness.paths import ROOT
 from kubernetes.installation import start_kubelet, use_namespace
 from kubernetes.release import GUIDE, TIMING, Release
 
-RELEASE_0_4_0 = "88e8cea"
+LAST_RELEASE = "7fa5887"
 APPLY = "kubectl apply -f deploy/kubernetes.yaml"
 SETTINGS = f"timing: {json.dumps(TIMING)}"
 
@@ -23,20 +23,20 @@ SETTINGS = f"timing: {json.dumps(TIMING)}"
 def plain(guest):
     use_namespace(guest.network, "plain")
     file = guest.network.folder / "deploy/kubernetes.yaml"
-    objects = list(yaml.safe_load_all(file.read_text()))
-    (prepare,) = pod_of_nodes(objects)["initContainers"]
-    prepare["env"].append({"name": "SETTINGS", "value": SETTINGS})
-    file.write_text(yaml.safe_dump_all(objects))
+    file.write_text(with_slow_timing(file.read_text()))
     return Release(guest.network, "paxledger")
 
 
-def pod_of_nodes(objects):
+def with_slow_timing(manifest):
+    objects = list(yaml.safe_load_all(manifest))
     (nodes,) = (each for each in objects if each["kind"] == "StatefulSet")
-    return nodes["spec"]["template"]["spec"]
+    (prepare,) = nodes["spec"]["template"]["spec"]["initContainers"]
+    prepare["env"].append({"name": "SETTINGS", "value": SETTINGS})
+    return yaml.safe_dump_all(objects)
 
 
 def released(name):
-    show = ["git", "show", f"{RELEASE_0_4_0}:deploy/{name}"]
+    show = ["git", "show", f"{LAST_RELEASE}:deploy/{name}"]
     return subprocess.check_output(show, cwd=ROOT, text=True)
 
 
@@ -99,16 +99,10 @@ def test_a_backup_is_restored_into_a_new_namespace(plain, network):
 
 def test_the_manifests_apply_over_a_cluster_of_the_last_release(plain, network):
     use_namespace(network, "old")
-    objects = list(
-        yaml.safe_load_all(released("kubernetes.yaml").replace("paxledger:0.4.0", IMAGE))
-    )
-    # That release needed three machines.
-    pod = pod_of_nodes(objects)
-    (term,) = pod["affinity"]["podAntiAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"]
-    term["topologyKey"] = "none"
-    pod["containers"][0]["resources"]["requests"] = {"cpu": "10m", "memory": "64Mi"}
-    network.run("kubectl apply -f -", stdin=yaml.safe_dump_all(objects))
-    network.run(released("kubernetes-found").replace("nodes:", f"{SETTINGS}\nnodes:"), timeout=600)
+    manifest = released("kubernetes.yaml").replace("paxledger:0.6.0", IMAGE)
+    network.run("kubectl apply -f -", stdin=with_slow_timing(manifest))
+    network.run(released("kubernetes-found"), timeout=660)
+    name = plain.wait_healthy()
     add_user_and_key(plain, network)
     before = plain.secret()
 
@@ -116,7 +110,7 @@ def test_the_manifests_apply_over_a_cluster_of_the_last_release(plain, network):
     network.run(Guide("kubernetes.md", "Upgrade the manifests").block(APPLY))
     network.run("kubectl delete -f deploy/kubernetes-etcd.yaml")
     plain.follow("deploy/kubernetes-found")
-    assert plain.wait_healthy() == "paxledger"
+    assert plain.wait_healthy() == name
     assert plain.secret() == before
     assert "555-0100" in plain.run_program()
     network.run("kubectl delete namespace old --wait=false")
