@@ -381,9 +381,7 @@ class RecordedSimulation {
     all["key"] = column(rows, &Operation::key);
     all["start"] = column(rows, [](const Operation& each) { return time_of(each.begun); });
     all["end"] = column(rows, end_of);
-    all["outcome"] = column(rows, [](const Operation& each) {
-      return each.answered ? to_string(each.code) : std::string_view("unfinished");
-    });
+    all["outcome"] = column(rows, outcome_name);
     all["node"] = column(rows, [](const Operation& each) { return each.node.value(); });
     all["attempts"] = column(rows, &Operation::attempts);
     all["revision"] = column(rows, [](const Operation& each) { return each.revision.value(); });
@@ -397,8 +395,7 @@ class RecordedSimulation {
     const auto& history = simulation().clients().history();
     if (place >= history.size()) throw py::index_error("there is no such request");
     const sim::Operation& each = history[place];
-    return py::make_tuple(time_of(each.begun), end_of(each),
-                          each.answered ? std::string(to_string(each.code)) : std::string(),
+    return py::make_tuple(time_of(each.begun), end_of(each), outcome_name(each),
                           each.found ? py::object(py::bytes(*each.found)) : py::object(py::none()),
                           each.revision.value(), each.height.value());
   }
@@ -445,6 +442,12 @@ class RecordedSimulation {
   [[nodiscard]] std::unique_lock<std::mutex> locked() const {
     const py::gil_scoped_release released;
     return std::unique_lock(mutex_);
+  }
+
+  // Returns the name of its ErrorCode, such as "no_quorum".
+  [[nodiscard]] static py::object outcome_name(const sim::Operation& operation) {
+    if (!operation.answered) return py::str("unfinished");
+    return py::cast(operation.code).attr("name");
   }
 
   [[nodiscard]] static py::object end_of(const sim::Operation& operation) {

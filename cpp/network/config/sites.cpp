@@ -163,7 +163,7 @@ Sites read_sites(YamlDocument& document, const YamlSection& top, const std::vect
 }
 
 Result<Sites> parse_sites(const std::string& text, const std::vector<NodeId>& nodes) {
-  YamlDocument document("sites", text);
+  YamlDocument document("", text);
   try {
     const YamlSection top(document, YAML::Load(text), "the text", {"sites"});
     Sites sites = read_sites(document, top, nodes);

@@ -96,7 +96,8 @@ std::string YamlDocument::place(const YAML::Mark& mark) const {
 
 void YamlDocument::fail(const YAML::Mark& mark, const std::string& text) {
   if (error_) return;
-  error_ = Error{ErrorCode::configuration, place(mark) + ": " + text + slip_near(text_, mark.line)};
+  const std::string start = name_.empty() ? "" : place(mark) + ": ";
+  error_ = Error{ErrorCode::configuration, start + text + slip_near(text_, mark.line)};
 }
 
 void YamlDocument::fail_at_line_one(const std::string& text) {

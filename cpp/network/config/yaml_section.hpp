@@ -23,7 +23,8 @@ namespace paxledger::config {
 
 class YamlDocument {
  public:
-  // `name` is what messages call the document: the file's path as the user gave it.
+  // `name` is what messages call the document: the file's path as the user gave it. Without one,
+  // errors name no place, which suits a text that a program has written.
   // `text` outlives the document.
   YamlDocument(std::string name, std::string_view text) : name_(std::move(name)), text_(text) {}
 
