@@ -11,7 +11,7 @@ target_link_libraries(bindings_options INTERFACE paxledger_options paxledger::cl
                                                  paxledger::tracer)
 
 # What is not on the path of a request is optimised less, to build it sooner.
-set(tools backup_binding.cpp cluster_binding.cpp lab_binding.cpp module.cpp sim_binding.cpp trace_binding.cpp)
+set(tools backup_binding.cpp cluster_binding.cpp faults_binding.cpp lab_binding.cpp module.cpp sim_binding.cpp trace_binding.cpp)
 add_library(tool_bindings OBJECT ${tools})
 target_link_libraries(tool_bindings PRIVATE bindings_options pybind11::module)
 set_target_properties(tool_bindings PROPERTIES CXX_VISIBILITY_PRESET hidden)

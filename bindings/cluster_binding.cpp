@@ -47,12 +47,6 @@ double parse_duration(const std::string& text) {
   return std::chrono::duration<double>(*duration).count();
 }
 
-std::uint64_t parse_size(const std::string& text) {
-  const auto bytes = config::parse_size(text, ", expected a size such as 1400B or 4KiB");
-  if (!bytes) throw py::value_error(bytes.error().message);
-  return *bytes;
-}
-
 std::uint64_t parse_time(const std::string& text) {
   const auto time = config::parse_time(text);
   if (!time) throw py::value_error(time.error().message);
@@ -557,8 +551,6 @@ void define_cluster(py::module_& module) {
       .def("processes", &processes, "[(node, \"stopped\" | \"running\" | \"paused\", pid)…]");
   module.def("parse_duration", &parse_duration, py::arg("text"),
              "Seconds of a text such as '1h30m' or '60'. Raises ValueError.");
-  module.def("parse_size", &parse_size, py::arg("text"),
-             "Bytes of a text such as '1400B' or '4KiB'. Raises ValueError.");
   module.def("parse_time", &parse_time, py::arg("text"),
              "Microseconds since 1970 of a text such as '10m ago'. Raises ValueError.");
 }

@@ -10,6 +10,7 @@
 #include "client_binding.hpp"
 #include "cluster_binding.hpp"
 #include "errors.hpp"
+#include "faults_binding.hpp"
 #include "lab_binding.hpp"
 #include "old_data/sim_case.hpp"
 #include "operations/health/health.hpp"
@@ -74,6 +75,7 @@ PYBIND11_MODULE(_core, module) {
       py::arg("text"), "The plan in a saved case of any version, as JSON.");
   paxledger::bindings::define_client(module);
   paxledger::bindings::define_cluster(module);
+  paxledger::bindings::define_faults(module);
   paxledger::bindings::define_sim(module);
   paxledger::bindings::define_lab(module);
   paxledger::bindings::define_backup(module);

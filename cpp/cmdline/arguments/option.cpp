@@ -239,13 +239,6 @@ Option& Option::output() {
   return shown_as("FILE").check(path_check(has_dashes(), "/dev/stdout"));
 }
 
-Option& Option::with_unit() {
-  return check([](const std::string& text) {
-    const auto duration = config::parse_duration(text);
-    return duration ? std::string() : duration.error().message;
-  });
-}
-
 Option& Option::in_bytes() {
   return shown_as("SIZE").check(multiply_by_unit);
 }

@@ -57,8 +57,6 @@ struct Option {
   // The value names a file, and - becomes /dev/stdin or /dev/stdout.
   Option& input();
   Option& output();
-  // The duration needs its unit, because 50 could mean milliseconds.
-  Option& with_unit();
   // The number may end with k, kb, KiB, m and so on, which are all powers of 1024.
   Option& in_bytes();
 

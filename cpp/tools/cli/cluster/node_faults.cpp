@@ -40,25 +40,21 @@ Result<void> restart_front(LocalCluster& cluster) {
   return cluster.restart_zeromq(kFrontStartTimeout);
 }
 
-// A site may have such a name, from the time before the front.
-bool names_front(const config::Configuration& configuration, const std::string& name) {
-  return (name == "zeromq" || name == "front") &&
-         config::find_site(configuration.sites, name) == nullptr;
-}
-
 // Acts on each node of a name.
 Result<ExitCode> fault_nodes(const CommonOptions& options, const std::string& name,
                              const NodeAction& action) {
   ASSIGN_OR_RETURN(cluster, cluster_in_use(options));
-  if (names_front(cluster->configuration(), name)) {
+  const local_cluster::NodeNames known = names_in(options, cluster->configuration());
+  if (known.names_front(name)) {
     RETURN_IF_ERROR(action.call_front(*cluster));
     const auto state = local_cluster::to_string(cluster->zeromq_state());
     const ExitCode printed =
         print(options, {{"zeromq", state}}, fmt::format("the ZeroMQ front is {}", state));
     return cluster->lost_messages() > 0 ? ExitCode::other : printed;
   }
-  ASSIGN_OR_RETURN(named, find_named_nodes(options, cluster->configuration(), {name}));
-  std::set<NodeId> nodes = named.front();
+  ASSIGN_OR_RETURN(named, known.resolve({name}));
+  RETURN_IF_ERROR(check_named_here(cluster->configuration(), named));
+  std::set<NodeId> nodes(named.front().nodes.begin(), named.front().nodes.end());
   // If all nodes are stopped, the action reports that.
   const auto is_stopped = [&](NodeId node) {
     return cluster->state_of(node) == ProcessState::stopped;
@@ -83,21 +79,9 @@ Result<void> start_or_resume(LocalCluster& cluster, NodeId node) {
   return is_paused ? cluster.resume(node) : cluster.start(node);
 }
 
-Result<NodeId> find_one_node(const CommonOptions& options, const Connection& connection,
-                             const std::string& name) {
-  const auto& configuration = connection.configuration;
-  if (name == "all" ||
-      (configuration && config::find_site(configuration->sites, name) != nullptr)) {
-    return Error{ErrorCode::configuration,
-                 fmt::format("invalid node '{}': this command takes a single node", name)};
-  }
-  ASSIGN_OR_RETURN(nodes, find_nodes_anywhere(options, connection, name));
-  return *nodes.begin();
-}
-
 Result<ExitCode> fault_lead(const CommonOptions& options, Connection& connection,
                             const std::string& name) {
-  ASSIGN_OR_RETURN(node, find_one_node(options, connection, name));
+  ASSIGN_OR_RETURN(node, names_at(options, connection).resolve_single(name));
   return lead(options, connection, node.value());
 }
 
@@ -113,7 +97,7 @@ Result<ExitCode> fault_wipe(const CommonOptions& options, Connection& connection
   }
   ASSIGN_OR_RETURN(cluster, cluster_in_use(options));
   const config::Configuration& configuration = cluster->configuration();
-  ASSIGN_OR_RETURN(node, find_one_node(options, connection, arguments.node));
+  ASSIGN_OR_RETURN(node, names_at(options, connection).resolve_single(arguments.node));
   RETURN_IF_ERROR(local_cluster::check_node(configuration, node));
   const std::string folder = escape_message(configuration.node_directory(node).string());
   if (cluster->state_of(node) != ProcessState::stopped) {

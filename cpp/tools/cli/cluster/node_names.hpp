@@ -1,34 +1,25 @@
-// How the arguments of `fault` name nodes. Schedules take the same words (lab/words.py).
+// Lets the resolver of the names of nodes (local_cluster::NodeNames) ask a running cluster.
 #pragma once
 
-#include <set>
-#include <string>
 #include <vector>
 
+#include "operations/local_cluster/node_names.hpp"
 #include "tools/cli/commands.hpp"
 
 namespace paxledger::cli {
 
 inline constexpr const char* kNodeHelp = "An id, `leader`, `follower`, `random`, a site, or `all`";
 
-using NodeGroups = std::vector<std::set<NodeId>>;
+// Returns the names of the nodes of a configuration. `options` outlives the result, which connects
+// only for a role.
+[[nodiscard]] local_cluster::NodeNames names_in(const CommonOptions& options,
+                                                const config::Configuration& configuration);
+// Does the same for a connection, which may have no configuration, and so accepts every id.
+[[nodiscard]] local_cluster::NodeNames names_at(const CommonOptions& options,
+                                                const Connection& connection);
 
-// Returns the nodes of each name: an id, a site, "all", "leader", "follower" or "random". The last
-// two draw a node that answers, and that is not the id or the draw of another name. A single node
-// must be on this machine. Errors: configuration, bad_request, no_quorum.
-[[nodiscard]] Result<NodeGroups> find_named_nodes(const CommonOptions& options,
-                                                  const config::Configuration& configuration,
-                                                  const std::vector<std::string>& names);
-
-// Returns the nodes of one name other than "all", on any machine. Errors: the same.
-[[nodiscard]] Result<std::set<NodeId>> find_nodes_anywhere(const CommonOptions& options,
-                                                           const Connection& connection,
-                                                           const std::string& name);
-
-// Returns the groups of a partition, which are written as `1,2 3` or as `1 2 | 3`. A single group
-// gets all other nodes as a second one.
-[[nodiscard]] Result<NodeGroups> find_groups(const CommonOptions& options,
-                                             const config::Configuration& configuration,
-                                             const std::vector<std::string>& words);
+// A node that a fault names singly must be on this machine. Errors: configuration.
+[[nodiscard]] Result<void> check_named_here(const config::Configuration& configuration,
+                                            const std::vector<local_cluster::NamedNodes>& named);
 
 }  // namespace paxledger::cli

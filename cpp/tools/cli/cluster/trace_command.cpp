@@ -64,9 +64,9 @@ std::string traced_json(const trace::Event& event) {
 Result<std::vector<std::size_t>> traced_endpoints(const CommonOptions& options,
                                                   Connection& connection, const std::string& name) {
   if (name == "all") return connection.select(std::nullopt);
-  ASSIGN_OR_RETURN(nodes, find_nodes_anywhere(options, connection, name));
+  ASSIGN_OR_RETURN(named, names_at(options, connection).resolve({name}));
   std::vector<std::size_t> endpoints;
-  for (const NodeId node : nodes) {
+  for (const NodeId node : named.front().nodes) {
     ASSIGN_OR_RETURN(selected, connection.select(node.value()));
     endpoints.push_back(selected.front());
   }
