@@ -192,15 +192,19 @@ def test_an_etcd_that_gave_out_its_revisions_again_is_refused(site):
 # --- gaps, and the first copy
 
 
-def test_an_undo_across_a_gap_uses_the_state_before_it(site):
+def test_an_undo_across_a_gap_must_name_the_state_before_it(site):
     with site.gap() as before:
         site.damage()
     assert "crosses a gap" in site.refusal("--dry-run", code=0)
     assert "gap" in site.said("undo", before + 2, *WRITE, code=REFUSED)
     assert "state before it" in site.said("undo", "--key", "config/b", "--dry-run")
+    (burst,) = site.cluster.json("activity", "--since", before)["bursts"]
+    assert burst["since"] == before
+    assert "--until is within a gap" in site.refusal("--until", before + 2, *WRITE, code=REFUSED)
     site.since = before + 2
-    result = site.undo()
-    assert result["since"] == before and "state before it" in result["warnings"][0]
+    assert f"Use --since {before} to take back" in site.refusal(*WRITE, code=REFUSED)
+    site.since = before
+    assert site.undo()["since"] == before
     assert site.content() == FIRST
 
 
@@ -210,7 +214,8 @@ def test_after_a_promotion_the_undo_crosses_gaps_in_the_cluster(site):
     site.said("mirror", "verify")
     site.said("mirror", "promote", "--yes")
     assert "promoted" in site.refusal(*WRITE, code=USAGE)
-    assert "state before it" in site.said(*UNDO, "--since", before + 1, "--yes")
+    assert "within a gap" in site.said(*UNDO, "--since", before + 1, "--yes", code=REFUSED)
+    assert "crosses a gap" in site.said(*UNDO, "--since", before, "--yes")
     assert site.cluster.json("get", "config/a")["value"] == "first a"
 
 

@@ -78,11 +78,14 @@ def test_a_namespace_that_was_deleted_within_a_gap_returns(incident):
     get = f"paxledger kube get cm/settings -n {incident.shop} --at"
     assert "gap" in incident.shell(f"{get} {within}", code=6)
     assert "kind: ConfigMap" in incident.shell(f"{get} {last_seen}")
+    said = incident.shell(f"paxledger kube undelete {selection} --into-etcd --yes", code=6)
+    assert f"Use --since {last_seen} to take back" in said
+    selection = f"-n {incident.shop} --since {last_seen}"
     said = incident.shell(f"paxledger kube undelete {selection} --yes", code=6)
     assert f"+ namespace/{incident.shop}" in said and "Add --into-etcd" in said
 
     repair = incident.repair(f"undelete {selection}")
-    assert "state before it" in repair.plans[0]["warnings"][0]
+    assert "crosses a gap" in repair.plans[0]["warnings"][0]
     incident.judge(before, repair)
 
 

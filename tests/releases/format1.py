@@ -101,9 +101,8 @@ def write_node(path, node, blocks, records=(), **segment):
 
 
 def write_configuration(path, nodes):
-    """With two settings that only that release had."""
     lines = [f"cluster: {NAME}", "data_dir: data", "limits: {log_segment: 4MiB}"]
-    lines += ["timing: {keep_awake: 2ms}", "security: {}", "nodes:"]
+    lines += ["nodes:"]
     lines += [
         f'  - {{id: {n}, peer: "tcp://127.0.0.1:720{n}", client: "tcp://127.0.0.1:710{n}", '
         f'http: "127.0.0.1:730{n}"}}'

@@ -44,6 +44,9 @@ def check_content(folder: Folder, expected: Object) -> None:
         check_scan(folder, {"items": items}, "--at", revision)
     if "within_gap" in expected:
         check_gap(folder, "scan", "--at", expected["within_gap"])
+        check_gap(
+            folder, "undo", "--prefix", "config/", "--since", expected["within_gap"], "--dry-run"
+        )
     folder.json("get", "config/mode", "-f", "reader.credentials")
 
 

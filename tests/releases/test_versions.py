@@ -59,12 +59,12 @@ def test_a_newer_directory(folder, capsys):
 
 
 @pytest.mark.quick
-def test_exports_have_version_2_and_trust_files_stay_readable_for_older_programs(folder, capsys):
+def test_exports_have_version_3_and_trust_files_stay_readable_for_older_programs(folder, capsys):
     data = sample(folder, "a7a69db/clean")
     folder.json("up")
     folder.json("export", "export")
     assert folder.json("verify", "export")["ok"]
-    replace(folder.path / "export", b'{"paxledger_chain":2,', b'{"paxledger_chain":4,')
+    replace(folder.path / "export", b'{"paxledger_chain":3,', b'{"paxledger_chain":4,')
     check_refused(folder, USAGE, "verify", "export")
 
     folder.json("get", "counter", "--verify")

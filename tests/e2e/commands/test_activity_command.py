@@ -52,7 +52,7 @@ def test_a_burst_gives_the_revision_to_undo_from(make_cluster: MakeCluster, sett
             for user in ("depoly", "deploy", "node 1"):
                 since_now = ("--prefix", "config/", "--since", "now")
                 empty = cluster.command(command, *since_now, "--user", user)
-                assert empty.returncode == 0, empty
+                assert empty.returncode == (1 if command == "undo" else 0), empty
                 assert ("has no user" in empty.stderr) == (user == "depoly"), empty
         assert bursts(cluster, "/", "--depth", 1) == [("node 1", "/registry/secrets/", 2, 0, 0)]
         assert len(bursts(cluster, "--min", 2)) == 2

@@ -130,11 +130,33 @@ def test_a_prune_deletes_unread_messages_only_if_told_so(one):
     one.json("prune", "--before", "now", "--yes", "--accept-data-loss")
 
 
-def test_a_count_that_deletes_unfinished_jobs_asks(one):
+@pytest.mark.parametrize("left", ["retry", "delay", "held"])
+def test_an_idle_worker_waits_for_the_jobs_that_are_left(one, start, left):
+    one.json("publish", "j", "job", *(["--delay", "1s"] if left == "delay" else []))
+    work = ("work", "j", "--group", "w", "--ttl", "2s")
+    if left == "held":
+        other = start(one, *work, "--", "sh", "-c", "echo begun; exec sleep 600")
+        assert other.stdout.readline() == "begun\n"
+        end(other, signal.SIGKILL)
+    script = '[ "$PAXLEDGER_ATTEMPT" = 2 ] && cat' if left == "retry" else "cat"
+    done = one.command(*work, "--idle", "50ms", "--", "sh", "-c", script)
+    assert (done.returncode, done.stdout.strip()) == (0, "job"), done.stderr
+
+
+def test_an_idle_worker_does_not_wait_for_another_group(one):
+    shell(one.root, "paxledger topic j --add-group a && paxledger topic j --add-group z")
+    one.json("publish", "j", "job")
+    assert shell(one.root, "paxledger work j --group m --idle 50ms -- cat").stdout.strip() == "job"
+
+
+def test_a_count_that_deletes_unfinished_jobs_asks(one, start):
     shell(one.root, "paxledger topic j --add-group w && seq 5 | paxledger publish j --lines")
     shell(one.root, "paxledger subscribe j --group w --limit 1")
     assert one.json("topic", "j", "--keep", 4)["messages"] == 4
-    shell(one.root, "paxledger work j --group w --idle 200ms --backoff 1h -- grep -v 3")
+    worker = start(one, "work", "j", "--group", "w", "--backoff", "1h", "--", "grep", "-v", "3")
+    assert [worker.stdout.readline() for _ in range(3)] == ["2\n", "4\n", "5\n"]
+    worker.terminate()
+    assert worker.wait() == 0
     assert one.json("topic", "j", "--keep", 3)["messages"] == 3
 
     refusal = shell(one.root, "paxledger topic j --keep 1", USAGE).stderr

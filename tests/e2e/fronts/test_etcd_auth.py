@@ -179,6 +179,9 @@ def test_the_history_names_the_client_and_the_undo_finds_it(keyed, pair):
     changes = keyed.json("history", "--prefix", "shop/")["changes"]
     assert [each["user"] for each in changes] == ["bob via front-1", "alice via front-1"]
     keyed.json("undo", "--user", "alice", "--since", since, "--yes")
+    for user in ("alcie", "root"):
+        refused = keyed.command("undo", "--user", user, "--since", since, "--yes")
+        assert refused.returncode == 1 and "found no change by" in refused.stderr, refused
     assert keyed.json("scan", "--count")["count"] == 1
     keyed.json("undo", "--user", "front-1", "--since", since, "--yes")
     assert keyed.json("scan", "--count")["count"] == 0

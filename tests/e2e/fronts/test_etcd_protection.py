@@ -386,6 +386,28 @@ def test_a_running_front_keeps_demanding_authentication_of_a_restored_cluster(
     assert_locked(front, "this etcd front is locked")
 
 
+@pytest.mark.parametrize("problem", ["cannot write", "has no file"])
+def test_a_front_that_cannot_record_authentication_serves_nobody(make_cluster, make_front, problem):
+    cluster = make_cluster(1).start()
+    first = make_front(cluster, QUICK)
+    front = make_front(cluster, QUICK)
+    front.stop()
+    if problem == "has no file":
+        front.arguments[2:4] = ["--endpoint", cluster.node(1).endpoint]
+    else:
+        front.arguments += ["--auth-record", str(cluster.root / "no/such/folder")]
+    front.start()
+    protect(first)
+    assert_locked(front, problem)
+    front.stop()
+    front.start(wait=False)
+    assert_locked(listening(front), problem)
+    front.stop()
+    front.arguments.append("--require-auth")
+    front.start()
+    assert_protected(front)
+
+
 def test_the_auditor_and_python_read_the_commands_for_owners(site):
     front = site.add_front("shop")
     site.await_records(1)

@@ -168,9 +168,10 @@ def test_a_bad_request_is_answered_and_does_not_spoil_its_neighbours(
     ("packet", "word"),
     [
         (msgpack.packb([VERSION + 1, 0, [[GET, 5, 1000, 0, b"k"]]]), "version"),
+        (msgpack.packb([1, 0, [[GET, 5, 1000, 0, b"k"]]]), "version 1 is not spoken here"),
         (msgpack.packb([VERSION, 4711, [[GET, 5, 1000, 0, b"k"]]]), "cluster"),
     ],
-    ids=["version", "cluster"],
+    ids=["version", "protocol 1", "cluster"],
 )
 def test_another_version_or_cluster_is_told_so(cluster: Cluster, packet: bytes, word: str) -> None:
     node = cluster.node(1)

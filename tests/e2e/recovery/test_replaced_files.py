@@ -82,8 +82,8 @@ def test_a_cluster_that_began_again_keeps_the_files_of_the_lost_one(
     lines = (
         "backup saved/plain",
         "export saved/export",
-        "backup saved/history --history --deadline 2s",
-        "backup saved/folder --history --keep 1 --deadline 2s",
+        "backup saved/history --history --timeout 2s",
+        "backup saved/folder --history --keep 1 --timeout 2s",
     )
     cluster.json("put", "precious", "1")
     for line in lines:
@@ -99,6 +99,30 @@ def test_a_cluster_that_began_again_keeps_the_files_of_the_lost_one(
         said = shell(cluster.root, f"! paxledger {line}").stderr
         assert "does not continue" in said or "name a new file" in said, line
     assert {file: file.read_bytes() for file in saved.rglob("*") if file.is_file()} == before
+
+
+@pytest.mark.parametrize("damage", ["end", "all", "set aside"])
+def test_a_damaged_newest_file_does_not_hide_that_a_folder_is_of_a_lost_cluster(
+    make_cluster: MakeCluster, damage: str
+) -> None:
+    cluster = make_cluster(1)
+    cluster.json("up", "--new")
+    folder = cluster.root / "saved"
+    line = "paxledger backup saved --history --keep 2 --timeout 2s"
+    for number, options in enumerate(["", "--new-after 1ms", ""]):
+        cluster.json("put", "precious", number)
+        shell(cluster.root, f"{line} {options}")
+    _, newest = sorted(folder.glob("*.backup"))
+    newest.write_bytes(newest.read_bytes()[: -1 if damage == "end" else 40])
+    if damage == "set aside":
+        newest.rename(f"{newest}.damaged")
+    before = {file: file.read_bytes() for file in folder.iterdir()}
+
+    cluster.json("down")
+    shell(cluster.root, "find data -mindepth 1 -maxdepth 1 ! -name '*.key' -exec rm -r {} +")
+    cluster.json("up", "--new")
+    assert "name another folder" in shell(cluster.root, line, USAGE).stderr
+    assert {file: file.read_bytes() for file in folder.iterdir()} == before
 
 
 def test_the_signers_decide_once_the_last_block_of_a_backup_is_pruned(

@@ -198,12 +198,12 @@ def test_a_cluster_that_was_not_started_says_so():
 
 
 def test_a_setting_without_effect_gets_a_warning_and_mere_advice_does_not(file):
-    file.write_text("nodes: 2\ntiming: {keep_awake: 1ms}\n")
-    with pytest.warns(UserWarning, match="keep_awake has no effect") as warned:
+    file.write_text("nodes: 2\nzeromq_http: 127.0.0.1:7400\n")
+    with pytest.warns(UserWarning, match="zeromq_http has no effect") as warned:
         cluster = Cluster(file).start()
     assert [each.filename for each in warned] == [__file__]
-    file.write_text("nodes: 2\nsecurity:\n")
-    with pytest.warns(UserWarning, match="security has no effect"):
+    file.write_text("nodes: 2\nzeromq_http: 127.0.0.1:7401\n")
+    with pytest.warns(UserWarning, match="zeromq_http has no effect"):
         cluster.start()
     cluster.close()
 

@@ -12,7 +12,6 @@ from cluster_fixtures import MakeCluster
 
 # They are programs of their own, which a build may lack.
 LAUNCHED = {"etcd", "sim", "explore", "notebooks"}
-OLD_MEMBERS = {"done"}
 
 
 def documented() -> dict[str, str]:
@@ -52,7 +51,7 @@ def test_commands_print_the_documented_members(
         printed = cluster.json(*name.split(), *arguments.split())
         outer = re.sub(r"\(.*?\)", "", re.sub(r"\]\(.*?\)", "", reference[name]))
         always = set(re.findall(r"`(\w+)`", outer.partition(";")[0]))
-        possible = set(re.findall(r"`(\w+)`", outer)) | OLD_MEMBERS
+        possible = set(re.findall(r"`(\w+)`", outer))
         assert always <= printed.keys() <= possible, f"{name} {arguments}"
         return printed
 

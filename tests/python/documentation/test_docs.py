@@ -249,18 +249,14 @@ def test_the_documented_http_answers_are_the_real_ones(make_cluster: MakeCluster
     cluster = make_cluster().start()
     node = cluster.node(1)
     (example,) = blocks(REFERENCE / "http.md", "json")
-    # The names of the first release are not in the reference.
-    old_fields = [".abstaining", ".decided", ".peers[].abstaining"]
-    assert sorted(same_shape(json.loads(example), node.status())) == old_fields
+    assert same_shape(json.loads(example), node.status()) == []
 
     page = (REFERENCE / "http.md").read_text(encoding="utf-8").split("## /metrics")[1]
     page = page.split("\n## ")[0]  # test_zeromq_up.py checks the section of the front
     rows = [row.split("|")[1] for row in page.splitlines() if row.startswith("| `")]
     documented = {name for row in rows for name in re.findall(r"`(\w+)`", row)}
     families = set(re.findall(r"^# TYPE paxledger_(\w+)", node.http("/metrics")[1], re.M))
-    old = {"abstaining", "decided_slot", "held_tickets"}
-    old |= {"blocks_decided_total", "commands_decided_total"}
-    assert documented | old == families, (documented | old) ^ families
+    assert documented == families, documented ^ families
 
 
 def headings(page: Path) -> set[str]:

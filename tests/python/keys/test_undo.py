@@ -254,6 +254,9 @@ def test_the_changes_of_one_user_are_undone_with_the_right_to_write_them(make_cl
             with pytest.raises(paxledger.Unauthorized):
                 refused()
         assert deploy.as_of(since).get("c/a") == "0"
+        for user in ("depoly", "guest"):
+            with pytest.raises(paxledger.NotFound, match=f"no change by .{user}"):
+                alice.undo(since=since, user=user)
         with warnings.catch_warnings():
             warnings.simplefilter("ignore")
             alice.undo(since=since, user="deploy", allow_partial=True)

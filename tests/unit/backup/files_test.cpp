@@ -108,7 +108,7 @@ TEST_F(HistoryFile, LeadsFromTheFirstBlockToItsCheckpoint) {
   EXPECT_EQ(kind_of_file(bytes_), FileKind::history_backup);
   const auto found = read();
   ASSERT_EQ(message_of(found), "");
-  EXPECT_EQ(found->version, 1U) << "older releases can read it";
+  EXPECT_EQ(found->version, HistoryHeader::kVersionMax);
   EXPECT_EQ(found->first_block(), Height(1));
   EXPECT_EQ(found->end.checkpoint.height, ledger_.checkpoint_height());
   EXPECT_EQ(found->end.revision, revision_);

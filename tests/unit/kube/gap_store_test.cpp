@@ -48,6 +48,19 @@ TEST(KnownPeriod, BeginsWithTheFirstStateOfAYoungMirror) {
   EXPECT_EQ(period.warnings.size(), 1U);
 }
 
+TEST(KnownPeriod, RefusesAnUndoThatBeginsOrEndsWithinAGap) {
+  const auto refusal = [](const kv::Moment& since, const kv::Moment& until) {
+    const Result<void> checked = client::check_undo_period(one_gap(), since, until);
+    return checked ? std::string() : checked.error().message;
+  };
+  EXPECT_TRUE(refusal({{}, Timestamp(250)}, {})
+                  .ends_with("Use --since 4 to take back all changes of the gap, or --since 9 to "
+                             "keep them"));
+  EXPECT_TRUE(refusal({Revision(3), {}}, {Revision(8), {}}).starts_with("--until is within a gap"));
+  EXPECT_EQ(refusal({Revision(4), {}}, {Revision(9), {}}), "");
+  EXPECT_EQ(refusal({{}, Timestamp(50)}, {}), "") << "before the first copy";
+}
+
 TEST(KnownPeriod, WarnsOnlyOfGapsThatItCrosses) {
   EXPECT_EQ(client::known_period(one_gap(), {Revision(4), {}}, {}).warnings.size(), 1U);
   EXPECT_TRUE(client::known_period(one_gap(), {Revision(9), {}}, {}).warnings.empty());
