@@ -128,7 +128,8 @@ class Topic(BaseTopic):
             new: See `subscribe`.
             ttl: See `subscribe`.
             stop: An event that ends it as SIGTERM does.
-            idle: Seconds without a message after which it ends. An outage does not count.
+            idle: Seconds without a message after which it ends, unless the group still has a job
+                that is delayed, awaits a retry, or is held. An outage does not count.
             keep_in_outage: See `subscribe`. With False, a job may come again while it still runs.
         """
         retries = retries_of(max_attempts, backoff, ack_within, keep_in_outage)
