@@ -57,6 +57,8 @@ ROWS = {
     "upkeep": "base ledger paxos/messages.hpp kv engine storage history",
     "net": "base os watchdog wire paxos/messages.hpp",
     "net/sockets": f"{PACK} os {NET}",
+    "net/status": f"base os {NET}",
+    "net/metrics": "base",
     "config": f"base os ledger {NET} kv/user.hpp kv/changes/moment.hpp kv/topics/keys.hpp",
     "client": f"{CLIENT} recipes kubernetes",
     "client/compat": CLIENT,
@@ -77,12 +79,13 @@ ROWS = {
     "upkeep net config membership arguments",
     "node/service": "base json kv engine wire/client history upkeep config/configuration.hpp "
     "net/clients/connection_id.hpp node/counters.hpp",
-    "health": "base os json client kv/topics net/addresses config",
+    "health": "base os json client kv/topics net/addresses config zeromq/report",
     "local_cluster": "base os json client kv/user.hpp net/addresses config membership health "
     "storage/directory.hpp storage/disk/posix_disk.hpp wire/peer/peer_messages.hpp "
     "net/key_file.hpp net/sockets/curve.hpp net/sockets/local_guard.hpp",
     "tracer": "base os trace client",
-    "zeromq": f"base os json logging {NET} ledger kv recipes client config",
+    "zeromq": f"base os json logging {NET} net/status net/metrics ledger kv recipes client config",
+    "zeromq/report": "base os json",
     "zeromq/logic": "base kv recipes client/bus/feed_batch.hpp zeromq/zmtp",
     "zeromq/zmtp": "base",
     "paxledger": "base kv client ledger config membership recipes/frames.hpp",
@@ -98,7 +101,7 @@ ROWS = {
     "etcd/store": "base os kv etcd/api/auth_messages.hpp",
     "etcd/client": f"base os {NET} kv config etcd/api etcd/tls",
     "front": f"base os json logging {NET} kv ledger client config terminal arguments etcd/api "
-    "etcd/store etcd/tls",
+    "etcd/store etcd/tls net/metrics",
     "mirror": "base os kv client config etcd/client etcd/store",
     "undo": "base os kv kubernetes recipes client config etcd/client kube mirror",
     "backup": "base os ledger kv client config membership health local_cluster etcd/store "

@@ -34,11 +34,11 @@
 #include "network/net/sockets/context.hpp"
 #include "network/net/sockets/curve.hpp"
 #include "network/net/sockets/drop_counter.hpp"
+#include "network/net/status/status_server.hpp"
 #include "servers/node/clients/admin.hpp"
 #include "servers/node/clients/client_server.hpp"
 #include "servers/node/counters.hpp"
 #include "servers/node/events.hpp"
-#include "servers/node/http/http_server.hpp"
 #include "servers/node/http/report.hpp"
 #include "servers/node/http/report_requests.hpp"
 #include "servers/node/peers/address_keeper.hpp"
@@ -284,7 +284,7 @@ class Node {
   std::optional<net::Authenticator> authenticator_;
   net::Poller poller_;
   std::optional<ClientService> service_;
-  std::unique_ptr<HttpServer> http_;
+  std::unique_ptr<net::StatusServer> http_;
   NodeList node_list_;
   BlockReads block_reads_;
   std::set<RequestKey> reads_in_block_thread_;  // Their clients still wait for an answer.

@@ -210,13 +210,12 @@ void Entry::hand_over_if_done() {
   if (std::ranges::none_of(connections_, may_send_more)) address_lock_.end_handover();
 }
 
-std::size_t Entry::finish() {
+void Entry::finish() {
   connections_.clear();
   pull_workers_.close();
   rep_workers_.close();
   if (dialer_) dialer_->release_lock();
   if (publisher_.queue().empty()) publisher_.finish();
-  return publisher_.queue().count();
 }
 
 // --- the report ---------------------------------------------------------------------------------

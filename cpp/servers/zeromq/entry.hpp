@@ -46,8 +46,8 @@ class Entry {
   [[nodiscard]] bool has_connections(Side side) const;
   // Lets another front take over the senders, once this one has stored all that it has read.
   void hand_over_if_done();
-  // Closes what is left, and returns the number of messages that the cluster has not confirmed.
-  std::size_t finish();
+  // Closes what is left.
+  void finish();
 
   [[nodiscard]] EntryReport report() const;
   [[nodiscard]] const Publisher& publisher() const { return publisher_; }

@@ -1,5 +1,7 @@
 #include "servers/zeromq/front.hpp"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <list>
 
@@ -8,6 +10,7 @@
 #include "network/net/polling/descriptors.hpp"
 #include "servers/zeromq/cluster_watch.hpp"
 #include "servers/zeromq/entry.hpp"
+#include "servers/zeromq/report/last_reports.hpp"
 
 namespace paxledger::zeromq {
 namespace {
@@ -37,6 +40,7 @@ class Front {
   void run_until(const std::function<bool()>& is_done, Instant deadline = Instant::never());
   [[nodiscard]] Result<void> stop();
   void on_cluster_heard(const ClusterNews& news);
+  [[nodiscard]] Report report() const;
 
  private:
   void tick();
@@ -45,7 +49,6 @@ class Front {
   void stop_side(Side side, Instant shut_at, Instant give_up_at);
   [[nodiscard]] std::size_t connection_count() const;
   [[nodiscard]] bool has_stored_all() const;
-  [[nodiscard]] Report report() const;
 
   const FrontOptions& options_;
   Services services_;
@@ -159,7 +162,7 @@ std::size_t Front::connection_count() const {
 }
 
 Report Front::report() const {
-  Report report;
+  Report report{.version = PAXLEDGER_VERSION, .pid = ::getpid()};
   if (cluster_error_) report.cluster_problem = cluster_error_->message;
   for (const Entry& entry : entries_) {
     report.entries.push_back(entry.report());
@@ -201,11 +204,9 @@ Result<void> Front::stop() {
   const Instant readers_began = services_.loop.now();
   stop_side(Side::readers, readers_began + 1500ms, began + 7s);
 
-  std::size_t unconfirmed = 0;
-  for (Entry& entry : entries_) unconfirmed += entry.finish();
+  for (Entry& entry : entries_) entry.finish();
   run_until([this] { return services_.errands.empty(); }, services_.loop.now() + 1s);
-  // `down` and `restart` read both texts in the log
-  // (operations/health/bus/held_messages.cpp).
+  const std::uint64_t unconfirmed = report().held().messages;
   if (unconfirmed == 0) {
     logging::info("stopped with all messages stored");
     return {};
@@ -233,6 +234,9 @@ Result<void> serve(const FrontOptions& options, client::Client& client,
       return must_stop();
     });
     served = front.stop();
+  }
+  if (const std::filesystem::path& socket = options.monitor.socket_file; !socket.empty()) {
+    leave_last_report(socket.parent_path(), front.report());
   }
   client.close();  // Closing ends the calls of the watch, and all callbacks.
   return served;

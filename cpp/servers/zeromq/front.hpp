@@ -10,7 +10,8 @@
 //   logic/        decisions and buffers, without sockets or a client
 //   sockets/      connections, and how they come about
 //   senders/, subscribers/, workers/    a Role for each socket type, and what those share
-//   monitor/      serves the report
+//   report/       what the front tells about itself
+//   monitor/      serves that report
 //
 // An Entry (entry.hpp) has the connections of one address, and picks their roles.
 // docs/reference/zeromq.md states the promises and the limits.

@@ -13,18 +13,17 @@ Tally::Tally(const net::Loop& loop, const config::ZeromqEntry& entry)
       label_(entry.label()) {}
 
 void Tally::refuse(PeerRefusal reason, const std::string& why) {
-  counters.refuse(reason);
+  ++counters.refused_peers[std::string(to_string(reason))];
   counters.last_refusal = why;
-  warn(kPeerRefusalNames.at(static_cast<std::size_t>(reason)), "closed a connection: " + why);
+  warn(to_string(reason), "closed a connection: " + why);
 }
 
 void Tally::refuse(MessageRefusal reason) {
-  counters.refuse(reason);
+  ++counters.refused_messages[std::string(to_string(reason))];
   const char* why = "it does not fit into a command of 2 MiB";
   if (reason == MessageRefusal::too_many_frames) why = "it has more than 1000 frames";
   if (reason == MessageRefusal::incomplete) why = "its connection ended inside it";
-  warn(kMessageRefusalNames.at(static_cast<std::size_t>(reason)),
-       std::string("dropped a message: ") + why);
+  warn(to_string(reason), std::string("dropped a message: ") + why);
 }
 
 void Tally::warn(std::string_view kind, const std::string& text) {

@@ -6,7 +6,7 @@
 
 #include "network/config/zeromq_settings.hpp"
 #include "network/net/polling/loop.hpp"
-#include "servers/zeromq/report.hpp"
+#include "servers/zeromq/report/report.hpp"
 
 namespace paxledger::zeromq {
 

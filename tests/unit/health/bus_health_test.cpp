@@ -25,7 +25,7 @@ class BusHealthTest : public testing::Test {
     return all;
   }
 
-  BusReport report_{.fronts = {FrontReport::parse(R"({"entries": [{"address": "ipc:///bus",
+  BusReport report_{.fronts = {FrontReport::of_answer(R"({"entries": [{"address": "ipc:///bus",
                         "topic": "scans", "state": "listening", "connections": {"PUB": 2}}]})")},
                     .topics = {{.name = "scans", .retention = {.keep = 1000}}}};
 };
@@ -39,14 +39,14 @@ TEST_F(BusHealthTest, AWorkingEntryHasARowAndNeedsNoAttention) {
 
 TEST_F(BusHealthTest, TheNumbersOfAHungFrontProveNothing) {
   report_.fronts = {
-      FrontReport::parse(R"({"stalled": true, "entries": [{"state": "listening"}]})")};
+      FrontReport::of_answer(R"({"stalled": true, "entries": [{"state": "listening"}]})")};
   EXPECT_EQ(health().advice, "Needs attention: the ZeroMQ front is hung.");
   EXPECT_EQ(health().bus.entries.at(1).back(), "unknown");
 }
 
 TEST_F(BusHealthTest, AnotherAnswerIsNotThatOfAFront) {
   for (const char* answer : {"", "[]", "<html>", R"({"node": 1})", R"({"entries": 5})"}) {
-    report_.fronts = {FrontReport::parse(answer)};
+    report_.fronts = {FrontReport::of_answer(answer)};
     EXPECT_EQ(kinds(), "zeromq_down") << answer;
   }
 }
@@ -67,7 +67,7 @@ TEST_F(BusHealthTest, AnEntryThatDoesNotFlowNeedsAttention) {
   EXPECT_EQ(kinds(), "");
   entry().buffered_s = 6;
   entry().lag_s = 61;
-  entry().state = "connecting";
+  entry().state = zeromq::EntryState::connecting;
   entry().warnings = {"something"};
   EXPECT_EQ(kinds(), "zeromq_blocked zeromq_unconnected zeromq_warning zeromq_lag");
 }

@@ -99,7 +99,7 @@ class BusAssessment {
   }
 
   void check_flow(const std::string& name, const FrontReport::Entry& entry) {
-    if (entry.state == "connecting") {
+    if (entry.state == zeromq::EntryState::connecting) {
       add("zeromq_unconnected", name + ": no program answers, so nothing is recorded");
     }
     if (entry.lag_s > kReaderLagSecondsMax) {
@@ -115,7 +115,7 @@ class BusAssessment {
     note("zeromq", name + ": refused peers: " + counts_text(entry.refused_peers) + last);
     const bool is_recent =
         entry.refused_peer_age_s.value_or(kRecentRefusalSeconds) < kRecentRefusalSeconds;
-    if (!is_recent || sum_of(entry.refused_peers) < kRepeatedRefusalsMin) return;
+    if (!is_recent || zeromq::sum_of(entry.refused_peers) < kRepeatedRefusalsMin) return;
     add("zeromq_refused",
         fmt::format("{} keeps refusing a program ({})", name, entry.last_refusal));
   }

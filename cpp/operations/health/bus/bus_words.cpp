@@ -26,7 +26,7 @@ std::string reader_lag_text(const FrontReport::Entry& entry) {
 std::string entry_state_text(const BusReport& report, const FrontReport& front,
                              const FrontReport::Entry& entry) {
   if (front.state != FrontReport::State::running) return "unknown";
-  std::string text = entry.is_paused ? "NOT reading" : config::as_typed(entry.state);
+  std::string text = entry.is_paused ? "NOT reading" : std::string(to_string(entry.state));
   if (entry.is_paused || entry.buffered_s >= 1) {
     text += fmt::format(", {} buffered", volume_text(entry.buffered_bytes));
   }
@@ -106,7 +106,7 @@ std::string held_text(const FrontReport::Held& held) {
   return fmt::format("{} ({})", messages_text(held.messages), volume_text(held.bytes));
 }
 
-std::string counts_text(const FrontReport::Counts& counts) {
+std::string counts_text(const zeromq::Counts& counts) {
   std::string text;
   for (const auto& [name, count] : counts) {
     text += fmt::format("{}{} {}", text.empty() ? "" : ", ", count, config::as_typed(name));
@@ -124,7 +124,8 @@ Health::Table entry_table(const BusReport& report) {
                        "PAUSES", "REFUSED", "STATE"}};
   for (const FrontReport& front : report.fronts) {
     for (const FrontReport::Entry& entry : front.entries) {
-      const std::uint64_t refused = sum_of(entry.refused_messages) + sum_of(entry.refused_peers);
+      const std::uint64_t refused =
+          zeromq::sum_of(entry.refused_messages) + zeromq::sum_of(entry.refused_peers);
       const std::string where = front.http.empty() ? "" : " of " + front.http;
       table.push_back({config::address_as_typed(entry.address) + where,
                        config::as_typed(entry.topic), reader_text(entry),
@@ -156,7 +157,7 @@ std::string bus_json(const BusReport& report) {
     if (!front.http.empty()) each["http"] = front.http;
     if (!front.error.empty()) each["error"] = front.error;
     each["entries"] = Value::array();
-    if (!front.answer.empty()) each.update(json::parse<Value>(front.answer));
+    if (front.has_answered) each.update(json::parse<Value>(front.json()));
   }
   Value subscribers = Value::array();
   for (const client::SubscriberStatus& subscriber : report.subscribers) {

@@ -15,7 +15,7 @@ namespace paxledger::health {
 [[nodiscard]] std::string dead_letters_text(std::uint64_t count);
 [[nodiscard]] std::string held_text(const FrontReport::Held& held);  // such as "3 messages (2 KiB)"
 // Such as "2 too large, 1 incomplete".
-[[nodiscard]] std::string counts_text(const FrontReport::Counts& counts);
+[[nodiscard]] std::string counts_text(const zeromq::Counts& counts);
 // "the ZeroMQ front", with its HTTP address if it is not that of this machine.
 [[nodiscard]] std::string front_label(const FrontReport& front);
 

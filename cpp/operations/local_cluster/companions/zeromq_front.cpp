@@ -92,7 +92,7 @@ std::optional<health::FrontReport> ask_own_front(const config::Configuration& co
   const auto process = read_pid_file(zeromq_pid_file(configuration));
   const ProcessState state = process ? process->state() : ProcessState::stopped;
   if (state == ProcessState::paused) {
-    return health::FrontReport{.state = health::FrontReport::State::paused, .pid = process->pid};
+    return health::FrontReport{{.pid = process->pid}, health::FrontReport::State::paused};
   }
   health::FrontReport report = health::ask_front(configuration.zeromq_socket());
   if (report.state == health::FrontReport::State::running ||
@@ -100,9 +100,10 @@ std::optional<health::FrontReport> ask_own_front(const config::Configuration& co
     return report;
   }
   if (state == ProcessState::running && report.state == health::FrontReport::State::stopped) {
-    return health::FrontReport{.state = health::FrontReport::State::unreachable,
-                               .error = "it is starting or stopping",
-                               .pid = process->pid};
+    report.state = health::FrontReport::State::unreachable;
+    report.error = "it is starting or stopping";
+    report.pid = process->pid;
+    return report;
   }
   if (config::zeromq_entries_here(configuration).empty()) return std::nullopt;
   return report;

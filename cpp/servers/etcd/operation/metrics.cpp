@@ -1,7 +1,5 @@
 #include "servers/etcd/operation/metrics.hpp"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <numeric>
 
@@ -11,35 +9,13 @@
 namespace paxledger::etcd {
 namespace {
 
-struct MetricFamily {
-  MetricFamily(std::string_view its_name, std::string_view type, std::string_view help)
-      : name(its_name), text(fmt::format("# HELP {0} {1}\n# TYPE {0} {2}\n", name, help, type)) {}
-
-  void add(const std::string& labels, auto value, std::string_view suffix = {}) {
-    text +=
-        fmt::format("{}{}{} {}\n", name, suffix, labels.empty() ? "" : '{' + labels + '}', value);
-  }
-  void add_histogram(const std::string& labels, const Histogram& times) {
-    std::uint64_t below = 0;
-    for (const auto& [bound, count] : times.buckets) {
-      below += count;
-      add(fmt::format(R"({},le="{:g}")", labels, bound), below, "_bucket");
-    }
-    add(labels + R"(,le="+Inf")", times.count, "_bucket");
-    add(labels, times.seconds, "_sum");
-    add(labels, times.count, "_count");
-  }
-
-  std::string_view name;
-  std::string text;
-};
-
-std::string labels_of(Method method) {
+net::MetricsText::Labels labels_of(Method method) {
   const std::string_view path = grpc_path(method);
   const std::size_t slash = path.rfind('/');
   const char* const type = streams_requests(method) ? "bidi_stream" : "server_stream";
-  return fmt::format(R"(grpc_method="{}",grpc_service="{}",grpc_type="{}")", path.substr(slash + 1),
-                     path.substr(1, slash - 1), streams_responses(method) ? type : "unary");
+  return {{"grpc_method", std::string(path.substr(slash + 1))},
+          {"grpc_service", std::string(path.substr(1, slash - 1))},
+          {"grpc_type", streams_responses(method) ? type : "unary"}};
 }
 
 }  // namespace
@@ -53,63 +29,70 @@ void Metrics::count_end(const CallReport& report) {
   calls.seconds += seconds;
 }
 
-std::string Metrics::calls_text() const {
-  MetricFamily started("grpc_server_started_total", "counter", "Calls that began, also as JSON.");
-  MetricFamily ended("grpc_server_handled_total", "counter", "Calls that ended, by their codes.");
-  MetricFamily times("grpc_server_handling_seconds", "histogram", "How long they took.");
-  for (std::size_t method = 0; method < kMethodCount; ++method) {
-    const Calls& calls = calls_.at(method);
-    const std::string labels = labels_of(static_cast<Method>(method));
-    started.add(labels, calls.started);
+void Metrics::write_calls(net::MetricsText& text) const {
+  const auto for_each_method = [this](const auto& write) {
+    for (std::size_t i = 0; i < kMethodCount; ++i) write(static_cast<Method>(i), calls_.at(i));
+  };
+  text.begin_counter("grpc_server_started_total", "Calls that began, also as JSON.");
+  for_each_method(
+      [&](Method method, const Calls& calls) { text.sample(labels_of(method), calls.started); });
+
+  text.begin_counter("grpc_server_handled_total", "Calls that ended, by their codes.");
+  for_each_method([&](Method method, const Calls& calls) {
+    net::MetricsText::Labels labels = labels_of(method);
+    labels.insert(labels.begin(), net::MetricsText::Label{"grpc_code", ""});
     // List zeros too, or rate() would miss the first failures.
     for (std::size_t code = 0; code < kCodeNames.size(); ++code) {
-      ended.add(fmt::format(R"(grpc_code="{}",{})", kCodeNames.at(code), labels),
-                calls.ended.at(code));
+      labels.front().value = kCodeNames.at(code);
+      text.sample(labels, calls.ended.at(code));
     }
-    Histogram histogram{{}, std::reduce(calls.ended.begin(), calls.ended.end()), calls.seconds};
-    for (std::size_t i = 0; i < kBounds.size(); ++i)
-      histogram.buckets.emplace_back(kBounds.at(i), calls.buckets.at(i));
+  });
+
+  text.begin_histogram("grpc_server_handling_seconds", "How long they took.");
+  for_each_method([&](Method method, const Calls& calls) {
     // etcd's alert for slow unary calls would take the wait for a lock for a fault.
-    if (calls.started > 0 && !waits_for_turn(static_cast<Method>(method)))
-      times.add_histogram(labels, histogram);
-  }
-  return started.text + ended.text + times.text;
+    if (calls.started == 0 || waits_for_turn(method)) return;
+    net::Histogram times{{}, std::reduce(calls.ended.begin(), calls.ended.end()), calls.seconds};
+    for (std::size_t i = 0; i < kBounds.size(); ++i) {
+      times.buckets.emplace_back(kBounds.at(i), calls.buckets.at(i));
+    }
+    text.histogram(labels_of(method), times);
+  });
 }
 
 std::string Metrics::page(const Parts& front) const {
-  std::string text;
-  const auto add = [&text](std::string_view name, std::string_view type, auto value,
-                           std::string_view help) {
-    MetricFamily family(name, type, help);
-    family.add({}, value);
-    text += family.text;
-  };
+  net::MetricsText text;
   const Backend& backend = front.backend;
   const std::uint64_t leader = front.monitor.serves() ? leading_member(front) : 0;
-  add("etcd_server_has_leader", "gauge", leader == 0 ? 0 : 1, "Whether the cluster serves.");
-  add("etcd_server_is_leader", "gauge", leader == backend.identity.member_id ? 1 : 0,
-      "Whether Status names this front as the leader.");
-  add("etcd_server_leader_changes_seen_total", "counter", front.monitor.leader_changes(),
-      "How often this front has found another node leading.");
-  add("etcd_server_proposals_pending", "gauge", backend.pending_writes,
-      "Writes of this front that are under way.");
-  add("etcd_server_proposals_failed_total", "counter", backend.failed_writes,
-      "Writes of this front that the cluster did not decide in time.");
-  add("paxledger_dropped_log_lines_total", "counter", logging::dropped_lines(),
-      "Log lines of this front that standard error did not take.");
+  text.gauge("etcd_server_has_leader", "Whether the cluster serves.", leader != 0);
+  text.gauge("etcd_server_is_leader", "Whether Status names this front as the leader.",
+             leader == backend.identity.member_id);
+  text.counter("etcd_server_leader_changes_seen_total",
+               "How often this front has found another node leading.",
+               front.monitor.leader_changes());
+  text.gauge("etcd_server_proposals_pending", "Writes of this front that are under way.",
+             backend.pending_writes);
+  text.counter("etcd_server_proposals_failed_total",
+               "Writes of this front that the cluster did not decide in time.",
+               backend.failed_writes);
+  text.counter("paxledger_dropped_log_lines_total",
+               "Log lines of this front that standard error did not take.",
+               logging::dropped_lines());
   if (const Monitor::Facts& facts = front.monitor.facts(); facts.height > 0) {
-    add("etcd_server_quota_backend_bytes", "gauge", facts.data_bytes_max, "The data limit.");
-    add("etcd_mvcc_db_total_size_in_bytes", "gauge", facts.data_bytes, "The data in memory.");
-    add("etcd_mvcc_db_total_size_in_use_in_bytes", "gauge", facts.data_bytes,
-        "The same: nothing is fragmented.");
-    add("etcd_debugging_mvcc_keys_total", "gauge", facts.keys, "Keys of the cluster.");
-    add("etcd_debugging_mvcc_current_revision", "gauge", backend.newest().value(), "The revision.");
+    text.gauge("etcd_server_quota_backend_bytes", "The data limit.", facts.data_bytes_max);
+    text.gauge("etcd_mvcc_db_total_size_in_bytes", "The data in memory.", facts.data_bytes);
+    text.gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "The same: nothing is fragmented.",
+               facts.data_bytes);
+    text.gauge("etcd_debugging_mvcc_keys_total", "Keys of the cluster.", facts.keys);
+    text.gauge("etcd_debugging_mvcc_current_revision", "The revision.", backend.newest().value());
   }
-  MetricFamily syncs("etcd_disk_wal_fsync_duration_seconds", "histogram",
-                     "How long each node took to write and sync its log.");
-  for (const auto& [node, times] : front.monitor.syncs())
-    syncs.add_histogram(fmt::format(R"(paxledger_node="{}")", node), times);
-  return text + syncs.text + calls_text();
+  text.begin_histogram("etcd_disk_wal_fsync_duration_seconds",
+                       "How long each node took to write and sync its log.");
+  for (const auto& [node, times] : front.monitor.syncs()) {
+    text.histogram({{"paxledger_node", std::to_string(node)}}, times);
+  }
+  write_calls(text);
+  return text.take();
 }
 
 }  // namespace paxledger::etcd

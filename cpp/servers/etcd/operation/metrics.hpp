@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 
+#include "network/net/metrics/metrics_text.hpp"
 #include "servers/etcd/server/call.hpp"
 #include "servers/etcd/service/parts.hpp"
 
@@ -28,7 +29,7 @@ class Metrics {
   };
 
   Calls& of(Method method) { return calls_.at(static_cast<std::size_t>(method)); }
-  [[nodiscard]] std::string calls_text() const;
+  void write_calls(net::MetricsText& text) const;
 
   std::array<Calls, kMethodCount> calls_;
 };

@@ -7,16 +7,10 @@
 #include <vector>
 
 #include "client/transport/node_status.hpp"
+#include "network/net/metrics/metrics_text.hpp"
 #include "servers/etcd/service/backend.hpp"
 
 namespace paxledger::etcd {
-
-// A histogram of durations.
-struct Histogram {
-  std::vector<std::pair<double, std::uint64_t>> buckets;  // upper bounds in seconds, and counts
-  std::uint64_t count = 0;
-  double seconds = 0;
-};
 
 class Monitor {
  public:
@@ -38,7 +32,7 @@ class Monitor {
   [[nodiscard]] bool serves() const { return serves_; }
   [[nodiscard]] const Facts& facts() const { return facts_; }
   // How long each node took to sync its log.
-  [[nodiscard]] const std::map<std::uint32_t, Histogram>& syncs() const { return syncs_; }
+  [[nodiscard]] const std::map<std::uint32_t, net::Histogram>& syncs() const { return syncs_; }
   [[nodiscard]] std::uint64_t leader_changes() const { return leader_changes_; }
   // Updates the facts, and the term in the backend's headers, if a node answers.
   Async<bool> refresh() { return ask(std::nullopt); }
@@ -60,7 +54,7 @@ class Monitor {
   bool has_leader_ = true;
   bool serves_ = false;
   Facts facts_;
-  std::map<std::uint32_t, Histogram> syncs_;   // by node
+  std::map<std::uint32_t, net::Histogram> syncs_;  // by node
   std::map<std::size_t, Duration> distances_;  // the quickest answer of each endpoint that serves
   std::uint64_t leader_changes_ = 0;
   std::uint32_t last_leader_ = 0;  // a node

@@ -1,94 +1,55 @@
 // The metrics of a node in the Prometheus text exposition format.
-#include <fmt/format.h>
-
 #include <algorithm>
-#include <iterator>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "base/os/wall_clock.hpp"
+#include "network/net/metrics/metrics_text.hpp"
 #include "servers/node/http/hole_names.hpp"
 #include "servers/node/http/report.hpp"
 
 namespace paxledger::node {
 namespace {
 
-using Counts = std::map<std::string, std::uint64_t>;
+using net::MetricsText;
 
-std::string escaped(std::string_view label) {
-  std::string text;
-  for (const char c : label) {
-    if (c == '\\' || c == '"') text.push_back('\\');
-    if (c == '\n') {
-      text += "\\n";
-    } else {
-      text.push_back(c);
-    }
-  }
-  return text;
+// An unknown value has no sample.
+template <class Number>
+void write_gauge_if_known(MetricsText& text, std::string_view name, std::string_view help,
+                          std::optional<Number> value) {
+  text.begin_gauge(name, help);
+  if (value) text.sample({}, *value);
 }
 
-// Writes families in the order in which they are asked for, each with its HELP and TYPE.
-class MetricsText {
- public:
-  template <class Number>
-  void gauge(std::string_view name, std::string_view help, Number value) {
-    family(name, help, "gauge");
-    sample(name, "", value);
-  }
-  // An unknown value has no sample.
-  template <class Number>
-  void gauge(std::string_view name, std::string_view help, std::optional<Number> value) {
-    family(name, help, "gauge");
-    if (value) sample(name, "", *value);
-  }
-  void counter(std::string_view name, std::string_view help, std::uint64_t value) {
-    family(name, help, "counter");
-    sample(name, "", value);
-  }
-  void counters(std::string_view name, std::string_view help, std::string_view label,
-                const Counts& counts) {
-    family(name, help, "counter");
-    for (const auto& [key, count] : counts) {
-      sample(name, fmt::format("{}=\"{}\"", label, escaped(key)), count);
-    }
-  }
+void write_counters(MetricsText& text, std::string_view name, std::string_view help,
+                    std::string_view label, const std::map<std::string, std::uint64_t>& counts) {
+  text.begin_counter(name, help);
+  for (const auto& [key, count] : counts) text.sample({{label, key}}, count);
+}
 
-  void family(std::string_view name, std::string_view help, std::string_view type) {
-    text_ +=
-        fmt::format("# HELP paxledger_{} {}\n# TYPE paxledger_{} {}\n", name, help, name, type);
-  }
-  // A flag is written as 0 or 1.
-  template <class Number>
-  void sample(std::string_view name, std::string_view labels, Number value) {
-    if (labels.empty()) {
-      text_ += fmt::format("paxledger_{} {}\n", name, +value);
-    } else {
-      text_ += fmt::format("paxledger_{}{{{}}} {}\n", name, labels, +value);
-    }
-  }
+MetricsText::Label node_label(std::string_view name, NodeId node) {
+  return {name, std::to_string(node.value())};
+}
 
-  [[nodiscard]] std::string take() { return std::move(text_); }
-
- private:
-  std::string text_;
-};
+MetricsText::Label name_label(std::string_view kind, const std::string& name) {
+  return {kind, printable(name, kv::kNameBytesMax)};
+}
 
 void write_identity(MetricsText& text, const Report& report) {
-  text.family("build_info", "Version and names of this node; always 1.", "gauge");
-  text.sample("build_info",
-              fmt::format("version=\"{}\",cluster=\"{}\",node=\"{}\"", escaped(report.version),
-                          escaped(report.cluster), report.status.self.value()),
+  text.begin_gauge("build_info", "Version and names of this node; always 1.");
+  text.sample({{"version", report.version},
+               {"cluster", report.cluster},
+               node_label("node", report.status.self)},
               1);
   text.gauge("uptime_seconds", "Time since the process started.",
              std::chrono::duration<double>(report.uptime).count());
 }
 
 void write_consensus(MetricsText& text, const engine::Status& status, bool ready) {
-  text.family("role", "1 for the role that the node has.", "gauge");
+  text.begin_gauge("role", "1 for the role that the node has.");
   for (const auto role : {engine::Role::follower, engine::Role::candidate, engine::Role::leader}) {
-    text.sample("role", fmt::format("role=\"{}\"", to_string(role)), role == status.role);
+    text.sample({{"role", std::string(to_string(role))}}, role == status.role);
   }
   text.gauge("ready", "1 if the node serves, as /readyz says.", ready);
   text.gauge("leader_node", "The leader's id; 0 if none is known.", status.leader.value());
@@ -110,25 +71,21 @@ void write_consensus(MetricsText& text, const engine::Status& status, bool ready
 }
 
 void write_peers(MetricsText& text, const engine::Status& status) {
-  text.family("peer_heard", "1 if the peer was heard within the election timeout.", "gauge");
+  text.begin_gauge("peer_heard", "1 if the peer was heard within the election timeout.");
   for (const auto& peer : status.peers) {
-    text.sample("peer_heard", fmt::format("peer=\"{}\"", peer.node.value()), peer.heard);
+    text.sample({node_label("peer", peer.node)}, peer.heard);
   }
-  text.family("peer_loses_data", "1 if heartbeats reach the peer, and large packets do not.",
-              "gauge");
+  text.begin_gauge("peer_loses_data", "1 if heartbeats reach the peer, and large packets do not.");
   for (const auto& peer : status.peers) {
-    text.sample("peer_loses_data", fmt::format("peer=\"{}\"", peer.node.value()),
-                peer.holdup == engine::Holdup::lost_data);
+    text.sample({node_label("peer", peer.node)}, peer.holdup == engine::Holdup::lost_data);
   }
-  text.family("peer_height", "Height of the peer's newest block, as it last said.", "gauge");
+  text.begin_gauge("peer_height", "Height of the peer's newest block, as it last said.");
   for (const auto& peer : status.peers) {
-    text.sample("peer_height", fmt::format("peer=\"{}\"", peer.node.value()),
-                peer.head.height.value());
+    text.sample({node_label("peer", peer.node)}, peer.head.height.value());
   }
-  text.family("peer_conflicting", "1 if the peer's chain differs from ours.", "gauge");
+  text.begin_gauge("peer_conflicting", "1 if the peer's chain differs from ours.");
   for (const auto& peer : status.peers) {
-    text.sample("peer_conflicting", fmt::format("peer=\"{}\"", peer.node.value()),
-                peer.conflicting);
+    text.sample({node_label("peer", peer.node)}, peer.conflicting);
   }
 }
 
@@ -165,70 +122,78 @@ void write_state(MetricsText& text, const Report& report) {
 }
 
 void write_topics(MetricsText& text, const std::vector<kv::TopicStatus>& topics) {
-  const auto label = [](std::string_view kind, const std::string& name) {
-    return fmt::format("{}=\"{}\"", kind, escaped(printable(name, kv::kNameBytesMax)));
-  };
-  text.family("topic_messages", "Messages that a topic keeps, or that are not due yet.", "gauge");
+  text.begin_gauge("topic_messages", "Messages that a topic keeps, or that are not due yet.");
   for (const auto& topic : topics) {
-    text.sample("topic_messages", label("topic", topic.name) + ",state=\"kept\"", topic.messages);
-    text.sample("topic_messages", label("topic", topic.name) + ",state=\"delayed\"", topic.delayed);
+    text.sample({name_label("topic", topic.name), {"state", "kept"}}, topic.messages);
+    text.sample({name_label("topic", topic.name), {"state", "delayed"}}, topic.delayed);
   }
-  text.family("topic_keep_messages", "The count of a topic's retention; 0 if it has none.",
-              "gauge");
+  text.begin_gauge("topic_keep_messages", "The count of a topic's retention; 0 if it has none.");
   for (const auto& topic : topics) {
-    text.sample("topic_keep_messages", label("topic", topic.name), topic.retention.keep);
+    text.sample({name_label("topic", topic.name)}, topic.retention.keep);
   }
-  text.family("topic_unlimited", "1 if no retention deletes the messages of a topic.", "gauge");
+  text.begin_gauge("topic_unlimited", "1 if no retention deletes the messages of a topic.");
   for (const auto& topic : topics) {
     const auto& [keep, keep_for_ms, until_acked] = topic.retention;
-    text.sample("topic_unlimited", label("topic", topic.name),
+    text.sample({name_label("topic", topic.name)},
                 keep == 0 && keep_for_ms == 0 && (!until_acked || topic.groups.empty()));
   }
-  std::vector<std::pair<std::string, const kv::GroupStatus*>> groups;
+}
+
+void write_groups(MetricsText& text, const std::vector<kv::TopicStatus>& topics) {
+  text.begin_gauge("group_messages", "Messages that a group has not acknowledged.");
   for (const auto& topic : topics) {
-    for (const auto& group : topic.groups)
-      groups.emplace_back(label("topic", topic.name) + "," + label("group", group.name), &group);
-  }
-  text.family("group_messages", "Messages that a group has not acknowledged.", "gauge");
-  for (const auto& [labels, group] : groups) {
-    text.sample("group_messages", labels + ",state=\"waiting\"", group->waiting());
-    text.sample("group_messages", labels + ",state=\"held\"", group->held);
-    text.sample("group_messages", labels + ",state=\"delayed\"", group->delayed);
-    text.sample("group_messages", labels + ",state=\"dead\"", group->dead);
+    for (const auto& group : topic.groups) {
+      const auto sample = [&](const char* state, std::uint64_t count) {
+        text.sample(
+            {name_label("topic", topic.name), name_label("group", group.name), {"state", state}},
+            count);
+      };
+      sample("waiting", group.waiting());
+      sample("held", group.held);
+      sample("delayed", group.delayed);
+      sample("dead", group.dead);
+    }
   }
   const std::uint64_t now_ms = os::wall_now().microseconds() / 1000;
-  text.family("group_oldest_age_seconds", "Age of the oldest of them that is not dead.", "gauge");
-  for (const auto& [labels, group] : groups)
-    text.sample("group_oldest_age_seconds", labels, group->oldest_age_s(now_ms).value_or(0));
+  text.begin_gauge("group_oldest_age_seconds", "Age of the oldest of them that is not dead.");
+  for (const auto& topic : topics) {
+    for (const auto& group : topic.groups) {
+      text.sample({name_label("topic", topic.name), name_label("group", group.name)},
+                  group.oldest_age_s(now_ms).value_or(0));
+    }
+  }
 }
 
 void write_traffic(MetricsText& text, const Report& report) {
   const Counters& counters = report.counters;
   text.counter("commands_total", "Commands of this node's clients.", counters.commands);
-  text.counters("reads_total", "Reads of this node's clients.", "consistency",
-                {{"linearizable", counters.reads_linearizable}, {"local", counters.reads_local}});
+  write_counters(text, "reads_total", "Reads of this node's clients.", "consistency",
+                 {{"linearizable", counters.reads_linearizable}, {"local", counters.reads_local}});
   text.counter("watch_requests_total", "Requests for the next changes of a watch.", counters.polls);
   text.counter("watch_pulses_total", "Pulses sent to clients with a watch.", counters.pulses);
   text.counter("chain_requests_total", "Requests for blocks.", counters.chain_requests);
   text.counter("admin_requests_total", "Admin requests.", counters.admin_requests);
-  text.counters("replies_total", "Replies to clients, by outcome.", "outcome", counters.replies);
+  write_counters(text, "replies_total", "Replies to clients, by outcome.", "outcome",
+                 counters.replies);
   text.counter("blocks_applied_total", "Blocks applied.", counters.blocks_applied);
   text.counter("commands_applied_total", "Commands in these blocks.", counters.commands_applied);
   text.counter("catch_up_blocks_sent_total", "Blocks sent to peers that were behind.",
                counters.catch_up_blocks_sent);
   text.counter("catch_up_blocks_received_total", "Blocks received while behind.",
                counters.catch_up_blocks_received);
-  text.counters("messages_total", "Messages, by kind of connection and direction.", "kind",
-                {{"client_in", counters.client_messages_in},
-                 {"client_out", counters.client_messages_out},
-                 {"peer_in", counters.peer_messages_in},
-                 {"peer_out", counters.peer_messages_out}});
-  text.counters("bytes_total", "Bytes of messages, by direction.", "direction",
-                {{"received", report.bytes_received}, {"sent", report.bytes_sent}});
-  text.counters("dropped_messages_total", "Messages dropped, by reason.", "reason", report.dropped);
-  text.counters("malformed_messages_total", "Messages refused as malformed, by reason.", "reason",
-                report.malformed);
-  text.counters("http_requests_total", "HTTP requests, by path.", "path", report.http_requests);
+  write_counters(text, "messages_total", "Messages, by kind of connection and direction.", "kind",
+                 {{"client_in", counters.client_messages_in},
+                  {"client_out", counters.client_messages_out},
+                  {"peer_in", counters.peer_messages_in},
+                  {"peer_out", counters.peer_messages_out}});
+  write_counters(text, "bytes_total", "Bytes of messages, by direction.", "direction",
+                 {{"received", report.bytes_received}, {"sent", report.bytes_sent}});
+  write_counters(text, "dropped_messages_total", "Messages dropped, by reason.", "reason",
+                 report.dropped);
+  write_counters(text, "malformed_messages_total", "Messages refused as malformed, by reason.",
+                 "reason", report.malformed);
+  write_counters(text, "http_requests_total", "HTTP requests, by path.", "path",
+                 report.http_requests);
   text.counter("repairs_total", "How often history was quarantined and fetched again.",
                counters.repairs);
   text.counter("wake_ups_total", "Iterations of the event loop.", counters.wake_ups);
@@ -273,15 +238,10 @@ void write_storage(MetricsText& text, const Report& report) {
                counters.snapshot_failures);
   text.counter("pruning_failures_total", "Failed attempts to remove or archive old files.",
                counters.pruning_failures);
-  text.family("log_sync_seconds", "Duration of a write of the log with its sync.", "histogram");
-  std::uint64_t below = 0;
-  for (const LatencyBucket& bucket : log.latencies) {
-    below += bucket.count;
-    text.sample("log_sync_seconds_bucket", fmt::format("le=\"{:g}\"", bucket.seconds), below);
-  }
-  text.sample("log_sync_seconds_bucket", "le=\"+Inf\"", log.syncs);
-  text.sample("log_sync_seconds_sum", "", log.seconds_total);
-  text.sample("log_sync_seconds_count", "", log.syncs);
+  net::Histogram syncs{.count = log.syncs, .seconds = log.seconds_total};
+  for (const auto& [seconds, count] : log.latencies) syncs.buckets.emplace_back(seconds, count);
+  text.begin_histogram("log_sync_seconds", "Duration of a write of the log with its sync.");
+  text.histogram({}, syncs);
 }
 
 std::uint64_t unix_seconds(std::optional<Timestamp> time) {
@@ -295,20 +255,21 @@ std::optional<double> ratio_of(std::optional<std::uint32_t> percent) {
 
 void write_copies(MetricsText& text, const upkeep::Status& status) {
   using State = upkeep::Hole::State;
-  text.family("history_holes", "Ranges of the history that the node lacks or doubts.", "gauge");
+  text.begin_gauge("history_holes", "Ranges of the history that the node lacks or doubts.");
   for (const State state : {State::filling, State::waiting, State::lost, State::unconfirmed}) {
-    text.sample("history_holes", fmt::format("state=\"{}\"", hole_state_name(state)),
+    text.sample({{"state", std::string(hole_state_name(state))}},
                 std::ranges::count(status.holes, state, &upkeep::Hole::state));
   }
-  text.gauge("history_copies", "Lowest number of nodes that hold a part of the history.",
-             status.copies);
-  text.gauge("history_copied_ratio", "Progress of a new node's copy of the history.",
-             ratio_of(status.copied_percent));
+  write_gauge_if_known(text, "history_copies",
+                       "Lowest number of nodes that hold a part of the history.", status.copies);
+  write_gauge_if_known(text, "history_copied_ratio",
+                       "Progress of a new node's copy of the history.",
+                       ratio_of(status.copied_percent));
   text.gauge("has_last_copy", "1 if no peer is known to hold a part of this node's history.",
              status.has_last_copy);
-  text.family("peer_wrong", "1 if the peer sent history that this node refused.", "gauge");
+  text.begin_gauge("peer_wrong", "1 if the peer sent history that this node refused.");
   for (const NodeId peer : status.wrong_peers) {
-    text.sample("peer_wrong", fmt::format("peer=\"{}\"", peer.value()), 1);
+    text.sample({node_label("peer", peer)}, 1);
   }
   text.counter("files_repaired_total", "Files repaired in place.", status.counters.files_repaired);
   text.counter("repair_fetched_bytes_total", "Bytes fetched from peers to fill holes.",
@@ -316,31 +277,31 @@ void write_copies(MetricsText& text, const upkeep::Status& status) {
 }
 
 void write_chores(MetricsText& text, const upkeep::Status& status) {
-  text.family("upkeep_failing", "1 if the last attempt at this work failed.", "gauge");
-  text.sample("upkeep_failing", "work=\"snapshot\"", !status.snapshot_error.empty());
-  text.sample("upkeep_failing", "work=\"pruning\"", !status.pruning_error.empty());
-  text.sample("upkeep_failing", "work=\"repair\"", !status.repair_error.empty());
-  text.sample("upkeep_failing", "work=\"scrub\"", !status.scrub_error.empty());
+  text.begin_gauge("upkeep_failing", "1 if the last attempt at this work failed.");
+  text.sample({{"work", "snapshot"}}, !status.snapshot_error.empty());
+  text.sample({{"work", "pruning"}}, !status.pruning_error.empty());
+  text.sample({{"work", "repair"}}, !status.repair_error.empty());
+  text.sample({{"work", "scrub"}}, !status.scrub_error.empty());
   text.gauge("scrub_interval_seconds", "Time between two scrubs; 0 if the scrub is off.",
              seconds_of(status.scrub_interval.value_or(Duration::zero())));
   text.gauge("scrub_completed_timestamp_seconds", "End of the last scrub; 0 if there was none.",
              unix_seconds(status.scrub_completed));
-  text.gauge("scrub_progress_ratio", "Progress of the scrub that runs.",
-             ratio_of(status.scrub_percent));
+  write_gauge_if_known(text, "scrub_progress_ratio", "Progress of the scrub that runs.",
+                       ratio_of(status.scrub_percent));
   text.counter("scrub_bytes_total", "Bytes that scrubs have read.", status.counters.bytes_scrubbed);
   text.gauge("last_backup_timestamp_seconds", "Time of the last backup; 0 if there was none.",
              unix_seconds(status.last_backup));
 }
 
 void write_threads(MetricsText& text, const Report& report) {
-  text.family("thread_stalled", "1 if the thread has made no progress within its limit.", "gauge");
+  text.begin_gauge("thread_stalled", "1 if the thread has made no progress within its limit.");
   for (const watchdog::ThreadState& thread : report.threads) {
-    text.sample("thread_stalled", fmt::format("thread=\"{}\"", thread.name), thread.is_stalled());
+    text.sample({{"thread", std::string(thread.name)}}, thread.is_stalled());
   }
-  text.family("thread_wait_seconds", "Time since the thread's last progress; 0 if it is idle.",
-              "gauge");
+  text.begin_gauge("thread_wait_seconds",
+                   "Time since the thread's last progress; 0 if it is idle.");
   for (const watchdog::ThreadState& thread : report.threads) {
-    text.sample("thread_wait_seconds", fmt::format("thread=\"{}\"", thread.name),
+    text.sample({{"thread", std::string(thread.name)}},
                 std::chrono::duration<double>(thread.wait).count());
   }
   text.counter("dropped_log_lines_total", "Log lines that standard error did not take.",
@@ -377,12 +338,13 @@ void write_resources(MetricsText& text, const Resources& resources) {
 }  // namespace
 
 std::string metrics_text(const Report& report) {
-  MetricsText text;
+  MetricsText text("paxledger_");
   write_identity(text, report);
   write_consensus(text, report.status, !not_ready_because(report).has_value());
   write_peers(text, report.status);
   write_state(text, report);
   write_topics(text, report.topics);
+  write_groups(text, report.topics);
   write_traffic(text, report);
   write_storage(text, report);
   write_copies(text, report.upkeep);

@@ -6,6 +6,7 @@
 #include "base/try.hpp"
 #include "servers/node/clock.hpp"
 #include "servers/node/exit_codes.hpp"
+#include "servers/node/http/pages.hpp"
 #include "servers/node/node.hpp"
 #include "servers/node/service/access.hpp"
 
@@ -123,8 +124,8 @@ std::optional<StartFailure> Node::open_ports() {
   }
   poller_.add(peers_->connections_descriptor());
   if (authenticator_) poller_.add(authenticator_->descriptor());
-  http_ = std::make_unique<HttpServer>([this] { return ask_for_report(); });
-  if (auto listening = http_->open(own.http, *token, guard_); !listening.ok()) {
+  http_ = std::make_unique<net::StatusServer>(StatusPages([this] { return ask_for_report(); }));
+  if (auto listening = http_->open(own.http, {*token, guard_}); !listening.ok()) {
     return port_failure(listening.error(), own.http, configuration_, self_);
   }
   return std::nullopt;

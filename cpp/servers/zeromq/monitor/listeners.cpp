@@ -16,8 +16,6 @@
 namespace paxledger::zeromq {
 namespace {
 
-constexpr int kReportBacklog = 64;
-
 Error cannot_listen(const std::string& where) {
   const std::string reason = std::strerror(errno);
   return {ErrorCode::io, "cannot listen on " + where + " for the front's status: " + reason};
@@ -50,7 +48,7 @@ Result<os::Descriptor> listen_at_file(const std::filesystem::path& file) {
   os::Descriptor socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
   // The permissions of its folder decide who gets that far.
   if (socket.is_open() && net::bind_to_file(socket.get(), temporary) &&
-      ::chmod(temporary.c_str(), 0666) == 0 && ::listen(socket.get(), kReportBacklog) == 0 &&
+      ::chmod(temporary.c_str(), 0666) == 0 && ::listen(socket.get(), SOMAXCONN) == 0 &&
       std::rename(temporary.c_str(), file.c_str()) == 0) {
     return socket;
   }
@@ -67,7 +65,7 @@ Result<os::Descriptor> listen_at_port(const net::Address& address, bool has_pred
     RETURN_IF_ERROR(bind_port(local, false));
   }
   ASSIGN_OR_RETURN(socket, bind_port(local, true));
-  if (::listen(socket.get(), kReportBacklog) == 0) return socket;
+  if (::listen(socket.get(), SOMAXCONN) == 0) return socket;
   return cannot_listen(address.http());
 }
 

@@ -1,59 +1,25 @@
 #include "servers/zeromq/monitor/monitor.hpp"
 
-#include <microhttpd.h>
-#include <openssl/crypto.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <mutex>
-#include <numeric>
 #include <utility>
 
 #include "base/invariant.hpp"
-#include "base/os/descriptor.hpp"
 #include "base/try.hpp"
 #include "network/config/configuration.hpp"
 #include "network/config/secrets.hpp"
 #include "network/net/service_manager.hpp"
-#include "network/net/sockets/page_refusal.hpp"
+#include "network/net/status/status_server.hpp"
 #include "servers/zeromq/monitor/listeners.hpp"
-#include "servers/zeromq/monitor/pages.hpp"
+#include "servers/zeromq/monitor/metrics.hpp"
 #include "servers/zeromq/monitor/subscriber_survey.hpp"
 
 namespace paxledger::zeromq {
 namespace {
 
 using MonitorClock = std::chrono::steady_clock;
-using HttpDaemon = std::unique_ptr<MHD_Daemon, void (*)(MHD_Daemon*)>;
-
-constexpr unsigned kHttpConnectionsMax = 32;
-constexpr unsigned kHttpTimeoutSeconds = 2;
-
-struct HttpAnswer {
-  unsigned status = 200;
-  std::string body;
-  const char* content_type = "text/plain; charset=utf-8";
-};
-
-MHD_Result send_answer(MHD_Connection* connection, HttpAnswer answer) {
-  const std::unique_ptr<MHD_Response, decltype(&MHD_destroy_response)> response(
-      MHD_create_response_from_buffer(answer.body.size(), answer.body.data(),
-                                      MHD_RESPMEM_MUST_COPY),
-      &MHD_destroy_response);
-  if (!response) return MHD_NO;
-  MHD_add_response_header(response.get(), MHD_HTTP_HEADER_CONTENT_TYPE, answer.content_type);
-  MHD_add_response_header(response.get(), MHD_HTTP_HEADER_CONNECTION, "close");
-  if (answer.status == 401) {
-    MHD_add_response_header(response.get(), MHD_HTTP_HEADER_WWW_AUTHENTICATE, "Bearer");
-  } else if (answer.status == 405) {
-    MHD_add_response_header(response.get(), MHD_HTTP_HEADER_ALLOW, "GET, HEAD");
-  }
-  return MHD_queue_response(connection, answer.status, response.get());
-}
-
-bool is_probe_path(std::string_view path) {
-  return path == "/livez" || path == "/readyz";
-}
 
 // Remembers when a counter last rose.
 class LastRise {
@@ -70,11 +36,6 @@ class LastRise {
   std::uint64_t count_ = 0;
   MonitorClock::time_point time_;
 };
-
-template <class Counts>
-std::uint64_t sum_of(const Counts& counts) {
-  return std::accumulate(counts.begin(), counts.end(), std::uint64_t{0});
-}
 
 // Returns 0 if there is no such file.
 ino_t inode_of(const std::filesystem::path& file) {
@@ -99,7 +60,7 @@ class Monitor::Server {
     if (options_.http) {
       ASSIGN_OR_RETURN(
           socket, listen_at_port(*options_.http, has_file && has_listener(options_.socket_file)));
-      RETURN_IF_ERROR(serve(std::move(socket), &on_request<true>, at_port_));
+      RETURN_IF_ERROR(at_port_.open(std::move(socket), {options_.token, guard_}));
     }
     return has_file ? take_socket_file() : Result<void>();
   }
@@ -141,83 +102,37 @@ class Monitor::Server {
   Result<void> take_socket_file() {
     ASSIGN_OR_RETURN(socket, listen_at_file(options_.socket_file));
     socket_inode_ = inode_of(options_.socket_file);
-    return serve(std::move(socket), &on_request<false>, at_file_);
+    return at_file_.open(std::move(socket));  // The rights of its folder protect it.
   }
 
-  // libmicrohttpd closes the socket.
-  Result<void> serve(os::Descriptor socket, MHD_AccessHandlerCallback handler, HttpDaemon& daemon) {
-    daemon.reset(MHD_start_daemon(
-        MHD_USE_EPOLL_INTERNAL_THREAD | MHD_USE_ITC, 0, nullptr, nullptr, handler, this,
-        MHD_OPTION_LISTEN_SOCKET, socket.release(), MHD_OPTION_CONNECTION_LIMIT,
-        kHttpConnectionsMax, MHD_OPTION_CONNECTION_TIMEOUT, kHttpTimeoutSeconds, MHD_OPTION_END));
-    if (daemon) return {};
-    return Error{ErrorCode::io, "cannot start the thread that serves the front's status"};
-  }
-
-  // The rights of its folder protect the socket file, so only the port is checked.
-  template <bool kIsPort>
-  static MHD_Result on_request(void* self, MHD_Connection* connection, const char* path,
-                               const char* method, const char* /*version*/, const char* /*body*/,
-                               std::size_t* /*body_size*/, void** /*context*/) noexcept {
-    try {
-      const Server& server = *static_cast<Server*>(self);
-      auto refused = kIsPort && !is_probe_path(path) ? server.refusal(connection) : std::nullopt;
-      return send_answer(connection, refused ? std::move(*refused) : server.answer(path, method));
-    } catch (...) {
-      return MHD_NO;  // ends the connection
+  // The threads of both servers call this.
+  [[nodiscard]] Result<std::string> render(net::StatusPage page) const {
+    const Report report = dated_report();
+    if (page == net::StatusPage::status) return report.json() + "\n";
+    if (page == net::StatusPage::metrics) {
+      return front_metrics(report) + subscriber_metrics(subscribers_->latest());
     }
+    if (report.is_stalled) return Error{ErrorCode::timeout, "the event loop does not respond"};
+    if (page == net::StatusPage::readyz && !report.cluster_problem.empty()) {
+      return Error{ErrorCode::io, "the cluster takes no writes of this front"};
+    }
+    return std::string("ok\n");
   }
 
-  [[nodiscard]] std::optional<HttpAnswer> refusal(MHD_Connection* connection) const {
-    if (!options_.token.empty()) {
-      if (has_token(connection)) return std::nullopt;
-      return HttpAnswer{401, "the header Authorization lacks this front's token\n"};
-    }
-    auto refused = net::page_refusal(
-        *guard_, MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd,
-        MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_HOST));
-    return refused ? std::optional(HttpAnswer{403, std::move(*refused)}) : std::nullopt;
-  }
-
-  [[nodiscard]] bool has_token(MHD_Connection* connection) const {
-    const std::string wanted = "Bearer " + options_.token;
-    const char* const header =
-        MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_AUTHORIZATION);
-    const std::string_view given = header == nullptr ? "" : header;
-    return given.size() == wanted.size() &&
-           CRYPTO_memcmp(given.data(), wanted.data(), given.size()) == 0;
-  }
-
-  [[nodiscard]] HttpAnswer answer(std::string_view path, std::string_view method) const {
-    if (!is_probe_path(path) && path != "/status" && path != "/metrics") {
-      return {404, "not found; try /livez, /readyz, /status or /metrics\n"};
-    }
-    if (method != "GET" && method != "HEAD") return {405, "only GET and HEAD are served\n"};
-    const DatedReport dated = dated_report();
-    if (path == "/status") return {200, status_page(dated), "application/json"};
-    if (path == "/metrics") {
-      return {200, metrics_page(dated) + subscriber_metrics(subscribers_->latest()),
-              "text/plain; version=0.0.4; charset=utf-8"};
-    }
-    if (dated.is_stalled) return {503, "the event loop does not respond\n"};
-    if (path == "/readyz" && !dated.report.cluster_problem.empty()) {
-      return {503, "the cluster takes no writes of this front\n"};
-    }
-    return {200, "ok\n"};
-  }
-
-  [[nodiscard]] DatedReport dated_report() const {
+  [[nodiscard]] Report dated_report() const {
     const std::scoped_lock lock(mutex_);
     const auto now = MonitorClock::now();
-    DatedReport dated{.report = report_,
-                      .uptime_s = seconds_of(now - started_),
-                      .age_s = seconds_of(now - reported_),
-                      .is_stalled = now - reported_ > kStallTime};
-    for (const Events& each : events_) {
-      dated.ages.push_back(
-          {each.refused_message.age_s(now), each.refused_peer.age_s(now), each.gap.age_s(now)});
+    Report report = report_;
+    report.uptime_s = seconds_of(now - started_);
+    report.age_s = seconds_of(now - reported_);
+    report.is_stalled = now - reported_ > kStallTime;
+    for (std::size_t i = 0; i < events_.size(); ++i) {
+      EntryReport& entry = report.entries[i];
+      entry.refused_message_age_s = events_[i].refused_message.age_s(now);
+      entry.refused_peer_age_s = events_[i].refused_peer.age_s(now);
+      entry.gap_age_s = events_[i].gap.age_s(now);
     }
-    return dated;
+    return report;
   }
 
   const MonitorOptions options_;
@@ -230,8 +145,8 @@ class Monitor::Server {
   MonitorClock::time_point reported_;
   std::vector<Events> events_;  // one for each entry
   // Declared last, so that their threads end before the members that they use.
-  HttpDaemon at_port_{nullptr, &MHD_stop_daemon};
-  HttpDaemon at_file_{nullptr, &MHD_stop_daemon};
+  net::StatusServer at_port_{[this](net::StatusPage page) { return render(page); }};
+  net::StatusServer at_file_{[this](net::StatusPage page) { return render(page); }};
 };
 
 Result<MonitorOptions> MonitorOptions::of_cluster(const config::Configuration& cluster) {

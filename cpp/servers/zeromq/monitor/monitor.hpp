@@ -20,7 +20,7 @@
 #include "base/time.hpp"
 #include "network/net/addresses/address.hpp"
 #include "network/net/sockets/local_guard.hpp"
-#include "servers/zeromq/report.hpp"
+#include "servers/zeromq/report/report.hpp"
 
 namespace paxledger::client {
 class Client;

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "client/bus/subscribers.hpp"
-#include "servers/zeromq/report.hpp"
+#include "servers/zeromq/report/report.hpp"
 
 namespace paxledger::zeromq {
 

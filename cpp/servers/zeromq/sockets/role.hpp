@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/time.hpp"
-#include "servers/zeromq/report.hpp"
+#include "servers/zeromq/report/report.hpp"
 #include "servers/zeromq/zmtp/decoder.hpp"
 
 namespace paxledger::zeromq {

@@ -8,7 +8,7 @@
 #include "base/try.hpp"
 #include "network/config/secrets.hpp"
 #include "operations/local_cluster/companions/zeromq_front.hpp"
-#include "servers/zeromq/monitor/pages.hpp"
+#include "servers/zeromq/monitor/metrics.hpp"
 #include "tools/cli/terminal.hpp"
 
 namespace paxledger::cli {

@@ -1,18 +1,29 @@
-// What a ZeroMQ front tells about itself. The front fills it in, and its Monitor
-// (monitor/monitor.hpp) serves it to `paxledger status`, the console and Prometheus.
+// What a ZeroMQ front tells about itself. The front fills it in, its Monitor (monitor/monitor.hpp)
+// serves it as /status, and `paxledger status` reads it back into the same struct.
 //
 // Counters start at 0 with the process. docs/reference/http.md describes each field.
 #pragma once
 
+#include <sys/types.h>
+
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <map>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 namespace paxledger::zeromq {
+
+// Counts by name. A name whose count is 0 is left out.
+using Counts = std::map<std::string, std::uint64_t>;
+[[nodiscard]] std::uint64_t sum_of(const Counts& counts);
+// Adds those of the names that are left out, for a page that lists them all.
+[[nodiscard]] Counts with_zeros(Counts counts, std::span<const std::string_view> names);
 
 // Why a message was not stored.
 enum class MessageRefusal : std::uint8_t {
@@ -43,9 +54,20 @@ enum class EntryState : std::uint8_t {
   connecting,  // The program that should have bound the address does not answer.
   connected,
   standby,  // Another front holds the lock of this `connect` entry.
+  unknown,  // A later release has sent a state that this one lacks.
 };
 inline constexpr auto kEntryStateNames =
-    std::to_array<std::string_view>({"listening", "connecting", "connected", "standby"});
+    std::to_array<std::string_view>({"listening", "connecting", "connected", "standby", "unknown"});
+
+[[nodiscard]] constexpr std::string_view to_string(MessageRefusal reason) {
+  return kMessageRefusalNames.at(static_cast<std::size_t>(reason));
+}
+[[nodiscard]] constexpr std::string_view to_string(PeerRefusal reason) {
+  return kPeerRefusalNames.at(static_cast<std::size_t>(reason));
+}
+[[nodiscard]] constexpr std::string_view to_string(EntryState state) {
+  return kEntryStateNames.at(static_cast<std::size_t>(state));
+}
 
 struct EntryReport {
   std::string address;  // config::ZeromqAddress::text()
@@ -55,7 +77,7 @@ struct EntryReport {
   std::uint64_t resend = 0;
   EntryState state = EntryState::listening;
 
-  std::map<std::string, std::uint64_t> connections;  // by the peer's socket type, such as "PUB"
+  Counts connections;                 // by the peer's socket type, such as "PUB"
   std::uint64_t waiting_readers = 0;  // connected, while another reader has the subscriber
 
   std::uint64_t stored = 0;     // messages that the cluster has confirmed
@@ -69,22 +91,52 @@ struct EntryReport {
   bool is_paused = false;               // The front does not read, because its buffer is full.
   std::uint64_t pauses = 0;             // how often is_paused became true
 
-  std::array<std::uint64_t, kMessageRefusalNames.size()> refused_messages{};
-  std::array<std::uint64_t, kPeerRefusalNames.size()> refused_peers{};
+  Counts refused_messages;  // by MessageRefusal
+  Counts refused_peers;     // by PeerRefusal
   // What the last refused peer was, and what would fit: "a PULL socket needs an entry with group".
   std::string last_refusal;
 
   std::uint64_t gaps = 0;             // how often a reader may have missed messages
   std::vector<std::string> warnings;  // what is wrong now, each as a sentence without a full stop
 
-  void refuse(MessageRefusal reason) { ++refused_messages.at(static_cast<std::size_t>(reason)); }
-  void refuse(PeerRefusal reason) { ++refused_peers.at(static_cast<std::size_t>(reason)); }
+  // The time since the last event of each kind, if there was one. The Monitor sets these.
+  std::optional<double> refused_message_age_s;
+  std::optional<double> refused_peer_age_s;
+  std::optional<double> gap_age_s;
+
+  // Whether a program with one of these socket types is connected.
+  [[nodiscard]] bool has_socket(std::initializer_list<const char*> types) const;
+  // Whether the reader of the subscriber is here, and has had all messages. With `resend`, its
+  // stored place stays behind all the same, and grows old on a quiet topic.
+  [[nodiscard]] bool is_caught_up() const;
 };
 
 struct Report {
+  // What all entries together have read, and the cluster has not confirmed.
+  struct Held {
+    std::uint64_t messages = 0;
+    std::uint64_t bytes = 0;
+    double oldest_s = 0;
+  };
+
+  std::string version;  // of the program
+  pid_t pid = 0;
   std::vector<EntryReport> entries;
   // Why the cluster takes no writes of this front now, such as "no majority"; empty if it does.
   std::string cluster_problem;
+
+  // The Monitor sets these three.
+  double uptime_s = 0;
+  double age_s = 0;         // of the other numbers
+  bool is_stalled = false;  // The event loop stands still.
+
+  [[nodiscard]] Held held() const;
+
+  // Returns one line. Bytes that are not UTF-8 become U+FFFD.
+  [[nodiscard]] std::string json() const;
+  // Returns nothing unless the text is a JSON object with `entries`, and each known field has its
+  // type. For other releases, it skips unknown fields, and gives missing ones their defaults.
+  [[nodiscard]] static std::optional<Report> parse(std::string_view text);
 };
 
 }  // namespace paxledger::zeromq
