@@ -242,6 +242,7 @@ class ClusterBinding {
   std::size_t down() {
     return run([this](LocalCluster& cluster) {
       auto ran = cluster.down();
+      if (ran) keep_loss_warning();
       if (ran && owner_ == Owner::here) owner_ = Owner::unknown;
       return ran;
     });
@@ -262,6 +263,7 @@ class ClusterBinding {
       if (!turn.is_ours() || !is_owned()) return Result<void>();
       cluster_.interrupt_when(hears);
       auto ended = cluster_.end_all(kill);
+      if (!kill) keep_loss_warning();
       cluster_.interrupt_when([this] { return is_interrupted(); });
       return ended;
     }();
@@ -295,8 +297,19 @@ class ClusterBinding {
     return std::exchange(warnings_, {});
   }
 
+  // Returns the warning about the messages that the last stop has lost, or an empty text.
+  std::string take_loss_warning() {
+    const std::lock_guard alone(observer_mutex_);
+    return std::exchange(loss_warning_, {});
+  }
+
  private:
   using Clock = std::chrono::steady_clock;
+
+  void keep_loss_warning() {
+    const std::lock_guard alone(observer_mutex_);
+    loss_warning_ = cluster_.losses().warning;
+  }
   // Nodes die with this interpreter if it started them while none ran. A cluster that ran before is
   // somebody else's, and so is what is started in it here.
   enum class Owner { unknown, here, elsewhere };
@@ -359,6 +372,7 @@ class ClusterBinding {
   std::mutex observer_mutex_;          // never held for long
   LocalCluster observer_;              // has the configuration that the nodes run with
   std::vector<std::string> warnings_;  // guarded by observer_mutex_
+  std::string loss_warning_;           // the same
 };
 
 // A method of LocalCluster that changes the cluster.
@@ -503,6 +517,10 @@ void define_cluster(py::module_& module) {
       .def("file_for_clients", &file_for_clients, "A file that has this configuration.")
       .def("joining", &joining, "The nodes that are new in the file, and are to get a vote.")
       .def("take_warnings", &take_warnings, "The edits that did not take effect.")
+      .def(
+          "take_loss_warning",
+          [](ClusterBinding& self) { return text_for_people(self.take_loss_warning()); },
+          "What the last stop has lost with the ZeroMQ front, or an empty text.")
       .def("allow_empty_start", &ClusterBinding::allow_empty_start, py::arg("allowed"),
            "Whether a start without any data begins an empty cluster, even if one has run.")
       .def("up", &ClusterBinding::up, py::arg("patience"))

@@ -627,6 +627,10 @@ class LocalCluster:
     def set_vote(self, node: int, votes: bool, patience: float) -> None: ...
     def start(self, node: int) -> None: ...
     def stop(self, node: int) -> None: ...
+    def take_loss_warning(self) -> str:
+        """
+        What the last stop has lost with the ZeroMQ front, or an empty text.
+        """
     def take_warnings(self) -> list[typing.Any]:
         """
         The edits that did not take effect.

@@ -29,6 +29,7 @@
 #include "client/transport/client.hpp"
 #include "network/config/configuration.hpp"
 #include "network/config/settings.hpp"
+#include "operations/health/bus/held_messages.hpp"
 #include "operations/health/node_report.hpp"
 #include "operations/local_cluster/companions/etcd_front.hpp"
 #include "operations/local_cluster/fault_record.hpp"
@@ -137,8 +138,9 @@ class LocalCluster {
   [[nodiscard]] Result<void> restart_zeromq(Duration timeout);
   [[nodiscard]] ProcessState zeromq_state() const;
   [[nodiscard]] pid_t zeromq_pid() const;  // 0 if it is stopped
-  // Returns how many messages have ended with the fronts that this object has stopped or replaced.
-  [[nodiscard]] std::uint64_t lost_messages() const { return lost_messages_; }
+  // Returns what has ended with the fronts that this object has stopped or replaced. The warning
+  // is that of the last attempt.
+  [[nodiscard]] const health::Losses& losses() const { return losses_; }
 
   // Lets a node vote, or ends that. Errors: no_quorum, with the reason, once `timeout` ends.
   [[nodiscard]] Result<void> set_vote(NodeId node, bool votes, Duration timeout);
@@ -309,7 +311,7 @@ class LocalCluster {
   bool may_restart_ = true;
   bool may_start_empty_ = false;
   bool protects_messages_ = false;
-  std::uint64_t lost_messages_ = 0;
+  health::Losses losses_;
   std::vector<NodeId> joining_;  // new in the file, and no voters yet
   std::vector<Started> started_;
   // Signalled without a pid file. An ending process has no environment, but still holds its lock.

@@ -53,15 +53,23 @@ Result<void> LocalCluster::check_zeromq_can_end() {
 }
 
 std::string LocalCluster::count_losses_of(const std::function<void()>& step) {
-  const auto process = read_pid_file(zeromq_pid_file(configuration_));
+  // After an interrupted overlap, there are two.
+  std::vector<Process> fronts;
+  for (const auto& file : find_pid_files(configuration_.data_dir, zeromq_front_kind().prefix)) {
+    const auto process = read_pid_file(file);
+    if (process && process->state() != ProcessState::stopped) fronts.push_back(*process);
+  }
   std::optional<health::LossCount> count;
-  if (process && process->state() != ProcessState::stopped) count.emplace(configuration_);
+  if (!fronts.empty()) count.emplace(configuration_);
   step();
-  const std::uint64_t lost = count && process->state() == ProcessState::stopped ? count->read() : 0;
-  if (lost == 0) return {};
-  lost_messages_ += lost;
-  return fmt::format("the ZeroMQ front has LOST {} that the cluster had not confirmed",
-                     health::messages_text(lost));
+  std::vector<pid_t> ended;
+  for (const Process& front : fronts) {
+    if (front.state() == ProcessState::stopped) ended.push_back(front.pid);
+  }
+  const health::Losses losses = count ? count->read(ended) : health::Losses();
+  losses_ = {losses_.messages + losses.messages, losses_.is_uncounted || losses.is_uncounted,
+             losses.warning};
+  return losses_.warning;
 }
 
 Result<void> LocalCluster::replace_zeromq(Duration timeout) {

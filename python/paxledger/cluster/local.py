@@ -412,10 +412,9 @@ class Cluster(BaseCluster):
             raise_unseen(failure)
 
     def _warn_of_losses(self) -> None:
-        """The other warnings concern edits, which the next start reports again."""
-        for text in self._core.take_warnings():
-            if text.startswith("the ZeroMQ front has LOST"):
-                warn_caller(text)
+        self._core.take_warnings()  # The others concern edits, which the next start reports again.
+        if text := self._core.take_loss_warning():
+            warn_caller(text)
 
     def _close(self, *, kill: bool) -> None:
         self._closed = True

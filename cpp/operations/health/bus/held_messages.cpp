@@ -1,11 +1,14 @@
 #include "operations/health/bus/held_messages.hpp"
 
+#include <fmt/format.h>
+
+#include <algorithm>
 #include <chrono>
 #include <optional>
-#include <sstream>
 #include <string>
 
 #include "base/try.hpp"
+#include "operations/health/bus/bus_words.hpp"
 
 namespace paxledger::health {
 namespace {
@@ -19,6 +22,14 @@ std::uint64_t stored_by(const FrontReport& front) {
   std::uint64_t stored = 0;
   for (const FrontReport::Entry& entry : front.entries) stored += entry.stored;
   return stored;
+}
+
+// A front of 0.6.0 never leaves a last report, and the rolling upgrade must not fail for that
+// alone. While programs send, a front always holds something, but nothing for long.
+bool is_sound_front_of_last_release(const FrontReport& front) {
+  return front.version == "0.6.0" && front.state == FrontReport::State::running &&
+         (front.held().messages == 0 ||
+          (front.cluster_problem.empty() && front.held().oldest_s < 1));
 }
 
 }  // namespace
@@ -50,22 +61,40 @@ Result<FrontReport::Held> await_stored(const config::Configuration& configuratio
 }
 
 LossCount::LossCount(const config::Configuration& configuration)
-    : log_(configuration.data_dir / "zeromq.log", std::ios::ate),
-      held_before_(ask_front(configuration.zeromq_socket()).held().messages) {}
+    : log_(configuration.data_dir / "zeromq.log"),
+      last_reports_(configuration.data_dir),
+      before_(ask_front(configuration.zeromq_socket())) {}
 
-// Front::stop() (servers/zeromq/front.cpp) writes "stopped with 12 messages …" or "stopped with
-// all".
-std::uint64_t LossCount::read() {
-  constexpr std::string_view kLastWords = ": stopped with ";
-  std::optional<std::uint64_t> lost;
-  for (std::string line; std::getline(log_, line);) {
-    const std::size_t found = line.find(kLastWords);
-    if (found == std::string::npos) continue;
-    std::uint64_t count = 0;
-    std::istringstream(line.substr(found + kLastWords.size())) >> count;
-    lost = lost.value_or(0) + count;
+Losses LossCount::read(const std::vector<pid_t>& ended) {
+  const std::vector<zeromq::Report> reports = last_reports_.read();
+  Losses losses;
+  bool has_replaced_last_release = false;
+  for (const pid_t pid : ended) {
+    const auto report = std::ranges::find(reports, pid, &zeromq::Report::pid);
+    if (report != reports.end()) {
+      losses.messages += report->held().messages;
+    } else if (before_.pid == pid && is_sound_front_of_last_release(before_)) {
+      has_replaced_last_release = true;
+    } else {
+      losses.is_uncounted = true;
+      if (before_.pid == pid) losses.messages += before_.held().messages;
+    }
   }
-  return lost.value_or(held_before_);
+  if (losses.is_uncounted) {
+    const std::string held = fmt::format(", and held {} before", messages_text(losses.messages));
+    losses.warning = fmt::format(
+        "the ZeroMQ front may have LOST messages: it has ended without a last report{}. See {}",
+        losses.messages > 0 ? held : "", log_.string());
+  } else if (losses.messages > 0) {
+    losses.warning = fmt::format("the ZeroMQ front has LOST {} that the cluster had not confirmed",
+                                 messages_text(losses.messages));
+  } else if (has_replaced_last_release) {
+    losses.warning = fmt::format(
+        "a ZeroMQ front of 0.6.0 leaves no last report, so only {} says whether it has stored "
+        "its last messages",
+        log_.string());
+  }
+  return losses;
 }
 
 }  // namespace paxledger::health

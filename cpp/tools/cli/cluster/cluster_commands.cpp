@@ -105,8 +105,10 @@ Result<ExitCode> up(const CommonOptions& options, const UpArguments& arguments) 
 // Prints the result of a command that has ended the ZeroMQ front. After a loss, that is a failure.
 ExitCode print_with_losses(const CommonOptions& options, const local_cluster::LocalCluster& cluster,
                            Json json, const std::string& text) {
-  if (cluster.lost_messages() == 0) return print(options, json, text);
-  json["lost_messages"] = cluster.lost_messages();
+  const health::Losses& losses = cluster.losses();
+  if (!losses.is_failure()) return print(options, json, text);
+  json["lost_messages"] = losses.messages;
+  if (losses.is_uncounted) json["losses_uncounted"] = true;
   print(options, json, text);
   return ExitCode::other;
 }

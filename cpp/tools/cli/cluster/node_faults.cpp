@@ -50,7 +50,7 @@ Result<ExitCode> fault_nodes(const CommonOptions& options, const std::string& na
     const auto state = local_cluster::to_string(cluster->zeromq_state());
     const ExitCode printed =
         print(options, {{"zeromq", state}}, fmt::format("the ZeroMQ front is {}", state));
-    return cluster->lost_messages() > 0 ? ExitCode::other : printed;
+    return cluster->losses().is_failure() ? ExitCode::other : printed;
   }
   ASSIGN_OR_RETURN(named, known.resolve({name}));
   RETURN_IF_ERROR(check_named_here(cluster->configuration(), named));
