@@ -47,6 +47,16 @@ def test_every_format_is_recognized_in_a_pipe_and_as_windows_saves_it(name, tmp_
         assert dry_run("", file=tmp_path / name) == KEYS
 
 
+def test_the_option_for_excel_reads_its_plain_csv_and_refuses_its_unicode(tmp_path):
+    def saved_as(encoding):
+        (tmp_path / "a.csv").write_text("key;value\nzürich;5 €\n", encoding, newline="\r\n")
+        return dry_run("", "--encoding=windows-1252", file=tmp_path / "a.csv")
+
+    assert saved_as("cp1252") == {"zürich": "5 €"}
+    for encoding in ("utf-8-sig", "utf-16"):
+        assert "remove --encoding" in saved_as(encoding)
+
+
 @pytest.mark.parametrize(
     ("text", "keys"),
     [

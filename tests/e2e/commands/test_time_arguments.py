@@ -3,7 +3,6 @@
 import json
 import re
 import sys
-from pathlib import Path
 
 import pytest
 
@@ -81,25 +80,13 @@ def test_since_until_prefix_and_limit_mean_the_same_everywhere(make_cluster):
     assert refused.returncode == 2 and '"1ms ago"' in refused.stderr
 
 
-@pytest.mark.long
-@pytest.mark.skipif(not Path("/usr/share/i18n/locales/de_DE").exists(), reason="needs locales")
-@pytest.mark.parametrize(
-    ("language", "zone"),
-    [
-        ("de_DE", "Europe/Berlin"),
-        ("fr_FR", "Europe/Paris"),
-        ("pt_BR", "America/Sao_Paulo"),
-        ("ru_RU", "Europe/Moscow"),
-        ("en_IN", "Asia/Kolkata"),
-        ("zh_CN", "Asia/Shanghai"),
-    ],
-)
-def test_what_date_prints_is_a_moment_in_any_language(make_cluster, language, zone):
-    one = make_cluster(1).start()
-    one.json("put", "k", "v")
-    time = one.json("history", "k")["changes"][0]["time"]
-    shell(one.root, f"localedef -i {language} -f UTF-8 ./language")
-    local = f"export LOCPATH=$PWD LC_ALL=language TZ={zone}"
-    for date in ("date", "date -u"):
-        for shift, code in (("", 0), ("1 second ago", 1)):
-            shell(one.root, f'{local}; paxledger get k --at "$({date} -d "{time} {shift}")"', code)
+@pytest.mark.parametrize("zone", ["UTC0", "CET-1CEST,M3.5.0,M10.5.0/3", "IST-5:30", "<-03>3"])
+def test_what_date_prints_is_a_time_in_any_zone(tmp_path, zone):
+    program = (
+        "import sys; from paxledger import _core as c; print(*map(c.parse_time, sys.argv[1:]))"
+    )
+    for second in (1_770_000_000, 1_783_000_000):
+        forms = ("", "-u", "-R", "-Iseconds", "--rfc-3339=seconds")
+        times = " ".join(f'"$(date {form} -d @{second})"' for form in forms)
+        line = f"export LC_ALL=C TZ='{zone}'; {sys.executable} -c '{program}' {times}"
+        assert shell(tmp_path, line).stdout.split() == [f"{second}999999"] * len(forms)

@@ -165,6 +165,14 @@ def zipped(*contents: bytes, method: int = zipfile.ZIP_DEFLATED) -> bytes:
     return pipe.getvalue()
 
 
+FLAGS, METHOD, CHECKSUM, SIZE = 8, 10, 16, 24  # places in the central header of a zip archive
+
+
+def with_field(archive: bytes, place: int, value: bytes) -> bytes:
+    at = archive.rindex(b"PK\x01\x02") + place
+    return archive[:at] + value + archive[at + len(value) :]
+
+
 def test_keys_return_from_a_zipped_snapshot_that_no_cluster_could_hold(
     make_cluster: MakeCluster,
 ) -> None:
@@ -195,7 +203,10 @@ def test_a_bad_snapshot_writes_nothing(make_cluster):
         (zipped(SNAPSHOT)[:-100], "cut off or damaged"),
         (zipped(SNAPSHOT)[:2000] + zipped(SNAPSHOT)[2100:], "cut off or damaged"),
         (zipped(SNAPSHOT, SNAPSHOT), "several files"),
-        (zipped(SNAPSHOT, method=zipfile.ZIP_BZIP2), "rare compression"),
+        (with_field(zipped(SNAPSHOT), METHOD, b"\x62\0"), "rare compression"),  # PPMd
+        (with_field(zipped(SNAPSHOT), FLAGS, b"\x09\0"), "with a password"),
+        (with_field(zipped(SNAPSHOT), CHECKSUM, bytes(4)), "cut off or damaged"),
+        (with_field(zipped(SNAPSHOT), SIZE, b"\x01\0\0\0"), "cut off or damaged"),
         (zipped(b"a letter"), "not a snapshot of etcd"),
     ]:
         run = cluster.command("restore", file_of(cluster, content))
