@@ -150,7 +150,7 @@ Result<std::uint64_t> parse_size(std::string_view text, std::string_view expecte
 
 std::string format_duration(Duration duration) {
   const auto nanoseconds = static_cast<std::uint64_t>(duration.count());
-  // Without weeks, which older programs cannot read.
+  // Without weeks, since people write "7d".
   const std::string text = format(nanoseconds, std::span(kDurationUnits).first(6));
   return text.empty() ? std::to_string(nanoseconds / 1'000) + "us" : text;
 }

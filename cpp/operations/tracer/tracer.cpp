@@ -15,17 +15,12 @@ using client::Clock;
 using std::chrono::microseconds;
 using trace::EventKind;
 
-// A node that refuses is asked less often. It may be upgraded, or learn of the user.
+// A node that refuses is asked less often. It may learn of the user.
 constexpr Duration kRefusedInterval = std::chrono::milliseconds(500);
 constexpr std::size_t kReasonBytesMax = 200;
 
-// The tracer's requests are well-formed, so only a node that lacks the action calls them bad.
-bool is_too_old(const Error& error) {
-  return error.code == ErrorCode::bad_request;
-}
-
 bool is_refused(const Error& error) {
-  return is_too_old(error) || error.code == ErrorCode::unauthorized ||
+  return error.code == ErrorCode::bad_request || error.code == ErrorCode::unauthorized ||
          error.code == ErrorCode::damaged;
 }
 
@@ -35,9 +30,6 @@ struct Notice {
 };
 
 Notice notice_of(const Error& error) {
-  if (is_too_old(error)) {
-    return {"too_old", "cannot be traced: it runs a release before 0.6.0; upgrade it"};
-  }
   if (is_refused(error)) {
     return {"refused", "cannot be traced: " + printable(error.message, kReasonBytesMax)};
   }
@@ -199,22 +191,12 @@ bool Tracer::has_reached(Timestamp time, const std::vector<NodeId>& nodes) const
 
 Result<void> Tracer::check_allowed() const {
   const std::lock_guard lock(mutex_);
-  const auto refuses = [](const Source& source) {
-    return source.failure && is_refused(*source.failure);
-  };
   const auto may_serve = [](const Source& source) { return !source.failure; };
   if (std::ranges::any_of(sources_, may_serve)) return {};
-  const auto refusing = std::ranges::find_if(sources_, refuses);
-  if (refusing == sources_.end()) return {};
-  if (!is_too_old(*refusing->failure)) return *refusing->failure;
-  // The other nodes may be down only for a while.
-  if (std::ranges::any_of(sources_, [](const Source& each) { return each.heard_at.has_value(); })) {
-    return {};
+  for (const Source& source : sources_) {
+    if (source.failure && is_refused(*source.failure)) return *source.failure;
   }
-  const std::string& endpoint = client_->options().endpoints[refusing->target.endpoint];
-  return Error{ErrorCode::bad_request,
-               "the node at " + endpoint + " " + notice_of(*refusing->failure).text,
-               Reason::node_too_old};
+  return {};
 }
 
 Result<void> Tracer::check_any_answered() const {

@@ -93,12 +93,10 @@ class HistoryCheck {
     return answers;
   }
 
-  // Adds a note instead of a failure if the blocks were pruned meanwhile, or if the node lacks
-  // this check and so refuses the first request.
+  // Adds a note instead of a failure if the blocks were pruned meanwhile.
   void add_unchecked(std::size_t node, const Error& error) {
     std::string text = "its folder history is NOT checked: " + error.message;
-    const bool is_too_old = error.code == ErrorCode::bad_request && !firsts_.contains(node);
-    if (is_too_old || error.code == ErrorCode::pruned) {
+    if (error.code == ErrorCode::pruned) {
       findings[node].notes.push_back(std::move(text));
     } else {
       findings[node].failure = Error{error.code, std::move(text)};

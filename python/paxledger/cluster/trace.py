@@ -151,7 +151,7 @@ class Trace:
         if self._cluster is None:
             return
         self._end()
-        unseen = ("too_old", "refused", "late")
+        unseen = ("refused", "late")
         problems = [" ".join(row.text.split()) for row in self._rows if row.name in unseen]
         if self.dropped:
             problems.append(f"it dropped {self.dropped:,} events")

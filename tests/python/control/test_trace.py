@@ -89,7 +89,7 @@ def test_a_trace_has_the_wipe_of_a_node() -> None:
     assert trace.events.query("event == 'fault'")["text"].tolist() == ["stop 1", "wipe 1"]
 
 
-def test_a_node_of_an_older_release_gives_a_clear_error() -> None:
+def test_a_trace_that_every_node_refuses_fails_with_their_reason() -> None:
     cluster = Cluster(nodes=1)
     done = threading.Event()
 
@@ -107,7 +107,7 @@ def test_a_node_of_an_older_release_gives_a_clear_error() -> None:
         thread = threading.Thread(target=refuse, args=(socket,))
         thread.start()
         try:
-            with pytest.raises(errors.BadRequest, match="a release before 0.6.0; upgrade it"):
+            with pytest.raises(errors.BadRequest, match="unknown action"):
                 cluster.trace()
         finally:
             done.set()

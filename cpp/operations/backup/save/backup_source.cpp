@@ -62,7 +62,7 @@ Result<void> BackupSource::open_once(const client::CallOptions& call) {
   if (survey_nodes()) {
     auto opened = open_unlogged();
     if (opened || opened.error().code == ErrorCode::unverified) return opened;
-    // There may be room again, or nodes of an earlier release may have a checkpoint of all writes.
+    // There may be room again.
     if (open_logged(call)) return {};
     return opened;
   }

@@ -125,7 +125,7 @@ Result<SavedBackup> save_backup(const Nodes& nodes, std::shared_ptr<client::Veri
                                                : save_state(source, destination));
   saved.is_history_checked = source.is_history_checked();
   if (!source.is_current()) saved.lacks.emplace_back(kMayLackLastWrites);
-  // Nodes of earlier releases refuse this, and others may be down. The backup is good all the same.
+  // Some nodes may be down. The backup is good all the same.
   if (saved.is_complete()) (void)nodes.ask_all("backup", std::chrono::seconds(1));
   return saved;
 }
