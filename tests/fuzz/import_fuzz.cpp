@@ -1,4 +1,4 @@
-// Each format of `paxledger import`, and the detection of formats and encodings.
+// Each format of `paxledger import`, and the detection of formats, and a named encoding.
 #include <map>
 
 #include "base/invariant.hpp"

@@ -159,6 +159,8 @@ unsigned f16() { return std::random_device()(); }
 int f17() { return std::rand(); }
 auto f18(void* p) { return getrandom(p, 1, 0); }
 auto f19() { return std::getenv("HOME"); }
+extern "C" int iconv_open(), utf8proc_category(), utf8proc_iterate();
+int f20() { return iconv_open() + utf8proc_category() + utf8proc_iterate(); }
 """
 
 
@@ -171,11 +173,13 @@ def test_impure_code_is_found(tmp_path: Path) -> None:
         "a file": ["basic_ofstream", "fopen", "open$", "4cout", "puts", "10filesystem"],
         "a socket": ["socket", "zmq_ctx_new"],
         "a random device": ["13random_device", "rand$", "getrandom"],
+        "a table of the system": ["iconv_open", "utf8proc_category"],
         "the environment": ["getenv"],
     }.items():
         for symbol in symbols:
             pattern = rf"uses {what}: (_Z.*)?{symbol}"
             assert any(re.search(pattern, fault) for fault in faults), symbol
+    assert not any("utf8proc_iterate" in fault for fault in faults)
 
 
 def test_last_words_are_allowed_to_a_broken_invariant_alone(tmp_path: Path) -> None:

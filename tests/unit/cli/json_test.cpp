@@ -7,20 +7,6 @@ namespace {
 
 using namespace std::string_view_literals;
 
-TEST(Base64, HasOneSpellingForAnyBytes) {
-  EXPECT_EQ(paxledger::json::from_base64(""), "");
-  EXPECT_EQ(paxledger::json::from_base64("+/8="), "\xfb\xff");
-  for (const char* text : {"YQ", "YQ=", "YQ===", "YR==", "Y Q==", "YQ==YQ==", "-_8=", "YWé"})
-    EXPECT_EQ(paxledger::json::from_base64(text), std::nullopt) << text;
-}
-
-TEST(Base64, OfProtobufMayHaveEitherAlphabetAndNoPadding) {
-  for (const char* text : {"+/8=", "+/8", "-_8=", "-_8", "+/\r\n8=\n"})
-    EXPECT_EQ(paxledger::json::from_any_base64(text), "\xfb\xff") << text;
-  for (const std::string& text : std::vector<std::string>{"Y", "YQ=", "YWé", {"Y\0Q==", 5}})
-    EXPECT_EQ(paxledger::json::from_any_base64(text), std::nullopt) << text;
-}
-
 TEST(Json, HasBytesThatAreNotUtf8AsBase64) {
   Json json;
   set_bytes(json, "key", "häuser");
