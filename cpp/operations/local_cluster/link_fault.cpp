@@ -146,7 +146,7 @@ Result<AffectedLinks> find_links(const LinkFault& fault, const NodeNames& known)
                  "no link is between these groups; name groups that differ, as in 1,2 3"};
   }
   NodePairs links = in_direction(pairs_of_ends(named, known.nodes), fault.direction);
-  if (links.empty()) {
+  if (links.empty() && fault.kind != LinkFault::Kind::isolate) {
     return Error{ErrorCode::bad_request, known.nodes.size() == 1
                                              ? "the cluster has no other node"
                                              : "a link needs two different nodes"};

@@ -49,10 +49,11 @@ struct LinkFault {
 struct AffectedLinks {
   std::vector<NamedNodes> named;  // one for each of LinkFault::node_names()
   std::string ends;               // the groups without roles, such as "1 east" or "1 | 2 3"
-  std::vector<std::pair<NodeId, NodeId>> links;  // from and to; at least one, and each only once
+  std::vector<std::pair<NodeId, NodeId>> links;  // from and to; each only once
 };
 
 // Errors: those of NodeNames::resolve(); bad_request or configuration if no link is affected.
+// Only `isolate` may affect none, because nodes without others are isolated already.
 [[nodiscard]] Result<AffectedLinks> find_links(const LinkFault& fault, const NodeNames& known);
 
 }  // namespace paxledger::local_cluster

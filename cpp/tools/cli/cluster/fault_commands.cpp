@@ -49,6 +49,7 @@ Result<ExitCode> fault_links(const CommonOptions& options, const local_cluster::
   ASSIGN_OR_RETURN(cluster, cluster_in_use(options));
   const config::Configuration& configuration = cluster->configuration();
   ASSIGN_OR_RETURN(affected, local_cluster::find_links(fault, names_in(options, configuration)));
+  if (affected.links.empty()) return Error{ErrorCode::bad_request, "the cluster has no other node"};
   RETURN_IF_ERROR(check_named_here(configuration, affected.named));
   ASSIGN_OR_RETURN(connection, connect(options));
   const auto nodes = node_status(connection);
