@@ -21,7 +21,6 @@ from option_types import (
     positive_float,
     positive_value_size,
     positives,
-    value_size,
     value_sizes,
     window_seconds,
     workloads,
@@ -362,43 +361,6 @@ MIRROR = Benchmark(
     needs="programs etcd etcd-tools",
 )
 
-PAST = Benchmark(
-    "past",
-    "reads of the past, the undo, and the disk",
-    (
-        Part("etcd", "past.against_etcd", "a paged list of an old revision", "etcd"),
-        Part("growth", "past.growth", "pages of a long ledger"),
-        Part("undo", "past.undo", "the undo of 100,000 keys"),
-        Part("activity", "past.activity", "`activity` over many changes"),
-        Part("disk", "past.disk", "the compression of what kubelets write", "kubernetes"),
-    ),
-    (ROUNDS, SECONDS, Option("--writes", positive, 1_000_000, WRITES.help, tiny=50_000)),
-    needs="python",
-    takes_against=True,
-    compared_part="disk",
-)
-
-KUBE = Benchmark(
-    "kube",
-    "the undo for Kubernetes",
-    (
-        Part("apply", "kube_undo.against_apply", "`kube undelete` against kubectl", "kubernetes"),
-        Part("etcd", "kube_undo.into_etcd", "the same from a mirror into etcd", "kubernetes etcd"),
-        Part("growth", "kube_undo.growth", "its plan and `kube changes` after many changes"),
-        Part("disks", "kube_undo.disk_warning", "the time until it warns of a disk in danger"),
-    ),
-    (
-        ROUNDS,
-        Option("--objects", positive, 100_000, "objects in all namespaces", tiny=1000),
-        Option("--deleted", positive, 1000, "objects that return", tiny=10),
-        Option("--writes", positive, 1_000_000, "changes in other namespaces", tiny=10_000),
-    ),
-    needs="python",
-    objection=lambda options: (
-        "--deleted must be below --objects" if options.deleted >= options.objects else None
-    ),
-)
-
 BUS = Benchmark(
     "bus",
     "topics, from C++ and from Python",
@@ -468,62 +430,6 @@ CURVES = Benchmark(
     (SECONDS, Option("--keys-max", positive, 1_000_000, "the most keys of a point")),
 )
 
-HISTORY = Benchmark(
-    "history",
-    "what a long history and a million keys cost",
-    (
-        Part("start", "history.start", "the start of a node after 10 million commands"),
-        Part("snapshot", "history.snapshot", "latency during a snapshot, for 24 minutes"),
-        Part("transfer", "history.transfer", "latency while a node fetches one, for 3 minutes"),
-        Part("soak", "history.soak", "disk, memory, latency and starts, for 60 minutes"),
-    ),
-    (Option("--minutes", count, None, "length of a part"), PROGRAMS),
-)
-
-OPERATIONS = Benchmark(
-    "operations",
-    "what encryption and maintenance cost",
-    (
-        Part("keys", "operations.keys", "writes with keys and without"),
-        Part("hand-over", "operations.hand_over", "the slowest write while the leader stops"),
-        Part("replace", "operations.replace", "latency while a machine with 1 GB is replaced"),
-    ),
-    (Option("--rounds", positive, 9, ROUNDS.help, tiny=1),),
-)
-
-UPKEEP = Benchmark(
-    "upkeep",
-    "repairs, new nodes and the scrub",
-    # The parts share a ledger, so those that add much to it come last.
-    (
-        Part("repair", "upkeep.repair", "the repair of a flipped bit"),
-        Part("memory", "upkeep.memory", "the memory of a scrub and of a copy"),
-        Part("join", "upkeep.join", "the time until a new node votes, against release 0.3.0"),
-        Part("scrub", "upkeep.scrub", "puts during a scrub"),
-        Part("copy", "upkeep.copy", "puts while a new node copies the history"),
-    ),
-    (
-        Option("--megabytes", positive, 1000, "size of the ledger", tiny=200),
-        ROUNDS,
-        Option("--seconds", positive_float, 4, "length of each load"),
-        PROGRAMS,
-        Option("--before", Path, None, "the programs of 0.3.0, which `join` builds otherwise"),
-    ),
-    driver="upkeep.on_one_ledger",
-    objection=lambda options: (
-        "--megabytes must be at least 100, so that there is an old block file"
-        if options.megabytes < 100
-        else None
-    ),
-)
-
-NEW_NODE = Benchmark(
-    "new-node",
-    "the time until a new node votes",
-    (Part("vote", "new_node.time_to_vote", "with a ledger, and with ten times as much"),),
-    (Option("--megabytes", positive, 50, "least size of the small one", tiny=1), ROUNDS, PROGRAMS),
-)
-
 IDLE = Benchmark(
     "idle",
     "three nodes without clients",
@@ -544,23 +450,6 @@ RETENTION = Benchmark(
         Option("--rate", positive_float, 10, "MB/s of values"),
         Option("--prunings", positive, 10, "prunings of each node", tiny=1),
         PROGRAMS,
-    ),
-)
-
-BACKUP = Benchmark(
-    "backup",
-    "the processor time of a new backup file",
-    (Part("file", "backup.new_file", "of a pruned ledger, against an unpruned one"),),
-    (
-        Option("--changes", positive, 200_000, "changes in the history", tiny=2000),
-        Option("--keys", positive, 10_000, "keys that are changed", tiny=1000),
-        Option("--value-bytes", value_size, 256, "size of a value"),
-        Option("--same-values", bool, False, "each write repeats the value"),
-        ROUNDS,
-        PROGRAMS,
-    ),
-    objection=lambda options: (
-        "--changes must be at least --keys" if options.changes < options.keys else None
     ),
 )
 
@@ -621,7 +510,7 @@ BENCHMARKS = {
     for each in (
         *(SPEED, COMPARE, CLIENTS, LEADER, FAULTS, SECURED, VALUES, LARGE, LARGE_NODE),
         *(FEATURES, COORDINATION, LOSS, SLIDER, TRACE),
-        *(ETCD_FRONT, KUBERNETES, ETCD_MOVE, MIRROR, PAST, KUBE, BUS, ZEROMQ, CELERY),
-        *(CURVES, HISTORY, OPERATIONS, UPKEEP, NEW_NODE, IDLE, RETENTION, BACKUP, CHECKS, BUILD),
+        *(ETCD_FRONT, KUBERNETES, ETCD_MOVE, MIRROR, BUS, ZEROMQ, CELERY),
+        *(CURVES, IDLE, RETENTION, CHECKS, BUILD),
     )
 }

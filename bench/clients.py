@@ -10,7 +10,6 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -269,9 +268,7 @@ def patient(candidates: list[Candidate], options: Options) -> Figures:
 
 
 def upkeep(candidates: list[Candidate], options: Options) -> Figures:
-    """Measure the latency of the load of `--history soak`, at the same rate for all builds."""
-    import history  # Importing matplotlib is slow, and only this part needs it.
-
+    """Measure the latency of a steady load, at the same rate for all builds."""
     builds = [each for each in candidates if isinstance(each, Build)]
     if not builds:
         return
@@ -279,7 +276,7 @@ def upkeep(candidates: list[Candidate], options: Options) -> Figures:
     rate = options.rate
     if not rate:
         baseline = next((each for each in builds if each.is_commit), builds[-1])
-        full = replace(history.MILLION_KEYS, keys=options.upkeep_keys, seconds=options.seconds)
+        full = Load(keys=options.upkeep_keys, outstanding=1000, seconds=options.seconds, warm_up=0)
         with baseline.started(settings) as system:
             fill(system, full.keys)
             rates = [system.run(full)["per_second"] for _ in range(options.rounds)]
@@ -290,7 +287,7 @@ def upkeep(candidates: list[Candidate], options: Options) -> Figures:
         rate = max(1, round(statistics.median(rates) / 3))
 
     seconds = options.upkeep_seconds
-    steady = replace(history.STEADY, keys=options.upkeep_keys, rate=rate, seconds=seconds)
+    steady = Load(keys=options.upkeep_keys, rate=rate, connections=4, seconds=seconds, warm_up=0.2)
     events = {"snapshots": "wrote the snapshot", "prunings": "pruned the blocks"}
     for build in in_turns(builds, options.rounds):
         with build.started(settings) as system:

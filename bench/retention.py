@@ -1,4 +1,4 @@
-"""Check that the block files keep the bound of docs/guide/machines.md, on three nodes.
+"""Check that the block files keep the bound of docs/reference/configuration.md, on three nodes.
 
 Clients overwrite their keys at a fixed rate until each node has pruned ten times. The exit code is
 1 if the folder `blocks` of a node was ever above the bound.
@@ -12,10 +12,9 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from clusters import Load
+from clusters import Load, Paxledger, wait_for
 from option_types import Options
 from results import Figure, Figures, GoalMissedError
-from upkeep_ledger import EVERY_KEY, Ledger
 
 MIB = 1 << 20
 # The defaults of two settings of a node.
@@ -24,10 +23,12 @@ BLOCK_FILE_BYTES = 64 * MIB
 VALUE_BYTES = 4096
 LOAD_SECONDS = 15
 SECONDS_MAX = 900
+# Before a load of gets, the generator writes each key once.
+EVERY_KEY = Load("get", outstanding=1, connections=1, seconds=0.01, warm_up=0)
 
 
 def bound(history_bytes: int, data_bytes: int) -> int:
-    """Return the bound that the guide states."""
+    """Return the bound that the reference states."""
     return max(history_bytes, 3 * CHECKPOINT_BYTES) + 3 * BLOCK_FILE_BYTES + data_bytes
 
 
@@ -58,7 +59,18 @@ class BlockFolder:
             self.peaks.append(0)
 
 
-def write_and_watch(ledger: Ledger, load: Load, folders: list[BlockFolder]) -> float:
+def wait_until_idle(ledger: Paxledger) -> None:
+    """Wait until snapshots and compression have ended."""
+
+    def is_idle() -> bool:
+        before = ledger.cpu_seconds()
+        time.sleep(1)
+        return ledger.cpu_seconds() - before < 0.15
+
+    wait_for(is_idle, "idle nodes")
+
+
+def write_and_watch(ledger: Paxledger, load: Load, folders: list[BlockFolder]) -> float:
     """Run the load once, sample the folders meanwhile, and return the MB/s of its values."""
     with ThreadPoolExecutor(1) as pool:
         running = pool.submit(ledger.run, load)
@@ -75,19 +87,20 @@ def within_bound(root: Path, options: Options) -> Figures:
     rate = max(1, round(options.rate * 1e6 / VALUE_BYTES))
     load = Load(keys=keys, value_bytes=VALUE_BYTES, rate=rate, seconds=LOAD_SECONDS, warm_up=0)
     settings = f"history: {options.history}MB"
-    with Ledger(root / "nodes", options.programs, settings) as ledger:
+    with Paxledger(root / "nodes", 3, options.programs, settings) as ledger:
         ledger.run(replace(EVERY_KEY, keys=keys, value_bytes=VALUE_BYTES))
-        ledger.wait_until_idle()
+        wait_until_idle(ledger)
+        nodes = [ledger.cluster.node(node) for node in ledger.ports]
         folders = [
-            BlockFolder(ledger.directory(node) / "blocks", ledger.status(node)["first_block"])
-            for node in ledger.ports
+            BlockFolder(node.directory / "blocks", wait_for(node.status, "a status")["first_block"])
+            for node in nodes
         ]
         began = time.monotonic()
         while min(folder.prunings for folder in folders) < options.prunings:
             if time.monotonic() - began > SECONDS_MAX:
                 raise RuntimeError(f"too few prunings in {SECONDS_MAX} s; raise --rate")
             yield Figure("values written, MB/s", write_and_watch(ledger, load, folders))
-        data_bytes = ledger.status(1)["data_bytes"]
+        data_bytes = wait_for(nodes[0].status, "a status")["data_bytes"]
 
     limit = bound(options.history * 1_000_000, data_bytes)
     for folder in folders:

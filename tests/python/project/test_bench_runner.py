@@ -18,7 +18,7 @@ from prerequisites import COMMANDS, commands_for  # noqa: E402
 from results import Figure  # noqa: E402
 
 COMMON = "--rounds 5 --seconds 4 --writes 1000000"
-# Each benchmark of release 0.4.0 and later with its parts, and its options with their defaults.
+# Benchmarks with their parts, and their options with the defaults.
 # The comparison with etcd had no flag.
 OFFERED = {
     "": ("", "--rounds 5 --seconds 4 --failovers 10 --restarts 3 --keys 1000000 --key-rounds 1"),
@@ -38,8 +38,6 @@ OFFERED = {
     "--kubernetes": ("", "--rounds 5 --seconds 30 --objects 20000,200000 --folder build"),
     "--etcd-move": ("restore authentication", "--rounds 5 --nodes 3 --bytes 1000000000"),
     "--mirror": ("following promotion", "--rounds 5 --seconds 4 --outage 20 --bytes 1000000000"),
-    "--past": ("etcd growth undo activity disk", COMMON),
-    "--kube": ("apply growth", "--rounds 5 --objects 100000 --deleted 1000 --writes 1000000"),
     "--bus": ("nats idle backlog memory", COMMON),
     "--zeromq": (
         "flood requests subscribers backlog stalled",
@@ -50,18 +48,7 @@ OFFERED = {
         "outstanding value-bytes keys nodes percent-of-gets connections",
         "--seconds 4 --keys-max 1000000",
     ),
-    "--history": ("start snapshot transfer soak", "--programs build/bin"),
-    "--operations": ("keys hand-over replace", "keys hand-over replace"),
-    "--upkeep": (
-        "repair memory join scrub copy",
-        "--megabytes 1000 --rounds 5 --seconds 4 --programs build/bin",
-    ),
-    "--backup": (
-        "",
-        "--changes 200000 --keys 10000 --value-bytes 256 --rounds 5 --programs build/bin",
-    ),
     "--retention": ("", "--history 100 --data 150 --rate 10 --prunings 10 --programs build/bin"),
-    "--new-node": ("", "--megabytes 50 --rounds 5 --programs build/bin"),
     "--checks": ("", "--seeds 10 --first-seed 1 --duration 10"),
 }
 # The other options and operands, and what each means.
@@ -75,9 +62,6 @@ OTHERS = {
     "--clients idle --rate 9 upkeep --allow-unoptimised": {"rate": 9, "allow_unoptimised": True},
     "--kubernetes build/before etcd": {"systems": ["build/before", "etcd"]},
     "--etcd-move --snapshot etcd.db": {"snapshot": Path("etcd.db")},
-    "--history soak --minutes 2": {"minutes": 2},
-    "--upkeep --before old": {"before": Path("old")},
-    "--backup --same-values": {"same_values": True},
     "--checks lost-update": {"pairs": ["lost-update"]},
     "--build 88e8cea": {"commits": ["88e8cea"]},
     "--build 85e0529 88e8cea": {"commits": ["85e0529", "88e8cea"]},
@@ -141,12 +125,12 @@ def test_against_names_a_commit_by_its_hash_for_the_benchmarks_that_take_turns()
     against = {run.benchmark.name: run.options.against for run in runs}
     assert against.keys() == BENCHMARKS.keys() - {"build"}
     assert head.startswith(against["speed"])
-    assert against["backup"] is None
+    assert against["retention"] is None
 
 
 def test_an_option_overrides_its_tiny_value():
-    options = parsed("--tiny --backup --keys 7").options
-    assert (options.rounds, options.changes, options.keys) == (1, 2000, 7)
+    options = parsed("--tiny --mirror --keys 7").options
+    assert (options.rounds, options.revisions, options.keys) == (1, 1000, 7)
 
 
 @pytest.mark.parametrize(
@@ -160,22 +144,21 @@ def test_an_option_overrides_its_tiny_value():
         ("--large --value-bytes 0", "above 0"),
         ("--values --value-bytes 4096,3000000", "at most 2,097,152 bytes"),
         ("--faults --value-bytes 3000000", "at most 2,097,152 bytes"),
-        ("--backup --value-bytes 3000000", "at most 2,097,152 bytes"),
         ("--clients --seconds 301", "at most 300"),
         ("--clients --connections 300", "at most 256"),
-        ("--kube --deleted 5 --objects 5", "--deleted must be below"),
+        ("--etcd-front --updates 5 --writers 6", "--updates must be at least"),
         ("--build", "give one commit"),
         ("--all --features", "--all takes no benchmark"),
         ("--published --features", "--published takes no benchmark"),
         ("--published --all", "not allowed with"),
         ("--published --tiny", "fixed sizes"),
         ("--against no-such-commit", "has no commit"),
-        ("--backup --against HEAD", "cannot take --against"),
-        ("--past undo --against HEAD", "only `disk` can take --against"),
+        ("--retention --against HEAD", "cannot take --against"),
+        ("--leader first-node --against HEAD", "only `silent` can take --against"),
         ("--write --tiny", "trial run"),
         ("--write --speed --allow-unoptimised", "trial run"),
         ("--write --quick", "at least 5 rounds"),
-        ("--write --backup --programs elsewhere", "only figures of build/bin"),
+        ("--write --retention --programs elsewhere", "only figures of build/bin"),
     ],
 )
 def test_a_wrong_command_line_is_refused_before_anything_is_built(line, message, capsys):
@@ -201,16 +184,16 @@ def test_all_continues_after_a_failure_and_then_fails(monkeypatch):
 
 
 def test_a_run_that_fails_prints_its_figures_and_writes_none(monkeypatch, capsys, tmp_path):
-    def new_file(folder, options):
+    def within_bound(folder, options):
         yield Figure("first", 1)
         raise RuntimeError("the second has failed")
 
-    monkeypatch.setattr("backup.new_file", new_file)
+    monkeypatch.setattr("retention.within_bound", within_bound)
     monkeypatch.setattr("doc_writer.write", lambda *_: pytest.fail("it writes"))
     monkeypatch.setattr("results.FOLDER", tmp_path)
     monkeypatch.setattr("runner.ROOT", tmp_path)
     with pytest.raises(RuntimeError):
-        runner.main(["--backup", "--write", "--no-build"])
+        runner.main(["--retention", "--write", "--no-build"])
     assert "| first | 1.00 |" in capsys.readouterr().out
 
 
