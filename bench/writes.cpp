@@ -123,6 +123,7 @@ class Node {
     engine::Settings settings;
     settings.self = self_;
     settings.cluster = cluster_;
+    settings.id_base = 0;  // so that the first session is 1
     engine::Recovered recovered(cluster_);
     recovered.durable = storage_.durable;
     recovered.log_complete_above = storage_.log_complete_above;

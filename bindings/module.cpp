@@ -70,6 +70,9 @@ PYBIND11_MODULE(_core, module) {
       [](std::string_view text) {
         auto read = paxledger::old_data::plan_of_case(text);
         if (!read) paxledger::bindings::raise_error(read.error());
+        for (const std::string& each : read->warnings) {
+          if (PyErr_WarnEx(PyExc_UserWarning, each.c_str(), 2) != 0) throw py::error_already_set();
+        }
         return std::move(read->plan);
       },
       py::arg("text"), "The plan in a saved case of any version, as JSON.");

@@ -27,8 +27,10 @@ using Epoch = StrongId<struct EpochTag, std::uint32_t>;
 // The set of features that a cluster has, or that a program knows
 // (core/engine/membership/version_gate.hpp).
 using Version = StrongId<struct VersionTag, std::uint32_t>;
-// That of a new cluster, and of programs that know nothing of versions.
+// That of a ledger that has no `raise_version` yet.
 inline constexpr Version kFirstVersion{1};
+// The lowest that a node serves. Only stored blocks and directories have a lower one.
+inline constexpr Version kVersionMin{5};
 
 // Position in the replicated log; the first slot is 1.
 using Slot = StrongId<struct SlotTag, std::uint64_t>;

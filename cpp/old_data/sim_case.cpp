@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/ids.hpp"
 #include "base/json/text.hpp"
 
 namespace paxledger::old_data {
@@ -49,23 +50,50 @@ std::vector<std::string> adapt_version_1(nlohmann::json& plan) {
   return left_out;
 }
 
+// Tells whether the member named a cluster version that no node serves.
+bool raise_to_lowest_version(nlohmann::json& object, const char* name) {
+  if (!object.contains(name)) return false;
+  nlohmann::json& version = object[name];
+  if (!version.is_number_unsigned() || version == 0 || version >= kVersionMin.value()) return false;
+  version = kVersionMin.value();
+  return true;
+}
+
+// Tells whether the plan had such programs.
+bool replace_old_programs(nlohmann::json& plan) {
+  bool has_old = raise_to_lowest_version(plan, "program_version");
+  if (!plan.contains("script") || !plan["script"].is_array()) return has_old;
+  for (nlohmann::json& fault : plan["script"]) {
+    if (!fault.contains("kind") || fault["kind"] != "install") continue;
+    has_old = raise_to_lowest_version(fault, "amount") || has_old;
+  }
+  return has_old;
+}
+
 }  // namespace
 
 Result<CasePlan> plan_of_case(std::string_view text) {
   auto plan = json::parse<nlohmann::json>(text);
   if (!plan.is_object()) return CasePlan{std::string(text), {}};
   const auto version = take_member(plan, kCaseVersionName);
-  std::vector<std::string> left_out;
+  std::vector<std::string> warnings;
   // Version 1 always has this member, so a plan that somebody wrote is never changed in silence.
   if (version == 1 || (version.is_null() && plan.contains("misfortunes"))) {
-    left_out = adapt_version_1(plan);
+    for (const std::string& each : adapt_version_1(plan)) {
+      warnings.push_back("the case is of an older release, and runs without " + each);
+    }
   } else if (!version.is_null() && version != kCaseVersion) {
     return Error{ErrorCode::bad_request,
                  fmt::format("the case has version {}, and this program reads up to {}; use the "
                              "release that wrote it",
                              json::to_text(version), kCaseVersion)};
   }
-  return CasePlan{json::to_text(plan), std::move(left_out)};
+  if (replace_old_programs(plan)) {
+    warnings.push_back(
+        fmt::format("the case has programs below cluster version {0}, and runs them at version {0}",
+                    kVersionMin.value()));
+  }
+  return CasePlan{json::to_text(plan), std::move(warnings)};
 }
 
 std::string case_of_plan(std::string_view plan) {

@@ -16,7 +16,7 @@ namespace paxledger::old_data {
 
 struct CasePlan {
   std::string plan;
-  std::vector<std::string> left_out;  // what the simulator cannot do any more
+  std::vector<std::string> warnings;  // how the run differs from the one that was saved
 };
 
 // What is not a case stays as it is, for sim::parse_plan to refuse. Errors: bad_request, for

@@ -143,8 +143,7 @@ Seeds peer_packet_seeds() {
                      .accepted = {{Slot(1), ballot, bytes}, {Slot(3), ballot, bytes}}},
       paxos::Blocks{Height(1), {bytes, bytes}}};
   add_each_kind(messages);
-  const wire::PeerHeader header{kWireCluster, NodeId(1), NodeId(2), Incarnation(3),
-                                wire::kPeerProtocolVersion};
+  const wire::PeerHeader header{kWireCluster, NodeId(1), NodeId(2), Incarnation(3), 4};
   Seeds seeds;
   for (const paxos::Message& message : messages)
     seeds.push_back(wire::encode_packet(header, {&message, 1}));

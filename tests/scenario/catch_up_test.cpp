@@ -108,9 +108,7 @@ TEST(CatchUp, WaitsForAnAcceptAlthoughItHoldsAValueOfAnEarlierBallot) {
 // Node 3 has a new disk, and hears only late heartbeats from before an upgrade. The block that
 // raises the version has further commands after that one.
 TEST(CatchUp, RaisesTheDirectoryWithTheBlockThatRaisesTheVersion) {
-  Options options = nodes(3);
-  options.program_version = Version(kv::kVersionMax.value() - 1);
-  LongLedger play(options);
+  LongLedger play(nodes(3));
   World& world = play.world();
   std::map<NodeId, InFlight> old_heartbeats;
   play.on_sent = [&](const InFlight& flight) {
@@ -121,17 +119,17 @@ TEST(CatchUp, RaisesTheDirectoryWithTheBlockThatRaisesTheVersion) {
 
   for (const NodeId node : world.nodes()) {
     world.kill(node, nullptr);
-    world.install(node, kv::kVersionMax);
+    world.install(node, kNextVersion);
     world.restart(node);
   }
-  const auto is_raised = [&] { return world.status(kThree).versions.cluster == kv::kVersionMax; };
+  const auto is_raised = [&] { return world.status(kThree).versions.cluster == kNextVersion; };
   ASSERT_TRUE(play.reach(is_raised, seconds(10)));
   play.run(milliseconds(200));
 
   play.loses = [](const InFlight& flight) {
     const auto* const heartbeat = std::get_if<paxos::Heartbeat>(&flight.message);
     return heartbeat != nullptr && flight.to == kThree &&
-           heartbeat->versions.cluster == kv::kVersionMax;
+           heartbeat->versions.cluster == kNextVersion;
   };
   play.lose_disk(kThree);
   for (int i = 0; i < 40; ++i) {
@@ -142,7 +140,7 @@ TEST(CatchUp, RaisesTheDirectoryWithTheBlockThatRaisesTheVersion) {
     play.run(milliseconds(50));
   }
   EXPECT_TRUE(is_raised());
-  EXPECT_EQ(world.disk(kThree).identity().version, kv::kVersionMax);
+  EXPECT_EQ(world.disk(kThree).version(), kNextVersion);
 }
 
 }  // namespace

@@ -101,7 +101,6 @@ TEST(FalseAlarm, IsNotRaisedForAGapAmongCopiedBlocks) {
 // batches, and a simulated disk that stored one batch in each tick would make that look stuck.
 TEST(FalseAlarm, IsNotRaisedWhileANodeAppliesManyDetachedBlocks) {
   Options options = nodes(3);
-  options.program_version = kv::kVersionMax;
   options.limits.catch_up_bytes = 400;
   options.disk = {.block_file_bytes = 1000, .repair_message_bytes = 400};
   LongLedger play(options);

@@ -67,7 +67,6 @@ TEST(Gap, DoesNotGrowInAPowerFailureAfterTheInstallation) {
 // repair at all, and no peer sends it blocks.
 TEST(Gap, IsNotNeededToApplyDetachedBlocks) {
   Options options = nodes(3);
-  options.program_version = kv::kVersionMax;
   options.disk = {.block_file_bytes = 3000};
   LongLedger play(options);
   play.leave();

@@ -17,17 +17,15 @@ class LongLedger : public Play {
  public:
   static constexpr int kManyWrites = 80;
 
-  static Options options(std::uint32_t count = 3, Version program = kv::kVersionMax) {
+  static Options options(std::uint32_t count = 3) {
     Options options = nodes(count);
-    options.program_version = program;
     options.limits.checkpoint_bytes = 2000;
     options.limits.catch_up_bytes = 2000;
     options.disk = {.block_file_bytes = 3000, .index_changes = 8, .compressed_piece_bytes = 1000};
     return options;
   }
 
-  explicit LongLedger(std::uint32_t count = 3, Version program = kv::kVersionMax)
-      : LongLedger(options(count, program)) {}
+  explicit LongLedger(std::uint32_t count = 3) : LongLedger(options(count)) {}
   explicit LongLedger(const Options& options) : Play(options) {
     elect(kOne);
     run(std::chrono::seconds(2));

@@ -26,10 +26,11 @@ template <class Message>
   return std::holds_alternative<Message>(flight.message);
 }
 
-// The usual settings.
+// The usual settings. The first session that is opened is kSession.
 [[nodiscard]] inline Options nodes(std::uint32_t count) {
   Options options;
   options.nodes = count;
+  options.id_base = 0;
   return options;
 }
 

@@ -46,14 +46,6 @@ TEST(NewNode, WaitsForTheSnapshotAlthoughTheBlocksArriveTwice) {
   EXPECT_EQ(play.applied_before_install, 0);
 }
 
-TEST(NewNode, AppliesAllBlocksWhileAProgramThatCopiesNoneMayRun) {
-  LongLedger play(3, Version(3));
-  play.write(LongLedger::kManyWrites);
-  play.lose_disk(kThree);
-  ASSERT_TRUE(play.catches_up());
-  EXPECT_EQ(play.installs, 0);
-}
-
 TEST(NewNode, AppliesAllBlocksIfNoSnapshotArrives) {
   LongLedger play;
   play.write(LongLedger::kManyWrites);
@@ -126,24 +118,24 @@ INSTANTIATE_TEST_SUITE_P(
                      testing::Bool()));
 
 TEST(ReturningNode, GetsARaisedVersionWithTheSnapshot) {
-  LongLedger play(3, Version(kv::kVersionMax.value() - 1));
+  LongLedger play;
   play.loses = [](const InFlight& flight) {
     return flight.to == kThree && !is<paxos::Heartbeat>(flight);
   };
   for (const NodeId node : play.world().nodes()) {
     play.world().kill(node, nullptr);
-    play.world().install(node, kv::kVersionMax);
+    play.world().install(node, kNextVersion);
     play.world().restart(node);
   }
   play.elect(kOne);
   const auto version_of = [&](NodeId node) { return play.world().status(node).versions.cluster; };
-  ASSERT_TRUE(play.reach([&] { return version_of(kOne) == kv::kVersionMax; }, seconds(10)));
+  ASSERT_TRUE(play.reach([&] { return version_of(kOne) == kNextVersion; }, seconds(10)));
   play.write(LongLedger::kManyWrites);
-  ASSERT_LT(version_of(kThree), kv::kVersionMax);
+  ASSERT_LT(version_of(kThree), kNextVersion);
   play.loses = {};
   ASSERT_TRUE(play.catches_up());
   EXPECT_EQ(play.installs, 1);
-  EXPECT_EQ(version_of(kThree), kv::kVersionMax);
+  EXPECT_EQ(version_of(kThree), kNextVersion);
   play.expect_whole_history();
 }
 

@@ -64,6 +64,7 @@ void Stage::run_quiet(const std::function<void()>& what) {
 
 void Stage::cluster(const Words& words) {
   Options options;
+  options.id_base = 0;  // so that transcripts can name their sessions
   options.nodes = static_cast<std::uint32_t>(number_option(words, "nodes", 3));
   options.seed = Seed{number_option(words, "seed", 1)};
   options.work_bits = static_cast<std::uint8_t>(number_option(words, "work", 0));

@@ -56,7 +56,6 @@ class KeptHistory : public Play {
  private:
   static Options options() {
     Options options = nodes(3);
-    options.program_version = kv::kVersionMax;
     options.limits.checkpoint_bytes = 1000;
     options.disk = {.block_file_bytes = 1000, .index_changes = 8, .compressed_piece_bytes = 500};
     return options;

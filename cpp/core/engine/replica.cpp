@@ -108,7 +108,8 @@ Replica::Impl::Impl(paxos::Membership first, Settings settings, Recovered recove
                  settings.history_bytes_max),
       transfer_(settings.timing),
       gate_(settings, recovered.directory_version, now),
-      id_base_(kv::RaiseIds::kBaseMin + derive(seed, 5).value % kv::RaiseIds::kBases),
+      id_base_(settings.id_base.value_or(kv::RaiseIds::kBaseMin +
+                                         derive(seed, 5).value % kv::RaiseIds::kBases)),
       peer_log_positions_(settings, recovered.log_position, std::move(recovered.sightings)),
       requests_(settings.limits, derive(seed, 3).value >> 1),
       reads_(settings, derive(seed, 4).value >> 1),

@@ -50,8 +50,8 @@ struct Recovered {
   Height repair_through;
   Height snapshot;              // the newest on disk
   bool has_first_block = true;  // The node's blocks, if any, begin at height 1.
-  Version directory_version = kFirstVersion;
-  std::uint64_t log_position = 0;  // rises with each write of the log
+  Version directory_version = kVersionMin;
+  std::uint64_t log_position = 0;  // rises with each write of the log; 0: the log has no positions
   std::map<NodeId, paxos::PeerLogPosition> sightings;
 };
 

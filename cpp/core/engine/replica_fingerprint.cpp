@@ -8,10 +8,11 @@ namespace {
 
 void hash_into(StateHasher& hasher, const Settings& settings) {
   const auto& [self, incarnation, cluster, timing, limits, work_bits, program_version,
-               allowed_version, reconnect_time, history_bytes_max, aligns_heartbeats,
-               is_preferred] = settings;
+               allowed_version, reconnect_time, history_bytes_max, aligns_heartbeats, is_preferred,
+               id_base] = settings;
   hasher.add(self, incarnation, cluster, work_bits, program_version, allowed_version,
-             reconnect_time.count(), history_bytes_max, aligns_heartbeats, is_preferred);
+             reconnect_time.count(), history_bytes_max, aligns_heartbeats, is_preferred,
+             id_base.has_value(), id_base.value_or(0));
   const auto& [heartbeat_interval, election_timeout, resend_interval, batch_wait_max] = timing;
   hasher.add(heartbeat_interval.count(), election_timeout.count(), resend_interval.count(),
              batch_wait_max.count());

@@ -284,7 +284,7 @@ class Replica::Impl {
   void hear_standing(paxos::Member from, const paxos::Heartbeat& heartbeat);
   void watch_versions();
   void propose_version();
-  [[nodiscard]] bool awaits_id_base() const;
+  void add_lowest_version(std::vector<SharedBytes>& commands) const;
   // Answers the command, and returns true, if it needs a higher version.
   [[nodiscard]] bool refuse_for_version(const Origin& origin, const kv::Command& command);
   [[nodiscard]] Version version() const { return applied_.store().version(); }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 
 #include "base/ids.hpp"
 #include "base/tuning.hpp"
@@ -16,16 +17,16 @@ struct Settings {
   ClusterId cluster;
   Timing timing;
   Limits limits;
-  std::uint8_t work_bits = 0;  // proof of work in blocks that this node proposes
-  // The highest cluster version that the replica knows. With the first one it acts as a program
-  // without versions, and its log has only what clients and operators ask for.
-  Version program_version = kFirstVersion;
-  Version allowed_version{UINT32_MAX};  // it lets the cluster rise no higher
-  Duration reconnect_time{0};           // within which a running peer connects after a start
+  std::uint8_t work_bits = 0;             // proof of work in blocks that this node proposes
+  Version program_version = kVersionMin;  // the highest cluster version that the replica knows
+  Version allowed_version{UINT32_MAX};    // it lets the cluster rise no higher
+  Duration reconnect_time{0};             // within which a running peer connects after a start
   std::uint64_t history_bytes_max = UINT64_MAX;  // the setting `history`, if it is a size
   // Nodes that share a clock then wake together, which costs an idle machine much less.
   bool aligns_heartbeats = false;
   bool is_preferred = false;  // the setting `prefer_leader` names this node
+  // A new cluster numbers its sessions and leases above it. Without one, the replica draws it.
+  std::optional<std::uint64_t> id_base;
 
   // The next heartbeat is never more than one interval away.
   [[nodiscard]] Instant next_heartbeat(Instant now) const {

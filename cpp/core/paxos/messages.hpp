@@ -235,11 +235,8 @@ struct SnapshotPiece {
 };
 
 // A question or an answer about old blocks and their index (disk/upkeep/peers/messages.hpp). A
-// replica ignores it. It goes only to peers whose heartbeats show a program of this version or
-// later.
+// replica ignores it.
 struct UpkeepMessage {
-  static constexpr Version kProgramMin{4};
-
   std::uint64_t id = 0;  // chosen by the node that asks
   bool is_answer = false;
   SharedBytes bytes;

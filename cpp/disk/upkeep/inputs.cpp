@@ -20,13 +20,10 @@ Situation Situation::of(const engine::Replica& replica, Instant now, Timestamp w
     const auto is_lower = [&status](NodeId voter) { return voter < status.self; };
     situation.rank = static_cast<std::size_t>(std::ranges::count_if(status.voters, is_lower));
   }
-  // Programs of earlier versions cannot read compressed files, and refuse the directory by now.
-  situation.may_compress = state.version() >= Version(3) && !status.disk_full;
+  situation.may_compress = !status.disk_full;
   for (const engine::PeerStatus& peer : status.peers) {
-    const bool is_too_old = peer.versions.program < paxos::UpkeepMessage::kProgramMin;
     situation.peers.push_back({.node = peer.node,
                                .is_heard = peer.heard && !peer.conflicting,
-                               .is_too_old = peer.ever_heard && is_too_old,
                                .leads = peer.node == status.leader});
     if (situation.peers.back().is_heard && !peer.disk_full) {
       situation.peers_height = std::max(situation.peers_height, peer.head.height);

@@ -46,7 +46,6 @@ struct Situation {
   struct Peer {
     NodeId node;
     bool is_heard = false;
-    bool is_too_old = false;  // The peer's program does not know paxos::UpkeepMessage.
     bool leads = false;
 
     bool operator==(const Peer&) const = default;

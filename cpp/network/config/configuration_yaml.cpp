@@ -400,7 +400,7 @@ void read_document(YamlDocument& document, const YAML::Node& root, Configuration
   read_experiment(document, top, configuration);
   read_preferred_leaders(document, top, configuration);
   std::size_t held = 0;
-  top.read_count("cluster_version", held, 1, UINT32_MAX);
+  top.read_count("cluster_version", held, kVersionMin.value(), UINT32_MAX);
   if (held > 0) configuration.cluster_version = Version(static_cast<Version::rep>(held));
   read_user_secret(document, top, configuration);
   document.refuse_empty_values();

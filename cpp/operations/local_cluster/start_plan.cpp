@@ -123,7 +123,9 @@ void record_run_if_any_data(const config::Configuration& configuration) {
 Result<void> check_peer_protocol(NodeId node, const client::NodeStatus& status) {
   if (!status.is_parsed) return {};  // The node does not answer.
   const std::uint64_t spoken = status.peer_protocol;
-  if (wire::is_peer_protocol(spoken)) return {};
+  // A program below the lowest cluster version is understood, but cannot read the answers.
+  const bool reads_ours = status.versions && status.versions->program >= kVersionMin.value();
+  if (wire::is_peer_protocol(spoken) && reads_ours) return {};
   return Error{
       ErrorCode::configuration,
       fmt::format(

@@ -31,7 +31,6 @@ constexpr Duration kReconnectTime = milliseconds(1000);
 constexpr Duration kIdleTime = milliseconds(200);
 constexpr Duration kPeerLogPositionsInterval = milliseconds(100);
 static_assert(storage::kDirectoryVersionMax == kv::kVersionMax);
-static_assert(wire::peer_protocol_of(kv::kVersionMax) == wire::kPeerProtocolVersion);
 
 logging::Level level_of(engine::Notice::Level level) {
   switch (level) {
@@ -316,8 +315,6 @@ void Node::stop_for_version(Version unknown) {
 
 void Node::store_peer_log_positions() {
   peer_log_positions_.next_look = now_ + kPeerLogPositionsInterval;
-  // Only directories of later versions have the file.
-  if (replica_->applied().store().version() == kFirstVersion) return;
   if (replica_->sightings() == peer_log_positions_.on_disk) return;
   peer_log_positions_.on_disk = replica_->sightings();
   storage_->store_peer_log_positions(peer_log_positions_.on_disk);
@@ -325,7 +322,7 @@ void Node::store_peer_log_positions() {
 
 void Node::carry_out(engine::Output& out) {
   if (out.unknown_version) stop_for_version(*out.unknown_version);
-  peers_->set_standing(replica_->applied().store().version(), log_writes_.position());
+  peers_->set_log_position(log_writes_.position());
   counters_.peer_messages_out += out.send_now.size();
   trace_.has_role(replica_->role(), replica_->promised());
   trace_.applied(out.new_blocks);

@@ -44,8 +44,7 @@ void send_front_command(Program& program, const SendCommand& send) {
   const std::string owner = program_key(prng.below(program.profile().programs.count));
   const std::string heir = program_key(prng.below(program.profile().programs.count));
   const std::string_view settings = prng.chance(1, 2) ? Model::kOpen : Model::kProtected;
-  const bool has_owners = program.world().history().version() >= kv::MoveLeases::need().version;
-  switch (prng.below(has_owners ? 6 : 3)) {
+  switch (prng.below(6)) {
     case 0:
       return send(kv::ConfigureFronts{{}, settings}, via);
     case 1:

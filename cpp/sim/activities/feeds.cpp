@@ -197,7 +197,7 @@ Async<void> publish_news(Program& program) {
   }
   const client::Topic archived(kArchivedTopic);
   const client::Topic purged(kPurgedTopic);
-  const bool purges = program.world().history().version() >= Version(4) && prng.chance(1, 12);
+  const bool purges = prng.chance(1, 12);
   const auto send = [&](const auto& done) {
     if (purges) return purged.purge(program.client(), done);
     client::MessageBatch batch;

@@ -33,8 +33,7 @@ Async<ErrorCode> write_a_number(Program& program) {
   kv::Operation operation = kv::Put{key, value};
   if (program.prng().chance(1, 4)) {
     operation = kv::Put{key, value, present_revision(program.model(), key)};
-  } else if (program.world().history().version() >= kv::Increment::need().version &&
-             program.prng().chance(1, 2)) {
+  } else if (program.prng().chance(1, 2)) {
     operation = kv::Increment{kSumKey, static_cast<std::int64_t>(number)};
   }
 

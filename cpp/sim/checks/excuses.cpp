@@ -5,8 +5,8 @@
 namespace paxledger::sim {
 
 std::vector<std::string> Excuses::names() const {
-  static constexpr const char* kNames[] = {"fault",       "full_disk",      "retention",  "forgery",
-                                           "old_program", "dropped_result", "tiny_window"};
+  static constexpr const char* kNames[] = {"fault",   "full_disk",      "retention",
+                                           "forgery", "dropped_result", "tiny_window"};
   std::vector<std::string> names;
   names.reserve(used_.size());
   for (const Excuse excuse : used_) names.emplace_back(kNames[static_cast<std::size_t>(excuse)]);

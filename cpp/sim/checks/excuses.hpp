@@ -19,7 +19,6 @@ enum class Excuse : std::uint8_t {
   full_disk,
   retention,
   forgery,
-  old_program,
   dropped_result,
   tiny_window,
 };

@@ -28,6 +28,9 @@ std::string VersionCheck::follow(const AgreedHistory& history) {
     if (kv::need_of(command->operation).version > newest()) {
       return "version: decides " + describe_command(bytes) + " before the cluster has its version";
     }
+    if (newest() < kVersionMin && kv::sender_of(command->operation) != kv::Sender::leader) {
+      return "version: decides " + describe_command(bytes) + " below the lowest version";
+    }
     const auto* const raise = command->as<kv::RaiseVersion>();
     if (raise != nullptr) raised_[followed_] = std::max(newest(), raise->version);
   }

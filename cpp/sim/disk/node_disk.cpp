@@ -9,6 +9,7 @@
 #include "core/ledger/chain.hpp"
 #include "disk/storage/blocks/block_file.hpp"
 #include "disk/storage/blocks/unwritten_blocks.hpp"
+#include "disk/storage/disk/atomic_write.hpp"
 #include "disk/storage/recovery/verify.hpp"
 #include "disk/storage/sightings_file.hpp"
 #include "disk/upkeep/history_recovery.hpp"
@@ -23,6 +24,8 @@ constexpr std::size_t kWritesUntilSpare = 2;
 
 // As storage::LogThreadOptions has it.
 constexpr std::size_t kGroupBytesMax = std::size_t{16} << 20;
+
+constexpr const char* kNextVersionSuffix = ".next-version";
 
 bool has_zero_sector(std::string_view file) {
   for (std::size_t at = 0; at < file.size(); at += storage::kSectorBytes) {
@@ -92,6 +95,10 @@ Result<storage::RecoveredStorage> NodeDisk::recover(engine::AppliedState& state)
   auto found = storage::recover_storage(*disk_, storage_options(), add, {}, {loader(state), reset});
   replay.flush();
   if (!found) return found;
+  ASSIGN_OR_RETURN(is_next, disk_->exists(root_ + kNextVersionSuffix));
+  // The process before may have ended between renaming that file and syncing that.
+  if (is_next) RETURN_IF_ERROR(disk_->sync_directory(storage::parent_of(root_)));
+  version_ = is_next ? kNextVersion : found->directory.identity().version;
   ASSIGN_OR_RETURN(store, index.finish(state));
   history_ = std::make_unique<history::Store>(std::move(store));
   return found;
@@ -125,10 +132,9 @@ Result<engine::Recovered> NodeDisk::start() {
   const bool is_renewed = identity().incarnation != incarnation_;
   if (std::exchange(log_flipped_, false) && is_renewed) log_lost_ = true;
   incarnation_ = identity().incarnation;
-  wanted_version_ = recovered.directory_version = identity().version;
+  wanted_version_ = recovered.directory_version = version_;
   recovered.log_position = log_position();
-  if (wanted_version_ > kFirstVersion)
-    recovered.sightings = storage::read_sightings(*disk_, paths());
+  recovered.sightings = storage::read_sightings(*disk_, paths());
   failure_.reset();
   has_received_ = false;
   forgotten_ = Height(0);
@@ -216,7 +222,7 @@ bool NodeDisk::prepare_spare() {
 // Continues with work_ as far as there is room.
 void NodeDisk::write_group() {
   storage::Log& log = *storage_->log;
-  if (identity().version >= storage::kLogReuseVersion) log.reuse_files();
+  log.reuse_files();
   if (!work_.records.empty() && !check(log.append(work_.records))) return;
   for (const auto& record : work_.records) durable_.replay(record);
   work_.records.clear();
@@ -247,8 +253,14 @@ void NodeDisk::append_block(const ledger::Block& block, kv::BlockRecord record) 
 }
 
 bool NodeDisk::raise_version() {
-  if (wanted_version_ <= identity().version) return true;
-  return !failure_ && check(storage_->directory.raise_version(*disk_, wanted_version_));
+  if (wanted_version_ <= version_) return true;
+  if (failure_) return false;
+  const bool is_raised =
+      check(wanted_version_ == kNextVersion
+                ? storage::write_atomically(*disk_, root_ + kNextVersionSuffix, "")
+                : storage_->directory.raise_version(*disk_, wanted_version_));
+  if (is_raised) version_ = wanted_version_;
+  return is_raised;
 }
 
 void NodeDisk::store_peer_log_positions(const std::map<NodeId, paxos::PeerLogPosition>& sightings) {

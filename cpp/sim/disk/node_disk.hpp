@@ -42,6 +42,10 @@ struct Status;
 
 namespace paxledger::sim {
 
+// The version of a program of the next release, for the fault `versions`. It adds no command, and
+// it marks a directory by an empty file beside it, because today's code reads no such identity.
+inline constexpr Version kNextVersion = storage::kDirectoryVersionMax.next();
+
 // Sizes of files. Small ones make rotation, trimming and quarantine frequent.
 struct DiskOptions {
   std::uint64_t segment_bytes = 16'384;  // a multiple of 512, at least 8 KiB
@@ -119,6 +123,8 @@ class NodeDisk {
 
   [[nodiscard]] std::uint64_t log_position() const { return storage_->log->next_sequence(); }
 
+  // Programs below this version refuse the directory.
+  [[nodiscard]] Version version() const { return version_; }
   // The directory gets this version before further blocks are written.
   void want_version(Version version) { wanted_version_ = version; }
   [[nodiscard]] Version wanted_version() const { return wanted_version_; }
@@ -275,6 +281,7 @@ class NodeDisk {
   std::size_t writes_without_spare_ = 0;
   std::vector<ledger::Block> unwritten_;  // handed over, not yet in a file
   std::deque<kv::BlockRecord> records_;   // of those blocks
+  Version version_;
   Version wanted_version_;
   bool has_received_ = false;
   Height forgotten_;

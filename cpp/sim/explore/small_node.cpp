@@ -42,7 +42,8 @@ SmallWorldSettings::SmallWorldSettings(std::uint32_t nodes, std::uint32_t comman
     : cluster(ledger::cluster_id("small world")),
       membership(paxos::Membership::of(nodes)),
       bug(planted) {
-  std::vector<SharedBytes> openings{engine::encode_change(membership)};
+  std::vector<SharedBytes> openings{engine::encode_change(membership),
+                                    kv::leader_command(kv::RaiseVersion{kv::kVersionMax})};
   for (std::size_t i = 0; i < command_count; ++i) {
     commands.push_back(put_of(i));
     openings.push_back(opening_of(i));
@@ -78,10 +79,12 @@ engine::Replica SmallNode::start() const {
   }
   recovered.durable = durable_;
   recovered.log_complete_above = kTrimmed;
+  recovered.directory_version = kv::kVersionMax;
   engine::Settings settings;
   settings.self = self_;
   settings.cluster = settings_->cluster;
   settings.timing = SmallWorldSettings::timing();
+  settings.program_version = kv::kVersionMax;
   return {settings_->membership, settings, std::move(recovered),
           Seed{self_.value() * std::uint64_t{1000} + starts_}, now_};
 }
@@ -181,6 +184,7 @@ paxos::Heartbeat SmallNode::heartbeat() const {
   heartbeat.non_voting = now.non_voting;
   heartbeat.head = now.head;
   heartbeat.repairing = now.repairing;
+  heartbeat.versions = now.versions;
   if (!now.repairing) heartbeat.confirmed = now.head.height;
   return heartbeat;
 }

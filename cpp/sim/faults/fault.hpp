@@ -64,7 +64,7 @@ enum class FaultKind : std::uint8_t {
   set_voters,   // an operator asks `node` to change the voters: node N is one if bit N - 1 of
                 // `amount` is set
   install,      // `node` restarts with a program that knows the versions up to `amount`
-  write_large,  // a client asks `node` to write a value that needs version 2
+  write_large,  // a client asks `node` to write a value of more than 1 MiB
   deliver,      // message `amount` arrives at once
   delay,        // message `amount` arrives later by `duration`
   drop,         // message `amount` is lost

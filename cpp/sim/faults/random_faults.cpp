@@ -58,9 +58,8 @@ NodeId RandomFaults::choose_node() {
 void RandomFaults::inject() {
   const NodeId node = choose_node();
   const FaultProfile& faults = profile_.faults;
-  const bool can_heal = world_.versions().newest() >= paxos::UpkeepMessage::kProgramMin;
-  if (can_heal && faults.rot && prng_.chance(1, 4)) return rot_files();
-  if (can_heal && faults.replacements && prng_.chance(1, 8)) return replace_disks_from(0);
+  if (faults.rot && prng_.chance(1, 4)) return rot_files();
+  if (faults.replacements && prng_.chance(1, 8)) return replace_disks_from(0);
   if (faults.disks && prng_.chance(faults.sequences_in_ten, 10)) {
     switch (prng_.below(3)) {
       case 0:
@@ -142,23 +141,22 @@ void RandomFaults::install(NodeId node, Version program) {
 // Nodes go back to an old program at any time, also when that is too late, and with an empty disk.
 void RandomFaults::change_programs() {
   const NodeId node = choose_node();
-  const Version old(static_cast<Version::rep>(prng_.between(1, kv::kVersionMax.value() - 1)));
+  const Version old(
+      static_cast<Version::rep>(prng_.between(kVersionMin.value(), kv::kVersionMax.value())));
   switch (prng_.below(5)) {
     case 0:
       for (const NodeId each : world_.nodes()) {
-        if (world_.program(each) == kv::kVersionMax) continue;
-        after_(milliseconds(prng_.between(1, 300)),
-               [this, each] { install(each, kv::kVersionMax); });
+        if (world_.program(each) == kNextVersion) continue;
+        after_(milliseconds(prng_.between(1, 300)), [this, each] { install(each, kNextVersion); });
       }
       break;
     case 1:
-      install(node, kv::kVersionMax);
+      install(node, kNextVersion);
       break;
     case 2:
       if (profile_.faults.disks && prng_.chance(1, 2)) lose_disk(node);
       install(node, old);
-      after_(milliseconds(prng_.between(1, 2000)),
-             [this, node] { install(node, kv::kVersionMax); });
+      after_(milliseconds(prng_.between(1, 2000)), [this, node] { install(node, kNextVersion); });
       break;
     case 3:
       // Just when the version is about to rise.
@@ -167,8 +165,7 @@ void RandomFaults::change_programs() {
            [this, old] { install(choose_node(), old); });
       break;
     default:
-      if (world_.versions().newest() == kFirstVersion || prng_.chance(1, 4))
-        act(FaultKind::write_large, node);
+      if (prng_.chance(1, 4)) act(FaultKind::write_large, node);
       break;
   }
 }

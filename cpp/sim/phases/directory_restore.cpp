@@ -16,7 +16,6 @@ void Simulation::DirectoryRestore::run() {
   const auto& nodes = world_.nodes();
   const auto is_damaged = [this](NodeId node) { return world_.disk(node).is_damaged(); };
   if (nodes.size() < 3 || std::ranges::any_of(nodes, is_damaged)) return;
-  if (world_.versions().newest() == kFirstVersion) return;
   run_.await_steady_leader();
   if (run_.failed()) return;
   const NodeId restored = draw_node();

@@ -39,7 +39,6 @@ Plan Simulation::Distance::plan_after(const Plan& old) {
   plan.profile = Profile::usual();
   Options& options = plan.profile.options;
   options.nodes = std::clamp<std::uint32_t>(old.profile.options.nodes, 3, 5);
-  options.program_version = kv::kVersionMax;
   // With a small window, few clients decide many windows of slots within one round trip.
   options.limits.window_slots = old.profile.options.limits.window_slots;
   plan.profile.network.in_order = true;  // Else a message may be taken before its time.

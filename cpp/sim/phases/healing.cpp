@@ -44,7 +44,7 @@ bool follows_from_loss(const World& world, const upkeep::Hole& hole) {
 
 void Simulation::Healing::run() {
   world_.check_copies(world_.inventories());
-  if (!run_.check() || world_.versions().newest() < paxos::UpkeepMessage::kProgramMin) return;
+  if (!run_.check()) return;
   if (profile_.options.disk.scrub_interval == Duration(0)) {
     for (const NodeId node : world_.nodes()) {
       if (world_.disk(node).was_ever_damaged()) world_.verify(node);

@@ -33,7 +33,6 @@ Plan Simulation::LeaderTrial::draw_plan(const Plan& old) {
   plan.profile = Profile::usual();
   Options& options = plan.profile.options;
   options.nodes = std::clamp<std::uint32_t>(old.profile.options.nodes, 3, 5);
-  options.program_version = kv::kVersionMax;
   if (kind_ == Kind::preference) {
     options.preferred = {prng_.between(1, options.nodes)};
     if (prng_.chance(1, 3)) options.preferred.push_back(options.preferred[0] % options.nodes + 1);

@@ -8,7 +8,6 @@ Plan plan_after(const Plan& old, std::uint64_t data_bytes_max) {
   plan.seed = ~old.seed;
   plan.profile = Profile::usual();
   plan.profile.options.nodes = old.profile.options.nodes;
-  plan.profile.options.program_version = kv::kVersionMax;
   plan.profile.options.limits.data_bytes_max = data_bytes_max;
   plan.profile.work.clients = 0;
   return plan;

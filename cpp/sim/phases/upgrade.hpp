@@ -1,5 +1,5 @@
 // A phase at the end of a run: all nodes get the newest program, and the cluster must raise its
-// version. In some runs it must then take a value that the first version refuses.
+// version.
 #pragma once
 
 #include "sim/phases/end_phase.hpp"
@@ -11,9 +11,6 @@ class Simulation::Upgrade : EndPhase {
   explicit Upgrade(Simulation& run) : EndPhase(run) {}
 
   void run();
-
- private:
-  void await_large_value();
 };
 
 }  // namespace paxledger::sim

@@ -258,9 +258,10 @@ void check(const Fault& fault, const std::string& path) {
   if (kind == FaultKind::set_voters && (fault.amount < 1 || fault.amount >= 1 << kPlanNodesMax)) {
     throw Refused(path + ".amount: expected a bit for each voter");
   }
-  if (kind == FaultKind::install && (fault.amount < 1 || fault.amount > kv::kVersionMax.value())) {
-    throw Refused(path + ".amount: expected a version from 1 to " +
-                  std::to_string(kv::kVersionMax.value()));
+  if (kind == FaultKind::install &&
+      (fault.amount < kVersionMin.value() || fault.amount > kNextVersion.value())) {
+    throw Refused(path + ".amount: expected a version from " + std::to_string(kVersionMin.value()) +
+                  " to " + std::to_string(kNextVersion.value()));
   }
   if (kind == FaultKind::clock_rate && std::abs(fault.amount) > World::kClockRatePpmMax) {
     throw Refused(path + ".amount: clocks are at most " + std::to_string(World::kClockRatePpmMax) +

@@ -157,7 +157,7 @@ void visit(In& in, Plan& plan) {
   in.time("safety_phase_ms", profile.safety_phase, std::chrono::milliseconds(1), 1, kDayMs);
   in.number("work_bits", options.work_bits, 0, 16);
   std::uint32_t program = options.program_version.value();
-  in.number("program_version", program, 1, kv::kVersionMax.value());
+  in.number("program_version", program, kVersionMin.value(), kNextVersion.value());
   options.program_version = Version(program);
   in.part("timing", options.timing);
   in.part("limits", options.limits);

@@ -280,23 +280,14 @@ Profile Profile::draw(Prng& prng) {
   if (!profile.faults.forgery && !profile.faults.slow_links && prng.chance(1, 6)) {
     profile.options.limits.data_bytes_max = prng.between(200, 3000);
   }
-  if (prng.chance(2, 3)) profile.options.program_version = kv::kVersionMax;
-  profile.faults.versions =
-      prng.chance(1, profile.options.program_version == kFirstVersion ? 2 : 6);
+  profile.faults.versions = prng.chance(1, 5);
   profile.faults.restores = prng.chance(1, 6);
   if (prng.chance(1, 3)) profile.work.tellers = prng.between(2, 4);
   if (prng.chance(1, 3)) profile.work.watchers = prng.between(1, 3);
   if (prng.chance(1, 4)) profile.work.workers = prng.between(5, 8);
-  if (profile.faults.versions && prng.chance(1, 2)) {
-    // Most upgrades begin at the last release. No number is drawn, so other seeds keep their runs.
-    const bool skips_a_release = profile.network.closes && !has_checkpoints;
-    profile.options.program_version = Version(kv::kVersionMax.value() - (skips_a_release ? 2 : 1));
-  }
   if (prng.chance(1, 5) && profile.options.limits.data_bytes_max == 0)
     profile.work.members = prng.between(1, 4);
-  if (has_checkpoints && profile.options.program_version == kv::kVersionMax && prng.chance(2, 3)) {
-    draw_upkeep(prng, profile);
-  }
+  if (has_checkpoints && prng.chance(1, 2)) draw_upkeep(prng, profile);
   const bool has_programs = waits.chance(1, 5);
   draw_programs(waits, profile.programs);
   if (has_programs) profile.use_programs(waits.between(2, 3));
@@ -315,7 +306,6 @@ void Profile::use_programs(std::uint64_t count) {
   programs.count = count;
   if (count == 0) return;
   work.tellers = work.watchers = work.workers = work.members = 0;
-  if (!faults.versions) options.program_version = kv::kVersionMax;
   if (programs.jobs) options.limits.data_bytes_max = 0;
   network.duplicate_permille = 0;  // See Programs::judge().
 }
@@ -365,7 +355,7 @@ std::string Profile::describe() const {
   for (const FaultName& each : kFaultNames) {
     if (faults.*each.flag) text += ", " + std::string(each.name);
   }
-  if (options.program_version > kFirstVersion)
+  if (options.program_version != kv::kVersionMax)
     text += ", version " + std::to_string(options.program_version.value());
   if (!options.preferred.empty()) text += ", preferred leaders";
   if (work.lasting_faults) text += ", lasting faults";

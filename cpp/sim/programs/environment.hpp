@@ -19,9 +19,6 @@ struct Environment {
   Prng prng;
   bool is_calm = false;   // The faults have ended, and the programs finish their work.
   std::string violation;  // The first broken rule, as "rule: what is wrong".
-  // The number of commands that nodes refused because their cluster version was too low. Each
-  // explains one bad_request, and is then no longer counted.
-  std::uint64_t version_refusals = 0;
 
   // An event cannot be cancelled, so what it points to must last until the end of the run.
   void after(Duration delay, std::function<void()> event) {

@@ -25,7 +25,6 @@ void NodeServer::replica_ends(bool is_reopening) {
   }
   service_.reset();
   service_keys_.clear();
-  too_new_.clear();
   ++replicas_ended_;
 }
 
@@ -75,12 +74,7 @@ void NodeServer::receive(net::ConnectionId connection, const std::string& key,
   }
 
   std::vector<engine::ClientCommand> commands = service_->take_commands();
-  const Version version = world.replica(id_).applied().store().version();
-  for (const auto& each : commands) {
-    commands_.insert(kv::read_layout(each.command.view())->kind);
-    const auto command = kv::parse_command(each.command.view());
-    if (command && kv::need_of(*command).version > version) too_new_.insert(each.request);
-  }
+  for (const auto& each : commands) commands_.insert(kv::read_layout(each.command.view())->kind);
   submit(std::move(commands));
   begin_reads();
 }
@@ -118,9 +112,6 @@ bool NodeServer::answered(const Answered& answered) {
   if (key.empty()) return false;
   engine::Reply renamed = answered.reply;
   renamed.request = key.mapped();
-  const auto* const result = std::get_if<kv::CommandResult>(&renamed.what);
-  const bool is_refused = result != nullptr && result->code == ErrorCode::bad_request;
-  if (too_new_.erase(renamed.request) > 0 && is_refused) ++environment_.version_refusals;
   service_->answer(std::move(renamed), cluster_time());
   for (const node::ClientBlockRead& read : service_->take_history_reads()) read_disk_soon(read);
   service_->check_invariants();

@@ -54,7 +54,6 @@ class NodeServer final : public node::ReplySink {
   std::optional<node::ClientService> service_;  // The first request to each replica creates it.
   std::uint64_t replicas_ended_ = 0;
   std::map<RequestKey, RequestKey> service_keys_;  // by the key that the World has given
-  std::set<RequestKey> too_new_;  // commands that need a cluster version that the node lacked
   std::map<net::ConnectionId, Connection*> connections_;
   net::ConnectionId last_connection_;
   Instant read_timer_at_ = Instant::never();

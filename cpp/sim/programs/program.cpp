@@ -118,14 +118,8 @@ bool Program::record(const std::string& operation, const Error& end) {
 bool Program::record_past(const std::string& operation, const Error& end, Revision oldest) {
   if (end.code != ErrorCode::pruned) return record(operation, end);
   note_end(operation, end);
-  if (oldest < world().first_promised_revision(false)) return false;
-  const bool has_old_programs = profile().faults.versions || profile().options.program_version <
-                                                                 paxos::UpkeepMessage::kProgramMin;
-  const Revision promised = world().first_promised_revision(has_old_programs);
-  if (oldest < promised) {
-    count_excuse(Excuse::old_program);
-    return false;
-  }
+  const Revision promised = world().first_promised_revision();
+  if (oldest < promised) return false;
   report("error: " + operation + " needs the history from revision " +
          std::to_string(oldest.value()) + ", which is promised from " +
          std::to_string(promised.value()) + ", and ends with \"" + printable(end.message, 300) +
@@ -140,11 +134,6 @@ bool Program::explain(const Error& error) {
       return true;
     case ErrorCode::too_large:
       return profile().options.limits.data_bytes_max > 0;
-    case ErrorCode::bad_request:
-      // A program knows of a new version as soon as it is decided, and so before most nodes.
-      if (environment_.version_refusals == 0) return false;
-      --environment_.version_refusals;
-      return true;
     case ErrorCode::pruned:
       // A prune drops the kept results of commands, which a retry would get.
       if (!has_pruned_by_command(world())) return false;

@@ -31,7 +31,6 @@ struct Observations {
   bool is_news_prepared = false;
   bool are_requests_prepared = false;
   std::set<std::size_t> answered_programs;         // Each has got an answer after the faults.
-  std::set<std::uint32_t> versions_given_up;       // The faults have ended before these came.
   std::map<std::string, std::uint64_t> successes;  // by the name of the operation
 };
 

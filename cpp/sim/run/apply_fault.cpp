@@ -258,18 +258,15 @@ void Simulation::install(NodeId node, Version program, Prng* chaos) {
   start_node(node);
 }
 
-bool Simulation::write_large(NodeId node) {
+void Simulation::write_large(NodeId node) {
   // On a slow link it would take longer than any run.
   const bool fits = !plan_.profile.faults.slow_links &&
                     plan_.profile.network.bytes_per_second == 0 &&
                     plan_.profile.options.limits.data_bytes_max == 0;
-  if (!fits || !world_->running(node) || world_->history().versions().contains(kLargeKey)) {
-    return false;
-  }
-  if (!calm_ && ++large_writes_ > kLargeWritesMax) return false;
+  if (!fits || !world_->running(node) || world_->history().versions().contains(kLargeKey)) return;
+  if (!calm_ && ++large_writes_ > kLargeWritesMax) return;
   (void)request(node, Operation::Kind::put, kLargeKey,
                 std::string(kv::kFirstVersionValueBytesMax + 1, 'x'), kWriteTimeout);
-  return true;
 }
 
 void Simulation::heal() {
@@ -291,8 +288,8 @@ void Simulation::heal_node(NodeId node) {
   make_room(node);
   world_->disk(node).disk().fail_no_more();
   world_->restart(node);
-  if (!world_->running(node) && world_->program(node) < kv::kVersionMax)
-    install(node, kv::kVersionMax);
+  if (!world_->running(node) && world_->program(node) < world_->newest_program())
+    install(node, world_->newest_program());
   // A write that waits for a slow disk is fast again from now on.
   after(disk_time(node), [this, node] {
     complete(node);

@@ -28,7 +28,6 @@ void add_unchanged(kv::TransactionWriter& writer, const kv::Entry& account) {
 }  // namespace
 
 void Bank::wake(World& world) {
-  if (world.history().version() < kv::Transaction().need().version) return;
   for (Teller& teller : tellers_) {
     const bool has_work = !teller.transaction.empty() || begun_ < work_.operations;
     if (has_work && (teller.request == RequestKey() || world.now() > teller.asked_until))

@@ -181,7 +181,7 @@ class Simulation {
   void make_room(NodeId node);
   void install(NodeId node, Version program, Prng* chaos = nullptr);
   // Returns whether it has sent the write.
-  bool write_large(NodeId node);
+  void write_large(NodeId node);
   void heal();
   void heal_node(NodeId node);
   void move_message(const Fault& fault);

@@ -137,7 +137,8 @@ std::string Simulation::describe_nodes() const {
 // As an operator would, once a node says that its program is too old.
 void Simulation::upgrade_left_behind() {
   for (const NodeId node : world_->nodes()) {
-    if (world_->program(node) < world_->versions().newest()) install(node, kv::kVersionMax);
+    if (world_->program(node) < world_->versions().newest())
+      install(node, world_->newest_program());
   }
 }
 

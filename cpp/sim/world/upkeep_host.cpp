@@ -25,11 +25,6 @@ World::UpkeepHost::UpkeepHost(World& world, Node& node)
   node.disk.start_upkeep(*this, options);
 }
 
-// Old programs run today's upkeep too, but they neither ask nor answer their peers.
-bool World::UpkeepHost::is_too_old() const {
-  return node_.program < paxos::UpkeepMessage::kProgramMin;
-}
-
 // --- for the world -------------------------------------------------------------------------------
 
 bool World::UpkeepHost::tick_if_due() {
@@ -41,7 +36,6 @@ bool World::UpkeepHost::tick_if_due() {
 
   auto situation = upkeep::Situation::of(*node_.replica, now(), world_.wall(node_));
   if (world_.options_.disk.compressed_piece_bytes == 0) situation.may_compress = false;
-  for (auto& peer : situation.peers) peer.is_too_old = peer.is_too_old || is_too_old();
   marked_ = situation.mark.first;
   // A node that is short of room may follow a prune that it has not applied, once that is decided.
   if (situation.is_disk_full || free_bytes() < 2 * situation.data_bytes) {
@@ -56,7 +50,7 @@ bool World::UpkeepHost::tick_if_due() {
 }
 
 void World::UpkeepHost::receive(NodeId from, const paxos::UpkeepMessage& message) {
-  if (!is_too_old() && node_.disk.flush_blocks()) node_.disk.upkeep().receive(from, message);
+  if (node_.disk.flush_blocks()) node_.disk.upkeep().receive(from, message);
 }
 
 void World::UpkeepHost::write_snapshot(const engine::StateCopy& copy) {

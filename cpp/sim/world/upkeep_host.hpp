@@ -47,7 +47,6 @@ class World::UpkeepHost final : public upkeep::Host {
   void begin_next(std::deque<upkeep::Job>& lane);
   void offer_snapshot();
   void check_pruning(Height first);
-  [[nodiscard]] bool is_too_old() const;
 
   World& world_;
   Node& node_;

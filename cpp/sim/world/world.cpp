@@ -183,7 +183,7 @@ void World::leave(Node& n, paxos::Envelope envelope) {
   InFlight flight{id, n.id, envelope.to, std::move(envelope.message), now_};
   flight.incarnation = n.incarnation;
   flight.cluster_version = n.replica->applied().store().version();
-  if (flight.cluster_version > kFirstVersion) flight.log_position = n.log_position;
+  flight.log_position = n.log_position;
   if (is_cut(n.id, flight.to)) {
     note_message(Event::Kind::lost, flight, " (link cut)");
     return;
@@ -210,6 +210,7 @@ void World::deliver_together(const std::vector<std::uint64_t>& ids) {
       note_message(Event::Kind::dropped, flight, running(flight.to) ? " (link cut)" : " (down)");
       continue;
     }
+    // Each cluster version above the lowest has its own number of the peer protocol.
     if (flight.cluster_version > program(to)) {
       note_message(Event::Kind::dropped, flight, " (unknown protocol)");
       continue;

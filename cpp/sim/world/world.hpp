@@ -40,9 +40,9 @@ struct Options {
   std::uint8_t work_bits = 0;
   DiskOptions disk;
   Seed seed{1};
-  // All nodes start with this version. With the first one, the log has only what is asked for.
-  Version program_version = kFirstVersion;
-  std::vector<std::uint64_t> preferred;  // the nodes that `prefer_leader` names
+  Version program_version = kv::kVersionMax;  // of all nodes, until they get another program
+  std::optional<std::uint64_t> id_base;       // see engine::Settings
+  std::vector<std::uint64_t> preferred;       // the nodes that `prefer_leader` names
 };
 
 // A message in flight, until it is delivered or dropped.
@@ -188,6 +188,8 @@ class World {
   // The node must not vote before it has found out.
   void restore(NodeId node, std::unique_ptr<SimulatedDisk> copy);
   [[nodiscard]] Version program(NodeId node) const;
+  // The newest program that any node has had.
+  [[nodiscard]] Version newest_program() const { return newest_program_; }
   // Rewrites the blocks of a node that is down, from `from` on. The node's answers are not checked
   // until it has found out.
   void forge(NodeId node, Height from);
@@ -220,8 +222,7 @@ class World {
   // Nor does the setting allow that, wherever the files of a node end.
   [[nodiscard]] Height first_promised() const;
   // Every node can read the state at this revision and all later changes, or says `repairing`.
-  // Programs below version 4 copy no history, so they promise none before a snapshot that they got.
-  [[nodiscard]] Revision first_promised_revision(bool has_old_programs) const;
+  [[nodiscard]] Revision first_promised_revision() const;
   [[nodiscard]] std::vector<Inventory> inventories() const;
   // Some disk must have each part of the history from first_kept() on, unless it is excused.
   void check_copies(const std::vector<Inventory>& disks);
@@ -383,6 +384,7 @@ class World {
   PromptnessCheck promptness_;
   CheckpointCheck checkpoints_{cluster_};
   VersionCheck versions_;
+  Version newest_program_ = options_.program_version;
   CoordinationCheck coordination_;
 
   std::vector<NodeId> ids_;

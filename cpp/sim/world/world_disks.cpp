@@ -85,9 +85,7 @@ void World::serve_sync(NodeId id) {
 
 void World::sync_blocks(NodeId id) {
   Node& n = node(id);
-  if (n.replica && n.replica->applied().store().version() > kFirstVersion) {
-    n.disk.store_peer_log_positions(n.replica->sightings());
-  }
+  if (n.replica) n.disk.store_peer_log_positions(n.replica->sightings());
   n.disk.sync_blocks();
   if (!end_if_failed(n)) tell_disk(n);
 }
@@ -175,6 +173,7 @@ void World::start(Node& n, const Repair& repair) {
   settings.limits = options_.limits;
   settings.work_bits = options_.work_bits;
   settings.program_version = n.program;
+  settings.id_base = options_.id_base;
   settings.is_preferred = std::ranges::count(options_.preferred, id.value()) > 0;
   const Seed seed{options_.seed.value * 1'000'003 + std::uint64_t{id.value()} * 1009 + n.starts};
   n.starts += 1;
@@ -216,7 +215,7 @@ void World::start(Node& n, const Repair& repair) {
   }
   promptness_.started(id);
   n.log_position = 0;
-  n.directory = identity.version;
+  n.directory = n.disk.version();
   versions_.has_directory({id, n.incarnation}, n.directory);
   if (n.directory > n.program) {
     note_fault(id, "cannot start", "node " + name(id) + " ends: its program is too old");

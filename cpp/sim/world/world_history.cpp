@@ -53,14 +53,8 @@ Height World::first_promised() const {
   return first;
 }
 
-Revision World::first_promised_revision(bool has_old_programs) const {
-  Excuses excuses = excuses_;
-  for (const auto& each : nodes_) {
-    if (!has_old_programs || each->received == Height(0)) continue;
-    excuses.excuse({each->received, HistoryPart::Kind::block});
-    excuses.excuse_values_below(each->received);
-  }
-  const Height first = std::max(first_promised(), excuses.first_sound(history()));
+Revision World::first_promised_revision() const {
+  const Height first = std::max(first_promised(), excuses_.first_sound(history()));
   const Height floor = std::min(storage::height_below(first), checkpoints_.replayed().height());
   return checkpoints_.record(floor).revision;
 }
@@ -131,7 +125,6 @@ void World::destroy(NodeId id, const std::function<void()>& fault) {
 
 void World::rot(NodeId id, Prng& random) {
   constexpr int kAttempts = 4;
-  if (versions_.newest() < paxos::UpkeepMessage::kProgramMin) return;
   std::vector<Inventory> others = inventories();
   check_copies(others);
   const Inventory before = std::exchange(others[id.value() - 1], {});

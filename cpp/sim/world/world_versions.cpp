@@ -1,4 +1,6 @@
 // The programs of the nodes, and directories that are put back to an older state.
+#include <algorithm>
+
 #include "base/invariant.hpp"
 #include "sim/world/describe.hpp"
 #include "sim/world/world_node.hpp"
@@ -14,6 +16,7 @@ Version World::program(NodeId id) const {
 void World::install(NodeId id, Version program) {
   invariant(!running(id), "a program is installed while its node is down");
   node(id).program = program;
+  newest_program_ = std::max(newest_program_, program);
 }
 
 void World::raise_directory(Node& n, Version version) {
@@ -25,13 +28,12 @@ void World::raise_directory(Node& n, Version version) {
 }
 
 void World::tell_directory(Node& n) {
-  if (!n.replica || n.disk.identity().version <= n.directory) return;
-  n.directory = n.disk.identity().version;
+  if (!n.replica || n.disk.version() <= n.directory) return;
+  n.directory = n.disk.version();
   versions_.has_directory({n.id, n.incarnation}, n.directory);
   step(n, {engine::DirectoryRaised{n.directory}});
 }
 
-// A real program of the first version would not stop, but misread the block.
 void World::end_for_version(Node& n, const engine::Output& out) {
   if (!out.new_blocks.empty()) {
     safety_.violated("version", n.id, "applies a block that its program would misread");

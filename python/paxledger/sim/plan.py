@@ -122,7 +122,6 @@ class Network:
 def _upkeep_plan() -> dict[str, Any]:
     """Return the settings under which a short run has many files, and nodes repair them."""
     return {
-        "program_version": 5,  # the newest cluster version
         "limits": {"checkpoint_bytes": 20_000},
         "block_file_bytes": 20_000,
         "index_changes": 200,
@@ -201,7 +200,6 @@ def make_plan(
         "disk_us_max": _microseconds(disk),
         "faults": {"every_ms": round(faults_every * 1000), **dict.fromkeys(chosen, True)},
         "work": clients._to_plan(),
-        **({"program_version": 2} if clients.workers else {}),  # the first has no leases
         **(_upkeep_plan() if has_upkeep else {}),
     }
 

@@ -26,10 +26,10 @@ constexpr std::size_t kTenth = kLimit / 10;
 // Three replicas with instant disks and links. Time passes only in pass().
 class ThreeReplicas : public testing::Test {
  protected:
-  void start(const std::vector<std::uint64_t>& limits, Version version = kFirstVersion) {
+  void start(const std::vector<std::uint64_t>& limits) {
     const paxos::Membership voters({NodeId(1), NodeId(2), NodeId(3)});
     for (std::uint32_t id = 1; id <= 3; ++id) {
-      Settings settings{.self = NodeId(id), .cluster = kCluster, .program_version = version};
+      Settings settings{.self = NodeId(id), .cluster = kCluster};
       settings.limits.data_bytes_max = limits[id - 1];
       settings.timing.batch_wait_max = {};
       replicas_.try_emplace(NodeId(id), voters, settings, Recovered(kCluster), Seed{id}, now_);
@@ -164,7 +164,7 @@ TEST_F(FullData, CountsTinyKeysAndWritesInFlight) {
 }
 
 TEST_F(ThreeReplicas, RefuseAnIncrementWithoutRoom) {
-  start({kLimit, kLimit, kLimit}, kv::kVersionMax);
+  start({kLimit, kLimit, kLimit});
   EXPECT_EQ(run(CommandKind::increment, "old"), ErrorCode::ok);
   ASSERT_EQ(run(CommandKind::put, std::string(kv::kUserPrefix) + "u", kLimit), ErrorCode::ok);
   for (const char* key : {"old", "new"}) {

@@ -29,6 +29,7 @@ class DiskState : public testing::Test {
 
   static Settings settings() {
     Settings settings;
+    settings.id_base = 0;
     settings.self = kOne;
     settings.cluster = kCluster;
     return settings;

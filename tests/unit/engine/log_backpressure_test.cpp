@@ -32,6 +32,7 @@ Output accept(Replica& replica, std::uint64_t slot, std::size_t bytes, Slot appl
 
 TEST(LogBackpressure, AcceptsNothingUntilTheDiskHasCaughtUp) {
   Settings settings;
+  settings.id_base = 0;
   settings.limits.window_bytes = 1000;
   Replica replica = follower(settings);
   std::uint64_t slot = 1;

@@ -120,12 +120,15 @@ TEST_F(FullTopics, BoundWhatMembersHoldAboveTheLimitAndStarveNoGroup) {
   EXPECT_EQ(leases, 129);
 }
 
-TEST_F(FullTopics, ReserveNothingInVersion3AndBoundTheFailuresOfThatBacklogLater) {
-  store = kv::VersionedMachine(Version(3));
+// Version 3 reserved nothing for failures.
+TEST_F(FullTopics, BoundTheFailuresOfABacklogFromVersion3) {
   ASSERT_TRUE(edit(Action::add_group, "a"));
-  publish_until_full();
-  EXPECT_GT(store.memory_bytes(), kDataBytes * 99 / 100);
-  store.apply({kv::RaiseVersion{Version(4)}});
+  std::string list;
+  kv::Publication{kv::TopicKeys("t").prefix, "job"}.append_to(list);
+  while (store.memory_bytes() < kDataBytes * 995 / 1000) {
+    ASSERT_EQ(store.run(kv::Publish{list, 0}).code, ErrorCode::ok);
+  }
+  admission = Admission();
   while (take("a", 50)) ASSERT_GT(reject_taken("a"), 0U);
   EXPECT_NEAR(static_cast<double>(store.memory_bytes()), 2.25 * kDataBytes, 0.05 * kDataBytes);
   EXPECT_TRUE(edit(Action::drop_dead, "a", 0, UINT64_MAX));

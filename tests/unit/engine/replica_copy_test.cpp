@@ -32,6 +32,7 @@ struct Subject {
 
   static Replica start(Instant at) {
     Settings settings;
+    settings.id_base = 0;
     settings.self = NodeId(1);
     settings.cluster = kCluster;
     return {paxos::Membership({NodeId(1), NodeId(2), NodeId(3)}), settings, Recovered(kCluster),

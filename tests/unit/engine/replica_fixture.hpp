@@ -27,6 +27,7 @@ class ReplicaTest : public testing::Test {
     settings.self = NodeId(1);
     settings.cluster = kCluster;
     settings.timing = timing_;
+    settings.id_base = 0;
     replica_.emplace(paxos::Membership(voters), settings, std::move(recovered), Seed{7}, now_);
   }
   Output step(Input input) {

@@ -10,10 +10,12 @@
 namespace paxledger::engine {
 namespace {
 
-constexpr Version kSecond{2};
-constexpr paxos::Versions kNewProgram{kSecond, kSecond};
+constexpr Version kNext = kVersionMin.next();
+constexpr Version kUnknown = kNext.next();
+constexpr paxos::Versions kOldProgram{kVersionMin, kVersionMin, kVersionMin, kVersionMin};
+constexpr paxos::Versions kNewProgram{kNext, kNext, kVersionMin, kVersionMin};
 
-// Node 1 of three, with a program of the second version.
+// Node 1 of three, with a program of the version after the lowest.
 class Versioned : public testing::Test {
  protected:
   static constexpr ClusterId kId{5};
@@ -22,7 +24,7 @@ class Versioned : public testing::Test {
     Recovered recovered(kId);
     recovered.log_position = 10;
     return {paxos::Membership::of(3),
-            {.self = NodeId(1), .cluster = kId, .program_version = kSecond},
+            {.self = NodeId(1), .cluster = kId, .program_version = kNext},
             std::move(recovered),
             Seed{1},
             now};
@@ -50,27 +52,27 @@ TEST_F(Versioned, RaisesItsDirectoryOnlyWhileAllNodesRunTheNewProgram) {
   step(ConnectionClosed{NodeId(2)});
   EXPECT_FALSE(hear(3, {.versions = kNewProgram}).raise_directory) << "node 2 may go back";
   pass(std::chrono::milliseconds(100));
-  EXPECT_FALSE(hear(2, {}).raise_directory);
-  EXPECT_EQ(hear(2, {.versions = kNewProgram}).raise_directory, kSecond);
-  EXPECT_EQ(replica.status(now).versions.directory, kFirstVersion) << "it is not durable yet";
+  EXPECT_FALSE(hear(2, {.versions = kOldProgram}).raise_directory);
+  EXPECT_EQ(hear(2, {.versions = kNewProgram}).raise_directory, kNext);
+  EXPECT_EQ(replica.status(now).versions.directory, kVersionMin) << "it is not durable yet";
 }
 
 TEST_F(Versioned, StopsAtALeaderOrABlockOfAVersionThatItDoesNotKnow) {
-  const paxos::Versions later{Version(3), Version(3), Version(3), Version(3)};
+  const paxos::Versions later{kUnknown, kUnknown, kUnknown, kUnknown};
   EXPECT_FALSE(hear(2, {.versions = later}).unknown_version);
   const paxos::Ballot ballot{Epoch(1), Round(1), NodeId(2)};
   EXPECT_EQ(hear(2, {.promised = ballot, .leading = true, .versions = later}).unknown_version,
-            Version(3));
+            kUnknown);
 
   replica = started(now);
   pass(std::chrono::seconds(5));  // until it may catch up
   hear(2, {});
   hear(3, {});
   AppliedState peer(kId);
-  const SharedBytes raise = kv::leader_command(kv::RaiseVersion{Version(3)});
+  const SharedBytes raise = kv::leader_command(kv::RaiseVersion{kUnknown});
   const auto block = peer.apply_batch(*decode_batch(encode_batch({}, 0, {raise}))).block;
   const paxos::Blocks blocks{Height(1), {SharedBytes(ledger::encode_block(block))}, peer.head()};
-  EXPECT_EQ(step(Received{NodeId(2), blocks}).unknown_version, Version(3));
+  EXPECT_EQ(step(Received{NodeId(2), blocks}).unknown_version, kUnknown);
 }
 
 TEST_F(Versioned, WaitsForASilentPeerOnlyForAWhileAfterAMajorityHasReported) {
@@ -90,29 +92,38 @@ TEST_F(Versioned, IsOutdatedIfAnotherIncarnationVotedInALaterEpoch) {
   EXPECT_TRUE(hear(3, {.seen = {Incarnation(7), Epoch(2), 1}}).outdated);
 }
 
-TEST_F(Versioned, RefusesANewCommandForGoodOnlyIfItHearsAMajority) {
-  const auto refusal = [this] {
-    const SharedBytes grant(kv::encode_command(
-        {.operation = kv::GrantLease(5000), .session = SessionId(1), .sequence = Sequence(1)}));
-    const Output out = step(CommandsReceived{{{RequestKey(1), grant, Instant::never()}}});
-    return std::get<kv::CommandResult>(out.replies.at(0).what).code;
-  };
-  pass(std::chrono::seconds(60));
-  EXPECT_EQ(refusal(), ErrorCode::no_quorum) << "the others may have raised the version";
-  hear(2, {});
-  hear(3, {});
-  EXPECT_EQ(refusal(), kv::need_of(kv::Operation(kv::GrantLease(5000))).code);
+TEST(VersionGate, RefusesANewCommandForGoodOnlyIfItHearsAMajority) {
+  const Settings settings{.self = NodeId(1), .program_version = kNext};
+  const Timing& timing = settings.timing;
+  const Instant now{std::chrono::seconds(60)};
+  VersionGate gate(settings, kVersionMin, Instant());
+  paxos::Election election(NodeId(1), paxos::Membership::of(3),
+                           {timing.heartbeat_interval, timing.election_timeout}, Seed{1},
+                           Instant());
+  const kv::Need need{kNext, "a new command"};
+  EXPECT_EQ(gate.refusal(need, kVersionMin, election, now).code, ErrorCode::no_quorum)
+      << "the others may have raised the version";
+  for (const NodeId node : {NodeId(2), NodeId(3)}) {
+    election.on_heard({node, kFirstIncarnation}, now);
+    election.on_heartbeat(node, {}, now);
+    gate.hear({node, kFirstIncarnation}, node == NodeId(2) ? kOldProgram : kNewProgram);
+  }
+  const Error refusal = gate.refusal(need, kVersionMin, election, now);
+  EXPECT_EQ(refusal.code, need.code);
+  EXPECT_EQ(
+      refusal.message,
+      "a new command needs cluster version 6, and the cluster has 5: node 2 runs an older program");
 }
 
 TEST(VersionGate, TakesNoVoterAndNoSnapshotThatAnOlderProgramCouldOpen) {
-  VersionGate gate({.self = NodeId(1), .program_version = kSecond}, kFirstVersion, Instant());
+  VersionGate gate({.self = NodeId(1), .program_version = kNext}, kVersionMin, Instant());
   const paxos::Member fresh{NodeId(2), Incarnation(7)};
   const paxos::Membership next(Epoch(2), {{NodeId(1), kFirstIncarnation}, fresh});
-  const paxos::Versions ready{kSecond, kSecond, kSecond, kSecond};
+  const paxos::Versions ready{kNext, kNext, kNext, kNext};
   gate.hear({NodeId(2), kFirstIncarnation}, ready);
-  EXPECT_EQ(gate.unfit_voter(paxos::Membership::of(2), next, kSecond), NodeId(2));
+  EXPECT_EQ(gate.unfit_voter(paxos::Membership::of(2), next, kNext), NodeId(2));
   gate.hear(fresh, ready);
-  EXPECT_EQ(gate.unfit_voter(paxos::Membership::of(2), next, kSecond), kNobody);
+  EXPECT_EQ(gate.unfit_voter(paxos::Membership::of(2), next, kNext), kNobody);
 
   EXPECT_TRUE(gate.may_store_snapshot({.snapshot = Height(5)}, Height(5)));
   EXPECT_FALSE(gate.may_store_snapshot({.snapshot = Height(4)}, Height(5)));

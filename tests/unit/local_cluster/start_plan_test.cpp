@@ -133,8 +133,10 @@ TEST(PeerProtocol, OfRunningNodesMustBeTheInstalledOne) {
   const auto check = [](const std::string& status) {
     return check_peer_protocol(NodeId(2), client::NodeStatus::parse(status));
   };
-  const std::string own = std::to_string(wire::kPeerProtocolVersion);
-  EXPECT_TRUE(check(R"({"version": "9", "peer_protocol": )" + own + "}").ok());
+  EXPECT_TRUE(check(R"({"peer_protocol": 9, "versions": {"program": 5, "cluster": 5}})").ok());
+  EXPECT_TRUE(check(R"({"peer_protocol": 5, "versions": {"program": 5, "cluster": 1}})").ok());
+  EXPECT_FALSE(check(R"({"peer_protocol": 8, "versions": {"program": 4, "cluster": 4}})").ok());
+  EXPECT_FALSE(check(R"({"peer_protocol": 5})").ok());
   EXPECT_TRUE(check("").ok()) << "it does not run";
   const auto refused = check(R"({"version": "9", "peer_protocol": 99})");
   ASSERT_FALSE(refused.ok());

@@ -12,6 +12,7 @@ inline constexpr NodeId kOnlyNode{1};
 inline Options one_node() {
   Options options;
   options.nodes = 1;
+  options.id_base = 0;
   return options;
 }
 

@@ -25,7 +25,7 @@ std::string packet_of(const Message& message) {
 }
 std::string message_of(const Message& message) {
   const std::string text = readable(packet_of(message));
-  const std::string_view head = "[5,77,1,2,9,[";
+  const std::string_view head = "[9,77,1,2,9,0,[";
   EXPECT_EQ(text.substr(0, head.size()), head);
   return text.substr(head.size(), text.size() - head.size() - 2);
 }
@@ -85,13 +85,20 @@ Heartbeat heartbeat_with_tail() {
   return heartbeat;
 }
 
-TEST(PeerMessages, TheSecondProtocolCarriesTheLogPosition) {
+TEST(PeerMessages, AreWrittenInProtocol9AndReadFromProtocol5On) {
   PeerHeader header = kHeader;
-  header.protocol = peer_protocol_of(Version(2));
   header.log_position = 123;
-  const std::string data = encode_packet(header, {});
-  EXPECT_EQ(readable(data), "[6,77,1,2,9,123,[]]");
-  EXPECT_EQ(decode(data)->header, header);
+  std::string data = encode_packet(header, {});
+  EXPECT_EQ(readable(data), "[9,77,1,2,9,123,[]]");
+  for (const char protocol : {'\6', '\7', '\10', '\11'}) {
+    data[1] = protocol;
+    const auto packet = decode(data);
+    ASSERT_TRUE(packet.ok()) << packet.error().message;
+    EXPECT_EQ(packet->header, header);
+  }
+  const auto without_position = decode("\x96\x05\x4d\x01\x02\x09\x90");
+  ASSERT_TRUE(without_position.ok()) << without_position.error().message;
+  EXPECT_EQ(without_position->header, kHeader);
 }
 
 TEST(PeerMessages, TheTailOfAHeartbeatLooksLikeAForwardReplyAndIsJoinedAgain) {

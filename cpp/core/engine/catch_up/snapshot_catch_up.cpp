@@ -26,8 +26,6 @@ bool saves_time(Height snapshot, const std::vector<ledger::Block>& run, const St
 bool SnapshotCatchUp::is_due(NodeId peer, const std::vector<ledger::Block>& run,
                              const HistoryVotes& votes, const Step& step) const {
   const paxos::Heartbeat& sender = step.election.peers().at(peer).last;
-  const Version version = std::min(sender.versions.cluster, step.settings.program_version);
-  if (version < paxos::UpkeepMessage::kProgramMin) return false;  // S5
   return step.now >= not_before_ && saves_time(sender.snapshot, run, step) &&
          is_safe(sender.snapshot, votes, step);
 }

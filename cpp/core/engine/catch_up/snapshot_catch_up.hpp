@@ -24,7 +24,6 @@ namespace paxledger::engine {
 //      history up to the snapshot.
 //  S4. The node can get a confirmed index of the skipped blocks: from that majority, or by deriving
 //      it from the first block on.
-//  S5. The cluster has a version in which every program supplies and copies old blocks.
 //
 // The replica checks S1 and S2. If the snapshot does not arrive, it continues with the blocks.
 class SnapshotCatchUp {

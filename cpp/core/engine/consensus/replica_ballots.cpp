@@ -247,11 +247,13 @@ void Replica::Impl::propose_recovered() {
   while (!leader_->is_past_barrier() && window_has_room()) {
     if (auto value = leader_->take_recovered()) {
       propose(std::move(*value));
-    } else if (leader_->next_slot() == Slot(1)) {
-      propose_batch({encode_change(first_)});  // nodes that join later learn the voters from it
-    } else {
-      propose_batch({});
+      continue;
     }
+    std::vector<SharedBytes> commands;
+    // Nodes that join later learn the voters from the first block.
+    if (leader_->next_slot() == Slot(1)) commands.push_back(encode_change(first_));
+    if (leader_->next_slot() == leader_->barrier()) add_lowest_version(commands);
+    propose_batch(commands);
   }
 }
 

@@ -10,8 +10,7 @@ PeerLogPositions::PeerLogPositions(const Settings& settings, std::uint64_t log_p
     : self_{settings.self, settings.incarnation},
       log_position_(log_position),
       max_wait_(settings.peers_max_wait()),
-      // A program of the first version checks nothing.
-      state_(settings.program_version > kFirstVersion ? State::waits : State::has_voted),
+      state_(log_position > 0 ? State::waits : State::has_voted),
       reported_{settings.self},
       seen_(std::move(stored)) {}
 

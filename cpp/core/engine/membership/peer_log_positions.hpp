@@ -24,7 +24,8 @@ namespace paxledger::engine {
 
 class PeerLogPositions {
  public:
-  // `log_position`: at the start. `stored`: what all() gave before.
+  // `log_position`: at the start. A log on a disk begins at 1; with 0, there is nothing to compare,
+  // and the node votes at once. `stored`: what all() gave before.
   PeerLogPositions(const Settings& settings, std::uint64_t log_position,
                    std::map<NodeId, paxos::PeerLogPosition> stored);
 

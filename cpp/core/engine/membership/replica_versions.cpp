@@ -1,6 +1,8 @@
 // What heartbeats say about programs and directories: core/engine/membership/version_gate.hpp and
 // core/engine/membership/peer_log_positions.hpp have the rules.
+#include <algorithm>
 #include <string>
+#include <vector>
 
 #include "core/engine/replica_impl.hpp"
 
@@ -38,39 +40,33 @@ void Replica::Impl::on(DirectoryRaised& input) {
                                   "; older programs refuse it");
 }
 
-// Also the settings that come with a version. Precondition: this node leads, and plans no change of
-// the voters.
+// V0. The base for ids comes with the version, so that no session is opened without one.
+void Replica::Impl::add_lowest_version(std::vector<SharedBytes>& commands) const {
+  if (version() >= kVersionMin) return;
+  commands.push_back(kv::leader_command(kv::RaiseVersion{kVersionMin}));
+  commands.push_back(kv::leader_command(kv::RaiseIds{id_base_}));
+}
+
+// V3, and the limit for results. Precondition: this node leads, and plans no change of the voters.
 void Replica::Impl::propose_version() {
   if (applied_slot() < std::max(leader_->barrier(), leader_->version_proposed)) return;
-  const bool is_newest = version() >= settings_.program_version;
-  const Version next =
-      is_newest ? version() : std::max(version(), gate_.agreed(membership(), election_));
   std::vector<SharedBytes> commands;
-  const auto add = [&](const kv::Operation& operation) {
-    if (kv::need_of(operation).version <= next) commands.push_back(kv::leader_command(operation));
-  };
-  if (next > version()) {
-    add(kv::RaiseVersion{next});
-    add(kv::RaiseIds{id_base_});
+  if (version() < settings_.program_version) {
+    const Version next = gate_.agreed(membership(), election_);
+    if (next > version()) commands.push_back(kv::leader_command(kv::RaiseVersion{next}));
   }
   const std::uint64_t results = data_limit_.lowest(voters_).for_results();
-  if (results != applied_.store().kept_values().limit()) add(kv::LimitResults{results});
+  if (results != applied_.store().kept_values().limit()) {
+    commands.push_back(kv::leader_command(kv::LimitResults{results}));
+  }
   if (commands.empty() || !window_has_room() || is_disputed()) return;
   leader_->version_proposed = leader_->next_slot();
   propose_batch(commands);
 }
 
-// A new cluster opens no session before it has a base for ids. But that needs all nodes, and a
-// majority must serve, so it does not wait for long. Precondition: this node leads.
-bool Replica::Impl::awaits_id_base() const {
-  return applied_.store().last_session() == SessionId(0) &&
-         !gate_.is_held_below(kv::RaiseIds::need().version) &&
-         leader_->led_for < settings_.peers_max_wait();
-}
-
 bool Replica::Impl::refuse_for_version(const Origin& origin, const kv::Command& command) {
   const kv::Need need = kv::need_of(command);
-  if (need.version <= version()) return false;
+  if (need.version <= std::max(version(), kVersionMin)) return false;  // V0
   Error refusal = gate_.refusal(need, version(), election_, now_);
   // The peer that forwarded it has applied the version.
   if (std::holds_alternative<RemoteOrigin>(origin)) refusal.code = ErrorCode::no_quorum;

@@ -13,7 +13,7 @@ VersionGate::VersionGate(const Settings& settings, Version directory, Instant no
       all_expected_at_(now + settings.peers_max_wait()) {}
 
 void VersionGate::hear(paxos::Member from, const paxos::Versions& versions) {
-  if (program_ > kFirstVersion) peers_[from.node] = {from.incarnation, versions};
+  peers_[from.node] = {from.incarnation, versions};
 }
 
 Version VersionGate::highest_cluster() const {
@@ -70,11 +70,6 @@ Version VersionGate::agreed(const paxos::Membership& membership,
   return lowest;
 }
 
-bool VersionGate::is_held_below(Version version) const {
-  const auto holds = [version](const auto& peer) { return peer.second.versions.allowed < version; };
-  return allowed_ < version || std::ranges::any_of(peers_, holds);
-}
-
 NodeId VersionGate::unfit_voter(const paxos::Membership& current, const paxos::Membership& next,
                                 Version cluster) const {
   for (const paxos::Member& voter : next.voters()) {
@@ -118,7 +113,6 @@ Error VersionGate::refusal(const kv::Need& need, Version cluster, const paxos::E
   return {need.code, text + ", and the cluster has " + std::to_string(cluster.value()) + obstacles};
 }
 
-// Explorations run the first version, which hears of no others.
 void VersionGate::hash_into(StateHasher& hasher) const {
   hasher.add(directory_, requested_, peers_.size());
   for (const auto& [node, peer] : peers_) {

@@ -1,6 +1,9 @@
 // The cluster version: when it rises, and what is refused until then (docs/decisions/0038).
 //
 // Rules:
+//  V0. No node serves a version below kVersionMin. A node raises its directory to that when it
+//      starts, and a leader logs it in its barrier, without waiting for other nodes. Commands and
+//      reads wait for that block. Older programs cannot read these nodes' packets, so none votes.
 //  V1. Heartbeats say which version a node knows, allows, has on its directory, and has applied.
 //  V2. A node that hears all others allow a version raises its directory to it, durably. Older
 //      programs refuse that directory.
@@ -47,8 +50,6 @@ class VersionGate {
   // V3. The highest version that the leader may log.
   [[nodiscard]] Version agreed(const paxos::Membership& membership,
                                const paxos::Election& election) const;
-  // Whether a node is known to keep the cluster below this version.
-  [[nodiscard]] bool is_held_below(Version version) const;
   // V4. The first of `next` that is no voter yet, and lacks the version; or kNobody.
   [[nodiscard]] NodeId unfit_voter(const paxos::Membership& current, const paxos::Membership& next,
                                    Version cluster) const;

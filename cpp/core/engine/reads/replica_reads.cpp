@@ -29,7 +29,7 @@ void Replica::Impl::on(ReadsRequested& input) {
 void Replica::Impl::route_read(ClientRead&& read, bool needs_round) {
   if (is_incomplete()) {
     this_step().refuse(read, ErrorCode::repairing, repair_reason());
-  } else if (!needs_round) {
+  } else if (!needs_round && version() >= kVersionMin) {  // V0
     answer_read(read);
   } else if (reads_.is_full()) {
     this_step().refuse(read, ErrorCode::overloaded, "too many reads wait at this node");

@@ -178,8 +178,7 @@ Requests::Verdict Admission::judge(const Requests::Request& request, Cutting& cu
   using Verdict = Requests::Verdict;
   const Situation& situation = cutting.situation;
   const QueueRoom room{*situation.store, census_, situation.data_bytes_max, cutting.total.bytes};
-  const bool has_reserve = room.limit != 0 && room.store.version() >= QueueRoom::kSinceVersion;
-  const QueueLoad demand = has_reserve ? room.demand_of(request.operation) : QueueLoad();
+  const QueueLoad demand = room.limit != 0 ? room.demand_of(request.operation) : QueueLoad();
   if (demand.reserve > 0) {
     const bool is_settled = situation.applied >= situation.unknown_through;
     if (was_refused(request, situation.now)) return is_settled ? Verdict::refuse : Verdict::wait;
@@ -208,17 +207,14 @@ Requests::Verdict Admission::judge(const Requests::Request& request, Cutting& cu
   bool may_fit_later =
       used <= with_margin && helps_to_free(room.store.tree(), request.operation, growth);
   if (may_fit_later && used + room.in_flight <= with_margin) return Verdict::propose;
-  if (room.store.version() >= QueueRoom::kSinceVersion) {
-    if (std::holds_alternative<kv::Take>(request.operation)) recount(situation);
-    const QueueRoom::Exemption exemption = room.exemption_of(request.operation, growth);
-    if (exemption == QueueRoom::Exemption::now) return Verdict::propose;
-    may_fit_later = may_fit_later || exemption == QueueRoom::Exemption::after_those_in_flight;
-  }
+  if (std::holds_alternative<kv::Take>(request.operation)) recount(situation);
+  const QueueRoom::Exemption exemption = room.exemption_of(request.operation, growth);
+  if (exemption == QueueRoom::Exemption::now) return Verdict::propose;
+  may_fit_later = may_fit_later || exemption == QueueRoom::Exemption::after_those_in_flight;
   return may_fit_later ? Verdict::wait : refuse(request);
 }
 
 void Admission::count_queues(const kv::StateMachine& store, Slot applied, Slot unused) {
-  if (store.version() < QueueRoom::kSinceVersion) return;
   census_.forget_from(unused);
   census_.advance(store, applied);
 }

@@ -12,8 +12,6 @@ namespace paxledger::engine {
 
 // A view of the leader's state, for judging one command.
 struct QueueRoom {
-  static constexpr Version kSinceVersion{4};
-
   const kv::StateMachine& store;
   QueueCensus& census;
   std::uint64_t limit = 0;

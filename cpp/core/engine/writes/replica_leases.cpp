@@ -24,9 +24,7 @@ std::vector<SharedBytes> commands_for_due(const kv::StateMachine& store,
   std::vector<LeaseId> expired;
   std::size_t bytes = 0;
   for (const LeaseId id : due) {
-    const auto tend = store.version() < kv::TendTopic::need().version
-                          ? std::nullopt
-                          : kv::TendTopic::command_for(store.tree(), store.leases(), id, now);
+    const auto tend = kv::TendTopic::command_for(store.tree(), store.leases(), id, now);
     if (!tend) {
       expired.push_back(id);
       continue;
@@ -52,7 +50,7 @@ void Replica::Impl::propose_for_leases() {
   const ledger::Proposal next = leader_->next_proposal(wall_);
   const ClusterTime now = applied_.time_of(next);
   std::vector<LeaseId> due = leases.due(now);
-  if (due.empty() && version() >= Version(3)) due = leases.orphans();
+  if (due.empty()) due = leases.orphans();
   if (!due.empty()) {
     leader_->expiry_proposed = leader_->next_slot();
     return propose_batch(commands_for_due(applied_.store(), due, now));

@@ -77,7 +77,7 @@ void Replica::Impl::propose_queued() {
   while (leader_->is_past_barrier() && requests_.queued() > 0 && !is_disputed()) {
     const auto& limits = settings_.limits;
     const auto& window = leader_->window();
-    if (!window_has_room() || awaits_id_base()) return;
+    if (!window_has_room() || version() < kVersionMin) return;  // V0
     // Collect commands while the log writes the previous batch, so that one write covers more of
     // them. Do not wait if a full batch is queued, if the queue is full, or if the followers were a
     // majority without this node's disk.
@@ -167,9 +167,8 @@ void Replica::Impl::answer(const Origin& origin, const kv::CommandResult& result
                            std::string message) {
   if (const auto* remote = std::get_if<RemoteOrigin>(&origin)) {
     // A refusal has no revision, so that field carries its reason (docs/decisions/0057).
-    const Revision revision = result.has_refusal() && version() >= Version(3)
-                                  ? Revision(static_cast<std::uint8_t>(result.reason))
-                                  : result.revision;
+    const Revision revision =
+        result.has_refusal() ? Revision(static_cast<std::uint8_t>(result.reason)) : result.revision;
     send(remote->node, paxos::ForwardReply{remote->id, result.code, revision, result.value});
     return;
   }

@@ -62,7 +62,7 @@ class Log {
   [[nodiscard]] Slot awaited_slot() const;
 
   // From now on, trim() keeps a few files, and new segments overwrite them. That saves writing
-  // zeros. Precondition: the directory has kLogReuseVersion.
+  // zeros.
   void reuse_files() { reuses_files_ = true; }
 
   // prepare_spare() has made the file for the next segment.

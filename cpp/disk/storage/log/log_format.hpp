@@ -47,7 +47,6 @@ namespace paxledger::storage {
 
 inline constexpr std::uint16_t kZeroedLogFormatVersion = 2;  // of a segment in a file of zeros
 inline constexpr std::uint16_t kLogFormatVersion = 3;        // of one in a reused file
-inline constexpr Version kLogReuseVersion{3};                // of directories that may have those
 inline constexpr std::size_t kSectorContentBytes = kSectorBytes - 1;
 inline constexpr char kSectorMark = '\xA5';
 inline constexpr std::uint32_t kLogFrameMagic = 0x424C5850;  // "PXLB"

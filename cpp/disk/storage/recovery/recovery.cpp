@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/try.hpp"
+#include "disk/storage/blocks/block_file.hpp"
 #include "disk/storage/blocks/detached_blocks.hpp"
 #include "disk/storage/blocks/pruning.hpp"
 #include "disk/storage/disk/height_files.hpp"
@@ -92,7 +93,8 @@ Result<RecoveredStorage> recover_storage(Disk& disk, const StorageOptions& optio
                         .cluster_name = options.cluster_name,
                         .node = options.node,
                         .incarnation = options.fresh_incarnation,
-                        .founders = options.nodes};
+                        .founders = options.nodes,
+                        .version = kVersionMin};
   ASSIGN_OR_RETURN(directory, DataDirectory::open(disk, options.directory, wanted, options.mode));
   const DirectoryPaths paths = directory.paths();
   RecoveredStorage recovered{.directory = std::move(directory)};
@@ -141,6 +143,12 @@ Result<RecoveredStorage> recover_storage(Disk& disk, const StorageOptions& optio
   recovered.log_complete_above = report.complete_above;
   recovered.durable = std::move(report.state);
   recovered.durable.trim(slot_of(height));
+  // Last, so that the release that wrote the directory still opens it if this start fails.
+  if (recovered.directory.identity().version < kVersionMin) {
+    RETURN_IF_ERROR(recovered.directory.raise_version(disk, kVersionMin));
+    recovered.notices.push_back({Notice::Level::info, "raised the format of " + paths.root +
+                                                          "; releases before 0.5.0 refuse it"});
+  }
   return recovered;
 }
 

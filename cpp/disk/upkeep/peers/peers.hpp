@@ -29,7 +29,7 @@ class Peers {
     int missed_answers = 0;
     int missed_holdings = 0;
 
-    [[nodiscard]] bool can_answer() const { return seen.is_heard && !seen.is_too_old; }
+    [[nodiscard]] bool can_answer() const { return seen.is_heard; }
   };
   [[nodiscard]] const std::map<NodeId, Peer>& all() const { return peers_; }
   // Rises when a peer returns or holds something else. What has failed may succeed then.

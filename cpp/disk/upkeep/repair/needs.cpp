@@ -43,14 +43,13 @@ class NeedFinder {
     });
   }
 
-  // A peer that has not said what it holds may hold everything. An old program never says it, so it
-  // counts only for a new node.
+  // A peer that has not said what it holds may hold everything.
   [[nodiscard]] Height lowest_of_peers(Height Holdings::*first) const {
     Height lowest = peers_.first_vanished();
     for (const auto& [node, peer] : peers_.all()) {
       if (peer.holdings) {
         lowest = std::min(lowest, (*peer.holdings).*first);
-      } else if (!peer.seen.is_too_old || context_.began_without_history) {
+      } else {
         lowest = Height(1);
       }
     }

@@ -94,11 +94,8 @@ class PeerTransport {
   // Packets say from now on that they are from this incarnation.
   void set_incarnation(Incarnation incarnation) { settings_.incarnation = incarnation; }
 
-  // The same of the protocol, and of the position of the log.
-  void set_standing(Version cluster, std::uint64_t log_position) {
-    protocol_ = wire::peer_protocol_of(cluster);
-    log_position_ = log_position;
-  }
+  // The same of the position of the log.
+  void set_log_position(std::uint64_t position) { log_position_ = position; }
 
   // Sends the messages of each lane in order, in as few packets as possible. Drops them if the
   // peer is unknown.
@@ -154,8 +151,7 @@ class PeerTransport {
   Result<void> connect_peer(const PeerAddress& peer);
   Result<Dialer> dial(const PeerAddress& peer);
   [[nodiscard]] wire::PeerHeader header_to(NodeId peer) const {
-    return {settings_.cluster,     settings_.self, peer,
-            settings_.incarnation, protocol_,      log_position_};
+    return {settings_.cluster, settings_.self, peer, settings_.incarnation, log_position_};
   }
   void pack(NodeId to, std::span<const paxos::Message> messages, wire::Lane lane, bool results_ride,
             Instant now);
@@ -165,7 +161,6 @@ class PeerTransport {
 
   Context* context_;
   PeerTransportSettings settings_;
-  std::uint64_t protocol_ = wire::kFirstPeerProtocolVersion;
   std::uint64_t log_position_ = 0;
   Listener listener_;
   FrameReader reader_;

@@ -101,7 +101,6 @@ PeerPreamble get_preamble(Unpacker& in) {
   if (in.failed() || !is_peer_protocol(preamble.version)) return preamble;
   const bool has_position = preamble.version > kFirstPeerProtocolVersion;
   if (items != (has_position ? 7 : 6)) in.fail("as many items as a packet of this version has");
-  preamble.header.protocol = preamble.version;
   preamble.header.cluster = in.id<ClusterId>();
   preamble.header.from = in.id<NodeId>();
   preamble.header.to = in.id<NodeId>();

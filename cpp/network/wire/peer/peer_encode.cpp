@@ -116,14 +116,13 @@ void PeerPacketWriter::begin() {
   packet_.clear();
   count_ = items_ = 0;
   Packer out(packet_);
-  const bool has_position = header_.protocol > kFirstPeerProtocolVersion;
-  out.array(has_position ? 7 : 6);
-  out.number(header_.protocol);
+  out.array(7);
+  out.number(kPeerProtocolVersion);
   out.id(header_.cluster);
   out.id(header_.from);
   out.id(header_.to);
   out.id(header_.incarnation);
-  if (has_position) out.number(header_.log_position);
+  out.number(header_.log_position);
   count_at_ = begin_counted_array(packet_);
 }
 

@@ -1,7 +1,6 @@
 // The encoding of messages between nodes (docs/spec/peer-protocol.md).
 //
-//   packet  := [5, cluster, from, to, incarnation, [message…]]
-//            | [6, cluster, from, to, incarnation, log_position, [message…]]
+//   packet  := [9, cluster, from, to, incarnation, log_position, [message…]]
 //   message := [kind, field…]
 //
 // A packet is one ZeroMQ frame of msgpack.
@@ -21,14 +20,12 @@
 
 namespace paxledger::wire {
 
-// Nodes read all. They write that of their cluster version, so that programs which do not know this
-// version hear nothing more.
+// A node writes kPeerProtocolVersion, which no program below cluster version 5 reads. It also reads
+// the numbers from kFirstPeerProtocolVersion on: a node of 0.6.0 writes 4 + the cluster version
+// that it has applied, so 5 while it is empty. A packet of protocol 5 has no log_position.
 inline constexpr std::uint64_t kFirstPeerProtocolVersion = 5;
 inline constexpr std::uint64_t kPeerProtocolVersion = 9;
 
-[[nodiscard]] constexpr std::uint64_t peer_protocol_of(Version cluster) {
-  return kFirstPeerProtocolVersion + cluster.value() - kFirstVersion.value();
-}
 [[nodiscard]] constexpr bool is_peer_protocol(std::uint64_t version) {
   return version >= kFirstPeerProtocolVersion && version <= kPeerProtocolVersion;
 }
@@ -41,10 +38,8 @@ struct PeerHeader {
   ClusterId cluster;
   NodeId from;
   NodeId to;
-  Incarnation incarnation;  // of `from`
-  std::uint64_t protocol = kFirstPeerProtocolVersion;
-  std::uint64_t log_position =
-      0;  // of `from` (core/engine/membership/peer_log_positions.hpp); not in the first protocol
+  Incarnation incarnation;         // of `from`
+  std::uint64_t log_position = 0;  // of `from` (core/engine/membership/peer_log_positions.hpp)
   bool operator==(const PeerHeader&) const = default;
 };
 

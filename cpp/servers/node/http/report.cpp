@@ -304,7 +304,7 @@ std::string status_json(const Report& report) {
   json["refused_users"] = report.refused_users;
   json["version"] = report.version;
   json["versions"] = versions_json(status.versions);
-  json["peer_protocol"] = wire::peer_protocol_of(status.versions.cluster);
+  json["peer_protocol"] = wire::kPeerProtocolVersion;
   json["peers"] = Json::array();
   for (const engine::PeerStatus& peer : status.peers) {
     json["peers"].push_back(peer_json(peer, report));

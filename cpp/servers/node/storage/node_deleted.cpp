@@ -55,7 +55,7 @@ void Node::announce_no_holdings() {
   const auto situation = upkeep::Situation::of(*replica_, now_, os::wall_now());
   std::vector<paxos::Envelope> messages;
   for (const upkeep::Situation::Peer& peer : situation.peers) {
-    if (!peer.is_heard || peer.is_too_old) continue;
+    if (!peer.is_heard) continue;
     messages.push_back({peer.node, paxos::UpkeepMessage{0, false, nothing}});
   }
   post(std::move(messages));

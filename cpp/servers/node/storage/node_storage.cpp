@@ -250,7 +250,7 @@ void NodeStorage::start(storage::RecoveredStorage& found, history::Store history
   };
   log_ = std::make_unique<storage::LogThread>(disk_, std::move(found.log),
                                               storage::LogThreadOptions{}, durable, fatal);
-  if (identity().version >= storage::kLogReuseVersion) log_->reuse_files();
+  log_->reuse_files();
   blocks_ = std::make_unique<storage::BlockThread>(
       disk_, std::move(found.blocks),
       storage::BlockThreadOptions{.appended = std::bind_front(&UpkeepHost::follow, upkeep_.get())},
@@ -265,7 +265,6 @@ void NodeStorage::submit(Ticket ticket, std::vector<paxos::DurableRecord> record
 void NodeStorage::raise_directory(Version version) {
   blocks_->write([this, version](storage::BlockStore& /*store*/) -> Result<void> {
     RETURN_IF_ERROR(directory_.raise_version(disk_, version));
-    if (version >= storage::kLogReuseVersion) log_->reuse_files();
     const bool taken = events_.push(engine::DirectoryRaised{version});
     invariant(taken, "a replica asks for each version once");
     return {};

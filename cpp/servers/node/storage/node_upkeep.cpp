@@ -48,12 +48,6 @@ void Node::prune_urgently(net::ConnectionId connection, const wire::AdminRequest
     return service_->refuse(connection, request.id,
                             {ErrorCode::bad_request, "the argument of prune is a height"});
   }
-  // The command must be able to follow, or the ledger would never show this.
-  if (replica_->applied().store().version() < kv::Prune().need().version) {
-    return service_->refuse(
-        connection, request.id,
-        {ErrorCode::bad_request, "pruning by a command needs cluster version 3"});
-  }
   if (!room_.reported.full) {
     return service_->refuse(
         connection, request.id,

@@ -121,8 +121,6 @@ Result<void> apply_options(const SimArguments& arguments, sim::Plan& plan) {
   if (arguments.workers) profile.work.workers = *arguments.workers;
   if (arguments.members) profile.work.members = *arguments.members;
   if (arguments.members.value_or(0) > 0) profile.options.limits.data_bytes_max = 0;
-  if (arguments.workers.value_or(0) + arguments.members.value_or(0) > 0 && !profile.faults.versions)
-    profile.options.program_version = kv::kVersionMax;
   if (arguments.minutes) {
     profile.safety_phase = std::chrono::duration_cast<Duration>(
         std::chrono::duration<double, std::ratio<60>>(*arguments.minutes));
@@ -409,9 +407,7 @@ Result<sim::Plan> read_case(const std::string& path) {
   if (!read) return wrong(path + ": " + read.error().message);
   auto plan = sim::parse_plan(read->plan);
   if (!plan) return wrong(path + ": " + plan.error().message);
-  for (const std::string& each : read->left_out) {
-    std::cerr << "warning: the case is of an older release, and runs without " << each << "\n";
-  }
+  for (const std::string& each : read->warnings) std::cerr << "warning: " << each << "\n";
   return plan;
 }
 
