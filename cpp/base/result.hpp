@@ -77,12 +77,12 @@ enum class Reason : std::uint8_t {
 
   // A node gives these.
   data_limit = 64,
-  results_lost = 65,  // the transaction has run, but what it read is no longer kept
-  bad_sector = 66,    // the drive cannot read these bytes; never leaves a process
-  gap = 67,           // a mirror has not seen that state of etcd
+  results_lost = 65,   // the transaction has run, but what it read is no longer kept
+  bad_sector = 66,     // the drive cannot read these bytes; never leaves a process
+  gap = 67,            // a mirror has not seen that state of etcd
+  node_too_old = 128,  // the node, or each one that could be asked, lacks this kind of request
 
   // A client gives these. They never leave a process.
-  node_too_old = 128,  // no node that could be asked knows requests of this kind
   cannot_connect = 129,
   lock_lost = 130,  // or a message is no longer held
   conflict = 131,   // a transaction gave up, because others kept changing what it had read
@@ -97,6 +97,7 @@ struct Error {
   ErrorCode code = ErrorCode::bad_request;
   std::string message;  // what happened, where, and what was expected; never empty in a Result
   Reason reason = Reason::none;
+  std::uint64_t history_start = 0;  // with `pruned`: the history begins after it; 0 if unknown
 };
 
 template <class T>

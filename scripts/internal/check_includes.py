@@ -61,10 +61,9 @@ ROWS = {
     "net/metrics": "base",
     "config": f"base os ledger {NET} kv/user.hpp kv/changes/moment.hpp kv/topics/keys.hpp",
     "client": f"{CLIENT} recipes kubernetes",
-    "client/compat": CLIENT,
-    "client/transport": f"{CLIENT} client/compat",
+    "client/transport": CLIENT,
     "client/proofs": f"{CLIENT} client/transport",
-    "client/keys": f"{CLIENT} client/transport client/proofs client/compat",
+    "client/keys": f"{CLIENT} client/transport client/proofs",
     "client/history": f"{CLIENT} client/transport client/proofs client/keys recipes/undo.hpp "
     "kubernetes",
     "client/coordination": f"{CLIENT} client/transport client/keys recipes",
@@ -120,17 +119,6 @@ ROWS = {
 }
 MAY_INCLUDE = {folder: frozenset(row.split()) for folder, row in ROWS.items()}
 
-# The module `compat`, and a subfolder of that name in another module, serve old releases.
-# Outside of them, only these files call them, each through one header.
-COMPAT_HOOKS = {
-    "client/bus/member.cpp": "client/bus/compat/old_topics.hpp",
-    "client/bus/topics.cpp": "client/bus/compat/old_topics.hpp",
-    "client/keys/scan.cpp": "client/compat/old_scan.hpp",
-    "client/transport/dispatch/reply_meaning.cpp": "client/compat/old_reasons.hpp",
-    "sim/run/queue.cpp": "recipes/compat/group.hpp",
-    "sim/run/workers.hpp": "recipes/compat/group.hpp",
-}
-
 # The modules that are a function of their inputs alone.
 PURE = frozenset({"base", "ledger", "paxos", "kv", "recipes", "engine", "trace", "kubernetes"})
 
@@ -172,16 +160,6 @@ def is_allowed(folder: str, header: str) -> bool:
     return any(Path(header).is_relative_to(each) for each in {folder, *MAY_INCLUDE[folder]})
 
 
-def is_compat(file: str) -> bool:
-    """Whether a file, a path like "cli/compat/old_names.hpp", serves old releases."""
-    return "compat" in file.split("/")[:-1]
-
-
-def is_hook(source: str, header: str) -> bool:
-    """Whether `source`, named without its group, may call old code through `header`."""
-    return COMPAT_HOOKS.get(source) == without_group(header)
-
-
 def check_source(cpp: Path, path: Path, edges: dict[str, set[str]]) -> list[str]:
     """The faults of one source file; adds the modules that it includes to `edges`."""
     module = module_of(str(path.relative_to(cpp)))
@@ -205,8 +183,6 @@ def check_source(cpp: Path, path: Path, edges: dict[str, set[str]]) -> list[str]
         if not is_allowed(folder, without_group(header)):
             rows = ", ".join(sorted(MAY_INCLUDE[folder])) or "nothing"
             faults.append(f'{where}: {folder} may not include "{header}" (allowed: {rows})')
-        elif is_compat(header) and not is_compat(source) and not is_hook(source, header):
-            faults.append(f'{where}: only the files of COMPAT_HOOKS may include "{header}"')
     return faults
 
 

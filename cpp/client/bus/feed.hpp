@@ -27,8 +27,9 @@ struct FeedQuery {
   bool is_prefix = false;
   // The feed begins after this moment, by default now. A place is a revision. See also kSinceAll.
   kv::Moment since;
-  // Up to this number, it delivers only the messages that the topics still keep, and so needs no
-  // history. `since` revision 0 with kAllKept gives all kept messages, and then the new ones.
+  // Up to this number, it delivers only the messages that the topics kept at this revision. If the
+  // history no longer has that state, and one of them may be deleted, that is a gap. `since`
+  // revision 0 with kAllKept gives all kept messages, and then the new ones.
   Revision kept_through;
   // After a prune or a restore, it reports a gap and continues, instead of failing with `pruned`.
   bool skips_gaps = false;
@@ -57,7 +58,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
 
   // Returns the next batch, or null if none has arrived. A batch without messages only moves the
   // place. An error is final: pruned, damaged (lost_history.hpp), unauthorized, bad_request (a
-  // place in the future), Reason::node_too_old, Reason::closed, or that of the start. With
+  // place in the future), Reason::closed, or that of the start. With
   // `skips_gaps`, pruned means that the cluster was wiped, so that places have lost their meaning.
   [[nodiscard]] Result<std::shared_ptr<const FeedBatch>> take();
   // Calls `ready` once, when take() may have something. It runs under the lock of the Background,

@@ -20,14 +20,19 @@ struct FeedMessage {
 // Messages with numbers above `after` and up to `through` may be missing. Those among them that
 // their topic still keeps do follow.
 struct FeedGap {
+  enum class Cause : std::uint8_t {
+    prune,
+    // A prune or a restore, but only messages up to FeedQuery::received may be missing.
+    lost_repeats,
+    // What came after the backup is gone, and so may be earlier messages.
+    restore,
+    // What came after the backup is gone. The topic keeps all that the backup had after the place.
+    restore_with_all_of_backup,
+  };
+
   Revision after;
   Revision through;
-  // A restore has ended the history, and not a prune. What came after its backup is gone.
-  bool is_restore = false;
-  // The topic still keeps all messages after the place that the backup had.
-  bool has_all_of_backup = false;
-  // Only messages up to FeedQuery::received may be missing.
-  bool lacks_only_repeats = false;
+  Cause cause = Cause::prune;
 };
 
 struct FeedBatch {

@@ -64,7 +64,8 @@ Async<Result<Revision>> FeedReader::find_place() {
     co_return with_way_to_the_rest(page.error());
   const Revision beginning(0);
   CO_ASSIGN_OR_RETURN(history, co_await find_history_start(*background_, beginning, call_));
-  first_gap_ = {beginning, history.revision, history.is_restore};
+  first_gap_ = {beginning, history.revision,
+                history.is_restore ? FeedGap::Cause::restore : FeedGap::Cause::prune};
   co_return history.revision;
 }
 
@@ -78,9 +79,11 @@ Async<Result<Revision>> FeedReader::start() {
     StateReader state(*background_, call_);
     const StateReader::Wanted nothing{range_, 0};
     CO_RETURN_IF_ERROR(co_await state.first(nothing));
-    read_kept(state.revision(), state.revision());
+    kept_through_ = state.revision();
+    read_kept(kept_through_, kept_through_);
   } else {
-    read_kept(query_.kept_through, std::nullopt);
+    kept_through_ = query_.kept_through;
+    next_ = {std::max(place, kept_through_).next(), {}};
   }
   call_.deadline.reset();
   co_return place;
@@ -93,7 +96,17 @@ void FeedReader::follow_after(Revision place) {
   kept_.reset();
 }
 
-void FeedReader::read_kept(Revision through, std::optional<Revision> state) {
+Async<Result<void>> FeedReader::open_kept_state() {
+  StateReader then(*background_, call_, kept_through_);
+  const StateReader::Wanted nothing{range_, 0};
+  CO_RETURN_IF_ERROR(co_await then.first(nothing));
+  StateReader present(*background_, call_);
+  CO_ASSIGN_OR_RETURN(state, co_await first_whole_state(present, query_.topic, kept_through_));
+  read_kept(kept_through_, state);
+  co_return Result<void>();
+}
+
+void FeedReader::read_kept(Revision through, Revision state) {
   if (through <= place_) return;
   const CallOptions call{.endpoint = call_.endpoint, .tie = call_.tie};
   kept_.emplace(StateReader(*background_, call, state), query_.topic, query_.is_prefix, place_,
@@ -110,14 +123,14 @@ Async<Result<FeedBatch>> FeedReader::next() {
 
   // A node that is restarting may have what the others lack, so keep asking for one deadline.
   bool is_patient = false;
-  if (!batch && (batch.error().code == ErrorCode::pruned || is_too_old(batch.error()))) {
+  if (!batch && batch.error().code == ErrorCode::pruned) {
     if (!missing_since_) missing_since_ = background_->now();
     is_patient = background_->now() - *missing_since_ <= background_->client()->options().deadline;
-    if (is_patient && !is_too_old(batch.error())) {
+    if (is_patient) {
       const bool is_certain = co_await is_gone_everywhere();
       is_patient = !is_certain;
     }
-    if (!is_patient && !is_too_old(batch.error())) {
+    if (!is_patient) {
       const Error cause = batch.error();
       batch = co_await bridge_gap(cause);
       if (!batch) batch = with_way_to_the_rest(batch.error());
@@ -136,6 +149,7 @@ Async<Result<FeedBatch>> FeedReader::next() {
 }
 
 Async<Result<FeedBatch>> FeedReader::read() {
+  if (!kept_ && place_ < kept_through_) CO_RETURN_IF_ERROR(co_await open_kept_state());
   if (kept_) {
     CO_ASSIGN_OR_RETURN(batch, co_await kept_->next());
     place_ = batch.through;
@@ -208,7 +222,7 @@ Async<bool> FeedReader::is_gone_everywhere() {
   co_return true;
 }
 
-// If the nodes prune during the search, it can end inside a batch. The state at such a revision
+// If nodes of 0.6.0 prune during the search, it can end inside a batch. The state at that revision
 // lacks the batch, and the changes after it would leave out the first numbers of the batch.
 Async<Result<HistoryStart>> FeedReader::find_start_between_batches(Revision place) {
   CO_ASSIGN_OR_RETURN(history, co_await find_history_start(*background_, place, call_));
@@ -227,7 +241,9 @@ Async<Result<HistoryStart>> FeedReader::find_start_between_batches(Revision plac
 }
 
 Async<Result<FeedBatch>> FeedReader::bridge_gap(const Error& cause) {
-  CO_ASSIGN_OR_RETURN(history, co_await find_start_between_batches(place_));
+  // What was deleted up to `kept_through_` is not missed, and the history is needed from there on.
+  const Revision needed_state = std::max(place_, kept_through_);
+  CO_ASSIGN_OR_RETURN(history, co_await find_start_between_batches(needed_state));
   if (history.revision <= place_) co_return cause;
 
   // The oldest state has the most of the missing messages. But a restore writes its keys later, and
@@ -238,18 +254,21 @@ Async<Result<FeedBatch>> FeedReader::bridge_gap(const Error& cause) {
   bool keeps_all = needed >= history.revision;
   if (!keeps_all && !query_.is_prefix) {
     StateReader state(*background_, call_, revision);
-    const Result<bool> kept = co_await keeps_all_after(state, query_.topic, needed);
+    const Result<bool> kept = co_await keeps_all_after(state, query_.topic, needed, kept_through_);
     if (!kept && kept.error().code != ErrorCode::pruned) co_return kept.error();
     keeps_all = kept && *kept;
   }
-  const bool is_restore = history.is_restore && needed < history.origin;
-  const bool is_complete = keeps_all && !is_restore;
-  if (!is_complete && !query_.skips_gaps) co_return cause;
-
+  using Cause = FeedGap::Cause;
   FeedBatch batch{.through = place_};
-  if (!is_complete) batch.gap = {needed, history.revision, is_restore, keeps_all};
-  if (is_complete && needed > place_ && query_.skips_gaps)
-    batch.gap = {.after = place_, .through = history.revision, .lacks_only_repeats = true};
+  if (history.is_restore && needed < history.origin) {
+    batch.gap = {needed, history.revision,
+                 keeps_all ? Cause::restore_with_all_of_backup : Cause::restore};
+  } else if (!keeps_all) {
+    batch.gap = {needed, history.revision, Cause::prune};
+  } else if (needed > place_ && query_.skips_gaps) {
+    batch.gap = {place_, history.revision, Cause::lost_repeats};
+  }
+  if (batch.gap && !query_.skips_gaps) co_return cause;
   bridged_from_ = place_;
   follow_after(place_);
   read_kept(history.revision, revision);

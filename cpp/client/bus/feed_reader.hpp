@@ -35,7 +35,9 @@ class FeedReader {
   Async<Result<HistoryStart>> find_start_between_batches(Revision place);
   // Continues where the history begins. Gives `cause` if it may not, or cannot.
   Async<Result<FeedBatch>> bridge_gap(const Error& cause);
-  void read_kept(Revision through, std::optional<Revision> state);
+  // Chooses the state that has the messages up to `kept_through_`.
+  Async<Result<void>> open_kept_state();
+  void read_kept(Revision through, Revision state);
   void follow_after(Revision place);
 
   const std::shared_ptr<Background> background_;
@@ -45,6 +47,7 @@ class FeedReader {
   CallOptions call_;
 
   Revision place_;                    // All messages up to here were returned.
+  Revision kept_through_;             // FeedQuery::kept_through, as a revision
   std::optional<KeptMessages> kept_;  // While this is set, it reads these, up to `next_`.
   kv::PastPlace next_;                // The next poll begins here.
   FeedBatch unfinished_;              // The last page has ended within the revision of these.

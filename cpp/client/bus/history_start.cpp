@@ -1,5 +1,7 @@
 #include "client/bus/history_start.hpp"
 
+#include <algorithm>
+
 #include "base/try.hpp"
 #include "core/kv/commands/origin.hpp"
 #include "core/kv/topics/keys.hpp"
@@ -7,22 +9,24 @@
 namespace paxledger::client {
 namespace {
 
-// A node names the start of its history only in a text. So this searches for it, with questions
-// that read no changes. Precondition: the history has `high`.
-Async<Result<Revision>> bisect_history(Background& background, Revision low, Revision high,
-                                       const CallOptions& call) {
+// Asks for `low`, with a question that reads no changes, and then for the start that the refusal
+// names. Nodes of 0.6.0 name none, so it bisects their history. Precondition: the history has
+// `high`.
+Async<Result<Revision>> seek_history_start(Background& background, Revision low, Revision high,
+                                           const CallOptions& call) {
   const AsyncCalls calls(background);
-  for (Revision tried = low; low < high; tried = low.plus((high.value() - low.value()) / 2)) {
+  for (Revision tried = low; low < high;) {
     const kv::DiffQuery query{
         .since = {tried, {}}, .until = {tried, {}}, .every_change = true, .limit = 0};
     const Result<kv::DiffPage> page = co_await calls.diff(query, call);
+    if (!page && page.error().code != ErrorCode::pruned) co_return page.error();
+    const Revision named(page ? 0 : page.error().history_start);
     if (page) {
       high = tried;
-    } else if (page.error().code == ErrorCode::pruned) {
-      low = tried.next();
     } else {
-      co_return page.error();
+      low = std::clamp(named, tried.next(), high);
     }
+    tried = named > tried ? low : low.plus((high.value() - low.value()) / 2);
   }
   co_return low;
 }
@@ -61,11 +65,21 @@ Async<Result<HistoryStart>> find_history_start(Background& background, Revision 
 
   const Revision present = (is_replaced ? other : same).revision();
   const Revision low = is_restore ? origin.revision : place;
-  CO_ASSIGN_OR_RETURN(start, co_await bisect_history(background, low, present, call));
+  CO_ASSIGN_OR_RETURN(start, co_await seek_history_start(background, low, present, call));
   co_return HistoryStart{start, is_restore, origin.revision, present};
 }
 
-Async<Result<bool>> keeps_all_after(StateReader& state, const std::string& topic, Revision place) {
+Async<Result<Revision>> first_whole_state(StateReader& present, const std::string& topic,
+                                          Revision through) {
+  const kv::TopicKeys keys(topic);
+  const StateReader::Wanted last{.range = {keys.messages().from, keys.messages_after(through).from},
+                                 .reverse = true};
+  CO_ASSIGN_OR_RETURN(found, co_await present.first(last));
+  co_return found.items.empty() ? through : std::max(through, found.items.front().revision);
+}
+
+Async<Result<bool>> keeps_all_after(StateReader& state, const std::string& topic, Revision place,
+                                    Revision since) {
   const kv::TopicKeys keys(topic);
   const StateReader::Wanted all_messages{.range = keys.messages(), .count = true};
   CO_ASSIGN_OR_RETURN(messages, co_await state.first(all_messages));
@@ -83,12 +97,14 @@ Async<Result<bool>> keeps_all_after(StateReader& state, const std::string& topic
     if (!is_waited_for) co_return false;
   }
   // A count and an age both delete the oldest message first.
-  if (!messages.items.empty() && kv::number_in(messages.items.front().key.view()) <= place) {
+  if (!messages.items.empty() && kv::number_in(messages.items.front().key.view()) <= place.next()) {
     co_return true;
   }
   if (!setting) co_return true;
   const auto retention = kv::Retention::parse(setting->value.view());
-  if (!retention || setting->revision > place || retention->keep_for_ms != 0) co_return false;
+  if (!retention || setting->revision > std::max(place, since) || retention->keep_for_ms != 0) {
+    co_return false;
+  }
   co_return retention->keep == 0 || (!until_acked && messages.count < retention->keep);
 }
 

@@ -102,11 +102,6 @@ Messages Holdings::add(const kv::Take::Taken& taken, Revision token) {
   return added;
 }
 
-void Holdings::add_with_own_lease(const std::shared_ptr<Message>& message) {
-  std::erase_if(with_own_lease_, [](const auto& each) { return each.expired(); });
-  with_own_lease_.push_back(message);
-}
-
 std::size_t Holdings::unsettled_count() const {
   std::size_t count = 0;
   for (const auto& [id, lease] : leases_) count += lease.messages.size();
@@ -183,9 +178,7 @@ void Holdings::settle(const Messages& messages, const Verdict& verdict, Client::
   std::uint64_t lost_count = 0;
   Messages batch;
   for (const auto& message : messages) {
-    if (!message->shares_lease()) {
-      settle_with_own_lease(message, verdict, joined.part());
-    } else if (!message->can_settle_as(verdict.kind)) {
+    if (!message->can_settle_as(verdict.kind)) {
       ++lost_count;
     } else {
       const bool ends = verdict.is_final && message->state() == Message::State::held;
@@ -217,26 +210,6 @@ void Holdings::end_with_verdict(Message& message, const Verdict& verdict) {
   message.end("it was settled", {});
 }
 
-// Below cluster version 3, a message can only be acknowledged, or lose its lease.
-void Holdings::settle_with_own_lease(const std::shared_ptr<Message>& message,
-                                     const Verdict& verdict, const Client::Callback& done) {
-  const bool is_done = verdict.kind == Verdict::Kind::done;
-  if (!is_done && verdict.kind != Verdict::Kind::dead && verdict.delay_ms.value_or(0) == 0)
-    return message->Hold::release(done);
-  if (background_->client() == nullptr) return done(Outcome::of(client_was_closed()));
-  const auto answered = background_->locked([message, done, is_done](Outcome outcome) {
-    if (outcome.ok()) message->forget();
-    if (!is_done) outcome.count = outcome.value.size() / sizeof(Revision);
-    done(outcome);
-  });
-  if (!is_done)
-    return background_->client()->execute(
-        kv::Settle{{group.prefix, encode_verdict(*message, verdict)}}, {}, answered);
-  const Attempt::Part part = message->acknowledgement();
-  commit(*background_->client(), encode_acknowledgement(*message), {{part.guard}}, {},
-         [answered](const ReceiptOutcome& end) { answered(end.put); });
-}
-
 // The history keeps a reply, so its key can go at once. But no transaction may write a key twice.
 // So the next reply deletes it, or else its time to live, which also covers a crash.
 std::string Holdings::encode_acknowledgement(const Message& message) {
@@ -244,7 +217,7 @@ std::string Holdings::encode_acknowledgement(const Message& message) {
   constexpr std::size_t kDeletesMax = 8;
   kv::TransactionWriter writer;
   recipes::add_acknowledgement(writer, message.claim_);
-  if (!message.reply_) return writer.encode();
+  invariant(message.reply_.has_value(), "only a reply is acknowledged by a transaction");
 
   const std::string prefix = reply_prefix_of(kv::topic_of(group.prefix));
   const Revision own = message.claim_.message;
@@ -455,11 +428,7 @@ void Holdings::after_request(bool has_failed) {
 
 void Holdings::close(const Client::Callback& done) {
   is_closed_ = true;
-  const JoinedOutcome joined([done](const Outcome&) { done({}); });
-  close_waiters_.add([own = joined.part()] { own({}); });
-  for (const auto& each : std::exchange(with_own_lease_, {})) {
-    if (const auto message = each.lock()) message->Hold::release(joined.part());
-  }
+  close_waiters_.add([done] { done({}); });
   for (const auto& [id, lease] : std::map(leases_)) drop_messages(id);
   if (leases_.empty() || background_->client() == nullptr) close_waiters_.wake();
 }

@@ -80,8 +80,6 @@ class Holdings : public std::enable_shared_from_this<Holdings> {
   void retire();
   // Precondition: the messages were taken with lease().
   [[nodiscard]] Messages add(const kv::Take::Taken& taken, Revision token);
-  // Below cluster version 3, each message gets a lease of its own. close() releases those too.
-  void add_with_own_lease(const std::shared_ptr<Message>& message);
 
   // Outcome::count is the number of messages that were no longer held. For `done` and `dead`, any
   // such message gives the error Reason::lock_lost. A message of another member is a bad_request.
@@ -117,8 +115,6 @@ class Holdings : public std::enable_shared_from_this<Holdings> {
 
   [[nodiscard]] std::string encode_verdict(const Message& message, const Verdict& verdict) const;
   void end_with_verdict(Message& message, const Verdict& verdict);
-  void settle_with_own_lease(const std::shared_ptr<Message>& message, const Verdict& verdict,
-                             const Client::Callback& done);
   void send_verdicts(const Messages& messages, const Client::Callback& done);
   void send_reply(const std::shared_ptr<Message>& message, const Client::Callback& done);
   [[nodiscard]] std::string encode_acknowledgement(const Message& message);
@@ -154,7 +150,6 @@ class Holdings : public std::enable_shared_from_this<Holdings> {
   std::vector<Revision> replied_;        // The next reply deletes the keys of these.
   std::size_t settles_under_way_ = 0;
   Messages batched_;  // Their verdicts wait for the answer to one of those requests.
-  std::vector<std::weak_ptr<Message>> with_own_lease_;
   bool is_timer_running_ = false;
   bool is_closed_ = false;
   Waiters close_waiters_;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "client/bus/compat/old_topics.hpp"
 #include "client/bus/inbox.hpp"
 #include "client/bus/topic_edits.hpp"
 #include "client/coordination/overview.hpp"
@@ -30,14 +29,7 @@ bool has_unfinished_messages(const kv::TopicPage& page, std::string_view group) 
 Member::Member(Client& client, kv::GroupKeys group, const MemberSettings& settings)
     : background_(client.background()),
       holdings_(std::make_shared<Holdings>(client, std::move(group), settings)),
-      name_(own_name(client.host())) {
-  const bool works_in_version_2 = settings.attempts_max == 0 && settings.backoff_ms == 0 &&
-                                  settings.ack_within_ms == 0 && settings.concurrency == 0 &&
-                                  !settings.keeps_in_outage;
-  if (works_in_version_2) {
-    make_recipe_ = member_by_recipe(holdings_->group, name_, settings.ttl_ms, settings.skips_old);
-  }
-}
+      name_(own_name(client.host())) {}
 
 std::shared_ptr<Member> Member::open(Client& client, std::string_view topic, std::string_view group,
                                      const MemberSettings& settings) {
@@ -106,9 +98,7 @@ void Member::end_fetches_if_stopped() {
 void Member::end_late_fetches(Duration grace) {
   const Clock::time_point now = background_->now();
   for (const auto& fetch : std::deque(fetches_)) {
-    // Skip a fetch that uses the recipe of cluster version 2, which has its own timeout.
-    const bool uses_recipe = !fetch->messages.empty();
-    if (!fetch->until || uses_recipe) continue;
+    if (!fetch->until) continue;
     if (std::max(*fetch->until, answered_at_) + grace <= now) end_fetch(fetch, {});
   }
 }
@@ -213,13 +203,8 @@ Detached Member::serve_fetches() {
 
 Async<Member::Next> Member::next_step(LeaseId lease) {
   const bool takes_nothing = fetches_.front()->goal == Fetch::Goal::readiness;
-  // The recipe cannot do that. Below version 3, join() gets the error that says so.
-  if (takes_nothing) make_recipe_ = nullptr;
-
   Next next = Next::proceed;
-  if (make_recipe_) {
-    next = co_await fetch_by_recipe();
-  } else if (!joined_at_) {
+  if (!joined_at_) {
     next = co_await join();
   } else if (!expects_messages_) {
     next = co_await await_turn();
@@ -280,46 +265,9 @@ void Member::check_invariants() const {
             "a member serves the fetches that wait");
   invariant(activity_ == Activity::busy || !holdings_->is_taking,
             "a member has one request under way");
-  invariant(!make_recipe_ || !joined_at_, "a member uses either the recipe or the commands");
 }
 
 // --- the steps of the loop ----------------------------------------------------------------------
-
-// Below cluster version 3, a recipe gets one message for the first fetch. As soon as the cluster
-// has the commands for topics, the member drops the recipe.
-Async<Member::Next> Member::fetch_by_recipe() {
-  const auto ask_version = [this](const Done<bool>& done) {
-    ask_for_topic_commands(
-        *background_->client(), holdings_->group.topic, {},
-        [done](const Result<bool>& answer, const CallOptions&) { done(answer); });
-  };
-  const Result<bool> has_commands = co_await result_of<Result<bool>>(ask_version);
-  if (!has_commands) co_return handle_failure(Outcome::of(has_commands.error()));
-  if (*has_commands) make_recipe_ = nullptr;
-  if (*has_commands || fetches_.empty() || background_->client() == nullptr)
-    co_return Next::proceed;
-
-  const std::shared_ptr<Fetch> first = fetches_.front();
-  const bool only_joins = first->count == 0;
-  const auto message = std::make_shared<Message>(*background_->client(), holdings_);
-  message->see();
-  first->messages.assign(1, message);  // A cancellation finds it there, and ends the recipe.
-  holdings_->add_with_own_lease(message);
-  std::optional<Duration> max_wait;
-  if (first->until) max_wait = *first->until - background_->now();
-  const auto run_recipe = [&](const Client::Callback& done) {
-    message->run(make_recipe_(only_joins), max_wait, {}, done);
-  };
-  const Outcome outcome = co_await result_of<Outcome>(run_recipe);
-
-  if (!outcome.ok() || only_joins) first->messages.clear();
-  if (outcome.ok() && stage_ == Stage::starting) stage_ = Stage::running;
-  const bool is_time_up = first->until && *first->until <= background_->now();
-  const bool is_late =
-      outcome.code == ErrorCode::not_found || (outcome.code == ErrorCode::timeout && is_time_up);
-  end_fetch(first, is_late ? Outcome() : outcome);
-  co_return Next::proceed;
-}
 
 // Creates the group, unless it exists.
 Async<Member::Next> Member::join() {

@@ -104,7 +104,6 @@ class Member : public std::enable_shared_from_this<Member> {
 
   // The steps of the loop in serve_fetches().
   Async<Next> next_step(LeaseId lease);
-  Async<Next> fetch_by_recipe();
   Async<Next> join();
   Async<Next> await_turn();
   Async<Next> confirm_idleness();
@@ -129,8 +128,6 @@ class Member : public std::enable_shared_from_this<Member> {
   const AsyncCalls calls_{*background_};
   const std::shared_ptr<Holdings> holdings_;
   const std::string name_;
-  // Set while the cluster may be below version 3, if the settings work there.
-  std::function<std::unique_ptr<recipes::Recipe>(bool only_joins)> make_recipe_;
 
   Stage stage_ = Stage::starting;
   Activity activity_ = Activity::idle;

@@ -85,7 +85,6 @@ bool Message::can_settle_as(Verdict::Kind kind) const {
 }
 
 void Message::on_ended() {
-  if (!shares_lease()) return;
   invariant(holdings_->held_count_ > 0, "a message that ends was counted as held");
   --holdings_->held_count_;
   // The program's own acknowledgement may have deleted the key. If not, that fails with an error.

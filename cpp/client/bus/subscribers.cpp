@@ -1,5 +1,7 @@
 #include "client/bus/subscribers.hpp"
 
+#include <algorithm>
+
 #include "base/try.hpp"
 #include "client/bus/all_messages.hpp"
 #include "client/bus/history_start.hpp"
@@ -8,15 +10,31 @@
 namespace paxledger::client {
 namespace {
 
-// Returns the place at which a subscriber begins. `present` is the revision of a recent read.
-Async<Result<StoredPlace>> place_at(Background& background, const SubscriberStart& start,
-                                    Revision present, CallOptions call) {
-  if (!start) co_return StoredPlace{.kept_through = present};
-  if (start->is_present()) co_return StoredPlace{.after = present};
+// Returns the place for the kept messages up to `through`, and all later ones. It lies just before
+// the first of them, so that a reader can tell without the history whether that one is still there.
+Async<Result<StoredPlace>> place_before_kept(StateReader& present, const std::string& topic,
+                                             Revision through) {
+  const kv::TopicKeys keys(topic);
+  const StateReader::Wanted oldest{
+      {keys.messages_after(Revision(0)).from, keys.messages_after(through).from}};
+  CO_ASSIGN_OR_RETURN(found, co_await present.first(oldest));
+  if (found.items.empty()) co_return StoredPlace{.after = through};
+  const Revision first = std::max(kv::number_in(found.items.front().key.view()), Revision(1));
+  CO_ASSIGN_OR_RETURN(state, co_await first_whole_state(present, topic, through));
+  co_return StoredPlace{.after = Revision(first.value() - 1), .kept_through = state};
+}
+
+// Returns the place at which a subscriber begins. `present` has made a recent read.
+Async<Result<StoredPlace>> place_at(Background& background, const std::string& topic,
+                                    const SubscriberStart& start, StateReader& present,
+                                    CallOptions call) {
+  if (!start) co_return co_await place_before_kept(present, topic, present.revision());
+  if (start->is_present()) co_return StoredPlace{.after = present.revision()};
   if (*start == kSinceAll) {
     const Revision beginning(0);
     CO_ASSIGN_OR_RETURN(history, co_await find_history_start(background, beginning, call));
-    co_return StoredPlace{.kept_through = history.revision};
+    StateReader newest(background, call);
+    co_return co_await place_before_kept(newest, topic, history.revision);
   }
   const AsyncCalls calls(background);
   const kv::DiffQuery query{.since = *start, .until = *start, .limit = 0};
@@ -34,8 +52,7 @@ Async<Result<bool>> write_place(std::shared_ptr<Background> background, Subscrib
   CO_ASSIGN_OR_RETURN(entry, co_await state.get(keys.place));
   if (entry.has_value() != must_exist) co_return false;
 
-  const Revision present = state.revision();
-  CO_ASSIGN_OR_RETURN(place, co_await place_at(*background, start, present, call));
+  CO_ASSIGN_OR_RETURN(place, co_await place_at(*background, keys.topic, start, state, call));
   const std::string value = place.encode();
   const std::string marker = SubscriberKeys::marker_of(keys.topic);
   const std::string write =

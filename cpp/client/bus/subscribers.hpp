@@ -43,7 +43,7 @@ struct StoredPlace {
 };
 
 // A subscriber begins after this moment; kv::Moment() is now. Without one, it begins with the
-// messages that the topic keeps, as a group does. See also kSinceAll (all_messages.hpp).
+// messages that the topic keeps at that time. See also kSinceAll (all_messages.hpp).
 using SubscriberStart = std::optional<kv::Moment>;
 
 // Outcome::count is 1 if it was created, and 0 if it existed.

@@ -18,6 +18,12 @@ struct NextMessage {
   Revision revision;  // of its command
 };
 
+// What a subscriber still has to get.
+struct Unread {
+  Revision after;
+  Revision history_from;  // It needs the state at this revision, and all later changes.
+};
+
 // The survey's coroutines run under the lock of the Background.
 class SubscriberSurvey {
  public:
@@ -31,12 +37,12 @@ class SubscriberSurvey {
   Async<Result<void>> add_topic(const std::string& topic);
   Async<Result<void>> add(const SubscriberKeys& keys, const StoredPlace& place);
   Async<Result<void>> read_holder(const SubscriberKeys& keys, SubscriberStatus& status);
-  Async<Result<void>> judge(SubscriberStatus& status, Revision needed,
+  Async<Result<void>> judge(SubscriberStatus& status, const Unread& unread,
                             std::optional<NextMessage> first_kept);
-  Async<Result<void>> judge_pruned_place(SubscriberStatus& status, Revision needed);
-  Async<Result<void>> judge_without_history(SubscriberStatus& status, Revision needed);
+  Async<Result<void>> judge_pruned_place(SubscriberStatus& status, const Unread& unread);
+  Async<Result<void>> judge_without_history(SubscriberStatus& status, const Unread& unread);
   Async<Result<std::optional<NextMessage>>> search_history(const std::string& topic,
-                                                           Revision after);
+                                                           const Unread& unread);
   Async<Result<std::optional<double>>> read_age(const std::string& topic, const NextMessage& next);
 
   const std::shared_ptr<Background> background_;
@@ -88,20 +94,20 @@ Async<Result<void>> SubscriberSurvey::add(const SubscriberKeys& keys, const Stor
   CO_RETURN_IF_ERROR(co_await read_holder(keys, status));
   StateReader state(*background_, call_);
   const Revision had = std::max(place.after, place.received);
-  const StateReader::Wanted unread{.range = kv::TopicKeys(keys.topic).messages_after(had),
-                                   .count = true};
-  CO_ASSIGN_OR_RETURN(kept, co_await state.first(unread));
+  const StateReader::Wanted later{.range = kv::TopicKeys(keys.topic).messages_after(had),
+                                  .count = true};
+  CO_ASSIGN_OR_RETURN(kept, co_await state.first(later));
   status.lag = kept.count;
   std::optional<NextMessage> first;
   for (const kv::ScanItem& item : kept.items)
     first = {kv::number_in(item.key.view()), item.revision};
-  const Revision needed = std::max(had, place.kept_through);
+  const Unread unread{had, std::max(had, place.kept_through)};
   if (!is_history_unreadable_) {
-    const Result<void> judged = co_await judge(status, needed, first);
+    const Result<void> judged = co_await judge(status, unread, first);
     if (!judged && judged.error().code != ErrorCode::repairing) co_return judged.error();
     is_history_unreadable_ = !judged;
   }
-  if (is_history_unreadable_) CO_RETURN_IF_ERROR(co_await judge_without_history(status, needed));
+  if (is_history_unreadable_) CO_RETURN_IF_ERROR(co_await judge_without_history(status, unread));
   found_.push_back(std::move(status));
   co_return Result<void>();
 }
@@ -121,7 +127,7 @@ Async<Result<void>> SubscriberSurvey::read_holder(const SubscriberKeys& keys,
 }
 
 // Fills in the age, whether the lag is exact, and the state of the pruning.
-Async<Result<void>> SubscriberSurvey::judge(SubscriberStatus& status, Revision needed,
+Async<Result<void>> SubscriberSurvey::judge(SubscriberStatus& status, const Unread& unread,
                                             std::optional<NextMessage> first_kept) {
   using enum SubscriberStatus::Pruning;
   if (!history_) {
@@ -132,39 +138,45 @@ Async<Result<void>> SubscriberSurvey::judge(SubscriberStatus& status, Revision n
     history_->revision = std::max(history.revision, planned);
   }
   const Revision start = history_->revision;
-  if (needed < start) CO_RETURN_IF_ERROR(co_await judge_pruned_place(status, needed));
+  if (unread.history_from < start) CO_RETURN_IF_ERROR(co_await judge_pruned_place(status, unread));
   if (status.pruning != safe || query_.planned_prune) co_return Result<void>();
 
-  const Revision after = std::max(needed, start);
-  CO_ASSIGN_OR_RETURN(replayed, co_await search_history(status.topic, after));
+  const Revision after = std::max(unread.history_from, start);
+  const Unread rest{unread.after, after};
+  CO_ASSIGN_OR_RETURN(replayed, co_await search_history(status.topic, rest));
   // Only a message that the topic no longer keeps depends on the history.
   const bool is_only_in_history =
       replayed && (!first_kept || replayed->number < first_kept->number);
   status.is_lag_exact = !is_only_in_history;
   const std::optional<NextMessage> next = is_only_in_history ? replayed : first_kept;
-  if (!next || next->revision <= start) co_return Result<void>();
-  CO_ASSIGN_OR_RETURN(age_s, co_await read_age(status.topic, *next));
-  status.age_s = age_s;
+  if (!next) co_return Result<void>();
+  if (next->revision > start) {
+    CO_ASSIGN_OR_RETURN(age_s, co_await read_age(status.topic, *next));
+    status.age_s = age_s;
+  }
   if (!is_only_in_history) co_return Result<void>();
 
   // A duration says when the pruning comes. Otherwise, only the message's position can tell.
   const bool has_pruned = start > history_->origin;
   const std::uint64_t span = std::max(history_->present, start).value() - start.value();
-  const bool is_low = has_pruned && next->revision.value() - start.value() <= span / 4;
-  const bool is_old = query_.history && age_s &&
-                      *age_s >= 0.75 * std::chrono::duration<double>(*query_.history).count();
-  if (query_.history ? is_old : is_low) status.pruning = near;
+  const Revision oldest_needed = std::max(next->revision, after);
+  bool is_near = has_pruned && oldest_needed.value() - start.value() <= span / 4;
+  if (query_.history && status.age_s) {
+    is_near = *status.age_s >= 0.75 * std::chrono::duration<double>(*query_.history).count();
+  }
+  if (is_near) status.pruning = near;
   co_return Result<void>();
 }
 
 // Judges a place before the start of the history, in the way in which its feed would.
 Async<Result<void>> SubscriberSurvey::judge_pruned_place(SubscriberStatus& status,
-                                                         Revision needed) {
+                                                         const Unread& unread) {
   using enum SubscriberStatus::Pruning;
-  status.is_before_restore = history_->is_restore && needed < history_->origin;
+  status.is_before_restore = history_->is_restore && unread.history_from < history_->origin;
   StateReader state(*background_, call_,
                     status.is_before_restore ? history_->present : history_->revision);
-  const Result<bool> keeps_all = co_await keeps_all_after(state, status.topic, needed);
+  const Result<bool> keeps_all =
+      co_await keeps_all_after(state, status.topic, unread.after, unread.history_from);
   if (!keeps_all && keeps_all.error().code != ErrorCode::pruned) co_return keeps_all.error();
   status.is_lag_exact = keeps_all && *keeps_all;
   if (status.is_lag_exact && !status.is_before_restore) co_return Result<void>();
@@ -173,7 +185,7 @@ Async<Result<void>> SubscriberSurvey::judge_pruned_place(SubscriberStatus& statu
 
   // A node serves a watch from the recent changes in its memory, even if they are pruned.
   const kv::ChangeQuery query{kv::TopicKeys(status.topic).messages(),
-                              kv::PastPlace{needed.next(), {}}};
+                              kv::PastPlace{unread.history_from.next(), {}}};
   const Duration no_wait = Duration::zero();
   const Result<wire::ChangesReply> reply = co_await calls_.changes(query, no_wait, call_);
   if (!reply && reply.error().code != ErrorCode::pruned) co_return reply.error();
@@ -183,17 +195,28 @@ Async<Result<void>> SubscriberSurvey::judge_pruned_place(SubscriberStatus& statu
 }
 
 Async<Result<void>> SubscriberSurvey::judge_without_history(SubscriberStatus& status,
-                                                            Revision needed) {
+                                                            const Unread& unread) {
   StateReader state(*background_, call_);
-  CO_ASSIGN_OR_RETURN(keeps_all, co_await keeps_all_after(state, status.topic, needed));
+  CO_ASSIGN_OR_RETURN(
+      keeps_all, co_await keeps_all_after(state, status.topic, unread.after, unread.history_from));
   status.is_lag_exact = keeps_all;
   status.pruning = SubscriberStatus::Pruning::unknown;
   co_return Result<void>();
 }
 
-// Returns the first message after a place that the history has.
+// Returns the first unread message that the history has.
 Async<Result<std::optional<NextMessage>>> SubscriberSurvey::search_history(const std::string& topic,
-                                                                           Revision after) {
+                                                                           const Unread& unread) {
+  const Revision after = unread.history_from;
+  if (unread.after < after) {
+    StateReader then(*background_, call_, after);
+    const StateReader::Wanted wanted{kv::TopicKeys(topic).messages_after(unread.after)};
+    CO_ASSIGN_OR_RETURN(kept, co_await then.first(wanted));
+    if (!kept.items.empty()) {
+      const kv::ScanItem& first = kept.items.front();
+      co_return std::optional(NextMessage{kv::number_in(first.key.view()), first.revision});
+    }
+  }
   const Duration no_wait = Duration::zero();
   kv::ChangeQuery query{kv::TopicKeys(topic).messages_after(after),
                         kv::PastPlace{after.next(), {}}};

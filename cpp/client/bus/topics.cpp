@@ -5,7 +5,6 @@
 #include "base/json/text.hpp"
 #include "base/os/wall_clock.hpp"
 #include "base/try.hpp"
-#include "client/bus/compat/old_topics.hpp"
 #include "client/bus/subscribers.hpp"
 #include "client/transport/async_calls.hpp"
 
@@ -119,13 +118,8 @@ Async<Result<kv::TopicPage>> read_topics(Client& client, std::string prefix, Cal
   kv::TopicPage all;
   for (std::size_t pages = 1;; ++pages) {
     const kv::TopicQuery query{prefix, all.next};
-    Result<kv::TopicPage> page = co_await calls.topics(query, call);
-    if (!page && is_too_old(page.error())) {
-      co_await switch_to_file_thread(client);
-      page = list_topics_by_scans(client, query, call);
-    }
-    if (!page) co_return page.error();
-    append_topics(all, std::move(*page));
+    CO_ASSIGN_OR_RETURN(page, co_await calls.topics(query, call));
+    append_topics(all, std::move(page));
     if (all.next.empty() || pages == pages_max) co_return std::move(all);
   }
 }
@@ -191,30 +185,14 @@ void Topic::publish(Client& client, kv::Publication message, const CallOptions& 
   message.topic = keys_.prefix;
   MessageBatch batch;
   std::ignore = batch.add(message);
-  if (message.delay_ms != 0 || !message.id.empty() || !guards.empty())
-    return batch.send(client, call, std::move(done), guards);
-  auto send = [&client, keys = keys_, value = std::string(message.value), batch = std::move(batch),
-               done = std::move(done)](const Result<bool>& has_commands,
-                                       const CallOptions& rest) mutable {
-    if (!has_commands) return done(Outcome::of(has_commands.error()));
-    if (*has_commands) return batch.send(client, rest, std::move(done));
-    publish_by_recipe(client, keys, value, rest, std::move(done));
-  };
-  ask_for_topic_commands(client, keys_, call, std::move(send));
+  batch.send(client, call, std::move(done), guards);
 }
 
 void Topic::retain(Client& client, const kv::Retention& retention, Client::Callback done) const {
-  const auto send = [&client, keys = keys_, retention, done = std::move(done)](
-                        const Result<bool>& has_commands, const CallOptions& rest) {
-    if (!has_commands) return done(Outcome::of(has_commands.error()));
-    if (!*has_commands && !retention.until_acked)
-      return retain_by_recipe(client, keys, retention, done);
-    const kv::EditTopic::Edit edit{
-        retention.until_acked ? Action::retain_until_acked : Action::retain, retention.keep,
-        retention.keep_for_ms};
-    client.execute(kv::EditTopic{{keys.prefix, edit.encode()}}, rest, done);
-  };
-  ask_for_topic_commands(client, keys_, {}, send);
+  const kv::EditTopic::Edit edit{
+      retention.until_acked ? Action::retain_until_acked : Action::retain, retention.keep,
+      retention.keep_for_ms};
+  client.execute(kv::EditTopic{{keys_.prefix, edit.encode()}}, {}, std::move(done));
 }
 
 void Topic::edit_group(Client& client, std::string_view group, const kv::EditTopic::Edit& edit,

@@ -1,7 +1,6 @@
 #include "client/coordination/hold.hpp"
 
 #include <algorithm>
-#include <map>
 
 #include "client/coordination/watch.hpp"
 
@@ -99,10 +98,6 @@ Detached Hold::follow_recipe(Round round) {
     if (!next) co_return;
     revision = next->revision;
     recipes::Move& move = next->move;
-    if (!move.probed.empty()) {
-      co_await await_renewal_or_expiry(round, move.probed);
-      if (!is_current(round)) co_return;
-    }
     if (move.awaited) {
       co_await await_change(round, *move.awaited, revision);
       if (!is_current(round)) co_return;
@@ -110,13 +105,11 @@ Detached Hold::follow_recipe(Round round) {
     transaction = std::move(move.transaction);
   }
 
-  // The recipes that only publish, or only join a group, leave nothing to hold.
-  if (claim_.lease == kNoLease) co_return end("it needs no lease", {.revision = claim_.message});
   // The answer may have taken longer than the lease lasts.
   if (left() == Duration::zero()) co_return start_round();
   stage_ = Stage::held;
   watch_own_key(revision, kUnwatchedTime);
-  answer_caller({.revision = claim_.open_key.empty() ? claim_.token : claim_.message});
+  answer_caller({.revision = claim_.token});
 }
 
 Async<std::optional<Hold::NextMove>> Hold::commit_with_retry(Round round,
@@ -135,8 +128,7 @@ Async<std::optional<Hold::NextMove>> Hold::commit_with_retry(Round round,
       release(ignore_outcome);
       co_return std::nullopt;
     }
-    // A recipe without a lease continues, since its caller must hear whether it has published.
-    if (background_->client() == nullptr && recipe_->ttl_ms() != 0) {
+    if (background_->client() == nullptr) {
       end_with(client_was_closed());
       co_return std::nullopt;
     }
@@ -147,7 +139,6 @@ Async<std::optional<Hold::NextMove>> Hold::commit_with_retry(Round round,
     }
 
     const OnFailure remedy = recipe_->on_failure();
-    if (remedy == OnFailure::succeed) co_return NextMove();
     if (remedy == OnFailure::give_up || !is_retryable(outcome.code)) {
       end(outcome.error().message, outcome);
       co_return std::nullopt;
@@ -180,12 +171,10 @@ void Hold::set_claim(recipes::Claim claim) {
 // `sent` is the time of the request that granted the lease.
 void Hold::keep_renewing(LeaseClock::time_point sent, std::uint64_t ttl_ms) {
   const Duration ttl = std::chrono::milliseconds(ttl_ms);
-  // A new member of a group waits until it has seen the others renew, so messages renew often.
-  const Duration longest = claim_.open_key.empty() ? ttl : std::chrono::seconds(1);
   const auto lost = [self = shared_from_this()](const std::string& reason) {
     self->on_lease_lost(reason);
   };
-  background_->renewals().keep(claim_.lease, {ttl, std::min(ttl / 3, longest), sent, lost});
+  background_->renewals().keep(claim_.lease, {ttl, ttl / 3, sent, lost});
 }
 
 // If the cluster may still have the lease, Renewals revokes it.
@@ -199,36 +188,6 @@ void Hold::on_lease_lost(const std::string& reason) {
 }
 
 // --- waiting ------------------------------------------------------------------------------------
-
-// Waits until each of the leases has been renewed, so that its holder is alive, or has ended.
-Async<void> Hold::await_renewal_or_expiry(Round round, std::vector<LeaseId>& leases) {
-  std::map<LeaseId, ClusterTime> deadlines;
-  while (!leases.empty()) {
-    if (!is_current(round) || end_if_closed_or_late()) co_return;
-    // All deadlines are noted first, so that the waits overlap.
-    const bool is_noting = deadlines.size() < leases.size();
-    const LeaseId id = is_noting ? leases[deadlines.size()] : leases.back();
-    const kv::LeaseQuery query{id, 1, 0};
-    const Result<kv::LeasePage> page = co_await calls_.leases(query, call_);
-    if (!is_current(round) || end_if_closed_or_late()) co_return;
-    if (!page && !is_retryable(page.error().code)) co_return end_with(page.error());
-
-    bool has_learned = false;
-    if (page) {
-      const bool exists = !page->leases.empty() && page->leases.front().id == id;
-      if (!exists || (!is_noting && page->leases.front().deadline != deadlines.at(id))) {
-        std::erase(leases, id);
-        deadlines.erase(id);
-        has_learned = true;
-      } else {
-        has_learned = !deadlines.contains(id);
-        deadlines[id] = page->leases.front().deadline;
-      }
-    }
-    const Duration pause = has_learned ? Duration::zero() : kHoldRetryPause;
-    co_await calls_.sleep(pause);
-  }
-}
 
 // Waits until the range may have changed. After a failed poll it returns too, because the read
 // that follows finds out more.
@@ -352,10 +311,7 @@ void Hold::release(Client::Callback done) {
 
 void Hold::forget() {
   const auto held = background_->lock();
-  if (lease_state_ == LeaseState::own) {
-    background_->renewals().forget(claim_.lease);
-    lease_state_ = LeaseState::gone;
-  }
+  invariant(shares_lease(), "only an adopted key is forgotten");
   end("it was acknowledged", {});
 }
 

@@ -47,14 +47,14 @@ class Hold : public std::enable_shared_from_this<Hold> {
   void grant(std::uint64_t ttl_ms, const CallOptions& call, Client::Callback done);
   // `call` applies to each request. The code is not_found if it would have to wait for others for
   // longer than `max_wait`. From then on the cluster has a second for each answer; if it never gave
-  // one, the code is timeout. The revision is Claim::message, or else Claim::token.
+  // one, the code is timeout. The revision is Claim::token.
   void run(std::unique_ptr<recipes::Recipe> recipe, std::optional<Duration> max_wait,
            const CallOptions& call, Client::Callback done);
 
   // Ends the hold, or the wait for it, and revokes the lease. If no node answers, `done` gets the
   // error, and the client keeps trying in the background. It may be called again.
   virtual void release(Client::Callback done);
-  // Ends the hold without a request, because a command of the caller has deleted its key.
+  // Ends the hold without a request, because a command of the caller has deleted its adopted key.
   void forget();
 
   [[nodiscard]] Host& host() const { return background_->host(); }
@@ -113,8 +113,7 @@ class Hold : public std::enable_shared_from_this<Hold> {
   void keep_renewing(LeaseClock::time_point sent, std::uint64_t ttl_ms);
   void on_lease_lost(const std::string& reason);
 
-  // Both also return if the round is over, so check is_current() afterwards.
-  Async<void> await_renewal_or_expiry(Round round, std::vector<LeaseId>& leases);
+  // It also returns if the round is over, so check is_current() afterwards.
   Async<void> await_change(Round round, const kv::KeyRange& range, Revision after);
   Detached watch_own_key(Revision after, Duration delay);
   [[nodiscard]] bool is_current(Round round) const {

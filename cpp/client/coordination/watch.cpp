@@ -155,7 +155,7 @@ Detached Watch::poll() {
 
 bool Watch::should_retry(const Error& error) {
   // A node that is restarting may have what the others lack, so keep asking for one deadline.
-  if (error.code == ErrorCode::pruned || is_too_old(error)) {
+  if (error.code == ErrorCode::pruned) {
     if (!missing_since_) missing_since_ = background_->now();
     return background_->now() - *missing_since_ <= background_->client()->options().deadline;
   }

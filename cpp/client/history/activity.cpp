@@ -38,26 +38,6 @@ Result<TallyPage> ask_for_tallies(Client& client, const kv::DiffQuery& query,
   return TallyPage{std::move(tallies), std::move(page.next)};
 }
 
-// Below cluster version 4 a node may not know tallies, so the client counts a page of the history.
-Result<TallyPage> count_history_page(Client& client, const kv::DiffQuery& query,
-                                     const CallOptions& call) {
-  const kv::PastQuery past{
-      .range = query.range, .from = query.from, .after = *query.since.revision};
-  ASSIGN_OR_RETURN(reply, await<Result<wire::HistoryReply>>(
-                              [&](const auto& done) { client.history(past, call, done); }));
-  kv::TallySheet sheet({query.range.from.size(), *query.tally_depth}, SIZE_MAX);
-  std::size_t second = 0;
-  Timestamp later;
-  for (const kv::PastChange& change : reply.page.changes) {
-    if (kv::second_of(change.time) != kv::second_of(later)) ++second;
-    later = change.time;
-    kv::ChangeKind kind = change.version == 1 ? kv::ChangeKind::created : kv::ChangeKind::changed;
-    if (!change.value) kind = kv::ChangeKind::deleted;
-    sheet.add(second, {change.key.view(), kind, change.revision, change.time, change.user});
-  }
-  return TallyPage{sheet.finish(), std::move(reply.page.next)};
-}
-
 using ReadTallies = std::function<Result<TallyPage>(const kv::DiffQuery&)>;
 
 // Counts the changes of the user and the group of `whole` again, for a part of its revisions.
@@ -122,9 +102,8 @@ Result<ActivityProgress> read_activity(Client& client, const ActivityQuery& quer
   ASSIGN_OR_RETURN(marks, await<Result<ClusterMarks>>(
                               [&](const auto& done) { read_cluster_marks(client, tied, done); }));
   ASSIGN_OR_RETURN(progress, begin_activity(client, query, marks.origin, tied));
-  const auto read_page = marks.version >= Version(4) ? ask_for_tallies : count_history_page;
   const ReadTallies read = [&](const kv::DiffQuery& asked) -> Result<TallyPage> {
-    ASSIGN_OR_RETURN(page, read_page(client, asked, tied));
+    ASSIGN_OR_RETURN(page, ask_for_tallies(client, asked, tied));
     if (page.next != asked.from) return page;
     return Error{ErrorCode::bad_request, "the node gave the same page again"};
   };

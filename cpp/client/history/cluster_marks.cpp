@@ -2,21 +2,18 @@
 
 #include "client/keys/reads.hpp"
 #include "core/kv/commands/compaction.hpp"
-#include "core/kv/state_keys.hpp"
 
 namespace paxledger::client {
 
 void read_cluster_marks(Client& client, const CallOptions& call, const Done<ClusterMarks>& done) {
-  std::vector keys{std::string(kv::kVersionKey), std::string(kv::kOriginKey),
-                   std::string(kv::kCompactionPrefix)};
+  std::vector keys{std::string(kv::kOriginKey), std::string(kv::kCompactionPrefix)};
   const auto decode = [done](const Result<Entries>& found) {
     if (!found) return done(found.error());
     const auto value = [&found](std::size_t index) {
       const auto& item = found->items[index];
       return item ? item->value.view() : std::string_view();
     };
-    done(ClusterMarks{ByteReader(value(0)).id<Version>(), kv::Origin::parse(value(1)),
-                      kv::parse_compaction(value(2))});
+    done(ClusterMarks{kv::Origin::parse(value(0)), kv::parse_compaction(value(1))});
   };
   get_many(client, std::move(keys), kv::Consistency::linearizable, {}, call, decode);
 }

@@ -7,7 +7,6 @@
 namespace paxledger::client {
 
 struct ClusterMarks {
-  Version version;
   kv::Origin origin;
   Revision compacted;  // core/kv/commands/compaction.hpp
 };

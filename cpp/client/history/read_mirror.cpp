@@ -6,12 +6,7 @@ namespace paxledger::client {
 
 void read_mirror(Client& client, const CallOptions& call, const Done<MirrorView>& done) {
   const auto decode = [done](const Result<Entries>& found) {
-    if (!found) {
-      // Nodes that know no mirrors show these keys only to administrators.
-      const Error& error = found.error();
-      if (error.code == ErrorCode::unauthorized || is_too_old(error)) return done(MirrorView());
-      return done(error);
-    }
+    if (!found) return done(found.error());
     const auto value_of = [&found](std::string_view key) {
       for (const auto& item : found->items) {
         if (item && item->key.view() == key) return item->value.view();

@@ -33,17 +33,6 @@ void narrow_to_revision(kv::DiffQuery& query, Revision revision) {
   query.until = {revision, {}};
 }
 
-// A node refuses the revision before the one that the caller has named, since it checks that first.
-Error naming_revision(Error error, Revision revision) {
-  const auto in_future = [](std::uint64_t number) {
-    return "revision " + std::to_string(number) + " is in the future";
-  };
-  const std::string refused = in_future(revision.value() - 1);
-  if (error.message.starts_with(refused))
-    error.message.replace(0, refused.size(), in_future(revision.value()));
-  return error;
-}
-
 Result<kv::DiffQuery> diff_query_of(const UndoQuery& query) {
   const auto refuse = [](const char* why) { return Error{ErrorCode::bad_request, why}; };
   ASSIGN_OR_RETURN(range, selected_range(query));
@@ -261,7 +250,6 @@ Async<Result<std::shared_ptr<const Undo>>> make_undo_plan(Client& client, UndoQu
     diff = std::make_shared<Diff>(question, call.tie);
     compared = co_await result_of<Result<Diff::Page>>(read_all);
   }
-  if (!compared && query.revision) co_return naming_revision(compared.error(), *query.revision);
   if (!compared) co_return compared.error();
   Diff::Page& differences = *compared;
 

@@ -38,15 +38,13 @@ Async<Outcome> look_up(Client& client, kv::PastQuery query, Budget budget) {
   }
 }
 
-// Reads a key with all fields of its entry. Nodes of release 0.1 give only value and revision.
-void read_entry(Client& client, std::string key, kv::Consistency mode, const CallOptions& call,
+// Reads a key with all fields of its entry.
+void read_entry(Client& client, std::string_view key, kv::Consistency mode, const CallOptions& call,
                 Client::Callback done) {
   if (mode == kv::Consistency::ledger) return client.get(key, mode, call, std::move(done));
   SharedBytes get(kv::TransactionWriter().then({.keys = {key}}).encode());
   client.view({.consistency = mode, .transaction = std::move(get)}, call,
-              [&client, key = std::move(key), mode, budget = Budget(client, call),
-               done = std::move(done)](Outcome outcome) {
-                if (is_too_old(outcome.error())) return client.get(key, mode, budget.left(), done);
+              [done = std::move(done)](Outcome outcome) {
                 if (!outcome.ok()) return done(std::move(outcome));
                 const SharedBytes entries = kv::first_entries(outcome.value);
                 done(outcome_of(items_of(entries.view(), entries), outcome.height));
@@ -134,7 +132,7 @@ void read_key(Client& client, const KeyRead& read, const CallOptions& call, Clie
   }
   // Client::get() refuses a key that is too long, without a copy.
   if (is_entry && key.size() <= kv::kKeyBytesMax)
-    return read_entry(client, std::string(key), mode, call, std::move(done));
+    return read_entry(client, key, mode, call, std::move(done));
   client.get(key, mode, call, std::move(done));
 }
 

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/try.hpp"
-#include "client/compat/old_scan.hpp"
 #include "client/keys/reads.hpp"
 #include "client/proofs/verifier.hpp"
 #include "client/transport/async_calls.hpp"
@@ -42,7 +41,7 @@ class ScanAttempt {
       // The first page fits into the spool's memory; later ones may go to its file.
       if (!is_first) co_await switch_to_file_thread(client_);
       CO_RETURN_IF_ERROR(store(std::move(page)));
-      if (is_first && query_.streams && !query_.verifier && !old_) break;
+      if (is_first && query_.streams && !query_.verifier) break;
     }
     co_return {};
   }
@@ -57,7 +56,6 @@ class ScanAttempt {
  private:
   Async<Result<Page>> read_page() {
     if (query_.verifier) return read_proven_page();
-    if (old_) return read_old_page();
     return read_view_page();
   }
 
@@ -78,10 +76,6 @@ class ScanAttempt {
     const AsyncCalls calls(client_);
     const wire::ViewRequest request = next_view();
     const Outcome outcome = co_await calls.view(request, call_);
-    if (is_too_old(outcome.error()) && !has_begun() && !query_.reverse && !query_.revision) {
-      old_ = OldScan::within(query_.bounds);
-      if (old_) co_return co_await read_old_page();
-    }
     if (!outcome.ok()) co_return outcome.error();
     CO_ASSIGN_OR_RETURN(decoded,
                         kv::decode_results(request.transaction.view(), outcome.value.view()));
@@ -102,7 +96,7 @@ class ScanAttempt {
     co_return Page{std::move(items), {}};
   }
 
-  // Only the node that gave the first page can continue a verified scan, or one of release 0.1.
+  // Only the node that gave the first page can continue a verified scan.
   [[nodiscard]] CallOptions at_same_node() const {
     return {call_.deadline, has_begun() ? endpoint_ : call_.endpoint, call_.tie};
   }
@@ -125,24 +119,6 @@ class ScanAttempt {
     co_return std::move(proven.page);
   }
 
-  Async<Result<Page>> read_old_page() {
-    std::size_t answered_by = 0;
-    const auto ask = [this, &answered_by](const Done<wire::ScanReply>& done) {
-      client_.scan(old_->next(query_.prefix, query_.mode, std::min(wanted_, kPageItemsMax)),
-                   at_same_node(),
-                   [&answered_by, done](Result<wire::ScanReply> reply, std::size_t endpoint) {
-                     answered_by = endpoint;
-                     done(std::move(reply));
-                   });
-    };
-    CO_ASSIGN_OR_RETURN(page, co_await result_of<Result<wire::ScanReply>>(ask));
-    CO_RETURN_IF_ERROR(old_->advance(page));
-    endpoint_ = answered_by;
-    height_ = page.height;
-    has_more_ = page.more;
-    co_return Page{std::move(page.items), {}};
-  }
-
   Result<void> store(Page page) {
     page.items.resize(std::min(page.items.size(), wanted_));
     wanted_ -= page.items.size();
@@ -160,7 +136,6 @@ class ScanAttempt {
   const Query& query_;
   const CallOptions& call_;
   const std::weak_ptr<Spool> spool_;
-  std::optional<OldScan> old_;  // set if the nodes do not support views
 
   // The first page sets these.
   std::optional<std::size_t> endpoint_;

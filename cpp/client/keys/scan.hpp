@@ -31,8 +31,8 @@ struct Query {
   bool reverse = false;
   std::optional<Revision> revision;
   // If true, the call ends with the first page, and fetches the others while they are read, until
-  // the spool is dropped. This is ignored with a verifier or with nodes of release 0.1, because no
-  // other node could continue such a scan.
+  // the spool is dropped. This is ignored with a verifier, because no other node could continue
+  // such a scan.
   bool streams = false;
   // If set, this is called with the number of entries so far, on a thread of the client.
   std::function<void(std::size_t)> progress;
@@ -44,7 +44,7 @@ struct Query {
 
 struct Scanned {
   Height height;
-  Revision revision;             // of the state; 0 with a verifier, or from a node of version 0.1
+  Revision revision;             // of the state; 0 with a verifier
   std::string note;              // of a verified scan: the signed checkpoint
   std::shared_ptr<Spool> pages;  // at least one
 };

@@ -43,14 +43,6 @@ class Background : public std::enable_shared_from_this<Background> {
     };
   }
 
-  // The cluster version as last seen, and the calls that wait for it. The lock guards it.
-  struct KnownVersion {
-    Version version;
-    Clock::time_point asked_at;
-    std::map<std::uint64_t, std::function<void(const Result<void>&)>> waiting;  // by ticket
-    std::uint64_t tickets = 0;
-  } known_version;
-
   // Returns the leases that the client should revoke on its way out. Idempotent.
   std::vector<LeaseId> begin_close();
   void stop();

@@ -120,10 +120,6 @@ Result<void> check_sizes(std::string_view key, std::string_view value) {
   return {};
 }
 
-bool is_too_old(const Error& error) {
-  return error.reason == Reason::node_too_old;
-}
-
 std::uint64_t protocol_version() {
   return wire::kClientProtocolVersion;
 }
@@ -269,8 +265,10 @@ void Client::diff(kv::DiffQuery query, const CallOptions& call, Done<kv::DiffPag
   }
   submit(wire::DiffRequest{.query = std::move(query)}, call,
          to_outcome([done = std::move(done)](const Outcome& outcome) {
-           if (!outcome.ok()) return done(outcome.error());
-           done(kv::decode_diff_page(outcome.value));
+           if (outcome.ok()) return done(kv::decode_diff_page(outcome.value));
+           Error error = outcome.error();
+           if (error.code == ErrorCode::pruned) error.history_start = outcome.revision.value();
+           done(error);
          }));
 }
 

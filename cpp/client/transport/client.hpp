@@ -156,9 +156,6 @@ struct Counters {
   std::atomic<Clock::time_point> set_up_at{};
 };
 
-// Whether the request failed because no node that could be asked knows requests of its kind.
-[[nodiscard]] bool is_too_old(const Error& error);
-
 template <class Value>
 using Done = std::function<void(Result<Value>)>;
 

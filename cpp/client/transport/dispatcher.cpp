@@ -79,7 +79,6 @@ void Dispatcher::dispatch(std::uint64_t id, Clock::time_point now) {
   request.since = now;
   if (request.stop.stop_requested() && !request.is_write())
     return fail(id, {ErrorCode::timeout, "the call was cancelled"}, now);
-  exclude_old_nodes(request, links_);
   const std::optional<std::size_t> endpoint = links_.choose(request, now);
   if (!endpoint) return found_no_node(id, now);
   request.endpoint = *endpoint;
@@ -249,7 +248,6 @@ void Dispatcher::take_value(std::size_t endpoint, std::uint64_t id, wire::ValueR
   using Kind = ReplyMeaning::Kind;
   Request& request = requests_.at(id);
   ReplyMeaning meaning = interpret_reply(reply, request, endpoint, links_[endpoint]);
-  links_[endpoint].is_old |= meaning.is_node_old;
   switch (meaning.kind) {
     case Kind::outdated:
       return;

@@ -246,7 +246,6 @@ class StatusReader {
   }
 
   void read_upkeep(NodeStatus& out) const {
-    out.reports_upkeep = value_.contains("holes");
     field("holes", out.holes);
     field("history_copies", out.history_copies);
     field("history_since", out.history_since);

@@ -35,7 +35,7 @@ struct NodeBasics {
   bool non_voting = false;
   std::optional<bool> disk_full;
   bool disk_at_reserve = false;
-  std::optional<bool> preferred;  // as the leader; nodes before version 0.6.0 do not tell
+  std::optional<bool> preferred;  // as the leader
   std::optional<ReportedVersions> versions;
 
   [[nodiscard]] bool has_full_disk() const { return disk_full == true; }
@@ -46,7 +46,7 @@ struct NodeBasics {
 struct PeerView : NodeBasics {
   std::optional<bool> heard;
   bool conflicting = false;
-  std::string holdup;  // why data for the peer gets no timely answer; empty before version 0.6.0
+  std::string holdup;              // why data for the peer gets no timely answer
   bool says_data_is_lost = false;  // The peer's large packets do not reach the reporting node.
   std::map<std::string, std::uint64_t> sent;  // messages sent to the peer, by kind
 
@@ -132,8 +132,6 @@ struct NodeStatus : NodeBasics {
 
   [[nodiscard]] bool is_ready() const { return ready == true; }
   [[nodiscard]] bool is_ready_leader() const { return is_ready() && role == "leader"; }
-  // Whether it knows the admin request `lead`, which came with the same release as `preferred`.
-  [[nodiscard]] bool can_move_lead() const { return preferred.has_value(); }
   [[nodiscard]] bool has_leader() const { return leader != 0; }
   [[nodiscard]] bool has_voter(std::uint32_t id) const;
 
@@ -202,7 +200,6 @@ struct NodeStatus : NodeBasics {
   std::optional<LostWrites> lost_writes;
 
   // --- The upkeep ---
-  bool reports_upkeep = false;  // Old nodes have none of the fields below.
   std::vector<Hole> holes;
   std::optional<std::uint32_t> history_copies;
   std::optional<std::string> history_since;

@@ -137,14 +137,6 @@ struct Request {
   std::bitset<kEndpointsMax> redialled;
   bool is_cluster_replaced = false;  // `inability` says so.
 
-  // Whether nodes of version 0.1 lack its kind, and another node may have what one has pruned.
-  [[nodiscard]] bool needs_release_0_2() const {
-    return std::holds_alternative<wire::ViewRequest>(body) ||
-           std::holds_alternative<wire::HistoryRequest>(body) ||
-           std::holds_alternative<wire::WatchRequest>(body) ||
-           std::holds_alternative<wire::LeasesRequest>(body) ||
-           std::holds_alternative<wire::DiffRequest>(body);
-  }
   // Whether it waits at its node for a change.
   [[nodiscard]] bool is_poll() const {
     const auto* const watch = std::get_if<wire::WatchRequest>(&body);

@@ -1,1 +1,1 @@
-paxledger_module(recipes FOLDERS compat DEPS base kv)
+paxledger_module(recipes DEPS base kv)

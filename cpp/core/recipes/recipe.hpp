@@ -7,7 +7,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "base/ids.hpp"
 #include "base/result.hpp"
@@ -35,7 +34,6 @@ struct Claim {
 
 // What to do next, in this order.
 struct Move {
-  std::vector<LeaseId> probed;          // wait until each was renewed, or has ended
   std::optional<kv::KeyRange> awaited;  // wait for a change here, above the last result
   std::string transaction;              // run it, and pass its results on; empty: the end
 };
@@ -55,7 +53,7 @@ class Recipe {
   [[nodiscard]] std::uint64_t ttl_ms() const { return ttl_ms_; }
 
   // What to do if a transaction gets no answer.
-  enum class OnFailure : std::uint8_t { give_up, start_over, repeat, succeed };
+  enum class OnFailure : std::uint8_t { give_up, start_over, repeat };
   [[nodiscard]] virtual OnFailure on_failure() const = 0;
 
  protected:

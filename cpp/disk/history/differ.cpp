@@ -14,6 +14,8 @@ constexpr std::uint32_t kRowsMax = 4096;
 }  // namespace
 
 Result<void> Differ::begin(Reader& reader) {
+  // The changes of one revision begin after the one before it. The error names what was asked for.
+  if (query_.until.revision > newest_) RETURN_IF_ERROR(reader.revision_of(query_.until, newest_));
   ASSIGN_OR_RETURN(since, reader.revision_of(query_.since, newest_));
   ASSIGN_OR_RETURN(until, reader.revision_of(query_.until, newest_));
   if (since > until) {

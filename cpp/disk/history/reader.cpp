@@ -26,8 +26,10 @@ kv::Entry entry_of(const kv::PastChange& change) {
 }
 
 Error Reader::pruned_through(Revision floor) {
-  return {ErrorCode::pruned, "the history begins after revision " + std::to_string(floor.value()) +
-                                 "; earlier changes are pruned"};
+  return {ErrorCode::pruned,
+          "the history begins after revision " + std::to_string(floor.value()) +
+              "; earlier changes are pruned",
+          Reason::none, floor.value()};
 }
 
 // --- finding blocks and changes -----------------------------------------------------------------

@@ -301,8 +301,10 @@ void Unpacker::end() {
   }
 }
 
-void Unpacker::fail(std::string_view expectation) {
-  if (!failed_) fail_at(offset_, expectation, "something else");
+void Unpacker::fail(std::string_view expectation, Reason reason) {
+  if (failed_) return;
+  fail_at(offset_, expectation, "something else");
+  error_.reason = reason;
 }
 
 const Error& Unpacker::error() const {

@@ -72,7 +72,7 @@ class Unpacker {
   void end();
 
   // Fails because of a value that is well-formed but not allowed.
-  void fail(std::string_view expectation);
+  void fail(std::string_view expectation, Reason reason = Reason::none);
   [[nodiscard]] bool failed() const { return failed_; }
   // Precondition: failed(). The code is bad_request.
   [[nodiscard]] const Error& error() const;

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "core/recipes/compat/group.hpp"
-
 namespace paxledger::sim {
 namespace {
 
@@ -16,7 +14,7 @@ constexpr auto kStarvedAfter = std::chrono::milliseconds(300);
 
 Queue::Queue(const WorkProfile& work, Prng prng)
     : work_(work), prng_(prng), actors_(work.members == 0 ? 0 : work.members + 2) {
-  for (std::size_t i = 0; i < std::min<std::size_t>(actors_.size(), 4); ++i)
+  for (std::size_t i = 0; i < std::min<std::size_t>(actors_.size(), 3); ++i)
     actors_[i].role = static_cast<Role>(i);
 }
 
@@ -53,8 +51,7 @@ void Queue::ask(Actor& actor, World& world) {
   if (!world.running(node)) return;
   if (actor.session != SessionId(0) && actor.command.empty()) {
     actor.role == Role::publisher ? plan_publisher(actor) : plan_member(actor);
-    if (actor.command.empty() && (actor.role == Role::publisher || actor.role == Role::released))
-      return;
+    if (actor.command.empty() && actor.role == Role::publisher) return;
   }
   const bool waits = actor.session != SessionId(0) && actor.command.empty();
   const Duration timeout =
@@ -77,11 +74,7 @@ void Queue::ask(Actor& actor, World& world) {
         timeout);
   } else {
     const std::string bytes = actor.command;
-    const kv::Command command = *kv::parse_command(bytes);
-    (void)(kv::only_reads(command.operation)
-               ? world.view(node, {SharedBytes::copy_of(command.as<kv::Transaction>()->body)},
-                            timeout)
-               : world.propose(node, command, timeout));
+    (void)world.propose(node, *kv::parse_command(bytes), timeout);
   }
 }
 
@@ -120,7 +113,6 @@ void Queue::plan_member(Actor& actor) {
   Actor::Memory& its = actor.its;
   if (!finishing_ && prng_.chance(1, its.held.empty() ? 30 : 6)) its = {};
   if (!its.held.empty()) return plan_settlement(actor);
-  if (actor.role == Role::released) return plan_released(actor);
   const std::string prefix = actor.keys().prefix;
   if (!its.joined) return actor.send(kv::EditTopic{{prefix, kv::EditTopic::Edit().encode()}});
   if (!its.has_turn) return;
@@ -137,33 +129,16 @@ void Queue::plan_member(Actor& actor) {
   actor.send(kv::Take{{prefix, wish.encode()}});
 }
 
-void Queue::plan_released(Actor& actor) {
-  Actor::Memory& its = actor.its;
-  if (its.transaction.empty()) {
-    if (finishing_ || check_.is_done() || prng_.chance(1, 2)) return;
-    const auto member = std::make_shared<recipes::Member>(recipes::Member{actor.keys(), "", 200});
-    member->has_probed = true;
-    its.recipe = std::make_unique<recipes::Consumer>(member, false);
-    its.transaction = its.recipe->begin();
-  }
-  actor.send(kv::Transaction{std::exchange(its.transaction, {})});
-}
-
 void Queue::plan_settlement(Actor& actor) {
   using Verdict = kv::Settlement::Verdict;
   std::string list;
   for (kv::Settlement& each : actor.its.held) {
-    if (!finishing_ && actor.role != Role::released && prng_.chance(1, 2))
+    if (!finishing_ && prng_.chance(1, 2))
       each.verdict =
           prng_.chance(1, 2) ? Verdict::failed : static_cast<Verdict>(prng_.between(2, 5));
     if (actor.role == Role::shared && prng_.chance(2, 3)) each.delay_ms = kQueueDelayMs;
     if (each.verdict == Verdict::done) check_.acknowledging({actor.group(), each.message.value()});
     each.append_to(list);
-  }
-  if (actor.role == Role::released) {
-    kv::TransactionWriter writer;
-    recipes::add_acknowledgement(writer, actor.its.recipe->claim());
-    return actor.send(kv::Transaction{writer.encode()});
   }
   // As a member does after a take without an answer.
   const bool retires = !finishing_ && prng_.chance(1, 8);
@@ -219,27 +194,14 @@ void Queue::take(Actor& actor, const kv::Command& command, const kv::CommandResu
       its.held.push_back({.message = message.number, .token = result.revision, .lease = its.lease});
       its.joined = ClusterTime(0);
     }
-  } else if (actor.role == Role::released && its.held.empty()) {
-    take_move(actor, result);
   } else {
     // The messages of a batch share a lease, so they are lost together.
-    const bool were_held =
-        actor.role == Role::released ? kv::choices_of(value).empty() : value.empty();
+    const bool were_held = value.empty();
     for (const kv::Settlement& each : std::exchange(its.held, {})) {
       if (were_held && each.verdict == kv::Settlement::Verdict::done)
         check_.acknowledged({actor.group(), each.message.value()});
     }
   }
-}
-
-void Queue::take_move(Actor& actor, const kv::CommandResult& result) {
-  const auto move = actor.its.recipe->take(result.value.view(), result.revision);
-  if (!move || move->awaited) return;
-  actor.its.transaction = move->transaction;
-  if (!move->transaction.empty()) return;
-  const recipes::Claim& claim = actor.its.recipe->claim();
-  check_.delivered({actor.group(), claim.message.value()}, claim.value);
-  actor.its.held = {{.message = claim.message}};
 }
 
 }  // namespace paxledger::sim

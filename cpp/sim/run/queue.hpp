@@ -1,13 +1,11 @@
 // A publisher and the members of two groups, with the commands for topics. Members fail, doze off
-// beyond their leases, and crash. One of them is a client of cluster version 2.
+// beyond their leases, and crash.
 #pragma once
 
-#include <functional>
-#include <memory>
 #include <vector>
 
 #include "base/prng.hpp"
-#include "core/recipes/recipe.hpp"
+#include "core/kv/topics/commands.hpp"
 #include "sim/checks/queue_check.hpp"
 #include "sim/plan/profile.hpp"
 #include "sim/world/world.hpp"
@@ -26,7 +24,7 @@ class Queue {
   [[nodiscard]] std::string take_violation() { return check_.take_violation(); }
 
  private:
-  enum class Role : std::uint8_t { publisher, single, shared, released };
+  enum class Role : std::uint8_t { publisher, single, shared };
 
   struct Actor {
     Role role = Role::shared;
@@ -42,8 +40,6 @@ class Queue {
       LeaseId lease;
       bool has_turn = false;
       std::vector<kv::Settlement> held;
-      std::unique_ptr<recipes::Recipe> recipe;
-      std::string transaction;  // that the recipe wants next
     } its;
 
     // While it waits for its turn, once the faults have ended.
@@ -61,10 +57,8 @@ class Queue {
   void ask(Actor& actor, World& world);
   void plan_publisher(Actor& actor);
   void plan_member(Actor& actor);
-  void plan_released(Actor& actor);
   void plan_settlement(Actor& actor);
   void take(Actor& actor, const kv::Command& command, const kv::CommandResult& result);
-  void take_move(Actor& actor, const kv::CommandResult& result);
   void check_starvation(Actor& actor, const World& world);
 
   WorkProfile work_;

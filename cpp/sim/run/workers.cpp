@@ -3,13 +3,17 @@
 #include <algorithm>
 #include <array>
 
-#include "core/recipes/lock.hpp"
+#include "core/kv/topics/commands.hpp"
 
 namespace paxledger::sim {
 namespace {
 
 // Far above the random numbers with which other clients open their sessions.
 constexpr std::uint64_t kWorkerOpenings = std::uint64_t{1} << 42;
+
+kv::GroupKeys group_of_workers() {
+  return {kv::TopicKeys(kJobsTopic), "all"};
+}
 
 }  // namespace
 
@@ -22,7 +26,7 @@ Workers::Workers(const WorkProfile& work, Prng prng)
 
 void Workers::wake(World& world, bool finishing) {
   unfinished_.clear();
-  if (workers_.empty() || world.history().version() < kv::GrantLease::need().version) return;
+  if (workers_.empty() || world.history().version() < kv::Take::need().version) return;
   finishing_ = finishing;
   const bool has_messages = world.coordination().undelivered() > 0 && !lacks_room_;
   if (!world.history().model().leases().empty()) unfinished_ = "a lease has not ended";
@@ -41,27 +45,26 @@ void Workers::begin(Worker& worker) {
   begun_ += worker.role == Role::consumer ? 0 : 1;
   worker.lease = kNoLease;
   worker.ttl_ms = finishing_ ? 500 : prng_.between(kv::kLeaseMillisecondsMin, 600);
-  const recipes::Topic topic(kJobsTopic);
+  const kv::GroupKeys group = group_of_workers();
   switch (worker.role) {
     case Role::holder:
       worker.recipe = std::make_unique<recipes::LockWaiter>("work/lock", "", worker.ttl_ms);
-      break;
-    case Role::publisher:
-      worker.recipe = std::make_unique<recipes::Publisher>(
-          topic, std::to_string(begun_), std::make_shared<recipes::KnownRetention>());
-      break;
+      return worker.jobs.push_back({Job::Kind::recipe, worker.recipe->begin()});
+    case Role::publisher: {
+      std::string list;
+      kv::Publication{group.topic.prefix, std::to_string(begun_)}.append_to(list);
+      return worker.jobs.push_back({Job::Kind::publish, list});
+    }
     case Role::consumer: {
-      const auto member =
-          std::make_shared<recipes::Member>(recipes::Member{{topic, "all"}, "", worker.ttl_ms});
-      member->offers = static_cast<std::uint32_t>(prng_.between(1, 3));
-      member->has_probed = true;
-      worker.recipe = std::make_unique<recipes::Consumer>(member, false);
-      break;
+      const kv::ChangeQuery turn{kv::KeyRange::of_prefix(group.prefix),
+                                 kv::PastPlace{Revision(1), {}}};
+      worker.jobs.push_back({Job::Kind::join, kv::EditTopic::Edit().encode()});
+      worker.jobs.push_back({Job::Kind::turn, {}, turn});
+      return worker.jobs.push_back({Job::Kind::grant});
     }
     case Role::lessee:
       return worker.jobs.push_back({Job::Kind::grant});
   }
-  worker.jobs.push_back({Job::Kind::recipe, worker.recipe->begin()});
 }
 
 void Workers::ask(Worker& worker, World& world) {
@@ -88,26 +91,37 @@ void Workers::ask(Worker& worker, World& world) {
       prng_.chance(1, 2)) {
     worker.jobs.push_front({renew});
   }
-  if (worker.jobs.front().kind == await) {
-    (void)world.poll(node, {worker.jobs.front().query}, ttl / 3, timeout);
-    return;
-  }
-  const std::string bytes = worker.jobs.front().transaction;
-  if (!bytes.empty() && kv::only_reads(kv::Transaction{bytes})) {
-    (void)world.view(node, {SharedBytes(bytes)}, timeout);
-    return;
-  }
+  send(worker, node, timeout, world);
+}
+
+// The answer may come within a call of the world, and remove the job.
+void Workers::send(Worker& worker, NodeId node, Duration timeout, World& world) {
+  using enum Job::Kind;
   Job& job = worker.jobs.front();
+  if (job.kind == await || job.kind == turn) {
+    const Duration wait = Duration(std::chrono::milliseconds(worker.ttl_ms)) / 3;
+    (void)world.poll(node, {.query = job.query, .is_turn = job.kind == turn}, wait, timeout);
+    return;
+  }
+  const std::string body = job.body;
+  if (job.kind == recipe && kv::only_reads(kv::Transaction{body})) {
+    (void)world.view(node, {SharedBytes(body)}, timeout);
+    return;
+  }
   if (job.sequence == Sequence(0)) {
     job.sequence = worker.sequence = worker.sequence.next();
     job.sent = world.now();
   }
   const std::string lease = kv::encode_lease_ids({&worker.lease, 1});
-  kv::Command command{kv::Transaction{bytes}, worker.session, job.sequence,
+  const std::string group = group_of_workers().prefix;
+  kv::Command command{kv::Transaction{body}, worker.session, job.sequence,
                       Sequence(job.sequence.value() - 1)};
   if (job.kind == grant) command.operation = kv::GrantLease(worker.ttl_ms);
   if (job.kind == renew) command.operation = kv::RenewLeases(lease);
   if (job.kind == revoke) command.operation = kv::RevokeLease(worker.lease);
+  if (job.kind == publish) command.operation = kv::Publish{body, 0};
+  if (job.kind == join) command.operation = kv::EditTopic{{group, body}};
+  if (job.kind == Job::Kind::fetch) command.operation = kv::Take{{group, body}};
   (void)world.propose(node, command, timeout);
 }
 
@@ -118,7 +132,7 @@ bool Workers::answered(const Answered& answered, World& world) {
   worker->busy_until = {};
   const auto* const result = std::get_if<kv::CommandResult>(&answered.reply.what);
   if (const auto* const page = std::get_if<kv::ChangePage>(&answered.reply.what)) {
-    worker->jobs.front().query.from = page->next;
+    if (worker->jobs.front().kind == Job::Kind::await) worker->jobs.front().query.from = page->next;
     if (!page->changes.empty()) worker->jobs.pop_front();
   } else if (result->code == ErrorCode::session_expired) {
     *worker = {worker->role};
@@ -148,7 +162,10 @@ void Workers::take(Worker& worker, const Job& job, const kv::CommandResult& resu
   } else if (job.kind == grant) {
     worker.lease = kv::decode_lease_ids(result.value.view()).at(0);
     confirm(worker, job, world);
-    use(worker, world);
+    if (worker.role == Role::lessee) return use(worker, world);
+    worker.jobs.push_back({Job::Kind::fetch, kv::Take::Request{.lease = worker.lease}.encode()});
+  } else if (job.kind == Job::Kind::fetch) {
+    take_message(worker, result, world);
   } else if (job.kind == renew && result.value.empty()) {
     confirm(worker, job, world);
   } else if (job.kind == renew && prng_.chance(1, 2)) {
@@ -168,7 +185,18 @@ void Workers::take_move(Worker& worker, const Job& job, const kv::CommandResult&
   }
   if (!move->transaction.empty())
     return worker.jobs.push_back({Job::Kind::recipe, move->transaction});
-  if (worker.role != Role::publisher) use(worker, world);
+  worker.claim = worker.recipe->claim();
+  use(worker, world);
+}
+
+void Workers::take_message(Worker& worker, const kv::CommandResult& result, const World& world) {
+  const auto taken = kv::Take::Taken::of(result.value.view());
+  if (taken.messages.empty()) return worker.jobs.push_back({Job::Kind::revoke});
+  const kv::GroupKeys group = group_of_workers();
+  const Revision number = taken.messages.front().number;
+  worker.claim = {kv::with_number(group.held_prefix(), number), result.revision, worker.lease,
+                  kv::with_number(group.open_prefix(), number), number};
+  use(worker, world);
 }
 
 void Workers::use(Worker& worker, const World& world) {
@@ -183,17 +211,16 @@ void Workers::use(Worker& worker, const World& world) {
     if (worker.role == Role::lessee)
       worker.jobs.push_back({Job::Kind::write, write_with_lease(worker.lease)});
     if (worker.role != Role::holder) continue;
-    const recipes::Claim& claim = worker.recipe->claim();
+    const recipes::Claim& claim = worker.claim;
     write(kv::TransactionWriter()
               .when(claim.guard())
               .then({kv::Step::Kind::put, {kGuardedKey}, std::to_string(claim.token.value())}));
   }
   if (worker.role == Role::consumer && !fails) {
     kv::TransactionWriter writer;
-    recipes::add_acknowledgement(writer, worker.recipe->claim());
-    return write(writer.then({kv::Step::Kind::put,
-                              {kv::with_number(kDonePrefix, worker.recipe->claim().message)},
-                              "done"}));
+    recipes::add_acknowledgement(writer, worker.claim);
+    return write(writer.then(
+        {kv::Step::Kind::put, {kv::with_number(kDonePrefix, worker.claim.message)}, "done"}));
   }
   if (prng_.chance(fails ? 1 : 3, 4)) worker.jobs.push_back({Job::Kind::revoke});
 }

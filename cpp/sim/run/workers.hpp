@@ -1,4 +1,4 @@
-// Clients that use leases, a lock and a topic, with the recipes of the real client. They doze off
+// Clients that use leases, a lock with the recipe of the real client, and a topic. They doze off
 // while they hold something, and go on as if they still did; or they crash.
 #pragma once
 
@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/prng.hpp"
-#include "core/recipes/compat/group.hpp"
+#include "core/recipes/lock.hpp"
 #include "sim/plan/profile.hpp"
 #include "sim/world/world.hpp"
 
@@ -28,9 +28,20 @@ class Workers {
   enum class Role : std::uint8_t { holder, publisher, consumer, lessee };
 
   struct Job {
-    enum class Kind : std::uint8_t { recipe, write, await, grant, renew, revoke };
+    enum class Kind : std::uint8_t {
+      recipe,
+      write,
+      await,
+      grant,
+      renew,
+      revoke,
+      publish,
+      join,
+      turn,
+      fetch,
+    };
     Kind kind;
-    std::string transaction;
+    std::string body;  // of its transaction, or of its command for the topic
     kv::ChangeQuery query;
     Sequence sequence;  // from its first attempt on
     Instant sent;
@@ -42,6 +53,7 @@ class Workers {
     Sequence sequence;
     std::deque<Job> jobs;
     std::unique_ptr<recipes::Recipe> recipe;
+    recipes::Claim claim;  // of the lock or the message
     std::uint64_t ttl_ms = 0;
     LeaseId lease;
     Instant renewed;
@@ -51,8 +63,10 @@ class Workers {
 
   void begin(Worker& worker);
   void ask(Worker& worker, World& world);
+  static void send(Worker& worker, NodeId node, Duration timeout, World& world);
   void take(Worker& worker, const Job& job, const kv::CommandResult& result, World& world);
   void take_move(Worker& worker, const Job& job, const kv::CommandResult& result, World& world);
+  void take_message(Worker& worker, const kv::CommandResult& result, const World& world);
   // What it does with what it has got.
   void use(Worker& worker, const World& world);
   [[nodiscard]] std::string write_with_lease(LeaseId lease);

@@ -113,9 +113,7 @@ Result<Json> list_keys(client::Client& db, KeyListQuery query) {
   std::size_t common = kNoFolders;
   if (query.folds) {
     const client::Outcome all = count_keys(db, range, query.revision);
-    // Nodes of version 0.1 cannot count.
-    if (!all.ok() && !client::is_too_old(all.error())) return all.error();
-    query.folds = all.ok();
+    if (!all.ok()) return all.error();
     if (all.count > query.limit) {
       ASSIGN_OR_RETURN(length, common_length(db, query));
       common = length;

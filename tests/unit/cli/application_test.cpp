@@ -212,34 +212,5 @@ TEST(CommandLine, WaitsForSilentNodesNoLongerThanItsTimeout) {
   }
 }
 
-// A node of version 0.1 that has the keys "a", "aa" and "aaa", and gives one per page. With
-// `endless` it has more.
-client::FakeNode::Behaviour pages(bool endless) {
-  return [endless](const wire::ClientRequest& request) -> std::optional<wire::ClientReply> {
-    if (!std::holds_alternative<wire::ScanRequest>(request)) {
-      return wire::ValueReply{.id = wire::id_of(request),
-                              .code = ErrorCode::bad_request,
-                              .message = "expected a known kind of request"};
-    }
-    const auto& scan = std::get<wire::ScanRequest>(request);
-    const std::string key(scan.after.size() + 1, 'a');
-    wire::ScanReply page;
-    page.id = scan.id;
-    page.items.push_back({SharedBytes::copy_of(key), SharedBytes::copy_of("v"), Revision(1)});
-    page.more = endless || key.size() < 3;
-    return page;
-  };
-}
-
-TEST(CommandLine, ScansPageAfterPageUpToTheLimit) {
-  const client::FakeNode node(pages(false));
-  const Answer whole = say({"scan", "--endpoint", node.endpoint(), "-o", "json"});
-  EXPECT_EQ(whole.code, 0) << whole.err;
-  EXPECT_EQ(parse(whole.out)["items"].size(), 3u) << whole.out;
-  const client::FakeNode endless(pages(true));
-  const Answer part = say({"scan", "--endpoint", endless.endpoint(), "--limit", "5", "-o", "json"});
-  EXPECT_EQ(parse(part.out)["items"].size(), 5u) << part.out;
-}
-
 }  // namespace
 }  // namespace paxledger::cli

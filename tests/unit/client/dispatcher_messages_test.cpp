@@ -181,7 +181,7 @@ TEST_F(DispatcherTest, ANodeThatLacksANewCommandStillGetsViews) {
   reply(0, ids(0).at(0), ErrorCode::bad_request, "command: unknown kind 20");
   ASSERT_TRUE(call->end);
   EXPECT_EQ(call->end->message,
-            "this request needs Paxledger 0.3 or later; upgrade the node at tcp://a:1; nothing was "
+            "this request needs a newer release; upgrade the node at tcp://a:1; nothing was "
             "written");
   EXPECT_FALSE(submit(wire::ViewRequest{}, milliseconds(5000), std::nullopt)->end);
 }

@@ -1,21 +1,35 @@
-#include "client/compat/old_reasons.hpp"
+#include <array>
+
 #include "unit/client/dispatcher_fixture.hpp"
 
 namespace paxledger::client {
 namespace {
 
-TEST(OldReasons, FollowFromEachSentenceOfClusterVersion2WhateverItsKeySays) {
-  for (int number = 1; number <= 9; ++number) {
-    const Error error =
-        kv::Refusal{static_cast<Reason>(number), LeaseId(7), "command: unknown kind"}.error();
-    wire::ValueReply reply = failure(error.code, error.message);
-    reply.value = SharedBytes(error.message);
-    add_old_reason(reply, true);
-    EXPECT_EQ(static_cast<int>(reply.reason), number);
-  }
-  wire::ValueReply quoting = failure(ErrorCode::pruned, "the value of a known kind of request");
-  add_old_reason(quoting, false);
-  EXPECT_EQ(quoting.reason, Reason::none);
+TEST_F(DispatcherTest, AMessageThatOnlyQuotesTheWordsOfAnOldNodeHasNoReason) {
+  const auto write = put("a");
+  open_session();
+  wire::ValueReply refusal = failure(ErrorCode::bad_request, "key \"command: unknown kind\"");
+  refusal.id = ids(0).at(0);
+  refusal.value = SharedBytes(refusal.message);
+  dispatcher_->replied(0, refusal, now_);
+  EXPECT_EQ(write->end->reason, Reason::none);
+}
+
+TEST_F(DispatcherTest, ARefusalNamesTheLowestStartOfTheHistoryIfEachNodeNamesOne) {
+  const auto start_among = [this](const std::array<std::uint64_t, 3>& starts) {
+    const auto read = submit(wire::DiffRequest{}, milliseconds(5000), std::nullopt);
+    for (std::size_t round = 0; round < starts.size(); ++round) {
+      for (std::size_t node = 0; node < starts.size(); ++node) {
+        const Error pruned{ErrorCode::pruned, "gone", Reason::none, starts.at(node)};
+        for (const std::uint64_t id : ids(node)) {
+          dispatcher_->replied(node, wire::ValueReply::of(pruned, id), now_);
+        }
+      }
+    }
+    return read->end.value().revision;
+  };
+  EXPECT_EQ(start_among({70, 40, 90}), Revision(40));
+  EXPECT_EQ(start_among({70, 0, 90}), Revision(0));
 }
 
 TEST_F(DispatcherTest, TheReasonOfARefusalCountsOnlyIfTheOutcomeIsKnown) {

@@ -88,7 +88,6 @@ TEST(StatusFields, AMissingOrMalformedFieldIsUnknown) {
   EXPECT_EQ(status.node, 1U);
   EXPECT_FALSE(status.ready.has_value());
   EXPECT_FALSE(status.disk_full.has_value());
-  EXPECT_FALSE(status.reports_upkeep);
   EXPECT_TRUE(status.peers.empty());
   for (const char* text : {"", "[]", "{"}) EXPECT_FALSE(NodeStatus::parse(text).is_parsed) << text;
 }

@@ -137,11 +137,9 @@ std::string add_outcome(Error& error, const Request& request) {
   return cause;
 }
 
-Error too_old_error(const Link& link, Version needed) {
-  // Release 0.N has brought cluster version N.
+Error too_old_error(const Link& link) {
   return {ErrorCode::bad_request,
-          "this request needs Paxledger 0." + std::to_string(needed.value()) +
-              " or later; upgrade the node at " + link.address,
+          "this request needs a newer release; upgrade the node at " + link.address,
           Reason::node_too_old};
 }
 

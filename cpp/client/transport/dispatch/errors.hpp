@@ -22,7 +22,7 @@ namespace paxledger::client {
 // Makes the error say whether anything was written. Returns the text for Outcome::cause.
 [[nodiscard]] std::string add_outcome(Error& error, const Request& request);
 
-[[nodiscard]] Error too_old_error(const Link& link, Version needed);
+[[nodiscard]] Error too_old_error(const Link& link);
 // For a request that builds on a cluster which the node's cluster has replaced.
 [[nodiscard]] Error replaced_cluster_error(const Link& link);
 // For the reply of a node that is not of Options::cluster.

@@ -11,8 +11,7 @@ constexpr Duration kAvoidTime = std::chrono::seconds(10);
 constexpr int kAvoidDoublingsMax = 5;
 constexpr Duration kForgivenAfter = std::chrono::minutes(2);
 
-wire::ClientRequest message_of(std::uint64_t id, const Request& request, bool is_node_old,
-                               Clock::time_point now) {
+wire::ClientRequest message_of(std::uint64_t id, const Request& request, Clock::time_point now) {
   // The node is told to give up a little earlier, so that its reason still arrives in time.
   const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(request.deadline - now);
   const auto budget =
@@ -25,7 +24,6 @@ wire::ClientRequest message_of(std::uint64_t id, const Request& request, bool is
           auto message = body;
           message.id = id;
           message.budget_ms = budget;
-          if constexpr (requires { message.with_outcomes; }) message.with_outcomes &= !is_node_old;
           return message;
         }
       },
@@ -69,7 +67,6 @@ void Link::hang_up() {
 }
 
 void Link::forget_connection() {
-  is_old = false;
   other_cluster.clear();
   queue.clear();
   cluster = ClusterCheck();
@@ -86,7 +83,7 @@ void Link::avoid(Clock::time_point now) {
 
 bool Link::send(std::uint64_t id, const Request& request, wire::RequestWriter& packet,
                 Clock::time_point now) {
-  if (!packet.add(message_of(id, request, is_old, now))) return false;
+  if (!packet.add(message_of(id, request, now))) return false;
   if (backlog.requests++ == 0) {
     backlog.last_reply = now;
     transfer.restart();

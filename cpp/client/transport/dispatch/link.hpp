@@ -76,7 +76,6 @@ class Link {
 
   std::string address;              // as in Options::endpoints
   NodeId node;                      // the node that has last answered here
-  bool is_old = false;              // The node has no views, history or outcomes.
   std::string other_cluster;        // if not empty, says that the node is not of Options::cluster
   std::deque<std::uint64_t> queue;  // may hold ids of requests that have moved on
   Backlog backlog;

@@ -1,8 +1,8 @@
 #include "client/transport/dispatch/reply_meaning.hpp"
 
+#include <algorithm>
 #include <utility>
 
-#include "client/compat/old_reasons.hpp"
 #include "client/transport/dispatch/errors.hpp"
 
 namespace paxledger::client {
@@ -17,20 +17,25 @@ std::string text_of(const wire::ValueReply& reply) {
   return reply.message.starts_with(word) ? reply.message : word + ": " + reply.message;
 }
 
-// Returns the cluster version that introduced this kind of request.
-Version version_for(const Request& request) {
-  if (std::holds_alternative<wire::DiffRequest>(request.body)) return Version(3);
-  const auto* const leases = std::get_if<wire::LeasesRequest>(&request.body);
-  if (leases != nullptr && !leases->query.keys_from.empty()) return Version(4);
-  if (!request.is_write()) return Version(2);
-  const auto command = kv::parse_command(std::get<Write>(request.body).bytes.view());
-  return command ? kv::need_of(*command).version : Version(2);
+// Nodes of release 0.6.0 say only in a sentence that they lack a kind of request or command. A
+// refusal of the state machine has a value, and its message may quote any words.
+bool says_kind_is_unknown(const wire::ValueReply& reply) {
+  if (reply.code != ErrorCode::bad_request || reply.reason != Reason::none) return false;
+  const auto has = [&reply](std::string_view phrase) {
+    return reply.message.find(phrase) != std::string::npos;
+  };
+  return reply.value.empty() && (has("a known kind of request") || has("command: unknown kind"));
 }
 
 // Returns whether another node may have the answer if one says `pruned`.
 bool reads_the_past(const Request& request) {
-  return request.needs_release_0_2() ||
-         (std::holds_alternative<wire::ChainRequest>(request.body) && !request.only_endpoint);
+  const Body& body = request.body;
+  if (std::holds_alternative<wire::ChainRequest>(body)) return !request.only_endpoint;
+  return std::holds_alternative<wire::ViewRequest>(body) ||
+         std::holds_alternative<wire::HistoryRequest>(body) ||
+         std::holds_alternative<wire::WatchRequest>(body) ||
+         std::holds_alternative<wire::LeasesRequest>(body) ||
+         std::holds_alternative<wire::DiffRequest>(body);
 }
 
 // Remembers a refusal or a timeout, for the error of a request that gets no result.
@@ -54,8 +59,6 @@ bool lacks_history(const wire::ValueReply& reply, const Request& request) {
 }
 
 bool is_inability(const wire::ValueReply& reply, const Request& request) {
-  // The caller of this request has another way, which needs no node that may be down.
-  if (std::holds_alternative<wire::TopicsRequest>(request.body)) return false;
   return reply.reason == Reason::node_too_old || lacks_history(reply, request);
 }
 
@@ -63,18 +66,16 @@ ReplyMeaning interpret_inability(const wire::ValueReply& reply, Request& request
                                  std::size_t endpoint, const Link& link) {
   using Kind = ReplyMeaning::Kind;
   if (request.unanswered > 0) --request.unanswered;
-  const Version needed = version_for(request);
-  // An old node gets a request for blocks again, without their outcomes.
-  if (lacks_history(reply, request) || !std::holds_alternative<wire::ChainRequest>(request.body)) {
-    request.unable.set(endpoint);
-    request.may_answer_later.reset(endpoint);
-    if (reply.code == ErrorCode::pruned) {
-      request.inability = {reply.code, reply.message, reply.reason};
-    }
-    if (!request.inability) request.inability = too_old_error(link, needed);
+  request.unable.set(endpoint);
+  request.may_answer_later.reset(endpoint);
+  if (reply.code == ErrorCode::pruned) {
+    // The history of the cluster begins with that of the node which keeps the most.
+    std::uint64_t start = reply.revision.value();
+    if (request.inability) start = std::min(start, request.inability->history_start);
+    request.inability = {reply.code, reply.message, reply.reason, start};
   }
-  return {.kind = is_sent_to(request, endpoint) ? Kind::inability : Kind::outdated,
-          .is_node_old = reply.reason == Reason::node_too_old && needed == Version(2)};
+  if (!request.inability) request.inability = too_old_error(link);
+  return {is_sent_to(request, endpoint) ? Kind::inability : Kind::outdated};
 }
 
 // Interprets every other code than `ok`, from a node that is able to serve the request.
@@ -122,18 +123,9 @@ ReplyMeaning interpret_reply(wire::ValueReply& reply, Request& request, std::siz
   request.answers.answered.set(endpoint);
   request.answers.leader = reply.leader;
   if (reply.code == ErrorCode::ok) return {ReplyMeaning::Kind::result};
-  add_old_reason(reply, request.is_write());
+  if (says_kind_is_unknown(reply)) reply.reason = Reason::node_too_old;
   if (is_inability(reply, request)) return interpret_inability(reply, request, endpoint, link);
   return interpret_error(reply, request, endpoint, link);
-}
-
-void exclude_old_nodes(Request& request, const Links& links) {
-  if (!request.needs_release_0_2()) return;
-  for (std::size_t endpoint = 0; endpoint < links.size(); ++endpoint) {
-    if (!links[endpoint].is_old || request.only_endpoint.value_or(endpoint) != endpoint) continue;
-    request.unable.set(endpoint);
-    if (!request.inability) request.inability = too_old_error(links[endpoint], Version(2));
-  }
 }
 
 }  // namespace paxledger::client

@@ -30,16 +30,12 @@ struct ReplyMeaning {
   };
 
   Kind kind = Kind::outdated;
-  Error error;               // for `failure`
-  std::string cause;         // for `end`, as in Outcome
-  bool is_node_old = false;  // as in Link
+  Error error;        // for `failure`
+  std::string cause;  // for `end`, as in Outcome
 };
 
 // Notes the reply in the request, and may complete the reply's reason and message.
 [[nodiscard]] ReplyMeaning interpret_reply(wire::ValueReply& reply, Request& request,
                                            std::size_t endpoint, const Link& link);
-
-// Marks the nodes that are known to be too old for the request as unable.
-void exclude_old_nodes(Request& request, const Links& links);
 
 }  // namespace paxledger::client

@@ -74,8 +74,9 @@ Answers::Missing Answers::answer(const ClientRead& read, const Step& step) {
 Answers::Missing Answers::answer_now(const ClientRead& read, bool has_checkpoint,
                                      const Step& step) {
   if (const auto known = check_gaps(read, step.applied.store()); !known) {
-    const auto& [code, message, reason] = known.error();
-    step.reply(read.request, kv::CommandResult{.code = code, .reason = reason}, message);
+    const Error& error = known.error();
+    step.reply(read.request, kv::CommandResult{.code = error.code, .reason = error.reason},
+               error.message);
     return std::nullopt;
   }
   const auto* const prove = std::get_if<Prove>(&read.what);

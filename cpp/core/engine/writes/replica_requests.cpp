@@ -39,7 +39,10 @@ void Replica::Impl::on(CommandsReceived& input) {
 
 void Replica::Impl::answer_or_add(Origin origin, SharedBytes bytes, Instant expires) {
   const auto command = kv::parse_command(bytes.view());
-  if (!command) return refuse(origin, command.error().code, command.error().message);
+  if (!command) {
+    const Error& error = command.error();
+    return answer(origin, {.code = error.code, .reason = error.reason}, error.message);
+  }
   if (kv::sender_of(command->operation) == kv::Sender::leader) {
     return refuse(origin, ErrorCode::bad_request, "only the leader writes this command");
   }

@@ -9,8 +9,8 @@
 namespace paxledger::kv {
 namespace {
 
-Error bad_command(std::string_view problem) {
-  return {ErrorCode::bad_request, "command: " + std::string(problem)};
+Error bad_command(std::string_view problem, Reason reason = Reason::none) {
+  return {ErrorCode::bad_request, "command: " + std::string(problem), reason};
 }
 
 // Each of these returns what is wrong, or nothing.
@@ -52,7 +52,8 @@ std::string_view validate_values([[maybe_unused]] const Kind& operation) {
 template <std::size_t index = 0>
 Result<Command> command_from(const Layout& layout) {
   if constexpr (index == std::variant_size_v<Operation>) {
-    return bad_command("unknown kind " + std::to_string(static_cast<unsigned>(layout.kind)));
+    return bad_command("unknown kind " + std::to_string(static_cast<unsigned>(layout.kind)),
+                       Reason::node_too_old);
   } else {
     using Kind = std::variant_alternative_t<index, Operation>;
     const auto kind = layout.kind == CommandKind::compare_and_put ? CommandKind::put : layout.kind;

@@ -123,7 +123,7 @@ using ClientRequest = std::variant<ExecuteRequest, GetRequest, ScanRequest, Chai
 struct ValueReply {
   std::uint64_t id = 0;
   ErrorCode code = ErrorCode::ok;
-  Revision revision;  // of the key, if there is one
+  Revision revision;  // of the key, if there is one; with `pruned`, Error::history_start
   Height height;      // of the node; for local reads the height that was read
   SharedBytes value;
   std::string message;  // what went wrong, for people
@@ -131,7 +131,11 @@ struct ValueReply {
   Reason reason = Reason::none;
 
   [[nodiscard]] static ValueReply of(const Error& error, std::uint64_t id = 0) {
-    return {.id = id, .code = error.code, .message = error.message, .reason = error.reason};
+    return {.id = id,
+            .code = error.code,
+            .revision = Revision(error.history_start),
+            .message = error.message,
+            .reason = error.reason};
   }
 };
 

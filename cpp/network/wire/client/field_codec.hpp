@@ -96,7 +96,8 @@ class FieldReader {
     return message(MessageTable<Others...>(), head);
   }
   Variant message(MessageTable<> /*table*/, const MessageHead& /*head*/) {
-    in_.fail(kIsRequest ? "a known kind of request" : "a known kind of reply");
+    in_.fail(kIsRequest ? "a known kind of request" : "a known kind of reply",
+             kIsRequest ? Reason::node_too_old : Reason::none);
     return {};
   }
 

@@ -11,7 +11,6 @@
 #include "base/try.hpp"
 #include "client/keys/write_pipeline.hpp"
 #include "client/membership/client_options.hpp"
-#include "client/membership/keeps_owners.hpp"
 #include "disk/storage/disk/posix_disk.hpp"
 #include "etcd/store/settings.hpp"
 #include "operations/backup/concat.hpp"
@@ -185,19 +184,12 @@ Result<void> write_earlier_data(client::Client& client, const EarlierData& data,
   ASSIGN_OR_RETURN(revision, first_revision(data));
   RETURN_IF_ERROR(writes.add(kv::RaiseRevision{revision}));
   RETURN_IF_ERROR(writes.wait_until_left(0));
-  if (client.get(kv::kOriginKey).get().code == ErrorCode::not_found) {
-    observer.note(
-        "warning: below cluster version 3, the new cluster cannot tell clients of the old one from "
-        "its own; restart all clients");
-  }
-  ASSIGN_OR_RETURN(has_records, membership::keeps_owners(client));
   const std::string total = data.keys > 0 ? concat(" of ", data.keys) : "";
   std::uint64_t keys = 0;
   const auto put = [&](const kv::Entry& entry,
                        const std::optional<kv::Lease>& lease) -> Result<void> {
     if (entry.key.starts_with(kv::kFrontsPrefix)) return copy_front_settings(writes, entry);
     if (entry.key.starts_with(kv::kOwnerPrefix)) {
-      if (!has_records) return {};
       return writes.add(kv::RecordOwner{entry.key.substr(kv::kOwnerPrefix.size()), entry.value});
     }
     ++keys;

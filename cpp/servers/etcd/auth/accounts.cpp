@@ -203,10 +203,6 @@ Async<Result<ResponseHeader>> save_settings(Context& context, const Settings& se
   const std::string bytes = settings.encode();
   Backend& backend = context.backend;
   if (bytes == context.settings().encode()) co_return backend.header(backend.newest());
-  if (!context.rules->are_kept()) {
-    co_return Error{ErrorCode::bad_request,
-                    "users, roles and alarms need cluster version 3; see `paxledger status`"};
-  }
   if (bytes.size() > kv::kValueBytesMax)
     co_return Error{ErrorCode::too_large, "users and roles would have more than 2 MiB"};
   const std::string owner = context.rules->key().substr(kv::kFrontsPrefix.size());

@@ -103,7 +103,7 @@ Result<void> identify(Context& context) {
     context.user = certified;
   }
   const kv::Via via{context.rules->generation(), context.user.empty() ? certified : context.user};
-  if (context.rules->are_kept()) context.via = via.encode();
+  context.via = via.encode();
   return {};
 }
 

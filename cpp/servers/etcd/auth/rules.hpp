@@ -13,20 +13,16 @@ namespace paxledger::etcd {
 
 class Rules {
  public:
-  // Makes the rules of a cluster below version 3, which allow everything.
-  Rules() = default;
   Rules(std::string key, std::uint64_t generation, Settings settings, std::string restore)
       : key_(std::move(key)),
         generation_(generation),
         settings_(std::move(settings)),
         restore_(std::move(restore)) {}
 
-  // Returns whether the cluster stores rules, under key(). It does so from version 3 on.
-  [[nodiscard]] bool are_kept() const { return !key_.empty(); }
   [[nodiscard]] const std::string& key() const { return key_; }
   [[nodiscard]] std::uint64_t generation() const { return generation_; }
   [[nodiscard]] bool are_newer_than(const Rules& other) const {
-    return are_kept() && (!other.are_kept() || generation_ > other.generation_);
+    return generation_ > other.generation_;
   }
   [[nodiscard]] const Settings& settings() const { return settings_; }
   // Tells a restored cluster from the one that it has replaced. It is empty in other clusters.

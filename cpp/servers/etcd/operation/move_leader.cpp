@@ -31,14 +31,11 @@ Result<std::uint32_t> node_of_target(const FrontOptions& options, std::uint64_t 
   return static_cast<std::uint32_t>(target);
 }
 
-// Returns the endpoint of the leader.
-Async<Result<std::size_t>> find_leader_that_hands_over(Backend& backend) {
+Async<Result<std::size_t>> endpoint_of_leader(Backend& backend) {
   for (std::size_t endpoint = 0; endpoint < backend.endpoints(); ++endpoint) {
     const client::Outcome outcome = co_await backend.status(endpoint);
     const auto status = client::NodeStatus::parse(outcome.value.view());
-    if (!status.is_ready_leader()) continue;
-    if (status.can_move_lead()) co_return endpoint;
-    co_return cannot_move("the leader runs a release before 0.6.0; upgrade it first");
+    if (status.is_ready_leader()) co_return endpoint;
   }
   co_return refuse(Refusal::no_leader);
 }
@@ -51,7 +48,7 @@ Async<Result<HeaderResponse>> serve(Context& context, const MoveLeaderRequest& r
   // The nodes do not check etcd's rules for this request, so the rights must be current before it.
   const Request whole = request;
   CO_RETURN_IF_ERROR(co_await admit_now(context, whole));
-  CO_ASSIGN_OR_RETURN(endpoint, co_await find_leader_that_hands_over(backend));
+  CO_ASSIGN_OR_RETURN(endpoint, co_await endpoint_of_leader(backend));
   context.is_confirmed = true;
   const client::Outcome outcome = co_await backend.lead(endpoint, node);
   if (outcome.code == ErrorCode::unauthorized) {

@@ -51,7 +51,7 @@ Async<Result<void>> visit_keys(Context& context, const kv::Keys& keys,
 Async<Result<SnapshotHead>> read_head(Context& context) {
   co_await context.front.monitor.refresh();
   kv::TransactionWriter reads;
-  if (context.rules->are_kept()) reads.then({.keys = {kv::kOriginKey}});
+  reads.then({.keys = {kv::kOriginKey}});
   const SharedBytes transaction(reads.encode());
   const ViewOptions newest{leading_member(context.front) == 0};
   const client::Outcome outcome = co_await context.backend.view(transaction, newest);

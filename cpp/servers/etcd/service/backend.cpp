@@ -14,27 +14,19 @@
 namespace paxledger::etcd {
 namespace {
 
-// Decodes the results of the three reads in load_rules(): cluster version, settings and origin.
+// Decodes the results of the two reads in load_rules(): settings and origin.
 Result<Rules> rules_in(std::string_view reads, std::string_view results) {
   ASSIGN_OR_RETURN(found, kv::decode_results(reads, results));
   const auto entry = [&found](std::size_t step) {
     const std::vector<kv::Entry> entries = found.results.at(step).decode_entries();
     return entries.empty() ? kv::Entry() : entries.front();
   };
-  if (ByteReader(entry(0).value).id<Version>() < kv::Via::need().version) return Rules();
-  auto settings = Settings::parse(entry(1).value);
+  auto settings = Settings::parse(entry(0).value);
   if (!settings) return Error{ErrorCode::damaged, "the users and roles of etcd are malformed"};
-  const kv::Origin origin = kv::Origin::parse(entry(2).value);
+  const kv::Origin origin = kv::Origin::parse(entry(1).value);
   const bool is_restored = origin.revision > Revision(1) && !origin.has_older_keys;
-  return Rules(std::string(found.results[1].step.keys.from), entry(1).version, std::move(*settings),
-               std::string(is_restored ? entry(2).value : ""));
-}
-
-// Such a node may show a user neither the cluster version nor settings.
-bool is_before_rules(const client::Outcome& status) {
-  const auto node = client::NodeStatus::parse(status.value.view());
-  return node.is_parsed &&
-         (!node.versions || node.versions->cluster < kv::Via::need().version.value());
+  return Rules(std::string(found.results[0].step.keys.from), entry(0).version, std::move(*settings),
+               std::string(is_restored ? entry(1).value : ""));
 }
 
 }  // namespace
@@ -103,7 +95,7 @@ Async<Result<void>> Backend::begin(bool is_local) {
     const client::Outcome raised = co_await execute(raise);
     if (!raised.ok()) co_return raised.error();
   }
-  if (!rules_ || !rules_->are_kept()) CO_RETURN_IF_ERROR(co_await load_rules(is_local));
+  if (!rules_) CO_RETURN_IF_ERROR(co_await load_rules(is_local));
   co_return check_protection(rules_->settings());
 }
 
@@ -125,18 +117,15 @@ Async<Result<void>> Backend::load_rules(bool is_local) {
   const std::array keys{kv::fronts_key({}), kv::fronts_key(own_key_)};
   client::Outcome outcome;
   for (const std::string& key : keys) {
-    const SharedBytes reads(kv::TransactionWriter()
-                                .then({.keys = {kv::kVersionKey}})
-                                .then({.keys = {key}})
-                                .then({.keys = {kv::kOriginKey}})
-                                .encode());
+    const SharedBytes reads(
+        kv::TransactionWriter().then({.keys = {key}}).then({.keys = {kv::kOriginKey}}).encode());
     outcome = co_await view(reads, options);
     if (outcome.reason == Reason::front_locked) co_return outcome.error();
     if (outcome.code == ErrorCode::unauthorized) continue;
     if (!outcome.ok()) co_return outcome.error();
     CO_ASSIGN_OR_RETURN(rules, rules_in(reads.view(), outcome.value.view()));
-    // Only a majority can tell that the cluster is too old to have rules.
-    if (is_local && !rules.are_kept()) co_return co_await load_rules(false);
+    // A node that has applied nothing lacks the rules, so a majority must tell.
+    if (is_local && outcome.revision == Revision(0)) co_return co_await load_rules(false);
     if (!rules_ || rules.are_newer_than(*rules_))
       rules_ = std::make_shared<Rules>(std::move(rules));
     const auto saving =
@@ -147,11 +136,7 @@ Async<Result<void>> Backend::load_rules(bool is_local) {
     }
     co_return {};
   }
-  const client::Outcome node = co_await status(std::nullopt);
-  if (!node.ok()) co_return node.error();
-  if (!is_before_rules(node) || (rules_ && rules_->are_kept())) co_return outcome.error();
-  if (!rules_) rules_ = std::make_shared<Rules>();
-  co_return {};
+  co_return outcome.error();
 }
 
 void Backend::end_write(const client::Outcome& outcome) {
@@ -237,7 +222,7 @@ Async<client::Outcome> Backend::view(const SharedBytes& transaction, const ViewO
 Async<Result<Present>> Backend::present(bool is_local, const kv::KeyRange* keys, Call* caller) {
   kv::TransactionWriter reads;
   reads.then({.keys = {kv::kCompactionPrefix}}).then({.keys = {own_mark_}});
-  if (rules_ && rules_->are_kept()) reads.then({.keys = {rules_->key()}, .keys_only = true});
+  if (rules_) reads.then({.keys = {rules_->key()}, .keys_only = true});
   if (keys != nullptr) reads.then({.keys = kv::Keys::of(*keys), .limit = 0});
   const SharedBytes transaction(reads.encode());
   const ViewOptions options{.is_local = is_local, .caller = caller};

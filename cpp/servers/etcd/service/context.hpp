@@ -65,7 +65,7 @@ std::invoke_result_t<Attempt> under_rules(Context& context, bool is_local, Attem
     context.begin_attempt();
     auto result = co_await attempt();
     const bool is_stale = !result && result.error().reason == Reason::fronts_changed;
-    const bool needs_no_rules = result ? !context.rules->are_kept() : is_outage(result.error());
+    const bool needs_no_rules = !result && is_outage(result.error());
     if (!is_stale && (context.is_confirmed || needs_no_rules)) co_return result;
     CO_RETURN_IF_ERROR(co_await backend.begin(is_local));
     if (!is_stale && context.rules == backend.rules()) co_return result;

@@ -22,7 +22,7 @@ SharedBytes RangeReader::next_request() const {
   get.count = !count_;
   if (get.limit != kv::kNoLimit) get.limit -= static_cast<std::uint32_t>(taken_);
   kv::TransactionWriter reads;
-  if (scanned_.rules != nullptr && scanned_.rules->are_kept() && !scanned_.revision) {
+  if (scanned_.rules != nullptr && !scanned_.revision) {
     reads.when({kv::Condition::Target::version,
                 kv::Condition::Relation::at_most,
                 {scanned_.rules->key()},

@@ -308,10 +308,9 @@ void ClientService::fail_all(ErrorCode writes, ErrorCode reads, const std::strin
 }
 
 void ClientService::refuse(net::ConnectionId connection, std::uint64_t id, const Error& error) {
-  sink_->reply(connection, to_client_reply(id, {{},
-                                                kv::CommandResult{error.code, {}, {}, error.reason},
-                                                replica_->applied().height(),
-                                                error.message}));
+  const kv::CommandResult refusal{error.code, Revision(error.history_start), {}, error.reason};
+  sink_->reply(connection,
+               to_client_reply(id, {{}, refusal, replica_->applied().height(), error.message}));
 }
 
 void ClientService::refuse_pending(RequestKey key, const Error& error) {

@@ -36,6 +36,7 @@ void Subscription::on_output_empty() {
 }
 
 void Subscription::report_gap(const client::FeedGap& gap) {
+  using Cause = client::FeedGap::Cause;
   // Each feed that begins before the end of a gap reports it.
   if (*place_ >= gap.through || std::exchange(gap_through_, gap.through) == gap.through) return;
   const bool is_named = !parts_.entry.subscriber.empty();
@@ -43,20 +44,20 @@ void Subscription::report_gap(const client::FeedGap& gap) {
       !is_named && parts_.entry.since == config::kZeromqSinceAll && *place_ == Revision(0);
   if (wants_the_rest) return;
 
-  if (gap.lacks_only_repeats) {
+  if (gap.cause == Cause::lost_repeats) {
     return parts_.tally.warn("resend",
                              "`resend` repeats only the messages that are left. The subscriber's "
                              "socket has had the others, but its program may not have read them");
   }
   // Only a stored place is from the time of the backup.
-  if (gap.has_all_of_backup && is_named) {
+  if (gap.cause == Cause::restore_with_all_of_backup && is_named) {
     return parts_.tally.warn("restore",
                              "the cluster was restored. The subscriber misses nothing that the "
                              "backup had, but what was published after the backup is gone");
   }
   ++parts_.tally.counters.gaps;
   const std::string after = std::to_string(std::max(*place_, gap.after).value());
-  const std::string cause = gap.is_restore
+  const std::string cause = gap.cause != Cause::prune
                                 ? ": the cluster was restored, and the history no longer has them"
                                 : " and up to " + std::to_string(gap.through.value()) +
                                       ": after a prune, the history no longer has them";

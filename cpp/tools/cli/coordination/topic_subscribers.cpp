@@ -147,7 +147,6 @@ Result<void> check_prune_spares_subscribers(client::Client& client, const kv::Mo
   constexpr std::size_t kNamesMax = 20;
   const auto endangered = find_endangered_subscribers(client, before);
   if (!endangered) {
-    if (client::is_too_old(endangered.error())) return {};
     return Error{endangered.error().code,
                  "cannot check whether named subscribers would lose messages: " +
                      endangered.error().message +

@@ -1,9 +1,8 @@
 // prune: has every node give up the history before a moment, and waits for that.
 //
 //  1. find_horizon() turns the moment into the first block to keep.
-//  2. await_whole_node() waits until one node can save the old values that stay readable.
-//  3. log_prune() logs the command. Nodes with full disks are told directly, to make room for it.
-//  4. Each node prunes by itself. await_nodes() follows them, and the report names the stragglers.
+//  2. log_prune() logs the command. Nodes with full disks are told directly, to make room for it.
+//  3. Each node prunes by itself. await_nodes() follows them, and the report names the stragglers.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -99,40 +98,6 @@ Result<Horizon> find_horizon(Connection& connection, const kv::Moment& moment) {
   ASSIGN_OR_RETURN(low, first_block_after(client, source.call, moment, source.first, source.last));
   if (low == source.first) return Horizon{Height(0)};
   return horizon_at(client, source.call, moment, low);
-}
-
-// Tells whether the node has a hole in this state among the blocks that are to go.
-bool has_old_hole(const NodeReport& node, std::string_view state, Height first) {
-  return std::ranges::any_of(node.holes, [&](const NodeReport::Hole& hole) {
-    return hole.state == state && hole.first < first.value();
-  });
-}
-
-// The history that stays needs old values from the blocks that go, and nodes before 0.5.0 fetch no
-// such block once the prune is logged. So one node must have them all. Freeing a full disk comes
-// first.
-Result<void> await_whole_node(Connection& connection, Height first, Clock::time_point until) {
-  const auto is_filling = [first](const NodeReport& node) {
-    return has_old_hole(node, "filling", first);
-  };
-  const auto is_whole = [&](const NodeReport& node) {
-    return !is_filling(node) && !has_old_hole(node, "waiting", first);
-  };
-  for (;;) {
-    std::vector<NodeReport> nodes = node_status(connection);
-    std::erase_if(nodes, [](const NodeReport& node) { return !node.is_reachable; });
-    if (nodes.empty() || std::ranges::any_of(nodes, &NodeReport::has_full_disk)) return {};
-    if (std::ranges::any_of(nodes, is_whole)) return {};
-    if (std::ranges::none_of(nodes, is_filling) || Clock::now() >= until) {
-      return Error{
-          ErrorCode::repairing,
-          "nothing was pruned: each node that answers lacks a part of the old history, and "
-          "the later history needs values from it. See `paxledger status`, and let the "
-          "repairs finish. `--before now` needs no old values"};
-    }
-    show_progress("waiting for a repair");
-    std::this_thread::sleep_for(std::chrono::milliseconds(200));
-  }
 }
 
 // A node with a full disk cannot log the command, so it hears of it directly. Errors: the refusal
@@ -331,7 +296,6 @@ Result<ExitCode> prune(const CommonOptions& options, const PruneArguments& argum
 
   const auto until =
       Clock::now() + (options.timeout == Duration::zero() ? kWaitMax : options.timeout);
-  if (!horizon.is_now) RETURN_IF_ERROR(await_whole_node(connection, horizon.first, until));
   const bool is_mirror_behind = horizon.is_now && !await_current_mirror(*connection.client);
   PruningWatch watch;
   ASSIGN_OR_RETURN(mark, log_prune(connection, horizon, watch, until));

@@ -8,7 +8,6 @@
 #include <iostream>
 
 #include "base/try.hpp"
-#include "client/membership/keeps_owners.hpp"
 #include "servers/mirror/accounts.hpp"
 #include "tools/cli/membership/owners.hpp"
 
@@ -109,12 +108,6 @@ Result<ExitCode> print_change(const CommonOptions& options, const Connection& co
   return print(options, json, text);
 }
 
-Result<void> forget_owner(client::Client& client, const Owner& removed) {
-  ASSIGN_OR_RETURN(has_records, membership::keeps_owners(client));
-  if (has_records) return run_command(client, kv::RecordOwner{removed.key, {}});
-  return run_command(client, kv::ConfigureFronts{removed.key, etcd::Settings().encode()});
-}
-
 // Tells whether `heir` may write all keys that `old` could. If `old` has no record, its keys are
 // unknown, and the administrator's choice counts.
 bool can_replace(const Owner& heir, const Owner& old) {
@@ -147,9 +140,8 @@ Result<ExitCode> adopt_accounts(const CommonOptions& options, const Connection& 
   ASSIGN_OR_RETURN(old, choose_owner(owners, *arguments.adopt, "other user", is_other));
   RETURN_IF_ERROR(check_adoption(heir, old));
   client::Client& client = *connection.client;
-  ASSIGN_OR_RETURN(has_records, membership::keeps_owners(client));
   const bool replaces = can_replace(heir, old);
-  const bool moves = replaces && has_records && !heir.key.empty() && !old.key.empty();
+  const bool moves = replaces && !heir.key.empty() && !old.key.empty();
   if (moves && !old.is_removed) {
     say(
         fmt::format("warning: once the leases have moved, a front that still acts as {0} tells its "
@@ -172,14 +164,15 @@ Result<ExitCode> adopt_accounts(const CommonOptions& options, const Connection& 
     ASSIGN_OR_RETURN(moved, move_leases(client, old.key, heir.key));
     leases = moved;
   } else {
-    say("note: leases move only in cluster version 4, to a user who may write all their keys");
+    say("note: leases move only to a user who may write all their keys");
   }
   if (heir.settings != old.settings) {
     const std::string place = heir.has_own_settings ? heir.key : std::string();
     RETURN_IF_ERROR(run_command(client, kv::ConfigureFronts{place, old.settings}));
   }
   // Otherwise the old accounts still protect a front, or keys that the new ones may not cover.
-  if (old.is_removed && replaces) RETURN_IF_ERROR(forget_owner(client, old));
+  if (old.is_removed && replaces)
+    RETURN_IF_ERROR(run_command(client, kv::RecordOwner{old.key, {}}));
   return print_change(
       options, connection, owners, heir, {{"leases", leases}},
       fmt::format("adopted the accounts of {}; leases moved: {}", old.name(), leases));
@@ -205,13 +198,8 @@ Result<ExitCode> open_front(const CommonOptions& options, const Connection& conn
   if (lacks_users) {
     RETURN_IF_ERROR(run_command(client, kv::ConfigureFronts{{}, etcd::Settings().encode()}));
   }
-  ASSIGN_OR_RETURN(has_records, membership::keeps_owners(client));
-  if (has_records || owner.key.empty()) {
-    const std::string record = kv::encode_user(owner.user.value_or(kv::User()));
-    RETURN_IF_ERROR(run_command(client, kv::RecordOwner{owner.key, record}));
-  } else if (!owner.has_front) {
-    RETURN_IF_ERROR(run_command(client, kv::ConfigureFronts{owner.key, etcd::Settings().encode()}));
-  }
+  const std::string record = kv::encode_user(owner.user.value_or(kv::User()));
+  RETURN_IF_ERROR(run_command(client, kv::RecordOwner{owner.key, record}));
   return print_change(options, connection, owners, owner, Json::object(), "opened " + owner.name());
 }
 
@@ -225,7 +213,7 @@ Result<ExitCode> drop_accounts(const CommonOptions& options, const Connection& c
             ? "this deletes these accounts. Fronts that they have locked then serve EVERYBODY"
             : "this forgets the user, so that nobody gets its leases. The shared accounts stay");
   }
-  RETURN_IF_ERROR(forget_owner(*connection.client, old));
+  RETURN_IF_ERROR(run_command(*connection.client, kv::RecordOwner{old.key, {}}));
   return print_change(options, connection, owners, old, Json::object(), "dropped " + old.name());
 }
 

@@ -63,7 +63,7 @@ class Owners {
 // Runs a command whose result has no value.
 [[nodiscard]] Result<void> run_command(client::Client& client, const kv::Operation& operation);
 
-// Returns how many leases have moved. Precondition: membership::keeps_owners().
+// Returns how many leases have moved.
 [[nodiscard]] Result<std::uint64_t> move_leases(client::Client& client, std::string_view owner,
                                                 std::string_view new_owner);
 

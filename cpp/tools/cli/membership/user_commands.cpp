@@ -15,7 +15,6 @@
 #include "base/os/sync.hpp"
 #include "base/try.hpp"
 #include "client/keys/scan.hpp"
-#include "client/membership/keeps_owners.hpp"
 #include "cmdline/terminal/cluster_options.hpp"
 #include "core/kv/user.hpp"
 #include "network/config/credentials.hpp"
@@ -219,10 +218,7 @@ Result<ExitCode> update_credentials(const CommonOptions& options, const std::str
 // left.
 Result<Owner> record_removal(const Connection& connection, const std::string& key,
                              const kv::User& user) {
-  ASSIGN_OR_RETURN(has_records, membership::keeps_owners(*connection.client));
-  if (has_records) {
-    RETURN_IF_ERROR(run_command(*connection.client, kv::RecordOwner{key, kv::encode_user(user)}));
-  }
+  RETURN_IF_ERROR(run_command(*connection.client, kv::RecordOwner{key, kv::encode_user(user)}));
   ASSIGN_OR_RETURN(owners, Owners::read(connection));
   return owners.find(key);
 }
