@@ -64,7 +64,7 @@ class Tracer {
   // An empty list means all nodes.
   [[nodiscard]] bool has_reached(Timestamp time, const std::vector<NodeId>& nodes = {}) const;
 
-  // Errors: unauthorized; bad_request if no node knows the request.
+  // Errors: the refusal of a node, such as unauthorized, unless another node may serve.
   [[nodiscard]] Result<void> check_allowed() const;
   // Errors: no_quorum if no node has ever answered.
   [[nodiscard]] Result<void> check_any_answered() const;
