@@ -82,7 +82,7 @@ paxledger_test(config LIBS paxledger::yaml)
 paxledger_test(node LIBS paxledger::zmq paxledger::yaml paxledger::json
                LABELS threads)
 paxledger_test(client LIBS paxledger::json paxledger::zmq paxledger::msgpack LABELS threads)
-paxledger_test(health DEPS local_cluster LIBS paxledger::json)
+paxledger_test(health DEPS local_cluster zeromq_monitor LIBS paxledger::json)
 paxledger_test(local_cluster LIBS paxledger::json paxledger::zmq paxledger::msgpack LABELS threads)
 paxledger_test(arguments)
 paxledger_test(importer LIBS paxledger::json)

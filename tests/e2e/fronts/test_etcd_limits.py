@@ -19,6 +19,7 @@ import pytest
 from aetcd.rpc import rpc_pb2
 
 from etcd_front import EtcdError
+from slow_callers import port_connector, slow_callers
 from waiting import TIME_SCALE, scaled, wait_until
 
 MIB = 1 << 20
@@ -191,6 +192,14 @@ def test_without_free_descriptors_silent_connections_make_way(front, connect, ke
         keep(socket.create_connection(("127.0.0.1", front.port), scaled(60)))
     front.call("kv/put", key=b"a", value=b"1")
     assert watch.events(1)[0].kv.value == b"1"
+
+
+def test_livez_answers_behind_more_slow_connections_than_descriptors(front):
+    front.call("kv/put", key=b"a", value=b"0")
+    used = max(int(entry.name) for entry in Path(f"/proc/{front.pid}/fd").iterdir())
+    resource.prlimit(front.pid, resource.RLIMIT_NOFILE, (used + 20, used + 20))
+    with contextlib.ExitStack() as stack, slow_callers(port_connector(stack, front.port), 100):
+        assert front.http("/livez") == (200, "ok\n")
 
 
 def test_accepting_goes_on_when_descriptors_are_free_again(front, keep):

@@ -1,5 +1,6 @@
 """How `up`, `restart` and `down` run the ZeroMQ front, and what `status` and its metrics show."""
 
+import contextlib
 import errno
 import itertools
 import json
@@ -14,6 +15,7 @@ import zmq
 
 import paxledger
 from cluster import COMMAND, ROOT
+from slow_callers import port_connector, slow_callers
 from waiting import wait_until
 from zeromq_probe import fetch, publish
 
@@ -194,6 +196,36 @@ def test_an_edit_of_an_entry_needs_no_restart_of_the_nodes(make_bus):
     bus.cluster.json("restart", "--only-zeromq")
     assert publish(bus.addresses[1], b"new")
     assert bus.cluster.json("up")["nodes"] == nodes
+
+
+def test_the_pages_answer_behind_hundreds_of_slow_connections(make_bus, monkeypatch):
+    bus = make_bus({"topic": "scans"})
+    bus.cluster.json("up")
+    port = int(bus.http.split(":")[1])
+    with contextlib.ExitStack() as stack, slow_callers(port_connector(stack, port), 350):
+        assert fetch(bus.http, "/livez") == (200, "ok\n")
+
+    monkeypatch.chdir(bus.cluster.data_dir)  # The path of a socket must be short.
+    with contextlib.ExitStack() as stack:
+
+        def connect():
+            connection = stack.enter_context(socket.socket(socket.AF_UNIX))
+            connection.connect("zeromq.sock")
+            return connection
+
+        with slow_callers(connect, 350):
+            assert bus.front()["state"] == "running"
+
+
+def test_down_does_not_take_a_missing_last_report_for_no_loss(make_bus):
+    bus = make_bus({"topic": "scans"})
+    bus.cluster.json("up")
+    assert "lost_messages" not in bus.cluster.json("down")
+    bus.cluster.json("up")
+    (bus.cluster.data_dir / "zeromq.last-reports").mkdir()  # So the front cannot write it.
+    done = bus.cluster.command("down", "-o", "json")
+    assert done.returncode == OTHER and "may have LOST messages" in done.stderr
+    assert json.loads(done.stdout) == {"stopped": 1, "lost_messages": 0, "losses_uncounted": True}
 
 
 def test_a_mistake_in_the_file_leaves_the_running_cluster_in_reach(make_bus):

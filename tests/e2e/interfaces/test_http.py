@@ -4,14 +4,11 @@ from __future__ import annotations
 
 import contextlib
 import re
-import socket
-import threading
-from collections.abc import Iterator
 
 import pytest
 
 from cluster import Cluster
-from waiting import scaled
+from slow_callers import port_connector, slow_callers
 
 
 @pytest.mark.quick
@@ -67,42 +64,14 @@ def test_readyz_says_503_and_why_without_a_majority(cluster: Cluster) -> None:
     alone.wait_ready()
 
 
-@contextlib.contextmanager
-def speaking_slowly(connections: list[socket.socket]) -> Iterator[None]:
-    """Sends a byte on each connection ten times a second, so that none of them times out."""
-    ended = threading.Event()
-
-    def speak() -> None:
-        while not ended.wait(0.1):
-            for connection in list(connections):
-                with contextlib.suppress(OSError):  # closed for a newer one
-                    connection.sendall(b"b")
-
-    speaker = threading.Thread(target=speak)
-    speaker.start()
-    try:
-        yield
-    finally:
-        ended.set()
-        speaker.join()
-
-
 def test_livez_answers_behind_hundreds_of_silent_and_of_slow_connections(cluster: Cluster) -> None:
     """They take places at the door, not its time; the cluster notices nothing."""
     node = cluster.leader()
     with contextlib.ExitStack() as stack:
-
-        def call(said: bytes) -> socket.socket:
-            connection = socket.create_connection(("127.0.0.1", node.http_port), scaled(10))
-            connection.sendall(said)
-            return stack.enter_context(connection)
-
+        connect = port_connector(stack, node.http_port)
         # The slow ones alone would fill all places, and none leaves before /livez has answered.
-        slow: list[socket.socket] = []
-        with speaking_slowly(slow):
-            for _ in range(350):
-                slow.append(call(b"GET /livez HTTP/1.1\r\nA: "))
-            idle = [call(b"") for _ in range(200)]
+        with slow_callers(connect, 350) as slow:
+            idle = [connect() for _ in range(200)]
             assert node.http("/livez") == (200, "ok\n")
         for connection in [*idle, *slow]:
             with contextlib.suppress(ConnectionResetError):
