@@ -247,13 +247,14 @@ void Replica::Impl::propose_recovered() {
   while (!leader_->is_past_barrier() && window_has_room()) {
     if (auto value = leader_->take_recovered()) {
       propose(std::move(*value));
-      continue;
+    } else if (leader_->next_slot() == Slot(1)) {
+      // Nodes that join later learn the voters from it.
+      std::vector<SharedBytes> commands{encode_change(first_)};
+      add_lowest_version(commands);
+      propose_batch(commands);
+    } else {
+      propose_batch({});
     }
-    std::vector<SharedBytes> commands;
-    // Nodes that join later learn the voters from the first block.
-    if (leader_->next_slot() == Slot(1)) commands.push_back(encode_change(first_));
-    if (leader_->next_slot() == leader_->barrier()) add_lowest_version(commands);
-    propose_batch(commands);
   }
 }
 

@@ -42,16 +42,18 @@ void Replica::Impl::on(DirectoryRaised& input) {
 
 // V0. The base for ids comes with the version, so that no session is opened without one.
 void Replica::Impl::add_lowest_version(std::vector<SharedBytes>& commands) const {
-  if (version() >= kVersionMin) return;
   commands.push_back(kv::leader_command(kv::RaiseVersion{kVersionMin}));
   commands.push_back(kv::leader_command(kv::RaiseIds{id_base_}));
 }
 
-// V3, and the limit for results. Precondition: this node leads, and plans no change of the voters.
+// V0, V3, and the limit for results. The barrier stays a no-op, which cluster time needs.
+// Precondition: this node leads, and plans no change of the voters.
 void Replica::Impl::propose_version() {
   if (applied_slot() < std::max(leader_->barrier(), leader_->version_proposed)) return;
   std::vector<SharedBytes> commands;
-  if (version() < settings_.program_version) {
+  if (version() < kVersionMin) {
+    add_lowest_version(commands);
+  } else if (version() < settings_.program_version) {
     const Version next = gate_.agreed(membership(), election_);
     if (next > version()) commands.push_back(kv::leader_command(kv::RaiseVersion{next}));
   }

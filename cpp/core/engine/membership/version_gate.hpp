@@ -2,8 +2,9 @@
 //
 // Rules:
 //  V0. No node serves a version below kVersionMin. A node raises its directory to that when it
-//      starts, and a leader logs it in its barrier, without waiting for other nodes. Commands and
-//      reads wait for that block. Older programs cannot read these nodes' packets, so none votes.
+//      starts. The first block of a new cluster logs it; the leader of an older ledger does so
+//      after its barrier, without waiting for other nodes. Commands and reads wait for that block.
+//      Older programs cannot read the packets of these nodes, so none of them votes.
 //  V1. Heartbeats say which version a node knows, allows, has on its directory, and has applied.
 //  V2. A node that hears all others allow a version raises its directory to it, durably. Older
 //      programs refuse that directory.

@@ -62,7 +62,7 @@ void Replica::Impl::drive_reads() {
     // Until the barrier is applied, this node may lack writes that earlier leaders answered. Once a
     // membership change is proposed, others may decide without this node.
     if (applied_slot() < leader_->barrier() || leader_->is_ending()) return;
-    if (!reads_.is_due(now_)) return;
+    if (version() < kVersionMin || !reads_.is_due(now_)) return;  // V0
     const auto& round = reads_.begin_probe(applied_slot(), now_);
     send_probe();
     return count_ack(round.id, settings_.self);

@@ -46,7 +46,7 @@ void Replica::Impl::propose_for_leases() {
   const kv::Leases& leases = applied_.store().leases();
   if (leases.empty() || applied_.store().mirroring() != kv::Mirroring::off) return;
   if (applied_slot() < std::max(leader_->barrier(), leader_->expiry_proposed)) return;
-  if (!window_has_room() || is_disputed()) return;
+  if (!window_has_room() || is_disputed() || version() < kVersionMin) return;
   const ledger::Proposal next = leader_->next_proposal(wall_);
   const ClusterTime now = applied_.time_of(next);
   std::vector<LeaseId> due = leases.due(now);
