@@ -13,6 +13,7 @@
 #include <string>
 #include <thread>
 #include <tuple>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -27,6 +28,7 @@
 #include "network/config/zeromq_since.hpp"
 #include "operations/health/bus/bus_health.hpp"
 #include "operations/local_cluster/companions/zeromq_front.hpp"
+#include "operations/local_cluster/edits/overrides.hpp"
 #include "operations/local_cluster/edits/records.hpp"
 #include "operations/local_cluster/edits/roster.hpp"
 #include "operations/local_cluster/local_cluster.hpp"
@@ -36,6 +38,7 @@ namespace paxledger::bindings {
 namespace py = pybind11;
 namespace {
 
+using local_cluster::DataLoss;
 using local_cluster::FaultRecord;
 using local_cluster::LinkFaultSetting;
 using local_cluster::LocalCluster;
@@ -172,19 +175,21 @@ class ClusterBinding {
 
   ClusterBinding(const std::filesystem::path& file, const std::filesystem::path& daemon,
                  const Progress& progress, const config::Settings& overrides)
-      : cluster_(value_or_raise(config::read_configuration(file)), daemon,
-                 [progress](const std::string& line) { tell(progress, line); }),
-        observer_(cluster_.configuration(), daemon) {
-    cluster_.on_warning([this](const std::string& text) {
-      const std::lock_guard alone(observer_mutex_);
+      : options_{.daemon = daemon, .overrides = overrides} {
+    options_.progress = [progress](const std::string& line) { tell(progress, line); };
+    options_.warned = [this](const std::string& text) {
+      const std::lock_guard alone(notes_mutex_);
       if (std::ranges::count(warnings_, text) == 0) warnings_.push_back(text);
-    });
-    value_or_raise(cluster_.override_settings(overrides));
-    observe(cluster_.configuration());
-    cluster_.interrupt_when([this] { return is_interrupted(); });
-    cluster_.on_spawn([this](NodeId, pid_t) {
+    };
+    options_.lost = [this](const std::string& text) {
+      const std::lock_guard alone(notes_mutex_);
+      losses_.push_back(text);
+    };
+    options_.spawned = [this](NodeId, pid_t) {
       if (owner_ == Owner::unknown) owner_ = Owner::here;
-    });
+    };
+    observe(value_or_raise(local_cluster::with_overrides(
+        value_or_raise(config::read_configuration(file)), overrides)));
   }
 
   [[nodiscard]] bool is_owned() const { return owner_ == Owner::here; }
@@ -196,8 +201,7 @@ class ClusterBinding {
     start([&](LocalCluster& cluster) {
       const bool is_ours =
           cluster.foreign_nodes().empty() && (!cluster.is_running() || cluster.has_child());
-      cluster.allow_restarts(is_ours);
-      return is_ours ? cluster.apply(timeout) : cluster.up(timeout);
+      return is_ours ? cluster.apply(timeout) : cluster.up(timeout, {.may_restart = false});
     });
   }
 
@@ -219,19 +223,18 @@ class ClusterBinding {
     auto result = [&] {
       const py::gil_scoped_release released;
       const Turn turn(*this, [this] { return is_interrupted(); });
-      using Answer = decltype(call(cluster_));
+      using Answer = std::invoke_result_t<Call, LocalCluster&>;
       if (!turn.is_ours() || ended_) return Answer(Error{ErrorCode::shutting_down, "interrupted"});
-      {
-        const std::lock_guard alone(observer_mutex_);
-        cluster_.assume(observer_.configuration());
-      }
-      cluster_.allow_empty_start(may_start_empty_);
       if (owner_ == Owner::unknown) {
-        const bool any_runs = cluster_.is_running();
+        const LocalCluster before(observed(), options_);
+        const bool any_runs = before.is_running();
         if (any_runs) owner_ = Owner::elsewhere;
-        cluster_.die_with_this_process(!any_runs || cluster_.has_child());
+        options_.dies_with_this_process = !any_runs || before.has_child();
       }
-      return call(cluster_);
+      options_.may_start_empty = may_start_empty_;
+      options_.interrupted = [this] { return is_interrupted(); };
+      LocalCluster cluster(observed(), options_);
+      return call(cluster);
     }();
     if (PyErr_Occurred() != nullptr) throw py::error_already_set();
     if (!result && ended_) raise_named("ClosedError", "the cluster was closed meanwhile");
@@ -239,13 +242,24 @@ class ClusterBinding {
   }
 
   // Stops every node. Who starts the next one owns the cluster.
-  std::size_t down() {
-    return run([this](LocalCluster& cluster) {
-      auto ran = cluster.down();
-      if (ran) keep_loss_warning();
+  std::size_t down(bool accepts_loss) {
+    return run([&](LocalCluster& cluster) {
+      auto ran = cluster.down(accepts_loss ? DataLoss::accept : DataLoss::refuse);
       if (ran && owner_ == Owner::here) owner_ = Owner::unknown;
       return ran;
     });
+  }
+
+  // Raises an error if end() would end the only copy of data. It does not wait for other calls.
+  void check_may_end() {
+    if (!is_owned()) return;
+    const Waiter counted;
+    auto checked = [&] {
+      const py::gil_scoped_release released;
+      return LocalCluster(observed(), {.interrupted = has_exception}).check_stop_loses_nothing();
+    }();
+    if (PyErr_Occurred() != nullptr) throw py::error_already_set();
+    value_or_raise(std::move(checked));
   }
 
   // Ends the calls under way, refuses later ones, and then stops all nodes if they are owned. May
@@ -261,11 +275,9 @@ class ClusterBinding {
       const auto hears = [&] { return kill ? Clock::now() >= until : has_exception(); };
       const Turn turn(*this, hears);
       if (!turn.is_ours() || !is_owned()) return Result<void>();
-      cluster_.interrupt_when(hears);
-      auto ended = cluster_.end_all(kill);
-      if (!kill) keep_loss_warning();
-      cluster_.interrupt_when([this] { return is_interrupted(); });
-      return ended;
+      local_cluster::Options options = options_;
+      options.interrupted = hears;
+      return LocalCluster(observed(), std::move(options)).end_all(kill);
     }();
     if (PyErr_Occurred() != nullptr) throw py::error_already_set();
     value_or_raise(std::move(result));
@@ -277,39 +289,33 @@ class ClusterBinding {
     const Waiter counted;
     auto seen = [&] {
       const py::gil_scoped_release released;
-      const std::lock_guard alone(observer_mutex_);
-      return look(std::as_const(observer_));
+      LocalCluster observer(observed());
+      return look(observer);
     }();
     return value_or_raise(std::move(seen));
   }
 
   // Returns the configuration that the nodes run with, or else the one that was read last.
   config::Configuration refresh() {
-    const auto observed = [](const LocalCluster& cluster) {
+    const auto configuration = [](const LocalCluster& cluster) {
       return Result<config::Configuration>(cluster.configuration());
     };
-    observe(look(observed));
-    return look(observed);
+    observe(look(configuration));
+    return look(configuration);
   }
 
   std::vector<std::string> take_warnings() {
-    const std::lock_guard alone(observer_mutex_);
+    const std::lock_guard alone(notes_mutex_);
     return std::exchange(warnings_, {});
   }
 
-  // Returns the warning about the messages that the last stop has lost, or an empty text.
-  std::string take_loss_warning() {
-    const std::lock_guard alone(observer_mutex_);
-    return std::exchange(loss_warning_, {});
+  std::vector<std::string> take_losses() {
+    const std::lock_guard alone(notes_mutex_);
+    return std::exchange(losses_, {});
   }
 
  private:
   using Clock = std::chrono::steady_clock;
-
-  void keep_loss_warning() {
-    const std::lock_guard alone(observer_mutex_);
-    loss_warning_ = cluster_.losses().warning;
-  }
   // Nodes die with this interpreter if it started them while none ran. A cluster that ran before is
   // somebody else's, and so is what is started in it here.
   enum class Owner { unknown, here, elsewhere };
@@ -328,13 +334,19 @@ class ClusterBinding {
 
   void observe(const config::Configuration& read_last) {
     auto in_use = local_cluster::running_configuration(read_last).value_or(read_last);
-    const std::lock_guard alone(observer_mutex_);
-    observer_.assume(std::move(in_use));
+    const std::lock_guard alone(notes_mutex_);
+    observed_ = std::move(in_use);
+  }
+
+  config::Configuration observed() {
+    const std::lock_guard alone(notes_mutex_);
+    return observed_;
   }
 
   [[nodiscard]] bool is_interrupted() const { return ended_ || has_exception(); }
 
-  // The right to use cluster_, waited for without the GIL; not given to who is interrupted.
+  // The right to change the cluster and options_, waited for without the GIL; not given to who is
+  // interrupted.
   class Turn {
    public:
     template <class Interrupted>
@@ -368,11 +380,11 @@ class ClusterBinding {
   std::atomic<Owner> owner_ = Owner::unknown;
   std::timed_mutex mutex_;  // never waited for with the GIL
   std::atomic<std::thread::id> whose_turn_;
-  LocalCluster cluster_;
-  std::mutex observer_mutex_;          // never held for long
-  LocalCluster observer_;              // has the configuration that the nodes run with
-  std::vector<std::string> warnings_;  // guarded by observer_mutex_
-  std::string loss_warning_;           // the same
+  local_cluster::Options options_;
+  std::mutex notes_mutex_;          // guards the rest, and is never held for long
+  config::Configuration observed_;  // what the nodes run with
+  std::vector<std::string> warnings_;
+  std::vector<std::string> losses_;
 };
 
 // A method of LocalCluster that changes the cluster.
@@ -404,9 +416,10 @@ std::vector<NodeId> joining(ClusterBinding& self) {
   });
 }
 
-py::list take_warnings(ClusterBinding& self) {
+template <std::vector<std::string> (ClusterBinding::*take)()>
+py::list take_texts(ClusterBinding& self) {
   py::list list;
-  for (const std::string& text : self.take_warnings()) list.append(text_for_people(text));
+  for (const std::string& text : (self.*take)()) list.append(text_for_people(text));
   return list;
 }
 
@@ -453,17 +466,20 @@ void inject(ClusterBinding& self, const std::vector<Link>& links) {
 
 void order_zeromq(ClusterBinding& self, const std::string& action, Duration timeout) {
   self.start([&](LocalCluster& cluster) {
-    if (action == "start") return cluster.start_zeromq(timeout);
-    if (action == "restart") return cluster.restart_zeromq(timeout);
-    if (action == "pause") return cluster.signal_zeromq(SIGSTOP);
-    if (action == "resume") return cluster.signal_zeromq(SIGCONT);
-    return cluster.signal_zeromq(action == "kill" ? SIGKILL : SIGTERM);
+    const local_cluster::CompanionKind front = local_cluster::zeromq_front_kind();
+    if (action == "start") return cluster.start_companion(front, timeout);
+    // Like the other faults, this may lose messages.
+    if (action == "restart") return cluster.restart_companion(front, timeout, DataLoss::accept);
+    if (action == "pause") return cluster.signal_companion(front, SIGSTOP);
+    if (action == "resume") return cluster.signal_companion(front, SIGCONT);
+    return cluster.signal_companion(front, action == "kill" ? SIGKILL : SIGTERM);
   });
 }
 
 std::string zeromq_state(ClusterBinding& self) {
-  return self.look([](const LocalCluster& cluster) {
-    return Result<std::string>(std::string(to_string(cluster.zeromq_state())));
+  return self.look([](LocalCluster& cluster) {
+    const auto state = cluster.companion_state(local_cluster::zeromq_front_kind());
+    return Result<std::string>(std::string(to_string(state)));
   });
 }
 
@@ -516,15 +532,16 @@ void define_cluster(py::module_& module) {
           "The configuration that the nodes run with, as read_configuration gives it.")
       .def("file_for_clients", &file_for_clients, "A file that has this configuration.")
       .def("joining", &joining, "The nodes that are new in the file, and are to get a vote.")
-      .def("take_warnings", &take_warnings, "The edits that did not take effect.")
-      .def(
-          "take_loss_warning",
-          [](ClusterBinding& self) { return text_for_people(self.take_loss_warning()); },
-          "What the last stop has lost with the ZeroMQ front, or an empty text.")
+      .def("take_warnings", &take_texts<&ClusterBinding::take_warnings>,
+           "The edits that did not take effect.")
+      .def("take_losses", &take_texts<&ClusterBinding::take_losses>,
+           "A sentence for each loss of messages that a front held.")
       .def("allow_empty_start", &ClusterBinding::allow_empty_start, py::arg("allowed"),
            "Whether a start without any data begins an empty cluster, even if one has run.")
       .def("up", &ClusterBinding::up, py::arg("patience"))
-      .def("down", &ClusterBinding::down)
+      .def("down", &ClusterBinding::down, py::arg("accepts_loss"))
+      .def("check_may_end", &ClusterBinding::check_may_end,
+           "Raises an error if end() would end the only copy of data.")
       .def("start", starting(&LocalCluster::start), py::arg("node"))
       .def("stop", changing(&LocalCluster::stop), py::arg("node"))
       .def("kill", changing(&LocalCluster::kill), py::arg("node"))

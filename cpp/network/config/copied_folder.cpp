@@ -6,6 +6,8 @@
 #include <optional>
 
 #include "base/os/open_files.hpp"
+#include "network/config/run_record.hpp"
+#include "network/net/addresses/address.hpp"
 
 namespace paxledger::config {
 namespace {
@@ -30,6 +32,14 @@ std::optional<std::filesystem::path> directory_of_listener(const Address& addres
   return std::nullopt;
 }
 
+// Whether the file lies in a folder of its own, in which its cluster has never run. A file from a
+// pipe has no folder, so it can only be that of a client.
+bool is_new_to_its_folder(const Configuration& configuration) {
+  std::error_code unknown;
+  return std::filesystem::is_regular_file(configuration.file, unknown) &&
+         recorded_data_dir(configuration) != configuration.data_dir;
+}
+
 }  // namespace
 
 Result<void> check_not_served_from_elsewhere(const Configuration& configuration) {
@@ -42,20 +52,25 @@ Result<void> check_not_served_from_elsewhere(const Configuration& configuration)
   for (const NodeId node : nodes) {
     const std::filesystem::path own = configuration.node_directory(node);
     std::error_code unknown;
-    if (!std::filesystem::exists(own / "identity", unknown)) continue;
+    const bool has_data = std::filesystem::exists(own / "identity", unknown);
+    if (!has_data && !is_new_to_its_folder(configuration)) continue;
     const Address address = configuration.client_address(node);
     const auto other = directory_of_listener(address);
     if (!other || std::filesystem::equivalent(*other, own, unknown)) continue;
+    // If this program cannot see that folder, as beside a container, it is a client from outside.
+    const bool is_in_sight = os::is_locked_for_writing(*other / kNodeLockName);
+    // A node that listens at all addresses says nothing about that port of another machine.
+    if (!has_data && !(is_in_sight && net::resolve_local(address))) continue;
     const std::filesystem::path ports = configuration.has_counted_nodes
                                             ? configuration.data_dir / "local.yaml"
                                             : configuration.file;
-    return Error{ErrorCode::bad_request,
-                 "the node at " + address.text() + " runs on another folder: on " +
-                     other->parent_path().string() + ", and not on " +
-                     configuration.data_dir.string() +
-                     ". To reach it, use its own cluster.yaml. To use this folder, stop that "
-                     "cluster, or change the ports in " +
-                     ports.string()};
+    return Error{
+        ErrorCode::bad_request,
+        "the node at " + address.text() + " runs on another folder: on " +
+            other->parent_path().string() + ", and not on " + configuration.data_dir.string() +
+            ". To reach it, use its own cluster.yaml, or --endpoint. To use this folder, stop that "
+            "cluster, or change the ports in " +
+            ports.string()};
   }
   return {};
 }

@@ -1,5 +1,6 @@
-// A copy of a cluster's folder has the name, the addresses and the keys of the original, so the
-// nodes of the original would answer its clients (docs/decisions/0140).
+// A copy of a cluster's folder, or of its cluster.yaml alone, has the name, the addresses and the
+// keys of the original, so the nodes of the original would answer its clients
+// (docs/decisions/0140).
 #pragma once
 
 #include "base/result.hpp"
@@ -7,9 +8,9 @@
 
 namespace paxledger::config {
 
-// Passes for a file without data, such as the copy of cluster.yaml that a client has. Errors:
-// bad_request, if no node runs on the data of this file, and one that runs on another folder has
-// its address.
+// Errors: bad_request, if no node runs on the data of this file, and one that runs on another
+// folder has its address. It passes for credentials, and where that node's process is out of
+// sight: on another machine, in a container, or as another user.
 [[nodiscard]] Result<void> check_not_served_from_elsewhere(const Configuration& configuration);
 
 }  // namespace paxledger::config

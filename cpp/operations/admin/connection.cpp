@@ -97,7 +97,7 @@ std::vector<health::NodeReport> node_status(Connection& connection) {
   const auto answers = connection.ask("status", endpoints);
   std::optional<local_cluster::LocalCluster> local;
   if (connection.configuration) {
-    local.emplace(*connection.configuration, std::filesystem::path());
+    local.emplace(*connection.configuration);
   }
   const auto is_here = [&](NodeId id) {
     const auto here = connection.configuration->nodes_here();

@@ -110,7 +110,8 @@ Result<Recovered> recover(local_cluster::LocalCluster& cluster, const Connect& c
     // Reading takes time, in which a majority may have returned and taken writes.
     ASSIGN_OR_RETURN(latest, find_survivors(connect));
     RETURN_IF_ERROR(rule_out_newer_state(latest, stored.state.height()));
-    RETURN_IF_ERROR(cluster.down());
+    // The user has confirmed that the last writes may be lost.
+    RETURN_IF_ERROR(cluster.down(local_cluster::DataLoss::accept));
   }
   Recovered made{.source = source, .height = stored.state.height()};
   if (stored.known_through > made.height) made.lost_through = stored.known_through;

@@ -43,13 +43,17 @@ std::string rescue_advice(const config::Configuration& configuration,
                         : "";
   return fmt::format(
       "the files of {} were deleted, but {}, and may have the last copy of the data. Save it with "
-      "`paxledger backup FILE`{}. Then `paxledger down --accept-data-loss` stops the nodes",
+      "`paxledger backup FILE`{}. Then `paxledger down --accept-data-loss` stops the nodes, as "
+      "does "
+      "stop(accept_data_loss=True) in Python",
       names(nodes), nodes.size() == 1 ? "it still runs" : "they still run", key);
 }
 
-Result<void> check_survives_down(const config::Configuration& configuration) {
+Result<void> check_survives_end(const config::Configuration& configuration,
+                                const std::vector<NodeId>& ending) {
   const std::vector<NodeId> deleted = nodes_without_files(configuration);
   if (2 * deleted.size() < configuration.nodes.size()) return {};
+  if (std::ranges::find_first_of(ending, deleted) == ending.end()) return {};
   return Error{ErrorCode::bad_request,
                "no node was stopped: " + rescue_advice(configuration, deleted)};
 }

@@ -19,7 +19,9 @@ namespace paxledger::local_cluster {
 [[nodiscard]] std::string rescue_advice(const config::Configuration& configuration,
                                         const std::vector<NodeId>& nodes);
 
-// Errors: bad_request, if half of the nodes or more run without files.
-[[nodiscard]] Result<void> check_survives_down(const config::Configuration& configuration);
+// Errors: bad_request, if half of all nodes or more run without files, and one of those is among
+// `ending`.
+[[nodiscard]] Result<void> check_survives_end(const config::Configuration& configuration,
+                                              const std::vector<NodeId>& ending);
 
 }  // namespace paxledger::local_cluster

@@ -281,15 +281,16 @@ std::vector<std::pair<Process, std::filesystem::path>> find_spawned() {
   return spawned;
 }
 
-std::vector<Process> find_orphans(const std::filesystem::path& data_dir) {
-  std::vector<Process> orphans;
+std::vector<std::pair<Process, std::filesystem::path>> find_orphans(
+    const std::filesystem::path& data_dir) {
+  std::vector<std::pair<Process, std::filesystem::path>> orphans;
   for (const auto& [process, its_pid_file] : find_spawned()) {
     const std::filesystem::path pid_file = data_dir / its_pid_file.filename();
     if (pid_file_entry(pid_file) != std::string(kPidFileVariable) + its_pid_file.string()) continue;
     // The nodes of a folder that was only moved still have their logs.
     if (!log_of(process.pid).string().ends_with(" (deleted)")) continue;
     const auto recorded = read_pid_file(pid_file);
-    if (!recorded || recorded->pid != process.pid) orphans.push_back(process);
+    if (!recorded || recorded->pid != process.pid) orphans.emplace_back(process, pid_file);
   }
   return orphans;
 }

@@ -60,7 +60,8 @@ struct Process {
 // Returns the processes that spawn() has started on this machine, each with its pid file.
 [[nodiscard]] std::vector<std::pair<Process, std::filesystem::path>> find_spawned();
 // The processes that spawn() has started for `data_dir`, and whose log and pid file were deleted.
-[[nodiscard]] std::vector<Process> find_orphans(const std::filesystem::path& data_dir);
+[[nodiscard]] std::vector<std::pair<Process, std::filesystem::path>> find_orphans(
+    const std::filesystem::path& data_dir);
 // Replaces the file as a whole. Errors: io.
 [[nodiscard]] Result<void> write_pid_file(const std::filesystem::path& file,
                                           const Process& process);

@@ -96,18 +96,18 @@ Error with_rescue_advice(Error error, const CommonOptions& options) {
 }
 
 Result<std::unique_ptr<local_cluster::LocalCluster>> open_local_cluster(
-    const CommonOptions& options, terminal::ReadConfiguration read) {
+    const CommonOptions& options, terminal::ReadConfiguration read, bool may_start_empty = false) {
   RETURN_IF_ERROR(check_is_file(options));
   if (!options.endpoints.empty()) {
     return Error{ErrorCode::configuration,
                  "--endpoint: this command manages processes of this machine; use -f FILE"};
   }
   ASSIGN_OR_RETURN(configuration, read(options));
-  auto cluster = std::make_unique<local_cluster::LocalCluster>(
-      std::move(configuration), std::filesystem::path(),
-      [](const std::string& line) { say(line); });
-  cluster->on_warning(warn_once);
-  return cluster;
+  return std::make_unique<local_cluster::LocalCluster>(
+      std::move(configuration),
+      local_cluster::Options{.may_start_empty = may_start_empty,
+                             .progress = [](const std::string& line) { say(line); },
+                             .warned = warn_once});
 }
 
 }  // namespace
@@ -192,8 +192,9 @@ Result<void> check_is_file(const CommonOptions& options) {
                "file, not a pipe"};
 }
 
-Result<std::unique_ptr<local_cluster::LocalCluster>> local_cluster(const CommonOptions& options) {
-  return open_local_cluster(options, read_as_written);
+Result<std::unique_ptr<local_cluster::LocalCluster>> local_cluster(const CommonOptions& options,
+                                                                   bool may_start_empty) {
+  return open_local_cluster(options, read_as_written, may_start_empty);
 }
 
 Result<std::unique_ptr<local_cluster::LocalCluster>> cluster_in_use(const CommonOptions& options) {

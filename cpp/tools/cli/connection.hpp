@@ -51,7 +51,7 @@ using admin::status_in;
 // Returns the cluster of -f as processes of this machine; progress goes to standard error. Errors:
 // configuration, io.
 [[nodiscard]] Result<std::unique_ptr<local_cluster::LocalCluster>> local_cluster(
-    const CommonOptions& options);
+    const CommonOptions& options, bool may_start_empty = false);
 // Does the same with the nodes that connect() reaches, for commands that apply no edit.
 [[nodiscard]] Result<std::unique_ptr<local_cluster::LocalCluster>> cluster_in_use(
     const CommonOptions& options);

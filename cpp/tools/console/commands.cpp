@@ -46,9 +46,8 @@ struct Context {
   const std::atomic<bool>& ended;
 
   [[nodiscard]] local_cluster::LocalCluster cluster() const {
-    local_cluster::LocalCluster cluster(configuration, {});
-    cluster.interrupt_when([&ended = ended] { return ended.load(); });
-    return cluster;
+    return local_cluster::LocalCluster(configuration,
+                                       {.interrupted = [&ended = ended] { return ended.load(); }});
   }
 };
 
@@ -88,9 +87,9 @@ Result<Json> set_links(const Context& context) {
 // Starts what was stopped, too.
 Result<Json> heal(const Context& context) {
   local_cluster::LocalCluster cluster = context.cluster();
-  cluster.allow_restarts(false);
   const auto healed = cluster.heal(kHealTimeout);
-  const auto started = cluster.up(kHealTimeout);
+  const auto started =
+      cluster.up(kHealTimeout, {.may_restart = false, .unapplied = local_cluster::Unapplied::warn});
   // Without a quorum, only what was started now could help.
   const bool was_stopped = !healed && healed.error().code == ErrorCode::no_quorum;
   return done(started && !was_stopped ? healed : started);

@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "operations/local_cluster/edits/resize_plan.hpp"
-#include "operations/local_cluster/restart_plan.hpp"
+#include "operations/local_cluster/edits/restart_plan.hpp"
 
 namespace paxledger::health {
 namespace {

@@ -60,10 +60,11 @@ class LocalClusterTest : public ScriptedClusterTest {
   }
 
   // Starts a node that never answers, and leaves it running.
-  static void start_silent(LocalCluster& nodes, NodeId node) {
-    nodes.interrupt_when([&] { return nodes.process(node).state == ProcessState::running; });
-    EXPECT_EQ(nodes.start(node).error().code, ErrorCode::shutting_down);
-    nodes.interrupt_when({});
+  void start_silent(const std::string& script, NodeId node) const {
+    const auto observer = cluster(script);
+    const auto runs = [&] { return observer.process(node).state == ProcessState::running; };
+    EXPECT_EQ(cluster(script, {.interrupted = runs}).start(node).error().code,
+              ErrorCode::shutting_down);
   }
 
   std::vector<std::unique_ptr<client::FakeNode>> fakes_;
@@ -89,7 +90,7 @@ TEST_F(LocalClusterTest, NodesThatLostTheirDisksAreNotStartedWithoutAMajority) {
   const auto start = nodes.start(NodeId(2));
   ASSERT_FALSE(start.ok());
   EXPECT_NE(start.error().message.find("1 of 3 did"), std::string::npos) << start.error().message;
-  EXPECT_FALSE(std::filesystem::exists(nodes.log_file(NodeId(2))));
+  EXPECT_FALSE(std::filesystem::exists(node_log_file(nodes.configuration(), NodeId(2))));
 }
 
 TEST_F(LocalClusterTest, ANodeThatFailedBeforeItBeganMayBeginLater) {
@@ -100,15 +101,16 @@ TEST_F(LocalClusterTest, ANodeThatFailedBeforeItBeganMayBeginLater) {
   std::filesystem::remove(directory_ / "data/node-1.never-started");
   auto nodes = cluster("echo \"$@\"; exit 4");
   (void)nodes.up(seconds(10));
-  EXPECT_NE(last_lines(nodes.log_file(NodeId(2)), 1).find("--initialise"), std::string::npos);
-  EXPECT_EQ(last_lines(nodes.log_file(NodeId(1)), 1).find("--initialise"), std::string::npos);
+  EXPECT_NE(last_lines(node_log_file(nodes.configuration(), NodeId(2)), 1).find("--initialise"),
+            std::string::npos);
+  EXPECT_EQ(last_lines(node_log_file(nodes.configuration(), NodeId(1)), 1).find("--initialise"),
+            std::string::npos);
 }
 
 TEST_F(LocalClusterTest, AnInterruptEndsEveryWaitSoon) {
-  auto nodes = cluster(kRuns);
   std::size_t spawned = 0;
-  nodes.on_spawn([&](NodeId, pid_t) { ++spawned; });
-  nodes.interrupt_when([&] { return spawned == 3; });
+  auto nodes = cluster(kRuns, {.interrupted = [&] { return spawned == 3; },
+                               .spawned = [&](NodeId, pid_t) { ++spawned; }});
   // This has the default deadline, so it ends before a later request that is waited out.
   const client::FakeNode silent(client::FakeNode::silent());
   client::Options options;
@@ -122,22 +124,23 @@ TEST_F(LocalClusterTest, AnInterruptEndsEveryWaitSoon) {
 }
 
 TEST_F(LocalClusterTest, AStartAfterAnInterruptedStopWaitsForTheOldProcess) {
-  auto nodes = cluster(kStopsSlowly);
+  auto nodes = cluster(kStopsSlowly, {.interrupted = [] { return true; }});
   const NodeId node(1);
-  start_silent(nodes, node);
+  start_silent(kStopsSlowly, node);
   const auto until = std::chrono::steady_clock::now() + seconds(30);
-  while (last_lines(nodes.log_file(node), 1).find("trapped") == std::string::npos) {
+  while (last_lines(node_log_file(nodes.configuration(), node), 1).find("trapped") ==
+         std::string::npos) {
     ASSERT_LT(std::chrono::steady_clock::now(), until);
     ::usleep(1000);
   }
   const pid_t old = nodes.process(node).pid;
-  nodes.interrupt_when([] { return true; });
   EXPECT_EQ(nodes.stop(node).error().code, ErrorCode::shutting_down);
   ASSERT_EQ(nodes.process(node).pid, old) << "it takes a while to stop";
   // Another object, as in another program, knows of the stop too.
-  auto others = cluster(kStopsSlowly);
-  others.interrupt_when(
-      [&] { return others.process(node).pid != old && others.process(node).pid; });
+  const auto is_replaced = [&] {
+    return nodes.process(node).pid != old && nodes.process(node).pid;
+  };
+  auto others = cluster(kStopsSlowly, {.interrupted = is_replaced});
   EXPECT_EQ(others.start(node).error().code, ErrorCode::shutting_down);
   EXPECT_NE(others.process(node).pid, old);
 }
@@ -149,8 +152,7 @@ TEST_F(LocalClusterTest, ANodeThatAnswersAndEndsHasNotStarted) {
     siginfo_t ended{};
     EXPECT_EQ(::waitid(P_PID, static_cast<id_t>(*pid), &ended, WEXITED | WNOWAIT), 0);
   });
-  auto nodes = cluster(kRuns);
-  nodes.on_spawn([pid](NodeId, pid_t spawned) { *pid = spawned; });
+  auto nodes = cluster(kRuns, {.spawned = [pid](NodeId, pid_t spawned) { *pid = spawned; }});
   const auto start = nodes.start(NodeId(2));
   ASSERT_FALSE(start.ok());
   EXPECT_NE(start.error().message.find("node 2 ended with signal 9"), std::string::npos)

@@ -36,13 +36,14 @@ class ScriptedClusterTest : public testing::Test {
     }
   }
 
-  LocalCluster cluster(const std::string& script) const {
+  LocalCluster cluster(const std::string& script, Options options = {}) const {
     const auto daemon = directory_ / "paxledgerd";
     std::ofstream(daemon) << "#!/bin/sh\n" << script << "\n";
     std::filesystem::permissions(daemon, std::filesystem::perms::owner_all);
     auto configuration = config::read_configuration(directory_ / "cluster.yaml");
     EXPECT_TRUE(configuration.ok()) << configuration.error().message;
-    return {std::move(*configuration), daemon};
+    options.daemon = daemon;
+    return LocalCluster(std::move(*configuration), std::move(options));
   }
 
   std::filesystem::path directory_;

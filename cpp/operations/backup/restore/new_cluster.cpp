@@ -119,7 +119,7 @@ Result<void> start_and_write(local_cluster::LocalCluster& cluster, const Earlier
                              const Observer& observer) {
   observer.progress("starting the new cluster");
   RETURN_IF_ERROR(local_cluster::mark_uninitialized(cluster.configuration()));
-  RETURN_IF_ERROR(cluster.up(kClusterStartTimeout));
+  RETURN_IF_ERROR(cluster.up(kClusterStartTimeout, {.starts_companions = false}));
   ASSIGN_OR_RETURN(options, membership::client_options(cluster.configuration()));
   options.session_ttl = std::chrono::seconds(30);
   ASSIGN_OR_RETURN(client, client::Client::connect(std::move(options)));
@@ -131,12 +131,11 @@ Result<void> start_and_write(local_cluster::LocalCluster& cluster, const Earlier
 Result<void> fill_cluster(const std::filesystem::path& file, const EarlierData& data,
                           const Observer& observer, bool& still_runs) {
   ASSIGN_OR_RETURN(configuration, config::read_configuration(file));
-  local_cluster::LocalCluster cluster(std::move(configuration), {}, observer.note);
-  cluster.die_with_this_process(true);
-  cluster.leave_out_fronts();
+  local_cluster::LocalCluster cluster(std::move(configuration),
+                                      {.dies_with_this_process = true, .progress = observer.note});
   auto written = start_and_write(cluster, data, observer);
   observer.progress("restarting the new cluster");
-  const auto stopped = cluster.down();
+  const auto stopped = cluster.down(local_cluster::DataLoss::accept);
   still_runs = !stopped;
   if (written && !stopped) return stopped.error();
   return written;
@@ -224,7 +223,7 @@ Result<std::string> create_cluster(const config::Configuration& old, const Earli
   if (!replaced) return roll_back(old, replaced.error(), change, still_runs);
   RETURN_IF_ERROR(disk.sync_directory(old.file.parent_path()));
   ASSIGN_OR_RETURN(configuration, config::read_configuration(old.file));
-  local_cluster::LocalCluster cluster(std::move(configuration), {}, observer.note);
+  local_cluster::LocalCluster cluster(std::move(configuration), {.progress = observer.note});
   const auto served = cluster.up(kClusterStartTimeout);
   if (!served) {
     return Error{

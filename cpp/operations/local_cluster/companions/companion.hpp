@@ -6,12 +6,14 @@
 
 #include <filesystem>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "network/config/configuration.hpp"
+#include "operations/health/bus/held_messages.hpp"
 #include "operations/local_cluster/process.hpp"
 
 namespace paxledger::local_cluster {
@@ -22,7 +24,8 @@ struct CompanionHost {
   std::filesystem::path programs;  // their folder; if empty, that of this executable, or PATH
   bool die_with_parent = false;
   std::function<void(const std::string&)> tell;
-  std::function<Result<void>()> sleep;  // for a moment; an error ends the wait
+  std::function<Result<void>()> sleep;                     // for a moment; an error ends the wait
+  std::function<void(const health::Losses&)> note_losses;  // gets what has ended with a companion
 
   // Errors: io, if there is no such program.
   [[nodiscard]] Result<std::filesystem::path> program(const std::string& name) const;
@@ -56,6 +59,22 @@ struct CompanionKind {
   // Returns those that the configuration asks of this machine. After an error, no process of this
   // kind is started or replaced. `timeout` is how long the user waits for a start.
   std::function<Result<std::vector<Companion>>(const CompanionHost&, Duration timeout)> describe;
+
+  // The rest is set only for a kind that holds messages, of which it has the only copy until the
+  // cluster confirms them. Such a kind has one companion, whose file is PREFIXpid.
+  struct Holding {
+    using CountLosses = std::function<health::Losses(const std::vector<pid_t>& ended)>;
+
+    // Errors: configuration, if the file asks for none on this machine.
+    std::function<Result<void>(const config::Configuration&)> check_is_wanted;
+    // Whether one answers, whoever has started it.
+    std::function<bool(const config::Configuration&)> answers;
+    // Waits while the running process stores what it holds. Errors: io, if it cannot.
+    std::function<Result<void>(const CompanionHost&)> check_may_end;
+    // Call it before the processes are told to end, and its result with those that have ended.
+    std::function<CountLosses(const config::Configuration&)> count_losses;
+  };
+  std::optional<Holding> holding;
 };
 
 }  // namespace paxledger::local_cluster

@@ -12,6 +12,7 @@
 #include "base/try.hpp"
 #include "operations/local_cluster/companions/etcd_front.hpp"
 #include "operations/local_cluster/companions/mirror.hpp"
+#include "operations/local_cluster/companions/running_companion.hpp"
 #include "operations/local_cluster/companions/zeromq_front.hpp"
 #include "operations/local_cluster/edits/records.hpp"
 
@@ -40,6 +41,31 @@ std::vector<CompanionKind> companion_kinds() {
   return {mirror_kind(), etcd_front_kind(), zeromq_front_kind()};
 }
 
+std::vector<CompanionKind> holding_kinds() {
+  std::vector<CompanionKind> kinds = companion_kinds();
+  std::erase_if(kinds, [](const CompanionKind& kind) { return !kind.holding; });
+  return kinds;
+}
+
+std::vector<CompanionKind> stateless_kinds() {
+  std::vector<CompanionKind> kinds = companion_kinds();
+  std::erase_if(kinds, [](const CompanionKind& kind) { return kind.holding.has_value(); });
+  return kinds;
+}
+
+CompanionHost host_of(Context& context) {
+  return {.configuration = context.configuration(),
+          .programs = context.options().daemon.parent_path(),
+          .die_with_parent = context.options().dies_with_this_process,
+          .tell = std::bind_front(&Context::tell, &context),
+          .sleep = std::bind_front(&Context::sleep, &context),
+          .note_losses = std::bind_front(&Context::note_losses, &context)};
+}
+
+Supervisor supervise(Context& context, std::vector<CompanionKind> kinds) {
+  return Supervisor(host_of(context), std::move(kinds));
+}
+
 Result<std::filesystem::path> CompanionHost::program(const std::string& name) const {
   if (programs.empty()) return find_program(name);
   if (::access((programs / name).c_str(), X_OK) == 0) return programs / name;
@@ -63,16 +89,31 @@ Result<void> Supervisor::start(Duration timeout) const {
   return {};
 }
 
-Result<void> Supervisor::restart(Duration timeout) const {
+Result<void> Supervisor::restart(Duration timeout, DataLoss loss) const {
   for (const CompanionKind& kind : kinds_) {
-    ASSIGN_OR_RETURN(companions, kind.describe(host_, timeout));
-    Files unnamed = find_pid_files(host_.configuration.data_dir, kind.prefix);
-    for (const Companion& companion : companions) {
-      std::erase(unnamed, file_of(companion, ".pid"));
-      std::erase(unnamed, file_of(companion, ".old.pid"));
+    if (kind.holding && loss == DataLoss::refuse) {
+      RETURN_IF_ERROR(RunningCompanion(host_, kind).check_may_end());
     }
-    RETURN_IF_ERROR(end(unnamed, kind.label, false));
-    for (const Companion& companion : companions) RETURN_IF_ERROR(replace(companion));
+    RETURN_IF_ERROR(ending(kind, [&] { return restart(kind, timeout); }));
+  }
+  return {};
+}
+
+Result<void> Supervisor::restart(const CompanionKind& kind, Duration timeout) const {
+  ASSIGN_OR_RETURN(companions, kind.describe(host_, timeout));
+  Files unnamed = find_pid_files(host_.configuration.data_dir, kind.prefix);
+  for (const Companion& companion : companions) {
+    std::erase(unnamed, file_of(companion, ".pid"));
+    std::erase(unnamed, file_of(companion, ".old.pid"));
+  }
+  RETURN_IF_ERROR(end(unnamed, kind.label, false));
+  for (const Companion& companion : companions) RETURN_IF_ERROR(replace(companion));
+  return {};
+}
+
+Result<void> Supervisor::check_may_end() const {
+  for (const CompanionKind& kind : kinds_) {
+    if (kind.holding) RETURN_IF_ERROR(RunningCompanion(host_, kind).check_may_end());
   }
   return {};
 }
@@ -80,10 +121,18 @@ Result<void> Supervisor::restart(Duration timeout) const {
 Result<void> Supervisor::stop(bool kill) const {
   Result<void> first_error;
   for (const CompanionKind& kind : kinds_) {
-    auto ended = end(find_pid_files(host_.configuration.data_dir, kind.prefix), kind.label, kill);
+    const auto end_kind = [&] {
+      return end(find_pid_files(host_.configuration.data_dir, kind.prefix), kind.label, kill);
+    };
+    auto ended = kill ? end_kind() : ending(kind, end_kind);
     if (!ended && first_error) first_error = std::move(ended);
   }
   return first_error;
+}
+
+Result<void> Supervisor::ending(const CompanionKind& kind,
+                                const std::function<Result<void>()>& step) const {
+  return kind.holding ? RunningCompanion(host_, kind).count_losses_of(step) : step();
 }
 
 Result<void> Supervisor::keep_running(const Companion& companion) const {

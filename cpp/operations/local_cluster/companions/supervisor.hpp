@@ -15,12 +15,16 @@
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "operations/local_cluster/companions/companion.hpp"
+#include "operations/local_cluster/context.hpp"
 #include "operations/local_cluster/process.hpp"
 
 namespace paxledger::local_cluster {
 
 // Returns all kinds, in the order in which they start.
 [[nodiscard]] std::vector<CompanionKind> companion_kinds();
+// Returns those that hold messages, or those that do not.
+[[nodiscard]] std::vector<CompanionKind> holding_kinds();
+[[nodiscard]] std::vector<CompanionKind> stateless_kinds();
 
 // Precondition of all methods: no other command starts or stops companions.
 class Supervisor {
@@ -33,13 +37,20 @@ class Supervisor {
   [[nodiscard]] Result<void> start(Duration timeout) const;
   // Replaces them one after the other, and stops those that the configuration no longer names. It
   // ends at the first error, so that the others keep running.
-  [[nodiscard]] Result<void> restart(Duration timeout) const;
-  // Stops all, also those that the configuration no longer names. Errors: io.
+  [[nodiscard]] Result<void> restart(Duration timeout, DataLoss loss) const;
+  // Waits until each has stored what it holds. Errors: io, if one cannot.
+  [[nodiscard]] Result<void> check_may_end() const;
+  // Stops all, also those that the configuration no longer names. It does not call check_may_end().
+  // Errors: io.
   [[nodiscard]] Result<void> stop(bool kill) const;
 
  private:
   using Files = std::vector<std::filesystem::path>;
 
+  [[nodiscard]] Result<void> restart(const CompanionKind& kind, Duration timeout) const;
+  // Runs a step that ends processes of this kind, and counts what they lose.
+  [[nodiscard]] Result<void> ending(const CompanionKind& kind,
+                                    const std::function<Result<void>()>& step) const;
   [[nodiscard]] Result<void> keep_running(const Companion& companion) const;
   [[nodiscard]] Result<void> replace(const Companion& companion) const;
   [[nodiscard]] Result<void> launch(const Companion& companion) const;
@@ -50,6 +61,11 @@ class Supervisor {
   CompanionHost host_;
   std::vector<CompanionKind> kinds_;
 };
+
+// Both results refer to `context`.
+[[nodiscard]] CompanionHost host_of(Context& context);
+[[nodiscard]] Supervisor supervise(Context& context,
+                                   std::vector<CompanionKind> kinds = companion_kinds());
 
 // Ends processes at the same time: SIGTERM, and SIGKILL after 10 s, or at once with `kill`.
 // Errors: io, which calls them `name`; those of `sleep`.

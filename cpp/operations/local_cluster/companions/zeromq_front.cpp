@@ -4,8 +4,11 @@
 
 #include <algorithm>
 #include <chrono>
+#include <memory>
 
 #include "base/try.hpp"
+#include "operations/health/bus/bus_words.hpp"
+#include "operations/health/bus/held_messages.hpp"
 #include "operations/local_cluster/companions/zeromq_user.hpp"
 #include "operations/local_cluster/edits/records.hpp"
 
@@ -80,6 +83,37 @@ Result<std::vector<Companion>> describe_zeromq(const CompanionHost& host, Durati
   return std::vector{std::move(front)};
 }
 
+Result<void> check_has_zeromq(const config::Configuration& configuration) {
+  if (!config::zeromq_entries_here(configuration).empty()) return {};
+  return Error{ErrorCode::configuration,
+               fmt::format("there is no ZeroMQ front: {} has no entry in `zeromq` for this machine",
+                           configuration.file.string())};
+}
+
+bool front_answers(const config::Configuration& configuration) {
+  return health::ask_front(configuration.zeromq_socket()).state !=
+         health::FrontReport::State::stopped;
+}
+
+Result<void> check_all_stored(const CompanionHost& host) {
+  ASSIGN_OR_RETURN(held, health::await_stored(host.configuration, host.sleep));
+  if (held.messages == 0) return {};
+  return Error{
+      ErrorCode::io,
+      fmt::format("the ZeroMQ front keeps running, because it has the only copy of {} that the "
+                  "cluster does not take.\n`paxledger status` shows why. Start the nodes with "
+                  "`paxledger up`, or make room for the messages, and then try again.\nTo give "
+                  "these messages up, add --accept-data-loss, or call "
+                  "stop(accept_data_loss=True) in Python.",
+                  health::held_text(held))};
+}
+
+CompanionKind::Holding::CountLosses count_lost_messages(
+    const config::Configuration& configuration) {
+  return std::bind_front(&health::LossCount::read,
+                         std::make_shared<health::LossCount>(configuration));
+}
+
 }  // namespace
 
 std::filesystem::path zeromq_pid_file(const config::Configuration& configuration) {
@@ -119,7 +153,14 @@ std::vector<health::FrontReport> ask_fronts(const config::Configuration& configu
 }
 
 CompanionKind zeromq_front_kind() {
-  return {"zeromq.", kZeromqLabel, {"zeromq", "zeromq_http", "local_users"}, describe_zeromq};
+  return {.prefix = "zeromq.",
+          .label = kZeromqLabel,
+          .keys = {"zeromq", "zeromq_http", "local_users"},
+          .describe = describe_zeromq,
+          .holding = CompanionKind::Holding{.check_is_wanted = check_has_zeromq,
+                                            .answers = front_answers,
+                                            .check_may_end = check_all_stored,
+                                            .count_losses = count_lost_messages}};
 }
 
 }  // namespace paxledger::local_cluster

@@ -176,10 +176,6 @@ bool run_for(const Configuration& file) {
 
 }  // namespace
 
-std::vector<NodeId> Survey::joining() const {
-  return roster ? roster->joining() : std::vector<NodeId>();
-}
-
 std::vector<NodeId> Survey::leaving() const {
   return roster ? roster->leaving_ids() : std::vector<NodeId>();
 }
@@ -204,7 +200,6 @@ Result<Survey> survey_edits(const Configuration& file) {
   const auto earlier = running ? running : earlier_configuration(file, survey.roster);
   survey.remarks = remarks_on(file, earlier);
   if (earlier) survey.futile_edit = find_futile_edit(file, *earlier);
-  if (!survey.futile_edit.empty()) survey.remarks.push_back(survey.futile_edit);
   if (!survey.leaving().empty()) {
     auto all = config::with_nodes(file, survey.roster->leaving);
     if (!all) {
@@ -293,6 +288,7 @@ std::vector<std::string> unapplied_edits(const Configuration& file) {
   if (!survey->obstacle.empty()) return {survey->obstacle};
   if (!survey->needs_stop.empty()) return {stop_warning(*survey)};
   std::vector<std::string> warnings = survey->remarks;
+  if (!survey->futile_edit.empty()) warnings.push_back(survey->futile_edit);
   if (const Outdated outdated = find_outdated(survey->configuration); !outdated.keys.empty()) {
     warnings.push_back(outdated.text(file) + "; `paxledger restart` applies it");
   }

@@ -4,7 +4,7 @@
 //   most keys                             a restart of each node and companion
 //   keys, and addresses without keys      a stop of all nodes, since they must agree on those
 //   more or fewer nodes                   a change of the voters (roster.hpp)
-//   `data_dir`, and what cannot work      nothing; `restart` fails, and other commands warn
+//   `data_dir`, and what cannot work      nothing; `up` and `restart` fail, and others warn
 //   `cluster`                             nothing; each command fails
 #pragma once
 
@@ -28,10 +28,9 @@ struct Survey {
   std::string obstacle;                 // why no edit can be applied, and what to do; or empty
   config::Keys needs_stop;              // changed keys that all nodes must get at the same time
   std::vector<std::string> remarks;     // on single keys that have no effect
-  std::string futile_edit;              // the remark on `nodes` of a replicated list; or empty
+  std::string futile_edit;              // why an edit of a replicated `nodes` is void; or empty
   std::optional<Roster> roster;
 
-  [[nodiscard]] std::vector<NodeId> joining() const;
   [[nodiscard]] std::vector<NodeId> leaving() const;
 };
 

@@ -10,7 +10,7 @@
 #include "base/try.hpp"
 #include "network/config/history_line.hpp"
 #include "network/config/quantities.hpp"
-#include "operations/local_cluster/deleted_nodes.hpp"
+#include "operations/local_cluster/companions/zeromq_front.hpp"
 #include "operations/local_cluster/start_plan.hpp"
 #include "operations/local_cluster/voters.hpp"
 #include "tools/cli/cluster/bus_status.hpp"
@@ -64,12 +64,12 @@ Result<ExitCode> up(const CommonOptions& options, const UpArguments& arguments) 
     wrote = is_written;
   }
   if (wrote) say("wrote " + (options.file.empty() ? "cluster.yaml" : options.file));
-  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  ASSIGN_OR_RETURN(cluster, local_cluster(options, arguments.is_new || wrote));
   const auto& configuration = cluster->configuration();
   for (const auto& warning : configuration.warnings)
     std::cerr << "warning: " << warning.text << "\n";
   RETURN_IF_ERROR(upgrade_if_due(configuration));
-  RETURN_IF_ERROR(cluster->up(arguments.wait, arguments.is_new || wrote));
+  RETURN_IF_ERROR(cluster->up(arguments.wait));
   Json nodes = Json::array();
   std::size_t running = 0;
   const client::NodeStatus status = cluster->newest_status();
@@ -113,13 +113,13 @@ ExitCode print_with_losses(const CommonOptions& options, const local_cluster::Lo
   return ExitCode::other;
 }
 
+local_cluster::DataLoss data_loss(bool is_accepted) {
+  return is_accepted ? local_cluster::DataLoss::accept : local_cluster::DataLoss::refuse;
+}
+
 Result<ExitCode> down(const CommonOptions& options, bool accepts_loss) {
   ASSIGN_OR_RETURN(cluster, cluster_to_stop(options));
-  if (!accepts_loss) {
-    RETURN_IF_ERROR(local_cluster::check_survives_down(cluster->configuration()));
-    cluster->protect_held_messages();
-  }
-  ASSIGN_OR_RETURN(stopped, cluster->down());
+  ASSIGN_OR_RETURN(stopped, cluster->down(data_loss(accepts_loss)));
   return print_with_losses(options, *cluster, {{"stopped", stopped}},
                            fmt::format("stopped {} node{}", stopped, stopped == 1 ? "" : "s"));
 }
@@ -132,17 +132,18 @@ struct RestartArguments {
 
 Result<ExitCode> restart(const CommonOptions& options, const RestartArguments& arguments) {
   ASSIGN_OR_RETURN(cluster, local_cluster(options));
-  if (!arguments.accepts_loss) cluster->protect_held_messages();
+  const local_cluster::DataLoss loss = data_loss(arguments.accepts_loss);
   for (const auto& warning : cluster->configuration().warnings) {
     std::cerr << "warning: " << warning.text << "\n";
   }
   RETURN_IF_ERROR(check_upgraded(cluster->configuration()));
   if (arguments.is_only_zeromq) {
-    RETURN_IF_ERROR(cluster->restart_zeromq(arguments.wait));
+    RETURN_IF_ERROR(
+        cluster->restart_companion(local_cluster::zeromq_front_kind(), arguments.wait, loss));
     return print_with_losses(options, *cluster, {{"restarted", 0}},
                              "restarted no node" + entry_lines(cluster->configuration()));
   }
-  RETURN_IF_ERROR(cluster->restart_all(arguments.wait));
+  RETURN_IF_ERROR(cluster->restart_all(arguments.wait, loss));
   const std::size_t nodes = cluster->processes().size();
   const std::string fronts = report_front_access(cluster->configuration());
   return print_with_losses(

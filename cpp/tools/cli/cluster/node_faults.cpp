@@ -1,4 +1,5 @@
 #include "tools/cli/cluster/node_faults.hpp"
+#include "operations/local_cluster/companions/zeromq_front.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -18,6 +19,7 @@ namespace {
 
 using local_cluster::LocalCluster;
 using local_cluster::ProcessState;
+using local_cluster::zeromq_front_kind;
 
 constexpr const char* kOneNodeHelp = "An id, `leader`, `follower` or `random`";
 constexpr Duration kFrontStartTimeout = std::chrono::seconds(60);
@@ -29,15 +31,19 @@ struct NodeAction {
 };
 
 std::function<Result<void>(LocalCluster&)> signal_front(int number) {
-  return [number](LocalCluster& cluster) { return cluster.signal_zeromq(number); };
+  return [number](LocalCluster& cluster) {
+    return cluster.signal_companion(zeromq_front_kind(), number);
+  };
 }
 
 Result<void> start_front(LocalCluster& cluster) {
-  return cluster.start_zeromq(kFrontStartTimeout);
+  return cluster.start_companion(zeromq_front_kind(), kFrontStartTimeout);
 }
 
+// Like the other faults, this may lose messages.
 Result<void> restart_front(LocalCluster& cluster) {
-  return cluster.restart_zeromq(kFrontStartTimeout);
+  return cluster.restart_companion(zeromq_front_kind(), kFrontStartTimeout,
+                                   local_cluster::DataLoss::accept);
 }
 
 // Acts on each node of a name.
@@ -47,7 +53,7 @@ Result<ExitCode> fault_nodes(const CommonOptions& options, const std::string& na
   const local_cluster::NodeNames known = names_in(options, cluster->configuration());
   if (known.names_front(name)) {
     RETURN_IF_ERROR(action.call_front(*cluster));
-    const auto state = local_cluster::to_string(cluster->zeromq_state());
+    const auto state = local_cluster::to_string(cluster->companion_state(zeromq_front_kind()));
     const ExitCode printed =
         print(options, {{"zeromq", state}}, fmt::format("the ZeroMQ front is {}", state));
     return cluster->losses().is_failure() ? ExitCode::other : printed;

@@ -175,8 +175,8 @@ Result<ExitCode> bring_up(const CommonOptions& options, const MirrorStartArgumen
                           const config::EtcdAccess& access, const config::MirrorStart& since,
                           Json json, std::string text) {
   ASSIGN_OR_RETURN(nodes, local_cluster(options));
-  nodes->leave_out_fronts();
-  RETURN_IF_ERROR(nodes->up(arguments.wait));
+  constexpr auto kWarn = local_cluster::Unapplied::warn;  // The user has asked only for a mirror.
+  RETURN_IF_ERROR(nodes->up(arguments.wait, {.starts_companions = false, .unapplied = kWarn}));
   ASSIGN_OR_RETURN(connection, connect(options));
   config::MirrorSettings settings =
       nodes->configuration().mirror.value_or(config::MirrorSettings());
@@ -185,7 +185,8 @@ Result<ExitCode> bring_up(const CommonOptions& options, const MirrorStartArgumen
   settings.since = since;
   ASSIGN_OR_RETURN(copied, make_first_copy(*connection.client, settings));
   // The nodes run, so this starts only the mirror, and need not report them again.
-  RETURN_IF_ERROR(local_cluster::LocalCluster(nodes->configuration(), {}).up(arguments.wait));
+  RETURN_IF_ERROR(
+      local_cluster::LocalCluster(nodes->configuration()).up(arguments.wait, {.unapplied = kWarn}));
   ASSIGN_OR_RETURN(view, client::read_mirror(*connection.client));
   if (!view.progress.problem.empty()) {
     return Error{ErrorCode::io, "the mirror runs in the background, and keeps trying, but " +

@@ -1,4 +1,4 @@
-#include "operations/local_cluster/restart_plan.hpp"
+#include "operations/local_cluster/edits/restart_plan.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
