@@ -193,6 +193,30 @@ def test_after_a_prune_a_subscriber_counts_the_gap_and_continues(own_bus, make_c
     check_gap(own_bus, front, "after a prune")
 
 
+@pytest.mark.parametrize("is_pruned", [False, True])
+def test_a_subscriber_gets_what_was_kept_at_its_start_or_counts_a_gap(
+    own_bus, make_cluster, is_pruned
+):
+    cluster = make_cluster(1, settings=SETTINGS).start()
+    front = own_bus.front({"topic": "t"}, cluster=cluster).start()
+    pusher = own_bus.connect(zmq.PUSH, front.address)
+    send_all(pusher, numbered(1000))
+    front.wait_stored(1000)
+    cluster.json("topic", "t", "--add-subscriber", "archive")
+    send_all(pusher, numbered(500, start=1000))
+    front.wait_stored(1500)
+    front.stop()
+    if is_pruned:
+        cluster.json("prune", "--before", "now", "--yes", "--accept-data-loss")
+        cluster.stop()
+        cluster.start()
+
+    front = own_bus.front({"topic": "t", "subscriber": "archive"}, cluster=cluster).start()
+    first = 500 if is_pruned else 0
+    assert receive(own_bus.subscribe(front), 1500 - first) == numbered(1500 - first, start=first)
+    assert front.status()["entries"][0]["gaps"] == int(is_pruned)
+
+
 def check_gap(bus, front, cause):
     subscriber = bus.subscribe(front)
     first = int(subscriber.recv())

@@ -88,6 +88,79 @@ def test_a_subscriber_continues_after_its_last_acknowledgement(db):
     assert scans.subscribers()["archive"].lag == 0
 
 
+@pytest.mark.parametrize("since", [None, "all"])
+def test_a_subscriber_gets_what_was_kept_when_it_was_added(db, since):
+    topic = db.topic(f"early-{since}", codec="json")
+    topic.retain(count=3)
+    topic.publish_many(range(5))
+    topic.add_subscriber("s", since=since)
+    topic.publish_many(range(5, 10))
+    first = 0 if since else 2
+    assert topic.count() == 3 and not topic.subscribers()["s"].lag_exact
+    with topic.subscribe(subscriber="s") as reader:
+        message = reader.next(SOON)
+        message.ack()
+    with topic.subscribe(subscriber="s") as reader:
+        assert [message.value, *values(reader, 9 - first)] == list(range(first, 10))
+
+
+def test_a_subscriber_that_release_0_6_0_has_added_gets_what_was_kept_then(db):
+    topic = db.topic("added-before", codec="json")
+    topic.retain(count=2)
+    last = [topic.publish(each) for each in range(3)][-1]
+    place = {"after": 0, "kept_through": last, "token": 0, "received": 0}
+    fields = ",".join(f'"{name}":"{number:020}"' for name, number in place.items())
+    db.put("added-before#subscriber/s", f"{{{fields}}}".encode(), codec="bytes")
+    topic.publish_many([3, 4])
+    assert values(topic.subscribe(subscriber="s"), 4) == [1, 2, 3, 4]
+
+
+def test_without_the_history_a_subscriber_gets_the_kept_messages_or_is_told(make_cluster):
+    cluster = make_cluster(1).start()
+    with connect(cluster) as db:
+        quiet, busy = db.topic("quiet", codec="json"), db.topic("busy", codec="json")
+        for topic in quiet, busy:
+            topic.retain(count=3)
+            topic.publish_many(range(5))
+            topic.add_subscriber("s")
+        busy.publish(5)  # That deletes message 2, and none that came after the subscriber.
+        refused = cluster.command("prune", "--before", "now", "--yes")
+        assert refused.returncode != 0 and "busy" in refused.stderr
+        assert "quiet" not in refused.stderr
+        cluster.json("prune", "--before", "now", "--yes", "--accept-data-loss")
+        cluster.stop()
+        cluster.start()  # The node forgets the recent changes that it has in memory.
+
+        assert quiet.subscribers()["s"].pruning == "safe"
+        assert values(quiet.subscribe(subscriber="s"), 3) == [2, 3, 4]
+        assert busy.subscribers()["s"].pruning == "overtaken"
+        with busy.subscribe(subscriber="s") as reader, pytest.raises(paxledger.Pruned):
+            reader.next(SOON)
+        told = cluster.command("subscribe", "busy", "--subscriber", "s", "--limit", "1")
+        assert told.returncode != 0 and not told.stdout and "--since all" in told.stderr
+
+        busy.rewind_subscriber("s", since="all")
+        busy.publish_many([6, 7, 8])
+        assert values(busy.subscribe(subscriber="s"), 6) == [3, 4, 5, 6, 7, 8]
+
+
+@pytest.mark.parametrize("since", [None, "all"])
+def test_a_subscriber_of_a_restored_cluster_gets_what_was_kept(make_cluster, since):
+    cluster = make_cluster(1).start()
+    with connect(cluster) as db:
+        db.topic("t").retain(count=2)
+        db.topic("t", codec="json").publish_many(range(3))
+    cluster.json("backup", cluster.root / "saved.backup")
+    cluster.stop()
+    cluster.node(1).wipe()
+    cluster.json("restore", cluster.root / "saved.backup")
+    with paxledger.Client(cluster.endpoints, timeout=SOON) as db:
+        topic = db.topic("t", codec="json")
+        topic.add_subscriber("s", since=since)
+        topic.publish_many([3, 4])
+        assert values(topic.subscribe(subscriber="s"), 4) == [1, 2, 3, 4]
+
+
 def test_a_rewind_wins_over_the_reader_and_a_deletion_ends_it(db):
     topic = db.topic("rewound", codec="json")
     numbers = [topic.publish(each) for each in range(3)]

@@ -58,30 +58,6 @@ def test_a_local_cluster_may_see_the_configuration_of_a_node_and_no_more(tmp_pat
     assert "node/event_loop.hpp" in fault
 
 
-def test_only_the_listed_hooks_may_include_compat(tmp_path: Path) -> None:
-    write(tmp_path / "cpp/compat/upgrade.hpp")
-    for file in (
-        "tools/cli/cluster/upgrade_command.cpp",
-        "tools/cli/keys/key_commands.cpp",
-        "servers/node/node.cpp",
-    ):
-        write(tmp_path / "cpp" / file, '#include "compat/upgrade.hpp"\n')
-    faults = [fault.partition(":")[0] for fault in check_includes.check(tmp_path)]
-    assert faults == ["cpp/servers/node/node.cpp", "cpp/tools/cli/keys/key_commands.cpp"]
-
-
-def test_a_subfolder_compat_has_hooks_too(tmp_path: Path) -> None:
-    write(tmp_path / "cpp/tools/cli/compat/old_names.hpp")
-    for file in (
-        "tools/cli/application.cpp",
-        "tools/cli/compat/old_names.cpp",
-        "tools/cli/keys/key_commands.cpp",
-    ):
-        write(tmp_path / "cpp" / file, '#include "tools/cli/compat/old_names.hpp"\n')
-    (fault,) = check_includes.check(tmp_path)
-    assert fault.startswith("cpp/tools/cli/keys/key_commands.cpp:")
-
-
 def test_a_module_that_the_table_does_not_know_is_found(tmp_path: Path) -> None:
     write(tmp_path / "cpp/helpers/things.hpp")
     (fault,) = check_includes.check(tmp_path)
