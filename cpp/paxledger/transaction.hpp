@@ -23,7 +23,7 @@ struct Entry {
   std::uint64_t revision = 0;  // of the key's last change
   std::uint64_t height = 0;    // of the chain that was read
   // The revision of its first put since it was absent, and the number of puts since then. Both are
-  // 0 after a `ledger` read, and from nodes of version 0.1.
+  // 0 after a `ledger` read.
   std::uint64_t created = 0;
   std::uint64_t version = 0;
   std::uint64_t lease = 0;  // 0: none

@@ -149,7 +149,6 @@ void write_key(Client& client, const kv::Step& step, std::optional<Revision> if_
 void increment(Client& client, const kv::Increment& wanted, std::uint64_t ttl_ms,
                const std::vector<Guard>& guards, const CallOptions& call,
                const Client::Callback& done) {
-  // The plain command also works in cluster version 3.
   if (ttl_ms == 0 && guards.empty()) return client.execute(wanted, call, done);
   const std::string amount = std::to_string(wanted.amount);
   const kv::Step step{.kind = kv::Step::Kind::put,

@@ -229,7 +229,7 @@ class Client {
   // The value of the outcome is a proof that nobody has checked; client/proofs/verifier.hpp does.
   void prove(wire::ProveRequest request, const CallOptions& call, Callback done);
   // Reads some blocks (core/ledger/block.hpp) from height `first` (>= 1) on; none if the node's
-  // head is below. They come with their outcomes, unless the node is too old for that.
+  // head is below. They come with their outcomes.
   void chain(Height first, const CallOptions& call, ChainCallback done);
   // A linearizable read of nothing. The node of the outcome has all acknowledged writes up to its
   // height. For users who may read the chain.

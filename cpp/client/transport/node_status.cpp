@@ -238,7 +238,6 @@ class StatusReader {
   }
 
   void read_damage(NodeStatus& out) const {
-    out.reports_lost_writes = value_.contains("lost_writes");
     field("repairing", out.repairing);
     field("repair_reason", out.repair_reason);
     field("damage", out.damage);

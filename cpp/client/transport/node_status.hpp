@@ -196,7 +196,6 @@ struct NodeStatus : NodeBasics {
   bool repairing = false;
   std::string repair_reason;
   std::string damage;
-  bool reports_lost_writes = false;  // Old nodes do not look for them.
   std::optional<LostWrites> lost_writes;
 
   // --- The upkeep ---

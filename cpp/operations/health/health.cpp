@@ -179,9 +179,6 @@ class Assessment {
     if (answer.has_full_disk()) add("disk_full", node, "disk full");
     if (const auto warning = disk_warning(answer)) add("disk_fills", node, *warning);
     if (answer.disk_stalled) add("disk_stalled", node, "disk stalled");
-    if (answer.version && !answer.reports_lost_writes) {
-      add("old_version", node, "an older version, which reports fewer problems");
-    }
   }
 
   // Whether a voter is in touch with the leader, or with the witness if there is no leader.

@@ -25,8 +25,7 @@ class Entry(_EntryFields):
         revision: The number of the key's last change; `put(if_revision=)` compares with it.
         height: The height of the chain that was read.
         created: The revision of its first put since it was absent.
-        version: The number of puts since then. Both are None after a `"ledger"` read, and from
-            nodes of version 0.1.
+        version: The number of puts since then. Both are None after a `"ledger"` read.
         lease: The id of its lease, or None.
 
     Example:

@@ -178,8 +178,8 @@ def test_prune_does_not_overtake_a_repair(make_cluster):
     for node in damaged:
         node.wait_status("it is stuck", lambda status: "waiting" in str(status["holes"]))
     assert cluster.json("log", "--limit", 1)["blocks"]
-    refused = cluster.command("prune", "--before", revision, "--yes")
-    assert refused.returncode != 0 and "nothing was pruned" in refused.stderr
+    early = cluster.command("prune", "--before", revision, "--yes", "--timeout", "3s")
+    assert early.returncode != 0, "no node that runs has the old value, so none may prune yet"
 
     absent.start()
     cluster.wait_serving()

@@ -96,7 +96,7 @@ def test_a_subscriber_gets_what_was_kept_when_it_was_added(db, since):
     topic.add_subscriber("s", since=since)
     topic.publish_many(range(5, 10))
     first = 0 if since else 2
-    assert topic.count() == 3 and not topic.subscribers()["s"].lag_exact
+    assert topic.count() == 3 and not topic.subscribers()["s"].lag_is_exact
     with topic.subscribe(subscriber="s") as reader:
         message = reader.next(SOON)
         message.ack()

@@ -15,6 +15,13 @@ TEST_F(DispatcherTest, AMessageThatOnlyQuotesTheWordsOfAnOldNodeHasNoReason) {
   EXPECT_EQ(write->end->reason, Reason::none);
 }
 
+TEST(Reasons, TellAnUnknownKindOfCommandFromAMalformedOne) {
+  std::string bytes = kv::encode_command({kv::Increment{"n"}, SessionId(1), Sequence(1)});
+  EXPECT_EQ(kv::parse_command(bytes + "x").error().reason, Reason::none);
+  bytes[0] = 99;
+  EXPECT_EQ(kv::parse_command(bytes).error().reason, Reason::node_too_old);
+}
+
 TEST_F(DispatcherTest, ARefusalNamesTheLowestStartOfTheHistoryIfEachNodeNamesOne) {
   const auto start_among = [this](const std::array<std::uint64_t, 3>& starts) {
     const auto read = submit(wire::DiffRequest{}, milliseconds(5000), std::nullopt);

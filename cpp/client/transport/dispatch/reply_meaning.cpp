@@ -70,7 +70,8 @@ ReplyMeaning interpret_inability(const wire::ValueReply& reply, Request& request
   request.may_answer_later.reset(endpoint);
   if (reply.code == ErrorCode::pruned) {
     // The history of the cluster begins with that of the node which keeps the most.
-    std::uint64_t start = reply.revision.value();
+    const bool names_start = std::holds_alternative<wire::DiffRequest>(request.body);
+    std::uint64_t start = names_start ? reply.revision.value() : 0;
     if (request.inability) start = std::min(start, request.inability->history_start);
     request.inability = {reply.code, reply.message, reply.reason, start};
   }
