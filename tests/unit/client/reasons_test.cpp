@@ -18,7 +18,7 @@ TEST_F(DispatcherTest, AMessageThatOnlyQuotesTheWordsOfAnOldNodeHasNoReason) {
 TEST(Reasons, TellAnUnknownKindOfCommandFromAMalformedOne) {
   std::string bytes = kv::encode_command({kv::Increment{"n"}, SessionId(1), Sequence(1)});
   EXPECT_EQ(kv::parse_command(bytes + "x").error().reason, Reason::none);
-  bytes[0] = 99;
+  bytes[1] = 99;  // the kind
   EXPECT_EQ(kv::parse_command(bytes).error().reason, Reason::node_too_old);
 }
 
