@@ -124,9 +124,13 @@ void define_lab(py::module_& module) {
              "The positions of operations on one key that are not linearizable.");
   module.def("has_keys", &has_keys, py::arg("file"), "Whether a cluster serves known users only.");
   py::class_<net::LocalGuard, std::shared_ptr<net::LocalGuard>>(
-      module, "LocalGuard", py::module_local(), "Admits only this process's user and root.")
-      .def(py::init(
-          [] { return value_or_raise(net::LocalGuard::open({}, net::LocalGuard::Setting::file)); }))
+      module, "LocalGuard", py::module_local(),
+      "Admits only this process's user, root and `users`.")
+      .def(py::init([](const std::vector<std::string>& users) {
+             return value_or_raise(net::LocalGuard::open(
+                 value_or_raise(net::LocalUsers::parse(users)), net::LocalGuard::Setting::file));
+           }),
+           py::arg("users") = std::vector<std::string>())
       .def(
           "admits",
           [](net::LocalGuard& guard, int connection) { return !guard.refusal(connection); },
