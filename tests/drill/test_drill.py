@@ -1,4 +1,4 @@
-"""The drill passes with today's programs, and finds the known faults of 0.3.0."""
+"""The drill passes with today's programs, and finds the fault of a broken one."""
 
 from __future__ import annotations
 
@@ -9,29 +9,14 @@ from pathlib import Path
 
 import pytest
 
-from cluster import ROOT
+from cluster import COMMAND, ROOT
 from namespaces import require_namespaces
-from rolling import programs_of
+from rolling import released_daemon
 
 
 def drill(*arguments: object) -> subprocess.CompletedProcess[str]:
     command = [ROOT / "scripts/drill", *map(str, arguments)]
     return subprocess.run(command, capture_output=True, text=True)
-
-
-def last_release() -> Path:
-    return Path(os.environ.get("PAXLEDGER_LAST_RELEASE") or programs_of("7fa5887", "node"))
-
-
-def run_seed_that_begins(steps: str, *options: object) -> subprocess.CompletedProcess[str]:
-    """Runs the first odd seed, with `history: keep`, that draws these steps."""
-    require_namespaces()
-    count = len(steps.split(","))
-    found = re.search(
-        rf"(?m)^(\d*[13579]) {steps}$", drill("1..20000", "--plan", "--steps", count).stdout
-    )
-    assert found
-    return drill(found[1], "--steps", count, *options)
 
 
 @pytest.mark.long
@@ -44,29 +29,23 @@ def test_a_short_seed_passes(tmp_path: Path) -> None:
 @pytest.mark.long
 def test_a_short_seed_passes_after_an_upgrade(tmp_path: Path) -> None:
     require_namespaces()
-    options = ("--last-release", last_release(), "--keep", tmp_path)
+    options = ("--last-release", released_daemon().parent, "--keep", tmp_path)
     run = drill(1, "--steps", "upgrade,erase,damage,replace", *options)
     assert run.returncode == 0, run.stdout + run.stderr
 
 
 @pytest.mark.long
-def test_a_short_seed_passes_after_an_upgrade_that_raises_the_version(tmp_path: Path) -> None:
+def test_a_fault_is_found_and_its_script_repeats_it(tmp_path: Path) -> None:
     require_namespaces()
-    options = ("--last-release", programs_of("88e8cea"), "--keep", tmp_path)
-    run = drill(1, "--steps", "upgrade,erase,damage,replace", *options)
-    assert run.returncode == 0, run.stdout + run.stderr
-
-
-@pytest.mark.long
-@pytest.mark.parametrize(
-    ("steps", "symptom"),
-    [("rot", "The cluster takes NO writes"), ("prune,replace-all", '"error":"pruned"')],
-)
-def test_a_fault_of_0_3_0_is_found_and_its_script_repeats_it(
-    steps: str, symptom: str, tmp_path: Path
-) -> None:
-    options = ("--programs", programs_of("85e0529", "front"), "--patience", 15, "--keep", tmp_path)
-    run = run_seed_that_begins(steps, *options)
+    programs, symptom = tmp_path / "programs", "this prune is broken"
+    programs.mkdir()
+    for name in ("paxledgerd", "paxledger-etcd"):
+        (programs / name).symlink_to(COMMAND.with_name(name))
+    (programs / "paxledger").write_text(
+        f'#!/bin/sh\n[ "$1" != prune ] || {{ echo {symptom}; exit 1; }}\nexec "{COMMAND}" "$@"\n'
+    )
+    (programs / "paxledger").chmod(0o755)
+    run = drill(1, "--steps", "erase", "--programs", programs, "--keep", tmp_path)
     assert run.returncode == 1, run.stdout + run.stderr
     assert symptom in run.stdout.split("# FAILED")[1]
 

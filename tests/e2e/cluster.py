@@ -319,7 +319,7 @@ class Cluster:
         for node in self.nodes:
             node.start(*([] if node.directory.exists() else ["--initialise"]))
         self.wait_serving()
-        # The block that raises the version would otherwise come at any moment of a test.
+        # A node of 0.6.0 would otherwise raise the version at any moment of a test.
         allowed = min(node.version("allowed") for node in self.nodes)
         for node in self.nodes:
             wait_until("the version rises", lambda node=node: node.version("cluster") >= allowed)

@@ -1,5 +1,6 @@
-"""Clusters that mix the programs of a release with those of today."""
+"""Clusters that mix the programs of the last release with those of today."""
 
+import os
 import subprocess
 from pathlib import Path
 from typing import Any
@@ -11,6 +12,7 @@ from cluster_fixtures import MakeCluster
 from load import Load
 from waiting import scaled
 
+LAST_RELEASE = "7fa5887"
 SHALLOW_CLONE = 3  # an exit code of scripts/build-release
 # Checkpoints compare the digests of old and new nodes, and a wiped node needs a snapshot.
 SHORT_HISTORY = (
@@ -18,21 +20,28 @@ SHORT_HISTORY = (
 )
 
 
-def programs_of(commit: str, *part: str) -> Path:
-    """Builds a release, and returns the folder of its programs. A shallow clone skips the test."""
+def released_programs(*part: str) -> Path:
+    """Builds the release, and returns its folder of programs. A shallow clone skips the test."""
     built = subprocess.run(
-        [ROOT / "scripts/build-release", commit, *part], stdout=subprocess.PIPE, text=True
+        [ROOT / "scripts/build-release", LAST_RELEASE, *part], stdout=subprocess.PIPE, text=True
     )
     if built.returncode == SHALLOW_CLONE:
-        pytest.skip(f"this tree lacks the commit {commit}; run: git fetch --unshallow")
+        pytest.skip(f"this tree lacks the commit {LAST_RELEASE}; run: git fetch --unshallow")
     built.check_returncode()
     return Path(built.stdout.strip())
 
 
-def old_cluster(make_cluster: MakeCluster, old: Path, **options: Any) -> Cluster:
+def released_daemon() -> Path:
+    """The node of the release. CI builds no more than this."""
+    folder = os.environ.get("PAXLEDGER_LAST_RELEASE") or released_programs("node")
+    return Path(folder) / "paxledgerd"
+
+
+def old_cluster(make_cluster: MakeCluster, **options: Any) -> Cluster:
+    daemon = released_daemon()
     cluster = make_cluster(settings=SHORT_HISTORY, **options)
     for node in cluster.nodes:
-        node.daemon = old / "paxledgerd"
+        node.daemon = daemon
     return cluster.start()
 
 
@@ -59,16 +68,7 @@ def old_command(
     return subprocess.run(command, capture_output=True, timeout=scaled(60), check=False)
 
 
-def newest_version(node: Node) -> int:
-    """The highest cluster version that the program of a node knows."""
-    return node.status()["versions"]["program"]
-
-
-def directory_format(node: Node) -> int:
-    return int((node.directory / "identity").read_text().split()[1])
-
-
 def wait_newest_version(cluster: Cluster) -> None:
-    newest = max(map(newest_version, cluster.nodes))
+    newest = max(node.version("program") for node in cluster.nodes)
     for node in cluster.nodes:
         node.wait_status(f"has version {newest}", lambda now: now["versions"]["cluster"] == newest)

@@ -121,12 +121,24 @@ def test_cases_of_every_version(folder):
     done = folder.run("sim", "--case", file, "--save", "saved")
     assert done.returncode == 0 and "without blocks that are altered" in done.stderr
     saved = json.loads((folder.path / "saved").read_text())
-    assert sim.World(plan=case).plan == sim.World(plan=saved).plan
+    with pytest.warns(UserWarning, match="the case is of an older release"):
+        assert sim.World(plan=case).plan == sim.World(plan=saved).plan
     assert saved["paxledger_case"] == 2 and saved["script"] == [{"kind": "kill", "node": 2}]
     assert saved["random_faults"] and saved["faults"]["sequences_in_ten"] == 2
     assert saved["work"]["timeout_ms_max"] == 200
     file.write_text(json.dumps({**saved, "paxledger_case": 3}))
     check_refused(folder, USAGE, "sim", "--case", file)
+
+
+def test_a_case_with_programs_below_version_5_runs_at_5_with_a_warning(folder):
+    install = {"at_ns": 1, "kind": "install", "node": 1}
+    case = {"program_version": 2, "safety_phase_ms": 300, "script": [{**install, "amount": 3}]}
+    (folder.path / "case").write_text(json.dumps(case))
+    done = folder.run("sim", "--case", "case")
+    assert done.returncode == 0 and "runs them at version 5" in done.stderr
+    with pytest.warns(UserWarning, match="runs them at version 5"):
+        plan = sim.World(plan=case).plan
+    assert (plan["program_version"], plan["script"][0]["amount"]) == (5, 5)
 
 
 @pytest.mark.parametrize("name", ["lab-result", "lab-result-jsonl"])

@@ -27,8 +27,6 @@ class Bus:
 
     def __init__(self, shell: Shell) -> None:
         self._shell = shell
-        # `--programs` may name a release without the front.
-        self._entries = ENTRIES if "zeromq" in shell.probe("paxledger --help").output else {}
         self._faults: list[Fault] = []
         self._settled_at = 0.0  # All earlier messages are accounted for.
         self._began_at = 0.0  # when the present cluster began
@@ -37,20 +35,20 @@ class Bus:
 
     def set_up(self) -> None:
         """Create the topics, and start the programs, which wait for their fronts."""
-        for name, (port, _, types) in self._entries.items():
+        for name, (port, _, types) in ENTRIES.items():
             self._shell.run(f"app topic bus/{name} --keep {KEEP}")
             for kind in types:
                 self._shell.run(f"start_program {name} {kind} {port}")
 
     def start_fronts(self) -> None:
         """Start the fronts as on a machine without a node."""
-        for name, (port, options, _) in self._entries.items():
+        for name, (port, options, _) in ENTRIES.items():
             self._shell.run(f"start_zeromq {name} {port} {options}")
 
     def end_fronts(self, how: str) -> None:
         """End the fronts with `stop` or `crash`."""
         self.note(Kind.FRONT_STOP if how == "stop" else Kind.FRONT_KILL)
-        for name in self._entries:
+        for name in ENTRIES:
             self._shell.run(f"{how} zeromq-{name}")
 
     def note(self, kind: Kind, program: str = "") -> None:
@@ -60,7 +58,7 @@ class Bus:
     def inherit(self, model: Model) -> None:
         """Check that a new cluster has the messages of its moment, and leave them out from now."""
         self._began_at = time.time()
-        for name in self._entries:
+        for name in ENTRIES:
             found, promised = self._scan(name), model.bus_messages.get(name, [])
             wrong = [each for each in {*found} ^ {*promised} if not self._is_trimmed(name, each)]
             if wrong:
@@ -86,7 +84,7 @@ class Bus:
         self._shell.run(f"send_zeromq {label} && eventually zeromq_has_passed {label}")
         deadline = time.monotonic() + self._shell.patience_s
         while True:
-            topics = [self._read_topic(name, model) for name in self._entries]
+            topics = [self._read_topic(name, model) for name in ENTRIES]
             findings = audit(topics, self._faults)
             if not findings.violations:
                 break

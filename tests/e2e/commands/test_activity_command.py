@@ -21,10 +21,9 @@ def bursts(cluster: Cluster, *options: object) -> list[tuple[object, ...]]:
     return [tuple(each[name] for name in names) for each in found]
 
 
-@pytest.mark.parametrize("settings", ["", "cluster_version: 3\n"])
 @pytest.mark.quick
-def test_a_burst_gives_the_revision_to_undo_from(make_cluster: MakeCluster, settings: str) -> None:
-    cluster = make_cluster(1, with_keys=True, settings=settings).start()
+def test_a_burst_gives_the_revision_to_undo_from(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster(1, with_keys=True).start()
     credentials = cluster.root / "deploy.yaml"
     added = cluster.command("user", "add", "deploy", "--role", "write", "--prefix", "config/")
     credentials.write_text(added.stdout)

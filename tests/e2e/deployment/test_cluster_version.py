@@ -1,7 +1,8 @@
-"""The cluster version, and what needs the second one: large values, and restored directories."""
+"""The version of a new cluster, large values, and restored directories."""
 
 import json
 import random
+import re
 import shutil
 import subprocess
 
@@ -9,10 +10,9 @@ import pytest
 
 import paxledger
 from cluster import COMMAND, wait_log
-from cluster_fixtures import SMALL_FILES
 from load import Load, check_kept
 from paxledger import audit
-from plain_client import LOCAL, NOT_FOUND, TOO_LARGE
+from plain_client import LOCAL, NOT_FOUND, OK, TOO_LARGE
 from waiting import scaled, wait_until
 
 LARGE = random.Random(1).randbytes(2 << 20)
@@ -29,69 +29,42 @@ def identity(node):
     return dict(line.split(" ", 1) for line in lines)
 
 
-def put_large_once_peers_are_heard(client):
-    """Right after nodes 1 and 2 restart, a node may know no versions of its peers, or old ones."""
-    early = ("has not reached yet", "node 1 holds it back", "node 2 holds it back")
-
-    def attempt():
-        reply = client.put(b"large", LARGE)
-        return [reply] if reply.ok or not any(text in reply.message for text in early) else []
-
-    return wait_until("the node has heard its peers", attempt)[0]
-
-
 @pytest.mark.quick
-def test_a_setting_holds_the_version_back_and_the_refusal_names_the_nodes(make_cluster):
-    cluster = make_cluster(settings=SMALL_FILES + "cluster_version: 1\n").start()
+def test_two_of_three_new_nodes_have_all_features_from_their_first_answer(make_cluster):
+    cluster = make_cluster()
     one, two, three = cluster.nodes
-    cluster.config.write_text(cluster.yaml(True, SMALL_FILES), encoding="utf-8")
-    for node in (one, two):
-        node.stop()
-        node.start().wait_ready()
-    for node in cluster.nodes:
-        refused = put_large_once_peers_are_heard(node.client())
-        assert (refused.code, refused.message) == (
-            TOO_LARGE,
-            "a value of more than 1 MiB needs cluster version 2, and the cluster has 1: "
-            "node 3 holds it back with cluster_version",
-        )
-    assert cluster.client().put(b"k", LARGE[: 1 << 20]).ok
-    assert (
-        f"Cluster version 1 of {NEWEST}: node 3 holds it back" in cluster.command("status").stdout
-    )
-    assert {identity(node)["paxledger-data-directory"] for node in cluster.nodes} == {"3"}
-
-    three.stop()
-    wait_until("node 3 is missed", lambda: "3 is down" in one.client().put(b"x", LARGE).message)
-    three.start()
+    one.start("--initialise")
+    with paxledger.Client(cluster.config, timeout=scaled(20)) as db:
+        two.start("--initialise")
+        db.put_many({"a": "1", "b": "2"})
+        with db.lock("job"), db.topic("t").subscribe("group") as subscription:
+            assert db.topic("t").publish("m") == subscription.next(scaled(20)).revision
+        first = db.chain()[0]
+    assert [each.kind for each in first.operations] == [
+        "change_members",
+        "raise_version",
+        "raise_ids",
+    ]
+    three.start("--initialise")
     wait_version(cluster, NEWEST)
     assert {identity(node)["paxledger-data-directory"] for node in cluster.nodes} == {NEWEST_FORMAT}
     assert cluster.json("status")["cluster_version"] == one.metric("cluster_version") == NEWEST
-    assert f"raise the cluster version to {NEWEST}" in cluster.command("log").stdout
-    assert three.client().put(b"large", LARGE).ok
+
+
+def test_a_node_without_a_majority_has_the_newest_directory_and_protocol(make_cluster):
+    node = make_cluster().node(1).start("--initialise")
+    status = node.wait_status("answers", lambda status: True)
+    assert (status["versions"]["directory"], status["peer_protocol"]) == (NEWEST, 9)
+    assert node.client().get(b"k", consistency=LOCAL, deadline=0.3).code not in (OK, NOT_FOUND)
 
 
 @pytest.mark.quick
-def test_leases_wait_for_the_version_and_watches_do_not(make_cluster):
-    cluster = make_cluster(1, settings=SMALL_FILES + "cluster_version: 1\n").start()
-    with paxledger.Client(cluster.config, timeout=scaled(20)) as db, db.watch("k") as watch:
-        calls = (
-            db.lease,
-            db.lock("l").acquire,
-            lambda: db.put("ttl", "", ttl=60),
-            lambda: db.topic("t").publish(""),
-            lambda: db.topic("t").subscribe("group"),
-        )
-        for call in calls:
-            with pytest.raises(paxledger.Error, match="needs cluster version 2.*node 1 holds it"):
-                call()
-        assert "needs cluster version 2" in cluster.command("lock", "l").stderr
-        assert db.put("k", "") == watch.next(scaled(20)).revision == 1
-        cluster.stop()
-        cluster.config.write_text(cluster.yaml(True, SMALL_FILES), encoding="utf-8")
-        cluster.start()
-        assert all(call() for call in calls)
-        assert db.put("k", "") == watch.next(scaled(20)).revision
+def test_a_cluster_version_below_5_is_refused(make_cluster):
+    cluster = make_cluster(1, settings="cluster_version: 4\n")
+    node = cluster.node(1).start("--initialise")
+    assert node.wait_exit() != 0 and not node.directory.exists()
+    for text in (node.log_text(), cluster.command("up").stderr):
+        assert re.search(r"cluster_version.* 5 ", text), text
 
 
 def test_up_returns_only_once_a_new_cluster_has_its_version(make_cluster):

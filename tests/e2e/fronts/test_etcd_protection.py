@@ -189,12 +189,13 @@ def test_no_command_takes_the_accounts_of_a_present_user_away(site):
     assert_protected(shop)
 
 
-def test_accounts_of_an_unknown_owner_lock_all_new_fronts_in_version_3(make_cluster, make_front):
-    site = Site(
-        make_cluster(1, with_keys=True, settings="cluster_version: 3\n").start(), make_front
-    )
-    protect(site.add_front("shop"))
-    site.cluster.json("user", "remove", "shop")
+def test_accounts_of_an_unknown_owner_lock_all_new_fronts(make_cluster, make_front):
+    site = Site(make_cluster(1, with_keys=True).start(), make_front)
+    # A user who was removed in cluster version 3 has left its accounts, and no record.
+    client = site.cluster.client()
+    assert client.open().ok
+    configure_fronts, authentication_on = 27, b"\x08\x01\x10\x01"
+    assert client.execute(client.next_command(configure_fronts, b"k" * 40, authentication_on)).ok
     blog, wiki = site.add_front("blog", "blog/"), site.add_front("wiki", "")
     assert_locked(wiki)
     site.accounts("wiki", "--open", "--yes")

@@ -86,15 +86,6 @@ def test_during_a_restore_nodes_serve_only_clients_that_name_the_cluster(make_cl
     assert cluster.client().connection().ask(GET, LINEARIZABLE, b"k").code == REPAIRING
 
 
-def test_a_restore_warns_if_the_version_is_held_back(make_cluster):
-    cluster = make_cluster(1, settings="cluster_version: 2\n").start()
-    cluster.json("put", "k", "v")
-    cluster.json("backup", backup := cluster.root / "saved.backup")
-    new = make_cluster(1, settings="cluster_version: 2\n")
-    assert "restart all clients" in new.command("restore", backup).stderr
-    assert new.client().get(b"k").value == b"v"
-
-
 def test_the_token_of_a_restored_lock_guards_nothing(make_cluster):
     old, new = make_cluster(1).start(), make_cluster(1)
     with paxledger.Client(old.config) as db, db.lock("nightly", ttl=600) as lock:

@@ -280,16 +280,3 @@ def test_only_files_that_shrink_are_compressed(make_cluster: MakeCluster) -> Non
         node.start()
         cluster.wait_serving()
     assert audit(cluster.data_dir).returncode == 0
-
-
-def test_nothing_is_compressed_while_the_last_release_may_return(make_cluster: MakeCluster) -> None:
-    cluster: Cluster = make_cluster(1, settings=LIMITS + "cluster_version: 2\n").start()
-    fill(cluster)
-    assert "version 3" in cluster.command("prune", "--before", "now", "--yes").stderr
-    assert "version 3" in cluster.client().admin("prune", "100").message
-    node = cluster.node(1)
-    for _ in range(2):  # the round that measures the size would also start the compression
-        size = node.status()["history_bytes"]
-        assert cluster.client().put(b"more", bytes(10_000)).ok
-        node.wait_status("has grown", lambda status, size=size: status["history_bytes"] > size)
-    assert not any(map(is_compressed, node.files("blocks/*.blocks")))

@@ -49,7 +49,7 @@ ROWS = {
     "nodes_version": row(3, "remove it"),
     "listen": row("127.0.0.1", on="secured"),
     "local_users": row([1004]),
-    "cluster_version": row(1, "set it to that"),
+    "cluster_version": row(5),
     "fault_injection": row(False, also={"sites": None}),
     "secret": row(KEY, "remove it"),
     "prefer_leader": row([1]),

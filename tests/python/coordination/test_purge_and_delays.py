@@ -88,15 +88,6 @@ def test_a_user_needs_the_right_to_write_the_topic(make_cluster):
         assert app.topic("app/mail").cancel(first) and app.topic("app/mail").purge() == 1
 
 
-def test_cluster_version_3_cancels_but_names_the_version_for_the_rest(make_cluster):
-    with connect(make_cluster(1, settings="cluster_version: 3\n").start()) as db:
-        mail = db.topic("mail")
-        assert mail.cancel(mail.publish("a", delay=DAY))
-        for call in mail.purge, lambda: db.increment("n", ttl=DAY):
-            with pytest.raises(paxledger.BadRequest, match="needs cluster version 4"):
-                call()
-
-
 @pytest.mark.parametrize("history", [[], ["--history"]])
 @pytest.mark.quick
 def test_a_restore_gives_the_timer_only_the_time_that_it_had_left(make_cluster, history):

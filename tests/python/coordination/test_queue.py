@@ -243,25 +243,6 @@ def test_a_user_reaches_only_the_topics_of_its_prefix(make_cluster):
                 call()
 
 
-def test_a_cluster_of_version_2_keeps_its_topics_and_names_what_it_lacks(make_cluster):
-    cluster = make_cluster(1, settings="cluster_version: 2\n").start()
-    with connect(cluster) as db, (jobs := db.topic("t")).subscribe("g", ttl=LONG) as member:
-        jobs.retain(count=2)
-        for value in "abc":
-            jobs.publish(value)
-        member.next(SOON).release()
-        assert seen([message := member.next(SOON)]) == [(b"b", 2)]
-        for call in message.reject, lambda: jobs.publish("", delay=1), lambda: jobs.work(id, "g"):
-            with pytest.raises(paxledger.BadRequest, match="needs cluster version 3"):
-                call()
-        cluster.stop()
-        cluster.config.write_text(cluster.yaml(True, ""), encoding="utf-8")
-        cluster.start()
-        jobs.retain(until_acked=True)
-        member.ack([message, member.next(SOON)])
-        assert jobs.count() == 0
-
-
 def test_the_auditor_and_the_nodes_read_the_same_commands(make_cluster):
     cluster = make_cluster(1).start()
     with connect(cluster) as db, db.topic("t").subscribe("g") as member:

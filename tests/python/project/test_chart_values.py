@@ -116,6 +116,7 @@ def test_both_accept(values: Values, tmp_path: Path) -> None:
             for text in ("1h30m", "1h 30 m ", "30min1h", "1d1day", "99999w", "9999999TB")
         ),
         (settings(scrub="999ms"), "settings.scrub"),
+        (settings(cluster_version=4), "cluster_version"),
         (settings(cluster_version=4294967296), "cluster_version"),
         (settings(timing={"heartbeat": "134ms"}), "election_timeout (400ms)"),
         (settings(timing={"election_timeout": "149ms"}), "heartbeat (50ms)"),
