@@ -38,6 +38,7 @@ class AsyncClient(BaseClient):
     Cancelling a coroutine, as `asyncio.wait_for` does, ends the waiting but not the request: the
     outcome of a write is then unknown. Operations that are awaited together may overtake each
     other. Several event loops may share a client. Close it with `close()` or `async with`.
+    Closing it and the end of `asyncio.run` wait for the writes that have begun.
 
     Example:
         >>> async def main():

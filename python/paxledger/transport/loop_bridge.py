@@ -6,20 +6,25 @@ and then completes the future that belongs to each token.
 
 At most `pending_max` calls are in flight, and each of them occupies a slot. Further calls wait for
 a slot in the order of their arrival. A `Wait` needs no slot.
+
+At its end, `asyncio.run` cancels all remaining tasks, and waits for them. A task that is in the
+middle of a write finishes that write first. Any other cancellation ends the waiting at once.
 """
 
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import time
 from collections import deque
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Coroutine
 from typing import Any
 
 from paxledger import _core
 from paxledger.transport.calls import Call, Outcome, RawOutcome, T, as_outcome
 from paxledger.transport.connection import Connection
 from paxledger.transport.lock_scopes import current_scopes
+from paxledger.transport.pending_writes import is_loop_ending
 from paxledger.transport.signal_ticker import ticker_of
 from paxledger.transport.turns import NO_TURN, Progress
 from paxledger.transport.waits import Wait
@@ -56,12 +61,12 @@ class LoopBridge:
         """Return whether the outcome of a call or of a `Wait` is still expected."""
         return bool(self._pending)
 
-    async def run(self, call: Call[T]) -> T:
+    async def run(self, call: Call[T], is_write: bool = False) -> T:
         """Start a call when it is its turn, and wait for the result."""
         while True:
             if self._free_slots:
                 self._free_slots -= 1
-            elif not await self._acquire_slot(call):
+            elif not await self._await_turn(self._acquire_slot(call), call, is_write):
                 return call.result(NO_TURN)
             try:
                 token = call.start(self._queue)
@@ -70,7 +75,13 @@ class LoopBridge:
                 raise
             future = self._pending[token] = self._loop.create_future()
             self._ticker.start()
-            result = call.result(await future)
+            try:
+                outcome = await future
+            except asyncio.CancelledError:
+                if is_write and is_loop_ending():
+                    await self._finish_sent(call, token, future)
+                raise
+            result = call.result(outcome)
             if not isinstance(result, Call):
                 return result
             call = result
@@ -81,14 +92,52 @@ class LoopBridge:
         key = object()
         self._writes.running[key] = task, current_scopes()
         try:
-            if wait_for_turn is not None and not await wait_for_turn:
+            if wait_for_turn is not None and not await self._await_turn(wait_for_turn, call, True):
                 return call.result(NO_TURN)
-            return await self.run(call)
+            return await self.run(call, True)
         except Exception as error:
             self._loop.call_soon(self._note_if_ended_by, error, task)
             raise
+        except GeneratorExit:  # The task is garbage, because its loop has ended without it.
+            self._writes.add_dropped_write()
+            raise
         finally:
             del self._writes.running[key]
+
+    async def _await_turn(self, turn: Awaitable[bool], call: Call[T], is_write: bool) -> bool:
+        try:
+            return await turn
+        except asyncio.CancelledError:
+            if is_write and is_loop_ending():
+                await self._finish(self.run(call))
+            raise
+
+    async def _finish_sent(
+        self, call: Call[T], token: int, future: asyncio.Future[RawOutcome]
+    ) -> None:
+        """Finish a write whose task was cancelled while it awaited `future`."""
+        if future.cancelled():
+            if token not in self._pending:  # `complete` has discarded the outcome meanwhile.
+                self._writes.add_dropped_write()
+                return
+            future = self._pending[token] = self._loop.create_future()
+
+        async def rest() -> None:
+            if isinstance(result := call.result(await future), Call):
+                await self.run(result)
+
+        await self._finish(rest())
+
+    async def _finish(self, rest: Coroutine[Any, Any, Any]) -> None:
+        """Run the rest of a write in its own task, which further cancellations do not reach."""
+        task = self._loop.create_task(rest)
+        while not task.done():
+            with contextlib.suppress(asyncio.CancelledError):
+                await asyncio.wait([task])
+        if task.cancelled():
+            self._writes.add_dropped_write()
+        elif (error := task.exception()) is not None:
+            self._writes.add_orphaned_failure(error)
 
     def _note_if_ended_by(self, error: Exception, task: asyncio.Task[Any] | None) -> None:
         """A task that has caught the error has seen it. Else somebody must ask for its result."""

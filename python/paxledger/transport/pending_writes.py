@@ -14,12 +14,13 @@ import os
 import sys
 import threading
 import time
+import traceback
 from collections import deque
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
 from paxledger import _core
-from paxledger.errors import Error
+from paxledger.errors import ClosedError, Error
 from paxledger.transport.lock_scopes import LockScope, current_scopes
 
 _log = logging.getLogger("paxledger")
@@ -56,6 +57,13 @@ class PendingWrites:
         self.running[key] = asyncio.current_task(), current_scopes()
         try:
             yield
+        except asyncio.CancelledError:
+            if is_loop_ending():
+                self.add_dropped_write()
+            raise
+        except GeneratorExit:  # The task is garbage, because its loop has ended without it.
+            self.add_dropped_write()
+            raise
         finally:
             del self.running[key]
 
@@ -88,6 +96,20 @@ class PendingWrites:
             if len(self._failures) < _FAILURES_KEPT_MAX and not self._core.closed:
                 self._failures.append(_Failure(error, is_seen))
 
+    def add_orphaned_failure(self, error: BaseException) -> None:
+        """Remember the failure of a write whose task is gone, for `close` or the exit."""
+        self.add_failure(error, lambda: False)
+        self.keep_until_exit()
+
+    def add_dropped_write(self) -> None:
+        """Remember that an event loop has ended in the middle of a write."""
+        error = ClosedError(
+            "the event loop ended during a write, so its outcome is unknown; "
+            "await the write, or close the client, before the loop ends"
+        )
+        error.outcome_unknown = True
+        self.add_orphaned_failure(error)
+
     def keep_until_exit(self) -> None:
         """Report its unseen failures at the exit, even if the client is garbage by then."""
         with self._lock:
@@ -103,7 +125,14 @@ class PendingWrites:
                 _kept_until_exit.discard(self)
 
     def take_unseen_failure(self) -> BaseException | None:
-        """Return the first failure that nobody has read, and forget all."""
+        """Return the first failure that nobody has read, and forget all. Call it before closing.
+
+        A write whose event loop has stopped counts as one, because it cannot end any more.
+        """
+        runners = [runner for runner, _ in self.running.copy().values()]
+        loops = {each.get_loop() for each in runners if isinstance(each, asyncio.Task)}
+        if not all(loop.is_running() for loop in loops):
+            self.add_dropped_write()
         with self._lock:
             self.forget_seen()
             error = self._failures[0].error if self._failures else None
@@ -126,6 +155,15 @@ def _can_go_on(runner: Runner, blocks: bool) -> bool:
         if loop is asyncio.get_running_loop():
             return not blocks and runner is not asyncio.current_task()
     return loop.is_running()
+
+
+def is_loop_ending() -> bool:
+    """Return whether `asyncio.run` has cancelled the remaining tasks, and now waits for them.
+
+    asyncio does not tell a task who has cancelled it, but that step is then on the stack.
+    """
+    stack = traceback.walk_stack(sys._getframe())
+    return any(frame.f_code.co_name == "_cancel_all_tasks" for frame, _ in stack)
 
 
 def raise_unseen(failure: BaseException | None, ending: BaseException | None = None) -> None:

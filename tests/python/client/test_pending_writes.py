@@ -18,6 +18,26 @@ def write(**options):
     for number in range({COUNT}):
         db.futures.put(f"k{{number}}", "v" * 1000, **options)
 """
+ASYNC_PROGRAM = f"""
+import asyncio, gc, sys, paxledger
+
+db = paxledger.AsyncClient(sys.argv[1], timeout={scaled(5)}, pending_max=16)
+tasks = []
+
+async def start(*writes):
+    tasks.extend(map(asyncio.create_task, writes))
+    await asyncio.sleep(0)
+
+async def wait_for_ever(txn):
+    await asyncio.Event().wait()
+"""
+
+
+def run_program(folder, source, db):
+    """Returns the exit code, and what the program wrote to standard error."""
+    with start_script(folder, source, db.endpoints[0]) as program:
+        _, complaints = program.communicate(timeout=scaled(20))
+    return program.returncode, complaints
 
 
 @pytest.fixture
@@ -128,3 +148,75 @@ def test_an_asyncio_client_raises_only_the_failure_of_a_task_that_nobody_has_ask
     with pytest.raises(paxledger.CompareFailed, match="'in a task'") as raised:
         asyncio.run(main(is_asked=False))
     assert tasks[-1].exception() is raised.value
+
+
+@pytest.mark.quick
+def test_the_end_of_asyncio_run_waits_for_the_writes_of_an_open_client(db, tmp_path):
+    source = f"""{ASYNC_PROGRAM}
+async def in_a_group():
+    await asyncio.gather(*(db.put(f"gathered/{{number}}", "v") for number in range(40)))
+
+async def for_ever():
+    while True:
+        await db.put("again", "v")
+
+many = db.put_many((f"many/{{number}}", "v") for number in range(5000))
+puts = [db.put(f"put/{{number}}", "v") for number in range({COUNT})]
+asyncio.run(start(*puts, many, db.topic("t").publish("m"), in_a_group(), for_ever()))
+assert all(task.cancelled() for task in tasks[-2:])
+"""
+    finish_script(start_script(tmp_path, source, db.endpoints[0]))
+    assert [db.count(each) for each in ("put/", "many/", "gathered/")] == [COUNT, 5000, 40]
+    assert (db.topic("t").count(), db["again"]) == (1, b"v")
+
+
+def test_a_write_that_fails_at_the_end_of_asyncio_run_fails_the_exit(db, tmp_path):
+    puts = f"[db.put('k', 'v') for _ in range({COUNT})]"
+    source = f"{ASYNC_PROGRAM}asyncio.run(start(*{puts}, db.put('k', 'v', if_revision=1 << 40)))"
+    code, complaints = run_program(tmp_path, f"{source}\ndel db, tasks\ngc.collect()", db)
+    assert code == 1 and complaints.startswith("paxledger: CompareFailed"), complaints
+
+
+PUTS = f"*(db.put(f'k{{number}}', 'v') for number in range({COUNT}))"
+DROPPING = {
+    "transaction": "asyncio.run(start(db.transact(wait_for_ever)))",
+    "stopped loop": f"loop = asyncio.new_event_loop()\nloop.run_until_complete(start({PUTS}))",
+    "garbage loop": f"loop = asyncio.new_event_loop()\nloop.run_until_complete(start({PUTS}))\n"
+    "loop.close()\ndel loop, db, tasks\ngc.collect()",
+}
+
+
+@pytest.mark.parametrize("ending", DROPPING.values(), ids=DROPPING)
+def test_a_write_that_its_loop_cannot_finish_fails_the_exit(db, tmp_path, ending):
+    code, complaints = run_program(tmp_path, ASYNC_PROGRAM + ending, db)
+    assert code == 1 and "the event loop ended during a write" in complaints, complaints
+
+
+def test_a_write_that_the_program_cancels_is_neither_awaited_nor_reported(silent, tmp_path):
+    source = f"""{ASYNC_PROGRAM}
+async def main():
+    await start(*(db.put("k", "v", timeout=3600) for _ in range(20)), db.transact(wait_for_ever))
+    for task in tasks:
+        task.cancel()
+    await start(db.get("k", timeout=3600))
+
+asyncio.run(main())
+"""
+    finish_script(start_script(tmp_path, source, silent))
+
+
+@pytest.mark.parametrize(
+    "ending", ["pool.map(write_and_read, [0])", "pool.apply(write); pool.close(); pool.join()"]
+)
+def test_a_pool_keeps_the_writes_that_its_workers_have_read_or_could_finish(db, tmp_path, ending):
+    source = f"""{PROGRAM}
+def write_and_read(_):
+    db = paxledger.Client(sys.argv[1], timeout={scaled(5)})
+    futures = [db.futures.put(f"k{{number}}", "v") for number in range({COUNT})]
+    return [each.result() for each in futures]
+
+with multiprocessing.get_context("fork").Pool(1) as pool:
+    {ending}
+"""
+    finish_script(start_script(tmp_path, source, db.endpoints[0]))
+    assert db.count() == COUNT
