@@ -104,3 +104,27 @@ def test_a_pruned_chain_is_read_from_its_first_block(make_cluster: MakeCluster) 
         assert Chain(db.chain())[0].height == node.status()["first_block"]
         with pytest.raises(errors.Pruned):
             next(db.chain(1))
+
+
+def test_without_a_majority_only_a_named_node_gives_its_chain(
+    make_cluster: MakeCluster, tmp_path: Path
+) -> None:
+    nodes = make_cluster().start()
+    nodes.json("put", "k", "v")
+    nodes.wait_same_heads()
+    for number in (2, 3):
+        nodes.node(number).kill()
+    nodes.node(1).wait_status("hears no majority", lambda status: not status["hears_quorum"])
+
+    with Client(nodes.config) as db:
+        with pytest.raises(errors.NoQuorum, match="name it with --node or node="):
+            next(db.chain(timeout=scaled(1)))
+        assert "put" in [each.kind for block in db.chain(node=1) for each in block.operations]
+
+    export = tmp_path / "export"
+    for command in (["log"], ["export", export]):
+        refused = nodes.command(*command, "--timeout", f"{scaled(1000):.0f}ms")
+        assert refused.returncode == 4 and "--node" in refused.stderr, refused
+        assert not export.exists()
+        named = nodes.command(*command, "--node", 1)
+        assert named.returncode == 0 and "no majority confirms" in named.stderr, named
