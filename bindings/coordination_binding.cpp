@@ -105,8 +105,8 @@ void hold_lock(Hold& self, const Call& call, Key name, const std::optional<py::b
   client::acquire(*self, name, value, ttl_ms, max_wait, call.done);
 }
 
-void release_lock(Hold& self, const Call& call) {
-  client::release_lock(*self, call.done);
+void release_held(Hold& self, const Call& call) {
+  client::release_held(*self, call.done);
 }
 
 py::tuple claim_of(Hold& self) {
@@ -126,7 +126,7 @@ py::class_<Hold> define_hold(py::module_& module) {
       .def_property_readonly("forked", &Hold::is_forked);
   define_call(hold, "grant", hold_lease, "ttl_ms");
   define_call(hold, "lock", hold_lock, "name", "value", "ttl_ms", "patience");
-  define_call(hold, "release_lock", release_lock);
+  define_call(hold, "release_held", release_held);
   define_call(
       hold, "release", +[](Hold& self, const Call& call) { self->release(call.done); });
   define_call(

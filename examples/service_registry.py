@@ -8,6 +8,7 @@ keys. A server that stops leaves at once; one that is killed leaves when its lea
 
 from __future__ import annotations
 
+import contextlib
 import multiprocessing
 import signal
 import sys
@@ -24,7 +25,7 @@ def serve(cluster_file: str, name: str, address: str) -> None:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
     with paxledger.Client(cluster_file, codec="str") as db:
         while True:  # register again if the cluster was out of reach for too long
-            with db.lease(ttl=TTL_S) as lease:
+            with contextlib.suppress(paxledger.LockLost), db.lease(ttl=TTL_S) as lease:
                 db.put(PREFIX + name, address, lease=lease)
                 lease.wait_lost()
 

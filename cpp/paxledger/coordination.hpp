@@ -108,7 +108,8 @@ class Lease {
   [[nodiscard]] std::chrono::duration<double> remaining() const;
   // Returns whether it has ended within that time.
   bool wait_lost(std::optional<std::chrono::duration<double>> timeout = {}) const;
-  // Deletes its keys. If no node answers, it throws, and the client tries on.
+  // Deletes its keys. Unlike the destructor, it throws LockLost if the lease was lost before. If no
+  // node answers, it throws, and the client tries on.
   void revoke();
 
  protected:

@@ -92,7 +92,7 @@ class ReceiptError : public Exception {
 // clang-format off
 // Client::transact gave up: others kept changing what it read.
 struct Conflict : CompareFailed { using CompareFailed::CompareFailed; };
-// A lock or a message is no longer this client's.
+// A lock, a lease or a message is no longer this client's.
 struct LockLost : Exception { using Exception::Exception; };
 // The key does not exist.
 struct NotFound : Exception { using Exception::Exception; };

@@ -9,21 +9,30 @@ struct Lease::State {
       : owner(its_owner.shared_from_this()), hold(std::move(its_hold)) {}
   ~State() {
     if (!releases || hold.is_forked()) return;
-    std::ignore = stop_guarding();
+    stop_guarding();
     client::await([this](const auto& done) { hold->release(done); });
   }
 
-  // Waits for the pending writes of the guarded thread. Returns whether it still guarded them.
-  bool stop_guarding() {
-    if (!is_guarding.exchange(false)) return false;
-    owner->open.load()->writes->await_those_of(guarded_thread);
-    return true;
+  // Waits for the pending writes of the guarded thread.
+  void stop_guarding() {
+    if (is_guarding.exchange(false)) owner->open.load()->writes->await_those_of(guarded_thread);
+  }
+
+  // Only the first call reports a loss.
+  void release(client::Hold& held, const std::string& context) {
+    stop_guarding();
+    const bool reports_loss = releases && !was_released.exchange(true);
+    run(context, [&](const auto& done) {
+      if (reports_loss) return client::release_held(held, done);
+      held.release(done);
+    });
   }
 
   std::shared_ptr<ClientState> owner;
   Own<client::Hold> hold;
   std::uint64_t id = 0;
   bool releases = false;
+  std::atomic<bool> was_released = false;
   // Only a lock has these.
   std::atomic<bool> is_guarding = false;
   std::thread::id guarded_thread;
@@ -70,8 +79,7 @@ bool Lease::wait_lost(std::optional<Seconds> timeout) const {
 
 void Lease::revoke() {
   client::Hold& hold = ClientState::hold_of(*this);
-  std::ignore = state_->stop_guarding();
-  run("revoke: ", [&](const auto& done) { hold.release(done); });
+  state_->release(hold, "revoke: ");
 }
 
 Lease Client::lease(Seconds ttl, const CallOptions& options) {
@@ -169,8 +177,7 @@ std::vector<client::Guard> ClientState::guards(const std::vector<const Lock*>& n
 
 void Lock::release() {
   client::Hold& hold = ClientState::hold_of(*this);
-  if (!state_->stop_guarding()) return revoke();
-  run("release: ", [&](const auto& done) { client::release_lock(hold, done); });
+  state_->release(hold, "release: ");
 }
 
 std::uint64_t Lock::token() const {

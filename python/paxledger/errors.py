@@ -73,7 +73,7 @@ class Conflict(CompareFailed):
 
 
 class LockLost(Error):
-    """A lock or a message is no longer this client's. A write that raises this had no effect."""
+    """A lock, a lease or a message was lost. A write that raises this had no effect."""
 
     code = "lock_lost"
 

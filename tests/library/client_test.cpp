@@ -201,10 +201,12 @@ TEST(InstalledClient, KeepsKeysForAsLongAsTheirLeases) {
   EXPECT_FALSE(watch.next(30s).value().deleted);
   EXPECT_TRUE(watch.next(30s).value().expired);
 
-  const paxledger::Lease revoked = db.lease(1s);
+  paxledger::Lease revoked = db.lease(1s);
   db.revoke(revoked.id());
   EXPECT_TRUE(revoked.wait_lost(30s));
   EXPECT_THROW(db.renew(revoked.id()), paxledger::NotFound);
+  EXPECT_THROW(revoked.revoke(), LockLost);
+  EXPECT_NO_THROW(revoked.revoke());
   EXPECT_THROW(db.grant(0s), BadRequest);
 }
 

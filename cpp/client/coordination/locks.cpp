@@ -17,15 +17,17 @@ void acquire(Hold& hold, std::string_view name, std::optional<std::string_view> 
            max_wait, {}, std::move(done));
 }
 
-void release_lock(Hold& hold, const Client::Callback& done) {
-  const std::string key = hold.claim().key;
-  hold.release([name = in_quotes(key.substr(0, key.find('#'))), ending = hold.ending(),
-                done](Outcome outcome) {
+void release_held(Hold& hold, const Client::Callback& done) {
+  const recipes::Claim claim = hold.claim();
+  const std::string what = claim.key.empty()
+                               ? "the lease " + std::to_string(claim.lease.value())
+                               : "the lock " + in_quotes(claim.key.substr(0, claim.key.find('#')));
+  hold.release([what, ending = hold.ending(), done](Outcome outcome) {
     // The count is 0 if the cluster had no lease left to revoke.
     const bool was_gone = outcome.ok() && outcome.count == 0;
     if (!ending && !was_gone) return done(std::move(outcome));
-    const std::string message = "the lock " + name + " was lost before its release: " +
-                                ending.value_or("its lease has ended");
+    const std::string message =
+        what + " was lost before its release: " + ending.value_or("its lease has ended");
     done(Outcome::of({ErrorCode::compare_failed, message, Reason::lock_lost}));
   });
 }

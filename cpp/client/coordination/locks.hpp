@@ -14,9 +14,10 @@ namespace paxledger::client {
 void acquire(Hold& hold, std::string_view name, std::optional<std::string_view> value,
              std::uint64_t ttl_ms, std::optional<Duration> max_wait, Client::Callback done);
 
-// Releases a lock that was acquired, as Hold::release() does. If it was lost before, the outcome
-// has Reason::lock_lost. Call it once; to wait again after an outage, use Hold::release().
-void release_lock(Hold& hold, const Client::Callback& done);
+// Releases a lock that was acquired or a lease that was granted, as Hold::release() does. If it was
+// lost before, the outcome has Reason::lock_lost. Call it once; to wait again after an outage, use
+// Hold::release().
+void release_held(Hold& hold, const Client::Callback& done);
 
 // Reads the entry of the holder. The code is not_found if the lock is free.
 void read_leader(Client& client, std::string_view name, const CallOptions& call,

@@ -144,7 +144,7 @@ class Tracer:
             frame = _caller(sys._getframe(1)) if os.getpid() == self.process else None
             if frame is None:
                 return method(this, *args, **kwargs)
-            words = [*map(short, args), *(f"{key}={short(each)}" for key, each in kwargs.items())]
+            words = [] if method.__name__ == "_leave" else _words(args, kwargs)
             if isinstance(this, (locks.BaseLock, topics.BaseTopic)):
                 text = f"{name.replace('.', f'({short(this.name)}).')}({', '.join(words)})"
             else:
@@ -158,6 +158,8 @@ class Tracer:
                 writer.ttl = max(writer.ttl, ttl)
             if kwargs.get("consistency") == "local" and not name.startswith("txn."):
                 self._ask_lagging_node(this._connection, kwargs)
+            if is_async and name == "lock.acquire":
+                this._include_caller()
             if is_async:
                 return self._await(call, functools.partial(method, this, *args, **kwargs))
             with self._running(call):
@@ -311,6 +313,10 @@ class _SentBy:
         return self._send(how)
 
 
+def _words(args: tuple[Any, ...], kwargs: dict[str, Any]) -> list[str]:
+    return [*map(short, args), *(f"{key}={short(each)}" for key, each in kwargs.items())]
+
+
 def _short_ttl(name: str, kwargs: dict[str, Any]) -> float:
     """Return the longest short time to live that a call sets and no client renews, or 0."""
     verb = name.rpartition(".")[2]
@@ -328,9 +334,10 @@ def _short_ttl(name: str, kwargs: dict[str, Any]) -> float:
 
 
 def _awaits(owner: type, method: Callable[..., Any]) -> bool:
-    """Return whether a method returns a coroutine. That of an `operation` is a plain function."""
+    """Return whether a method returns a coroutine. Some that do are plain functions."""
     is_operation = owner is AsyncClient and method.__qualname__.startswith("Operations.")
-    return is_operation or inspect.iscoroutinefunction(method)
+    is_acquire = method.__qualname__ == "AsyncLock.acquire"
+    return is_operation or is_acquire or inspect.iscoroutinefunction(method)
 
 
 def wrap(owner: object, name: str, around: Callable[..., Any]) -> None:

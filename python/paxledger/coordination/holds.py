@@ -6,8 +6,8 @@ frees the lock, or returns the message to its group.
 
 A client that gets no answers reports `held` as false shortly before that. But a paused process
 notices too late. So a write can name a lock or a message as its *guard*: the cluster then runs it
-only if the key of the `Claim` is still the one that this client created. The
-`with` block of a lock does that for all writes in it (`transport.lock_scopes`).
+only if the key of the `Claim` is still the one that this client created. A
+lock does that for all writes of the code that has acquired it (`transport.lock_scopes`).
 """
 
 from __future__ import annotations
@@ -144,21 +144,41 @@ class Held:
             self._client._core.check()
         return outcome
 
+
+class Releasable(Held):
+    """A lease or a lock. Its release reports that it was lost before."""
+
+    def __init__(self, client: Caller) -> None:
+        super().__init__(client)
+        self._awaits_release = False  # It was acquired, and may have been lost since.
+
     def _release(self, what: str) -> Steps[None]:
         if self._hold is None:
             return
-        outcome = yield Wait(self._hold.release, writes=True)
+        outcome = yield from self._finish(self._hold)
         if outcome.code:
             raise error_from(outcome, what)
 
     @waits
-    def _leave(self) -> Steps[None]:
+    def _leave(self, ending: BaseException | None) -> Steps[None]:
         """Release it at the end of a `with` block, without raising an error during an outage.
 
-        In a forked process this does nothing, because the parent still holds it.
+        LockLost does not replace an exception that is `ending` the block. In a forked process this
+        does nothing, because the parent still holds it.
         """
-        if self._hold is not None and not self._hold.forked:
-            yield Wait(self._hold.release, writes=True)
+        if self._hold is None or self._hold.forked:
+            return
+        outcome = yield from self._finish(self._hold)
+        has_failed = ending is not None and not isinstance(ending, SystemExit)
+        if outcome.reason == _core.Reason.lock_lost and not has_failed:
+            raise error_from(outcome, "release")
+
+    def _finish(self, hold: _core.Hold) -> Steps[Outcome]:
+        """Release it. Only the first call reports a loss."""
+        release = hold.release_held if self._awaits_release else hold.release
+        self._awaits_release = False
+        outcome: Outcome = yield Wait(release, writes=True)
+        return outcome
 
 
 def lease_id(lease: Held | int) -> int:
@@ -180,7 +200,7 @@ def lease_and_ttl(lease: Held | int | None, ttl: Ttl | None) -> tuple[int, int]:
 
 
 class Enclosing(enum.Enum):
-    """The default of `guard=`: the locks whose `with` blocks enclose the call."""
+    """The default of `guard=`: the locks that the calling thread or task has acquired."""
 
     LOCKS = enum.auto()
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from paxledger import _core
-from paxledger.coordination.holds import Held, Ttl, lease_id, ttl_ms
+from paxledger.coordination.holds import Releasable, Ttl, lease_id, ttl_ms
 from paxledger.transport.arguments import key_like, timeout_of
 from paxledger.transport.calls import Caller, Outcome, error_from
 from paxledger.transport.styles import Async, Blocking, waits
@@ -48,7 +48,7 @@ def statuses_of(outcome: Outcome) -> list[LeaseStatus]:
     ]
 
 
-class BaseLease(Held):
+class BaseLease(Releasable):
     """What `Lease` and `AsyncLease` share.
 
     Attributes:
@@ -70,7 +70,9 @@ class BaseLease(Held):
     def revoke(self) -> Steps[None]:
         """End the lease, and delete its keys.
 
-        If no node answers, this raises an error, and the client keeps trying in the background.
+        Raises:
+            LockLost: The lease was lost before.
+            Error: No node answers. The client keeps trying in the background.
         """
         return self._release("revoke")
 
@@ -80,6 +82,7 @@ class BaseLease(Held):
             outcome = yield from self._take(_core.Hold.grant, self._ttl_ms, timeout=self._timeout)
             if outcome.code:
                 raise error_from(outcome, "lease")
+            self._awaits_release = True
 
     def __repr__(self) -> str:
         return f"<paxledger.{type(self).__name__} {self._claim.lease} for {self.ttl:g} s>"
@@ -87,6 +90,8 @@ class BaseLease(Held):
 
 class Lease(BaseLease):
     """What `Client.lease` returns. It is renewed until it is revoked, or its client closes.
+
+    The end of its `with` block revokes it, and raises LockLost if it was lost before.
 
     Example:
         >>> with db.lease(ttl=10) as lease:
@@ -106,8 +111,8 @@ class Lease(BaseLease):
     def __enter__(self) -> Lease:
         return self
 
-    def __exit__(self, *exception: object) -> None:
-        self._leave()
+    def __exit__(self, kind: object, ending: BaseException | None, trace: object) -> None:
+        self._leave(ending)
 
 
 class AsyncLease(BaseLease):
@@ -130,5 +135,5 @@ class AsyncLease(BaseLease):
         await self._grant()
         return self
 
-    async def __aexit__(self, *exception: object) -> None:
-        await self._leave()
+    async def __aexit__(self, kind: object, ending: BaseException | None, trace: object) -> None:
+        await self._leave(ending)

@@ -7,12 +7,13 @@ client runs that recipe (docs/spec/recipes.md), and `holds` explains how a lock 
 from __future__ import annotations
 
 import contextlib
+from collections.abc import Coroutine
 from functools import partial
 from typing import Any, ClassVar, Generic, TypeVar
 
 from paxledger import _core
 from paxledger.codecs import Codec
-from paxledger.coordination.holds import Claim, Held, Ttl, guard_of, name_bytes, ttl_ms
+from paxledger.coordination.holds import Claim, Releasable, Ttl, guard_of, name_bytes, ttl_ms
 from paxledger.coordination.watches import BaseWatch, WatchArguments
 from paxledger.errors import BadRequest, LockLost, Timeout
 from paxledger.transport.arguments import Key, decode_value, encode_value, key_like, named
@@ -23,7 +24,7 @@ from paxledger.transport.styles import Async, Blocking, streams, waits
 from paxledger.transport.waits import Items, Pause, Steps, Stream, Wait
 
 
-class BaseLock(Held):
+class BaseLock(Releasable):
     """What `Lock` and `AsyncLock` share.
 
     Attributes:
@@ -41,8 +42,6 @@ class BaseLock(Held):
         self._ttl_ms = ttl_ms(ttl)
         self._timeout = None if timeout is None else seconds(timeout, "timeout")
         self._value = value
-        self._awaits_release = False  # It was acquired, and may have been lost since.
-        self._is_in_block = False
         self._scope: LockScope | None = None
 
     @property
@@ -65,25 +64,35 @@ class BaseLock(Held):
 
     @waits
     def acquire(self, timeout: float | None = None) -> Steps[bool]:
-        """Wait for its turn, at most `timeout` seconds, and return whether it has the lock."""
+        """Wait for its turn, at most `timeout` seconds, and return whether it has the lock.
+
+        Until `release`, the lock guards the writes of the calling thread or task.
+        """
         if self._is_active:
             raise BadRequest(
                 f"this object holds or awaits the lock {named(self.name)} already; "
                 "call lock() once for each thread or task"
             )
-        max_wait = None if timeout is None else seconds(timeout, "timeout")
-        lock = self._name, self._value, self._ttl_ms
-        outcome = yield from self._take(_core.Hold.lock, *lock, max_wait)
-        if outcome.code not in (0, NOT_FOUND):
-            raise error_from(outcome, "lock", self.name)
-        self._awaits_release = outcome.code == 0
-        if self._awaits_release and self._is_in_block:
-            self._begin_scope()
-        return self._awaits_release
+        scope = self._enter_scope()
+        try:
+            max_wait = None if timeout is None else seconds(timeout, "timeout")
+            lock = self._name, self._value, self._ttl_ms
+            outcome = yield from self._take(_core.Hold.lock, *lock, max_wait)
+            if outcome.code not in (0, NOT_FOUND):
+                raise error_from(outcome, "lock", self.name)
+            self._awaits_release = outcome.code == 0
+            if self._awaits_release:
+                assert self._hold is not None
+                scope.begin_guarding(self._hold, guard_of(self))
+            return self._awaits_release
+        finally:
+            if not scope.is_guarding:
+                self._scope = None
+                scope.end()
 
     @waits
     def release(self) -> Steps[None]:
-        """Release the lock, so that the next contender gets it.
+        """Wait for the pending writes that it guards, and pass the lock to the next contender.
 
         In a `with` block, this does what the end of the block would do.
 
@@ -91,11 +100,7 @@ class BaseLock(Held):
             LockLost: The lock was lost before.
             Error: No node answers. The client keeps trying in the background.
         """
-        if self._hold is None:
-            return
-        outcome = yield from self._finish(self._hold)
-        if outcome.code:
-            raise error_from(outcome, "release")
+        return self._release("release")
 
     def check(self) -> None:
         """Raise LockLost unless it is `held`."""
@@ -114,36 +119,24 @@ class BaseLock(Held):
     def _enter(self) -> Steps[None]:
         if not (yield from BaseLock.acquire(self, self._timeout)):
             raise Timeout(f"lock {named(self.name)}: not acquired within {self._timeout:g} s")
-        self._is_in_block = True
-        self._begin_scope()
+        self._enter_scope().is_block = True
 
-    def _begin_scope(self) -> None:
-        assert self._hold is not None
-        if self._scope is not None:  # The block has lost the lock, and has acquired it again.
-            self._scope.end()
-        self._scope = LockScope(self._client._core, self._hold, guard_of(self))
-
-    @waits
-    def _leave(self) -> Steps[None]:
-        """Release it as `Held._leave` does. Raises LockLost if it was lost before."""
-        self._is_in_block = False
-        if self._hold is None or self._hold.forked:
-            return
-        outcome = yield from self._finish(self._hold)
-        if outcome.reason == _core.Reason.lock_lost:
-            raise error_from(outcome, "release")
+    def _enter_scope(self) -> LockScope:
+        """Put the running code into its scope. A lock that was lost still has its earlier one."""
+        if self._scope is None:
+            self._scope = LockScope(self._client._core, self._name)
+        self._scope.enter()
+        return self._scope
 
     def _finish(self, hold: _core.Hold) -> Steps[Outcome]:
-        """Wait for the writes of its block, and release it. Only the first call reports a loss."""
-        release = hold.release_lock if self._awaits_release else hold.release
-        self._awaits_release = False
+        """Wait for the writes that it guards, and release it."""
         try:
             yield from self._end_scope()
         except BaseException:
+            self._awaits_release = False
             Wait(hold.release).start()
             raise
-        outcome: Outcome = yield Wait(release, writes=True)
-        return outcome
+        return (yield from super()._finish(hold))
 
     def _end_scope(self) -> Steps[None]:
         scope, self._scope = self._scope, None
@@ -160,19 +153,13 @@ class BaseLock(Held):
         return f"<paxledger.{type(self).__name__} {named(self.name)}, token {self._claim.token}>"
 
 
-def _letting_pass(ending: BaseException | None) -> contextlib.AbstractContextManager[None]:
-    """Return a context that keeps LockLost from replacing the exception of a failed block."""
-    has_failed = ending is not None and not isinstance(ending, SystemExit)
-    return contextlib.suppress(LockLost) if has_failed else contextlib.nullcontext()
-
-
 class Lock(BaseLock):
     """What `Client.lock` returns. Use it with `with`, or `acquire` and `release` it.
 
-    A paused holder can lose it unawares. So the `with` block guards the writes and publishes that
-    its thread or task makes with the same client: they raise LockLost once the lock is lost. The
-    end of the block waits for those that are pending, and raises LockLost too. Elsewhere, pass the
-    lock as `guard=`, and its `token` to other systems.
+    A paused holder can lose it unawares. So until its release, it guards the writes and publishes
+    that the acquiring thread or task makes with the same client: they raise LockLost once the lock
+    is lost. The release waits for those that are pending, and raises LockLost too. Elsewhere, pass
+    the lock as `guard=`, and its `token` to other systems.
 
     Example:
         >>> with db.lock("nightly"):
@@ -189,8 +176,7 @@ class Lock(BaseLock):
         return self
 
     def __exit__(self, kind: object, ending: BaseException | None, trace: object) -> None:
-        with _letting_pass(ending):
-            self._leave()
+        self._leave(ending)
 
 
 class AsyncLock(BaseLock):
@@ -207,13 +193,27 @@ class AsyncLock(BaseLock):
     _style = Async()
     _blocks_thread = False
 
+    def acquire(self, timeout: float | None = None) -> Coroutine[Any, Any, bool]:
+        """Wait for the lock; see `Lock.acquire`."""
+        self._include_caller()
+        return self._acquire(timeout)
+
+    def _include_caller(self) -> None:
+        """Guard the calling task, though `wait_for` or `gather` may acquire in another one."""
+        if not self._is_active:
+            self._enter_scope()
+
+    @waits
+    def _acquire(self, timeout: float | None) -> Steps[bool]:
+        has_lock: bool = yield from BaseLock.acquire(self, timeout)
+        return has_lock
+
     async def __aenter__(self) -> AsyncLock:
         await self._enter()
         return self
 
     async def __aexit__(self, kind: object, ending: BaseException | None, trace: object) -> None:
-        with _letting_pass(ending):
-            await self._leave()
+        await self._leave(ending)
 
 
 L = TypeVar("L", bound=BaseLock)

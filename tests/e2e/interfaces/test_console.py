@@ -195,7 +195,7 @@ def test_leases_locks_and_topics_are_listed(
         answer = order("coordination")
         assert (len(answer["leases"]), answer["more"]) == (20, True)
 
-        db.put("x", "v", ttl=0.1)
+        db.put("x", "v", ttl=0.1, guard=None)
         wait_until("the key expires", lambda: "x" not in db)
         assert [each["kind"] for each in order("history", key="78")["changes"]] == ["expire", "put"]
 

@@ -259,7 +259,7 @@ begin(lambda: asyncio.run(forever(sys.argv[2], lambda adb, key: adb.get(key))))
 async def body():
     global adb, calls
     adb = paxledger.AsyncClient(sys.argv[2])
-    calls = [asyncio.ensure_future(adb.put("k", "v")) for n in range(100)]
+    calls = [asyncio.ensure_future(adb.get("k")) for n in range(100)]
     await asyncio.sleep(0.01)
 asyncio.run(body())
 """,

@@ -46,7 +46,7 @@ def test_plain_calls_work_and_all_else_ends(make_cluster: MakeCluster, how: str)
         replace(cluster, how)
 
         for _ in range(5):  # beyond the revisions of the old cluster
-            db.put_many(keys, timeout=SOON)
+            db.put_many(keys, guard=None, timeout=SOON)
         assert db.get("k/0") == b"v"
         for go_on in (lambda: watch.next(SOON), lambda: list(history), lambda: waiter.result(SOON)):
             with pytest.raises(paxledger.Pruned, match="another cluster"):

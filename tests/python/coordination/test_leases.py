@@ -84,9 +84,27 @@ def test_an_asyncio_lease_tells_that_it_was_revoked(db):
             await adb.put("k", "", lease=lease)
             assert lease.held and await adb.revoke(lease.id)
             assert await lease.wait_lost(SOON) and lease.remaining == 0
-            return await adb.get("k")
+            assert await adb.get("k") is None
 
-    assert with_async(db, main) is None
+    with pytest.raises(paxledger.LockLost, match=r"the lease \d+ was lost before its release"):
+        with_async(db, main)
+
+
+def test_the_block_of_a_lease_raises_its_loss_unless_another_exception_ends_it(db):
+    with pytest.raises(paxledger.LockLost, match="was lost"), db.lease(LONG) as lease:
+        db.revoke(lease.id)
+    with pytest.raises(ZeroDivisionError), db.lease(LONG) as lease:
+        db.revoke(lease.id)
+        raise ZeroDivisionError
+
+
+def test_revoke_reports_the_loss_of_a_lease_once(db):
+    with db.lease(LONG) as lease:
+        lease.revoke()
+    with db.lease(LONG) as lease:
+        db.revoke(lease.id)
+        with pytest.raises(paxledger.LockLost, match="was lost"):
+            lease.revoke()
 
 
 def test_a_cancelled_grant_leaves_no_lease(db):

@@ -1,4 +1,4 @@
-"""The block of a lock guards its writes, and does not end quietly once the lock is lost."""
+"""A lock guards the writes of its holder, and its block does not end quietly once it is lost."""
 
 import asyncio
 from concurrent.futures import ThreadPoolExecutor
@@ -8,6 +8,7 @@ from coordination_fixtures import LONG, with_async
 
 import paxledger
 from paxledger import LockLost, op
+from paxledger.transport.lock_scopes import current_scopes
 
 WRITES = {
     "put": lambda db, **guard: db.put("k", "2", **guard),
@@ -138,3 +139,61 @@ def test_a_task_is_guarded_by_the_blocks_around_its_start_until_they_end(db):
 
     with_async(db, main)
     assert db.get_many(["outside", "inside", "later"]) == [b"v", None, b"v"]
+
+
+def test_a_bare_acquire_guards_its_thread_until_the_release(db):
+    lock = db.lock("l", LONG)
+    assert lock.acquire()
+    db.put("k", "held")
+    db.revoke(lock.lease)
+    with pytest.raises(LockLost):
+        db.put("k", "lost")
+    db.put("exempt", "v", guard=None)
+    with ThreadPoolExecutor(1) as pool:
+        pool.submit(db.put, "other thread", "v").result()
+    with pytest.raises(LockLost, match="before its release"):
+        lock.release()
+    db.put("released", "v")
+    assert db["k"] == b"held"
+
+
+def test_a_new_acquire_replaces_a_lost_lock_of_its_name_but_not_that_of_a_block(db):
+    lost, again = db.lock("l", LONG), db.lock("l", LONG)
+    assert lost.acquire() and not again.acquire(timeout=0)
+    db.revoke(lost.lease)
+    assert again.acquire()
+    db.put("k", "held")
+    again.release()
+    db.put("k", "released")
+
+    with pytest.raises(LockLost, match="before its release"), db.lock("l", LONG) as lock:
+        db.revoke(lock.lease)
+        assert again.acquire()
+        again.release()
+        with pytest.raises(LockLost):
+            db.put("k", "lost")
+    assert db["k"] == b"released"
+
+
+@pytest.mark.parametrize("run", [lambda acquiring: acquiring, asyncio.gather])
+def test_a_bare_acquire_guards_the_calling_task_even_if_another_task_runs_it(db, run):
+    async def main(adb):
+        lock = adb.lock("l", LONG)
+        assert await run(lock.acquire())
+        await adb.revoke(lock.lease)
+        with pytest.raises(LockLost):
+            await adb.put("k", "lost")
+        with pytest.raises(LockLost, match="before its release"):
+            await lock.release()
+        await adb.put("released", "v")
+
+    with_async(db, main)
+    assert db.get_many(["k", "released"]) == [None, b"v"]
+
+
+def test_locks_that_are_never_released_do_not_pile_up_in_their_thread(db):
+    for number in range(3):
+        with paxledger.Client(db.endpoints) as other:
+            assert other.lock(f"l{number}", LONG).acquire()
+    with db.lock("l", LONG):
+        assert len(current_scopes()) == 1
