@@ -579,7 +579,11 @@ class LocalCluster:
         """
         As assess(), with the front and the subscribers; and the tables of both.
         """
-    def down(self) -> int: ...
+    def check_may_end(self) -> None:
+        """
+        Raises an error if end() would end the only copy of data.
+        """
+    def down(self, accepts_loss: bool) -> int: ...
     def end(self, kill: bool) -> None:
         """
         Ends every call, and the nodes if they are owned.
@@ -627,9 +631,9 @@ class LocalCluster:
     def set_vote(self, node: int, votes: bool, patience: float) -> None: ...
     def start(self, node: int) -> None: ...
     def stop(self, node: int) -> None: ...
-    def take_loss_warning(self) -> str:
+    def take_losses(self) -> list[typing.Any]:
         """
-        What the last stop has lost with the ZeroMQ front, or an empty text.
+        A sentence for each loss of messages that a front held.
         """
     def take_warnings(self) -> list[typing.Any]:
         """
@@ -681,9 +685,9 @@ class Simulation:
 
 class LocalGuard:
     """
-    Admits only this process's user and root.
+    Admits only this process's user, root and `users`.
     """
-    def __init__(self) -> None: ...
+    def __init__(self, users: collections.abc.Sequence[str] = []) -> None: ...
     def admits(self, connection: int) -> bool:
         """
         Whether it admits the other end of this descriptor.

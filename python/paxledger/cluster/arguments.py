@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import json
+import os
 from collections.abc import Callable, Iterable, Mapping
 from numbers import Integral, Real
 from pathlib import Path
@@ -84,6 +85,12 @@ def placement_of(
     if preferred := list(prefer_leader or ()):
         settings["prefer_leader"] = preferred
     return settings
+
+
+def default_local_users() -> list[str]:
+    """Return whom the servers that Python sets up itself admit, unless the caller names others."""
+    users = os.environ.get("PAXLEDGER_LOCAL_USERS")
+    return users.split(",") if users else []
 
 
 def access_of(local_users: int | str | Iterable[int | str]) -> dict[str, Any]:

@@ -135,7 +135,7 @@ class Cluster(BaseCluster):
                 an address, or with the port `*`, gets a free port; see the attribute `zeromq`.
             history: How much of the ledger to keep: "keep" (the default), "7d" or "100GB".
             local_users: The names or numbers of the users of this machine who may connect,
-                besides you and root; or "all".
+                besides you and root; or "all". By default those of PAXLEDGER_LOCAL_USERS.
             new: Let the first start begin an empty cluster if the data of `file` is missing, as
                 `paxledger up --new` does. It never deletes data.
 
@@ -176,7 +176,7 @@ class Cluster(BaseCluster):
                     "ledger": {"work_bits": work_bits},
                     "fault_injection": fault_injection,
                     **placement,
-                    **access,
+                    **(access or arguments.access_of(arguments.default_local_users())),
                     **settings_of(zeromq, history, ports),
                 },
             )
@@ -232,6 +232,7 @@ class Cluster(BaseCluster):
         """Update the attributes and warn, after a call that has read the file again."""
         for cluster in (self, *self._siblings()):
             cluster._show(cluster._core.refresh())
+        self._warn_of_losses()
         for text in self._core.take_warnings() + arguments.warnings_on(self.file):
             if text not in self._first_warnings:
                 warn_caller(text)
@@ -258,8 +259,8 @@ class Cluster(BaseCluster):
         """Start all nodes, or one, and wait until they serve requests.
 
         For all nodes, it also applies the edits of the file: it restarts nodes with other settings,
-        and adds or removes voters. If another program has started the nodes, it only warns of the
-        edits. After an interrupt, call it again.
+        and adds or removes voters. If another program has started the nodes, an edit that they lack
+        is an error. After an interrupt, call it again.
 
         Args:
             node: A node, a site or "zeromq"; by default all that do not run.
@@ -309,23 +310,31 @@ class Cluster(BaseCluster):
                 )
             raise
 
-    def stop(self, node: NodeName | None = None) -> None:
+    def stop(self, node: NodeName | None = None, *, accept_data_loss: bool = False) -> None:
         """Stop all nodes, or one. Their data stays.
 
-        The ZeroMQ front stops with all nodes. If it holds messages that the cluster does not take,
-        they are lost, and a warning says how many.
+        The ZeroMQ front stops with all nodes.
+
+        Args:
+            node: A node, a site or "zeromq"; by default all.
+            accept_data_loss: Stop all nodes even if that ends the only copy of data, as
+                `paxledger down --accept-data-loss` does. A warning counts the lost messages.
 
         Raises:
-            BadRequest: A node runs as a service, or was started by hand.
+            BadRequest: A node runs as a service, or was started by hand. Or the files of half of
+                the nodes or more were deleted, so that their memory has the last copy.
+            ProcessError: The front holds messages that the cluster does not take.
 
         Example:
             >>> cluster.stop()
             >>> _ = cluster.start()
         """
         if node is None:
-            self._usable.down()
+            self._usable.down(bool(accept_data_loss))
             self.faults()
             self._warn_of_losses()
+        elif accept_data_loss:
+            raise BadRequest("accept_data_loss is for the stop of all nodes; leave out the node")
         else:
             super().stop(node)
 
@@ -392,17 +401,27 @@ class Cluster(BaseCluster):
         """Whether `close` was called."""
         return self._closed
 
-    def close(self) -> None:
+    def close(self, *, accept_data_loss: bool = False) -> None:
         """Stop the nodes, close the clients and remove temporary files. Closing twice is fine.
 
         Nodes that ran before this object was created run on. Calls of other threads end with
         ClosedError. After Ctrl-C the nodes are killed.
 
+        It refuses to end the only copy of data, as `stop` does, and the cluster then stays open.
+        A temporary cluster always closes.
+
+        Args:
+            accept_data_loss: Close it nevertheless.
+
         Raises:
-            ProcessError: A node does not end.
+            BadRequest: The files of half of the nodes or more were deleted.
+            ProcessError: The front holds messages that the cluster does not take, or a node does
+                not end.
             Error: A write of one of its clients has failed unseen; see `Client.close`.
         """
         if not self._forked:
+            if not accept_data_loss:
+                self._check_may_close()
             try:
                 failure = self._dependents.finish_writes()
             finally:
@@ -411,9 +430,12 @@ class Cluster(BaseCluster):
                 self._warn_of_losses()
             raise_unseen(failure)
 
+    def _check_may_close(self) -> None:
+        if not self._closed and not self._owned.is_temporary(self.file):
+            self._owned.check_may_end()
+
     def _warn_of_losses(self) -> None:
-        self._core.take_warnings()  # The others concern edits, which the next start reports again.
-        if text := self._core.take_loss_warning():
+        for text in self._core.take_losses():
             warn_caller(text)
 
     def _close(self, *, kill: bool) -> None:
@@ -724,7 +746,11 @@ class Cluster(BaseCluster):
         return self._usable.zeromq_state() if self.zeromq else None
 
     def _order_front(self, action: str, timeout: float = 30.0) -> None:
-        self._usable.order_zeromq(action, timeout)
+        try:
+            self._usable.order_zeromq(action, timeout)
+        finally:
+            for text in self._core.take_losses():  # A fault is meant to do harm.
+                _log.info("warning: %s", text)
 
     def _set_vote(self, node: int, votes: bool, timeout: float) -> None:
         self._usable.set_vote(node, votes, timeout)
@@ -769,6 +795,11 @@ def _close_all() -> None:
     finish_writes_at_exit()  # This hook runs before that of the clients.
     for reference in _open_clusters.valuerefs():
         cluster = reference()
-        if cluster is not None:
-            with contextlib.suppress(Exception):
-                cluster.close()
+        if cluster is None or cluster._forked:
+            continue
+        try:
+            cluster._check_may_close()
+        except Error as refusal:
+            _log.warning("the nodes end with the interpreter, in spite of this: %s", refusal)
+        with contextlib.suppress(Exception):
+            cluster.close(accept_data_loss=True)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import weakref
 from collections.abc import Iterator
+from pathlib import Path
 
 from paxledger import _core
 from paxledger.cluster.ports import PortBlock
@@ -34,6 +35,16 @@ class Ownership:
     def has_nodes(self) -> bool:
         """Whether there are nodes to end."""
         return any(handle.owned for handle in self._handles)
+
+    def is_temporary(self, file: str) -> bool:
+        """Whether the cluster of this file lies in a folder that will be removed."""
+        ports = self._shared_ports
+        return ports is not None and Path(file).parent.resolve() == ports.directory.resolve()
+
+    def check_may_end(self) -> None:
+        """Raise an error if `end_nodes` would end the only copy of data."""
+        for handle in self._handles:
+            handle.check_may_end()
 
     def end_nodes(self, *, kill: bool) -> None:
         """Stop the nodes, or kill them."""

@@ -14,6 +14,7 @@ import threading
 from collections.abc import Callable
 
 from paxledger import _core
+from paxledger.cluster.arguments import default_local_users
 from paxledger.lab.threads import in_thread
 
 _SENT_MAX = 16 << 20
@@ -54,7 +55,7 @@ class Gate:
         """
         scheme, _, address = endpoint.partition("://")
         host, _, port = address.rpartition(":")
-        guard = _core.LocalGuard()
+        guard = _core.LocalGuard(default_local_users())
         listener = socket.create_server(("127.0.0.1", 0))
         self._keep(listener, faulty=False)
 

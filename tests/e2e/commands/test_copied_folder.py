@@ -12,6 +12,7 @@ import pytest
 import paxledger
 from cluster import COMMAND, Cluster
 from cluster_fixtures import MakeCluster
+from namespaces import require_namespaces
 
 REFUSED = 6
 
@@ -65,9 +66,34 @@ def test_a_copy_with_other_addresses_runs_beside_it(original: Cluster, copy: Pat
     assert original.json("get", "mode")["value"] == "live"
 
 
-def test_a_copy_of_the_file_alone_is_that_of_a_client(original: Cluster, copy: Path) -> None:
-    shutil.rmtree(copy / "data")
-    assert run(copy, "get mode").stdout.strip() == "live"
+@pytest.fixture
+def lone_copy(original: Cluster, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return Path(shutil.copy(original.config, tmp_path_factory.mktemp("lone")))
+
+
+def test_a_copy_of_the_file_alone_is_refused(original: Cluster, lone_copy: Path) -> None:
+    for words in ("put mode trial", "status", "up", "up --new"):
+        done = run(lone_copy.parent, words)
+        assert done.returncode == REFUSED, done
+        assert f"runs on another folder: on {original.data_dir}," in done.stderr
+    with pytest.raises(paxledger.BadRequest, match="runs on another folder"):
+        paxledger.Client(lone_copy)
+    assert original.json("get", "mode")["value"] == "live"
+
+
+def test_a_copy_that_names_the_folder_of_the_original_is_its_client(
+    original: Cluster, lone_copy: Path
+) -> None:
+    text = lone_copy.read_text().replace("data_dir: data", f"data_dir: {original.data_dir}")
+    lone_copy.write_text(text)
+    assert run(lone_copy.parent, "get mode").stdout.strip() == "live"
+
+
+def test_a_copy_is_that_of_a_client_where_the_nodes_are_out_of_sight(lone_copy: Path) -> None:
+    require_namespaces()
+    container = ["unshare", "--map-root-user", "--pid", "--fork", "--mount-proc"]
+    command = [*container, COMMAND, "-f", lone_copy, "get", "mode"]
+    assert subprocess.run(command, capture_output=True, text=True).stdout.strip() == "live"
 
 
 def test_down_stops_the_nodes_of_a_folder_that_was_moved(tmp_path: Path) -> None:

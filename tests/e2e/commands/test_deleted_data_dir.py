@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+import paxledger
 from cluster import COMMAND, NO_QUORUM
 from waiting import scaled, wait_until
 
@@ -51,7 +52,7 @@ def test_a_backup_rescues_the_cluster_of_a_one_line_file(folder: Path) -> None:
     assert_all_refuse(folder)
 
     run(folder, "backup r.backup")
-    run(folder, "down --accept-data-loss")
+    assert run(folder, "down --accept-data-loss").stdout == "stopped 3 nodes\n"
     run(folder, "restore r.backup")
     assert run(folder, "get z").stdout.strip() == "1"
 
@@ -90,3 +91,35 @@ def test_down_stops_a_cluster_whose_majority_has_its_files(folder: Path) -> None
     run(folder, "up --nodes 3")
     shutil.rmtree((folder / "data/node-3").rename(folder / "deleted"))
     assert "stopped 3 nodes" in run(folder, "down").stdout
+
+
+def test_no_fault_ends_a_node_that_has_the_last_copy(folder: Path) -> None:
+    run(folder, "up --nodes 1")
+    run(folder, "put z 1")
+    shutil.rmtree((folder / "data/node-1/log").rename(folder / "deleted"))
+    for fault in ("kill", "stop", "restart"):
+        assert "`paxledger backup FILE`" in run(folder, f"fault {fault} 1", REFUSED).stderr
+    run(folder, "backup r.backup")
+
+
+def test_python_ends_the_last_copy_only_if_it_is_told_to(folder: Path) -> None:
+    cluster = paxledger.Cluster(nodes=1, directory=folder).start()
+    cluster.client().put("z", "1")
+    delete_data(folder)
+    for call in (cluster.stop, cluster.close, cluster.start):
+        with pytest.raises(paxledger.BadRequest, match="accept_data_loss=True"):
+            call()
+    assert not cluster.closed
+    run(folder, "backup r.backup")
+    cluster.close(accept_data_loss=True)
+    assert run(folder, "down").stdout == "stopped 0 nodes\n"
+
+
+def test_a_temporary_cluster_closes_without_its_files() -> None:
+    with paxledger.Cluster(nodes=1) as cluster:
+        folder = Path(cluster.file).parent
+        pid = (folder / "data/node-1.pid").read_text().split()[0]
+        delete_data(folder)
+        with pytest.raises(paxledger.BadRequest, match="last copy"):
+            cluster.stop()
+    assert not folder.exists() and not Path("/proc", pid).exists()

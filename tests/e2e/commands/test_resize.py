@@ -75,8 +75,8 @@ def test_up_adds_voters_and_restart_removes_them(folder):
 
     folder.run("member lead 5")
     folder.edit(3)
-    for words in ("status", "up"):
-        assert re.search("`nodes` .* lacks nodes 4, 5.* `paxledger restart`", folder.run(words))
+    for said in (folder.run("status"), folder.run("up", code=USAGE)):
+        assert re.search("`nodes` .* lacks nodes 4, 5.* `paxledger restart`", said)
     assert "nodes 4, 5 from the voters" in folder.run("restart")
     folder.check([1, 2, 3])
     assert (folder.data / "node-5/identity").exists()
@@ -110,7 +110,7 @@ def test_a_stopped_cluster_changes_by_more_than_its_majority(folder, is_of_last_
     folder.run("up")
     folder.check([1, 2, 3, 4, 5])
     stop_and_edit(1)
-    assert "lacks nodes 2, 3, 4, 5" in folder.run("up")
+    assert "lacks nodes 2, 3, 4, 5" in folder.run("up", code=USAGE)
     folder.run("put late yes")
     folder.run("restart")
     folder.check([1])
@@ -219,13 +219,28 @@ def test_the_file_does_not_change_a_list_of_nodes_that_the_cluster_replicates(ma
 def test_commands_reach_the_nodes_of_the_data_folder_that_the_file_named_before(folder):
     folder.start(1)
     folder.file.write_text("nodes: 1\ndata_dir: other\n")
-    for words in ("up", "status", "get kept"):
+    for words in ("status", "get kept"):
         assert folder.run(words).count("`data_dir` was changed") == 1
-    assert folder.run("restart", code=USAGE).count("`data_dir` was changed") == 1
+    for words in ("up", "restart"):
+        assert folder.run(words, code=USAGE).count("`data_dir` was changed") == 1
     assert folder.status()["takes_writes"]
     assert "stopped 1 node" in folder.run("down")
     assert f"it has run in {folder.data}." in folder.run("up", code=USAGE)
     assert "warning" not in folder.run("up --new")
+
+
+def test_up_starts_what_is_stopped_but_fails_while_a_running_node_lacks_an_edit(folder):
+    folder.start(2)
+    folder.run("fault kill 2")
+    folder.file.write_text(folder.file.read_text() + "# A comment is no edit.\n")
+    folder.run("up")
+    folder.run("fault kill 2")
+    folder.file.write_text(folder.file.read_text() + "history: 30d\n")
+    said = folder.run("up", code=USAGE)
+    assert "start of node 1, so the new `history` cannot count yet; `paxledger restart`" in said
+    assert folder.running() == [1, 2]
+    folder.run("restart")
+    folder.check([1, 2])
 
 
 def test_a_mistake_in_the_file_blocks_only_the_commands_that_apply_it(folder):
@@ -285,8 +300,8 @@ def test_up_adds_no_voters_if_that_would_stop_the_writes(folder, before, fault):
     folder.run(f"fault {fault}")
     processes = {file: file.read_text() for file in folder.data.glob("*.pid")}
     folder.edit(5)
-    said = folder.run("up --wait 5s")
-    assert "`nodes` is not applied yet" in said and "4, 5 do not vote" in said
+    said = folder.run("up --wait 5s", code=USAGE)
+    assert "`nodes` is not applied yet, so nodes 4, 5 cannot vote" in said
     assert processes == {file: file.read_text() for file in processes}
     folder.run("fault heal")
     folder.run("up" if before == 3 else "restart")

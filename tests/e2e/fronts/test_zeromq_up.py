@@ -309,29 +309,32 @@ def test_down_ends_a_front_that_does_not_answer(make_bus, monkeypatch):
 
 
 @pytest.mark.long
-def test_python_stops_a_front_that_holds_messages_and_warns():
+def test_python_stops_a_front_that_holds_messages_only_if_it_is_told_to():
     with paxledger.Cluster(nodes=1, zeromq=[{"topic": "scans"}]) as cluster:
         cluster.kill(1)
         with zmq.Context() as context, context.socket(zmq.PUSH) as sender:
             sender.connect(cluster.zeromq[0].address)
             sender.send(b"waits")
-        with pytest.warns(UserWarning, match="LOST 1 message "):
+        with pytest.raises(paxledger.ProcessError, match="only copy of 1 message"):
             cluster.stop()
+        with pytest.warns(UserWarning, match="LOST 1 message "):
+            cluster.stop(accept_data_loss=True)
 
 
 @pytest.mark.long
-def test_python_does_not_replace_a_front_that_holds_messages_and_warns_at_the_close(make_bus):
+def test_python_neither_replaces_nor_closes_a_front_that_holds_messages(make_bus):
     bus = make_bus({"topic": "jobs", "group": "idle"}, settings="limits: {data_bytes: 8MiB}\n")
     with paxledger.Cluster(bus.cluster.config) as cluster:
         bus.push(110, 100_000)
         bus.await_problem("zeromq_blocked")
         pid = bus.front()["pid"]
         bus.write({"topic": "jobs", "group": "other"})
-        with pytest.raises(paxledger.Error, match="only copy"):
-            cluster.start()
-        assert bus.front()["pid"] == pid
+        for call in (cluster.start, cluster.close):
+            with pytest.raises(paxledger.ProcessError, match="only copy"):
+                call()
+        assert bus.front()["pid"] == pid and not cluster.closed
         with pytest.warns(UserWarning, match=r"LOST \d+ messages"):
-            cluster.close()
+            cluster.close(accept_data_loss=True)
 
 
 @pytest.mark.long

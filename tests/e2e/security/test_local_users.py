@@ -3,6 +3,7 @@
 import contextlib
 import http.client
 import json
+import os
 import shutil
 import socket
 import subprocess
@@ -354,6 +355,29 @@ def test_a_kernel_that_tells_no_users_needs_all(make_cluster):
     cluster = make_cluster(1, settings="local_users: all\n")
     cluster.node(1).start("--initialise", wrapper=wrapper)
     cluster.wait_serving()
+
+
+TEMPORARY_CLUSTER = """
+import contextlib, sys, paxledger
+from paxledger.lab.gate import Gate
+with paxledger.Cluster(nodes=1, local_users=sys.argv[1:]) as cluster:
+    cluster.client().put("k", "v")
+    if not sys.argv[1:]:
+        with contextlib.closing(Gate()) as gate:
+            with paxledger.Client(gate.route(cluster.node(1).endpoint)) as db:
+                assert db.get("k") == b"v"
+"""
+
+
+def test_on_such_a_kernel_a_temporary_cluster_takes_all_as_an_argument_or_a_variable():
+    def run(*users, **variables):
+        command = [sys.executable, "-c", WITHOUT_SOCK_DIAG, sys.executable, "-c", TEMPORARY_CLUSTER]
+        environment = {**os.environ, **variables}
+        return subprocess.run([*command, *users], env=environment, capture_output=True, text=True)
+
+    assert "this kernel does not tell which user connects" in run().stderr
+    for done in (run("all"), run(PAXLEDGER_LOCAL_USERS="all")):
+        assert done.returncode == 0, done.stderr
 
 
 @needs_root

@@ -132,8 +132,9 @@ def test_nodes_of_the_command_line_stay_as_they_are(file):
         Cluster(file, work_bits=2).start()
     assert pids(Cluster(file, work_bits=0).start()) == before
     file.write_text("nodes: 2\n" + SITES)
-    with pytest.warns(UserWarning, match="`nodes`"):
-        guest = Cluster(file).start()
+    guest = Cluster(file)
+    with pytest.raises(paxledger.ConfigurationError, match="`nodes`"):
+        guest.start()
     assert (guest.ids, guest.sites, pids(guest)) == ((1,), {}, before)
     subprocess.run([COMMAND, "-f", file, "restart"], check=True, capture_output=True)
     assert guest.status().voters == guest.ids == (1, 2) and guest.sites

@@ -9,6 +9,7 @@ import subprocess
 import time
 from collections.abc import Sequence
 
+from paxledger.cluster.arguments import default_local_users
 from paxledger.cluster.ports import PortBlock
 from paxledger.errors import ProcessError
 from paxledger.lab.gate import Gate
@@ -43,6 +44,8 @@ def start_fronts(
         options = ["--listen", f"127.0.0.1:{port}", "--advertise-client-urls", url]
         options += ["--endpoints", nodes, "--die-with-parent", str(os.getpid())]
         options.append("--ignore-environment")
+        if users := default_local_users():
+            options += ["--local-users", ",".join(users)]
         silent = subprocess.DEVNULL
         front = subprocess.Popen(
             [program, *options], stdin=silent, stdout=silent, stderr=silent, start_new_session=True
