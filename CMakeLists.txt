@@ -26,6 +26,7 @@ else()
   set(PAXLEDGER_TESTS_DEFAULT ${PROJECT_IS_TOP_LEVEL})
 endif()
 option(PAXLEDGER_TESTS "Build the tests" ${PAXLEDGER_TESTS_DEFAULT})
+option(PAXLEDGER_CPP_LIBRARY "Build libpaxledger.so, the client for C++ programs" ON)
 option(PAXLEDGER_PYTHON "Build the Python module" OFF)
 option(PAXLEDGER_PLANTED "Offer simulators that have bugs on purpose" OFF)
 # The Python module is a shared library that contains the static ones. Always on, so that building the

@@ -1,5 +1,5 @@
 # libpaxledger.so, which other projects know as paxledger::client (docs/decisions/0033).
-if(PAXLEDGER_PREBUILT)
+if(NOT PAXLEDGER_CPP_LIBRARY)
   return()
 endif()
 

@@ -66,7 +66,7 @@ def test_commands_leave_the_service_alone(guest):
 
 
 def test_a_restart_fails_if_the_node_cannot_start(guest, m1):
-    m1("echo 'histroy: 30d' >> cluster.yaml")
+    m1("sed -i s/^history:/histroy:/ cluster.yaml")
     assert guest.attempt("systemctl restart paxledger").returncode != 0
     guest.until("journalctl -u paxledger", "histroy")
     m1("sed -i s/histroy/history/ cluster.yaml; systemctl start paxledger")

@@ -37,8 +37,7 @@ target_link_libraries(planted PUBLIC paxledger_options OpenSSL::Crypto Threads::
 target_link_libraries(planted INTERFACE $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,MODULE_LIBRARY>:paxledger::client>)
 # A planted bug may deserve its warning.
 target_compile_options(planted PUBLIC -w)
-# The exercises of the course play a few seeds, but the hunt of planted_sim plays thousands.
-paxledger_optimise(planted QUICK "${SKBUILD}")
+paxledger_optimise(planted)
 # The copies form the same units as the originals: a module, or a part of a module that is split.
 set_target_properties(planted PROPERTIES UNITY_BUILD_MODE GROUP)
 foreach(copy IN LISTS copies client_copies)
