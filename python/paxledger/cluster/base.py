@@ -22,7 +22,7 @@ from paxledger.cluster.faults import Fault, Link, LinkEffect
 from paxledger.cluster.link_faults import LinkFaults
 from paxledger.cluster.names import NodeName as NodeName
 from paxledger.cluster.status import ClusterStatus, NodeStatus
-from paxledger.cluster.zeromq import FRONT, FRONT_NAMES
+from paxledger.cluster.zeromq import FRONT
 from paxledger.codecs import Codec
 from paxledger.errors import BadRequest, NoQuorum
 
@@ -66,6 +66,9 @@ class BaseCluster(LinkFaults):
     def _status_of_nodes(self) -> ClusterStatus:
         """Return `status`, perhaps without what takes further requests."""
         return self.status()
+
+    def _running_nodes(self) -> list[int]:
+        return [node.id for node in self._status_of_nodes() if node.state == "running"]
 
     def node(self, node: NodeName) -> NodeStatus:
         """Return what one node reports about itself.
@@ -240,7 +243,7 @@ class BaseCluster(LinkFaults):
 
     def _names_front(self, name: NodeName) -> bool:
         """Return whether a name stands for the front. Raises BadRequest if there is none."""
-        if name not in FRONT_NAMES or name in self.sites:
+        if not self._names().names_front(str(name)):
             return False
         if self._front_state() is None:
             raise BadRequest("this cluster has no ZeroMQ front; use Cluster(zeromq=[…])")

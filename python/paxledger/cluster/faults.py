@@ -2,46 +2,15 @@
 
 from __future__ import annotations
 
-import math
-import operator
-import re
 import weakref
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from paxledger import _core
 from paxledger.errors import BadRequest
 
 Link = tuple[int, int]  # (from, to)
 _DELAY_MS_MAX = 60_000.0
-_SIZE_MAX = 1 << 30
-
-
-def parse_amount(word: str) -> Any:
-    """Return the number that "3", "10%" or "50ms" stands for, and any other word as it is."""
-    found = re.fullmatch(r"(-?(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?)(.*)", word, re.ASCII)
-    if found is None:
-        return word
-    number, unit = found.groups()
-    if unit == "%":
-        return float(number) * 0.01
-    if unit:
-        return math.copysign(_core.parse_duration(word.removeprefix("-")), float(number))
-    return int(number) if number.removeprefix("-").isdigit() else float(number)
-
-
-def parse_size(size: int | str) -> int:
-    """Return the bytes that 1400 or "1400B" stands for. Raises BadRequest, TypeError."""
-    if isinstance(size, bool | float):
-        raise TypeError(f'a size must be a number of bytes or a text such as "1400B", not {size!r}')
-    try:
-        count = _core.parse_size(size) if isinstance(size, str) else operator.index(size)
-    except ValueError as error:
-        raise BadRequest(f"invalid size: {error}") from None
-    if not 1 <= count <= _SIZE_MAX:
-        raise BadRequest(f"a size must be from 1 byte to 1 GiB, not {size!r}")
-    return count
 
 
 @dataclass(frozen=True)

@@ -1,5 +1,7 @@
 """Faults of the links between nodes.
 
+Each method passes its arguments as words to the parser of `paxledger fault`.
+
 The cluster itself knows only one effect for each link. So every change of the list of faults sets
 the links to the sum of their faults, which lets faults overlap and be undone in any order.
 """
@@ -7,13 +9,13 @@ the links to the sum of their faults, which lets faults overlap and be undone in
 from __future__ import annotations
 
 import contextlib
-import itertools
 import threading
 from abc import abstractmethod
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 
-from paxledger.cluster.faults import Fault, Link, LinkEffect, parse_size
-from paxledger.cluster.names import NodeName, NodeNames
+from paxledger import _core
+from paxledger.cluster.faults import Fault, Link, LinkEffect
+from paxledger.cluster.names import NodeName, NodeNames, name_word
 from paxledger.errors import BadRequest, Error
 
 
@@ -39,7 +41,7 @@ class LinkFaults(NodeNames):
             ...     cluster.link_faults()
             {(1, 2): cut, (2, 1): cut}
         """
-        return self._disturb("cut", a, b, "", LinkEffect(block=True), one_way)
+        return self._disturb("cut", [name_word(a), name_word(b)], direction_of(one_way))
 
     def partition(self, *groups: Iterable[NodeName], one_way: bool = False) -> Fault:
         """Cut all links between nodes of different groups.
@@ -55,19 +57,9 @@ class LinkFaults(NodeNames):
             ...     sorted(cluster.link_faults())
             [(1, 2), (1, 3), (2, 1), (3, 1)]
         """
-        listed = [self._group(group) for group in groups]
-        if len(listed) == 1:
-            listed.append([node for node in self.ids if node not in listed[0]])
-        links = [
-            (a, b)
-            for earlier, later in itertools.combinations(listed, 2)
-            for a, b in itertools.product(earlier, later)
-            if not any({a, b} <= set(group) for group in listed)
-        ]
-        if not links:
-            raise BadRequest(f"no links between these groups: {listed}; name disjoint groups")
-        text = " | ".join(" ".join(map(str, group)) for group in listed)
-        return self._inject(f"partition {text}", links, LinkEffect(block=True), one_way)
+        listed = [[group] if isinstance(group, str) else group for group in groups]
+        words = [",".join(map(name_word, group)) for group in listed]
+        return self._disturb("partition", words, direction_of(one_way))
 
     def isolate(self, node: NodeName, one_way: str | None = None) -> Fault:
         """Cut all links of a node, or those between a site and the others.
@@ -83,11 +75,7 @@ class LinkFaults(NodeNames):
         """
         if one_way not in (None, "in", "out"):
             raise BadRequest(f'one_way must be "in", "out" or None, not {one_way!r}')
-        name, links = self._links_between(node, None)
-        if one_way == "in":
-            links = [(b, a) for a, b in links]
-        text = f"isolate {name}" + (f" --one-way={one_way}" if one_way else "")
-        return self._inject(text, links, LinkEffect(block=True), one_way is not None)
+        return self._disturb("isolate", [name_word(node)], {"one-way": one_way} if one_way else {})
 
     def drop(
         self,
@@ -113,13 +101,8 @@ class LinkFaults(NodeNames):
             ...     cluster.link_faults()[2, 1]
             drop 1 above 1400 B
         """
-        b, probability = self._end_and_amount(b, probability, "probability")
-        share = _within(probability, 1, "probability")
-        if above is None:
-            return self._disturb("drop", a, b, f" {share:g}", LinkEffect(drop=share), one_way)
-        size = parse_size(above)
-        effect = LinkEffect(drop_large=share, above_bytes=size if share else 0)
-        return self._disturb("drop", a, b, f" {share * 100:g}% --above={size}B", effect, one_way)
+        options = direction_of(one_way) | ({} if above is None else {"above": str(above)})
+        return self._disturb("drop", self._with_amount(a, b, probability, _share_word), options)
 
     def delay(
         self,
@@ -144,12 +127,8 @@ class LinkFaults(NodeNames):
             ...     cluster.link_faults()
             {(1, 2): delay 50 ms, jitter 10 ms}
         """
-        b, seconds = self._end_and_amount(b, seconds, "seconds")
-        delay_ms = _within(seconds, 60, "delay") * 1000
-        jitter_ms = _within(jitter, 60, "jitter") * 1000
-        text = f" {delay_ms:g}ms" + (f" --jitter={jitter_ms:g}ms" if jitter else "")
-        effect = LinkEffect(delay_ms=delay_ms, jitter_ms=jitter_ms)
-        return self._disturb("delay", a, b, text, effect, one_way)
+        options = direction_of(one_way) | {"jitter": _time_word(jitter)}
+        return self._disturb("delay", self._with_amount(a, b, seconds, _time_word), options)
 
     def duplicate(
         self,
@@ -160,9 +139,8 @@ class LinkFaults(NodeNames):
         one_way: bool = False,
     ) -> Fault:
         """Deliver messages between two nodes twice at random. See `drop` for the arguments."""
-        b, probability = self._end_and_amount(b, probability, "probability")
-        effect = LinkEffect(duplicate=_within(probability, 1, "probability"))
-        return self._disturb("duplicate", a, b, f" {probability:g}", effect, one_way)
+        words = self._with_amount(a, b, probability, _share_word)
+        return self._disturb("duplicate", words, direction_of(one_way))
 
     def reorder(
         self,
@@ -173,9 +151,8 @@ class LinkFaults(NodeNames):
         one_way: bool = False,
     ) -> Fault:
         """Reorder messages between two nodes at random. See `drop` for the arguments."""
-        b, probability = self._end_and_amount(b, probability, "probability")
-        effect = LinkEffect(reorder=_within(probability, 1, "probability"))
-        return self._disturb("reorder", a, b, f" {probability:g}", effect, one_way)
+        words = self._with_amount(a, b, probability, _share_word)
+        return self._disturb("reorder", words, direction_of(one_way))
 
     def reconnect(self, a: NodeName, b: NodeName, *, one_way: bool = False) -> None:
         """Clear all faults of a link.
@@ -185,9 +162,24 @@ class LinkFaults(NodeNames):
             b: Another node.
             one_way: Only what `a` sends to `b`.
         """
-        ends, links = self._links_between(a, b)
-        if not one_way:
-            links += [(to, source) for source, to in links]
+        self._reconnect([name_word(a), name_word(b)], direction_of(one_way), self._names())
+
+    def _with_amount(
+        self,
+        a: NodeName,
+        b: NodeName | float | None,
+        amount: float | str | None,
+        amount_word: Callable[[float | str], str],
+    ) -> list[str]:
+        """Return the words of a fault whose amount may be in the place of the second node."""
+        is_node = isinstance(b, str) or (isinstance(b, int) and b in self.ids)
+        if amount is None and not is_node:
+            b, amount = None, b
+        words = [name_word(a)] if b is None else [name_word(a), name_word(b)]
+        return words if amount is None else [*words, amount_word(amount)]
+
+    def _reconnect(self, words: list[str], options: dict[str, str], names: _core.NodeNames) -> None:
+        ends, links = names.find_links(_core.LinkFault("reconnect", words, options))
         with self._changing:
             for fault in self._faults:
                 for link in links:
@@ -198,21 +190,16 @@ class LinkFaults(NodeNames):
     def _disturb(
         self,
         kind: str,
-        a: NodeName,
-        b: NodeName | None,
-        detail: str,
-        effect: LinkEffect,
-        one_way: bool,
+        words: list[str],
+        options: dict[str, str],
+        names: _core.NodeNames | None = None,
     ) -> Fault:
-        ends, links = self._links_between(a, b)
-        if not links:
-            raise BadRequest(f"a link needs two different nodes, not {ends.replace(' ', ' and ')}")
-        text = f"{kind} {ends}{detail}" + (" --one-way" if one_way else "")
-        return self._inject(text, links, effect, one_way)
+        parsed = _core.LinkFault(kind, words, options)
+        ends, links = (names or self._names()).find_links(parsed)
+        text = f"{kind} {ends}{_amounts_text(kind, parsed)}{direction_text(options)}"
+        return self._inject(text, links, LinkEffect(*parsed.effect()))
 
-    def _inject(self, text: str, links: list[Link], effect: LinkEffect, one_way: bool) -> Fault:
-        if not one_way:
-            links = [*links, *((b, a) for a, b in links)]
+    def _inject(self, text: str, links: list[Link], effect: LinkEffect) -> Fault:
         nodes = tuple(sorted({node for link in links for node in link}))
         with self._changing:
             fault = Fault(self, text, nodes, dict.fromkeys(links, effect), self._now())
@@ -264,7 +251,31 @@ class LinkFaults(NodeNames):
         """Return the time in seconds."""
 
 
-def _within(value: float, most: float, what: str) -> float:
-    if not 0 <= value <= most:
-        raise BadRequest(f"{what} must be from 0 to {most:g}, not {value!r}")
-    return float(value)
+def direction_of(one_way: bool) -> dict[str, str]:
+    """Return the options of a fault for the argument `one_way`."""
+    return {"one-way": ""} if one_way else {}
+
+
+def direction_text(options: Mapping[str, str]) -> str:
+    """Return how the text of a fault with these options ends."""
+    if "one-way" not in options:
+        return ""
+    return f" --one-way={options['one-way']}" if options["one-way"] else " --one-way"
+
+
+def _amounts_text(kind: str, parsed: _core.LinkFault) -> str:
+    effect = LinkEffect(*parsed.effect())
+    if kind == "delay":
+        jitter = f" --jitter={effect.jitter_ms:g}ms" if effect.jitter_ms else ""
+        return f" {effect.delay_ms:g}ms{jitter}"
+    if parsed.above_bytes:
+        return f" {parsed.probability * 100:g}% --above={parsed.above_bytes}B"
+    return "" if effect.block else f" {parsed.probability:g}"
+
+
+def _share_word(share: float | str) -> str:
+    return share if isinstance(share, str) else repr(float(share))
+
+
+def _time_word(seconds: float | str) -> str:
+    return seconds if isinstance(seconds, str) else f"{seconds:.9f}s"

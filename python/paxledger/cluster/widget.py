@@ -90,7 +90,7 @@ class _PageWidget(anywidget.AnyWidget):
                 cluster.reconnect(a, b, one_way=True)
             if command["fault"]:
                 text = f"{_name(command['fault'])} {' '.join(f'{a}→{b}' for a, b in links)}"
-                cluster._inject(text, links, LinkEffect(**command["fault"]), one_way=True)
+                cluster._inject(text, links, LinkEffect(**command["fault"]))
         else:
             return None
         return {"done": True}

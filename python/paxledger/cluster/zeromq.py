@@ -16,7 +16,6 @@ from paxledger.cluster.ports import PortBlock
 from paxledger.errors import BadRequest
 
 FRONT = "zeromq"  # In a fault, this name takes the place of a node.
-FRONT_NAMES = (FRONT, "front")  # `paxledger fault` takes both.
 VARIABLE_PREFIX = "PAXLEDGER_ZEROMQ_"
 _ANY_PORT = re.compile(r"(tcp://.+):[*0]")
 

@@ -55,9 +55,10 @@ class ClientFault(NamedTuple):
         """Return None for any other action. Raises ValueError, also if `who` is not `known`."""
         if not isinstance(action.action, str):
             return None
-        kind, names, options = parse(action.action)
-        if kind not in (*CLIENT_FAULTS, STALL, LOSE_REQUEST):
+        words = parse(action.action)
+        if words.name not in (*CLIENT_FAULTS, STALL, LOSE_REQUEST):
             return None
+        kind, names, options = words.name, words.arguments, words.keywords()
         types = {"call": int, "line": int, "inside": bool, "request": int}
         if len(names) > 1 or any(type(v) is not types.get(k) for k, v in options.items()):
             usage = "[WHO] [--call=N] [--line=N] [--request=N] [--inside]"

@@ -8,11 +8,12 @@ simulated time.
 
 from __future__ import annotations
 
+import contextlib
 import heapq
 import inspect
 import itertools
 import math
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from random import Random
 from typing import Any, NamedTuple, Protocol
 
@@ -27,14 +28,11 @@ from paxledger.lab.words import ACTIONS as ACTIONS
 from paxledger.lab.words import CHECK_FAULTS as CHECK_FAULTS
 from paxledger.lab.words import CLIENT_FAULTS as CLIENT_FAULTS
 from paxledger.lab.words import FAULTS as FAULTS
-from paxledger.lab.words import check_amounts, is_plain_partition
+from paxledger.lab.words import Words
 from paxledger.lab.words import parse as parse
 
-_NODE_PARAMETERS = ("node", "a", "b", "groups")
-_ROLES = ("leader", "follower", "random")
 _OF_ONE_NODE = ("crash", "wipe", "lead", "disk_fault", "clock_fault")
 _OF_THE_FRONT = ("kill", "pause", "resume", "stop", "start", "restart")
-_OF_LINKS = ("cut", "partition", "isolate", "drop", "delay", "duplicate", "reorder", "reconnect")
 _LEADER_WAIT_S = 5.0
 
 
@@ -52,7 +50,11 @@ class Action(BaseModel):
     @model_validator(mode="after")
     def _check(self) -> Action:
         if isinstance(self.action, str):
-            name, _, _ = parse(self.action)
+            words = parse(self.action)
+            name = words.name
+            if _core.is_link_fault(name):
+                with _naming(self.action):
+                    _core.LinkFault(*words)
             lasting = [n for n in (*FAULTS, *CLIENT_FAULTS, *CHECK_FAULTS) if n not in LOSSES]
             if self.duration is not None and name not in lasting:
                 raise ValueError(f"{name!r} has no duration; only {', '.join(lasting)} have one")
@@ -192,7 +194,8 @@ class Player:
                 raise TypeError(f"expected lab.at(…) or lab.every(…), not {action!r}")
             is_client_fault = self._clients is not None and self._clients.takes(action)
             if isinstance(action.action, str) and not is_client_fault:
-                self._check(action.action)
+                with _naming(action.action):
+                    self._check(parse(action.action))
         for action in actions:
             self._plan(action.time, action)
         return actions
@@ -285,100 +288,67 @@ class Player:
 
     # --- actions given as text
 
-    def _bind(self, text: str) -> tuple[Callable[..., Any], inspect.BoundArguments]:
-        name, arguments, options = parse(text)
-        if name in CHECK_FAULTS:
-            raise ValueError(f"{text!r}: only lab.check has this fault")
-        if is_plain_partition(text) and self._are_all_nodes(arguments[0]):
-            arguments = [[each] for each in arguments[0]]  # One group of all would cut nothing.
-        method = getattr(self._cluster, name, None)
+    def _names(self) -> _core.NodeNames:
+        names: _core.NodeNames = self._cluster._names(self.wait_for_leader, self._random.choice)
+        return names
+
+    def _bind(self, words: Words) -> inspect.BoundArguments:
+        """Return the arguments for the method that performs an action. Raises ValueError."""
+        if words.name in CHECK_FAULTS:
+            raise ValueError("only lab.check has this fault")
+        method = getattr(self._cluster, words.name, None)
         if method is None:
-            raise ValueError(f"{text!r}: this cluster has no {name!r}")
+            raise ValueError(f"this cluster has no {words.name!r}")
         try:
-            bound = inspect.signature(method).bind(*arguments, **options)
-            given = bound.arguments
-            for amount in bound.signature.parameters.keys() & {"probability", "seconds"}:
-                sorted_out = self._cluster._end_and_amount(
-                    given.get("b"), given.get(amount), amount
-                )
-                given["b"], given[amount] = sorted_out
+            return inspect.signature(method).bind(*words.values(), **words.keywords())
         except TypeError as failure:
-            raise ValueError(f"{text!r}: {failure}") from None
-        return method, bound
+            raise ValueError(str(failure)) from None
 
-    def _are_all_nodes(self, names: list[Any]) -> bool:
-        sites = self._cluster.sites
-        named = _flat([sites[name]["nodes"] if name in sites else name for name in names])
-        roles = [name for name in named if name in _ROLES]
-        return len(roles) + len(set(named) - set(roles)) >= len(self._cluster.ids)
-
-    def _check(self, text: str) -> None:
-        _, bound = self._bind(text)
-        if bound.arguments.get("b") is None and isinstance(bound.arguments.get("seconds"), int):
-            raise ValueError(f"{text!r}: the time needs a unit, as in 50ms")
-        ids, sites = self._cluster.ids, self._cluster.sites
-        for node in _nodes_of(bound):
-            if self._cluster._names_front(node):
-                if parse(text)[0] not in _OF_THE_FRONT:
-                    raise ValueError(f"{text!r}: the front takes only {', '.join(_OF_THE_FRONT)}")
-            elif node == "all" or node in sites:
-                if parse(text)[0] in _OF_ONE_NODE:
-                    raise ValueError(f"{text!r}: this action takes one node, and not {node}")
-            elif node is not None and node not in _ROLES and node not in ids:
-                also = f" and the sites {', '.join(sites)}" if sites else ""
-                raise ValueError(f"{text!r}: there is no node {node}, only {ids}{also}")
-        check_amounts(text)
-        if is_plain_partition(text) and len(bound.args) == 1:
-            names = [str(each) for each in bound.args[0]]
+    def _check(self, words: Words) -> None:
+        if not _core.is_link_fault(words.name):
+            if (node := self._bind(words).arguments.get("node")) is not None:
+                self._check_node(words.name, str(node))
+            return
+        for name in _core.LinkFault(*words).node_names():
+            self._check_node(words.name, name)
+        if not can_disturb_links(self._cluster):
             raise ValueError(
-                f"{text!r} is ambiguous; write {','.join(names)} to cut these nodes off from all "
-                f"others, or {' | '.join(names)} to cut them off from each other"
-            )
-        if parse(text)[0] in _OF_LINKS and not can_disturb_links(self._cluster):
-            raise ValueError(
-                f"{text!r}: this cluster takes no faults of links; "
+                "this cluster takes no faults of links; "
                 "set `fault_injection: true` in its cluster.yaml, and restart it"
             )
+
+    def _check_node(self, action: str, name: str) -> None:
+        if not self._cluster._names_front(name):
+            self._names().check(name, single=action in _OF_ONE_NODE)
+        elif action not in _OF_THE_FRONT:
+            raise ValueError(f"the front takes only {', '.join(_OF_THE_FRONT)}")
 
     def _call(self, action: str | Callable[[Any], Any]) -> Any:
         if not isinstance(action, str):
             return action(self._cluster)
-        method, bound = self._bind(action)
-        taken = {node for node in _nodes_of(bound) if isinstance(node, int)}
-        for name in _NODE_PARAMETERS:
-            if name in bound.arguments:
-                bound.arguments[name] = self._resolve(bound.arguments[name], taken)
-        if parse(action)[0] == "stop" and "node" in bound.arguments:
+        words = parse(action)
+        if words.name == "reconnect":
+            return self._cluster._reconnect(words.arguments, words.options, self._names())
+        if _core.is_link_fault(words.name):
+            return self._cluster._disturb(*words, self._names())
+        bound = self._bind(words)
+        node = bound.arguments.get("node")
+        if node is not None and not self._cluster._names_front(node):
+            node = bound.arguments["node"] = self._names().resolve(str(node))[0]
+        if words.name == "stop" and node is not None:
             # Unlike `stop`, this returns the fault, which an interrupt must undo.
-            return self._cluster._halt("stop", bound.arguments["node"])
+            return self._cluster._halt("stop", node)
         start = self._now()
-        outcome = method(*bound.args, **bound.kwargs)
-        if parse(action)[0] == "lead":
-            self.moves.append((start, self._now(), bound.arguments["node"]))
+        outcome = getattr(self._cluster, words.name)(*bound.args, **bound.kwargs)
+        if words.name == "lead":
+            self.moves.append((start, self._now(), self._cluster._id(node)))
         return outcome
 
-    def _resolve(self, node: Any, taken: set[int]) -> Any:
-        """Replace roles by the nodes that have them now; no node is chosen twice."""
-        if isinstance(node, (list, tuple)):
-            return type(node)(self._resolve(each, taken) for each in node)
-        if node not in _ROLES:
-            return node
-        chosen: int = 0 if node == "random" else self.wait_for_leader()
-        if node != "leader":
-            others = [each for each in self._cluster.ids if each not in {*taken, chosen}]
-            running = [each for each in others if self._cluster.node(each).state == "running"]
-            if not running:
-                raise ValueError(f"no running node is left for {node!r}")
-            chosen = self._random.choice(running)
-        taken.add(chosen)
-        return chosen
 
-
-def _nodes_of(bound: inspect.BoundArguments) -> list[Any]:
-    return _flat([bound.arguments[name] for name in _NODE_PARAMETERS if name in bound.arguments])
-
-
-def _flat(nodes: Any) -> list[Any]:
-    if isinstance(nodes, (list, tuple)):
-        return [node for each in nodes for node in _flat(each)]
-    return [nodes]
+@contextlib.contextmanager
+def _naming(action: str) -> Iterator[None]:
+    """Put the text of an action before the reason for which it is refused."""
+    try:
+        yield
+    except ValueError as refusal:
+        raise ValueError(f"{action!r}: {refusal}") from None

@@ -15,7 +15,9 @@ import pandas as pd
 from paxledger import _core
 from paxledger.chain import Block, Chain
 from paxledger.cluster.base import BaseCluster, NodeName
-from paxledger.cluster.faults import Fault, Link, LinkEffect, parse_size
+from paxledger.cluster.faults import Fault, Link, LinkEffect
+from paxledger.cluster.link_faults import direction_of, direction_text
+from paxledger.cluster.names import name_word
 from paxledger.cluster.sites import Sites, site_of
 from paxledger.cluster.status import ClusterStatus
 from paxledger.codecs import Codec, find_codec
@@ -412,9 +414,12 @@ class World(BaseCluster):
             ...     world.link_faults()[3, 1]
             drop 1 above 1400 B
         """
-        size = parse_size(above)
-        effect = LinkEffect(drop_large=1.0, above_bytes=size)
-        return self._disturb("wrong_mtu", a, b, f" --above={size}B", effect, one_way)
+        words = [name_word(a)] if b is None else [name_word(a), name_word(b)]
+        options = direction_of(one_way) | {"above": str(above)}
+        loss = _core.LinkFault("drop", [*words, "100%"], options)
+        ends, links = self._names().find_links(loss)
+        text = f"wrong_mtu {ends} --above={loss.above_bytes}B{direction_text(options)}"
+        return self._inject(text, links, LinkEffect(*loss.effect()))
 
     def disk_fault(self, node: NodeName, kind: str, duration: float | None = None) -> None:
         """Disturb the disk of a node.
@@ -672,6 +677,7 @@ class World(BaseCluster):
             "plan": self.plan,
             "schedule": [each.model_dump(mode="json") for each in self._schedule],
             "notes": self._player.failures,
+            "failed": self._player.failures,
             "missed": self._player.missed(self._schedule),
         }
 

@@ -27,7 +27,7 @@ def test_a_schedule_moves_the_lead_and_no_request_fails(lab_cluster: Cluster) ->
 
 def test_a_node_that_is_down_or_unknown_does_not_lead(lab_cluster: Cluster) -> None:
     lab_cluster.lead(1)
-    with pytest.raises(errors.BadRequest, match="unknown node: 4"):
+    with pytest.raises(errors.BadRequest, match="unknown node 4"):
         lab_cluster.lead(4)
     with lab_cluster.kill(2), pytest.raises(errors.NoQuorum, match="node 2 .*down"):
         lab_cluster.lead(2)

@@ -72,8 +72,8 @@ def test_the_phone_book_has_a_key_for_each_person() -> None:
         (lambda: lab.at(1, "heal", duration=2), "'heal' has no duration"),
         (lambda: lab.at(1, "lead 2", duration=1), "'lead' has no duration; .* have one"),
         (lambda: lab.at(-1, "heal"), "greater than or equal to 0"),
-        (lambda: sim.World().play(lab.at(1, "kill 9")), "there is no node 9"),
-        (lambda: sim.World().play(lab.at(1, "cut 1")), "missing a required argument: 'b'"),
+        (lambda: sim.World().play(lab.at(1, "kill 9")), "'kill 9': unknown node 9"),
+        (lambda: sim.World().play(lab.at(1, "cut 1")), "'cut 1': .* use cut A B"),
     ],
 )
 def test_a_mistake_is_reported_before_anything_runs(make: Any, message: str) -> None:

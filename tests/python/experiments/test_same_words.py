@@ -31,9 +31,11 @@ LINES = [
     "partition '3|2'",
     "partition east zürich",
     "partition 3",
+    "partition 1 2",
     "delay 1 2 5ms --jitter 1ms",
     "delay leader 0.004s --jitter=1ms --one-way",
     "drop all 1%",
+    "drop all 0",
     "drop 2 3 .5",
     "drop 2 100% --above 1400B",
     "duplicate east 3 1e-1",
@@ -105,14 +107,64 @@ def test_wipe_deletes_only_the_data_of_one_stopped_node_and_asks_first():
 @pytest.mark.parametrize(
     ("action", "advice"),
     [
-        ("delay 1 2 50", "the time 50 needs a unit"),
-        ("delay 1 0.5", "the time 0.5 needs a unit"),
-        ("delay 1 2 10%", "the time 10% needs a unit"),
-        ("delay 1 20ms --jitter=10", "the time 10 needs a unit"),
-        ("drop 1 2 50ms", "50ms is not a probability"),
-        ("partition 1 2", r"write 1,2 .* or 1 \| 2"),
+        ("delay 1 2 50", "time: .* the unit is missing"),
+        ("delay 1 0.5", "time: .* the unit is missing"),
+        ("delay 1 2 10%", 'time: found "10%"'),
+        ("delay 1 20ms --jitter=10", "--jitter: .* the unit is missing"),
+        ("drop 1 2 50ms", 'probability: found "50ms"'),
+        ("cut 1 2 --jitter=1ms", "cut has no option --jitter"),
     ],
 )
-def test_what_the_command_line_refuses_or_reads_otherwise_is_refused(action, advice):
+def test_what_the_command_line_refuses_is_refused(action, advice):
     with pytest.raises(ValueError, match=advice):
-        sim.World().play(lab.at(0, action))
+        lab.at(0, action)
+
+
+@pytest.mark.quick
+@pytest.mark.parametrize(
+    ("call", "text"),
+    [
+        (lambda world: world.cut("east", 3, one_way=True), "cut east 3 --one-way"),
+        (lambda world: world.isolate(2, one_way="in"), "isolate 2 --one-way=in"),
+        (lambda world: world.partition("east"), "partition 1 2 | 3"),
+        (lambda world: world.partition([1], (2,)), "partition 1 | 2"),
+        (lambda world: world.delay(1, 5), "delay 1 5000ms"),
+        (lambda world: world.delay(1, 2, "50ms", jitter=1e-5), "delay 1 2 50ms --jitter=0.01ms"),
+        (lambda world: world.drop("all", probability=1), "drop all 1"),
+        (lambda world: world.drop(2, "10%", above=1400), "drop 2 10% --above=1400B"),
+        (lambda world: world.duplicate(1, 2, 1), "duplicate 1 2 1"),
+        (lambda world: world.reorder(3, 1e-3), "reorder 3 0.001"),
+    ],
+)
+def test_the_text_of_a_fault_repeats_the_call_of_its_method(call, text):
+    called, played = (sim.World(sites=SITES, events=False) for _ in range(2))
+    assert call(called).text == text
+    played.play(lab.at(0, text))
+    played.run(0.001)
+    assert called.link_faults() and called.link_faults() == played.link_faults()
+
+
+def test_a_method_neither_guesses_an_amount_nor_draws_a_node():
+    world = sim.World()
+    for call, message in (
+        (lambda: world.drop(2, 1), "a probability is required"),
+        (lambda: world.delay(1, 2), "a time with its unit is required"),
+        (lambda: world.partition([], [1]), "must not be empty"),
+        (lambda: world.kill("random"), "only a schedule takes"),
+    ):
+        with pytest.raises(paxledger.BadRequest, match=message):
+            call()
+    assert world.faults() == []
+
+
+def test_a_saved_result_keeps_the_meaning_that_its_schedule_had(tmp_path):
+    schedule = [lab.at(0.1, "partition 1,2"), lab.at(0.2, "delay 1 2 50s")]
+    result = sim.run(duration=0.3, schedule=schedule)
+    # Release 0.6.0 had these words for the same faults.
+    old = ["partition 1 2", "delay 1 2 50"]
+    for action, text in zip(result.metadata["schedule"], old, strict=True):
+        action["action"] = text
+    result.save(tmp_path / "old")
+    loaded = lab.Result.load(tmp_path / "old")
+    assert [each["action"] for each in loaded.metadata["schedule"]] == old
+    assert loaded.faults["text"].tolist() == ["partition 1 2 | 3", "delay 1 2 50000ms"]

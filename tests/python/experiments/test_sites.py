@@ -48,11 +48,11 @@ def test_overlapping_faults_keep_their_own_times():
 @pytest.mark.parametrize(
     ("action", "message"),
     [
-        ("isolate north", "no node north, only .* the sites east, west"),
-        ("lead east", "takes one node, and not east"),
-        ("drop 2 1", "missing a required argument: 'probability'"),
-        ("delay leader 50", "the time needs a unit"),
-        ("delay east west", "missing a required argument: 'seconds'"),
+        ("isolate north", "invalid node 'north': expected an id, 'east', 'west'"),
+        ("lead east", "invalid node 'east': expected a single node"),
+        ("drop 2 1", "a probability is required"),
+        ("delay leader 50", "a time with its unit is required"),
+        ("delay east west", 'time: found "west", expected a duration'),
     ],
 )
 def test_a_wrong_fault_is_refused_before_the_run(action, message):
@@ -153,7 +153,7 @@ def test_a_workload_takes_sites(live):
     found = lab.run(live, [west, both], duration=0.2)
     assert dict(found.operations[["workload", "node"]].to_numpy()) == {"west": 3, "both": 0}
     assert [each["nodes"] for each in found.metadata["workloads"]] == [["west"], ["east", 1]]
-    with pytest.raises(ValueError, match="unknown site: 'north'; the sites are east, west"):
+    with pytest.raises(ValueError, match="invalid node 'north': expected an id, 'east', 'west'"):
         lab.start(live, lab.Workload(nodes="north"))
     assert lab.Workload(nodes={2}).nodes == lab.Workload(nodes=["2"]).nodes == (2,)
     assert lab.Workload(nodes=2).nodes == (2,)

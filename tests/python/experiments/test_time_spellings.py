@@ -16,5 +16,6 @@ def test_the_readers_give_seconds_and_microseconds():
 
 
 def test_actions_take_all_units():
-    assert parse("clock_fault 1 --jump=-1h30m --rate=50%")[2] == {"jump": -5400, "rate": 0.5}
-    assert parse("delay 1 2 50ms")[1] == [1, 2, 0.05]
+    options = parse("clock_fault 1 --jump=-1h30m --rate=50%").keywords()
+    assert options == {"jump": -5400, "rate": 0.5}
+    assert parse("disk_fault 2 full_disk 50ms").values() == [2, "full_disk", 0.05]
