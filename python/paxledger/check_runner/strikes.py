@@ -40,6 +40,7 @@ class Traced:
 
     number: int
     start: float
+    method: str  # such as "get" or "txn.get"
     text: str
     file: str
     line: int

@@ -151,7 +151,7 @@ class Tracer:
                 text = f"{name}({', '.join(words)})"
             place = frame.f_code.co_filename, frame.f_lineno
             kind = name.rpartition(".")[2] in _WAITS, isinstance(this, PendingFutures)
-            call = Traced(next(self._numbers), 0.0, text, *place, *kind)
+            call = Traced(next(self._numbers), 0.0, name, text, *place, *kind)
             if ttl := _short_ttl(name, kwargs):
                 # The write of a transaction takes effect with the call of `transact`.
                 writer = (_current.get() or call) if name.startswith("txn.") else call
@@ -212,7 +212,7 @@ class Tracer:
         call.start = self.last_start = time.monotonic()
         self.count += 1
         self._open[call.number] = call
-        self._tell("begin", call.number, call.text, call.file, call.line)
+        self._tell("begin", call.number, call.method, call.text, call.file, call.line)
         outer = _current.get()
         _current.set(call)
         try:
@@ -225,11 +225,11 @@ class Tracer:
 
     def _end(self, call: Traced, result: Any) -> None:
         self._open.pop(call.number, None)
-        if call.text.startswith("grant(") and isinstance(result, int):
+        if call.method == "grant" and isinstance(result, int):
             self._strikes.granted.append(result)
         if call.ttl and (not isinstance(result, Commit) or result.succeeded):
             self._strikes.note_ttl(call.ttl)
-        is_plain = result is not None or call.text.startswith(("get(", "txn.get("))
+        is_plain = result is not None or call.method in ("get", "txn.get")
         shown = (
             short(result) if is_plain and not isinstance(result, Iterator | AsyncIterator) else ""
         )
@@ -237,7 +237,7 @@ class Tracer:
 
     def _fail(self, call: Traced, failure: BaseException) -> None:
         self._open.pop(call.number, None)
-        if isinstance(failure, NotFound) and not call.text.startswith("entry("):
+        if isinstance(failure, NotFound) and call.method != "entry":
             vars(failure)["_lacks_lease"] = True
         unknown = isinstance(failure, Error) and failure.outcome_unknown
         outcome = "unknown" if unknown else "error"
@@ -297,7 +297,8 @@ class Tracer:
     def _around_entries(self, entries: Callable[..., Any], *args: Any) -> Iterator[Entry]:
         for number, entry in enumerate(entries(*args)):
             if number <= _ENTRIES_SHOWN:
-                self._tell("scanned", short(entry) if number < _ENTRIES_SHOWN else "…")
+                is_last = number == _ENTRIES_SHOWN
+                self._tell("scanned", "…" if is_last else short(entry), is_last)
             yield entry
 
 

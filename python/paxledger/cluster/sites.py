@@ -32,8 +32,7 @@ def checked_sites(sites: Sites, nodes: int) -> Sites:
             json.dumps({"sites": as_setting(sites)}), list(range(1, nodes + 1))
         )
     except ConfigurationError as error:
-        # The message begins with a place in a text that the user has never seen.
-        raise ConfigurationError(f"invalid sites: {str(error).partition(': ')[2]}") from None
+        raise ConfigurationError(f"invalid sites: {error}") from None
 
 
 def site_of(sites: Sites, node: int) -> str:

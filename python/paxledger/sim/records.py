@@ -75,7 +75,7 @@ class Request:
     def _answer(self) -> tuple[float | None, str, bytes | None]:
         """Return the time, the code and the value of the answer."""
         if not self._is_sent:
-            return None, "", None
+            return None, "unfinished", None
         _, end, code, value, *_ = self._simulation.outcome_of(self._place)
         return end, code, value
 
@@ -97,7 +97,7 @@ class Request:
     @property
     def outcome(self) -> str:
         """ "ok", "not_found", the code of an error, or "unfinished"."""
-        return word_of_code(self._answer()[1]) or "unfinished"
+        return self._answer()[1]
 
     @property
     def value(self) -> bytes | None:
@@ -134,8 +134,7 @@ RawFault = tuple[float, str, str]
 def operations_of(columns: Mapping[str, Sequence[Any]], now: float) -> dict[str, list[Any]]:
     """Return the table of operations; requests without an answer end now."""
     outcomes = []
-    for kind, code in zip(columns["kind"], columns["outcome"], strict=True):
-        outcome = word_of_code(str(code))
+    for kind, outcome in zip(columns["kind"], columns["outcome"], strict=True):
         if outcome in ("not_found", "compare_failed"):
             outcome = "ok"  # an answer, too
         elif outcome in ("timeout", "unfinished"):
@@ -309,8 +308,3 @@ def _is_nothing(fault: Mapping[str, Any]) -> bool:
     """Whether a disturbance only ends an earlier one."""
     members = (*disturbance_of(LinkEffect()), "bytes_per_second")
     return fault["kind"] == "disturb" and not any(map(fault.get, members))
-
-
-def word_of_code(text: str) -> str:
-    """Return the code of an error, such as "no_quorum", from its description."""
-    return text.partition(",")[0].replace(" ", "_")

@@ -197,7 +197,7 @@ def measure_run(world: World) -> dict[str, Any]:
     answers = [
         (start, end, kind)
         for start, end, kind, code in zip(*map(columns.get, names), strict=True)
-        if code in ("ok", "not found", "compare failed")
+        if code in ("ok", "not_found", "compare_failed")
     ]
     answered = sum(end < duration for _, end, _ in answers)
     writes = [(start, end) for start, end, kind in answers if kind in WRITES]

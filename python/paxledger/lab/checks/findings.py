@@ -53,6 +53,7 @@ class Call:
         outcome: "ok", "error", "unknown" if it may have written, or "open".
         result: What it returned or raised, as a short text.
         revision: The revision of its write, even if the worker never learned it; otherwise 0.
+        method: The name of what it called, such as "get" or "txn.put".
     """
 
     start: float
@@ -63,6 +64,7 @@ class Call:
     outcome: str = "open"
     result: str = ""
     revision: int = 0
+    method: str = ""
 
     @property
     def place(self) -> str:

@@ -20,6 +20,7 @@ from paxledger.lab.checks.trial import Trial
 from paxledger.lab.checks.workers import Worker
 from paxledger.lab.client_faults import FRONT_FAULTS, NODE_FAULTS
 from paxledger.lab.schedule import at
+from paxledger.lab.words import Words, parse
 
 _RECENT_CALLS_PER_WORKER = 6
 _FRONT_LANE = "zeromq front"
@@ -205,7 +206,7 @@ def _find_writer(trial: Trial, report: Report) -> None:
         (worker, call)
         for worker in senders
         for call in worker.calls
-        if call.start <= moment <= (call.end or moment) and not call.text.startswith("txn.")
+        if call.start <= moment <= (call.end or moment) and not call.method.startswith("txn.")
     ]
     if found := sorted(told, key=lambda each: each[1].end or moment)[:1] or unanswered[-1:]:
         worker, call = found[0]
@@ -224,8 +225,9 @@ def _add_nodes(trial: Trial, report: Report, moment: float) -> None:
     for fault in list(trial.cluster._fault_history):
         if fault.start >= trial.zero:
             end = (fault.end or time.monotonic()) - trial.zero
-            # A fault of all links of one node has the other nodes too.
-            nodes = [int(fault.text.split()[1])] if fault.kind == "isolate" else fault.nodes
+            nodes = list(fault.nodes)
+            if fault.kind == "isolate":  # Its `nodes` have the other ends of the links too.
+                nodes = trial.cluster._group(parse(fault.text).arguments)
             kind = {"kill": "kill_node", "stop": "kill_node", "pause": "pause_node"}.get(fault.kind)
             if follower := trial.injector.nodes.lagging.get(fault):
                 nodes = [follower]
@@ -236,9 +238,11 @@ def _add_nodes(trial: Trial, report: Report, moment: float) -> None:
     for action, request in trial.injector.nodes.performed():
         if (start := trial.injector.nodes.player.performed[id(action)]) <= moment - trial.zero:
             text = action.model_dump()["action"]
+            words = parse(text) if isinstance(action.action, str) else Words(text, [], {})
             end = start + (action.duration or 0)
-            kind = request if request in (*NODE_FAULTS, *FRONT_FAULTS) else text.split()[0]
-            is_of_front = trial.cluster.zeromq and trial.cluster._names_front(text.split()[-1])
+            kind = request if request in (*NODE_FAULTS, *FRONT_FAULTS) else words.name
+            names_front = trial.cluster._names_front
+            is_of_front = trial.cluster.zeromq and any(map(names_front, words.arguments))
             target = FRONT if is_of_front else "nodes"
             report.faults.append(Strike(start, end, kind, target, text, action, request))
 

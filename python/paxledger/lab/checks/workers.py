@@ -103,6 +103,7 @@ class Worker:
         self._done = self._unknown = 0
         self._round: float | None = None  # when the present round began
         self._open: dict[int, Call] = {}
+        self._scan: Call | None = None  # the last call, while it takes the entries of a scan
         self._channel: socket.socket | None = None
         self._output_pipe: int | None = None
         self._unread = b""
@@ -336,9 +337,12 @@ class Worker:
         self.ttl = ttl
         self.ttl_at = now
 
-    def _on_begin(self, now: float, number: int, text: str, file: str, line: int) -> None:
-        self._open[number] = Call(now, text, file, line)
+    def _on_begin(
+        self, now: float, number: int, method: str, text: str, file: str, line: int
+    ) -> None:
+        self._open[number] = Call(now, text, file, line, method=method)
         self.calls.append(self._open[number])
+        self._scan = self.calls[-1] if method == "scan" else None
 
     def _on_end(self, now: float, number: int, outcome: str, result: str, revision: int) -> None:
         call = self._open.pop(number)
@@ -349,13 +353,11 @@ class Worker:
         if outcome == "ok":
             self._note_activity(now, now)
 
-    def _on_scanned(self, _: float, entry: str) -> None:
-        if (
-            self.calls
-            and self.calls[-1].text.startswith("scan(")
-            and "…" not in self.calls[-1].result
-        ):
-            self.calls[-1].result = f"{self.calls[-1].result} {entry}".strip()
+    def _on_scanned(self, _: float, entry: str, is_last: bool) -> None:
+        if self._scan is not None:
+            self._scan.result = f"{self._scan.result} {entry}".strip()
+        if is_last:
+            self._scan = None
 
     def _on_missed(self, _: float) -> None:
         self.armed = None

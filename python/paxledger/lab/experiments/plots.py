@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from matplotlib.axes import Axes
 
 _NO_WRITES = "#F8DCE4"
-_STALLS = "no writes,\n"  # The label of the stalls begins with this.
+_STALLS = "stalls"  # the gid of the stall that the legend names
 GROUP_COLOURS = "#0072B2 #E69F00 #009E73 #56B4E9 #D55E00 #332288 #999933 #882255 #AA4499".split()
 _OF_GROUPS = ("throughput", "latency")
 _ROLES = {"leader": ("black", 0.75), "candidate": ("#CC79A7", 0.75), "follower": ("#BBBBBB", 0.25)}
@@ -147,7 +147,7 @@ def _draw_legends(figure: Figure, panels: Iterable[Axes], *, shared: list[Axes])
     below: dict[str, Any] = {}
     for ax in shared:
         for handle, label in zip(*ax.get_legend_handles_labels(), strict=True):
-            if not label.startswith(_STALLS):
+            if handle.get_gid() != _STALLS:
                 below.setdefault(label, handle)
     for ax in panels:
         _draw_legend(ax, without=below if ax in shared else ())
@@ -172,10 +172,12 @@ def _add_legend(owner: Axes | Figure, entries: list[tuple[Any, str]], **place: A
 
 def _shade_stalls(ax: Axes, result: Recording, *, named: bool) -> None:
     stalls = result.stalls()
-    label = f"{_STALLS}up to {stalls['length'].max():.2f} s" if named else ""
+    label = f"no writes,\nup to {stalls['length'].max():.2f} s" if named else ""
     for start, end in zip(stalls["start"], stalls["end"], strict=True):
         # The edge tells two stalls apart that have a single write between them.
-        ax.axvspan(start, end, fc=_NO_WRITES, ec="white", lw=0.6, zorder=0, label=label)
+        span = ax.axvspan(start, end, fc=_NO_WRITES, ec="white", lw=0.6, zorder=0, label=label)
+        if label:
+            span.set_gid(_STALLS)
         label = ""  # The legend needs only one entry.
 
 

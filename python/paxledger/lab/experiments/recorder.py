@@ -134,6 +134,7 @@ class Recorder:
                 "schedule": [each.model_dump(mode="json") for each in self._schedule],
                 "sites": self._cluster.sites,
                 "notes": notes,
+                "failed": list(self._player.failures),
                 "missed": self._player.missed(self._schedule),
                 **self._verdict,
             },

@@ -278,7 +278,7 @@ def _columns_of(result: Result) -> dict[str, Any]:
         **measures,
     }
     # A run whose schedule has failed has measured another experiment than the one that was meant.
-    failures = [note for note in result.metadata.get("notes", ()) if " failed: " in note]
+    failures = result.metadata.get("failed", ())
     return {**columns, "error": problem_of(result.metadata) or "; ".join(failures)}
 
 
