@@ -124,7 +124,9 @@ def test_a_node_refuses_more_data_than_its_memory_holds(network, m1):
     m1(RESTART)
     put = "head -c 1000000 /dev/urandom | paxledger put big/$i - --timeout 60s"
     assert "allows 48" in network.attempt(f"for i in {{1..60}}; do {put}; done", cwd="m2").stderr
-    m1(WAIT)
+    status = guest.attempt(WAIT, cwd=FOLDER)
+    assert status.returncode == 4
+    assert "NO writes that grow the data, and survives 1 more" in status.stdout + status.stderr
     assert m1("systemctl show -P NRestarts paxledger").strip() == "0"
 
 
