@@ -1,7 +1,8 @@
 """Simulations with a planted bug, for exercises.
 
 A C++ module of its own contains the bugs; no program and no other module has them. Wheels bring it
-along, and scripts/install-planted adds it to the .venv of a checkout.
+along, pip builds it with PAXLEDGER_EXERCISES=ON, and scripts/install-planted adds it to the .venv
+of a checkout.
 """
 
 from __future__ import annotations
@@ -57,7 +58,8 @@ def _module() -> Any:
     except ModuleNotFoundError:
         raise ImportError(
             "this package was built without the simulator with planted bugs; "
-            "install a wheel, or run `make notebooks` in the checkout"
+            "install a wheel, or run `PAXLEDGER_EXERCISES=ON pip install .` "
+            "or `make notebooks` in the checkout"
         ) from None
 
 

@@ -31,6 +31,7 @@ OURS = ("PYTHONPATH", "VIRTUAL_ENV", "PAXLEDGER_BIN_DIR", "MPLBACKEND")
 OUTSIDE = {
     **{name: value for name, value in os.environ.items() if name not in OURS},
     "PATH": "/usr/bin:/bin",
+    "PAXLEDGER_EXERCISES": "ON",  # The notebooks also run on what pip builds from Git.
 }
 both_ways = pytest.mark.parametrize("way", ["wheel", "git"])
 Install = Callable[[str], Path]
