@@ -119,7 +119,7 @@ def test_a_machine_boots_before_its_peers(guest, network, m1):
     guest.until(READ_FRONT, NUMBER_IN_BASE64)
 
 
-def test_a_node_refuses_more_data_than_its_memory_holds(network, m1):
+def test_a_node_refuses_more_data_than_its_memory_holds(guest, network, m1):
     m1("systemctl set-property --runtime paxledger MemoryMax=256M")
     m1(RESTART)
     put = "head -c 1000000 /dev/urandom | paxledger put big/$i - --timeout 60s"
