@@ -24,7 +24,7 @@ void Queue::Actor::send(const kv::Operation& operation) {
 }
 
 void Queue::wake(World& world, bool finishing) {
-  if (actors_.empty() || world.history().version() < kv::Take::need().version) return;
+  if (actors_.empty()) return;
   finishing_ = finishing;
   check_.follow(world.history().model());
   is_done_ = has_published_last_ && actors_.front().command.empty() && check_.is_done();
@@ -164,9 +164,7 @@ bool Queue::answered(const Answered& answered, World& world) {
   } else if (actor->session == SessionId(0)) {
     if (result->code == ErrorCode::ok) actor->session = kv::decode_session_id(result->value.view());
   } else if (!actor->command.empty() && !is_refusal(result->code) &&
-             result->code != ErrorCode::timeout &&
-             // A node that lags says that the cluster lacks the version, but another copy may run.
-             result->code != ErrorCode::bad_request) {
+             result->code != ErrorCode::timeout) {
     take(*actor, *kv::parse_command(std::exchange(actor->command, {})), *result);
     if (!finishing_ && !actor->its.held.empty() && prng_.chance(1, 5))
       actor->busy_until = world.now() + std::chrono::milliseconds(prng_.below(1000));

@@ -26,7 +26,7 @@ Workers::Workers(const WorkProfile& work, Prng prng)
 
 void Workers::wake(World& world, bool finishing) {
   unfinished_.clear();
-  if (workers_.empty() || world.history().version() < kv::Take::need().version) return;
+  if (workers_.empty()) return;
   finishing_ = finishing;
   const bool has_messages = world.coordination().undelivered() > 0 && !lacks_room_;
   if (!world.history().model().leases().empty()) unfinished_ = "a lease has not ended";
