@@ -4,7 +4,6 @@
 
 #include "base/try.hpp"
 #include "client/bus/all_messages.hpp"
-#include "client/coordination/lost_history.hpp"
 #include "client/coordination/watch.hpp"
 #include "core/kv/topics/keys.hpp"
 #include "network/wire/unpack.hpp"
@@ -139,13 +138,24 @@ Async<Result<FeedBatch>> FeedReader::next() {
   if (batch || batch.error().code == ErrorCode::repairing) missing_since_.reset();
   // The sockets of a ZeroMQ front cannot be told of an error, so their feeds wait for the operator.
   if (!batch && !query_.skips_gaps) {
-    const kv::ChangeQuery query{range_, kv::PastPlace{place_.next(), {}}};
+    const PastRead query = next_read();
     const Error cause = batch.error();
     batch = co_await explain_failed_poll(*background_, query, call_, cause);
   }
   if (batch || (!is_patient && !is_retryable(batch.error().code))) co_return batch;
   co_await calls_.sleep(kFeedRetryPause);
   co_return FeedBatch{.through = place_};
+}
+
+PastRead FeedReader::next_read() const {
+  if (place_ >= kept_through_ || query_.is_prefix || bridged_from_) {
+    return kv::ChangeQuery{range_, kv::PastPlace{place_.next(), {}}};
+  }
+  const kv::KeyRange unread = kv::TopicKeys(query_.topic).messages_after(place_);
+  const kv::Step page{.keys = kv::Keys::of(unread), .limit = KeptMessages::kMessagesAtOnce};
+  return wire::ViewRequest{.transaction = SharedBytes(kv::TransactionWriter().then(page).encode()),
+                           .revision = kept_through_,
+                           .is_page = true};
 }
 
 Async<Result<FeedBatch>> FeedReader::read() {

@@ -12,6 +12,7 @@
 #include "client/bus/feed.hpp"
 #include "client/bus/history_start.hpp"
 #include "client/bus/kept_messages.hpp"
+#include "client/coordination/lost_history.hpp"
 
 namespace paxledger::client {
 
@@ -28,6 +29,8 @@ class FeedReader {
 
  private:
   Async<Result<Revision>> find_place();
+  // Returns the part of the history that read() needs next.
+  [[nodiscard]] PastRead next_read() const;
   Async<Result<FeedBatch>> read();
   [[nodiscard]] Result<FeedBatch> accept(const kv::ChangePage& page);
   // Returns whether each node says that it lacks the next changes. One that is away may have them.

@@ -24,7 +24,6 @@ Async<Result<FeedBatch>> KeptMessages::next() {
 // --- one topic ----------------------------------------------------------------------------------
 
 Async<Result<FeedBatch>> KeptMessages::next_of_topic() {
-  constexpr std::uint32_t kMessagesAtOnce = 1024;
   const std::string prefix = kv::TopicKeys(topic_).message_prefix();
   StateReader::Wanted wanted{range_of(prefix), kMessagesAtOnce, false};
   if (!next_key_.empty()) wanted.range.from = next_key_;

@@ -12,6 +12,8 @@ namespace paxledger::client {
 // The coroutines run under the lock of the Background, and may be called again after an error.
 class KeptMessages {
  public:
+  static constexpr std::uint32_t kMessagesAtOnce = 1024;  // of one topic
+
   // Selects the numbers above `after` and up to `through`.
   KeptMessages(StateReader state, std::string topic, bool is_prefix, Revision after,
                Revision through)

@@ -19,15 +19,26 @@ bool may_serve_later(const NodeStatus& node) {
   return node.repairing || node.has_full_disk() || has_hole_in_state(node, "filling");
 }
 
+Async<ErrorCode> read_again(const AsyncCalls& calls, const PastRead& query,
+                            const CallOptions& call) {
+  if (const auto* const view = std::get_if<wire::ViewRequest>(&query)) {
+    const Outcome outcome = co_await calls.view(*view, call);
+    co_return outcome.code;
+  }
+  const kv::ChangeQuery& poll = std::get<kv::ChangeQuery>(query);
+  const Duration no_wait = Duration::zero();
+  const Result<wire::ChangesReply> reply = co_await calls.changes(poll, no_wait, call);
+  co_return reply ? ErrorCode::ok : reply.error().code;
+}
+
 }  // namespace
 
 // A node calls a hole lost only after all its peers have answered. So a node that is silent here
 // need not be awaited.
-Async<Error> explain_failed_poll(Background& background, kv::ChangeQuery query, CallOptions call,
+Async<Error> explain_failed_poll(Background& background, PastRead query, CallOptions call,
                                  Error cause) {
   if (cause.code != ErrorCode::repairing || background.client() == nullptr) co_return cause;
   const AsyncCalls calls(background);
-  const Duration no_wait = Duration::zero();
   const std::size_t count = background.client()->options().endpoints.size();
   bool is_lost = false;
   for (std::size_t endpoint = 0; endpoint < count; ++endpoint) {
@@ -44,10 +55,9 @@ Async<Error> explain_failed_poll(Background& background, kv::ChangeQuery query, 
 
     // The hole may lie elsewhere, so see whether the node still refuses this very read.
     const CallOptions direct{kLossAnswerTimeMax, endpoint, call.tie};
-    const Result<wire::ChangesReply> reply = co_await calls.changes(query, no_wait, direct);
-    if (reply) co_return cause;
-    if (reply.error().code == ErrorCode::repairing && has_hole_in_state(node, "lost"))
-      is_lost = true;
+    const ErrorCode code = co_await read_again(calls, query, direct);
+    if (code == ErrorCode::ok) co_return cause;
+    if (code == ErrorCode::repairing && has_hole_in_state(node, "lost")) is_lost = true;
   }
   if (!is_lost) co_return cause;
   co_return Error{ErrorCode::damaged,

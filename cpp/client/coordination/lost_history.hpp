@@ -1,15 +1,20 @@
 // Tells a reader whether the history that it waits for can still come back by itself.
 #pragma once
 
+#include <variant>
+
 #include "client/transport/async_calls.hpp"
 #include "client/transport/background.hpp"
 
 namespace paxledger::client {
 
+// A poll for changes, or a read of an earlier state.
+using PastRead = std::variant<kv::ChangeQuery, wire::ViewRequest>;
+
 // Call it under the lock of the background, after `query` has failed with `cause`. Returns the
 // error `damaged` if that was `repairing` because all nodes have lost the history, and no repair is
 // under way. Otherwise it returns `cause`.
-Async<Error> explain_failed_poll(Background& background, kv::ChangeQuery query, CallOptions call,
+Async<Error> explain_failed_poll(Background& background, PastRead query, CallOptions call,
                                  Error cause);
 
 }  // namespace paxledger::client

@@ -1,5 +1,5 @@
 // What `import` does with keys whose meaning depends on the cluster that they came from: those of
-// leases, locks and topics (docs/spec/recipes.md).
+// leases, locks (docs/spec/recipes.md) and topics (docs/reference/topics.md).
 #pragma once
 
 #include <cstdint>

@@ -85,3 +85,22 @@ def test_a_reader_fails_at_lost_history_until_a_decision(make_cluster, tmp_path,
                 archive.next(timeout=scaled(30))
         else:
             assert [archive.next(timeout=scaled(30)).revision for _ in published] == published
+
+
+def test_a_subscriber_fails_if_what_was_kept_at_its_start_is_lost(make_cluster, tmp_path):
+    cluster = make_cluster(1, settings=SMALL_FILES).start()
+    with paxledger.Client(cluster.config) as db:
+        scans = db.topic("scans")
+        published = [scans.publish(os.urandom(250_000)) for _ in range(MESSAGES)]
+        scans.add_subscriber("archive")
+        scans.retain(count=1)
+    lose_second_block_file(cluster, tmp_path / "archive")
+
+    received = []
+    with (
+        paxledger.Client(cluster.config, timeout=scaled(3)) as db,
+        db.topic("scans").subscribe(subscriber="archive") as archive,
+        pytest.raises(paxledger.CorruptionError, match="all nodes have lost"),
+    ):
+        read_until_error(archive, received)
+    assert len(received) < MESSAGES and received == published[: len(received)]
