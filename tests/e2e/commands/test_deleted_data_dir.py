@@ -96,7 +96,7 @@ def test_down_stops_a_cluster_whose_majority_has_its_files(folder: Path) -> None
 def test_no_fault_ends_a_node_that_has_the_last_copy(folder: Path) -> None:
     run(folder, "up --nodes 1")
     run(folder, "put z 1")
-    shutil.rmtree((folder / "data/node-1/log").rename(folder / "deleted"))
+    shutil.rmtree((folder / "data/node-1").rename(folder / "deleted"))
     for fault in ("kill", "stop", "restart"):
         assert "`paxledger backup FILE`" in run(folder, f"fault {fault} 1", REFUSED).stderr
     run(folder, "backup r.backup")

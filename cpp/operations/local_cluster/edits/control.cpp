@@ -37,9 +37,10 @@ Result<Survey> survey_again(const Context& context) {
 // --- The file -----------------------------------------------------------------------------------
 
 Result<std::unique_ptr<Control>> Control::take(Context& context, NodeProcesses& processes) {
-  // A node whose pid file is gone too counts as stopped, and would be started a second time.
+  // A node whose pid file is gone too counts as stopped for other programs, which would start it
+  // a second time.
   std::vector<NodeId> unrecorded = nodes_without_files(context.configuration());
-  std::erase_if(unrecorded, [&](NodeId node) { return processes.status(node).pid != 0; });
+  std::erase_if(unrecorded, [&](NodeId node) { return processes.is_recorded(node); });
   if (!unrecorded.empty()) {
     return Error{ErrorCode::bad_request,
                  "no node was started: " + rescue_advice(context.configuration(), unrecorded)};

@@ -42,6 +42,8 @@ class NodeProcesses {
   // Whether a process of a node runs, and was not told to end.
   [[nodiscard]] bool is_running() const;
   [[nodiscard]] ProcessState state_of(NodeId node) const;
+  // Whether other programs can find the process of this node.
+  [[nodiscard]] bool is_recorded(NodeId node) const { return find_recorded(node).has_value(); }
   // Whether a node runs that dies with this process.
   [[nodiscard]] bool has_child() const;
   // Returns the nodes of this machine, with those that run although the file lacks them.
