@@ -22,11 +22,13 @@ __all__: list[str] = [
     "History",
     "Hold",
     "Inbox",
+    "LinkFault",
     "LocalCluster",
     "LocalGuard",
     "Member",
     "MemberSettings",
     "MessageBatch",
+    "NodeNames",
     "Operation",
     "PutSource",
     "ReadMode",
@@ -58,14 +60,15 @@ __all__: list[str] = [
     "fail_at_exit",
     "find_violation",
     "has_keys",
+    "is_link_fault",
     "leaders_of",
     "parse_duration",
     "parse_sites",
-    "parse_size",
     "parse_time",
     "plan_of_case",
     "random_fault_kinds",
     "read_configuration",
+    "sort_fault_words",
     "transaction_text",
 ]
 
@@ -652,6 +655,53 @@ class LocalCluster:
         Whether the nodes die with this interpreter.
         """
 
+class LinkFault:
+    """
+    A parsed fault of links. Raises BadRequest.
+    """
+    def __init__(
+        self,
+        name: str,
+        arguments: collections.abc.Sequence[str],
+        options: collections.abc.Mapping[str, str],
+    ) -> None: ...
+    def effect(self) -> tuple[bool, float, float, float, float, float, float, int]:
+        """
+        The fields of a LinkEffect.
+        """
+    def node_names(self) -> list[str]: ...
+    @property
+    def above_bytes(self) -> int: ...
+    @property
+    def probability(self) -> float: ...
+
+class NodeNames:
+    """
+    What the names of nodes mean. Raises BadRequest.
+    """
+    def __init__(
+        self,
+        nodes: collections.abc.Sequence[int],
+        sites: collections.abc.Sequence[tuple[str, collections.abc.Sequence[int]]],
+        find_leader: collections.abc.Callable[[], int],
+        find_running: collections.abc.Callable[[], collections.abc.Sequence[int]],
+        draw: collections.abc.Callable[[list[int]], int],
+    ) -> None: ...
+    def check(self, name: str, single: bool) -> None:
+        """
+        Checks a name without asking the cluster.
+        """
+    def find_links(self, fault: LinkFault) -> tuple[str, list[tuple[int, int]]]:
+        """
+        The text of its ends, and [(from, to)…].
+        """
+    def names_front(self, name: str) -> bool: ...
+    def resolve(self, name: str) -> tuple[str, list[int]]:
+        """
+        The name, with the id in the place of a role, and its nodes.
+        """
+    def resolve_single(self, name: str) -> int: ...
+
 class Simulation:
     """
     A simulated cluster; its plan is JSON, its times are seconds.
@@ -796,6 +846,7 @@ def has_keys(file: os.PathLike[str] | str | bytes) -> bool:
     Whether a cluster serves known users only.
     """
 
+def is_link_fault(name: str) -> bool: ...
 def leaders_of(arg0: bytes) -> WatchQuery: ...
 def parse_duration(text: str) -> float:
     """
@@ -805,11 +856,6 @@ def parse_duration(text: str) -> float:
 def parse_sites(text: str, nodes: collections.abc.Sequence[int]) -> dict[str, typing.Any]:
     """
     The sites of a YAML text that has only this key.
-    """
-
-def parse_size(text: str) -> int:
-    """
-    Bytes of a text such as '1400B' or '4KiB'. Raises ValueError.
     """
 
 def parse_time(text: str) -> int:
@@ -830,6 +876,11 @@ def random_fault_kinds() -> list[str]:
 def read_configuration(file: os.PathLike[str] | str | bytes) -> dict[str, typing.Any]:
     """
     The content of a cluster.yaml.
+    """
+
+def sort_fault_words(words: collections.abc.Sequence[str]) -> tuple[str, list[str], dict[str, str]]:
+    """
+    The name, the arguments and the options. Raises BadRequest.
     """
 
 def transaction_text(transaction: bytes) -> str: ...

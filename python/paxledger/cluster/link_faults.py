@@ -270,6 +270,8 @@ def _amounts_text(kind: str, parsed: _core.LinkFault) -> str:
         return f" {effect.delay_ms:g}ms{jitter}"
     if parsed.above_bytes:
         return f" {parsed.probability * 100:g}% --above={parsed.above_bytes}B"
+    if parsed.probability == 1:
+        return " 100%"  # In `drop all 1`, the number would be a node.
     return "" if effect.block else f" {parsed.probability:g}"
 
 

@@ -230,3 +230,23 @@ def test_a_damaged_packet_does_not_hide_the_next_request() -> None:
         packet[draw.randrange(14)] = draw.randrange(256)
         sent = GREETING + bytes([0, len(packet)]) + packet + b"\0\x12" + GET_ALICE
         assert RequestReader().feed(sent)[-1].text == "get 'alice'"
+
+
+def scan_five_keys(db: paxledger.Client) -> None:
+    list(db.scan())
+
+
+def test_a_report_shows_an_isolated_site_and_the_first_entries_of_a_scan() -> None:
+    sites = {"east": {"nodes": [1, 2], "round_trip": {"west": "2ms"}}, "west": {"nodes": [3]}}
+    data = dict.fromkeys("abcde", "x" * 100)  # A value is cut short with "…", as the list is.
+    with paxledger.Cluster(nodes=3, sites=sites) as cluster:
+        cluster.lead(1, timeout=60)
+        faults = lab.at(0, "isolate west", duration=0.2)
+        options = {"cluster": cluster, "nodes": 3, "data": data, "codec": "bytes"}
+        report = check(scan_five_keys, faults=faults, duration=1, **options)
+    assert report.ok, str(report)
+    cut_off = [lane for lane, spans in report.lanes.items() for s in spans if s.kind == "partition"]
+    assert cut_off == ["node 3"]
+    (calls,) = report.recent.values()
+    assert calls[0].method == "scan"
+    assert calls[0].result.count("revision") == 3 and calls[0].result.endswith("> …")

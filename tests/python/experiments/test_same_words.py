@@ -107,10 +107,10 @@ def test_wipe_deletes_only_the_data_of_one_stopped_node_and_asks_first():
 @pytest.mark.parametrize(
     ("action", "advice"),
     [
-        ("delay 1 2 50", "time: .* the unit is missing"),
-        ("delay 1 0.5", "time: .* the unit is missing"),
+        ("delay 1 2 50", "time: .*the unit is missing"),
+        ("delay 1 0.5", "time: .*the unit is missing"),
         ("delay 1 2 10%", 'time: found "10%"'),
-        ("delay 1 20ms --jitter=10", "--jitter: .* the unit is missing"),
+        ("delay 1 20ms --jitter=10", "--jitter: .*the unit is missing"),
         ("drop 1 2 50ms", 'probability: found "50ms"'),
         ("cut 1 2 --jitter=1ms", "cut has no option --jitter"),
     ],
@@ -130,9 +130,9 @@ def test_what_the_command_line_refuses_is_refused(action, advice):
         (lambda world: world.partition([1], (2,)), "partition 1 | 2"),
         (lambda world: world.delay(1, 5), "delay 1 5000ms"),
         (lambda world: world.delay(1, 2, "50ms", jitter=1e-5), "delay 1 2 50ms --jitter=0.01ms"),
-        (lambda world: world.drop("all", probability=1), "drop all 1"),
+        (lambda world: world.drop("all", probability=1), "drop all 100%"),
         (lambda world: world.drop(2, "10%", above=1400), "drop 2 10% --above=1400B"),
-        (lambda world: world.duplicate(1, 2, 1), "duplicate 1 2 1"),
+        (lambda world: world.duplicate(1, 2, 1), "duplicate 1 2 100%"),
         (lambda world: world.reorder(3, 1e-3), "reorder 3 0.001"),
     ],
 )

@@ -105,8 +105,19 @@ def test_simulated_repeats_differ_by_their_seed_or_else_warn():
     assert round(found.table["throughput"][0]) == compared["per second"]
     with pytest.warns(UserWarning, match="the repeats of a simulation are equal"):
         sweep(lambda action: simulate(action), action="drop all 5%", repeats=2)
-    with pytest.warns(UserWarning, match="1 failed, the first with inconclusive: 'drop all 7' at"):
-        sweep(simulate, action=["drop all 7"])
+    with pytest.warns(UserWarning, match="1 failed, the first with inconclusive: 'cut 1 1' at"):
+        sweep(simulate, action=["cut 1 1"])
+
+
+def test_a_run_whose_action_fails_only_the_second_time_has_an_error():
+    def simulate(interval):
+        schedule = lab.every(interval, "kill 3")
+        return sim.run(duration=1, schedule=schedule, clients=sim.Clients(count=1))
+
+    with pytest.warns(UserWarning, match="cannot kill node 3"):
+        found = sweep(simulate, interval=[0.6, 0.4])
+    assert [each.metadata["missed"] for each in found.results] == [[], []]
+    assert [bool(each) for each in found.table["error"]] == [False, True]
 
 
 def test_a_live_sweep_measures_real_clusters():
