@@ -14,7 +14,8 @@ void send_history_command(Program& program, const SendCommand& send) {
   Prng& prng = program.prng();
   const std::uint64_t revision = program.model().revision();
   if (program.profile().work.prunes_permille > 0 && prng.chance(1, 3)) {
-    send(kv::Prune{Height(prng.between(1, program.world().history().height().value()))}, {});
+    const Height newest = std::max(program.world().history().height(), Height(1));
+    send(kv::Prune{Height(prng.between(1, newest.value()))}, {});
   } else if (revision > 0 && prng.chance(1, 2)) {  // At revision 0 it would begin a restore.
     send(kv::RaiseRevision{Revision(revision + prng.below(5))}, {});
   } else {
