@@ -89,8 +89,10 @@ bool SafetyCheck::may_propose(const paxos::Accept& accept) const {
 }
 
 void SafetyCheck::check_vote(NodeId node, const paxos::Message& message,
-                             const paxos::Ballot& ballot, Height synced) {
+                             const paxos::Ballot& ballot, Height synced, bool is_forged) {
   const auto* epoch = history_.epoch(ballot.epoch);
+  // The history takes no block from such a node, so it lacks an epoch that this node applies first.
+  if (epoch == nullptr && is_forged) return;
   if (epoch == nullptr || !epoch->membership.contains(member(node))) {
     violated("members", node, "votes, and is no voter of that epoch: " + describe(message));
   } else if (synced < epoch->began) {
@@ -100,9 +102,10 @@ void SafetyCheck::check_vote(NodeId node, const paxos::Message& message,
 }
 
 void SafetyCheck::message_leaves(NodeId from, const paxos::Message& message,
-                                 const paxos::DurableState& durable, Slot trimmed, Height synced) {
+                                 const paxos::DurableState& durable, Slot trimmed, Height synced,
+                                 bool is_forged) {
   if (const auto* promise = std::get_if<paxos::Promise>(&message)) {
-    check_vote(from, message, promise->ballot, synced);
+    check_vote(from, message, promise->ballot, synced, is_forged);
     if (durable.promised < promise->ballot) {
       violated("durable", from, "sends a promise that is not in its log: " + describe(message));
     }
@@ -111,7 +114,7 @@ void SafetyCheck::message_leaves(NodeId from, const paxos::Message& message,
     if (durable.promised < prepare->ballot || prepare->ballot.node != from) {
       violated("durable", from, "uses a ballot that is not in its log: " + describe(message));
     }
-    check_vote(from, message, prepare->ballot, synced);
+    check_vote(from, message, prepare->ballot, synced, is_forged);
     promised_by_[prepare->ballot].insert(member(from));
   } else if (const auto* accept = std::get_if<paxos::Accept>(&message)) {
     value_seen(from, accept->ballot, accept->slot, accept->value);
@@ -127,7 +130,7 @@ void SafetyCheck::message_leaves(NodeId from, const paxos::Message& message,
                "proposes what no quorum leaves it to propose: " + describe(message));
     }
   } else if (const auto* accepted = std::get_if<paxos::Accepted>(&message)) {
-    check_vote(from, message, accepted->ballot, synced);
+    check_vote(from, message, accepted->ballot, synced, is_forged);
     const auto held = durable.accepted.find(accepted->slot);
     // A node may confirm an applied slot without a record. That slot is decided, so its value
     // cannot change (block_decided() checked the quorum).

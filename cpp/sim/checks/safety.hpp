@@ -54,9 +54,10 @@ class SafetyCheck {
   void record_handed_over(NodeId node, const paxos::DurableRecord& record);
   void record_durable(NodeId node, const paxos::DurableRecord& record);
   // A message leaves `from`, whose log durably holds `durable`, complete above `trimmed`, and whose
-  // blocks are durable up to `synced`.
+  // blocks are durable up to `synced`. `is_forged`: a fault has rewritten those blocks.
   void message_leaves(NodeId from, const paxos::Message& message,
-                      const paxos::DurableState& durable, Slot trimmed, Height synced);
+                      const paxos::DurableState& durable, Slot trimmed, Height synced,
+                      bool is_forged);
   // The node starts with a chain of `height` and a log that promises `promised`.
   void started(paxos::Member node, Height height, const paxos::Ballot& promised) {
     incarnations_[node.node] = node.incarnation;
@@ -99,7 +100,7 @@ class SafetyCheck {
   [[nodiscard]] bool is_quorum(Epoch epoch, const Members& members) const;
   void value_seen(NodeId node, const paxos::Ballot& ballot, Slot slot, const paxos::Value& value);
   void check_vote(NodeId node, const paxos::Message& message, const paxos::Ballot& ballot,
-                  Height synced);
+                  Height synced, bool is_forged);
   [[nodiscard]] bool may_propose(const paxos::Accept& accept) const;
   [[nodiscard]] bool is_chosen(const ledger::Block& block) const;
 

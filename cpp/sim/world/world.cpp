@@ -172,7 +172,7 @@ void World::leave(Node& n, paxos::Envelope envelope) {
   if (!n.forged || accepted == nullptr ||
       accepted->slot.value() > n.replica->applied().height().value()) {
     safety_.message_leaves(n.id, envelope.message, n.disk.durable(), n.disk.trimmed(),
-                           n.disk.synced());
+                           n.disk.synced(), n.forged);
   }
   if (envelope.to == n.id || !std::ranges::binary_search(ids_, envelope.to)) {
     safety_.violated("message", n.id, "is sent to node " + name(envelope.to));
