@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 
+#include "disk/upkeep/status.hpp"
 #include "scenario/play.hpp"
 #include "sim/world/describe.hpp"
 
@@ -107,10 +108,7 @@ TEST(FlippedBit, IsFoundWhenTheBlockIsReadForAPeer) {
   play.run(milliseconds(200));
   for (const NodeId node : play.world().nodes()) play.world().sync_blocks(node);
   const Height height = play.world().status(kOne).head.height;
-  std::size_t repairs = 0;
-  play.on_event = [&](const Event& event) {
-    repairs += event.kind == Event::Kind::fault && event.name == "repair" ? 1 : 0;
-  };
+  const auto repairs = [&] { return play.world().upkeep_status(kOne).counters.files_repaired; };
   const std::string file =
       play.world().disk(kOne).paths().blocks() + "/00000000000000000001.blocks";
   play.world().disk(kOne).disk().flip(file, 500, 1);
@@ -118,19 +116,20 @@ TEST(FlippedBit, IsFoundWhenTheBlockIsReadForAPeer) {
   play.world().disk(kThree).wipe();
   // Only node 1 is there to ask.
   play.loses = [&](const InFlight& flight) {
-    return is<paxos::Blocks>(flight) && flight.from == kTwo && flight.to == kThree && repairs == 0;
+    return is<paxos::Blocks>(flight) && flight.from == kTwo && flight.to == kThree &&
+           repairs() == 0;
   };
   play.world().restart(kThree);
   EXPECT_TRUE(play.reach(
       [&] {
         const auto all = play.world().nodes();
-        return repairs > 0 && std::all_of(all.begin(), all.end(), [&](NodeId node) {
+        return repairs() > 0 && std::all_of(all.begin(), all.end(), [&](NodeId node) {
                  const auto status = play.world().status(node);
                  return status.head.height >= height && !status.repairing;
                });
       },
       seconds(30)))
-      << repairs << " repairs; node 3 stands at " << describe(play.world().status(kThree));
+      << repairs() << " repairs; node 3 stands at " << describe(play.world().status(kThree));
   play.expect_no_violations();
 }
 

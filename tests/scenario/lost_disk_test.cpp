@@ -79,12 +79,12 @@ TEST(LostDisk, IsMadeGoodOnceTheBlocksAreDurableAndIsNotSaidToBeSooner) {
   EXPECT_FALSE(whole()) << "that is not on its disk";
 
   world.restart(kTwo);
-  EXPECT_TRUE(whole()) << "a start syncs what it finds";
+  EXPECT_FALSE(world.status(kTwo).repairing) << "a start syncs what it finds";
   world.crash(kTwo, nullptr);
-  play.loses = [](const InFlight&) { return true; };
+  play.loses = [](const InFlight& flight) { return !is<paxos::Heartbeat>(flight); };
   world.restart(kTwo);
-  EXPECT_FALSE(world.status(kTwo).non_voting) << describe(world.status(kTwo));
-  EXPECT_TRUE(play.reach(whole, seconds(5))) << "it needs nobody for that";
+  EXPECT_FALSE(world.status(kTwo).repairing) << describe(world.status(kTwo));
+  EXPECT_TRUE(play.reach(whole, seconds(5))) << "it needs only the heartbeats of its peers";
   play.expect_no_violations();
 }
 

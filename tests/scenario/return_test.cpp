@@ -17,12 +17,16 @@ using std::chrono::seconds;
 TEST(NewNode, AppliesOnlyTheBlocksAfterASnapshotBeforeItVotes) {
   LongLedger play;
   play.write(LongLedger::kManyWrites);
+  const Height snapshot =
+      std::min(play.world().status(kOne).snapshot, play.world().status(kTwo).snapshot);
+  ASSERT_GT(snapshot, Height(LongLedger::kManyWrites));
   play.applied = 0;
   play.lose_disk(kThree);
   ASSERT_TRUE(play.votes_again(kThree));
   EXPECT_EQ(play.installs, 1);
   EXPECT_EQ(play.applied_before_install, 0);
-  EXPECT_LT(play.applied, 40);
+  EXPECT_LE(snapshot.plus(static_cast<std::uint64_t>(play.applied)),
+            play.world().status(kThree).head.height);
   play.expect_whole_history();
   EXPECT_EQ(play.world().upkeep_status(kOne).copies, 3U);
 }

@@ -81,7 +81,7 @@ class Stage {
   std::map<std::string, std::function<void(const Words&)>> commands_;
   std::unique_ptr<World> world_;
   std::vector<std::string> output_;
-  std::set<std::string> hidden_{"Heartbeat"};
+  std::set<std::string> hidden_{"Heartbeat", "UpkeepMessage"};
   std::set<std::string> shown_;  // messages listed in spite of summary_
   std::set<NodeId> paused_;      // their timers do not ring and they receive nothing
   std::vector<InFlight> held_;

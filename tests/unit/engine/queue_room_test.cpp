@@ -126,7 +126,9 @@ TEST_F(FullTopics, BoundTheFailuresOfABacklogFromVersion3) {
   std::string list;
   kv::Publication{kv::TopicKeys("t").prefix, "job"}.append_to(list);
   while (store.memory_bytes() < kDataBytes * 995 / 1000) {
-    ASSERT_EQ(store.run(kv::Publish{list, 0}).code, ErrorCode::ok);
+    const Sequence acknowledged = std::exchange(store.sequence, store.sequence.next());
+    const kv::Command command{kv::Publish{list, 0}, store.session, store.sequence, acknowledged};
+    ASSERT_EQ(store.apply(command).result.code, ErrorCode::ok);
   }
   admission = Admission();
   while (take("a", 50)) ASSERT_GT(reject_taken("a"), 0U);

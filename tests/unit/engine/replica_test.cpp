@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/engine/writes/batch.hpp"
 #include "unit/engine/replica_fixture.hpp"
 
 namespace paxledger::engine {
@@ -40,11 +41,15 @@ TEST_F(ReplicaTest, AnswersALinearizableReadWithNoQuorumWhenItIsAlone) {
 }
 
 TEST_F(ReplicaTest, AnswersALocalReadAtOnceAndSaysFromWhichHeight) {
+  Recovered recovered(kCluster);
+  const SharedBytes raise = kv::leader_command(kv::RaiseVersion{kVersionMin});
+  (void)recovered.applied.apply_batch(*decode_batch(encode_batch({}, 0, {raise})));
+  start(std::move(recovered));
   const auto out = step(ReadsRequested{{{RequestKey(4), kv::Consistency::local,
                                          Lookup{SharedBytes("k")}, now_ + milliseconds(300)}}});
   ASSERT_EQ(out.replies.size(), 1u);
   EXPECT_EQ(code(out.replies.front()), ErrorCode::not_found);
-  EXPECT_EQ(out.replies.front().height, Height(0));
+  EXPECT_EQ(out.replies.front().height, Height(1));
 }
 
 TEST_F(ReplicaTest, SendsAPromiseOnlyAfterItsRecord) {
@@ -191,6 +196,7 @@ class LeaderTest : public ReplicaTest {
     paxos::Heartbeat heartbeat;
     heartbeat.promised = replica_->promised();
     heartbeat.head = replica_->applied().head();
+    heartbeat.versions = replica_->status(now_).versions;
     heartbeat.hears_leader = replica_->role() == Role::leader;
     heartbeat.leader = heartbeat.hears_leader ? NodeId(1) : kNobody;
     return step(Received{NodeId(2), heartbeat, incarnation});
