@@ -232,8 +232,9 @@ def test_a_damaged_packet_does_not_hide_the_next_request() -> None:
         assert RequestReader().feed(sent)[-1].text == "get 'alice'"
 
 
-def scan_five_keys(db: paxledger.Client) -> None:
+def scan_and_put(db: paxledger.Client) -> None:
     list(db.scan())
+    db.put("z", "done")
 
 
 def test_a_report_shows_an_isolated_site_and_the_first_entries_of_a_scan() -> None:
@@ -243,10 +244,10 @@ def test_a_report_shows_an_isolated_site_and_the_first_entries_of_a_scan() -> No
         cluster.lead(1, timeout=60)
         faults = lab.at(0, "isolate west", duration=0.2)
         options = {"cluster": cluster, "nodes": 3, "data": data, "codec": "bytes"}
-        report = check(scan_five_keys, faults=faults, duration=1, **options)
+        report = check(scan_and_put, faults=faults, duration=1, **options)
     assert report.ok, str(report)
     cut_off = [lane for lane, spans in report.lanes.items() for s in spans if s.kind == "partition"]
     assert cut_off == ["node 3"]
     (calls,) = report.recent.values()
-    assert calls[0].method == "scan"
-    assert calls[0].result.count("revision") == 3 and calls[0].result.endswith("> …")
+    shown = next(call.result for call in calls if call.method == "scan")
+    assert shown.count("revision") == 3 and shown.endswith("> …")
