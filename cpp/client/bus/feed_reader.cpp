@@ -278,8 +278,14 @@ Async<Result<FeedBatch>> FeedReader::bridge_gap(const Error& cause) {
   } else if (needed > place_ && query_.skips_gaps) {
     batch.gap = {place_, history.revision, Cause::lost_repeats};
   }
-  if (batch.gap && !query_.skips_gaps) co_return cause;
+  const bool must_fail = batch.gap && !query_.skips_gaps;
+  if (must_fail && (!keeps_all || place_ >= kept_through_)) co_return cause;
   bridged_from_ = place_;
+  if (must_fail) {
+    // A restore has spared the kept messages. They come before the error for the later ones.
+    read_kept(kept_through_, revision);
+    co_return FeedBatch{.through = place_};
+  }
   follow_after(place_);
   read_kept(history.revision, revision);
   co_return std::move(batch);

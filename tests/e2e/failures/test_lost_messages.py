@@ -94,6 +94,13 @@ def test_a_subscriber_fails_if_what_was_kept_at_its_start_is_lost(make_cluster, 
         published = [scans.publish(os.urandom(250_000)) for _ in range(MESSAGES)]
         scans.add_subscriber("archive")
         scans.retain(count=1)
+        # After a start from an earlier snapshot, the node would have the messages in its memory.
+        node = cluster.node(1)
+        height = node.status()["height"]
+        wait_until(
+            "a snapshot lacks the messages",
+            lambda: db.put("filler", os.urandom(100_000)) and node.status()["snapshot"] > height,
+        )
     lose_second_block_file(cluster, tmp_path / "archive")
 
     received = []

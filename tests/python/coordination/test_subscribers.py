@@ -26,6 +26,12 @@ def take(subscription, count):
     return [subscription.next(SOON) for _ in range(count)]
 
 
+def publish_singly(topic, messages):
+    """The retention deletes nothing of a batch at once, so each message gets a command."""
+    for each in messages:
+        topic.publish(each)
+
+
 def values(subscription, count):
     return [each.value for each in take(subscription, count)]
 
@@ -92,9 +98,9 @@ def test_a_subscriber_continues_after_its_last_acknowledgement(db):
 def test_a_subscriber_gets_what_was_kept_when_it_was_added(db, since):
     topic = db.topic(f"early-{since}", codec="json")
     topic.retain(count=3)
-    topic.publish_many(range(5))
+    publish_singly(topic, range(5))
     topic.add_subscriber("s", since=since)
-    topic.publish_many(range(5, 10))
+    publish_singly(topic, range(5, 10))
     first = 0 if since else 2
     assert topic.count() == 3 and not topic.subscribers()["s"].lag_is_exact
     with topic.subscribe(subscriber="s") as reader:
@@ -111,7 +117,7 @@ def test_a_subscriber_that_release_0_6_0_has_added_gets_what_was_kept_then(db):
     place = {"after": 0, "kept_through": last, "token": 0, "received": 0}
     fields = ",".join(f'"{name}":"{number:020}"' for name, number in place.items())
     db.put("added-before#subscriber/s", f"{{{fields}}}".encode(), codec="bytes")
-    topic.publish_many([3, 4])
+    publish_singly(topic, [3, 4])
     assert values(topic.subscribe(subscriber="s"), 4) == [1, 2, 3, 4]
 
 
@@ -121,7 +127,7 @@ def test_without_the_history_a_subscriber_gets_the_kept_messages_or_is_told(make
         quiet, busy = db.topic("quiet", codec="json"), db.topic("busy", codec="json")
         for topic in quiet, busy:
             topic.retain(count=3)
-            topic.publish_many(range(5))
+            publish_singly(topic, range(5))
             topic.add_subscriber("s")
         busy.publish(5)  # That deletes message 2, and none that came after the subscriber.
         refused = cluster.command("prune", "--before", "now", "--yes")
@@ -140,7 +146,7 @@ def test_without_the_history_a_subscriber_gets_the_kept_messages_or_is_told(make
         assert told.returncode != 0 and not told.stdout and "--since all" in told.stderr
 
         busy.rewind_subscriber("s", since="all")
-        busy.publish_many([6, 7, 8])
+        publish_singly(busy, [6, 7, 8])
         assert values(busy.subscribe(subscriber="s"), 6) == [3, 4, 5, 6, 7, 8]
 
 
@@ -149,7 +155,7 @@ def test_a_subscriber_of_a_restored_cluster_gets_what_was_kept(make_cluster, sin
     cluster = make_cluster(1).start()
     with connect(cluster) as db:
         db.topic("t").retain(count=2)
-        db.topic("t", codec="json").publish_many(range(3))
+        publish_singly(db.topic("t", codec="json"), range(3))
     cluster.json("backup", cluster.root / "saved.backup")
     cluster.stop()
     cluster.node(1).wipe()
@@ -157,7 +163,7 @@ def test_a_subscriber_of_a_restored_cluster_gets_what_was_kept(make_cluster, sin
     with paxledger.Client(cluster.endpoints, timeout=SOON) as db:
         topic = db.topic("t", codec="json")
         topic.add_subscriber("s", since=since)
-        topic.publish_many([3, 4])
+        publish_singly(topic, [3, 4])
         assert values(topic.subscribe(subscriber="s"), 4) == [1, 2, 3, 4]
 
 
@@ -422,7 +428,10 @@ def test_a_restore_ends_a_reader_and_keeps_the_place(make_cluster):
         cluster.json("restore", cluster.root / "saved.backup")
         with pytest.raises(paxledger.Pruned):
             replay.next(SOON)
-        assert values(topic.subscribe(subscriber="s"), 1) == [2]
+        with topic.subscribe(subscriber="s") as reader:
+            assert values(reader, 1) == [2]
+            with pytest.raises(paxledger.Pruned):
+                reader.next(SOON)
 
 
 @pytest.mark.long

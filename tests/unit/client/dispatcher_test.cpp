@@ -194,7 +194,7 @@ TEST_F(DispatcherTest, WaitsWhileALargePacketMovesButNotForAKernelThatOnlyAcknow
 TEST_F(DispatcherTest, TheLimitOfTheDataRefusesOneCopyOnly) {
   const auto only = put("a");
   open_session();
-  reply(0, ids(0).at(0), ErrorCode::too_large);
+  reply(0, ids(0).at(0), ErrorCode::too_large, "the data has reached its limit");
   EXPECT_EQ(only->end->code, ErrorCode::too_large);
   EXPECT_TRUE(only->end->message.starts_with("the data has reached its limit"));
   const auto copied = put("b");
