@@ -139,8 +139,8 @@ def test_an_idle_worker_waits_for_the_jobs_that_are_left(one, start, left):
         assert other.stdout.readline() == "begun\n"
         end(other, signal.SIGKILL)
     script = '[ "$PAXLEDGER_ATTEMPT" = 2 ] && cat' if left == "retry" else "cat"
-    done = one.command(*work, "--idle", "50ms", "--", "sh", "-c", script)
-    assert (done.returncode, done.stdout.strip()) == (0, "job"), done.stderr
+    worker = start(one, *work, "--idle", "50ms", "--", "sh", "-c", script)
+    assert worker.stdout.read().strip() == "job" and worker.wait() == 0
 
 
 def test_an_idle_worker_does_not_wait_for_another_group(one):

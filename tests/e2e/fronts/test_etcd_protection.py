@@ -381,7 +381,10 @@ def test_a_running_front_keeps_demanding_authentication_of_a_restored_cluster(
     front = make_front(cluster, QUICK, "--auth-record", cluster.root / record)
     front.call("kv/put", key=KEY)
     unprotected = back_up(cluster)
-    front.enable_auth()
+    other = make_front(cluster, QUICK)
+    other.enable_auth()
+    other.stop()
+    assert front.refusal("kv/range", key=KEY)  # So it has seen the authentication.
     restore(cluster, unprotected)
     wait_until("it has restarted itself", lambda: front.log_text().count("serves http") == 2, 60)
     assert_locked(front, "this etcd front is locked")

@@ -109,9 +109,12 @@ def test_a_damaged_newest_file_does_not_hide_that_a_folder_is_of_a_lost_cluster(
     cluster.json("up", "--new")
     folder = cluster.root / "saved"
     line = "paxledger backup saved --history --keep 2 --timeout 2s"
-    for number, options in enumerate(["", "--new-after 1ms", ""]):
+    shell(cluster.root, line)
+    (first,) = folder.glob("*.backup")
+    first.rename(f"{str(first).rpartition('-')[0]}-20200101T000000Z.backup")  # A new file is due.
+    for number in range(2):
         cluster.json("put", "precious", number)
-        shell(cluster.root, f"{line} {options}")
+        shell(cluster.root, f"{line} --new-after 1d")
     _, newest = sorted(folder.glob("*.backup"))
     newest.write_bytes(newest.read_bytes()[: -1 if damage == "end" else 40])
     if damage == "set aside":
