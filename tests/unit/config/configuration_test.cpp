@@ -479,7 +479,7 @@ TEST_F(ConfigurationFile, SaysWhereAFileIsNoUtf8) {
   std::ofstream(folder_ / "cluster.yaml") << "\xff\xfe" << std::string("c\0\0\xd8", 4);
   const auto wide = read_configuration(folder_ / "cluster.yaml");
   ASSERT_FALSE(wide.ok());
-  EXPECT_NE(wide.error().message.find(":1:2: found the byte \\xed, expected text in UTF-8"),
+  EXPECT_NE(wide.error().message.find(":1:2: found the byte \\xff, expected text in UTF-8"),
             std::string::npos)
       << wide.error().message;
 }
