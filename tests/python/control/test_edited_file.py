@@ -203,7 +203,7 @@ def test_a_setting_without_effect_gets_a_warning_and_mere_advice_does_not(file):
     with pytest.warns(UserWarning, match="zeromq_http has no effect") as warned:
         cluster = Cluster(file).start()
     assert [each.filename for each in warned] == [__file__]
-    file.write_text("nodes: 2\nzeromq_http: 127.0.0.1:7401\n")
+    file.write_text("zeromq_http: 127.0.0.1:7400\nnodes: 2\n")  # A warning names its line.
     with pytest.warns(UserWarning, match="zeromq_http has no effect"):
         cluster.start()
     cluster.close()
