@@ -46,6 +46,26 @@ def test_an_undo_from_before_the_start_asks_for_a_revision(front: Front, tmp_pat
         assert mirror.json(*UNDO, "--since", good, "--yes")["revision"] == last + 1
 
 
+def test_an_undo_within_a_gap_names_the_revisions_at_its_ends(front: Front, mirror: Mirror) -> None:
+    before = 2
+    mirror.run("down")
+    for key in (b"other", b"other", b"config/password", b"other"):
+        after = front.call("kv/put", key=key, value=b"bad")["header"]["revision"]
+    front.call("kv/compaction", revision=after)
+    mirror.run("up")
+    mirror.wait_for(after)
+    kube = ("kube", "undo", "-n", "shop", "--into-etcd")
+    for line in (UNDO, (*UNDO, "--force"), kube):
+        said = mirror.run(*line, "--since", before + 1, "--yes", code=6)
+        assert f"Use --since {before} to take back" in said and f"--since {after} to keep" in said
+    said = mirror.run(*UNDO, "--since", before, "--until", before + 1, "--yes", code=6)
+    assert "--until is within a gap" in said
+
+    (burst,) = mirror.json("activity", "config/", "--since", before)["bursts"]
+    assert (burst["since"], burst["until"]) == (before, after)
+    assert mirror.json(*UNDO, "--since", before, "--yes")["revision"] == after + 1
+
+
 def test_values_need_the_token_of_a_secured_mirror(mirror: Mirror) -> None:
     key = b"config/password".hex()
     reads = {"get": {"key": key}, "history": {"key": key}, "scan": {}, "block": {"height": 1}}
