@@ -80,7 +80,8 @@ def check_rotation_continues(folder, expected):
     """The file in the release's folder of backups gains that write too, and stays the only one."""
     backups = folder.path / expected["backup_folder"]
     (file,) = backups.glob("*.backup")
-    folder.json("backup", backups, "--history", "--keep", 2, "--keys", expected["keys"])
+    rotation = ["--keep", 2, "--new-after", "36500d"]  # The sample's file grows older every day.
+    folder.json("backup", backups, "--history", *rotation, "--keys", expected["keys"])
     assert list(backups.glob("*.backup")) == [file]
     (change,) = folder.json("history", "one more", "--backup", file)["changes"]
     assert change["value"] == "value"
