@@ -2,6 +2,7 @@
 
 import time
 
+import pytest
 import yaml
 
 import paxledger
@@ -39,7 +40,8 @@ def check_cluster(folder: Folder, expected: Object) -> None:
 def check_world(folder: Folder, expected: Object) -> None:
     from paxledger import sim
 
-    world = sim.World(plan=(folder.path / expected["file"]).read_text())
+    with pytest.warns(UserWarning, match="runs them at version 5"):
+        world = sim.World(plan=(folder.path / expected["file"]).read_text())
     assert world.sites == expected["sites"]
 
 
