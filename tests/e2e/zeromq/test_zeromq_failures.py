@@ -214,6 +214,7 @@ def test_a_subscriber_gets_what_was_kept_at_its_start_or_counts_a_gap(
     front = own_bus.front({"topic": "t", "subscriber": "archive"}, cluster=cluster).start()
     first = 500 if is_pruned else 0
     assert receive(own_bus.subscribe(front), 1500 - first) == numbered(1500 - first, start=first)
+    front.wait_entry("it has sent all", lambda entry: entry["delivered"] == 1500 - first)
     assert front.status()["entries"][0]["gaps"] == int(is_pruned)
 
 
