@@ -81,13 +81,14 @@ def test_down_stops_a_node_whose_folder_was_deleted_but_not_one_whose_folder_was
         assert cluster.node(1).state == "stopped"
 
 
-def test_close_stops_a_node_whose_folder_was_deleted(tmp_path):
+def test_close_can_be_told_to_stop_a_node_whose_folder_was_deleted(tmp_path):
     file = tmp_path / "project" / "cluster.yaml"
     file.parent.mkdir()
     file.write_text("nodes: 1\n")
     with paxledger.Cluster(file) as cluster:
         node = psutil.Process(cluster.node(1).pid)
         shutil.rmtree(file.parent)
+        cluster.close(accept_data_loss=True)
     assert not node.is_running() or node.status() == psutil.STATUS_ZOMBIE
 
 

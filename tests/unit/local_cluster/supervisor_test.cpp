@@ -125,7 +125,7 @@ TEST_F(SupervisorTest, TheNextStartFinishesAnInterruptedOverlap) {
 
 TEST_F(SupervisorTest, ARestartStopsWhatIsNoLongerDescribed) {
   ASSERT_TRUE(supervisor().start(kTimeout).ok());
-  companion_.name = "test-2";
+  companion_.name = "test.2";
   ASSERT_TRUE(supervisor().restart(kTimeout, DataLoss::refuse).ok());
   EXPECT_TRUE(!runs(0) && runs(1));
 }
