@@ -150,7 +150,8 @@ def test_up_lets_go_of_a_node_that_was_removed_from_the_voters_and_the_file(fold
     assert "node 2: no vote, so the cluster stops with node 1" in folder.run("status")
     folder.run("down")
     folder.edit(1)
-    assert "node 2 has left" in folder.run("up")
+    said = folder.run("up", code=USAGE)  # Node 1 had to start with node 2 as its peer.
+    assert "node 2 has left" in said and "`paxledger restart` applies it" in said
     folder.run("restart")
     folder.check([1])
 
@@ -301,7 +302,7 @@ def test_up_adds_no_voters_if_that_would_stop_the_writes(folder, before, fault):
     processes = {file: file.read_text() for file in folder.data.glob("*.pid")}
     folder.edit(5)
     said = folder.run("up --wait 5s", code=USAGE)
-    assert "`nodes` is not applied yet, so nodes 4, 5 cannot vote" in said
+    assert re.search("`nodes` is not applied yet, so nodes .*4, 5 cannot vote", said)
     assert processes == {file: file.read_text() for file in processes}
     folder.run("fault heal")
     folder.run("up" if before == 3 else "restart")

@@ -54,8 +54,13 @@ std::vector<CompanionKind> stateless_kinds() {
 }
 
 CompanionHost host_of(Context& context) {
+  // The companions come from the same installation as the nodes.
+  std::filesystem::path daemon = context.options().daemon;
+  if (daemon.empty()) {
+    if (const auto found = find_program("paxledgerd")) daemon = *found;
+  }
   return {.configuration = context.configuration(),
-          .programs = context.options().daemon.parent_path(),
+          .programs = daemon.parent_path(),
           .die_with_parent = context.options().dies_with_this_process,
           .tell = std::bind_front(&Context::tell, &context),
           .sleep = std::bind_front(&Context::sleep, &context),
