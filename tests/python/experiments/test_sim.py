@@ -111,7 +111,7 @@ def test_ctrl_c_interrupts_a_long_run_which_can_continue(call: str) -> None:
         # Clients of the killed leader wait for long, while there are many heartbeats.
         timing = sim.Timing(heartbeat=0.001, election_timeout=0.1)
         clients = sim.Clients(count=40, think=0.02, timeout=18.0)
-        world = sim.World(seed=9, nodes=9, timing=timing, clients=clients, events=False)
+        world = sim.World(seed=1, nodes=9, timing=timing, clients=clients, events=False)
         world.run(until=0.5)
         world.kill("leader")
         return world
@@ -203,8 +203,8 @@ def test_a_request_is_answered_and_stored_everywhere(world: sim.World) -> None:
     assert world.get(1, "alice", local=True).outcome == "not_found"
     world.chain(1).verify()
     operations = [repr(each) for block in world.chain(1) for each in block.operations]
-    assert operations[0] == "change_members(1, 2, 3)"
-    assert operations[2:] == ["put(b'alice', b'555-0100')", "remove(b'alice')"]
+    assert operations[:2] == ["change_members(1, 2, 3)", "raise_version(5)"]
+    assert operations[4:] == ["put(b'alice', b'555-0100')", "remove(b'alice')"]
     assert world.finish() == "passed"
 
 
