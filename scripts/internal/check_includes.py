@@ -88,9 +88,9 @@ ROWS = {
     "zeromq/logic": "base kv recipes client/bus/feed_batch.hpp zeromq/zmtp",
     "zeromq/zmtp": "base",
     "paxledger": "base kv client ledger config membership recipes/frames.hpp",
-    "console": "base os json client health local_cluster ledger kv kubernetes recipes net/addresses "
+    "console": "base os json client health local_cluster ledger kv kubernetes recipes "
     "config membership value_diff kube undo terminal/shell_command.hpp arguments/words.hpp "
-    "net/sockets/local_guard.hpp",
+    "net/addresses net/sockets/local_guard.hpp",
     "sim": "base json ledger paxos kv recipes engine trace wire storage history upkeep client "
     "node/service",
     "old_data": "base json ledger kv engine storage",

@@ -35,6 +35,8 @@ struct FeedQuery {
   bool skips_gaps = false;
   // The reader has had the messages up to this number. If those are gone, that is no error.
   Revision received;
+  // If this revision is above `kept_through`, it leaves out what was deleted up to here, too.
+  Revision kept_at;
 };
 
 class FeedReader;

@@ -96,12 +96,13 @@ void FeedReader::follow_after(Revision place) {
 }
 
 Async<Result<void>> FeedReader::open_kept_state() {
+  // This fails after a restore, which has also replaced the revision that `kept_at` names.
   StateReader then(*background_, call_, kept_through_);
   const StateReader::Wanted nothing{range_, 0};
   CO_RETURN_IF_ERROR(co_await then.first(nothing));
   StateReader present(*background_, call_);
   CO_ASSIGN_OR_RETURN(state, co_await first_whole_state(present, query_.topic, kept_through_));
-  read_kept(kept_through_, state);
+  read_kept(kept_through_, std::max(state, query_.kept_at));
   co_return Result<void>();
 }
 
@@ -154,7 +155,7 @@ PastRead FeedReader::next_read() const {
   const kv::KeyRange unread = kv::TopicKeys(query_.topic).messages_after(place_);
   const kv::Step page{.keys = kv::Keys::of(unread), .limit = KeptMessages::kMessagesAtOnce};
   return wire::ViewRequest{.transaction = SharedBytes(kv::TransactionWriter().then(page).encode()),
-                           .revision = kept_through_,
+                           .revision = std::max(kept_through_, query_.kept_at),
                            .is_page = true};
 }
 

@@ -103,7 +103,7 @@ std::string StoredPlace::encode() const {
          R"("})";
 }
 
-std::optional<StoredPlace> StoredPlace::parse(std::string_view value) {
+std::optional<StoredPlace> StoredPlace::parse(std::string_view value, Revision written_at) {
   std::string_view rest = value;
   const auto next_number = [&rest] {
     rest.remove_prefix(std::min(rest.find('0'), rest.size()));
@@ -111,7 +111,8 @@ std::optional<StoredPlace> StoredPlace::parse(std::string_view value) {
     rest.remove_prefix(digits.size());
     return kv::number_in(digits);
   };
-  const StoredPlace read{next_number(), next_number(), next_number(), next_number()};
+  StoredPlace read{next_number(), next_number(), next_number(), next_number()};
+  if (read.token == Revision(0)) read.added_at = written_at;
   return read.encode() == value ? std::optional(read) : std::nullopt;
 }
 

@@ -36,10 +36,14 @@ struct StoredPlace {
   // If this is above `after`, the reader's socket has had the messages up to here. They come again
   // as long as they exist, because its program may have ended before it took them.
   Revision received;
+  // The revision of the creation or the rewind, which is not part of the value. The key's revision
+  // tells it until a reader writes the key; afterwards it is 0.
+  Revision added_at;
 
   // The text always has the same size, so that a place can move at the data limit.
   [[nodiscard]] std::string encode() const;
-  [[nodiscard]] static std::optional<StoredPlace> parse(std::string_view value);
+  [[nodiscard]] static std::optional<StoredPlace> parse(std::string_view value,
+                                                        Revision written_at = {});
 };
 
 // A subscriber begins after this moment; kv::Moment() is now. Without one, it begins with the

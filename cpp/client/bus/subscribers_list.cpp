@@ -22,6 +22,7 @@ struct NextMessage {
 struct Unread {
   Revision after;
   Revision history_from;  // It needs the state at this revision, and all later changes.
+  Revision added_at;      // as in StoredPlace
 };
 
 // The survey's coroutines run under the lock of the Background.
@@ -81,7 +82,7 @@ Async<Result<void>> SubscriberSurvey::add_topic(const std::string& topic) {
     CO_ASSIGN_OR_RETURN(found, co_await state.first(wanted));
     for (const kv::ScanItem& item : found.items) {
       const SubscriberKeys keys(topic, item.key.view().substr(prefix.size()));
-      const auto place = StoredPlace::parse(item.value.view());
+      const auto place = StoredPlace::parse(item.value.view(), item.revision);
       if (place && kv::is_name(keys.name)) CO_RETURN_IF_ERROR(co_await add(keys, *place));
     }
     if (!found.more || found.items.empty()) co_return Result<void>();
@@ -101,7 +102,7 @@ Async<Result<void>> SubscriberSurvey::add(const SubscriberKeys& keys, const Stor
   std::optional<NextMessage> first;
   for (const kv::ScanItem& item : kept.items)
     first = {kv::number_in(item.key.view()), item.revision};
-  const Unread unread{had, std::max(had, place.kept_through)};
+  const Unread unread{had, std::max(had, place.kept_through), place.added_at};
   if (!is_history_unreadable_) {
     const Result<void> judged = co_await judge(status, unread, first);
     if (!judged && judged.error().code != ErrorCode::repairing) co_return judged.error();
@@ -142,7 +143,7 @@ Async<Result<void>> SubscriberSurvey::judge(SubscriberStatus& status, const Unre
   if (status.pruning != safe || query_.planned_prune) co_return Result<void>();
 
   const Revision after = std::max(unread.history_from, start);
-  const Unread rest{unread.after, after};
+  const Unread rest{unread.after, after, unread.added_at};
   CO_ASSIGN_OR_RETURN(replayed, co_await search_history(status.topic, rest));
   // Only a message that the topic no longer keeps depends on the history.
   const bool is_only_in_history =
@@ -209,8 +210,10 @@ Async<Result<std::optional<NextMessage>>> SubscriberSurvey::search_history(const
                                                                            const Unread& unread) {
   const Revision after = unread.history_from;
   if (unread.after < after) {
-    StateReader then(*background_, call_, after);
-    const StateReader::Wanted wanted{kv::TopicKeys(topic).messages_after(unread.after)};
+    StateReader then(*background_, call_, std::max(after, unread.added_at));
+    const kv::TopicKeys keys(topic);
+    const StateReader::Wanted wanted{
+        {keys.messages_after(unread.after).from, keys.messages_after(after).from}};
     CO_ASSIGN_OR_RETURN(kept, co_await then.first(wanted));
     if (!kept.items.empty()) {
       const kv::ScanItem& first = kept.items.front();

@@ -71,7 +71,8 @@ Result<bool> Subscription::follow_subscriber() {
   const FeedQuery query{.topic = query_.topic,
                         .since = {position.place.after, {}},
                         .kept_through = position.place.kept_through,
-                        .received = position.place.received};
+                        .received = position.place.received,
+                        .kept_at = position.place.added_at};
   const auto old =
       std::exchange(feed_, std::make_shared<Feed>(*background_->client(), query, call_));
   feed_->start(ignore_outcome);

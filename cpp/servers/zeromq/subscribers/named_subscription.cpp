@@ -49,8 +49,7 @@ void NamedSubscription::begin_round(const client::StoredPlace& place) {
   unsettled_.clear();
   own_feed_.reset();
   own_through_ = std::max(place.kept_through, place.received);
-  if (place.after < own_through_)
-    own_feed_.emplace(parts_.services, parts_.entry.topic, 0, place.kept_through, place.received);
+  if (place.after < own_through_) own_feed_.emplace(parts_.services, parts_.entry.topic, 0, place);
 }
 
 SharedFeed* NamedSubscription::source() {

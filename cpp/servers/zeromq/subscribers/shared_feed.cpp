@@ -16,12 +16,8 @@ constexpr Duration kUnusedCacheTimeMax = std::chrono::seconds(30);
 }  // namespace
 
 SharedFeed::SharedFeed(Services& services, std::string topic, std::size_t cache_bytes,
-                       Revision kept_through, Revision received)
-    : services_(services),
-      topic_(std::move(topic)),
-      kept_through_(kept_through),
-      received_(received),
-      cache_(cache_bytes) {}
+                       const client::StoredPlace& start)
+    : services_(services), topic_(std::move(topic)), start_(start), cache_(cache_bytes) {}
 
 SharedFeed::~SharedFeed() {
   while (!cursors_.empty()) drop(cursors_.begin());
@@ -90,9 +86,10 @@ void SharedFeed::admit_queued() {
       if (!make_room()) return;
       const client::FeedQuery query{.topic = topic_,
                                     .since = {.revision = place},
-                                    .kept_through = kept_through_,
+                                    .kept_through = start_.kept_through,
                                     .skips_gaps = true,
-                                    .received = received_};
+                                    .received = start_.received,
+                                    .kept_at = start_.added_at};
       const auto feed = std::make_shared<client::Feed>(services_.client, query);
       feed->start(client::ignore_outcome);  // take() repeats its error.
       cursors_.emplace(place, Cursor{feed});

@@ -15,6 +15,7 @@
 #include <map>
 
 #include "client/bus/feed.hpp"
+#include "client/bus/subscribers.hpp"
 #include "servers/zeromq/logic/page_cache.hpp"
 #include "servers/zeromq/services.hpp"
 
@@ -22,9 +23,9 @@ namespace paxledger::zeromq {
 
 class SharedFeed {
  public:
-  // `kept_through` and `received` are those of a client::FeedQuery.
+  // `start` is the place of the only reader, if that is a named subscriber with a feed of its own.
   SharedFeed(Services& services, std::string topic, std::size_t cache_bytes,
-             Revision kept_through = {}, Revision received = {});
+             const client::StoredPlace& start = {});
   ~SharedFeed();
 
   // Returns the page that continues at this place. If that is null, it calls `waiter` when it is
@@ -55,8 +56,7 @@ class SharedFeed {
 
   Services& services_;
   const std::string topic_;
-  const Revision kept_through_;
-  const Revision received_;
+  const client::StoredPlace start_;
   Callbacks callbacks_{services_.loop};
 
   PageCache cache_;
