@@ -51,7 +51,7 @@ COMMANDS = [
     "increment n", "increment n 2", "scan --at REVISION", "history n --diff",
     "diff --since REVISION", "history n --verify --save proof", "verify proof --keys cluster.pub",
     "undo --key n --yes", "import keys.jsonl --dry-run",
-    "publish o bad", "publish o late --delay 1h --id a", "topic", "topic o --dead g",
+    "publish o late --delay 1h --id a", "publish o bad", "topic", "topic o --dead g",
     "backup all --history", "verify all --keys cluster.pub", "history n --backup all",
     "activity", "diff --since REVISION --only created --exclude o*", "txn increment.json",
     "increment w --ttl 1h", "publish o later --delay 2h", "topic o --cancel DELAYED",

@@ -21,7 +21,7 @@ bool has_unfinished_messages(const kv::TopicPage& page, std::string_view group) 
   if (page.topics.empty()) return false;
   const kv::TopicStatus& topic = page.topics.front();
   const auto found = std::ranges::find(topic.groups, group, &kv::GroupStatus::name);
-  return topic.delayed > 0 || (found != topic.groups.end() && found->backlog + found->open() > 0);
+  return found != topic.groups.end() && found->backlog + found->open() > 0;
 }
 
 }  // namespace

@@ -455,20 +455,12 @@ run_full_job() {
     'full#topic/group/workers#open' "$PAXLEDGER_MESSAGE" "$job" 0 | app txn
 }
 
-is_full_queue_drained() {
-  [[ $(app topic full) == *'"waiting":0,"held":0,'* ]]
-}
-
-# drain_full_queue FAILING WRITING OPTION…: delayed jobs stay, so --idle would not end the worker.
+# drain_full_queue FAILING WRITING OPTION…
 drain_full_queue() (
   export -f run_full_job app fail
   export PATIENCE
-  paxledger work full --group workers --concurrency 4 "${@:3}" -f app.credentials --timeout "${PATIENCE}s" -- \
-    bash -c "run_full_job $1 $2" &
-  worker=$!
-  while kill -0 "$worker" && ! is_full_queue_drained; do sleep 0.25; done
-  kill "$worker"
-  wait "$worker"
+  paxledger work full --group workers --concurrency 4 --idle 3s "${@:3}" -f app.credentials --timeout "${PATIENCE}s" -- \
+    bash -c "run_full_job $1 $2"
 )
 
 cancel_first_delayed() {

@@ -130,9 +130,10 @@ def test_a_prune_deletes_unread_messages_only_if_told_so(one):
     one.json("prune", "--before", "now", "--yes", "--accept-data-loss")
 
 
-@pytest.mark.parametrize("left", ["retry", "delay", "held"])
+@pytest.mark.parametrize("left", ["retry", "held"])
 def test_an_idle_worker_waits_for_the_jobs_that_are_left(one, start, left):
-    one.json("publish", "j", "job", *(["--delay", "1s"] if left == "delay" else []))
+    one.json("publish", "j", "job")
+    one.json("publish", "j", "not yet", "--delay", "1h")
     work = ("work", "j", "--group", "w", "--ttl", "2s")
     if left == "held":
         other = start(one, *work, "--", "sh", "-c", "echo begun; exec sleep 600")

@@ -110,8 +110,8 @@ void add_work_command(CommandLine& line) {
                  "Let commands run on while no node answers, and keep their messages");
   command.option("--idle", work->idle, "End after this time without a message, if no job is left");
   command.notes =
-      "With --idle, it waits for jobs that are delayed, await a retry, or are held by another "
-      "worker. Dead jobs do not count; `paxledger topic` shows them.";
+      "With --idle, it waits for jobs that await a retry or are held by another worker. Delayed "
+      "and dead jobs do not count; `paxledger topic` shows them.";
   command.example("Pass each job to a program, until none has come for a second",
                   "paxledger work jobs --group workers --idle 1s -- cat");
 }
