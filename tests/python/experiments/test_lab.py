@@ -349,9 +349,9 @@ def test_local_reads_do_not_make_a_simulated_outage_look_quick() -> None:
 def test_a_diagram_cuts_out_long_silence() -> None:
     world = sim.World(nodes=3, seed=1)
     world.wait_for_leader()
-    world.run(10)
+    world.run(5)  # The first message of the upkeep comes later.
     texts = [text.get_text() for text in world.diagram().texts]
-    assert any(re.fullmatch(r"9,\d{3} ms", text) for text in texts)
+    assert any(re.fullmatch(r"4,\d{3} ms", text) for text in texts)
 
 
 def test_the_examples_in_docstrings_hold(
