@@ -39,7 +39,7 @@ def test_two_of_three_new_nodes_have_all_features_from_their_first_answer(make_c
         db.put_many({"a": "1", "b": "2"})
         with db.lock("job"), db.topic("t").subscribe("group") as subscription:
             assert db.topic("t").publish("m") == subscription.next(scaled(20)).revision
-        first = db.chain()[0]
+        first = next(db.chain())
     assert [each.kind for each in first.operations] == [
         "change_members",
         "raise_version",
