@@ -315,7 +315,12 @@ def test_a_wipe_is_recorded_in_the_words_of_a_schedule() -> None:
 
 @pytest.mark.parametrize(
     ("action", "lasts", "stall"),
-    [("partition 1 | 2 | 3", 1.0, 1.0), ("kill all", None, 1.5), ("kill 3", None, 0.0)],
+    [
+        ("partition 1 | 2 | 3", 1.0, 1.0),
+        ("kill all", None, 1.5),
+        ("kill 3", None, 1.2),  # After a start, nodes wait three election timeouts for a peer.
+        ("pause 3", 0.05, 0.0),
+    ],
 )
 def test_an_outage_from_the_start_is_a_stall(
     action: str, lasts: float | None, stall: float
