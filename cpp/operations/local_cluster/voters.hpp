@@ -31,7 +31,7 @@ struct Leader {
   std::size_t endpoint = 0;  // where it answers: an index into the client's list
   std::uint32_t epoch = 0;
   Voters voters;
-  std::vector<Node> nodes;     // the leader itself is the first one
+  std::vector<Node> nodes;  // the leader itself is the first one
 };
 
 // Waits for an election. Errors: no_quorum.
