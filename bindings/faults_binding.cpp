@@ -27,7 +27,7 @@ using FaultOptions = std::map<std::string, std::string>;
 // Wrong words are a mistake in the call, and not in a cluster.yaml.
 template <class T>
 T value_or_refuse(Result<T> result) {
-  if (!result) raise_error(Error{ErrorCode::bad_request, result.error().message});
+  if (!result) result = Error{ErrorCode::bad_request, result.error().message};
   return value_or_raise(std::move(result));
 }
 

@@ -205,7 +205,7 @@ TEST(InstalledClient, KeepsKeysForAsLongAsTheirLeases) {
   db.revoke(revoked.id());
   EXPECT_TRUE(revoked.wait_lost(30s));
   EXPECT_THROW(db.renew(revoked.id()), paxledger::NotFound);
-  EXPECT_THROW(revoked.revoke(), LockLost);
+  EXPECT_THROW(revoked.revoke(), paxledger::LockLost);
   EXPECT_NO_THROW(revoked.revoke());
   EXPECT_THROW(db.grant(0s), BadRequest);
 }

@@ -72,7 +72,10 @@ void find_chain_source(Client& client, const CallOptions& call,
   const Budget budget(client, call);
   const bool has_choice = !call.endpoint && client.options().endpoints.size() > 1;
   const auto on_read = [=, &client, done = std::move(done)](const Outcome& read) {
-    if (!read.ok() && !call.endpoint) return done(with_way_to_insist(read.error()));
+    // A user who may not make this read may not read the chain either, and that refusal says why.
+    if (!read.ok() && !call.endpoint && read.error().code != ErrorCode::unauthorized) {
+      return done(with_way_to_insist(read.error()));
+    }
     if (!read.ok()) return done(ChainSource{budget.left(), false});
     if (!has_choice) return done(ChainSource{{call.deadline, read.endpoint}});
     SourceSearch{&client, call.deadline, wait, read.endpoint, done}.try_disk(read.endpoint);

@@ -33,8 +33,10 @@ std::optional<std::filesystem::path> directory_of_listener(const Address& addres
 }
 
 // Whether the file lies in a folder of its own, in which its cluster has never run. A file from a
-// pipe has no folder, so it can only be that of a client.
+// pipe has no folder, so it can only be that of a client. So is that of a secured cluster, which
+// reaches the nodes only with a key that somebody has put beside it.
 bool is_new_to_its_folder(const Configuration& configuration) {
+  if (configuration.has_keys()) return false;
   std::error_code unknown;
   return std::filesystem::is_regular_file(configuration.file, unknown) &&
          recorded_data_dir(configuration) != configuration.data_dir;

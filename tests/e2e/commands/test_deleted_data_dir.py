@@ -26,7 +26,8 @@ def run(folder: Path, words: str, code: int | None = 0) -> subprocess.CompletedP
 
 
 @pytest.fixture
-def folder(tmp_path: Path) -> Iterator[Path]:
+def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))  # for trust files
     yield tmp_path
     run(tmp_path, "down --accept-data-loss")
 

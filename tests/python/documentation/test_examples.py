@@ -141,9 +141,10 @@ def test_the_text_about_consensus_names_what_its_outputs_show() -> None:
     ballot = world.leaderships()[0]["ballot"]
     assert re.findall(r"`(\d+(?:\.\d+)+)`", text) == [ballot]
     assert "epoch {}, round {}, node {}".format(*ballot.split(".")) in " ".join(text.split())
-    (first,) = world.chain()[0].operations
+    first = world.chain()[0].operations
     chains = [str(cell.outputs) for cell in cells if cell.source == "world.chain()"]
-    assert f"`{first.kind}`" in text and repr(first) in chains[0] and "no-op" not in chains[0]
+    assert all(f"`{each.kind}`" in text for each in first)
+    assert repr(first[0]) in chains[0] and "no-op" not in chains[0]
     assert "**no-op**" in text and "no-op" in chains[1]
 
 

@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "base/try.hpp"
+#include "network/config/quantities.hpp"
 #include "operations/local_cluster/companions/zeromq_front.hpp"
 #include "operations/local_cluster/fault_words.hpp"
 #include "operations/local_cluster/start_plan.hpp"
@@ -186,8 +187,13 @@ void add_disturbances(CommandLine& line, const SharedLink& link) {
   Command& delay =
       add_fault_with_ends(line, link, "delay", "Delay the messages between nodes", false);
   delay.option("time", link->amount, "The delay, such as 50ms; it is required");
+  const auto is_duration = [](const std::string& text) {
+    const auto duration = config::parse_duration(text);
+    return duration ? std::string() : duration.error().message;
+  };
   delay.option("--jitter", link->jitter, "Additional random delay, up to this")
-      .shown_as("DURATION");
+      .shown_as("DURATION")
+      .check(is_duration);
   delay.example("Imitate a distant machine", "paxledger fault delay 1 3 50ms --jitter 10ms");
   delay.example("Slow down all links of the leader", "paxledger fault delay leader 50ms");
 
