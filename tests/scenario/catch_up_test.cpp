@@ -105,8 +105,7 @@ TEST(CatchUp, WaitsForAnAcceptAlthoughItHoldsAValueOfAnEarlierBallot) {
   play.expect_no_violations();
 }
 
-// Node 3 has a new disk, and hears only late heartbeats from before an upgrade. The block that
-// raises the version has further commands after that one.
+// Node 3 has a new disk, and hears only late heartbeats from before an upgrade.
 TEST(CatchUp, RaisesTheDirectoryWithTheBlockThatRaisesTheVersion) {
   LongLedger play(nodes(3));
   World& world = play.world();
