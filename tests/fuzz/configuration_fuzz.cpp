@@ -116,7 +116,7 @@ bool fuzz_join_token(std::string_view input) {
 }
 
 Seeds join_token_seeds() {
-  return {"pax.2.demo." + std::string(128, 'a'), "'demo/2/" + std::string(80, 'a') + "'"};
+  return {"pax.2.demo." + std::string(128, 'a'), "'pax.2.demo." + std::string(128, 'a') + "'"};
 }
 
 bool fuzz_option_value(std::string_view input) {

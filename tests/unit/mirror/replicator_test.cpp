@@ -1,6 +1,6 @@
 #include "servers/mirror/replicator.hpp"
 
-#include <gmock/gmock.h>
+#include <gtest/gtest.h>
 
 #include "core/kv/transactions/evaluation.hpp"
 #include "unit/client/fake_node.hpp"
@@ -8,7 +8,6 @@
 namespace paxledger::mirror {
 namespace {
 
-// read_mirror() reports a refused read as a cluster that is no mirror.
 TEST(Replicator, ReportsAnErrorIfItsUserIsRemovedRightAfterItTookOver) {
   kv::Tree tree;
   const std::string mark = kv::MirrorMark{.cluster_id = 7}.encode();
@@ -34,7 +33,7 @@ TEST(Replicator, ReportsAnErrorIfItsUserIsRemovedRightAfterItTookOver) {
   const Result<Revision> reached = replicator.follow(Replicator::Until::caught_up);
 
   ASSERT_FALSE(reached.ok());
-  EXPECT_THAT(reached.error().message, testing::HasSubstr("is not a mirror"));
+  EXPECT_EQ(reached.error().code, ErrorCode::unauthorized);
 }
 
 }  // namespace
