@@ -16,8 +16,6 @@ add_library(tool_bindings OBJECT ${tools})
 target_link_libraries(tool_bindings PRIVATE bindings_options pybind11::module)
 set_target_properties(tool_bindings PROPERTIES CXX_VISIBILITY_PRESET hidden)
 paxledger_optimise(tool_bindings QUICK ON)
-# The client's classes in the precompiled header are not hidden, unlike those that they refer to.
-target_compile_options(tool_bindings PRIVATE -Wno-attributes)
 
 file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cpp)
 list(REMOVE_ITEM sources ${tools})

@@ -1,4 +1,4 @@
-# How much a target is optimised, and the precompiled header that goes with that level
+# How much a target is optimised, and the precompiled standard library that goes with that level
 # (docs/decisions/0073).
 #
 #   full    the flags of the build type: for the node, the client and the etcd front
@@ -8,10 +8,6 @@
 set(standard_headers
     <algorithm> <array> <atomic> <charconv> <chrono> <condition_variable> <deque> <filesystem> <functional> <future>
     <map> <memory> <mutex> <optional> <ranges> <set> <span> <string> <thread> <unordered_map> <variant> <vector>)
-# Nearly all quick code reads cluster.yaml, calls the client and prints JSON.
-set(headers_of_full ${standard_headers})
-set(headers_of_quick ${standard_headers} <nlohmann/json.hpp>
-    ${PROJECT_SOURCE_DIR}/cpp/client/transport/client.hpp ${PROJECT_SOURCE_DIR}/cpp/network/config/configuration.hpp)
 
 function(paxledger_add_level_flags target level)
   if(level STREQUAL quick)
@@ -38,8 +34,8 @@ function(paxledger_optimise target)
   set(headers standard_headers_${level})
   if(NOT TARGET ${headers})
     add_library(${headers} OBJECT EXCLUDE_FROM_ALL ${stand_in})
-    target_link_libraries(${headers} PRIVATE paxledger_options nlohmann_json::nlohmann_json)
-    target_precompile_headers(${headers} PRIVATE ${headers_of_${level}})
+    target_link_libraries(${headers} PRIVATE paxledger_options)
+    target_precompile_headers(${headers} PRIVATE ${standard_headers})
     paxledger_add_level_flags(${headers} ${level})
   endif()
   target_precompile_headers(${target} REUSE_FROM ${headers})
