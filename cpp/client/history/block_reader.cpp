@@ -42,13 +42,14 @@ struct SourceSearch {
   }
 };
 
-Error with_way_to_insist(Error error) {
+Error with_advice(Error error) {
   const ErrorCode code = error.code;
   if (code == ErrorCode::no_quorum || code == ErrorCode::timeout || code == ErrorCode::repairing) {
     error.message +=
         ". To read the chain of one node, which may lack the newest writes, name it with --node or "
         "node=";
   }
+  if (code == ErrorCode::unauthorized) error.message += ". The log has all keys";
   return error;
 }
 
@@ -72,10 +73,7 @@ void find_chain_source(Client& client, const CallOptions& call,
   const Budget budget(client, call);
   const bool has_choice = !call.endpoint && client.options().endpoints.size() > 1;
   const auto on_read = [=, &client, done = std::move(done)](const Outcome& read) {
-    // A user who may not make this read may not read the chain either, and that refusal says why.
-    if (!read.ok() && !call.endpoint && read.error().code != ErrorCode::unauthorized) {
-      return done(with_way_to_insist(read.error()));
-    }
+    if (!read.ok() && !call.endpoint) return done(with_advice(read.error()));
     if (!read.ok()) return done(ChainSource{budget.left(), false});
     if (!has_choice) return done(ChainSource{{call.deadline, read.endpoint}});
     SourceSearch{&client, call.deadline, wait, read.endpoint, done}.try_disk(read.endpoint);

@@ -97,7 +97,8 @@ def test_users_do_what_their_role_allows(keyed: Cluster) -> None:
         (reader, ["member", "remove", "3"], "which is for administrators"),
         (writer, ["put", "other", "2"], 'may not use keys that do not begin with "app/"'),
         (writer, ["scan"], 'may not use keys that do not begin with "app/"'),
-        (writer, ["log"], "may not read the log, which has all keys"),
+        (writer, ["log"], 'do not begin with "app/". The log has all keys'),
+        (writer, ["log", "--node", "1"], "may not read the log, which has all keys"),
     ):
         refused = run_as(file, *arguments)
         assert refused.returncode != 0, arguments
