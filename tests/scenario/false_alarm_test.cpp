@@ -77,6 +77,59 @@ TEST(FalseAlarm, IsNotRaisedBecauseAnUnfinishedReplacementCountsAsACopy) {
   EXPECT_FALSE(disk.inventory().blocks.contains(Height(1)));
 }
 
+// A start replaces a damaged block file by a copy of its beginning, and checks only the blocks
+// above its snapshot. So the copy still has a bit that is flipped below that.
+TEST(FalseAlarm, IsNotRaisedForAFlippedBitThatAStartHasCopied) {
+  Options options = nodes(3);
+  options.limits.checkpoint_bytes = 4000;
+  LongLedger play(options);
+  play.send(kv::Put{"key", "below the snapshot"});
+  const Height below = play.world().history().height();
+  NodeDisk& disk = play.world().disk(kThree);
+  while (play.world().status(kThree).snapshot <= below) play.write(1);
+  play.send(kv::Put{"key", "above the snapshot"});
+  play.send(kv::Put{"key", "the last block"});
+  ASSERT_TRUE(play.agree());
+  play.leave();
+
+  const std::string file = disk.paths().blocks() + "/" + storage::height_name(Height(1), ".blocks");
+  const std::size_t copied_flip = disk.disk().content(file).find("below the snapshot");
+  disk.disk().flip(file, copied_flip, 1);
+  disk.disk().flip(file, disk.disk().content(file).find("above the snapshot"), 1);
+  ASSERT_TRUE(disk.start().ok());
+
+  ASSERT_EQ(disk.disk().content(file).find("the last block"), std::string::npos);
+  ASSERT_NE(disk.disk().content(file).at(copied_flip), 'b');
+  EXPECT_TRUE(disk.is_damaged());
+}
+
+// A file with a flipped bit stays detached until the node has its other blocks.
+TEST(FalseAlarm, IsNotRaisedForAFlippedBitInADetachedFile) {
+  Options options = LongLedger::options();
+  options.disk.compressed_piece_bytes = 0;
+  LongLedger play(options);
+  play.write(LongLedger::kManyWrites);
+  play.lose_disk(kThree);
+  ASSERT_TRUE(play.votes_again(kThree));
+  ASSERT_EQ(play.installs, 1);
+  play.expect_whole_history();
+
+  NodeDisk& disk = play.world().disk(kThree);
+  const std::string name = "/" + storage::height_name(Height(1), ".blocks");
+  const std::string detached = disk.paths().detached() + name;
+  std::string content = disk.disk().content(disk.paths().blocks() + name);
+  const std::size_t value = content.find("vvvv");
+  ASSERT_TRUE(disk.disk().make_directories(disk.paths().detached()).ok());
+  disk.disk().overwrite(detached, content);
+  disk.disk().flip(detached, value, 1);
+  ASSERT_FALSE(disk.is_damaged());
+  EXPECT_EQ(disk.find_damage(), "");
+
+  content.at(value) = 'x';  // Damage that no fault explains is still found.
+  disk.disk().overwrite(detached, content);
+  EXPECT_NE(disk.find_damage(), "");
+}
+
 // A node that copies older blocks gets only those that its peers have, so a gap may remain.
 TEST(FalseAlarm, IsNotRaisedForAGapAmongCopiedBlocks) {
   LongLedger play;
