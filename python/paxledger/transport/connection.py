@@ -74,6 +74,8 @@ class Connection:
         self.starts = Starts()
         self._writes: dict[int, PendingWrites] = {}  # Each fork needs its own.
         self.subscribers = OpenSubscribers()
+        # A function that returns drops its client and its subscribers together.
+        weakref.finalize(self, self.subscribers.close).atexit = False
         self.replies: weakref.WeakValueDictionary[tuple[int, bytes], _core.Replies] = (
             weakref.WeakValueDictionary()
         )

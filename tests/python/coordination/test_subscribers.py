@@ -223,6 +223,32 @@ reader.next().ack()
     assert db.topic("ending").subscribers()["s"].place >= numbers[-1]
 
 
+@pytest.mark.parametrize("style", ["blocking", "asyncio"])
+def test_a_client_that_is_dropped_with_its_reader_stores_the_place(db, tmp_path, style):
+    source = """
+import asyncio
+
+def blocking(name):
+    reader = paxledger.Client(db.endpoints).topic(name).subscribe(subscriber="s")
+    for _ in range(50):
+        reader.next().ack()
+
+async def with_asyncio(name):
+    reader = paxledger.AsyncClient(db.endpoints).topic(name).subscribe(subscriber="s")
+    for _ in range(50):
+        await (await reader.next()).ack()
+
+for name in NAMES:
+    blocking(name) if STYLE == "blocking" else asyncio.run(with_asyncio(name))
+"""
+    names = [f"dropped/{style}/{number}" for number in range(8)]
+    for name in names:
+        db.topic(name).publish_many(["message"] * 50)
+    with program(db, tmp_path, f"NAMES, STYLE = {names}, {style!r}{source}") as process:
+        finish_script(process)
+    assert [db.topic(name).subscribers()["s"].lag for name in names] == [0] * len(names)
+
+
 def test_closing_ends_a_loop_in_another_thread(db):
     with ThreadPoolExecutor() as pool:
         for reader in (db.topic("calm").subscribe(subscriber="s"), db.subscribe("calm")):
