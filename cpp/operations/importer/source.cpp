@@ -46,6 +46,14 @@ Result<std::string_view> ImportSource::whole() {
                              terminal::format_size(kDocumentBytesMax))};
   }
   RETURN_IF_ERROR(check_decoded(text, 1));
+  // The mark of a second file would become a part of its first key.
+  if (const std::size_t joint = text.find("\n\ufeff"); joint != std::string_view::npos) {
+    TextCursor cursor{text, 1};
+    cursor.take(joint + 1);
+    return line_error(cursor.line,
+                      "it begins with a byte order mark, as where two files were joined; import "
+                      "them one by one");
+  }
   return text;
 }
 

@@ -59,7 +59,7 @@ class ImportSource {
   // The same up to the end of the next line that is not blank, but little more than `size_max`.
   [[nodiscard]] Result<std::string_view> peek_line(std::size_t size_max);
   void skip(std::size_t size) { at_ += size; }
-  // Errors: too_large; bad_request, if it is not UTF-8.
+  // Errors: too_large; bad_request, if it is not UTF-8, or has a second byte order mark.
   [[nodiscard]] Result<std::string_view> whole();
   // Errors: bad_request, if the text is not UTF-8. It begins in `line`.
   [[nodiscard]] Result<void> check_decoded(std::string_view text, std::uint64_t line) const;

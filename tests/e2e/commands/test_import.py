@@ -57,6 +57,13 @@ def test_the_option_for_excel_reads_its_plain_csv_and_refuses_its_unicode(tmp_pa
         assert "remove --encoding" in saved_as(encoding)
 
 
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+@pytest.mark.parametrize(("name", "text"), [("a.env", "A=1\nB=2\n"), ("a.csv", "key,value\na,1\n")])
+def test_files_that_were_joined_with_their_marks_are_refused(tmp_path, encoding, name, text):
+    (tmp_path / name).write_bytes(2 * text.replace("\n", "\r\n").encode(encoding))
+    assert "line 3: it begins with a byte order mark" in dry_run("", file=tmp_path / name)
+
+
 @pytest.mark.parametrize(
     ("text", "keys"),
     [
