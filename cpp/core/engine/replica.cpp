@@ -214,7 +214,8 @@ bool Replica::Impl::counts_silent_full_disk() const {
 std::string Replica::Impl::describe_full_disks() const {
   return "the disks of " + std::to_string(full_disks()) + " of " +
          std::to_string(membership().voters().size()) +
-         " nodes are full; nothing can be written before there is room";
+         " nodes are full; nothing can be written before there is room. A node whose directory was "
+         "deleted or moved counts as full too";
 }
 
 void Replica::Impl::on(TimerFired& input) {

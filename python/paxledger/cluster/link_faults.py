@@ -43,13 +43,13 @@ class LinkFaults(NodeNames):
         """
         return self._disturb("cut", [name_word(a), name_word(b)], direction_of(one_way))
 
-    def partition(self, *groups: Iterable[NodeName], one_way: bool = False) -> Fault:
+    def partition(self, *groups: NodeName | Iterable[NodeName], one_way: bool = False) -> Fault:
         """Cut all links between nodes of different groups.
 
         A single group is cut off from all other nodes. Nodes without a group keep all their links.
 
         Args:
-            *groups: Sites, or lists of nodes. A node in several groups connects to each group.
+            *groups: Nodes, sites, or lists of nodes. A node in several groups connects to each.
             one_way: Only what earlier groups send to later ones is lost.
 
         Example:
@@ -57,7 +57,10 @@ class LinkFaults(NodeNames):
             ...     sorted(cluster.link_faults())
             [(1, 2), (1, 3), (2, 1), (3, 1)]
         """
-        listed = [[group] if isinstance(group, str) else group for group in groups]
+        listed = [
+            each if isinstance(each, Iterable) and not isinstance(each, str) else [each]
+            for each in groups
+        ]
         words = [",".join(map(name_word, group)) for group in listed]
         return self._disturb("partition", words, direction_of(one_way))
 

@@ -144,6 +144,12 @@ def test_an_idle_worker_waits_for_the_jobs_that_are_left(one, start, left):
     assert worker.stdout.read().strip() == "job" and worker.wait() == 0
 
 
+def test_an_idle_time_of_zero_ends_after_the_last_job(one, start):
+    one.json("publish", "j", "job")
+    worker = start(one, "work", "j", "--group", "w", "--idle", "0", "--", "cat")
+    assert worker.stdout.read().strip() == "job" and worker.wait() == 0
+
+
 def test_an_idle_worker_does_not_wait_for_another_group(one):
     shell(one.root, "paxledger topic j --add-group a && paxledger topic j --add-group z")
     one.json("publish", "j", "job")

@@ -78,6 +78,11 @@ def test_a_partition_cuts_the_links_between_groups(
     assert reported(lab_cluster) == {}
 
 
+def test_a_group_of_a_partition_may_be_one_node(lab_cluster: Cluster) -> None:
+    with lab_cluster.partition(1, 2):
+        assert set(reported(lab_cluster)) == {(1, 2), (2, 1)}
+
+
 def test_faults_add_up_and_end_in_any_order(lab_cluster: Cluster) -> None:
     drop = lab_cluster.drop(1, 2, 0.5)
     isolated = lab_cluster.isolate(1, one_way="out")

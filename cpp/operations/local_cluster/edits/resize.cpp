@@ -126,9 +126,13 @@ Result<void> Resize::shrink(Duration timeout) {
   if (removed) removed = take_votes(nodes, timeout);
   if (removed) return retire(nodes);
   if (is_interrupt(removed.error())) return removed.error();
-  return Error{removed.error().code, fmt::format("`nodes` is not applied, and the cluster keeps "
-                                                 "{}: {}. See `paxledger status`, and try again",
-                                                 names(nodes), removed.error().message)};
+  return Error{
+      removed.error().code,
+      fmt::format(
+          "`nodes` is not applied, and the cluster keeps "
+          "{}: {}. See `paxledger status`, and try again. If "
+          "a majority has lost its data, `paxledger recover` makes a new cluster of what is left",
+          names(nodes), removed.error().message)};
 }
 
 Result<void> Resize::take_votes(const std::vector<NodeId>& nodes, Duration timeout) {

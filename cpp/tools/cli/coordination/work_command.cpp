@@ -17,6 +17,7 @@ namespace {
 struct WorkArguments : TopicArguments {
   std::vector<std::string> command;
   Duration idle{0};
+  bool has_idle = false;
   bool replies = false;
 };
 
@@ -50,7 +51,7 @@ Result<ExitCode> work_on_topic(const CommonOptions& options, const WorkArguments
   note_new_group(*connection.client, arguments);
   client::MemberSettings settings = arguments.member;
   settings.backoff_ms_max = std::max(settings.backoff_ms, settings.backoff_ms_max);
-  if (arguments.idle > Duration::zero()) {
+  if (arguments.has_idle) {
     settings.idle_ms = std::chrono::ceil<std::chrono::milliseconds>(arguments.idle).count();
   }
   const auto member =
@@ -108,7 +109,11 @@ void add_work_command(CommandLine& line) {
           "Kill a command after this time; `echo >&3` starts the time again");
   command.option("--keep-in-outage", member.keeps_in_outage,
                  "Let commands run on while no node answers, and keep their messages");
-  command.option("--idle", work->idle, "End after this time without a message, if no job is left");
+  command.option("--idle", work->idle, "End after this time without a message, if no job is left")
+      .check([work](const std::string& /*value*/) {
+        work->has_idle = true;
+        return std::string();
+      });
   command.notes =
       "With --idle, it waits for jobs that await a retry or are held by another worker. Delayed "
       "and dead jobs do not count; `paxledger topic` shows them.";
