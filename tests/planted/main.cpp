@@ -6,6 +6,7 @@
 //                                        writes a small case in which the bug is caught, too
 //
 // Exit codes: 0 the bug was caught, 1 it was not, 2 the program was called wrongly. Bug 0 is none.
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -27,7 +28,8 @@
 
 namespace {
 
-// A run takes milliseconds; one that takes this long goes round in circles.
+// A run takes milliseconds; one that computes for this long goes round in circles. Elapsed time
+// would let a busy machine count a bug as caught.
 constexpr unsigned kRunSecondsMax = 20;
 
 struct Ending {
@@ -44,7 +46,8 @@ Ending run_apart(const paxledger::sim::Plan& plan) {
     ::dup2(ends[1], STDERR_FILENO);
     ::close(ends[0]);
     ::close(ends[1]);
-    ::alarm(kRunSecondsMax);
+    const rlimit processor_time{kRunSecondsMax, kRunSecondsMax + 1};
+    ::setrlimit(RLIMIT_CPU, &processor_time);
     const auto result = paxledger::sim::run(plan).result;
     if (result.verdict == paxledger::sim::RunVerdict::assertion) std::fputs("invariant: ", stderr);
     std::fputs(result.failure.c_str(), stderr);
@@ -66,7 +69,7 @@ Ending run_apart(const paxledger::sim::Plan& plan) {
 
 std::string rule_of(const Ending& ending) {
   if (WIFSIGNALED(ending.status)) {
-    return WTERMSIG(ending.status) == SIGALRM ? "progress" : "invariant";
+    return WTERMSIG(ending.status) == SIGXCPU ? "progress" : "invariant";
   }
   return ending.text.substr(0, ending.text.find(':'));
 }

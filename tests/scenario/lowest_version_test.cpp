@@ -1,4 +1,5 @@
-// A node answers nothing below the lowest version (V0 in version_gate.hpp).
+// A node answers nothing below the lowest version, and announces the next one only when it is ready
+// for it (version_gate.hpp).
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -38,6 +39,40 @@ TEST(NewCluster, AnswersEvenALocalReadOnlyWithItsVersion) {
   (void)play.reply_to(read);
   EXPECT_EQ(play.world().status(kTwo).versions.cluster, kVersionMin);
   play.expect_no_violations();
+}
+
+// An older program could otherwise start on the directory, after the cluster has gone ahead.
+TEST(NextVersion, IsAnnouncedOnlyOnceTheDirectoryHasIt) {
+  const ClusterId cluster(5);
+  Instant now{seconds(5)};
+  const engine::Settings settings{
+      .self = kOne, .cluster = cluster, .program_version = kNextVersion};
+  engine::Replica replica(paxos::Membership::of(1), settings, engine::Recovered(cluster), Seed{1},
+                          now);
+  bool wants_directory = false;
+  const auto run_after = [&](engine::Input first) {
+    std::deque<engine::Input> inputs;
+    inputs.push_back(std::move(first));
+    for (const Instant end = now + seconds(10); now < end; inputs.pop_front()) {
+      if (inputs.empty()) {
+        now = std::max(now, replica.next_deadline());
+        inputs.emplace_back(engine::TimerFired{});
+      }
+      engine::Output out;
+      replica.step(std::move(inputs.front()), now, out);
+      if (!out.persist.empty()) inputs.emplace_back(engine::Persisted{out.persist.ticket, {}});
+      wants_directory = wants_directory || out.raise_directory == kNextVersion;
+    }
+    return replica.status(now).versions;
+  };
+
+  const paxos::Versions before = run_after(engine::TimerFired{});
+  ASSERT_TRUE(wants_directory);
+  EXPECT_EQ(before.directory, kVersionMin);
+  EXPECT_EQ(before.cluster, kVersionMin);
+  const paxos::Versions after = run_after(engine::DirectoryRaised{kNextVersion});
+  EXPECT_EQ(after.directory, kNextVersion);
+  EXPECT_EQ(after.cluster, kNextVersion);
 }
 
 // The only node of a ledger of version 1, which has requests before it leads.
