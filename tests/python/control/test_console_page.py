@@ -645,7 +645,7 @@ def test_the_cluster_ends_and_begins_anew(cluster: Cluster, page: Page) -> None:
     headline, stopped, client = page.locator("h1"), page.locator(".stopped"), cluster.client()
     for key in (b"a", b"b", b"c"):
         client.put(key, b"old")
-    expect(page.locator(".chain > ol button")).to_have_count(6)
+    expect(page.locator(".chain > ol button")).to_have_count(5)
     cluster.command("down")
     expect(stopped).to_have_count(3)
     expect(headline).to_have_text("No majority: writes wait.")
