@@ -199,7 +199,8 @@ Measurement measure(Connection& connection, const BenchArguments& arguments, con
 }
 
 ExitCode delete_bench_keys(client::Client& db, const std::string& prefix) {
-  const kv::Step remove{kv::Step::Kind::remove, kv::Keys::of(kv::KeyRange::of_prefix(prefix))};
+  const kv::KeyRange range = kv::KeyRange::of_prefix(prefix);
+  const kv::Step remove{kv::Step::Kind::remove, kv::Keys::of(range)};
   const client::Outcome outcome = client::await([&](const auto& done) {
     db.commit(kv::TransactionWriter().then(remove).encode(), {}, done);
   });
