@@ -81,7 +81,7 @@ def test_another_etcd_is_never_followed(etcd, mirror, tmp_path):
 
 
 def test_a_cluster_with_other_data_stays_as_it_is(etcd, make_cluster):
-    cluster = make_cluster(1).start()
+    cluster = make_cluster(1, with_keys=True).start()
     cluster.json("put", "own", "1")
     before = cluster.config.read_text()
     for command in ("start", "run"):
@@ -246,13 +246,13 @@ def test_the_commands_of_the_static_pod_and_of_the_unit_run_a_mirror(etcd, mirro
 
 
 def test_the_section_alone_makes_a_mirror_of_three_nodes(etcd, make_cluster):
-    cluster = make_cluster(3)
+    cluster = make_cluster(3, with_keys=True)
     cluster.config.write_text(f"{cluster.config.read_text()}mirror:\n  from: {etcd.urls}\n")
     assert "history: 7d" in cluster.command("up").stderr
     cluster.config.write_text(f"{cluster.config.read_text()}history: 7d\n")
     try:
-        done = cluster.command("up")
-        assert done.returncode == 0 and "not secured" in done.stderr, done.stderr
+        done = cluster.command("up", "--new")
+        assert done.returncode == 0, done.stderr
         cluster.json("fault", "kill", "leader")
         etcd.put(b"k", b"v")
         wait_until("it follows", lambda: cluster.command("get", "k").stdout == "v\n")
