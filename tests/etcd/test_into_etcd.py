@@ -198,8 +198,11 @@ def test_an_undo_across_a_gap_must_name_the_state_before_it(site):
     assert "crosses a gap" in site.refusal("--dry-run", code=0)
     assert "gap" in site.said("undo", before + 2, *WRITE, code=REFUSED)
     assert "state before it" in site.said("undo", "--key", "config/b", "--dry-run")
-    (burst,) = site.cluster.json("activity", "--since", before)["bursts"]
-    assert burst["since"] == before
+    bursts = site.cluster.json("activity", "--since", before)["bursts"]
+    assert {each["prefix"]: each["since"] for each in bursts} == {
+        "config/": before,
+        "end-of-gap": before,
+    }
     assert "--until is within a gap" in site.refusal("--until", before + 2, *WRITE, code=REFUSED)
     site.since = before + 2
     assert f"Use --since {before} to take back" in site.refusal(*WRITE, code=REFUSED)
@@ -260,7 +263,7 @@ def test_the_console_writes_into_etcd_only_with_its_link(site):
         site.damage()
     with contextlib.closing(Console(site.cluster, "--into-etcd")) as console:
         plan, rows = plan_of_burst(console)
-        assert "only watch" in console.undo(plan["plan"], rows)["error"]
+        assert "need the link with the token" in console.undo(plan["plan"], rows)["error"]
         allow_undo(console)
         plan, rows = plan_of_burst(console)
         assert "crosses a gap" in str(plan["notes"]) and site.etcd.url in plan["notes"][-1]
