@@ -8,6 +8,7 @@ from __future__ import annotations
 import contextlib
 import itertools
 import json
+import re
 
 import pytest
 
@@ -79,8 +80,10 @@ def test_a_namespace_that_was_deleted_within_a_gap_returns(incident):
     assert "gap" in incident.shell(f"{get} {within}", code=6)
     assert "kind: ConfigMap" in incident.shell(f"{get} {last_seen}")
     said = incident.shell(f"paxledger kube undelete {selection} --into-etcd --yes", code=6)
-    assert f"Use --since {last_seen} to take back" in said
-    selection = f"-n {incident.shop} --since {last_seen}"
+    # The controllers may write once more before the mirror stops.
+    before_gap = int(re.search(r"Use --since (\d+) to take back", said)[1])
+    assert last_seen <= before_gap < within
+    selection = f"-n {incident.shop} --since {before_gap}"
     said = incident.shell(f"paxledger kube undelete {selection} --yes", code=6)
     assert f"+ namespace/{incident.shop}" in said and "Add --into-etcd" in said
 
